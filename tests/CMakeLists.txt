@@ -1,4 +1,4 @@
-# Tests over several modules.
+# Tests that span several modules.
 add_subdirectory(engine_contract)
 add_subdirectory(redis)
 add_subdirectory(process)

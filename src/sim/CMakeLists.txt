@@ -1,4 +1,4 @@
-# The scenarios travel inside the program.
+# The scenarios are compiled into the program.
 set(scenario_names
     ack_power_loss
     chain_repair
@@ -166,7 +166,7 @@ const std::vector<std::pair<std::string, std::string_view>>& builtin_scenarios()
 }  // namespace ostraka::sim
 ")
 
-# And the pages of the lessons: docs/lab/NAMEs.md of NAME_lesson.h.
+# So are the lesson pages: docs/lab/NAMEs.md for NAME_lesson.h.
 set(generated_pages "")
 foreach(lesson IN ITEMS shard transaction)
   set(page ${CMAKE_SOURCE_DIR}/docs/lab/${lesson}s.md)
@@ -327,5 +327,5 @@ ostraka_module(
   FUZZ scenario_fuzz.cc)
 target_sources(ostraka_sim PRIVATE ${generated} ${generated_pages})
 
-# The fixed workload of tools/cost.py; with the allocator of the C library, as callgrind knows it.
+# The fixed workload of tools/cost.py. It uses the C library's allocator, which callgrind knows.
 ostraka_binary(NAME ostraka_cost MODULE sim SOURCES cost.cc)

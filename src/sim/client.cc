@@ -10,7 +10,7 @@ namespace {
 
 using base::Duration;
 
-// The gateway's own deadline is 5 s; a second more and the call is given up.
+// One second longer than the gateway's own 5 s timeout.
 constexpr Duration kTimeout = Duration::milliseconds(6000);
 
 std::string encode(const std::vector<std::string>& command) {
@@ -21,12 +21,12 @@ std::string encode(const std::vector<std::string>& command) {
   return out;
 }
 
-// What an error reply says about the outcome: see docs/redis.md.
+// Classifies an error reply as definite or indefinite; see docs/redis/README.md.
 Outcome outcome_of(base::ByteView error) {
   return error.starts_with("-UNKNOWN") ? Outcome::unknown : Outcome::failed;
 }
 
-// How many bytes the reply at the beginning has; 0: it has not come whole.
+// Returns the length of the first reply in `bytes`, or 0 if that reply is incomplete.
 std::size_t parse_reply(base::ByteView bytes, Reply& reply) {
   const std::size_t line = bytes.find("\r\n");
   if (line == base::ByteView::npos) {
@@ -141,7 +141,8 @@ void Client::send_unsent() {
   }
 }
 
-// A node that has just started may not know the database yet. Nothing was sent: another one may.
+// A node that has just started may not know the database yet. No command was sent, so the client
+// can try another node.
 std::size_t Client::on_selected(base::ByteView bytes) {
   const std::size_t line = bytes.find("\r\n");
   if (line == base::ByteView::npos) {

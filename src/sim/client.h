@@ -1,8 +1,7 @@
-// A simulated Redis client: one connection to one node of the cluster, through the real gateway.
+// A simulated Redis client with one connection to a node's real gateway.
 //
-// Answers are matched in order. When the connection breaks, what was in flight is unknown, and the
-// client goes to another
-// node. Threads: one.
+// Replies are matched to commands in order. When the connection breaks, the commands in flight end
+// with an unknown outcome and the client connects to another node. Threads: one.
 #pragma once
 
 #include "port/network.h"
@@ -22,9 +21,9 @@ enum class Outcome : std::uint8_t { ok, failed, unknown };
 struct Reply {
   Outcome outcome = Outcome::unknown;
   char type = '_';                      // RESP2 type of an ok reply: + : $ * and '_' for nil
-  std::string text;                     // its value, or the error
-  std::vector<std::string> items = {};  // of an array; those of arrays in it, too
-  std::vector<Reply> parts = {};        // of an array, as they are
+  std::string text;                     // the value, or the error message
+  std::vector<std::string> items = {};  // array elements, with nested arrays flattened
+  std::vector<Reply> parts = {};        // array elements, nested
 };
 
 class Client final : public port::StreamHandler {
@@ -34,19 +33,19 @@ class Client final : public port::StreamHandler {
   Client(World& world, std::string host, std::uint64_t seed);
   ~Client() override;
 
-  // Calls back exactly once. Several calls in flight are a pipeline.
+  // Calls `on_reply` exactly once. Concurrent calls are pipelined.
   void send(const std::vector<std::string>& command, OnReply on_reply);
   [[nodiscard]] std::size_t in_flight() const { return waiting_.size(); }
   [[nodiscard]] bool is_connected() const { return stream_ != nullptr && !selecting_; }
-  // Another number with each new one.
+  // Changes with each new connection.
   [[nodiscard]] std::uint64_t connection() const { return attempt_; }
-  // Goes to another node now.
+  // Switches to another node now.
   void reconnect();
-  // The next connections go to this node only; empty = any.
+  // Future connections go only to this node; empty = any node.
   void prefer(std::string node) { preferred_ = std::move(node); }
-  // Selects this database on every connection before anything else; 0 = as it is.
+  // Selects this database first on every connection; 0 = send no SELECT.
   void use_database(std::uint32_t number) { database_ = number; }
-  // Nothing of this client happens any more.
+  // Stops all activity of this client, including callbacks.
   void stop();
   [[nodiscard]] sim_ports::SimExecutor& executor() { return executor_; }
 
@@ -77,7 +76,7 @@ class Client final : public port::StreamHandler {
   };
   std::deque<Waiting> waiting_;
   std::uint32_t database_ = 0;
-  bool selecting_ = false;  // connected, and the database is not chosen yet: nothing is sent
+  bool selecting_ = false;  // commands are held back until SELECT succeeds
   bool connecting_ = false;
   bool stopped_ = false;
   std::uint64_t attempt_ = 0;

@@ -1,12 +1,13 @@
-// The fixed workload that tools/cost.py counts under callgrind: three nodes with the shipped
-// options, but for the size of log segments, on simulated machines, and 64 clients in a closed loop
-// at the leader's Redis front end; SETs, then GETs; in database 0, then in a keyspace of one shard.
-// The same number of operations gives the same run, event for event. Prints what was allocated for
-// an operation, as JSON.
+// The fixed workload that tools/cost.py measures under callgrind.
+//
+// Three simulated nodes run with default options, except for the log segment size. 64 closed-loop
+// clients send SETs and then GETs to the leader, first in database 0 and then in a single-shard
+// keyspace. The same operation count gives the same run, event for event. Prints the allocations
+// per operation as JSON.
 //
 //   ostraka_cost OPERATIONS
 //
-// What counts happens within four calls of ostraka_cost_measured(). Threads: one.
+// The measured work happens inside four calls of ostraka_cost_measured(). Threads: one.
 #include "base/assert.h"
 #include "sim/machine.h"
 #include "sim_ports/sim_network.h"
@@ -67,7 +68,7 @@ constexpr std::size_t kValueBytes = 256;
 constexpr std::string_view kKeyspace = R"({"name":"a","database":17,"partition":"range"})";
 constexpr std::string_view kSelect = "*2\r\n$6\r\nSELECT\r\n$2\r\n17\r\n";
 
-// What is left to be sent, for all clients.
+// The remaining requests, shared by all clients.
 struct Script {
   bool reads = false;
   std::uint64_t sent = 0;
@@ -104,7 +105,7 @@ class Client final : public port::StreamHandler {
     script_ = &script;
     next();
   }
-  // A request outside the script, whose answer is kept.
+  // Sends a request outside the script and keeps its reply.
   void ask(std::string_view request) {
     script_ = nullptr;
     stream_->write(base::ByteView(request));
@@ -178,7 +179,7 @@ class Cluster {
     }
     wait();
   }
-  // Makes it; from now on the clients are others, at the leader of its shard.
+  // Creates the keyspace and replaces the clients with new clients at its shard's leader.
   void use_keyspace() {
     idle_ = std::exchange(clients_, {});
     Client& admin = *idle_.emplace_back(client(leader(/*of_meta_shard=*/true) + ":8379"));
@@ -214,8 +215,8 @@ class Cluster {
       options.cluster.push_back({name(i), name(i) + ":7379"});
     }
     options.advertise = name(number) + ":7379";
-    // The first segment of the log holds the whole run, and the spare ones are small: the simulated
-    // disk makes one with an instruction a byte, which would count as the product's.
+    // The first log segment holds the whole run, and spare segments are small. The simulated disk
+    // spends one instruction per byte to create a segment, which would count as product cost.
     options.wal.initial_segment_bytes = 4U << 20;
     options.wal.segment_bytes = 4U << 20;
     return options;
@@ -224,7 +225,7 @@ class Cluster {
   std::unique_ptr<Client> client(const std::string& address) {
     return std::make_unique<Client>(scheduler_, fabric_, idle_.size() + clients_.size(), address);
   }
-  // Of the home shard, or of the only other one.
+  // The leader of the meta shard, or of the only data shard.
   std::string leader(bool of_meta_shard) {
     for (const auto& machine : machines_) {
       store::Store& store = *machine->node()->store();
@@ -247,7 +248,7 @@ class Cluster {
 
 }  // namespace
 
-// The name that callgrind is told: it counts what happens from the call to the return.
+// callgrind is given this function's name and counts only the work inside it.
 extern "C" [[gnu::noinline]] void ostraka_cost_measured(void* cluster, const void* script) {
   static_cast<Cluster*>(cluster)->run(*static_cast<const Script*>(script));
 }
@@ -267,7 +268,7 @@ int main(int argc, char** argv) {
     if (*where != '\0') {
       cluster.use_keyspace();
     }
-    cluster.run({.reads = false, .total = kKeys});  // keys to read, buffers and sessions
+    cluster.run({.reads = false, .total = kKeys});  // warms up keys, buffers and sessions
     for (const bool reads : {false, true}) {
       const Script script{.reads = reads, .total = total};
       const Allocated before = allocated;

@@ -1,6 +1,6 @@
-// What the simulator knows of each engine.
+// The replication engines that the simulator can run.
 //
-// Another engine is a line in engines.cc. Threads: none; constants.
+// To add an engine, add a line to engines.cc. Threads: none; constants.
 #pragma once
 
 #include "protocol/core/invariants/engine_probe.h"
@@ -13,15 +13,14 @@ namespace ostraka::sim {
 
 struct EngineEntry {
   const protocol::EngineProbe* probe = nullptr;
-  // Of a term: how many elections it stands for; null: its number.
+  // Converts a term to a number of election rounds. Null: the term is that number.
   std::uint64_t (*round_of)(model::Term) = nullptr;
 };
 
 [[nodiscard]] std::span<const EngineEntry> engines();
-// By its name on the command line; null when there is none.
+// Looks an engine up by its command-line name; null if unknown.
 [[nodiscard]] const protocol::EngineProbe* engine_named(std::string_view name);
 [[nodiscard]] std::uint64_t round_of(const protocol::EngineProbe& engine, model::Term term);
-// What runs when nobody says otherwise.
 [[nodiscard]] const protocol::EngineProbe& default_engine();
 
 }  // namespace ostraka::sim

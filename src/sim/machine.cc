@@ -36,7 +36,7 @@ class NoProcessInfo final : public node::ProcessInfo {
 
 }  // namespace
 
-// Members are destroyed from the last to the first: the node before what it stands on.
+// Members are destroyed in reverse order, so the node goes before its ports.
 struct Machine::Process final : node::NodeListener {
   Process(Machine& machine, OnFatal fatal, OnStateHash state_hash, std::uint64_t seed)
       : on_fatal_call(std::move(fatal)),
@@ -123,7 +123,7 @@ void Machine::crash(CrashKind kind) {
   if (!is_running()) {
     return;
   }
-  // Dead first, then destroyed: nothing that destructors do reaches anybody.
+  // Kill before destroying, so that destructors have no visible effect.
   scheduler_.kill(process_->executor.owner());
   if (kind == CrashKind::power) {
     process_->network.vanish();

@@ -1,4 +1,4 @@
-// One simulated machine: clocks and a disk that survive, and a process that may run on it.
+// A simulated machine: clocks and a disk that survive crashes, and at most one node process.
 #pragma once
 
 #include "base/prng.h"
@@ -22,9 +22,9 @@ struct EngineCorruption;
 
 enum class CrashKind : std::uint8_t { process, power };
 
-// Told when a process ended itself (a failed sync, a damaged log, a refused identity).
+// Called when the process stops itself (failed sync, corrupt log, rejected identity).
 using OnFatal = std::function<void(const std::string& machine, const base::Error& reason)>;
-// Told the hash of a replica's state at an entry that asked for it.
+// Called with a replica's state hash when it applies an entry that requests the hash.
 using OnStateHash =
     std::function<void(const std::string& machine, model::ShardId, model::LogIndex, std::uint64_t)>;
 
@@ -40,15 +40,15 @@ class Machine {
   [[nodiscard]] base::Status start(node::Options options, OnFatal on_fatal,
                                    OnStateHash on_state_hash);
   void crash(CrashKind kind);
-  // The disk is replaced by an empty one.
+  // Replaces the disk with an empty disk.
   void wipe();
-  // Stored data is damaged from now on, until it is replaced. A running process meets it at once,
-  // as by a merge; one that starts later, when it reads.
+  // Corrupts the stored data until it is replaced. A running process detects the corruption
+  // immediately, as a compaction would; a later process detects it on a read.
   void spoil();
   [[nodiscard]] bool is_invalidated() const;
 
-  // A command that no gateway has, by the node's router. When the process is not there, or dies,
-  // the answer is an error; it comes in an event of the world.
+  // Submits an internal command directly to the node's router. The callback runs in a world event,
+  // with an error if the process is down or dies.
   void ask(codec::CommandBuilder command, router::CallbackClient::OnResults on_results);
 
   [[nodiscard]] bool is_running() const { return process_ != nullptr; }

@@ -10,7 +10,7 @@ namespace {
 using base::Duration;
 
 constexpr Duration kConnect = Duration::milliseconds(300);
-constexpr Duration kAnswer = Duration::seconds(8);  // a node gives up earlier
+constexpr Duration kAnswer = Duration::seconds(8);  // longer than the node's own timeout
 constexpr Duration kAgain = Duration::milliseconds(50);
 constexpr int kNotNow = 503;
 

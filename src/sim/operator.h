@@ -1,5 +1,5 @@
-// The operator of a simulated cluster: what a scenario wants of keyspaces, shards and nodes goes to
-// the nodes' own HTTP interface, as `ostraka` on the command line would send it.
+// The operator of a simulated cluster. It sends a scenario's keyspace, shard and node requests to
+// the nodes' HTTP admin API, as the `ostraka` CLI would.
 //
 // Threads: one. Ownership: the world outlives it.
 #pragma once
@@ -17,7 +17,7 @@ namespace ostraka::sim {
 class Operator {
  public:
   struct Answer {
-    int status = 0;  // of HTTP; 0: there was none
+    int status = 0;  // HTTP status; 0 = no response
     std::string body;
   };
   using OnAnswer = std::move_only_function<void(const Answer&)>;
@@ -27,10 +27,10 @@ class Operator {
   Operator(const Operator&) = delete;
   Operator& operator=(const Operator&) = delete;
 
-  // POST /admin/`path`, or GET without a body. The answer may never come, when the node dies.
+  // Sends POST /admin/`path`, or GET if there is no body. No reply arrives if the node dies.
   void ask(const std::string& node, const std::string& path, const std::string& body,
            OnAnswer on_answer);
-  // Asks one node after the other until one has done it, or refuses for good.
+  // Tries the nodes in turn until one succeeds or rejects the request permanently.
   void insist(const std::string& path, const std::string& body, OnAnswer on_answer);
 
  private:

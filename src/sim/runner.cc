@@ -41,13 +41,13 @@ WorldOptions world_options(const Scenario& scenario, const RunOptions& run) {
   options.resend_after = Duration::milliseconds(take_number(more, "resend_after_ms", 0));
   options.next_version = static_cast<std::uint32_t>(take_number(more, "next_version", 0));
   options.first_release = static_cast<std::uint32_t>(take_number(more, "first_release", 0));
-  // An exact schedule counts its entries, unless it is about versions.
+  // Exact schedules count log entries, so only those that test versions raise the version.
   options.raises_version =
       scenario.steps.empty() || options.first_release > 0 || !scenario.keyspaces.empty();
   options.fences_clocks = take_number(more, "fence", 1) != 0;
   options.verify_every = Duration::milliseconds(take_number(more, "verify_every_ms", 0));
   options.dead_after = Duration::milliseconds(take_number(more, "dead_after_ms", 0));
-  // The entries that ask for it would move exact schedules, and the seeds that catch a bug.
+  // Hash request entries would shift exact schedules and the seeds that catch a planted bug.
   const bool is_free =
       scenario.steps.empty() && run.bug == base::PlantedBug::none && options.next_version == 0;
   options.compare_every =
@@ -98,7 +98,7 @@ class Run {
     for (const WorkloadSpec& spec : scenario_.workloads) {
       Parameters parameters = spec.parameters;
       if (options_.jitter) {
-        // Moved faults may overlap until no majority is connected: progress is promised as written.
+        // Jittered faults may overlap and break the majority, so only seed 1 guarantees progress.
         parameters.erase("progress_ms");
       }
       OSTRAKA_ASSIGN(auto workload, make_workload(world_, spec.name, parameters));
@@ -130,7 +130,7 @@ class Run {
     for (const FaultAction& action : scenario_.actions) {
       std::int64_t at = action.at.as_milliseconds();
       if (options_.jitter) {
-        // Never into the quiet end.
+        // A fault never moves into the quiet period.
         at = std::min(jitter.between(at / 2, at * 3 / 2), scenario_.run.as_milliseconds() - 1);
       }
       world_.scheduler().schedule(
@@ -161,7 +161,7 @@ class Run {
       operator_->stop();
       internal::await_convergence(world_, operator_->members());
     }
-    // Clients go on for a while: writes must finish again, then everything comes to rest.
+    // Clients continue for a while: writes must succeed again, and then the cluster must go idle.
     world_.run_for(Duration::seconds(5));
     const std::uint64_t before = writes_ok();
     world_.run_for(Duration::seconds(3));
@@ -185,7 +185,7 @@ class Run {
       world_.fail("I-L2: a database is still on its way at the quiet end");
     }
     settle_shards();
-    // The leader may have written an entry of its own just now (sessions end).
+    // The leader may just have appended an entry of its own, such as a session expiry.
     for (int look = 0; look < 20 && !world_.is_level(); ++look) {
       world_.run_for(Duration::milliseconds(50));
       settle_shards();
@@ -197,7 +197,7 @@ class Run {
     }
   }
 
-  // Copies are moved and made good a few at a time.
+  // Replicas are moved and re-replicated only a few at a time.
   void settle_shards() {
     constexpr Duration kLook = Duration::milliseconds(250);
     constexpr Duration kLimit = Duration::seconds(120);
@@ -249,7 +249,7 @@ class Run {
     return sum;
   }
 
-  // What the nodes' routers counted in the lives that they have now.
+  // Turns the routers' counters since their last restart into marks.
   void mark_counters(RunResult& result) {
     for (const std::string& name : world_.names()) {
       if (node::Node* node = world_.machine(name).node();

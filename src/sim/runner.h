@@ -1,4 +1,4 @@
-// Runs one scenario with one seed and says what came of it.
+// Runs one scenario with one seed and reports the result.
 #pragma once
 
 #include "base/planted_bug.h"
@@ -20,7 +20,7 @@ struct RunOptions {
   // Seeds other than 1 also jitter the times of the schedule by up to half, and add late packets.
   bool jitter = false;
   base::PlantedBug bug = base::PlantedBug::none;
-  // Null: the scenario's, else that of a planted bug, else Raft.
+  // Null: the scenario's engine, else the planted bug's engine, else Raft.
   const protocol::EngineProbe* engine = nullptr;
   // When set: one line for every event (World::trace).
   std::function<void(const std::string&)> trace = {};
@@ -29,16 +29,16 @@ struct RunOptions {
 };
 
 struct RunResult {
-  std::string violation;  // empty: everything held
+  std::string violation;  // empty if the run passed
   std::uint64_t trace_hash = 0;
   std::uint64_t steps = 0;
   std::uint64_t operations_ok = 0;
   std::uint64_t elections = 0;
   double simulated_seconds = 0;
   std::map<std::string, std::uint64_t> marks;
-  std::string drawn;                       // the scenario that a swarm seed stands for
-  std::string log;                         // what the nodes logged, when the run failed
-  std::optional<lab::Record> record = {};  // without its command
+  std::string drawn;                       // the scenario generated from a swarm seed
+  std::string log;                         // the nodes' logs, if the run failed
+  std::optional<lab::Record> record = {};  // `command` is not filled in
 };
 
 [[nodiscard]] const protocol::EngineProbe& engine_of(const Scenario& scenario,

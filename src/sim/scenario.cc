@@ -15,7 +15,7 @@ namespace {
 using base::Duration;
 using Words = std::vector<std::string>;
 
-// Times are in ms, and counted in ns.
+// Times are given in ms and must not overflow in ns.
 constexpr std::int64_t kNumberMax = 1'000'000'000'000;
 
 Words split(std::string_view text, char separator) {
@@ -57,7 +57,7 @@ bool names_a_kind(const Step& step) {
          });
 }
 
-// By the first word of a fault, or a kind of random faults.
+// `fault` is the first word of a fault, or a random fault kind.
 void note_need(const std::string& fault, protocol::Capabilities& needs) {
   needs.transfer = needs.transfer || fault == "transfer";
   needs.membership = needs.membership || fault == "member" || fault == "wipe";
@@ -152,7 +152,7 @@ class Parser {
     });
   }
 
-  // repeat NAME FROM TO, or each NAME,… VALUE,… …; the lines of its body; end.
+  // `repeat NAME FROM TO` or `each NAME,… VALUE,… …`, followed by the body and `end`.
   bool take_repeated(const Words& words) {
     if (words[0] == "repeat" || words[0] == "each") {
       if (repeat_) {
@@ -231,7 +231,7 @@ class Parser {
     if (key == "topologies") {
       return take_topologies(words);
     }
-    if (key == "planted" || key == "mutant") {  // the second in files of the first release
+    if (key == "planted" || key == "mutant") {  // "mutant": the first release's spelling
       return take_bug(words);
     }
     return take_name(words);
@@ -271,7 +271,7 @@ class Parser {
     return true;
   }
 
-  // NAME=VALUE …, from the word `first` on.
+  // Parses NAME=VALUE pairs, starting at word `first`.
   static std::optional<Parameters> parameters_of(const Words& words, std::size_t first) {
     Parameters parameters;
     for (std::size_t i = first; i < words.size(); ++i) {
@@ -418,7 +418,7 @@ class Parser {
     return true;
   }
 
-  // A refusal for some other reason is a fault of its own: the reason is never left out.
+  // The reason is mandatory, so that a refusal for another reason still fails the run.
   bool take_refusal(const Words& words) {
     if (words.size() < 3) {
       return false;

@@ -1,4 +1,5 @@
-// Scenario files on arbitrary bytes: an error, or a scenario whose faults and steps can be listed.
+// Fuzzes the scenario parser: any input gives an error or a scenario with well-formed faults and
+// steps.
 #include "base/assert.h"
 #include "sim/scenario.h"
 

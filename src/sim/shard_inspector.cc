@@ -15,7 +15,7 @@
 namespace ostraka::sim {
 namespace {
 
-// The record of an abort stays until its transaction's deadline, which a wrong clock may have set.
+// An abort record stays until its transaction's deadline, which a wrong clock may put far ahead.
 bool has_only_far_aborts(const kv::UnresolvedTxns& left, base::Instant now) {
   const std::int64_t far_ms = sim_ports::SimClock().wall(now).as_milliseconds() + 600'000;
   return left.expired_locks.empty() && left.prepared.empty() && left.committed.empty() &&
@@ -37,7 +37,7 @@ std::optional<ShardOwnershipChecker::ReplicaRange> ShardInspector::replica_at(
     return std::nullopt;
   }
   const kv::StateMachine& state = copy->state_machine();
-  const bool serves =  // one that is being merged answers nobody
+  const bool serves =  // a shard that is frozen for a merge serves nothing
       !state.freeze().has_value() && protocol->lease_covers(clocks(piece.node)) &&
       copy->applied() >= protocol->status().commit;
   return ShardOwnershipChecker::ReplicaRange{piece.node, piece.shard, &*state.bounds(), serves};
@@ -80,7 +80,7 @@ void ShardInspector::mark_primary_backup(const Observer::DataShardReplica& moved
   }
 }
 
-// Voters are exchanged in one step: there are never fewer or more than there shall be.
+// Voters are swapped in one step, so their number always equals the replication factor.
 std::size_t ShardInspector::replicas_of(model::KeyspaceId keyspace, std::size_t otherwise) {
   for (const auto& [database, replicas] : replicas_) {
     auto& known = keyspaces_[database];
@@ -173,7 +173,7 @@ std::string ShardInspector::transaction_leftovers() {
     }
     for (const model::ShardId shard : node->store()->shards()) {
       if (shard != model::kMetaShard && !watch_.held().contains(shard)) {
-        continue;  // its neighbour has taken all of it, and the copy is only not deleted yet
+        continue;  // merged into its neighbour; the replica awaits deletion
       }
       const kv::UnresolvedTxns left = unresolved_txns(name, shard);
       if (left.has_unresolved && !has_only_far_aborts(left, world_.now())) {

@@ -1,5 +1,5 @@
-// The shards of keyspaces in a simulated cluster, as their replicas have them: who holds what, who
-// leads what, and whether all is as it has to be when nothing more happens.
+// Inspects the data shards of a simulated cluster through their replicas: key ranges, leaders, and
+// whether the cluster has converged.
 //
 // Threads: one. Ownership: the world outlives it.
 #pragma once
@@ -30,39 +30,40 @@ class ShardInspector {
  public:
   explicit ShardInspector(World& world) : world_(world) {}
 
-  // After an event in which something happened in this one. The first violation, or nothing.
+  // Checks a replica after an event that changed it. Returns the first violation, if any.
   [[nodiscard]] std::optional<std::string> inspect(const Observer::DataShardReplica& moved,
                                                    const Observer::Clocks& clocks);
-  // What is not as it has to be, in a few words; empty: nothing. Each has its copies, nobody else
-  // has one, and every key is held; at rest all copies agree as well.
+  // Describes what has not converged; empty if every shard has exactly its replicas and every key
+  // has an owner. With `at_rest`, all replicas must also agree.
   [[nodiscard]] std::string unsettled(bool at_rest);
 
-  // Of each shard every copy, on a line of its own.
+  // Lists every replica of every shard, one per line.
   [[nodiscard]] std::string cluster_info();
-  // All that transactions have in this copy, overdue or not; nothing when there is no such copy.
+  // All unresolved transactions in this replica, overdue or not; empty if the replica does not
+  // exist.
   [[nodiscard]] kv::UnresolvedTxns unresolved_txns(const std::string& node, model::ShardId shard);
-  // What they have left in some replica, of the home shard too; empty: nothing.
+  // Describes leftover transaction state in any replica, including the meta shard; empty if none.
   [[nodiscard]] std::string transaction_leftovers();
 
-  // By the number that clients select; none while no node knows it.
+  // Looks up a database number; nullopt while no node knows it.
   [[nodiscard]] std::optional<model::KeyspaceId> keyspace(std::uint32_t database);
-  // `at`: a key, of slots a number. Zero: there is none.
+  // `at` is a key, or a slot number with slot partitioning. Zero if there is no such shard.
   [[nodiscard]] model::ShardId shard_at(std::uint32_t database, const std::string& at);
   [[nodiscard]] std::vector<model::ShardId> shards_of(std::uint32_t database);
-  // Databases 0 to 15 are in the order of `range`.
+  // Databases 0 to 15 are ordered like `range`.
   [[nodiscard]] model::Partition partition_of(std::uint32_t database);
-  // Whether one of its shards has a copy that does not vote yet, or is changing its voters.
+  // Whether one of the database's shards has a learner or is changing its voters.
   [[nodiscard]] bool is_moving(std::uint32_t database);
-  // Empty when nobody leads it.
+  // Empty if the shard has no leader.
   [[nodiscard]] std::string leader(model::ShardId shard);
-  // Of the database's first shard, by the newest appointment that any node knows: the primary for
-  // place 0, then the backups in their order. Empty when there is none.
+  // A replica of the database's first shard, by the newest primary-backup configuration on any
+  // node. Position 0 is the primary; the backups follow in order. Empty if there is none.
   [[nodiscard]] std::string configured_replica(std::uint32_t database, std::size_t place);
 
-  // How many copies its shards are to have.
+  // Sets the expected replication factor of the database's shards.
   void expect(std::uint32_t database, std::uint32_t replicas) { replicas_[database] = replicas; }
-  // An operator changes replication factors and members: the number of voters is no invariant, and
-  // expect() has to be told again when the changes are over.
+  // Suspends the check of the voter count while an operator changes replication factors and
+  // members. Call expect() again when the changes are over.
   void allow_voter_changes() {
     are_voters_fixed_ = false;
     replicas_.clear();
@@ -73,12 +74,12 @@ class ShardInspector {
  private:
   [[nodiscard]] replica::Replica* replica(const std::string& node, model::ShardId shard);
   [[nodiscard]] static replica::Replica* replica(Machine& machine, model::ShardId shard);
-  // As it is now; nothing when it does not run or holds no keys yet.
+  // The replica's current range; nullopt if it is not running or owns no keys yet.
   [[nodiscard]] std::optional<ShardOwnershipChecker::ReplicaRange> replica_at(
       const Observer::DataShardReplica& piece, const Observer::Clocks& clocks);
   [[nodiscard]] std::string unsettled(model::ShardId shard, std::uint32_t replicas, bool at_rest);
   void mark_primary_backup(const Observer::DataShardReplica& moved, const Observer::Clocks& clocks);
-  // Each copy on a line of its own.
+  // Lists the shard's replicas, one per line.
   [[nodiscard]] std::string cluster_info_of(model::ShardId shard);
   [[nodiscard]] std::size_t replicas_of(model::KeyspaceId keyspace, std::size_t otherwise);
 

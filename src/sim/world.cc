@@ -20,7 +20,7 @@ model::NodeId id_of_name(const std::vector<std::string>& names, const std::strin
   return model::NodeId{static_cast<std::uint32_t>(found - names.begin() + 1)};
 }
 
-// The body of a request to make it.
+// The request body that creates the keyspace.
 std::string definition_of(const KeyspaceSpec& spec) {
   std::string text = R"({"name":")" + spec.name + R"(","database":)" +
                      std::to_string(spec.database) +
@@ -121,7 +121,7 @@ void World::create_keyspaces(const std::vector<KeyspaceSpec>& specs) {
     admin_operator().insist("keyspace/create", definition_of(spec),
                             [this, &there, name = spec.name](const Operator::Answer& answer) {
                               ++there;
-                              // The answer to the first try may have been lost.
+                              // 409: the reply to an earlier attempt may have been lost.
                               if (answer.status != 200 && answer.status != 409) {
                                 fail("keyspace " + name + " is refused: " + answer.body);
                               }
@@ -143,7 +143,7 @@ World::~World() {
 
 void World::run_for(Duration span) {
   const base::Instant until = scheduler_.now() + span;
-  // A violation ends the run; small slices keep the rest of the run short.
+  // Small slices let the run stop soon after a violation.
   while (!violation_ && scheduler_.now() < until) {
     scheduler_.run_until(std::min(until, scheduler_.now() + Duration::milliseconds(10)));
   }
@@ -270,8 +270,7 @@ void World::start(const std::string& name) {
   }
 }
 
-// After a failed sync or write, or without room to start: the operator's supervisor starts it
-// again.
+// Acts as the process supervisor after a failed sync or write, or a start without disk space.
 void World::start_later(const std::string& name) {
   scheduler_.schedule(scheduler_.now() + Duration::milliseconds(500), sim_ports::OwnerId{},
                       [this, name] { start(name); });
@@ -416,7 +415,7 @@ void World::end_faults() {
       scheduler_.pause(target.owner(), scheduler_.now());
     }
   }
-  // The others may refuse the first release by now: whoever still has it would never catch up.
+  // The cluster may reject the first release by now, so a node that runs it would never catch up.
   for (const std::string& name : std::exchange(first_release_, {})) {
     crash(name, CrashKind::process);
     start(name);
@@ -436,13 +435,13 @@ void World::fail(std::string what) {
 }
 
 void World::on_fatal(const std::string& who, const base::Error& reason) {
-  // It is being called by the process itself: end it in an event of the world.
+  // The process itself is the caller, so kill it in a separate world event.
   const sim_ports::OwnerId life = machine(who).owner();
   scheduler_.schedule(scheduler_.now(), sim_ports::OwnerId{}, [this, who, reason, life] {
     if (machine(who).owner() != life || machine(who).disk().is_dead()) {
-      return;  // another life, or about to lose power
+      return;  // already restarted, or about to lose power
     }
-    // A node that joins needs room and a leader, and its supervisor starts it again.
+    // A join needs disk space and a leader; the supervisor restarts the node if either is missing.
     const bool cannot_join =
         machine(who).node()->store() == nullptr &&
         (reason.code == base::ErrorCode::disk_full || reason.context.contains("given up after"));
@@ -459,7 +458,7 @@ void World::on_fatal(const std::string& who, const base::Error& reason) {
   });
 }
 
-// While the run goes on: what differs now may be equal again at the quiet end.
+// Compares during the run, because a divergence may be overwritten before the quiet period.
 void World::ask_for_hashes() {
   constexpr Duration kLook = Duration::milliseconds(50);
   if (const std::string leading = leader(); !leading.empty()) {

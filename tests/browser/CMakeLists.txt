@@ -1,5 +1,5 @@
-# The viewer of the laboratory: its logic by node, its pages in Chromium. What is missing is told as
-# "skipped: reason"; scripts/install-deps --test brings it.
+# Tests of the laboratory's viewer: its logic in Node.js and its pages in Chromium. A missing tool
+# is reported as "skipped: reason"; scripts/install-deps --test installs it.
 if(BUILD_TESTING)
   foreach(part logic story modules)
     add_test(NAME viewer.${part} COMMAND sh run.sh ${part}_test.mjs

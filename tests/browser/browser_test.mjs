@@ -1,4 +1,4 @@
-// The viewer in a real browser: node browser_test.mjs [NAME]. Without a name all are run.
+// Tests the viewer in a real browser: node browser_test.mjs [NAME]. Without a name, runs all tests.
 import assert from "node:assert/strict";
 import {execFileSync} from "node:child_process";
 import {readFileSync, writeFileSync} from "node:fs";
@@ -14,7 +14,7 @@ import {checkStop, TOLD} from "./told.mjs";
 const ONE = "protocol=basic_paxos&scenario=one_proposer&seed=1";
 const GENERALS = "protocol=two_generals&scenario=no_capture&seed=1";
 
-// The picture as text, with nothing under the mouse.
+// The diagram as text, with no element hovered.
 async function picture(page) {
   await page.mouse.move(2, 2);
   const text = await page.locator("svg.dg").evaluate((it) => it.outerHTML);
@@ -181,7 +181,7 @@ const tests = {
     assert.equal(await page.locator(".dg-cut rect").count(), 1);
   },
 
-  // The list beside the diagram offers the same menus to those who use no mouse.
+  // The list beside the diagram offers the same menus to keyboard users.
   async keyboard(world) {
     const page = await world.run(GENERALS);
     await page.keyboard.press("Home");
@@ -249,7 +249,7 @@ const tests = {
       assert.ok(await page.locator("#protocol option").count() > 1, "one can go on from here");
       await page.context().close();
     }
-    // The browser itself reports answers of 400; nothing else may be there.
+    // The browser logs each status 400 response; any other message is an error.
     world.complaints = world.complaints.filter((text) => !text.includes("status of 400"));
   },
 
@@ -285,7 +285,7 @@ const tests = {
     await page.locator("#embedded-title", {hasText: "run.json"}).waitFor();
     await toNextRun(page, () => page.getByRole("button", {name: "Run it here"}).click());
     assert.match(page.url(), /scenario=duel_back_off/);
-    // Of a protocol that is not one of the laboratory's, with texts that are not meant well.
+    // A run of an unknown protocol, with malicious strings.
     const evil = '<img src=x onerror="window.evil=1"></script><script>window.evil=1</script>';
     const run = JSON.parse(readFileSync(path, "utf8"));
     Object.assign(run, {protocol: "sim", title: evil, scenario_title: evil, steps: [], plots: [
@@ -363,7 +363,7 @@ const tests = {
     assert.equal(await verdictOf(page, "safety"), "violated", "what is there stays");
   },
 
-  // The longest run that there can be: only what is near the visible part is in the document.
+  // In the longest possible run, only the part near the viewport is in the DOM.
   async long(world) {
     const path = join(world.folder, "long.json");
     execFileSync(ostraka(), ["sim", "--scenario", "storm", "--seed", "3", "--trace", path, "--from",
@@ -462,7 +462,7 @@ const tests = {
     await page.locator("#tour").waitFor({state: "hidden"});
   },
 
-  // On a phone everything can be reached without scrolling sideways, but for the picture itself.
+  // On a phone, only the diagram needs horizontal scrolling.
   async narrow(world) {
     for (const query of ["", ONE, "protocol=two_generals&scenario=last_messenger&tour=1",
       "protocol=gossip"]) {
@@ -485,7 +485,7 @@ const tests = {
     }
   },
 
-  // Reduced motion: the cursor rests on moments, it never glides between them.
+  // With reduced motion, the cursor jumps between events instead of gliding.
   async motion(world) {
     const page = await world.run(ONE, {reducedMotion: "reduce"});
     const run = await world.get(`api/run?${ONE}`);
@@ -515,7 +515,7 @@ const tests = {
   async overlaps_large(world) { await noTextsOverlap(world, 1100, true); },
 };
 
-// No two texts of a picture lie over each other, in any scenario.
+// No two labels of a diagram overlap, in any scenario.
 async function noTextsOverlap(world, width, isLarge) {
   const {protocols} = await world.get("api/protocols");
   const page = await world.page();

@@ -1,5 +1,5 @@
-// What the browser tests share: the program that serves, Chromium, and a page that collects what it
-// complains about. A test that cannot run ends with 77 after "skipped: reason".
+// Shared by the browser tests: the server, Chromium, and a page that collects its errors. A test
+// that cannot run prints "skipped: reason" and exits with 77.
 import {spawn} from "node:child_process";
 import {existsSync, mkdtempSync, rmSync} from "node:fs";
 import {tmpdir} from "node:os";
@@ -73,7 +73,7 @@ export class World {
     rmSync(this.folder, {recursive: true});
   }
 
-  // A page of its own window; every console error and every exception in it fails the test.
+  // A page in its own window. Any console error or exception fails the test.
   async page(options = {}) {
     const context = await this.browser.newContext({
       viewport: {width: 1280, height: 720}, ...options});
@@ -105,8 +105,8 @@ export async function verdictOf(page, property) {
   return page.locator(`[data-property="${property}"] .word`).textContent();
 }
 
-// Begins to play with `play` and returns when a message is on its way. Slowly until then: fast, a
-// busy machine may draw no picture with one.
+// Starts playback with `play` and returns when a message is in flight. Plays slowly until then,
+// because a busy machine may otherwise draw no frame with a message.
 export async function playUntilAMessageFlies(page, play) {
   await page.locator("#speed").selectOption("0.25");
   await play();
@@ -114,7 +114,7 @@ export async function playUntilAMessageFlies(page, play) {
   await page.locator("#speed").selectOption("8");
 }
 
-// Does what leads to another address and another run, and waits for it.
+// Performs an action that navigates to another run, and waits for that run.
 export async function toNextRun(page, act) {
   const before = await page.evaluate(() => {
     const picture = document.querySelector("svg.dg");
@@ -126,7 +126,7 @@ export async function toNextRun(page, act) {
     document.querySelector("svg.dg") && !document.querySelector("svg.dg").dataset.before, before);
 }
 
-// A point of the diagram, in pixels of the picture, brought into view: for the mouse.
+// Scrolls a point in diagram pixels into view and returns its position for the mouse.
 export async function pointIn(page, x, y) {
   return page.evaluate(([atX, atY]) => {
     const stage = document.getElementById("stage");

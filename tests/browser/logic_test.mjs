@@ -22,7 +22,7 @@ function message(id, from, to, sent, ends, more = {}) {
   return {id, from, to, kind: "ask", text: "ask(n=1)", sent, ends, fate: "delivered", ...more};
 }
 
-// Two processes; b crashes and comes back; a partition; one message is lost, one open at the end.
+// Two processes, a crash and restart of b, a partition, one lost message and one still in flight.
 function sample(more = {}) {
   return readRun({
     format: "ostraka-lab-run", version: 1, protocol: "p", scenario: "s", seed: 7, set: {x: "1"},
@@ -165,7 +165,7 @@ test("messages end where they are lost or where the run ends", () => {
   assert.equal(layout.cuts[0].between.length, 1);
 });
 
-// Texts of one line of life follow each other; those of messages avoid them and each other.
+// Labels on a lifeline are stacked; message labels avoid them and each other.
 test("no text lies over another", () => {
   const events = [];
   const messages = [];

@@ -1,5 +1,5 @@
-// The viewer's files keep to what src/lab/web/assets.cc relies on when it makes one module of them,
-// and the list of browser tests in CMakeLists.txt is whole.
+// Checks that the viewer's files follow the rules that src/lab/web/assets.cc needs to concatenate
+// them, and that CMakeLists.txt lists every browser test.
 import assert from "node:assert/strict";
 import {readdirSync, readFileSync} from "node:fs";
 import test from "node:test";

@@ -1,4 +1,4 @@
-// A web server that knows nothing but files, for sites that the laboratory writes.
+// A static file server for sites that the laboratory exports.
 import {readFile} from "node:fs/promises";
 import {createServer} from "node:http";
 import {extname, join} from "node:path";
@@ -6,7 +6,7 @@ import {extname, join} from "node:path";
 const TYPES = {".html": "text/html", ".js": "text/javascript", ".css": "text/css",
   ".svg": "image/svg+xml"};
 
-// Hands out `folder` on a free port of loopback: {url, stop()}.
+// Serves `folder` on a free loopback port: {url, stop()}.
 export async function publish(folder) {
   const server = createServer((request, response) => {
     const path = new URL(request.url, "http://127.0.0.1").pathname.replace(/\/$/, "/index.html");

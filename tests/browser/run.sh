@@ -1,6 +1,6 @@
 #!/bin/sh
-# A test written in JavaScript: run.sh FILE [ARGUMENT]. Ends with 77 after "skipped: reason" when
-# there is no node.
+# Runs a JavaScript test: run.sh FILE [ARGUMENT]. Without Node.js, prints "skipped: reason" and
+# exits with 77.
 cd "$(dirname "$0")" || exit 1
 if ! command -v node >/dev/null; then
   echo "skipped: node is not installed (scripts/install-deps --test)"

@@ -1,10 +1,10 @@
-// Runs of the simulator, as the viewer gets and shows them.
+// Tests how the viewer loads and shows simulator runs.
 import assert from "node:assert/strict";
 import {spawnSync} from "node:child_process";
 import {join} from "node:path";
 import {ostraka, verdictOf} from "./harness.mjs";
 
-// A run of the simulator in which a planted bug is found, as the file that --trace writes.
+// Writes the --trace file of a simulator run that catches a planted bug.
 export function simulate(folder, ending) {
   const path = join(folder, "sim." + ending);
   const ended = spawnSync(ostraka(), ["sim", "--scenario", "raft_old_term_commit", "--plant",
@@ -38,7 +38,7 @@ export async function showsViolation(page) {
   assert.ok(Number(await page.locator("#cursor").inputValue()) > before);
 }
 
-// A file let fall on the page, as a person does with the mouse.
+// Drags and drops a file onto the page.
 export async function letFall(page, name, text) {
   const files = await page.evaluateHandle(([fileName, content]) => {
     const transfer = new DataTransfer();

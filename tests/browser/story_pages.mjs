@@ -1,4 +1,4 @@
-// How pages tell a run: where it opens, what folds, logs, pictures, and a site of files.
+// Tests how pages present a run: the opening position, folds, logs, pictures and static sites.
 import assert from "node:assert/strict";
 import {execFileSync} from "node:child_process";
 import {join} from "node:path";
@@ -7,7 +7,7 @@ import {publish} from "./published.mjs";
 
 const CRASH = "protocol=raft&scenario=leader_crash";
 
-// Between the heads and the lower edge of the stage.
+// Whether the element is between the process headers and the bottom of the stage.
 const isInSight = (locator) => locator.evaluate((it) => {
   const {top, bottom} = it.getBoundingClientRect();
   return top >= document.getElementById("heads").getBoundingClientRect().bottom &&

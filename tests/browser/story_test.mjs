@@ -1,4 +1,5 @@
-// What the viewer makes of a run's story, without a browser: folds, the opening, logs, a site.
+// Tests the viewer's presentation logic without a browser: folds, the opening position, logs and
+// sites.
 import assert from "node:assert/strict";
 import test from "node:test";
 import {foldsOf, foldText} from "../../web/lab/folds.js";
@@ -19,7 +20,7 @@ function runOf(events, more = {}) {
       .map((event, i) => ({id: i + 1, process: "a", ...event}))});
 }
 
-// Ten heartbeats from a to b, beat.N sent at N * 100 ms and 10 ms on its way.
+// Ten heartbeats from a to b; beat.N is sent at N * 100 ms and takes 10 ms.
 function beating({events = [], received = {}, ...more} = {}) {
   const messages = Array.from({length: 10}, (_, i) => ({id: `beat.${i + 1}`, from: "a", to: "b",
     sent: (i + 1) * 100 * MS, ends: ((i + 1) * 100 + 10) * MS, fate: "delivered", routine: true,

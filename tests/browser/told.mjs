@@ -1,5 +1,5 @@
-// What each stop of the tour shows: verdicts of the run itself, and of the changes that its text
-// proposes.
+// The expected verdicts at each tour stop, for the run itself and for the changes that its text
+// suggests.
 import assert from "node:assert/strict";
 import {verdictOf} from "./harness.mjs";
 

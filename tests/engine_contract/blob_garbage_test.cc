@@ -1,5 +1,5 @@
-// Large values that were overwritten give their space back, also when a file of theirs holds some
-// that were not.
+// The space of overwritten large values is reclaimed, even if their blob file also holds live
+// values.
 #include "engine_rig.h"
 #include "engine_rocksdb/engine_rocksdb.h"
 #include "engine_rocksdb/internal/db_options.h"
@@ -44,7 +44,7 @@ class BlobGarbageTest : public testing::Test {
     ASSERT_TRUE(flushed);
     env_.settle();
   }
-  // Bytes and number of the files of a kind, when no merge is under way.
+  // The total size and number of the files of a kind, once compaction is idle.
   std::pair<std::uint64_t, int> files(const std::string& kind) {
     env_.settle();
     std::vector<rocksdb::Env::FileAttributes> all;
@@ -82,7 +82,8 @@ TEST_F(BlobGarbageTest, TakesNoMoreThanAboutTheData) {
     executor_.advance(options_.idle_interval);
     ASSERT_LE(files(".sst").second, engine_rocksdb::kLevel0FilesSmall) << "round " << round;
   }
-  // Written: 80 MiB. Alive: 11. Ignored: 16, and what comes until the next merge.
+  // Written: 80 MiB. Live: 11 MiB. Tolerated garbage: 16 MiB, plus writes since the last
+  // compaction.
   EXPECT_GT(files(".blob").first, std::uint64_t{11} << 20);
   EXPECT_LT(files(".blob").first, std::uint64_t{56} << 20);
   EXPECT_GE(engine_->stats().disk_bytes, std::uint64_t{11} << 20);

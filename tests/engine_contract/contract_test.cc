@@ -1,4 +1,4 @@
-// What port/engine.h promises, on every engine.
+// Tests the contract of port/engine.h on every storage engine.
 #include "engine_rig.h"
 
 #include <gtest/gtest.h>

@@ -207,7 +207,7 @@ DiskError CrashDisk::rename(const std::string& from, const std::string& to) {
   return DiskError::none;
 }
 
-// With all that is in it, at once. The old name stays as that of an empty folder.
+// Atomic, including the contents. The old name remains as an empty folder.
 DiskError CrashDisk::rename_folder(const std::string& from, const std::string& to) {
   NameChange change;
   for (const auto& [name, inode] : names_) {

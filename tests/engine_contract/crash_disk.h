@@ -1,9 +1,9 @@
-// A disk in memory that loses what was not synced when its power is cut.
+// An in-memory disk that loses unsynced data on power loss.
 //
-// File contents become durable by sync, names by syncing their folder. Folders are durable when
-// made. At a power cut a random part of what was not synced survives anyway: some leading bytes of
-// an unsynced tail, some of the oldest unsynced name changes. One model for both engines: see
-// rocks_disk.h and port_disk.h. Thread-safe.
+// A file's contents become durable when it is synced, and its name when its folder is synced.
+// Folders are durable once created. A random part of the unsynced state survives a power loss: a
+// prefix of each unsynced tail, and the oldest unsynced name changes. Both engines use this model,
+// through rocks_disk.h and port_disk.h. Thread-safe.
 #pragma once
 
 #include "base/prng.h"
@@ -25,21 +25,21 @@ enum class DiskError : std::uint8_t { none, not_found, exists, io, no_space };
 struct Inode {
   std::string data;
   std::string durable;
-  std::optional<std::string> at_cut;  // the data when the power went
+  std::optional<std::string> at_cut;  // the data at the power loss
 };
 using InodePtr = std::shared_ptr<Inode>;
 
 class CrashDisk {
  public:
-  // Mutating operations so far: a power cut names one of them.
+  // The number of mutating operations so far. cut_power_at() refers to this count.
   [[nodiscard]] std::uint64_t events() const;
-  // The power goes just before the event with this number: the process, which is about to be gone,
-  // sees nothing of it, but nothing that it does from there on reaches the disk. Zero = never.
+  // Loses power just before this event; zero = never. The process does not notice, but none of its
+  // later operations reach the disk.
   void cut_power_at(std::uint64_t event);
   [[nodiscard]] bool power_is_off() const;
   // Every write and sync of a file fails with this until it is set to none.
   void set_write_fault(DiskError fault);
-  // After a power cut, or instead of one: only what is durable is left, and the power is back.
+  // Restores power and keeps only the durable state. Implies a power loss if none has occurred.
   void restart(base::Prng& prng);
 
   DiskError open(const std::string& path, InodePtr& inode);
@@ -59,13 +59,13 @@ class CrashDisk {
   [[nodiscard]] bool is_directory(const std::string& path);
   [[nodiscard]] bool exists(const std::string& path);
   [[nodiscard]] std::vector<std::string> list(const std::string& folder);
-  // False when it is held. Restarting drops all locks.
+  // Returns false if the lock is held. restart() drops all locks.
   bool lock(const std::string& path);
   void unlock(const std::string& path);
 
  private:
   using Names = std::map<std::string, InodePtr>;
-  // One atomic change of names: null inode = the name goes.
+  // One atomic change of names. A null inode removes the name.
   struct NameChange {
     std::vector<std::pair<std::string, InodePtr>> names;
   };

@@ -1,5 +1,5 @@
-// The power is cut at file events one after the other; after each cut the engine holds exactly the
-// state of some completed flush or ingest, never an earlier one than the last that was reported.
+// Loses power at successive file events. After each loss the engine must hold exactly the state of
+// a completed flush or ingest, no older than the last that it reported.
 #include "base/testing/seeds_test.h"
 #include "engine_rig.h"
 #include "script.h"
@@ -46,7 +46,7 @@ class EngineCrash : public testing::TestWithParam<EngineKind> {
       return;
     }
     ASSERT_TRUE(std::ranges::find(script->possible(), found) != script->possible().end());
-    // It goes on from there, and the next crash finds the next checkpoint.
+    // The engine continues from that state, and the next crash finds the next checkpoint.
     script->restarted(found);
     for (int i = 0; i < 10; ++i) {
       ASSERT_TRUE(script->step());
@@ -61,8 +61,8 @@ TEST_P(EngineCrash, LeavesTheStateOfACompletedFlush) {
   const std::uint64_t seed = 42;
   const std::uint64_t events = events_of(seed);
   ASSERT_GT(events, 50U);
-  // RocksDB takes many events and milliseconds for each cut, so that every third must do; the other
-  // test draws from all of them.
+  // RocksDB has many events and each crash takes milliseconds, so only every third event is tested.
+  // The other test samples all events.
   const std::uint64_t stride =
       GetParam() == EngineKind::memory ? 1 : 9 / base::testing::seeds_tried(3, 3);
   for (std::uint64_t event = 1; event <= events; event += stride) {

@@ -1,4 +1,4 @@
-// The checksum of large values: the same by instruction and by RocksDB's table.
+// The hardware CRC32C for large values equals RocksDB's table-based result.
 #include "engine_rocksdb/integrity/crc32c.h"
 
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-// Damaged files: what goes on, what is told, and how the engine is made whole again.
+// Corrupt files: what keeps working, what is reported, and how the engine is repaired.
 #include "engine_rig.h"
 #include "engine_rocksdb/engine_rocksdb.h"
 #include "engine_rocksdb/internal/db_options.h"
@@ -44,7 +44,7 @@ class DamageTest : public testing::Test {
     executor_.run();
     ASSERT_TRUE(outcome.has_value()) << outcome.error().to_string();
   }
-  // Flips a bit in the data of each table, or file of large values, that there is.
+  // Flips a bit in the data of every table file or blob file.
   void damage(const std::string& kind) {
     const std::string folder = "/data/" + options_.folder + "/";
     int damaged = 0;
@@ -57,7 +57,7 @@ class DamageTest : public testing::Test {
     }
     ASSERT_GT(damaged, 0);
   }
-  // What was read is kept in memory.
+  // Needed because data that was read is cached.
   void reopen() {
     engine_.reset();
     engine_ = open_rocks(*env_, executor_, options_);
@@ -71,7 +71,7 @@ class DamageTest : public testing::Test {
   std::unique_ptr<port::Engine> engine_ = open_rocks(*env_, executor_, options_);
 };
 
-// Each opening met it again: the engine opened itself anew for ever, and nothing could be written.
+// If every open hit the corruption again, the engine would reopen forever and accept no writes.
 TEST_F(DamageTest, MetByAMergeEndsNothingButMerging) {
   for (int i = 0; i < 3; ++i) {
     write("k1", std::string(1000, 'v'));
@@ -82,7 +82,7 @@ TEST_F(DamageTest, MetByAMergeEndsNothingButMerging) {
   reopen();
   executor_.advance(options_.idle_interval);
   write("after", "1");
-  executor_.advance(options_.idle_interval);  // at rest it merges at two files
+  executor_.advance(options_.idle_interval);  // an idle engine compacts at two files
   const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(10);
   while (engine_->stats().damage.empty() && std::chrono::steady_clock::now() < end) {
     executor_.run();
@@ -100,10 +100,10 @@ TEST_F(DamageTest, MetByAMergeEndsNothingButMerging) {
   EXPECT_EQ(lost.error().code, base::ErrorCode::corruption);
 }
 
-// RocksDB does not open with a table whose end is damaged; what the others hold is needed.
+// RocksDB cannot open with a table whose footer is corrupt, but the other tables' data is needed.
 TEST_F(DamageTest, ATableThatCannotBeOpenedIsReported) {
   write("k", "v");
-  flush();  // its table is the first: which one of a common flush is depends on RocksDB's version
+  flush();  // makes its table the first; the order within one flush depends on the version
   const auto batch = engine_->new_batch();
   batch->put(Family::meta, "members", "n1");
   ASSERT_TRUE(engine_->write(*batch).has_value());
@@ -142,7 +142,7 @@ TEST_F(DamageTest, IsFoundByVerifyingAndEndsWithAReplacement) {
   base::Status replaced = base::fail(base::ErrorCode::io_error, "no answer");
   engine_->replace_all(everything(), *exported,
                        [&](const base::Status& status) { replaced = status; });
-  // Checkpoints go on being asked for, and are told why there is none.
+  // Checkpoints are still requested, and fail with the reason.
   while (!replaced.has_value() && executor_.step()) {
     engine_->flush([](const base::Status& status) {
       EXPECT_TRUE(status.has_value() || !status.error().to_string().empty());

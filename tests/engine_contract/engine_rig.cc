@@ -16,7 +16,7 @@
 namespace ostraka::engine_test {
 namespace {
 
-// A data directory on real files: all that the RocksDB engine asks of it.
+// A data directory on real files, with only the operations that the RocksDB engine needs.
 class RealFolder final : public PortDisk {
  public:
   RealFolder(CrashDisk& unused, std::string root) : PortDisk(unused), root_(std::move(root)) {}
@@ -85,7 +85,7 @@ class RocksFilesRig final : public EngineRig {
   base::Result<std::unique_ptr<port::Engine>> open_engine(port::Executor& executor) override {
     return engine_rocksdb::open(*files_, executor, {});
   }
-  // The process ends, the operating system stays.
+  // Only the process dies; the operating system keeps running.
   void lose_power(base::Prng& /*prng*/) override {}
 
  private:

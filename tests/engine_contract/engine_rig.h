@@ -1,4 +1,4 @@
-// An engine under test with its disk and executor, and a model to compare it with.
+// A storage engine under test with its disk and executor, and a reference model.
 #pragma once
 
 #include "base/prng.h"
@@ -26,9 +26,9 @@ inline constexpr std::array<port::Family, port::kFamilyCount> kFamilies = {
 using FamilyModel = std::map<std::string, std::string>;
 using Model = std::array<FamilyModel, port::kFamilyCount>;
 
-// All but rocksdb_files, which uses real files, run on a CrashDisk. rocksdb_quiet does not compact:
-// a compaction whose output holds only range tombstones when a write fails ends in an assertion
-// inside the packaged RocksDB 7.8.3, so write faults are tested without.
+// All kinds run on a CrashDisk except rocksdb_files, which uses real files. rocksdb_quiet disables
+// compaction for the write fault tests: the packaged RocksDB 7.8.3 hits an assertion if a write
+// fails while a compaction's output holds only range tombstones.
 enum class EngineKind : std::uint8_t { memory, rocksdb, rocksdb_quiet, rocksdb_files };
 [[nodiscard]] std::string name_of(EngineKind kind);
 
@@ -43,8 +43,8 @@ class EngineRig {
   [[nodiscard]] StepExecutor& executor() { return *executor_; }
   // Null on real files.
   [[nodiscard]] virtual CrashDisk* disk() = 0;
-  // Drops engine and executor with everything that is pending, then the disk loses what is not
-  // durable, then the engine is opened again.
+  // Destroys the engine and executor with all pending work, discards non-durable data, and reopens
+  // the engine.
   [[nodiscard]] base::Status crash(base::Prng& prng);
   [[nodiscard]] base::Status open();
 
@@ -66,8 +66,7 @@ class EngineRig {
 
 [[nodiscard]] std::unique_ptr<EngineRig> make_rig(EngineKind kind);
 
-// The RocksDB engine alone, in the folder /data of `env`. Null, and the test has failed, when it
-// does not open.
+// Opens a bare RocksDB engine in /data of `env`. On failure, fails the test and returns null.
 [[nodiscard]] std::unique_ptr<port::Engine> open_rocks(rocksdb::Env& env, port::Executor& executor,
                                                        const engine_rocksdb::Options& options);
 

@@ -1,4 +1,4 @@
-// Large values go past the page cache, and come back.
+// Large values bypass the page cache and can be read back.
 #include "engine_rocksdb/internal/environment.h"
 
 #include "base/prng.h"

@@ -1,5 +1,5 @@
-// Write faults that come and go under random operations: nothing is lost but what the engine says
-// it lost, and what it reported durable survives a crash.
+// Intermittent write faults under random operations: the engine loses only what it reports as lost,
+// and what it reported as durable survives a crash.
 #include "engine_rig.h"
 #include "script.h"
 
@@ -34,7 +34,7 @@ class EngineFaultsRandom : public testing::TestWithParam<EngineKind> {
       ASSERT_FALSE(rig->engine().stats().write_stalled);
       const Model found = rig->contents();
       if (rig->engine().stats().epoch == epoch) {
-        // Kept, or the failed operation was done after all.
+        // The state is unchanged, or the failed operation took effect anyway.
         ASSERT_TRUE(found == script.now() || (!done && found == script.possible().back()));
       } else {
         ASSERT_NE(std::ranges::find(script.possible(), found), script.possible().end());

@@ -1,4 +1,4 @@
-// A flush ends when what was written before it is in tables, whatever comes meanwhile.
+// A flush completes once all earlier writes are in tables, regardless of later writes.
 #include "engine_rig.h"
 #include "engine_rocksdb/engine_rocksdb.h"
 #include "engine_rocksdb/internal/db_options.h"
@@ -44,7 +44,7 @@ class Gate final : public rocksdb::FileSystemWrapper {
   std::promise<void> later_may;
 
  private:
-  bool first_ = true;  // of the one thread that flushes
+  bool first_ = true;  // used only by the flush thread
   std::shared_future<void> later_ = later_may.get_future().share();
 };
 
@@ -54,7 +54,7 @@ class FlushTest : public testing::Test {
     options_.write_buffer_bytes = std::uint64_t{1} << 20;
     engine_ = open_rocks(*env_, executor_, options_);
   }
-  // A quarter of a write buffer.
+  // Writes a quarter of a memtable.
   bool write(const std::string& key) {
     const auto batch = engine_->new_batch();
     batch->put(port::Family::data, key, std::string(options_.write_buffer_bytes / 4, 'v'));
@@ -79,7 +79,7 @@ TEST_F(FlushTest, DoesNotWaitForWhatIsWrittenMeanwhile) {
   });
   std::thread pool([&] { executor_.run(); });
   gate_->begun.get_future().wait();
-  // Fills a write buffer, which then waits for the thread that flushes.
+  // Fills a memtable, which then waits for the flush thread.
   for (int i = 0; i < 6; ++i) {
     EXPECT_TRUE(write("meanwhile" + std::to_string(i)));
   }
@@ -88,8 +88,8 @@ TEST_F(FlushTest, DoesNotWaitForWhatIsWrittenMeanwhile) {
   EXPECT_TRUE(flushed.has_value()) << flushed.error().to_string();
 }
 
-// Who holds back writes waits for them: at the pace of what comes in, which is nothing then, they
-// took seconds.
+// Stalled writers wait for the flush. Paced by the incoming write rate, which is then zero, the
+// flush would take seconds.
 TEST_F(FlushTest, IsAsFastAsTheDiskWhenWritesAreHeldBack) {
   const auto& engine = static_cast<engine_rocksdb::RocksEngine&>(*engine_);
   EXPECT_EQ(engine.pace(), engine_rocksdb::kBackgroundRateMin);

@@ -1,8 +1,8 @@
-// Data directories and snapshots that the supported versions of RocksDB wrote are read by each of
-// them: Debian 12 and 13 live in one cluster, and a node may be moved from one to the other.
+// Every supported RocksDB version reads the data directories and snapshots of the others, because
+// Debian 12 and 13 can share a cluster and a node can move between them.
 //
-// testdata/VERSION is what make() leaves with that version. OSTRAKA_GOLDEN=update writes it anew
-// for the version that is linked.
+// testdata/VERSION is the output of make() with that version. OSTRAKA_GOLDEN=update regenerates it
+// for the linked version.
 #include "engine_rig.h"
 #include "engine_rocksdb/internal/engine.h"
 #include "engine_rocksdb/internal/environment.h"
@@ -30,8 +30,8 @@ namespace fs = std::filesystem;
 using port::Family;
 
 constexpr int kRounds = 4;
-constexpr std::size_t kLargeValue = 70'000;       // lies beside the tables
-constexpr std::ptrdiff_t kTablesOfTwoRounds = 6;  // one of each family a round, until they merge
+constexpr std::size_t kLargeValue = 70'000;       // stored in a blob file
+constexpr std::ptrdiff_t kTablesOfTwoRounds = 6;  // one per family and round, until compaction
 
 // What make() writes in a round, and what is there after all of them.
 void write_round(port::WriteBatch& batch, int round) {
@@ -90,7 +90,7 @@ std::ptrdiff_t tables(const Folder& folder) {
   });
 }
 
-// Tables at several levels, tombstones, a file of large values, and an exported snapshot.
+// Creates tables at several levels, tombstones, a blob file and an exported snapshot.
 void make(const Folder& folder) {
   StepExecutor executor;
   const auto engine = folder.open(executor, true);
@@ -101,8 +101,8 @@ void make(const Folder& folder) {
     ASSERT_TRUE(engine->write(*batch).has_value());
     flush(*engine, executor);
     if (round == 1) {
-      // At rest it merges. RocksDB may forget that setting during a flush, and the engine sets it
-      // again after the next write.
+      // An idle engine compacts. RocksDB may lose that setting during a flush, and the engine
+      // restores it after the next write.
       batch->clear();
       batch->put(Family::meta, "meta/a", "1");
       const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(60);
@@ -148,7 +148,7 @@ void keep(const Folder& folder, const fs::path& as) {
     const std::string name = file.path().filename();
     if (name.starts_with("LOG") || name.starts_with("OPTIONS") || name == "LOCK" ||
         name.ends_with(".log") || name.ends_with(".trash")) {
-      fs::remove(file.path());  // of no use here; they name the machine
+      fs::remove(file.path());  // not needed, and they contain the host name
     }
   }
 }
@@ -173,7 +173,7 @@ TEST_P(FormatTest, IsReadAndWrittenOn) {
   auto engine = folder.open(executor, true);
   ASSERT_NE(engine, nullptr);
   EXPECT_EQ(contents(*engine), expected);
-  // Its snapshot, into what this version wrote; and a checkpoint behind what the other one left.
+  // Ingests the other version's snapshot, and adds a checkpoint on top of that version's files.
   const auto extra = engine->new_batch();
   extra->put(Family::meta, "meta/a", "3");
   const base::Status ingested =

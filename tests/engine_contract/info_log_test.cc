@@ -1,4 +1,4 @@
-// RocksDB's messages go to a bounded file, and a full disk costs messages only.
+// RocksDB's messages go to a bounded file, and a full disk loses only messages.
 #include "engine_rocksdb/internal/info_log.h"
 
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-// Snapshots of a shard's ranges: export, and ingest in place of what was there.
+// Snapshots of a shard's ranges: export, and an ingest that replaces the existing data.
 #include "engine_rig.h"
 #include "shards.h"
 
@@ -51,7 +51,7 @@ class EngineIngest : public testing::TestWithParam<EngineKind> {
       batch->put(Family::session, shard + "s", "2");
       batch->put(Family::meta, "meta/" + shard, "2");
     }
-    // So many ingests at once are more than the merges keep up with: then it is busy for a while.
+    // Compaction cannot keep up with this many ingests, so the engine is busy for a while.
     base::Status written = rig_->engine().write(*batch);
     const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(30);
     while (!written.has_value() && written.error().code == base::ErrorCode::busy &&
@@ -114,8 +114,8 @@ TEST_P(EngineIngest, ReplacesOneShardDurablyAndLeavesTheOther) {
   EXPECT_EQ(rig_->contents(), expected);
   EXPECT_EQ(rig_->contents(frozen.get()), before);
 
-  // Without another flush: what the other shard had in memory was written before, so it is
-  // durable too.
+  // No further flush is needed: the other shard's memtable data was written earlier and is durable
+  // too.
   const auto batch = rig_->engine().new_batch();
   batch->put(Family::data, "b-after", "lost");
   ASSERT_TRUE(rig_->engine().write(*batch).has_value());
@@ -220,7 +220,8 @@ TEST_P(EngineIngest, RefusesDamagedTables) {
     const auto& victim = tables[prng.below(tables.size())];
     InodePtr inode;
     ASSERT_EQ(rig_->disk()->open(victim.path, inode), DiskError::none);
-    // In the data, which a checksum must cover; the form of the rest is the engine's own.
+    // Corrupts the data part, which a checksum must cover. The rest of the format is
+    // engine-specific.
     const auto at = prng.below(inode->data.size() / 4);
     inode->data[at] = static_cast<char>(inode->data[at] ^ 0x10);
     EXPECT_FALSE(ingest("a", tables, "3").has_value());

@@ -1,4 +1,4 @@
-// Nobody who asks for leave to write waits for ever, whatever the others ask for.
+// The write rate limiter never starves a request.
 #include "engine_rocksdb/compaction/rate_limit.h"
 #include "engine_rocksdb/internal/db_options.h"
 
@@ -17,8 +17,8 @@ namespace {
 
 using engine_rocksdb::RateLimit;
 
-// Flushes and merges that meet at the limiter, while the pace is changed. RocksDB 7.8.3's own
-// limiter leaves one of them behind within seconds.
+// Flushes and compactions contend for the limiter while its rate changes. RocksDB 7.8.3's own
+// limiter strands a request within seconds.
 TEST(PaceTest, EveryRequestEnds) {
   const auto pace = std::make_shared<RateLimit>(engine_rocksdb::kBackgroundRateMax);
   std::promise<void> ended;
@@ -57,11 +57,11 @@ TEST(PaceTest, KeepsToItsRate) {
   for (std::int64_t asked = 0; asked < kRate / 4; asked += pace.GetSingleBurstBytes()) {
     pace.Request(pace.GetSingleBurstBytes(), rocksdb::Env::IO_HIGH, nullptr);
   }
-  // A quarter of a second, less what may go ahead.
+  // A quarter of a second, minus the burst allowance.
   EXPECT_GE(std::chrono::steady_clock::now() - begin, std::chrono::milliseconds(200));
 }
 
-// Who holds back writes waits for the flush: it does not end what it began at the old pace.
+// Stalled writers wait for the flush, so a request in progress must not finish at the old rate.
 TEST(PaceTest, ARaisedRateIsForThoseWhoWait) {
   RateLimit pace(1024);
   pace.Request(std::int64_t{1} << 20, rocksdb::Env::IO_HIGH, nullptr);

@@ -1,4 +1,4 @@
-// Errors of the disk while the process lives: what is kept, what is told, and how it ends.
+// Disk errors in a running process: what is kept, what is reported, and how the engine recovers.
 #include "engine_rig.h"
 
 #include <gtest/gtest.h>
@@ -123,7 +123,7 @@ TEST_P(EngineFaults, HandlesOfTheEarlierEpochAnswerIoError) {
   batch.reset();
 }
 
-// The disk takes the probe and fails again when the database is opened.
+// The disk passes the probe but fails again when the database is opened.
 TEST_P(EngineFaults, WhileItIsClosedEverythingIsRefused) {
   const auto rig = make_rig(GetParam());
   ASSERT_TRUE(rig->open().has_value());

@@ -1,5 +1,5 @@
-// RocksDB keeps a mark for each removed key until it merges its files. What the engine, and the
-// state machine on it, spend on passing such marks: counted by RocksDB, not timed.
+// RocksDB keeps a tombstone for each deleted key until compaction. These tests bound how many
+// tombstones the engine and the state machine skip, using RocksDB's counters instead of timing.
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
 #include "codec/log/entry.h"
@@ -27,7 +27,7 @@ constexpr model::KeyspaceId kCache = model::KeyspaceId(1);
 constexpr std::int64_t kStartMs = 1'000'000;
 constexpr std::uint64_t kMarks = 30'000;
 
-// Marks that this thread has passed since the last call.
+// Tombstones that this thread has skipped since the last call.
 std::uint64_t take_passed_marks() {
   rocksdb::SetPerfLevel(rocksdb::PerfLevel::kEnableCount);
   return std::exchange(rocksdb::get_perf_context()->internal_delete_skipped_count, 0);
@@ -47,7 +47,7 @@ TEST_F(RemovedKeys, AScanWithGapsMeetsEveryKeyAndNoStepIsLong) {
   for (const bool removes : {false, true}) {
     const auto batch = rig_->engine().new_batch();
     for (std::uint64_t i = 0; i < 12'000; ++i) {
-      // Runs of all lengths around that of a step, and a key right behind another one.
+      // Tombstone runs of lengths around the step size, and two adjacent live keys.
       const bool stays = i == 2500 || i == 3012 || i == 3525 || i == 4549 || i == 5574;
       if (stays) {
         for (const std::string& key : {numbered(i), numbered(i) + '\0'}) {
@@ -139,7 +139,7 @@ class RemovedKeysOfShard : public RemovedKeys, public kv::ApplyListener {
     }
     apply(command.take());
   }
-  // What a leader does ten times a second. Gives the marks that it has passed.
+  // The leader's periodic work, done ten times a second. Returns the tombstones skipped.
   std::uint64_t tick() {
     now_ms_ += 100;
     apply_to_keys(codec::OpCode::touch, 0, 1);
@@ -157,7 +157,7 @@ class RemovedKeysOfShard : public RemovedKeys, public kv::ApplyListener {
   std::unique_ptr<kv::StateMachine> machine_;
 };
 
-// Sessions and rate limiters: every use moves the deadline.
+// Sessions and rate limiters: every use extends the TTL.
 TEST_F(RemovedKeysOfShard, ExpiriesThatWereMovedAreNotPassedAgainAndAgain) {
   apply_to_keys(codec::OpCode::set, 0, 1000);
   for (std::int64_t round = 0; round <= 30; ++round) {
@@ -192,7 +192,7 @@ TEST_F(RemovedKeysOfShard, AKeyThatEndsBeforeAllOthersIsFound) {
   EXPECT_EQ(machine_->expired_keys(), 1U);
 }
 
-// The jobs that are being worked on, of which one hangs.
+// A list of jobs in progress, one of which is stuck.
 TEST_F(RemovedKeysOfShard, ItemsThatLeftTheMiddleOfAListAreNotPassedAgainAndAgain) {
   constexpr std::uint64_t kJobs = 600;
   const auto push = [this](std::uint64_t first, std::uint64_t end) {

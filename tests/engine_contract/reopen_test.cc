@@ -1,5 +1,4 @@
-// What a database left behind or noted while it was opened, when the engine opens one after the
-// other.
+// State and errors that carry over, or must not, when the engine reopens its RocksDB database.
 #include "engine_rig.h"
 #include "engine_rocksdb/engine_rocksdb.h"
 #include "engine_rocksdb/internal/db_options.h"
@@ -50,8 +49,8 @@ class Switch final : public rocksdb::FileSystemWrapper {
   std::atomic<Tables> tables = Tables::written;
 };
 
-// DB::Open says something when it is nearly done: then this waits until a background error was
-// told, as long as there must be one.
+// DB::Open logs a message shortly before it returns. This logger then blocks until an expected
+// background error has been reported.
 class SlowOpening final : public rocksdb::Logger {
  public:
   SlowOpening(StepExecutor& executor, const Switch& tables)
@@ -114,7 +113,7 @@ class ReopenTest : public testing::Test {
   std::unique_ptr<port::Engine> engine_;
 };
 
-// RocksDB tells changes only, and the new database begins without a stall.
+// RocksDB reports only changes, and the new database starts without a write stall.
 TEST_F(ReopenTest, AStallEndsWithItsDatabase) {
   switch_tables(Switch::Tables::held);
   int written = 0;
@@ -135,7 +134,7 @@ TEST_F(ReopenTest, AStallEndsWithItsDatabase) {
   EXPECT_TRUE(write("after", 1).has_value());
 }
 
-// Merges begin before DB::Open has returned.
+// Compactions start before DB::Open returns.
 TEST_F(ReopenTest, AnErrorOfTheOpeningIsHeard) {
   engine_ = open(false, nullptr);
   for (int i = 0; i < engine_rocksdb::kLevel0Files; ++i) {
@@ -145,7 +144,7 @@ TEST_F(ReopenTest, AnErrorOfTheOpeningIsHeard) {
   }
   switch_tables(Switch::Tables::refused);
   engine_ = open(true, std::make_shared<SlowOpening>(executor_, *switch_));
-  // The merge fails at each opening, and the engine opens anew until it does not.
+  // The compaction fails at each open, and the engine reopens until it succeeds.
   for (int i = 0; i < 100 && engine_->epoch() < 3; ++i) {
     executor_.step();
   }
@@ -158,8 +157,8 @@ TEST_F(ReopenTest, AnErrorOfTheOpeningIsHeard) {
   EXPECT_TRUE(flush().has_value());
 }
 
-// A merge takes as much room as all that it merges. On a disk without it the engine opened itself
-// anew again and again, and no checkpoint was made.
+// A compaction needs as much space as its inputs. Without that space, the engine must not reopen in
+// a loop, which would prevent checkpoints.
 TEST_F(ReopenTest, AMergeWithoutRoomWaitsForIt) {
   engine_ = open(false, nullptr);
   for (int i = 0; i < engine_rocksdb::kLevel0Files; ++i) {

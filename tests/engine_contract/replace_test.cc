@@ -1,4 +1,4 @@
-// Everything in an engine is replaced, at one point of time, also when the power goes meanwhile.
+// Replacing an engine's entire contents is atomic, even across a power loss.
 #include "engine_rig.h"
 #include "shards.h"
 
@@ -87,7 +87,7 @@ TEST_P(EngineReplace, IsAllOrNothingWhenThePowerGoes) {
   EXPECT_TRUE(rig_->flush().has_value());
 }
 
-// Piece by piece, everything that there is and nothing twice.
+// Incremental verification covers everything exactly once.
 TEST_P(EngineReplace, VerifiesInChunks) {
   const auto whole = rig_->engine().verify({}, UINT64_MAX);
   ASSERT_TRUE(whole.has_value());

@@ -1,4 +1,4 @@
-// What a load leaves at level 0 is merged when it has gone, and not before.
+// The level 0 files left by a write load are compacted once the engine is idle, and not earlier.
 #include "base/prng.h"
 #include "engine_rig.h"
 #include "engine_rocksdb/engine_rocksdb.h"
@@ -21,7 +21,7 @@ constexpr int kFlushes = 5;
 
 class RestingTest : public testing::Test {
  protected:
-  // `bytes` of the same keys in one flush, so that a file is one more to look at.
+  // Flushes `bytes` of the same keys, so that each file adds to read amplification.
   void load(std::size_t bytes) {
     const auto batch = engine_->new_batch();
     for (int key = 0; key < 8; ++key) {
@@ -34,7 +34,7 @@ class RestingTest : public testing::Test {
     ASSERT_TRUE(flushed);
     env_.settle();
   }
-  // When the merges that are due have ended.
+  // The table count after all due compactions have finished.
   std::size_t tables() {
     env_.settle();
     std::vector<std::string> names;
@@ -70,10 +70,10 @@ TEST_F(RestingTest, FilesOfALoadAreMergedWhenItHasGone) {
   EXPECT_EQ(tables(), 1U + kFlushes);
 }
 
-// A flush of large values leaves a table of a few kilobytes: merging those rewrites the next level
-// for nothing.
+// A flush of large values leaves a table of a few kilobytes. Compacting such tables would rewrite
+// the next level for no gain.
 TEST_F(RestingTest, SmallFilesOfALoadWaitForMore) {
-  constexpr std::size_t kLarge = std::size_t{1} << 20;  // eight values that lie beside the tables
+  constexpr std::size_t kLarge = std::size_t{1} << 20;  // eight values in blob files
   for (int i = 0; i < engine_rocksdb::kLevel0FilesSmall - 1; ++i) {
     load(kLarge);
     executor_.advance(options_.idle_interval);
@@ -100,7 +100,7 @@ TEST_F(RestingTest, ALargeRangeThatWasRemovedIsMergedAwayWithoutAnotherWrite) {
   EXPECT_EQ(tables(), 0U);
 }
 
-// As a node that is drained under load: one merge for all, and none for each.
+// Like a node that is drained under load: one compaction for all ranges, not one per range.
 TEST_F(RestingTest, UnderLoadRangesThatAreRemovedInARowAreMergedAwayTogether) {
   const auto write = [this](port::Family family, char first, int keys) {
     const auto batch = engine_->new_batch();
@@ -124,7 +124,7 @@ TEST_F(RestingTest, UnderLoadRangesThatAreRemovedInARowAreMergedAwayTogether) {
     batch->remove_range(port::Family::history, std::string(1, first), first + std::string("z"));
     ASSERT_TRUE(engine_->write(*batch).has_value());
     pass_under_load(3);
-    EXPECT_EQ(tables(), 1U);  // a merge of them begins with a flush
+    EXPECT_EQ(tables(), 1U);  // compacting them would start with a flush
     EXPECT_GT(engine_->approximate_bytes({port::Family::history, "a", "c"}), 10'000'000U);
   }
   pass_under_load(2);
@@ -144,7 +144,7 @@ TEST_F(RestingTest, WhatIngestsLeaveStartsNoMerge) {
   }
   load(std::size_t{1} << 10);
   EXPECT_EQ(tables(), 4U * 3U + 1U);
-  executor_.advance(options_.idle_interval);  // at rest they are merged like any others
+  executor_.advance(options_.idle_interval);  // an idle engine compacts them as usual
   EXPECT_EQ(tables(), 1U);
 }
 

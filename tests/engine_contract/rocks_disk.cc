@@ -27,7 +27,7 @@ IOStatus status_of(DiskError error) {
       return IOStatus::IOError("crash disk: exists");
     case DiskError::no_space: {
       IOStatus status = IOStatus::NoSpace("crash disk");
-      status.SetRetryable(true);  // as the real file system says
+      status.SetRetryable(true);  // like the real file system
       return status;
     }
     case DiskError::io:

@@ -53,7 +53,7 @@ bool Script::write() {
       }
     }
   }
-  // The meta record moves with the data, as the applied index does.
+  // The meta record changes with the data, like the applied index.
   const std::string meta = std::to_string(++counter_);
   batch->put(port::Family::meta, "meta/a", meta);
   next[static_cast<std::size_t>(port::Family::meta)]["meta/a"] = meta;
@@ -97,7 +97,7 @@ bool Script::ingest() {
   const std::string meta = std::to_string(++counter_);
   const auto extra = rig_.engine().new_batch();
   extra->put(port::Family::meta, "meta/" + shard, meta);
-  possible_.push_back(now_);  // memory is flushed first
+  possible_.push_back(now_);  // the memtable is flushed first
   Model next = now_;
   ingest_into(next, shard, exported_, meta);
   possible_.push_back(next);

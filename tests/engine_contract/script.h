@@ -21,13 +21,13 @@ class Script {
   // Every state that the engine may hold after a crash: the last one that is known to be durable
   // and those that may have become durable since.
   [[nodiscard]] const std::vector<Model>& possible() const { return possible_; }
-  // The disk has come back with this state.
+  // Reports the state found after a restart.
   void restarted(const Model& found);
-  // The engine lives on with this state, of which it is not known how much is durable.
+  // Reports the state of an engine that keeps running; how much of it is durable is unknown.
   void went_on(const Model& found);
 
  private:
-  // What is done after the power went is not done.
+  // Operations after the power loss have no effect.
   [[nodiscard]] bool powered() const;
   bool write();
   bool flush();

@@ -1,4 +1,4 @@
-// Two shards in one engine, as the state machine lays them out: their ranges do not touch.
+// Two shards with disjoint ranges in one engine, laid out as by the state machine.
 #pragma once
 
 #include "engine_rig.h"

@@ -30,7 +30,7 @@ class StepExecutor final : public port::Executor {
     });
   }
 
-  // Until nothing is left that is due now.
+  // Runs until nothing is due.
   void run() {
     while (step()) {
     }
@@ -39,7 +39,7 @@ class StepExecutor final : public port::Executor {
     const std::scoped_lock lock(mutex_);
     return queue_.empty();
   }
-  // One closure; false when there is none.
+  // Runs one closure; returns false if there is none.
   bool step() {
     port::Closure next;
     {

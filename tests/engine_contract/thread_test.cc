@@ -1,5 +1,5 @@
-// Blocking methods on another thread while the reactor reads and writes: for ThreadSanitizer, and
-// for what each side must see.
+// Runs blocking methods on another thread while the reactor reads and writes. Checks visibility
+// between the threads, and gives ThreadSanitizer something to check.
 #include "engine_rig.h"
 #include "shards.h"
 
@@ -8,9 +8,9 @@
 #include <string>
 #include <thread>
 
-// The packaged librocksdb is not instrumented: its own synchronisation is invisible, and whatever
-// two threads do inside it looks like a race. What our code does between calls is still checked.
-// The name is the runtime's.
+// The packaged librocksdb is not instrumented, so its synchronisation is invisible and concurrent
+// calls look like races. Our code between the calls is still checked. The sanitizer runtime
+// dictates the function name.
 // NOLINTBEGIN(bugprone-reserved-identifier,readability-identifier-naming)
 extern "C" const char* __tsan_default_suppressions();
 extern "C" const char* __tsan_default_suppressions() { return "race:librocksdb\nrace:rocksdb::\n"; }
@@ -64,7 +64,7 @@ TEST_P(EngineThreads, ExportAndIngestBesideWrites) {
   EXPECT_EQ(found[static_cast<std::size_t>(Family::meta)].at("meta/a"), "ingested");
 }
 
-// The reactor reads, and now and then needs the end before the pool has begun.
+// The reactor reads, and sometimes needs the result before the pool has started.
 TEST_P(EngineThreads, BatchesBesideReads) {
   const auto rig = make_rig(GetParam());
   ASSERT_TRUE(rig->open().has_value());

@@ -1,5 +1,5 @@
-// Thousands of keys in the engine's memory, written in order and in none, walked in both directions
-// from anywhere, now and as of earlier snapshots.
+// Scans thousands of memtable keys, written in and out of order, in both directions from any
+// position, currently and at earlier snapshots.
 #include "engine_rig.h"
 
 #include <gtest/gtest.h>
@@ -40,7 +40,7 @@ class EngineScan : public testing::TestWithParam<EngineKind> {
     ASSERT_TRUE(rig_->engine().write(*batch).has_value());
   }
 
-  // Turns around now and then.
+  // Reverses direction occasionally.
   void iter(const FamilyModel& model, const port::EngineSnapshot* snapshot) {
     const auto iter =
         rig_->engine().iterate({.family = port::Family::data, .lower = {}, .upper = {}}, snapshot);

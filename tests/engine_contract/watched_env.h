@@ -1,5 +1,6 @@
-// Lets a test wait until RocksDB's threads have nothing left to do. Before that the folder says
-// little: a merge has its output beside its inputs, and one that is due may not have begun.
+// Lets a test wait until RocksDB's background threads are idle. Until then the folder is
+// misleading: a compaction's output coexists with its inputs, and a due compaction may not have
+// started.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -16,7 +17,7 @@ namespace ostraka::engine_test {
 class WatchedEnv final : public rocksdb::EnvWrapper {
  public:
   explicit WatchedEnv(std::unique_ptr<rocksdb::Env> env) : EnvWrapper(std::move(env)) {}
-  // A database is closed a moment before its last job returns.
+  // A database closes shortly before its last job returns.
   ~WatchedEnv() override {
     std::unique_lock lock(mutex_);
     ended_.wait(lock, [this] { return jobs_ == 0; });
@@ -36,8 +37,8 @@ class WatchedEnv final : public rocksdb::EnvWrapper {
                          tag, [](void* job) { end(job, &Job::cancel); });
   }
 
-  // A job gives up its inputs and schedules what follows from it before it returns, so there is no
-  // gap between two. Waiting takes no processor, of which merges get only what others leave.
+  // A job releases its inputs and schedules its successors before it returns, so the count has no
+  // gap. The wait must not spin, because compactions run at low CPU priority.
   void settle() {
     constexpr std::chrono::seconds kLimit(100);  // ctest stops a test at 120
     std::unique_lock lock(mutex_);

@@ -1,5 +1,5 @@
-# Tests of real server processes (Python, and clients of Redis). A test that cannot run says why
-# and counts as skipped. They mostly wait, each at ports of its own, so several run at a time.
+# Tests with real server processes (Python and Redis clients). A test that cannot run prints the
+# reason and counts as skipped. They use separate ports and mostly wait, so several run at once.
 find_package(Python3 3.9 COMPONENTS Interpreter)
 
 function(ostraka_process_test name)
@@ -77,7 +77,7 @@ ostraka_process_test(expiry)
 ostraka_process_test(clock_fence)
 ostraka_process_test(commit_wait)
 
-# Moves the clocks of servers that it is preloaded into.
+# Preloaded into a server to shift its clocks.
 _ostraka_record_files(test tests/process clock_shift.cc)
 if(TEST process.expiry)
   add_library(clock_shift SHARED clock_shift.cc)
@@ -89,7 +89,7 @@ endif()
 ostraka_process_test(endpoints)
 ostraka_process_test(restore_checks)
 ostraka_process_test(unreachable)
-# Stands for a name server that never answers.
+# Simulates a name server that never answers.
 _ostraka_record_files(test tests/process stalled_resolver.cc)
 if(TEST process.unreachable)
   add_library(stalled_resolver SHARED stalled_resolver.cc)
@@ -104,8 +104,8 @@ if(TEST process.smoke)
   set_tests_properties(process.demo PROPERTIES LABELS process TIMEOUT 180)
 endif()
 
-# Faults on real servers under load; each judges the history that its clients recorded. Longer:
-# OSTRAKA_PROCESS_SECONDS; the same choices again: OSTRAKA_SEED.
+# Faults on real servers under load; each test checks its clients' recorded history.
+# OSTRAKA_PROCESS_SECONDS lengthens a run, and OSTRAKA_SEED repeats its random choices.
 function(ostraka_process_fault_test name)
   ostraka_process_test(${name})
   if(TEST process.${name})
@@ -127,8 +127,8 @@ ostraka_process_fault_test(lost_tail)
 ostraka_process_fault_test(unhealthy_leader)
 ostraka_process_fault_test(replace)
 
-# Faults and concurrent admin commands: docs/nemesis.md. The limit leaves room for its own, which
-# say what did not finish.
+# Faults and concurrent admin commands: docs/nemesis.md. The timeout leaves room for the test's own
+# timeouts, which report what did not finish.
 ostraka_process_test(nemesis)
 if(TEST process.nemesis)
   set_tests_properties(process.nemesis PROPERTIES TIMEOUT 500)
@@ -174,7 +174,7 @@ foreach(name IN ITEMS upgrade upgrade.multi-paxos upgrade.zab)
   endif()
 endforeach()
 
-# These fill disks and load the machine: a stage of their own, one for each processor at a time.
+# These fill disks and load the machine, so they run in a separate stage, one per CPU.
 foreach(name IN ITEMS
     largest many_connections disk_full small_disk log_full corruption repair lost_tail unhealthy_leader
     nemesis thousand_shards released_data released_keyspaces upgrade upgrade.multi-paxos upgrade.zab
@@ -183,7 +183,7 @@ foreach(name IN ITEMS
     set_tests_properties(process.${name} PROPERTIES LABELS "process;alone")
   endif()
 endforeach()
-# These measure how soon an answer comes, or need the whole disk to get one in time.
+# These measure latency, or need the full disk bandwidth to reply in time.
 foreach(name IN ITEMS largest many_connections unhealthy_leader)
   if(TEST process.${name})
     set_tests_properties(process.${name} PROPERTIES RUN_SERIAL TRUE)

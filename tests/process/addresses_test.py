@@ -1,5 +1,4 @@
-"""Nodes that start without --cluster, one that moved, a whole cluster that moved: the data is
-there."""
+"""Data survives a restart without --cluster, and an address change of one node or of all nodes."""
 
 import json
 import sys
@@ -25,7 +24,7 @@ def restart(cluster):
 
 
 def check_stored_addresses(cluster):
-    """Name, folder, Redis and HTTP address are enough for a restart."""
+    """The name, folder, Redis address and HTTP address are enough for a restart."""
     for node in cluster.nodes:
         node.flags = []
     restart(cluster)
@@ -70,7 +69,7 @@ def check_all_moved(cluster):
 
 
 def check_contradiction(cluster):
-    """Other members are refused, and nobody is told to give up data."""
+    """A contradictory member list is rejected, without advice to discard data."""
     node = cluster.nodes[0]
     assert node.stop() == 0
     node.flags = ["--cluster", f"n1=127.0.0.1:{node.peer},n9=127.0.0.1:1"]

@@ -1,5 +1,5 @@
-"""What happens to `backup` and `import` at one of their commands: the cluster is busy, a client
-writes into the target, the tool dies, a database is cut. And a backup with a clock far ahead."""
+"""Injects faults at specific commands of `backup` and `import`: a busy cluster, a client writing to
+the target, a tool crash, and resharding. Also tests a backup with a clock far ahead."""
 
 import json
 import pathlib
@@ -21,7 +21,7 @@ SHOP = 17
 
 
 def check_busy_cluster(top, source, target):
-    """A stream takes no entry behind a later one, so none may be overtaken."""
+    """A stream rejects out-of-order entries, so retried commands must keep their order."""
     rng = random.Random(1)
     sizes = {2000: 300_000}  # too large to share a command
     ask(source, 1, *(("XADD", "stream", f"{i}-1", "f", rng.randbytes(sizes.get(i, 400)))
@@ -57,7 +57,7 @@ def check_busy_cluster(top, source, target):
 
 
 def break_restore(folder, target, word, *flags):
-    """The tool dies at the first command with the word, which is not done."""
+    """Kills the tool at its first command that contains the word, before that command runs."""
     def kill(_):
         wait_until(lambda: tools, 30, "the tool is known")[0].kill()
         raise OSError
@@ -80,7 +80,8 @@ def check_strangers_in_the_target(folder, source, target):
     assert ask(target, 2, ("GET", "third")) == [b"a client's"]
     empty(target, 1, 2)
 
-    # The note of the broken run does not excuse keys of a database that it has not come to.
+    # The interrupted run's progress marker does not excuse keys in a database that it never
+    # reached.
     break_restore(folder, target, "second")
     ask(target, 2, ("SET", "third", "a client's"))
     end(restore(folder, target), FAILED, "not empty: database 2")
@@ -92,7 +93,7 @@ def check_strangers_in_the_target(folder, source, target):
 
 
 def check_key_that_expires_meanwhile(folder, source, target):
-    """A large one gets its deadline behind its last piece. It passes for the tool alone."""
+    """A large key gets its TTL after its last piece. The TTL passes only on the tool's clock."""
     rng = random.Random(2)
     items = [rng.randbytes(400) for _ in range(3000)]
     items[2000] = b"here"
@@ -112,7 +113,8 @@ def check_key_that_expires_meanwhile(folder, source, target):
 
 
 class Shuttle:
-    """Database 3 of a source, whose count is raised together with one in another keyspace."""
+    """Database 3 of a source, with a counter that is incremented atomically with another
+    keyspace's."""
 
     KEYS = [f"{letter}:{i}" for letter in "az" for i in range(2000)]
 
@@ -131,7 +133,7 @@ class Shuttle:
         return "move" not in json.loads(order(self.node, "keyspace", "show", 3, "--json"))
 
     def back_up(self, folder, words, partition, *flags):
-        """The move is ordered in front of the tool's command with these words."""
+        """Requests the resharding just before the tool's command with these arguments."""
         def move(send):
             self.raise_count()
             order(self.node, "keyspace", "alter", 3, "--partition", partition, *flags,
@@ -154,14 +156,15 @@ class Shuttle:
 
 def check_database_that_moves(folder, source, target):
     shuttle = Shuttle(source)
-    # The keys have left the home shard when it is read, and are in its past.
+    # The keys have left the meta shard when it is read, but their old versions remain.
     assert "restarting the backup" not in shuttle.back_up(folder, ["ROWS"], "range")
     shuttle.check_restored(folder, target, shuttle.count - 2)
-    # A keyspace takes its past with it; or the moment has other keyspaces than were listed.
+    # A dropped keyspace loses its old versions, or the keyspaces at the snapshot differ from the
+    # list.
     for words, partition in ((["ROWS"], "whole"), (["FIX"], "slots"), (["FIX"], "whole")):
         assert "restarting" in shuttle.back_up(folder, words, partition), (words, partition)
         shuttle.check_restored(folder, target, shuttle.count)
-    # The moment falls into the copy.
+    # The snapshot timestamp falls within the copy phase.
     for partition in ("range", "whole"):
         shuttle.back_up(folder, ["FIX"], partition, "--no-wait")
         shuttle.check_restored(folder, target, shuttle.count)
@@ -179,7 +182,7 @@ def check_clock_far_ahead(folder, target):
         ask(node, SHOP, ("SET", "key", "value"))
         shown = json.loads(order(node, "keyspace", "show", "lone", "--json"))
         clocks[shown["shards"][0]["copies"][0]].set_wall(HOUR)
-        # A deadline is counted from the log time, which takes a moment to follow.
+        # Expiry is computed from log time, which follows the clock after a short delay.
         wait_until(lambda: ask(node, SHOP, ("SET", "key", "later", "EX", HOUR),
                                ("EXPIRETIME", "key"))[1] > time.time() + 1.5 * HOUR,
                    30, "the shard is ahead")

@@ -1,5 +1,5 @@
-"""`ostraka backup` with real nodes: points that are made under load, while shards split and
-processes die, hold one moment; they come back in clusters of other sizes; damage is named."""
+"""`ostraka backup` on real nodes. Backups taken under load, splits and crashes are consistent
+snapshots; they restore into clusters of other sizes; corruption is reported."""
 
 import contextlib
 import json
@@ -19,7 +19,7 @@ BANK, SLOTS = 17, 18
 ACCOUNTS = [(BANK, f"{letter}:account") for letter in "aeimquy"] + [
     (0, "account"), (5, "account"), (SLOTS, "one"), (SLOTS, "other")]
 TOTAL = 100 * len(ACCOUNTS)
-FAR = 4_000_000_000_000  # a deadline
+FAR = 4_000_000_000_000  # an expiry time
 LIBRARY = "#!lua name=kept\nredis.register_function('answer', function() return 42 end)"
 # A backup that takes long enough to be disturbed, in many files.
 SLOWLY = ("--rate-mb", 0.5, "--file-mb", 0.05)
@@ -31,7 +31,7 @@ def points(folder):
 
 
 def contents(node, database):
-    """All that a client can see of it."""
+    """Everything that a client can observe."""
     keys = sorted(ask(node, database, ("KEYS", "*"))[0])
     kinds = ask(node, database, *(("TYPE", key) for key in keys))
     reads = {"string": ("GET",), "list": ("LRANGE", 0, -1), "set": ("SMEMBERS",),
@@ -54,7 +54,7 @@ def contents(node, database):
 
 
 def fill(node, database, elements):
-    """Every type, small and with so many elements."""
+    """Writes every data type, both small and with the given number of elements."""
     rng = random.Random(database)
     commands = [("SET", b"\x00\xff\r\n", b"\x00binary"), ("SET", "", ""), ("PFADD", "seen", 1, 2),
                 ("SET", "timed", "x", "PXAT", FAR)]
@@ -85,7 +85,7 @@ def pad(node, database, count):
 
 
 class Tellers:
-    """They move money over shards and databases, through any node that answers."""
+    """Clients that transfer money across shards and databases, through any available node."""
 
     def __init__(self, cluster):
         self.cluster = cluster
@@ -167,8 +167,8 @@ def make_points_under_load(cluster, folder):
 
 
 def check_old_member(cluster, old):
-    """Its directory, under its name and at its address. At first it is its word against that of
-    one new member, which has no leader either."""
+    """Starts an old member's data directory under the same name and address. At first it meets only
+    one new member, which has no leader either, so neither may give up."""
     first, second, third = cluster.nodes
     before = balances(first)
     second.kill()
@@ -226,9 +226,9 @@ def check_a_lost_cluster(folder):
 
 
 def passed_time(node):
-    """A millisecond that is behind all writes so far and in front of all later ones."""
+    """A timestamp in ms that is after all earlier writes and before all later writes."""
     def log_time():
-        # The deadline of a key is counted from the log time of its write.
+        # A key's expiry is computed from the log time of its write.
         return ask(node, 15, ("SET", "clock", 1, "PX", FAR), ("PEXPIRETIME", "clock"),
                    ("DEL", "clock"))[1] - FAR
 
@@ -305,7 +305,7 @@ def check_broken_restore(folder, source, target):
     tool = restore(folder, target, "--db", 7)
     with target.client() as client:
         def is_held():
-            """Beyond its first note, and no further."""
+            """Whether the paused restore has progressed past its first marker."""
             client.call("CLIENT", "UNPAUSE")
             note = client.call("OSTRAKA.BACKUP", "RESTORING").split()
             client.call("CLIENT", "PAUSE", 60_000, "WRITE")
@@ -322,7 +322,7 @@ def check_broken_restore(folder, source, target):
 
 
 def check_cut_database(folder, source, target):
-    """It comes back cut, and as of a time before that whole."""
+    """The database is restored sharded, or unsharded as of a time before the resharding."""
     ask(source, 3, ("MSET", "a", 1, "z", 2))
     while_whole = passed_time(source)
     order(source, "keyspace", "alter", 3, "--partition", "range", "--split-at", "m",

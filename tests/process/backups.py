@@ -1,4 +1,4 @@
-"""What tests of `ostraka backup` share: the tool, and clusters that know backups."""
+"""Helpers for the `ostraka backup` tests: running the tool, and clusters that support backups."""
 
 import contextlib
 
@@ -19,7 +19,7 @@ def restore(folder, node, *flags):
 
 
 def ask(node, database, *commands):
-    """The replies; asked again while the node has not heard of the database, or has no leader."""
+    """Returns the replies. Retries while the node does not know the database or has no leader."""
     def replies():
         with node.client() as client:
             if isinstance(client.pipeline([("SELECT", database)])[0], RedisError):

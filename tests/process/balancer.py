@@ -1,4 +1,4 @@
-"""An address as a load balancer gives it, in front of nodes on the loopback."""
+"""A minimal TCP load balancer for nodes on loopback."""
 
 import contextlib
 import select
@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 
 class Balancer(socketserver.ThreadingTCPServer):
-    """Each connection goes to the first of the ports that takes it, and breaks with that node."""
+    """Each connection goes to the first port that accepts it, and breaks when that node fails."""
 
     daemon_threads = True
 

@@ -1,4 +1,4 @@
-"""jobs.py for Celery. It is given the address of a node, and no other setting."""
+"""jobs.py as a Celery app. Its only setting is a node's address."""
 
 from celery import Celery
 

@@ -1,4 +1,4 @@
-"""Certificates that live as long as a test, made by the command `openssl`."""
+"""Temporary test certificates, created with the `openssl` command."""
 
 import pathlib
 import shutil
@@ -8,9 +8,10 @@ import time
 from harness import skip
 
 DAY = 24 * 3600
-# Python 3.13 believes no authority that does not say what its key is for.
+# Python 3.13 does not trust a CA without a key usage extension.
 FOR_SIGNING = "keyUsage=critical,keyCertSign,cRLSign"
-# Of `openssl ca`, which alone takes any dates in every version, and revokes.
+# Settings for `openssl ca`, the only command that can revoke and accepts any dates in every
+# version.
 SETTINGS = """
 [ca]
 default_ca = own
@@ -34,7 +35,7 @@ authorityKeyIdentifier = keyid
 
 
 class Certificate:
-    """Files in PEM."""
+    """A certificate and key as PEM files."""
 
     def __init__(self, stem: pathlib.Path) -> None:
         self.cert = stem.with_name(stem.name + ".crt")
@@ -42,7 +43,7 @@ class Certificate:
 
 
 class Authority(Certificate):
-    """Signs what it is asked for, in a folder of the test; itself, unless another is `above` it."""
+    """A CA in a test folder. It is self-signed unless another CA is `above` it."""
 
     def __init__(self, folder: pathlib.Path, name: str, above: "Authority | None" = None) -> None:
         if shutil.which("openssl") is None:
@@ -61,8 +62,8 @@ class Authority(Certificate):
 
     def issue(self, name: str, *alternative: str, days: int = 90, from_day: int = -2,
               purpose: str = "", common_name: str = "") -> Certificate:
-        """For these names and addresses, as "DNS:n1"; again under a name: another certificate.
-        Both of its ends count from now."""
+        """Issues a new certificate for these names and addresses, such as "DNS:n1". Both ends of
+        its validity are relative to now."""
         made = Certificate(self.folder / name)
         extensions = ["subjectAltName=" + ",".join(alternative or ("IP:127.0.0.1",))]
         if purpose:
@@ -71,7 +72,7 @@ class Authority(Certificate):
         return made
 
     def revoke(self, certificate: Certificate) -> str:
-        """Returns the list of all that are revoked, in PEM."""
+        """Returns the complete revocation list in PEM."""
         self._ca("-revoke", str(certificate.cert))
         return self._ca("-gencrl")
 

@@ -1,8 +1,8 @@
-"""Clients of python3-redis that keep copies of values (CLIENT TRACKING) on three nodes, while
-others write through another node and the leader is killed.
+"""Client-side caching (CLIENT TRACKING) with python3-redis on three nodes, while other clients
+write through another node and the leader is killed.
 
-No copy stays that was overwritten, no value is followed by an older one, and whoever listens to
-events of keys gets each of them once.
+Every overwritten value is invalidated, reads never go back in time, and subscribers get each
+keyspace notification once.
 """
 
 import random
@@ -21,7 +21,7 @@ WHOLE, CUT = 0, 16  # databases
 
 
 class Reader(threading.Thread):
-    """Answers from its own copies as long as nobody calls them stale."""
+    """Serves reads from its cache until an invalidation arrives."""
 
     def __init__(self, node: Node, database: int) -> None:
         super().__init__(daemon=True)
@@ -57,7 +57,7 @@ class Reader(threading.Thread):
         if value is not None:
             self.hits += 1
         else:
-            self.copies[key] = None  # asked for: whoever calls it stale now means the answer
+            self.copies[key] = None  # in flight: an invalidation now applies to the reply
             value = int(self.client.get(key) or 0)
             self.hear()
             if key in self.copies:
@@ -73,12 +73,12 @@ class Reader(threading.Thread):
                     self.get(random.choice(KEYS))
                 except redis.RedisError:
                     time.sleep(0.02)  # there is no leader
-        except Exception as error:  # shown by the test
+        except Exception as error:  # reported by the test
             self.failure = repr(error)
 
 
 class Writer(threading.Thread):
-    """Counts keys up, so that each write has its own value and its own event."""
+    """Increments keys, so that each write has a unique value and its own notification."""
 
     def __init__(self, node: Node, database: int) -> None:
         super().__init__(daemon=True)
@@ -96,7 +96,7 @@ class Writer(threading.Thread):
 
 
 class Listener:
-    """Counts the events of keys that its node tells."""
+    """Counts the keyspace notifications from its node."""
 
     def __init__(self, node: Node) -> None:
         self.events: Counter[str] = Counter()
@@ -166,12 +166,12 @@ def check(cluster: Cluster, database: int) -> None:
 
 
 def check_script_is_seen(cluster: Cluster) -> None:
-    """A follower applies a script later than its client has the answer."""
+    """A follower applies a script after the client has received the reply."""
     leader = cluster.wait_for_leader()
     reader = Reader(next(node for node in cluster.nodes if node is not leader), WHOLE)
     redirect = reader.client.execute_command("CLIENT", "GETREDIR")
     for number in range(1, 21):
-        # The script before may be applied only now, and call the new copy stale.
+        # The previous script may be applied only now and invalidate the new cache entry.
         wait_until(lambda: reader.get("own") >= 0 and "own" in reader.copies, 30, "a copy")
         reader.client.eval("redis.call('INCR', KEYS[1])", 1, "own")
         reader.listener.ping()
@@ -182,13 +182,13 @@ def check_script_is_seen(cluster: Cluster) -> None:
 
 
 def close(reader: Reader, redirect: int) -> None:
-    """The next reader is found by the same name."""
+    """Waits for the disconnect, because the next reader is looked up by the same name."""
     reader.listener.close()
     wait_until(lambda: all(c["id"] != redirect for c in reader.client.client_list()), 30, "closed")
 
 
 def check_own_script(cluster: Cluster) -> None:
-    """A lock of rueidis: its holder renews it by a script, and must hear when another takes it."""
+    """A rueidis lock: the holder renews it by script and must be notified when it is taken over."""
     leader = cluster.wait_for_leader()
     holder = Reader(next(node for node in cluster.nodes if node is not leader), WHOLE)
     redirect = holder.client.execute_command("CLIENT", "GETREDIR")

@@ -1,6 +1,5 @@
-"""What clients of all kinds find at the Redis address: web pages that want to write, clients that
-write long before they read, that stop sending, that leave everything half done, and the largest
-value."""
+"""Unusual clients on the Redis port: cross-protocol requests from web pages, very long pipelines,
+half-closed connections, stalled requests, unread replies, and the largest value."""
 
 import socket
 import sys
@@ -12,7 +11,7 @@ LIMIT_MB = 256
 
 
 def exchange(port, sent, host="127.0.0.1"):
-    """Sends, says that nothing more will come, and returns all that is answered."""
+    """Sends, half-closes the connection, and returns all replies."""
     with socket.create_connection((host, port), 20) as client:
         client.sendall(sent)
         client.shutdown(socket.SHUT_WR)
@@ -35,7 +34,7 @@ def check_web_page(node):
         try:
             assert b"OK" not in exchange(node.redis, request)
         except OSError:
-            pass  # cut, as it should be
+            pass  # disconnected, as expected
     with node.client() as client:
         assert client.call("GET", "evil") is None
     body = b'{"name":"n9"}'
@@ -60,14 +59,15 @@ def check_long_pipeline(node):
 
 
 def metric(node, name):
-    # A busy machine may need long for the replies of 60 MB that are made meanwhile.
+    # A busy machine may be slow while it builds the 60 MB replies.
     page = node.get("/metrics", timeout=60)[1]
     return next(float(line.split()[-1]) for line in page.splitlines()
                 if line.startswith(name + " "))
 
 
 def check_half_done(node):
-    """Clients that announce 60 MB and stop at 59 share one bound, and others are served."""
+    """Clients that announce 60 MB and stall at 59 share one memory limit; others are still served.
+    """
     with node.client() as good:
         stalled = []
         for _ in range(12):
@@ -76,7 +76,7 @@ def check_half_done(node):
             stalled.append(client)
         head = b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$%d\r\n" % (60 * MEGA)
         data = memoryview(head + b"x" * (59 * MEGA))
-        sent = dict.fromkeys(stalled, 0)  # of those that are not done
+        sent = dict.fromkeys(stalled, 0)  # bytes sent by each unfinished client
 
         def push():
             for client in list(sent):
@@ -85,7 +85,7 @@ def check_half_done(node):
                 except BlockingIOError:
                     continue
                 except ConnectionError:
-                    sent[client] = len(data)  # cut
+                    sent[client] = len(data)  # disconnected
                 if sent[client] == len(data):
                     del sent[client]
             assert good.call("PING") == "PONG"
@@ -101,16 +101,16 @@ def check_half_done(node):
 
 
 def check_unread_replies(node):
-    """Replies of 60 MB that nobody takes."""
+    """Clients that never read their 60 MB replies."""
     with node.client(60) as good:
         good.call("SET", "large", b"x" * (60 * MEGA))
         before = metric(node, "ostraka_client_memory_cut_total")
         deaf = [socket.create_connection(("127.0.0.1", node.redis), 20) for _ in range(12)]
         for client in deaf:
             client.sendall(Redis.encode("GET", "large"))
-        # All are answered: a reply that came later could cost a reader its place that the machine
-        # lets wait.
-        cuts = len(deaf) - LIMIT_MB // 55  # the system keeps a few MB of each reply
+        # Waits until all are answered: a later reply could evict a legitimate reader that is merely
+        # slow.
+        cuts = len(deaf) - LIMIT_MB // 55  # the kernel buffers a few MB of each reply
         wait_until(lambda: metric(node, "ostraka_client_memory_cut_total") >= before + cuts, 60,
                    "cuts")
         assert metric(node, "ostraka_client_memory_bytes") <= LIMIT_MB * MEGA

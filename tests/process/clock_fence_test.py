@@ -1,5 +1,5 @@
-"""One of three real nodes gets a clock that is an hour ahead, also across a kill: it fences that
-clock, says so, and keys of shards with one copy and of a leaderless keyspace keep their time."""
+"""One of three nodes has a clock an hour ahead, also across a kill. The node fences its clock and
+reports that, and keys in single-replica shards and a leaderless keyspace keep their TTLs."""
 
 import sys
 import time
@@ -58,7 +58,7 @@ def main():
         wait_until(lambda: b"clock is fenced: it is 3600.0 s ahead" in wrong.output(), 30, "a line")
         assert "\nostraka_clock_fenced 1\n" in wrong.get("/metrics")[1]
         assert clock_of(right) == "ok"
-        # Its shards and the others' still have a common moment.
+        # A snapshot can still span this node's shards and the others' shards.
         assert ask(right, LONE, ("OSTRAKA.BEGIN", "SNAPSHOT", "READONLY"), ("EXISTS", *KEYS),
                    ("OSTRAKA.COMMIT",)) == ["OK", len(KEYS), "OK"]
 

@@ -1,6 +1,6 @@
-// Preloaded into a server by tests: its clocks are what the test says. OSTRAKA_CLOCK_SHIFT names a
-// file of two 64-bit integers, which may change at any time: nanoseconds that are added to the wall
-// clock and to the monotonic clock.
+// Preloaded into a server to shift its clocks. OSTRAKA_CLOCK_SHIFT names a file with two 64-bit
+// integers, which may change at any time: the nanoseconds added to the wall clock and to the
+// monotonic clock.
 #include <fcntl.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
@@ -23,7 +23,7 @@ const Shift* open_shift() {
   const char* path = std::getenv("OSTRAKA_CLOCK_SHIFT");
   const int file = path == nullptr ? -1 : ::open(path, O_RDONLY | O_CLOEXEC);
   if (file < 0) {
-    std::abort();  // a test without its clock would pass for nothing
+    std::abort();  // without the shift, a test would pass vacuously
   }
   void* mapped = ::mmap(nullptr, sizeof(Shift), PROT_READ, MAP_SHARED, file, 0);
   ::close(file);
@@ -49,7 +49,7 @@ extern "C" int clock_gettime(clockid_t clock, timespec* time) noexcept {
   return static_cast<int>(result);
 }
 
-// By this one OpenSSL judges certificates; that of the C library does not ask clock_gettime().
+// OpenSSL checks certificates with time(), and the C library's time() bypasses clock_gettime().
 extern "C" std::time_t time(std::time_t* seconds) noexcept {
   timespec now = {};
   clock_gettime(CLOCK_REALTIME, &now);

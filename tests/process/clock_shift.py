@@ -1,4 +1,4 @@
-"""Clocks of single servers that a test moves, by a library preloaded into them (clock_shift.cc)."""
+"""Shifts the clocks of individual servers through a preloaded library (clock_shift.cc)."""
 
 import mmap
 import os
@@ -25,9 +25,9 @@ class ClockShift:
         struct.pack_into("=q", self.memory, offset, int(seconds * 1e9))
 
     def set_wall(self, seconds):
-        """The wall clock is so far ahead of the machine's."""
+        """Sets the wall clock's offset from the machine's clock."""
         self._set(0, seconds)
 
     def set_monotonic(self, seconds):
-        """The same of the monotonic clock."""
+        """Sets the monotonic clock's offset."""
         self._set(8, seconds)

@@ -1,7 +1,7 @@
-"""Hashes, lists and sets on three nodes while their leader is killed, with python3-redis.
+"""Hashes, lists and sets on three nodes while the leader is killed, with python3-redis.
 
-What was acknowledged is there, what was not is there once or not at all, sizes are exact, and every
-node ends with the same elements. In database 0 and in a keyspace that is cut into shards.
+Acknowledged writes are present, other writes apply at most once, sizes are exact, and all nodes end
+with the same elements. Runs in database 0 and in a sharded keyspace.
 """
 
 import sys
@@ -12,11 +12,11 @@ from redis_py import connect, redis
 
 WORKERS = 6
 KILLS = 3
-CUT = 17  # the database of the keyspace in shards
+CUT = 17  # the sharded keyspace's database
 
 
 class Worker(threading.Thread):
-    """Adds to a set, a list and a hash of its own, and counts in a field."""
+    """Adds to its own set, list and hash, and increments a field."""
 
     def __init__(self, cluster, number):
         super().__init__(daemon=True)
@@ -87,7 +87,7 @@ def can_write(node):
 
 
 def stored_here(node, worker):
-    """What this node has itself, whether it leads or not."""
+    """Reads this node's local replica, whether or not it leads."""
     client = connect(node.redis, db=worker.database, single_connection_client=True)
     client.execute_command("READONLY", "ANY")
     return ({m.decode() for m in client.smembers(worker.set)}, client.hgetall(worker.hash),

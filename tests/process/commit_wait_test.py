@@ -1,5 +1,5 @@
-"""Two shards whose leaders' clocks differ: without a commit wait a read at a time finds an answer
-without its question, with one it never does, also after a leader was killed."""
+"""Two shards have leaders with skewed clocks. Without commit wait, a historical read can see an
+answer without its question. With commit wait it never does, even after a leader is killed."""
 
 import json
 import sys
@@ -20,7 +20,7 @@ def now_ms(node):
 
 
 def states_of_a_talk(node):
-    """A question is written, and then its answer: which of them there are, at all times."""
+    """Writes a question and then its answer; returns which of them exist at each timestamp."""
     began = now_ms(node)
     keys = [f"a:question:{began}", f"z:answer:{began}"]
     for key in keys:

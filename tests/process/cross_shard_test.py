@@ -1,6 +1,6 @@
-"""Commands whose keys lie in different shards and databases, on three nodes: clients that wait for
-any of them, also while a split parts their keys; values that change their database; what FLUSHALL
-empties. tests/redis compares the replies of all such commands with those of Redis."""
+"""Cross-shard and cross-database commands on three nodes: blocking on several keys, also while a
+split separates them; moving values between databases; and FLUSHALL. tests/redis compares the
+replies of all such commands with Redis."""
 
 import contextlib
 import json
@@ -30,13 +30,13 @@ def connect(node, database=RANGES):
 
 @contextlib.contextmanager
 def waiting(node, *words):
-    """A client that has sent the command, and of whom the leaders of all shards know."""
+    """Returns a blocked client that the leaders of all shards have registered."""
     with connect(node) as waiter, connect(node) as other:
         number = waiter.call("CLIENT", "ID")
         waiter.socket.sendall(waiter.encode(*words))
         wait_until(lambda: b" flags=b " in other.call("CLIENT", "LIST", "ID", number), 20,
                    "it waits")
-        for probe in ("a-probe", "m-probe", "z-probe"):  # a node tells of its waiters in order
+        for probe in ("a-probe", "m-probe", "z-probe"):  # a node registers its waiters in order
             other.call("RPUSH", probe, 1)
             other.call("BLPOP", probe, 0)
         yield waiter
@@ -116,7 +116,7 @@ def a_value_larger_than_the_reads_that_may_wait(client):
 
 def sets_too_large_to_be_combined(client):
     for key in ("m", "z"):
-        for first in range(0, 102_000, 2000):  # one by one: as one entry they would stall a node
+        for first in range(0, 102_000, 2000):  # separately: a single entry would stall a node
             client.call("SADD", key, *range(first, first + 2000))
     refusal, stored, _ = client.pipeline([("SUNIONSTORE", "union", "m", "z"), ("EXISTS", "union"),
                                           ("DEL", "m", "z")])

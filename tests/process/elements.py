@@ -1,7 +1,7 @@
-"""A list or set that the clients of a Load add to and take from, judged by what is left of it.
+"""A list or set that the clients of a Load modify, checked by its final contents.
 
-Each element is added by one command only, so each can be accounted for. Outcomes are those of
-workload.py: ok, fail (certainly not done), info (unknown).
+Only one command adds each element, so every element can be accounted for. Outcomes are those of
+workload.py: ok, fail (definitely not executed) and info (unknown).
 """
 
 import collections
@@ -11,8 +11,8 @@ import time
 
 
 class Elements:
-    """Safe for several threads. Unless it is `popped`, elements are taken by name only: then no pop
-    without an answer can hide a loss."""
+    """Thread-safe. Unless `popped` is set, elements are removed only by value, so that a pop with a
+    lost reply cannot hide a lost element."""
 
     def __init__(self, kind, popped):
         self.key = f"{kind}:{'popped' if popped else 'named'}"
@@ -22,7 +22,7 @@ class Elements:
         self.sent = {}           # element -> when; without those that were refused
         self.acknowledged = {}   # element -> when
         self.taken = []
-        self.perhaps_taken = []  # None: a pop, which may have taken any
+        self.perhaps_taken = []  # None: a pop, which may have removed any element
 
     def __str__(self):
         unknown = len(self.sent) - len(self.acknowledged) + len(self.perhaps_taken)
@@ -30,7 +30,7 @@ class Elements:
                 f"{unknown} unknown")
 
     def change(self, rng, attempt):
-        """One command by `attempt(*words)`, which gives outcome and reply; returns the outcome."""
+        """Runs one command through `attempt(*words)` -> (outcome, reply). Returns the outcome."""
         drawn = rng.random()
         if drawn < 0.6 or self.newest == 0:
             return self.add(attempt)
@@ -67,7 +67,7 @@ class Elements:
         return outcome
 
     def check(self, client):
-        """When the clients have ended."""
+        """Call after the clients have stopped."""
         size, whole = ((("LLEN", self.key), ("LRANGE", self.key, 0, -1)) if self.is_list else
                        (("SCARD", self.key), ("SMEMBERS", self.key)))
         counted, left = client.pipeline([("MULTI",), size, whole, ("EXEC",)])[-1]
@@ -77,7 +77,7 @@ class Elements:
         assert wrong is None, f"{self}: {wrong}"
 
     def verdict(self, left):
-        """What is wrong when these elements are left, or None."""
+        """Returns the violation if these elements remain, or None."""
         found = collections.Counter(left + self.taken)
         if doubled := [element for element, times in found.items() if times > 1]:
             return f"doubled {doubled}"

@@ -1,4 +1,4 @@
-"""The judge of lists and sets (elements.py) finds what it is there for, and nothing else."""
+"""The list and set checker (elements.py) reports every violation and no false positives."""
 
 import itertools
 from unittest import mock

@@ -1,5 +1,5 @@
-"""When a key is gone: as soon as its time is over by the clock that the server itself shows, on an
-idle node as well; and in time although the wall clock was put back."""
+"""A key expires on time by the server's own clock, even on an idle node and after the wall clock is
+set back."""
 
 import sys
 
@@ -10,8 +10,8 @@ KEYS = 40
 
 
 def watch(client, number):
-    """Looks at a short-lived key until it is gone. The server's clock is asked first: what is over
-    by then may not be shown behind it."""
+    """Polls a short-lived key until it is gone. Reads the server's clock first: a key that has
+    expired by then must not be returned."""
     key = f"lock{number}"
     client.call("SET", key, "held", "PX", 15 + number % 10)
     deadline = client.call("PEXPIRETIME", key)
@@ -31,7 +31,7 @@ def watch(client, number):
 
 
 def watch_field(client, number):
-    """The same of a field, as a read, a transaction and a script see it."""
+    """The same for a hash field, as seen by a read, a transaction and a script."""
     key = f"hash{number}"
     client.call("HSET", key, "stays", 1)
     client.call("HSETEX", key, "PX", 15 + number % 10, "FIELDS", 1, "goes", 1)

@@ -1,5 +1,5 @@
-"""Load that falls on one shard is found, cut and spread over the nodes without an operator; a
-single key that has nearly all of it is named."""
+"""A hot shard is detected, split and spread across the nodes automatically. A single hot key is
+reported."""
 
 import contextlib
 import itertools
@@ -12,7 +12,7 @@ from shards_test import ostraka, shards
 from workload import seeded
 
 SPLIT_OPS = 300
-AT_ONCE, PAUSE_SECONDS = 100, 0.05  # the load is some times SPLIT_OPS, and leaves others room
+AT_ONCE, PAUSE_SECONDS = 100, 0.05  # a few times SPLIT_OPS, without saturating the machine
 
 
 @contextlib.contextmanager
@@ -80,12 +80,12 @@ def main():
     with Cluster(3) as cluster:
         cluster.start_all()
         node = cluster.wait_for_leader()
-        # The chance of a rank is as one over it.
+        # The probability of a rank is inversely proportional to the rank.
         check_spread(node, "zipfian", 17, lambda: ("GET", f"{int(10 ** (5 * rng.random())):06}"))
         listed = check_spread(node, "prefix", 18, lambda: (
             "SET", f"{'hot:' if rng.random() < 0.9 else ''}{rng.randrange(1000)}", 1))
         assert "[hot:" in listed
-        # The newest keys lie in one shard at any time: the nodes get them in turn.
+        # The newest keys are always in one shard, so the load rotates among the nodes.
         check_spread(node, "sequential", 19, lambda: ("SET", f"{next(counter):09}", 1), share_max=1)
         check_hot_key(node, rng)
 

@@ -1,5 +1,5 @@
-"""What `cmake --install` puts on a machine works from there: both programs, manual pages, units,
-completion and settings."""
+"""The files from `cmake --install` work in place: both programs, manual pages, units, completion
+and settings."""
 
 import os
 import pathlib
@@ -33,7 +33,7 @@ def check_units(root, program):
 
 
 def check_completion(root, program):
-    """Where each shell looks for it, and what the installed program prints."""
+    """Completion files are where each shell expects them, and match the program's output."""
     for shell, path in (("bash", "bash-completion/completions/ostraka"),
                         ("zsh", "zsh/vendor-completions/_ostraka")):
         assert only(root, path).read_text() == run(program, "completion", shell).stdout, path

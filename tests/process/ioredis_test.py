@@ -1,5 +1,5 @@
-"""The cluster client of ioredis (Node.js) on three real nodes: it finds every key, and goes on when
-a node is gone under its writes."""
+"""The ioredis (Node.js) cluster client on three nodes finds every key, and continues when a node
+fails during its writes."""
 
 import pathlib
 import shutil

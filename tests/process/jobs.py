@@ -1,4 +1,4 @@
-"""What the workers of python_apps_test.py do."""
+"""The jobs that the workers of python_apps_test.py run."""
 
 import pathlib
 
@@ -6,7 +6,7 @@ from harness import wait_until
 
 
 def square(journal, number):
-    """Leaves a line each time, outside the database that is tested."""
+    """Logs each execution outside the database under test."""
     with open(journal, "a", encoding="ascii") as file:
         file.write(f"{number}\n")
     return number * number

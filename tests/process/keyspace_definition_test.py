@@ -1,4 +1,4 @@
-"""What `keyspace create` is told arrives unchanged, or is refused."""
+"""The options of `keyspace create` are stored unchanged or rejected."""
 
 import os
 import sys

@@ -1,4 +1,4 @@
-"""A keyspace of every kind, and a record of what clients were told about their keys."""
+"""A keyspace of every kind, and a ledger of the write outcomes that clients saw."""
 
 import collections
 import threading
@@ -48,7 +48,7 @@ def attempt(client, *commands):
 
 
 class Ledger:
-    """The keys of one keyspace that are written once, and one counter. Safe for several threads."""
+    """Tracks one keyspace's write-once keys and one counter. Thread-safe."""
 
     def __init__(self, keyspace):
         self.keyspace = keyspace

@@ -1,6 +1,6 @@
-"""Keyspaces that are cut into shards, while they are written through every node: two nodes enter,
-one is lost and given up, one is drained and removed, and the lost one comes back. Every
-acknowledged write is read back from each node."""
+"""Sharded keyspaces are written through every node while two nodes join, one is lost and declared
+dead, one is drained and removed, and the lost node returns. Every acknowledged write is read back
+from each node."""
 
 import json
 import random
@@ -75,7 +75,7 @@ def copies(node):
 
 
 def is_even(node, nodes):
-    """Copies as even as whole numbers can be. Who leads how many depends on their loads."""
+    """Replica counts are as even as possible. Leader counts depend on load."""
     listed = rows(node, "nodes")
     return len(listed) == nodes and all(
         abs(row["copies"] - 36 / nodes) < 1 and row["leads"] > 0 for row in listed)
@@ -104,7 +104,7 @@ def join(cluster, name):
 
 
 def is_whole(node, without):
-    """Each shard has three copies, none of them on those nodes."""
+    """Each shard has three replicas, none on the given nodes."""
     shards = rows(node, "shards")
     return len(shards) == 12 and all(
         len(shard["copies"]) == 3 and not set(shard["copies"]) & without for shard in shards)
@@ -154,7 +154,7 @@ def main():
             assert writers.refused == before_drain, f"while n3 was drained: {writers.refused}"
             writers.wait_for_progress()
 
-            # What it holds is of the past: it deletes that, and takes part again.
+            # The node's replicas are stale: it deletes them and rejoins.
             cluster.nodes[1].start()
             wait_until(lambda: copies(first).get("n2", 0) >= 6, 60, "n2 takes its share again")
             print_balance(first, "n2 came back")

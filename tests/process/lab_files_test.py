@@ -1,5 +1,5 @@
-"""Files that the laboratory writes: a site never over what is there, and the README's picture as
-the program draws it today."""
+"""The laboratory's exports: a site never overwrites existing files, and the README's picture
+matches the program's current output."""
 
 import pathlib
 import sys

@@ -1,5 +1,5 @@
-"""The largest commands and answers that are documented, through each of three nodes. Some gigabytes
-pass between them, so nothing else runs beside it."""
+"""The largest documented commands and replies, through each of three nodes. They transfer several
+gigabytes, so this test runs alone."""
 
 import sys
 
@@ -19,8 +19,8 @@ def insist(client, *words):
 
 
 def write_largest(cluster, client, one, two):
-    """Where the outcome is unknown it looks, as users are told to. Sent again every five seconds,
-    the command would keep a slow disk from ever finishing one in time."""
+    """After an unknown outcome, checks the result as the manual advises. Resending every five
+    seconds would keep a slow disk from ever finishing the command in time."""
     def is_written():
         reply = client.pipeline([("MSET", "a", one, "b", two)])[0]
         if not isinstance(reply, RedisError):

@@ -1,5 +1,5 @@
-"""`ostraka backup` of a leaderless keyspace on real nodes: a point has what only one copy had, says
-when it was made without a member, and comes back in one node and beside tombstones."""
+"""`ostraka backup` of a leaderless keyspace: a backup includes writes that only one replica had,
+reports a missing member, and restores into a single node and over tombstones."""
 
 import json
 import sys
@@ -10,7 +10,7 @@ from harness import wait_until
 from leaderless_test import DATABASE, carts
 from program import FAILED, USAGE, begin, end, order, run
 
-FAR = 4_000_000_000_000  # a deadline
+FAR = 4_000_000_000_000  # an expiry time
 PADDING = {f"pad{i}".encode(): ([bytes([i % 256]) * 300], -1) for i in range(2000)}
 BEFORE = {**PADDING, b"\x00\r\n": ([b""], -1), b"visits": ([b"10"], -1), b"gone": ([b"x"], -1)}
 AFTER = {**PADDING, b"\x00\r\n": ([b""], -1), b"visits": ([b"13"], -1), b"only": ([b"here"], -1),
@@ -29,7 +29,7 @@ def write(node, level, *commands):
 
 
 def contents(node):
-    """Of each key its values, the newest first, and its deadline."""
+    """Each key's values, newest first, and its expiry time."""
     keys = ask(node, DATABASE, ("KEYS", "*"))[0]
     values = ask(node, DATABASE, *(("OSTRAKA.GET", key) for key in keys))
     deadlines = ask(node, DATABASE, *(("PEXPIRETIME", key) for key in keys))
@@ -41,7 +41,8 @@ def points(folder):
 
 
 def make_points(cluster, folder):
-    """1: all agree. 2: without the node that alone has the last writes. 3: with it."""
+    """Backup 1: all replicas agree. 2: without the only node that has the last writes. 3: with it.
+    """
     first, second, third = cluster.nodes
     write(first, "all", *(("SET", key, values[0]) for key, (values, _) in BEFORE.items()))
     end(create(folder, first))

@@ -1,6 +1,6 @@
-"""A leaderless keyspace on three real nodes: it counts on while the leader of the home shard is
-killed and while another node is paused, takes writes on each of two sides that never meet, and
-converges by itself. A node that goes on alone keeps what it had."""
+"""A leaderless keyspace on three nodes keeps counting while the meta shard's leader is killed and
+another node is paused, accepts writes on both sides of a partition, and converges automatically. A
+node that continues alone keeps its data."""
 
 import contextlib
 import re
@@ -31,7 +31,7 @@ def metric(node, name):
 
 
 class Counter(threading.Thread):
-    """Increments one key through one node, one after the other."""
+    """Increments one key sequentially through one node."""
 
     def __init__(self, node):
         super().__init__(daemon=True)

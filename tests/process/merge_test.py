@@ -1,6 +1,5 @@
-"""Shards are merged by hand on three real nodes while clients write to all of them: every
-acknowledged write is there afterwards, also after all nodes were killed, and the longest time that
-a client had to wait is printed."""
+"""Shards are merged manually on three nodes while clients write to all of them. Every acknowledged
+write survives, also a kill of all nodes. Prints the longest client latency."""
 
 import json
 import subprocess
@@ -14,7 +13,7 @@ DATABASE = "17"
 
 
 class Writer:
-    """Writes keys of every shard over one connection, and counts in one more of each."""
+    """Writes keys in every shard over one connection, and increments one counter per shard."""
 
     def __init__(self, node, number):
         self.node, self.number = node, number
@@ -112,7 +111,7 @@ def main():
             gap = max(writer.longest for writer in writers)
             print(f"  {len(rows)} shards became {len(rows) - 1} after {took:.2f} s; the longest "
                   f"that a client waited for two writes: {gap * 1000:.0f} ms", flush=True)
-        assert merge(first, rows[0]["id"]) == 1  # there is none behind it
+        assert merge(first, rows[0]["id"]) == 1  # it has no right neighbour
         for writer in writers:
             writer.end()
         refused = [error for writer in writers for error in writer.refused]

@@ -98,7 +98,7 @@ class Checks:
         return found
 
     def through(self, node, keyspace, action, what):
-        """Repeats action(client) until it neither meets an error nor returns an objection."""
+        """Repeats action(client) until it neither raises an error nor returns a problem."""
         def objection():
             try:
                 with connect(node, keyspace.database) as client:
@@ -110,7 +110,7 @@ class Checks:
     def check_ledger(self, node, ledger, before=None):
         def compare(client):
             if not ledger.keyspace.linearizable:
-                # Waits for hints to be handed over, and brings every owner up to date.
+                # Waits for hinted handoff, and brings every owner up to date.
                 client.call("OSTRAKA.CONSISTENCY", "all")
                 return ledger.compare(client, before)
             if wrong := ledger.compare(client, before):

@@ -11,7 +11,7 @@ from keyspace_kinds import KEYSPACES, RANGES, SLOTS, TIMEOUT, Ledger, attempt, c
 from nemesis_cluster import LEAVING, MEMBER, REMOVED, Violation
 from workload import History
 
-PAUSE = 0.04  # seconds between the commands of one client, so that the servers get the processor
+PAUSE = 0.04  # seconds between a client's commands, to leave CPU for the servers
 BALLAST_BYTES = 32 << 10
 # To a node that has just started, this looks like a keyspace that is newer than its checkpoint.
 UNKNOWN_DATABASE = 999
@@ -56,7 +56,7 @@ class Clients:
                 return
 
     def key(self, rng, keyspace, kind):
-        """Keys change with time: the checker's work grows with the unknown writes of one key."""
+        """Keys rotate, because the checker's work grows with the unknown writes to one key."""
         age = int(time.monotonic() - self.cluster.began) // 10
         return f"{rng.choice('chow')}:{kind}:{keyspace.database}:{age}"
 
@@ -102,8 +102,8 @@ class Clients:
                                 rng.randbytes(BALLAST_BYTES)))
 
     def greet(self, node, rng):
-        """As soon as a restarted node listens, writes behind a SELECT without awaiting its reply.
-        A SELECT that fails with TRYAGAIN must not let the write go to database 0."""
+        """As soon as a restarted node listens, pipelines a SELECT and a write. A SELECT that fails
+        with TRYAGAIN must not let the write go to database 0."""
         key = f"stray:{next(self.numbers)}"
         writes = ("SELECT", UNKNOWN_DATABASE), ("SET", key, "x")
         commands = (("MULTI",), *writes, ("EXEC",)) if rng.random() < 0.5 else writes

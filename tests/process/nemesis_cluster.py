@@ -20,12 +20,12 @@ COULD_NOT_START, REFUSED_BY_CLUSTER = 1, 6  # exit codes of the server
 JOINING = "joining"  # started with --join, not admitted yet
 MEMBER = "member"
 LEAVING = "leaving"  # its removal was requested; the outcome may be unknown
-REMOVED = "removed"  # no member any more, but it still runs and clients still use it
+REMOVED = "removed"  # no longer a member, but still running and used by clients
 GONE = "gone"        # stopped for good
 
 
 class Violation(AssertionError):
-    """The product broke a promise."""
+    """The product violated a guarantee."""
 
 
 def eventually(objection, seconds, what):
@@ -44,8 +44,8 @@ class NemesisCluster(Cluster):
         self.lock = threading.RLock()
         self.began = time.monotonic()
         self.commands = set()  # command-line tools that are running
-        # A server is killed when the thread that started it ends (die_with_parent), so all of
-        # them are started by one that stays.
+        # A server is killed when the thread that started it ends (die_with_parent), so one
+        # long-lived thread starts them all.
         self.starter = concurrent.futures.ThreadPoolExecutor(1)
 
     def __exit__(self, kind, *_):
@@ -143,7 +143,7 @@ class NemesisCluster(Cluster):
             run("umount", "--lazy", str(node.folder))
 
     def check_exit(self, node):
-        """A server may end by itself only because it is not a member."""
+        """A server may exit by itself only because it is not a member."""
         allowed = {JOINING: (COULD_NOT_START, REFUSED_BY_CLUSTER), LEAVING: (REFUSED_BY_CLUSTER,),
                    REMOVED: (REFUSED_BY_CLUSTER,)}
         if node.process.returncode not in allowed.get(node.state, ()):

@@ -62,7 +62,7 @@ class Disasters:
         self.checks.check_data(rng)
 
     def minority(self, rng, count):
-        """At most `count` nodes, without which the home shard still has a majority."""
+        """At most `count` nodes, without which the meta shard still has a majority."""
         voters = {member["name"] for member in self.checks.listed("members")
                   if member["role"] == "voter"}
         members, victims = self.cluster.members(), []

@@ -58,8 +58,8 @@ class Faults:
 
     @contextlib.contextmanager
     def partition(self, node, rng):
-        """Cuts the node off from all others or from some, in one direction or both. Clients still
-        reach it."""
+        """Partitions the node from all or some of the others, in one or both directions. Clients
+        still reach it."""
         others = [slot for slot in range(HOSTS) if slot != node.slot]
         if rng.random() < 0.3:
             others = rng.sample(others, HOSTS // 2)
@@ -75,8 +75,8 @@ class Faults:
 
     @contextlib.contextmanager
     def disk(self, node, rng):
-        """The disk is full: to the last byte, or into the server's reserve. Shrinking it has the
-        same effect as filling it, and costs no processor time."""
+        """Fills the disk completely, or into the server's reserve. Shrinking the disk has the same
+        effect as filling it and uses no CPU time."""
         left = rng.choice([0, 0, 1 << 20, 16 << 20])
         for _ in range(20):  # refused when the server has written more meanwhile
             space = os.statvfs(node.folder)

@@ -111,7 +111,7 @@ class Operator:
         return done
 
     def transfer(self, rng):
-        """Moves the leadership of the home shard, and the controller with it."""
+        """Transfers the meta shard's leadership, and the controller with it."""
         return self.order(rng, "leader", "transfer", "--to",
                           rng.choice(self.cluster.members()).name)
 
@@ -162,7 +162,7 @@ class Operator:
         return self.order(rng, "keyspace", "alter", rng.choice([RANGES, SLOTS]).name, *change)
 
     def cut(self, rng):
-        """Shards database 0, or makes it whole again."""
+        """Shards or unshards database 0."""
         is_cut = any(each["database"] == 0 for each in self.cluster.listed("keyspaces"))
         how = ("whole",) if is_cut else rng.choice([("range", "--split-at", "k"),
                                                     ("slots", "--shards", 2)])
@@ -204,7 +204,7 @@ class Operator:
         return folder
 
     def restore(self, rng):
-        """Backs a keyspace up, drops it, and restores it into the cluster that serves."""
+        """Backs up a keyspace, drops it, and restores it into the running cluster."""
         ledger = self.temporary_keyspace(rng, ("--shards", 2, *BY_HAND))
         folder = ledger and self.backup(rng)
         if not folder or not self.order(rng, "keyspace", "drop", ledger.keyspace.name, "--yes"):

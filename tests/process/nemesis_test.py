@@ -36,7 +36,7 @@ def schedule(rng, names, gap, seconds):
 
 
 class Tasks:
-    """Threads whose failures fail the run. Only one of each name runs at a time."""
+    """Threads whose failures fail the run. At most one thread per name runs at a time."""
 
     def __init__(self):
         self.threads = {}

@@ -1,6 +1,6 @@
-"""BullMQ and the Redis adapter of Socket.IO, with their defaults, on three nodes whose leader is
-killed in the middle. The programs in node_apps/ judge; this one does to the cluster what they ask
-for (node_apps/cluster.js)."""
+"""BullMQ and Socket.IO's Redis adapter, with default settings, on three nodes whose leader is
+killed. The programs in node_apps/ do the checks; this script performs the cluster actions that they
+request (node_apps/cluster.js)."""
 
 import pathlib
 import shutil

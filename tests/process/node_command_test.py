@@ -1,5 +1,5 @@
-"""`ostraka node` on real nodes: labels, and the removal of a node that may hold the only copy of
-writes to a leaderless keyspace. The removed node then refuses its clients."""
+"""`ostraka node` on real nodes: labels, and the removal of a node that may hold the only replica of
+leaderless writes. The removed node then rejects its clients."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""What an operator sees when something is missing: named, with the reason, once, in time."""
+"""Failures are reported to the operator promptly, once, by name and with the reason."""
 
 import re
 import subprocess
@@ -22,7 +22,7 @@ def check_zone(node):
 
 
 def check_return(cluster):
-    """The log says that a member is lost, and that it is back."""
+    """The log reports that a member is unreachable, and that it has returned."""
     leader = cluster.wait_for_leader()
     away = next(n for n in cluster.nodes if n is not leader)
 
@@ -91,7 +91,7 @@ def check_no_leader(cluster):
 
 
 def check_silence(node):
-    """Every tool gives up on a server that takes the connection and says nothing."""
+    """Every tool times out on a server that accepts the connection and never replies."""
     node.pause()
     web, redis = f"127.0.0.1:{node.http}", f"127.0.0.1:{node.redis}"
     running = [subprocess.Popen([binary(), *words], stdout=subprocess.DEVNULL,

@@ -1,4 +1,4 @@
-"""A node that runs out of memory says so, and has its data when it is given more."""
+"""A node that runs out of memory reports that, and keeps its data for a restart with more."""
 
 import contextlib
 import signal

@@ -1,7 +1,7 @@
-"""TLS between the nodes: a running cluster moves to it node by node, and then takes no node whose
-certificate is another authority's, another node's, one for clients, or its own only by a wildcard
-or the common name. A new node enters only with a certificate of its own, and that of a member which
-was removed does not bring its data directory back."""
+"""TLS between nodes. A running cluster enables it node by node. It then rejects a certificate from
+another CA, for another node, for clients, or matching only by wildcard or common name. A new node
+needs its own certificate to join, and a removed member's certificate does not readmit its data
+directory."""
 
 import json
 import pathlib
@@ -25,7 +25,7 @@ def restart(node: Node, flags: list[str]) -> None:
 
 
 def check_move(cluster: Cluster, authority: Authority) -> None:
-    """In two rounds; after each step the whole cluster has what was written in it."""
+    """Enables TLS in two rounds. After each step, all nodes have that step's writes."""
     plain = {node.name: node.flags for node in cluster.nodes}
     written = 0
     for how in ("both", "on"):
@@ -44,7 +44,7 @@ def check_move(cluster: Cluster, authority: Authority) -> None:
 
 def check_refused(cluster: Cluster, certificate: Certificate, authority: Authority,
                   reason: str) -> None:
-    """The third node comes back with this certificate: the others go on without it."""
+    """The third node restarts with this certificate, and the others continue without it."""
     refused = cluster.nodes[2]
     others = cluster.nodes[:2]
     starts = {node.name: len(node.output()) for node in others}
@@ -83,14 +83,14 @@ def assert_gives_up(node: Node, reason: str) -> None:
 
 
 def check_join(cluster: Cluster, authority: Authority, foreign: Authority) -> Node:
-    """Through a node that does not lead, so that it shows its certificate to two."""
+    """Joins through a follower, so that the new node presents its certificate to two nodes."""
     leader = cluster.wait_for_leader()
     asked = next(node for node in cluster.nodes if node is not leader)
     node = cluster.add_node("n4")
     start = len(asked.output())
     ask_to_join(node, asked, foreign.issue("n4-foreign", "DNS:n4"), authority)
     wait_until(lambda: b"is not trusted" in asked.output(start), 20, "it is not trusted")
-    node.kill()  # it would ask again and again
+    node.kill()  # it would retry forever
     for names, reason in ((["DNS:n2", "IP:127.0.0.1"], "that of n2, not of n4"),
                           (["DNS:n5"], "neither n4 nor 127.0.0.1")):
         ask_to_join(node, asked, authority.issue("n4-other", *names), authority)
@@ -106,7 +106,7 @@ def check_join(cluster: Cluster, authority: Authority, foreign: Authority) -> No
 
 
 def check_removed(cluster: Cluster, node: Node) -> None:
-    """It is down meanwhile, so it comes back as the member that it was, with a good certificate."""
+    """The node is down during its removal, so it returns as a member with a valid certificate."""
     assert node.stop() == 0, node.last_line()
 
     def is_removed() -> bool:

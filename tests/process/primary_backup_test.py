@@ -1,5 +1,5 @@
-"""Keyspaces with a primary and backups, and with a chain, on three real nodes, while a client
-writes: primary, backup, head, middle and tail are killed, and no answered write is lost."""
+"""Primary-backup and chain keyspaces on three nodes under writes: the primary, backup, head, middle
+and tail are killed, and no acknowledged write is lost."""
 
 import sys
 
@@ -8,7 +8,7 @@ from harness import Cluster, RedisError, wait_until
 from program import tool
 from shards_test import REFUSED, Writer, ostraka, shards
 
-# Keyspace: its database, and how many nodes are named when it is whole.
+# Keyspace -> its database, and the number of in-sync replicas when it is healthy.
 KEYSPACES = {"safe": (21, 2), "audit": (22, 2), "feed": (23, 3), "fast": (24, 2)}
 
 
@@ -85,7 +85,8 @@ def check_no_service_without_backup(cluster):
 
 
 def check_recovery(cluster):
-    """The primary goes on alone and is lost: the backup goes on when it is told to, with less."""
+    """The primary continues alone and is lost. A forced recovery promotes the backup and loses
+    writes."""
     primary, backup = map(cluster.node, wait_until_named(cluster.nodes[0], "audit"))
     with Writer([primary], 22) as kept:
         kept.wait_for_progress(10)

@@ -1,4 +1,4 @@
-"""The program as a tool: run to its end, or begun and ended apart."""
+"""Runs the program as a command-line tool, synchronously or in the background."""
 
 import subprocess
 
@@ -6,7 +6,7 @@ from harness import binary, die_with_parent
 
 FAILED, USAGE, UNREACHABLE = 1, 2, 3
 SECONDS_MAX = 120
-# The other commands are asked at a node's HTTP address.
+# The other commands use a node's HTTP address.
 SPEAK_REDIS = ("export", "import", "txn")
 
 
@@ -21,7 +21,7 @@ def tool(node, *words, text=""):
 
 
 def order(node, *words, text=""):
-    """What it prints; it has to succeed."""
+    """Returns the output. The command must succeed."""
     done = tool(node, *words, text=text)
     assert done.returncode == 0, (words, done.stdout, done.stderr)
     return done.stdout

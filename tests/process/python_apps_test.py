@@ -1,10 +1,10 @@
-"""Celery, RQ, the rate limiter `limits` and the lock of redis-py, each with its defaults, on three
-nodes whose leader is killed in the middle. No job is lost or done twice, no limit is passed.
+"""Celery, RQ, the rate limiter `limits` and redis-py's lock, with default settings, on three nodes
+whose leader is killed. No job is lost or run twice, and no limit is exceeded.
 
-They speak to the two nodes that stay. Of a connection that breaks they promise nothing, with Redis
-neither: a job that was popped for it is gone. So the one worker of RQ that loses its own node holds
-a job at that moment and asks for none. More clients of the node that dies are in scripts_test.py,
-queues_test.py and node_apps_test.py.
+The clients use the two surviving nodes. These libraries guarantee nothing for a broken connection,
+even with Redis: a job popped for it is lost. So the one RQ worker that loses its node is running a
+job at that time, not fetching. scripts_test.py, queues_test.py and node_apps_test.py have more
+clients on the killed node.
 """
 
 import concurrent.futures
@@ -38,7 +38,7 @@ RQ_WORKER = ["-c", "import rq.cli; rq.cli.main()", "worker", "--url"]
 
 @contextlib.contextmanager
 def workers(folder, commands):
-    """Python with each of these lists of arguments; none may end by itself."""
+    """Runs Python with each argument list. No worker may exit by itself."""
     log = folder / "workers.log"
     with open(log, "wb") as output:
         running = [subprocess.Popen([sys.executable, *words], stdout=output, stderr=output,
@@ -53,12 +53,12 @@ def workers(folder, commands):
     finally:
         for worker in running:
             with contextlib.suppress(ProcessLookupError):
-                os.killpg(worker.pid, signal.SIGKILL)  # with those that it has forked
+                os.killpg(worker.pid, signal.SIGKILL)  # including its forked children
             worker.wait()
 
 
 def submit_through_a_kill(submit, count, journal, kill):
-    """Returns what `submit` does. The kill comes while jobs are sent, worked on and answered."""
+    """Returns the result of `submit`. The kill happens while jobs are in flight."""
     journal.touch()
     sent = [submit(str(journal), number) for number in range(count // 2)]
     wait_until(lambda: len(jobs.done(journal)) > 0, PATIENCE, "the first job is done")
@@ -72,7 +72,7 @@ def submit_through_a_kill(submit, count, journal, kill):
 def check_celery(urls, kill, folder):
     count, journal, app = 200, folder / "celery", celery_app.app
     app.conf.update(broker_url=urls[0], result_backend=urls[0])
-    # Without --concurrency it would fork for each processor of the machine.
+    # Without --concurrency, Celery would fork once per CPU.
     commands = [["-m", "celery", "--app", "celery_app", "--broker", url, "--result-backend", url,
                  "worker", "--hostname", f"w{i}", "--concurrency", "2"]
                 for i, url in enumerate(urls)]
@@ -102,7 +102,7 @@ def check_rq(urls, kill, folder):
 
 
 def check_rq_at_the_leader(cluster, folder):
-    """The worker ends its job at another node, and takes the next ones there."""
+    """The worker finishes its job through another node and fetches later jobs there."""
     count, journal, sign = 4, folder / "rq-moving", folder / "sign"
     leader = cluster.wait_for_leader()
     ports = [leader.redis, *(node.redis for node in cluster.nodes if node is not leader)]
@@ -130,7 +130,7 @@ def side_by_side(client, urls):
 
 
 def check_rate_limiter(urls, kill, _folder):
-    """A hit that was forgotten would let more pass, one that was counted twice fewer."""
+    """A lost hit would admit too many requests, and a duplicated hit too few."""
     limit, numbers = limits.parse("300/day"), itertools.count()
     kinds = (limits.strategies.FixedWindowRateLimiter, limits.strategies.MovingWindowRateLimiter)
 
@@ -148,7 +148,7 @@ def check_rate_limiter(urls, kill, _folder):
 
 
 def check_lock(urls, kill, _folder):
-    """Its holder kills the leader, and is its holder still."""
+    """The lock's holder kills the leader and still holds the lock."""
     turns, held = 25, threading.Lock()
 
     def client(url):
@@ -175,7 +175,8 @@ def main():
             urls = [f"redis://127.0.0.1:{n.redis}" for n in cluster.nodes if n is not leader]
             print(" ", check(urls, leader.kill, pathlib.Path(cluster.folder)), flush=True)
             assert leader.has_ended()
-            gc.collect()  # results of Celery speak to their node when they go, and it may be next
+            # Celery results contact their node when collected, and it may be killed next.
+            gc.collect()
             leader.start()
             cluster.wait_until_whole()
         print(" ", check_rq_at_the_leader(cluster, pathlib.Path(cluster.folder)), flush=True)

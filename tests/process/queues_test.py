@@ -1,8 +1,8 @@
-"""Queues of jobs on three nodes while their leader is killed: clients that wait for elements,
-consumers of a stream's group, with python3-redis.
+"""Job queues on three nodes while the leader is killed, with python3-redis: blocking pops and
+stream consumer groups.
 
-Every job is done, and none twice. Clients speak to the nodes that stay: what was on its way to a
-client of the killed node may be lost with it, unless it was moved (docs/redis/blocking.md).
+Every job runs exactly once. Clients use the surviving nodes, because an element in flight to a
+client of the killed node may be lost unless it was moved (docs/redis/blocking.md).
 """
 
 import sys
@@ -17,7 +17,7 @@ ENTRIES = 600
 
 
 class Consumer(threading.Thread):
-    """Waits at one node until it is told to end. `moves`: into a second list."""
+    """Blocks at one node until stopped. With `moves`, moves elements into a second list."""
 
     def __init__(self, node, moves):
         super().__init__(daemon=True)
@@ -39,7 +39,7 @@ class Consumer(threading.Thread):
 
 
 class GroupConsumer(threading.Thread):
-    """Takes entries of a stream as one of a group, at any node that answers."""
+    """Reads a stream as a member of a consumer group, through any available node."""
 
     def __init__(self, nodes, number):
         super().__init__(daemon=True)
@@ -48,7 +48,7 @@ class GroupConsumer(threading.Thread):
         self.taken, self.ends, self.failure = [], False, None
 
     def take(self, client, place):
-        """Entries from a place on: '0' is what it has got and not acknowledged."""
+        """Reads from a position; '0' gives the consumer's pending entries."""
         read = client.xreadgroup("group", self.name, {"stream": place}, count=5, block=500)
         entries = read[0][1] if read else []
         for entry, fields in entries:
@@ -73,7 +73,7 @@ class GroupConsumer(threading.Thread):
 
 
 def check_group(cluster):
-    """Every entry reaches one consumer, which has it until it says that it is done with it."""
+    """Every entry is delivered to one consumer and stays pending until acknowledged."""
     leader = cluster.wait_for_leader()
     stay = [node for node in cluster.nodes if node is not leader]
     client = connect(stay[0].redis, socket_timeout=30)
@@ -100,7 +100,7 @@ def check_group(cluster):
 
 
 def has_lists(node):
-    """A new cluster has only strings until it has learned its version."""
+    """A new cluster supports only strings until it knows its cluster version."""
     try:
         return connect(node.redis).llen("none") == 0
     except redis.RedisError:
@@ -146,11 +146,11 @@ def check_consumers(cluster):
 
 
 def check_other_type(cluster):
-    """A push that fails calls the waiter all the same, before it is known to: it has to wait on."""
+    """A push wakes the waiter before the push is known to fail. The waiter must keep blocking."""
     port = cluster.wait_for_leader().redis
     writer = connect(port)
     writer.rpush("typed", "first")
-    assert writer.blpop(["typed"], 0)  # from now on the leader looks at who comes at once
+    assert writer.blpop(["typed"], 0)  # from now on the leader wakes waiters eagerly
     waiter = redis.Connection(host="127.0.0.1", port=port, socket_timeout=30)
     for words, served in ((["BLPOP", "typed", 0], [b"typed", b"x"]),
                           (["BLMOVE", "typed", "other", "LEFT", "LEFT", 0], b"x")):

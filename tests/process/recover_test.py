@@ -1,6 +1,6 @@
-"""Two of three nodes are gone for good. `ostraka recover` makes a cluster of the third one's
-data: it has every write, also in keyspaces, clients use it, and new nodes enter it. An old node
-stays out and is told why, until it contributes the shards that only it has."""
+"""Two of three nodes are lost permanently. `ostraka recover` builds a cluster from the third node's
+data: it has every write, including keyspaces, serves clients and admits new nodes. An old node is
+rejected with a reason, until it contributes the shards that only it has."""
 
 import subprocess
 import sys
@@ -22,7 +22,8 @@ def recover(node, *flags, answer=""):
 
 
 def check_refusals(survivor, folder):
-    """While a server runs, of nothing, of another engine, and when the answer is no."""
+    """Refused while a server runs, without data, with another engine, and when the user declines.
+    """
     running = recover(survivor, "--yes")
     assert running.returncode == REFUSED and "is using the" in running.stderr, running.stderr
     other = "zab" if survivor.status()["engine"] != "zab" else "raft"
@@ -77,7 +78,7 @@ def contribute(node, survivor):
 
 
 def check_old_member(old):
-    """It comes back with its old data: a stranger, and its operator learns what to do."""
+    """An old member returns with its data. It is rejected, and its operator is told what to do."""
     old.start()
     wait_until(lambda: b"start with --join and an empty directory" in old.output(old.log_start),
                30, "the old member is told what to do")

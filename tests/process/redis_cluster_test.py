@@ -1,5 +1,5 @@
-"""Stock clients of Redis Cluster on three real nodes: redis-cli -c and, where it is installed,
-redis-py. They find every key, and go on when a node is gone."""
+"""Stock Redis Cluster clients on three nodes: redis-cli -c and, if installed, redis-py. They find
+every key and continue when a node fails."""
 
 import importlib.util
 import logging
@@ -11,7 +11,7 @@ import sys
 from harness import Cluster, Redis, free_ports, skip, wait_until
 
 KEYS = 400
-SYSTEM_PYTHON = "/usr/bin/python3"  # which has the packages of the distribution
+SYSTEM_PYTHON = "/usr/bin/python3"  # sees the distribution's packages
 
 
 def cli(port, *words):
@@ -29,7 +29,7 @@ def create(node):
 
 
 def slots_led(port):
-    """How many slots each node answers for, as a client is told."""
+    """The number of slots that each node serves, as reported to clients."""
     with Redis(port) as client:
         led = {}
         for first, last, leader, *_ in client.call("CLUSTER", "SLOTS"):
@@ -38,7 +38,7 @@ def slots_led(port):
 
 
 def agree(ports):
-    """Every node tells the same map, in which each leads something."""
+    """Every node reports the same slot map, in which each node leads some slots."""
     told = [slots_led(port) for port in ports]
     return all(t == told[0] for t in told) and set(told[0]) == set(ports)
 
@@ -53,7 +53,8 @@ def check_redis_cli(ports):
 
 
 def have_once(ports, expected):
-    """Whether the nodes together give every key once: unless a leader changes during the walk."""
+    """Whether the nodes together return every key once. A leader change during the scan may break
+    this."""
     seen = []
     for port in ports:
         with Redis(port) as client:
@@ -101,8 +102,8 @@ def main():
         check_redis_py(ports[1])
         wait_until(lambda: have_once(ports, [b"key:%d" % i for i in range(KEYS)]), 20,
                    "SCAN of all nodes gives every key once")
-        # Whoever comes while a node is gone is not sent there, not even before others lead its
-        # slots. (redis-py 4.3 itself cannot go on when a node that it knows ends.)
+        # A new client is not sent to a failed node, even before other nodes lead its slots.
+        # (redis-py 4.3 itself cannot continue when a node that it knows fails.)
         cluster.nodes[2].kill()
         wait_until(lambda: ports[2] not in slots_led(ports[0]), 5, "clients are not sent there")
         check_redis_py(ports[0])

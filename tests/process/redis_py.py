@@ -1,4 +1,4 @@
-"""redis-py for tests of the program, whichever Python it is installed for."""
+"""Imports redis-py for the process tests, from whichever Python has it installed."""
 
 import os
 import sys
@@ -7,7 +7,7 @@ from harness import skip
 
 
 def missing(package):
-    """An import has failed: runs the test again with Debian's own Python, or skips it."""
+    """After a failed import, reruns the test with Debian's Python or skips it."""
     if os.path.exists("/usr/bin/python3") and "OSTRAKA_TEST_AGAIN" not in os.environ:
         os.environ["OSTRAKA_TEST_AGAIN"] = "1"
         os.execv("/usr/bin/python3", ["/usr/bin/python3", *sys.argv])
@@ -23,6 +23,6 @@ except ImportError:
 
 
 def connect(port, **options):
-    """A client that sends each command once. Since version 6 redis-py repeats by itself what got no
-    answer, and a test that counts could not tell that from a fault."""
+    """A client that sends each command once. Since version 6 redis-py retries unanswered commands,
+    which a counting test could not distinguish from a bug."""
     return redis.Redis(port=port, retry=Retry(NoBackoff(), 0), **options)

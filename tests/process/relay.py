@@ -1,4 +1,4 @@
-"""Stands between a tool and the Redis address of a node, so that a test acts at one command."""
+"""A proxy between a tool and a node's Redis port, which lets a test intercept one command."""
 
 import contextlib
 import socket
@@ -24,8 +24,9 @@ def read_whole(stream):
 
 
 class Relay(socketserver.ThreadingTCPServer):
-    """The first command that has all of `words` goes to act(send), which returns the reply; send()
-    gives that of the node. When act raises OSError the connection breaks. To tools it is a node."""
+    """Passes the first command that contains all of `words` to act(send), which returns the reply;
+    send() returns the node's reply. If act raises OSError, the connection breaks. Tools can use a
+    Relay like a node."""
 
     daemon_threads = True
 

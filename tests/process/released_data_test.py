@@ -1,6 +1,5 @@
-"""Data directories of every release (tests/released) open with today's program: everything is read
-back, new writes are taken, and all of it is there after restarts and at the next cluster
-version."""
+"""The current program opens the data directories of every release (tests/released). All data is
+readable, new writes succeed, and both survive restarts and a cluster version raise."""
 
 import json
 import pathlib

@@ -1,5 +1,5 @@
-"""Data directories and backups with every kind of keyspace, written by releases (tests/released),
-open whole with today's program: at the release's cluster version, and after it is raised."""
+"""The current program opens released data directories and backups with every kind of keyspace
+(tests/released) without loss, before and after the cluster version is raised."""
 
 import json
 import pathlib

@@ -41,7 +41,7 @@ def main():
                 return client.pipeline([("GET", key) for key in list(values)[::100]])
 
         def is_repaired():
-            read_own_replicas()  # meets the damage
+            read_own_replicas()  # hits the corruption
             return b"damaged data was replaced" in victim.output(victim.log_start)
 
         wait_until(is_repaired, 60, f"{victim.name} replaces its damaged data")

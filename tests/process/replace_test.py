@@ -1,6 +1,6 @@
-"""Members are replaced under load: a node is killed and its disk wiped, another one enters, and the
-lost one is removed; in each phase some node is killed and started again. There are never fewer than
-three voters, every shard gets its three copies back, and nothing acknowledged is lost."""
+"""Members are replaced under load: a node is killed and wiped, another joins, and the lost node is
+removed. In each phase some node is killed and restarted. There are never fewer than three voters,
+every shard is re-replicated to three replicas, and no acknowledged write is lost."""
 
 import json
 import os
@@ -16,7 +16,7 @@ GIVEN_UP_AFTER = "3"  # seconds
 
 
 def members(cluster):
-    """Role and announcement by name, as some running node has them; None when none answers."""
+    """Each member's role and announcement, from any running node; None if no node answers."""
     for node in cluster.nodes:
         status, body = node.get("/admin/members") if node.is_running() else (0, "")
         if status == 200:
@@ -30,17 +30,17 @@ def voters(cluster):
 
 
 def insist(cluster, path, name):
-    """Until it is done: leaders change, and a change of the membership may be under way."""
+    """Retries until success, because leaders change and a membership change may be pending."""
     def is_done():
         node = next(n for n in cluster.nodes if n.is_running() and n.name != name)
         status, body = node.post(f"/admin/{path}", {"name": name})
-        # Who asks again after a lost answer hears that it was done.
+        # A retry after a lost reply reports that the change was already made.
         return status == 200 or "already" in body or (path.endswith("remove") and status == 404)
     wait_until(is_done, 60, f"{path} {name}")
 
 
 def kill_one(cluster, rng, phase, besides=()):
-    """One of the voters dies and comes back: with the wiped one gone there is no majority then."""
+    """Kills and restarts a voter. With the wiped voter gone, there is no majority meanwhile."""
     victim = rng.choice([n for n in cluster.nodes if n.is_running() and n.name not in besides])
     print(f"    {victim.name} is killed {phase}", flush=True)
     victim.kill()
@@ -73,7 +73,7 @@ def replace(cluster, rng, number):
 
 
 def is_whole(cluster):
-    """Each shard has its copies, on nodes that are there."""
+    """Each shard has all its replicas, on live nodes."""
     there = {node.name for node in cluster.nodes}
     shards = rows(cluster.nodes[0], "shards")
     return shards and all(shard["leader"] and len(shard["copies"]) == VOTERS
@@ -89,7 +89,7 @@ def main():
                      {"name": "sessions", "database": 18, "partition": "slots", "shards": 2}):
             status, answer = cluster.nodes[0].post("/admin/keyspace/create", body)
             assert status == 200, answer
-        # A disk is known to the membership before one may be lost: else its loss is not noticed.
+        # The membership must know a disk before it is wiped, or the loss goes unnoticed.
         wait_until(lambda: all(m["announced"] for m in members(cluster).values()), 20,
                    "every member is announced")
         with Load(cluster, rng, threads=3) as load, Writers(cluster, rng, threads=2) as writers:

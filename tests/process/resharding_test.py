@@ -1,5 +1,5 @@
-"""Database 0 of three real nodes is cut and put back by the tool: under the load of redis-py, which
-gets no error; while the controller is killed; and in a data directory of the first release."""
+"""The tool shards and unshards database 0 on three nodes: under redis-py load without errors, while
+the controller is killed, and in a data directory of the first release."""
 
 import json
 import sys
@@ -41,7 +41,7 @@ def check_filled(node):
 
 
 class Load(threading.Thread):
-    """Counts, and pushes each count: what was acknowledged is there once, in its order."""
+    """Increments a counter and pushes each value. Acknowledged values appear once and in order."""
 
     def __init__(self, node, bears_errors):
         super().__init__(daemon=True)

@@ -1,4 +1,4 @@
-"""A restore checks its target before it writes, and `status` shows one that is not finished."""
+"""A restore checks its target before it writes, and `status` shows an unfinished restore."""
 
 import pathlib
 

@@ -1,7 +1,7 @@
-"""Locks and scripts of python3-redis on three nodes while their leader is killed.
+"""Locks and scripts of python3-redis on three nodes while the leader is killed.
 
-A lock has one holder at a time, what is done under it is never lost, and a script runs once for
-each answer that says so. Loaded scripts are known on every node, also after restarts.
+A lock has one holder at a time, writes under it are never lost, and a script runs once per
+successful reply. Every node knows the loaded scripts, also after restarts.
 """
 
 import sys
@@ -20,7 +20,7 @@ UNLOCK_IF_MINE = """
 if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end
 return 0
 """
-# Once for each number, whatever is asked twice.
+# Idempotent: counts each number once, even if the request is repeated.
 COUNT_ONCE = """
 if redis.call('HSETNX', KEYS[1], ARGV[1], 1) == 1 then return redis.call('INCR', KEYS[2]) end
 return -1
@@ -28,7 +28,7 @@ return -1
 
 
 class Worker(threading.Thread):
-    """Takes the lock, adds one to a number by reading and writing it, gives the lock back."""
+    """Acquires the lock, increments a number by read-modify-write, and releases the lock."""
 
     holders = 0  # of the lock, as this process sees it
 
@@ -48,7 +48,7 @@ class Worker(threading.Thread):
         return connect(node.redis, socket_timeout=10)
 
     def insist(self, action):
-        """Until there is an answer; `action` may be done more than once."""
+        """Retries until there is a reply, so `action` may run more than once."""
         while True:
             try:
                 return action(self.client)
@@ -61,7 +61,7 @@ class Worker(threading.Thread):
             while not self.ends:
                 self.ticket()
                 self.section()
-        except Exception as error:  # shown by the test
+        except Exception as error:  # reported by the test
             self.failure = repr(error)
 
     def ticket(self):
@@ -79,7 +79,7 @@ class Worker(threading.Thread):
             if not Lock(self.client, "lock", LOCK_SECONDS).acquire(token=token, blocking_timeout=1):
                 return
         except redis.RedisError:
-            # It may have been taken: nobody else would give it back.
+            # The lock may have been acquired, and no other client would release it.
             self.client = self.connect()
             self.insist(lambda c: c.eval(UNLOCK_IF_MINE, *unlock))
             return
@@ -133,7 +133,7 @@ def is_loaded(node, digest):
 
 
 def check_endless(cluster):
-    """Reads go on, SCRIPT KILL through a follower ends it, and nothing of it was done."""
+    """Reads continue, SCRIPT KILL through a follower stops the script, and it has no effect."""
     answers = []
 
     def run():

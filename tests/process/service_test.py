@@ -1,5 +1,5 @@
-"""What a service manager does with a server: it is told when the server is ready, alive, reloading
-and stopping (sd_notify); SIGHUP reads the files with secrets again; no harmless signal ends it."""
+"""The server under a service manager: sd_notify reports ready, watchdog, reloading and stopping;
+SIGHUP reloads the secret files; and no harmless signal stops the server."""
 
 import contextlib
 import http.client
@@ -13,7 +13,7 @@ from harness import Cluster, Redis, RedisError, wait_until
 
 
 class Manager:
-    """The socket that NOTIFY_SOCKET names, and what was said to it."""
+    """The NOTIFY_SOCKET socket and the messages that it received."""
 
     def __init__(self, path):
         self.socket = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
@@ -21,7 +21,7 @@ class Manager:
         self.socket.settimeout(30)
 
     def wait_for(self, wanted):
-        """The first message with this assignment; signs of life in between are passed over."""
+        """Returns the first message with this assignment, skipping watchdog messages."""
         while True:
             lines = self.socket.recv(4096).decode().split("\n")
             if wanted in lines:
@@ -57,7 +57,7 @@ def check_admin(node, right, wrong):
 
 
 def check_password_file(node, password):
-    """The tools take it from a file, for HTTP and for the Redis protocol."""
+    """The tools read the password from a file, for both HTTP and the Redis protocol."""
     right, wrong = node.folder.with_name("right"), node.folder.with_name("wrong")
     right.write_text(f"{password}\n")
     wrong.write_text("wrong\n")
@@ -110,7 +110,7 @@ def check_life(cluster, address):
 
 
 def check_environment(cluster):
-    """The password from the environment, which the list of processes does not show."""
+    """The password comes from the environment, which the process list does not show."""
     node = cluster.nodes[0]
     node.prefix = ["env", "OSTRAKA_REQUIREPASS=hidden"]
     node.flags = ["--peer", f"127.0.0.1:{node.peer}"]
@@ -119,7 +119,7 @@ def check_environment(cluster):
     cluster.wait_for_leader()
     check_password_file(node, "hidden")
     assert node.stop() == 0
-    # What the tools read is not meant for the server, which would shut its clients out.
+    # The server must ignore the tools' variable, or it would lock its clients out.
     node.prefix = ["env", "OSTRAKA_PASSWORD=of-another-cluster"]
     node.start()
     with node.client() as client:

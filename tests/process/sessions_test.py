@@ -1,7 +1,7 @@
-"""Users whose requests go to any node with the token of the one before, reading whatever copy is
-there and a leaderless keyspace that waits for one copy, while nodes are paused and killed and
-shards are split and merged: `ostraka check` finds their history sequentially consistent. Also what
-the program says of a keyspace's replication."""
+"""Users send each request to any node with the previous request's session token. They read from any
+replica and from a leaderless keyspace at level one, while nodes are paused and killed and shards
+split and merge. `ostraka check` must find the history sequentially consistent. Also tests how the
+program reports a keyspace's replication."""
 
 import functools
 import itertools
@@ -118,7 +118,7 @@ class Users:
 
 
 def answered(client, *command):
-    """The first reply that is no error: a busy machine may make a copy look absent."""
+    """The first reply that is not an error. On a busy machine a replica may appear to be down."""
     def attempt():
         replies = client.pipeline([command])
         return not isinstance(replies[0], RedisError) and replies

@@ -1,6 +1,6 @@
-"""What operators do to shards and keyspaces by hand, with the program's own commands on five real
-nodes, while clients write: copies and leaderships are moved, copies are added, and when two nodes
-die at once the shards that lost their majority go on from what is left."""
+"""Manual shard and keyspace operations through the CLI on five nodes, while clients write: moving
+replicas and leaders, adding replicas, and unsafe recovery of the shards that lose their majority
+when two nodes die at once."""
 
 import itertools
 import json
@@ -15,7 +15,7 @@ REFUSED = 1
 
 
 class Writer:
-    """Writes keys of one database one after the other, through nodes that stay."""
+    """Writes keys of one database sequentially, through the surviving nodes."""
 
     def __init__(self, nodes, database):
         self.nodes, self.database = nodes, database
@@ -78,13 +78,13 @@ def check_moves(cluster):
     number, leader = str(shard["id"]), shard["leader"]
     others = [node.name for node in cluster.nodes if node.name not in shard["copies"]]
     heir = next(name for name in shard["copies"] if name != leader)
-    # Two at once: the second waits for the end of the first.
+    # Two concurrent moves: the second waits for the first.
     with ThreadPoolExecutor() as hands:
         list(hands.map(lambda name: ostraka(first, "shard", "transfer", number, "--to", name),
                        [name for name in shard["copies"] if name != leader]))
     ostraka(first, "shard", "transfer", number, "--to", leader)
     ostraka(first, "shard", "transfer", number, "--to", heir)
-    # The node that leads has to hand over first.
+    # The leader must transfer leadership first.
     said = ostraka(first, "shard", "move", number, "--from", heir, "--to", others[0], "--pin")
     assert f"is now on {others[0]}" in said, said
     wait_until(lambda: set(shards(first, "orders")[0]["copies"]) ==
@@ -110,25 +110,26 @@ def check_alter(cluster):
 
 
 def lost_with(node, keyspace, names):
-    """Shards that have no majority without these nodes. One with a fourth copy is being moved:
-    which three of them vote the list does not say."""
+    """The shards that have no majority without these nodes. A shard with a fourth replica is being
+    moved, and the list does not say which three vote."""
     return [row["id"] for row in shards(node, keyspace)
             if len(row["copies"]) == 3 and len(set(row["copies"]) & names) > 1]
 
 
 def check_recovery(cluster, sessions):
-    """Two nodes die at once and for good."""
+    """Two nodes die simultaneously and permanently."""
     home = cluster.wait_for_leader()
     assert "every shard" in ostraka(home, "shard", "recover")
     pairs = itertools.combinations([node for node in cluster.nodes if node is not home], 2)
-    # The fewest: each write to one of those shards waits for its five seconds.
+    # Picks the pair that loses the fewest shards, because each write to a lost shard takes five
+    # seconds.
     gone, lost = min(((pair, lost) for pair in pairs
                       if (lost := lost_with(home, "sessions", {n.name for n in pair}))),
                      key=lambda choice: len(choice[1]))
     sessions.nodes = [node for node in cluster.nodes if node not in gone]
     for node in gone:
         node.kill()
-    sessions.wait_for_progress(3)  # of the others; each of these takes its five seconds
+    sessions.wait_for_progress(3)  # on the other shards; a write to a lost shard takes five seconds
 
     def are_listed():
         asked = ostraka(home, "shard", "recover", "--dry-run")
@@ -142,7 +143,8 @@ def check_recovery(cluster, sessions):
     names = {node.name for node in gone}
 
     def is_each_led():
-        """A shard that was being moved when the two died may be found to be lost a little later."""
+        """A shard that was moving when the two nodes died may be detected as lost a little later.
+        """
         leaders = {row["leader"] for row in shards(home, "sessions")}
         if leaders and not leaders & {None, "", *names}:
             return True
@@ -150,11 +152,11 @@ def check_recovery(cluster, sessions):
             ostraka(home, "shard", "recover", "--force", typed="yes\n")
         return False
     wait_until(is_each_led, 60, "each shard has a leader again")
-    # One that was on its way to the two is still named.
+    # A replica that was moving to one of the dead nodes is still listed.
     wait_until(lambda: all(row["leader"] and len(row["copies"]) >= 3
                            for row in shards(home, "sessions")), 90, "each has three copies again")
     sessions.wait_for_progress()
-    # What comes back has nothing to say about them any more.
+    # The returning nodes no longer have any authority over those shards.
     for node in gone:
         node.start()
     sessions.nodes = cluster.nodes
@@ -188,7 +190,7 @@ def main():
             check_recovery(cluster, sessions)
         assert not read_back(first, orders)
         missing = read_back(first, sessions)
-        # Only what was being written when the two died may be known to them alone.
+        # Only writes in flight when the two nodes died may be lost.
         print(f"  {len(sessions.written)} keys written, {len(missing)} lost with the two nodes")
         assert len(missing) < 20 and not set(missing) & before, missing
     return 0

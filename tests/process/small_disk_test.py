@@ -1,6 +1,6 @@
-"""Three nodes on small file systems are filled until writes are refused with DISKFULL. What is
-deleted then, by FLUSHALL or key by key, gives its room back within seconds, without a restart: with
-values that lie in the engine's tables, and with large ones, which have files of their own."""
+"""Three nodes on small file systems are filled until writes fail with DISKFULL. Deleting data, by
+FLUSHALL or key by key, frees space within seconds and without a restart, both for values in table
+files and for large values in blob files."""
 
 import sys
 import time
@@ -9,8 +9,8 @@ from harness import Cluster, RedisError, wait_until
 from namespaces import enter, mount_tmpfs
 
 DISK = 300  # MB
-SECONDS = 15  # until writes are back
-IN_TABLES, IN_FILES_OF_THEIR_OWN = 1000, 200_000  # bytes of a value
+SECONDS = 15  # until writes succeed again
+IN_TABLES, IN_FILES_OF_THEIR_OWN = 1000, 200_000  # value sizes in bytes
 
 
 def fill(cluster, prefix, value_bytes):

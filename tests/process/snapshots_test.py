@@ -1,6 +1,6 @@
-"""SNAPSHOT and AT on three real nodes, by redis-py and the tools: every type as of a past time,
-also after its leader was killed; which anomalies each level allows; audits and a judged history
-under load; wrong inputs."""
+"""SNAPSHOT and AT on three nodes, through redis-py and the tools: historical reads of every type,
+also after a leader is killed; the anomalies that each isolation level allows; audits and a checked
+history under load; and invalid input."""
 
 import datetime
 import itertools
@@ -28,12 +28,12 @@ READS = [("GET", "a:text"), ("PEXPIRETIME", "a:text"), ("HGETALL", "a:hash"), ("
 
 
 def session(node, database=DATABASE):
-    """A transaction is of one connection."""
+    """A transaction is bound to one connection."""
     return connect(node.redis, db=database, single_connection_client=True, socket_timeout=20)
 
 
 def eventually(act, what):
-    """What act() returns when no node or leader is missing."""
+    """Retries act() while a node or leader is unavailable, and returns its result."""
     def attempt():
         try:
             return [act()]
@@ -58,7 +58,8 @@ def refusal(client, *words):
 
 
 def a_time_between(client):
-    """Behind all that was answered, and in front of all that comes: the nodes have one clock."""
+    """A timestamp after all acknowledged writes and before all later writes. The nodes share a
+    clock."""
     def now_ms():
         seconds, microseconds = client.time()
         return seconds * 1000 + microseconds // 1000
@@ -110,7 +111,7 @@ def change(client):
 
 
 def make_past(node, database):
-    """What there was at each of some times."""
+    """Writes several versions and returns the contents at each timestamp."""
     acts = [fill, change, lambda client: client.delete("h:large", "p:list", "p:sorted"),
             lambda client: client.flushdb(), fill]
     if database == 0:
@@ -187,7 +188,7 @@ def check_anomalies(nodes):
 
 
 class Load:
-    """Threads that do their act again and again, each through any node that answers."""
+    """Threads that repeat their action, each through any available node."""
 
     def __init__(self, nodes):
         self.nodes = nodes

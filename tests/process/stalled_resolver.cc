@@ -1,5 +1,5 @@
-// Preloaded into a program by tests: the lookup of "stalled.test" never returns, and that of
-// "timeout.test" ends as when the resolver gives up. No name server is asked for either.
+// Preloaded into a program by tests. A lookup of "stalled.test" never returns, and a lookup of
+// "timeout.test" fails like a resolver timeout. Neither contacts a name server.
 #include <dlfcn.h>
 #include <netdb.h>
 #include <unistd.h>

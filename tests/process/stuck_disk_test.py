@@ -1,5 +1,5 @@
-"""SIGTERM while the disk does not answer: every sync waits for minutes (strace holds it), the last
-checkpoint with it. The process ends all the same, with code 0, and nothing acknowledged is lost."""
+"""SIGTERM on a stuck disk: strace delays every sync for minutes, including the final checkpoint's.
+The process still exits with code 0, and no acknowledged write is lost."""
 
 import shutil
 import subprocess
@@ -12,7 +12,7 @@ HELD = "600s"
 
 
 def hold_syncs(node, folder):
-    """Attaches to the node: from now on no sync of its ends."""
+    """Attaches strace to the node, so that none of its syncs completes."""
     if shutil.which("strace") is None:
         skip("strace is not installed")
     said = tempfile.TemporaryFile(dir=folder)
@@ -42,7 +42,7 @@ def main():
         tracer = hold_syncs(node, cluster.folder)
         try:
             node.process.terminate()
-            # What strace holds cannot end before strace does.
+            # A thread held by strace cannot exit before strace does.
             wait_until(lambda: b"the disk did not respond in time" in node.output(), 20,
                        f"{node.name} gives up waiting")
         finally:

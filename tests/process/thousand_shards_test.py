@@ -1,6 +1,5 @@
-"""A thousand shards on three nodes: while nobody uses them they sleep and take little memory, rare
-reads leave them asleep, and a walk over all of them gives each key once and in order while they
-are split."""
+"""A thousand shards on three nodes. Idle shards quiesce and use little memory, occasional reads
+leave them quiesced, and a scan returns each key once and in order while they split."""
 
 import pathlib
 import re
@@ -26,7 +25,7 @@ def asleep(node):
 
 
 def check_reads(cluster):
-    """The first ones wake their shards, until the nodes have promised each other."""
+    """The first reads wake their shards, until the nodes have exchanged lease promises."""
     numbers = iter(range(SHARDS))
 
     def read_asleep(client):
@@ -57,7 +56,7 @@ def check_walk(node):
             cursor, page = client.call("SCAN", cursor, "COUNT", 2)
             walked += page
             if splits < SPLITS and len(walked) > 500 * (splits + 1):
-                # Where the cursor stands, before it or behind it.
+                # Splits near the cursor, either before or after it.
                 split(node, walked[-1].decode()[:4] + "bc"[splits % 2])
                 splits += 1
     assert walked == keys and splits == SPLITS

@@ -1,4 +1,5 @@
-"""What tests of certificates do with a node: call it with one, and make it read its files."""
+"""Helpers for certificate tests: connecting with a certificate, and making a node reload its files.
+"""
 
 import signal
 import socket
@@ -8,7 +9,7 @@ from harness import Redis, wait_until
 
 
 class Caller:
-    """Shows a certificate, or none, and believes every server: the node's judgement is tested."""
+    """Presents a certificate, or none, and trusts every server: only the node's check is tested."""
 
     def __init__(self, certificate, version=ssl.TLSVersion.TLSv1_3, server_name=None):
         self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)

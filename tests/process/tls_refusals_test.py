@@ -1,5 +1,5 @@
-"""Whom a node that asks for certificates refuses, at the address for clients and at that for nodes,
-and that its log says why. Whose certificate a good one is: peer_tls_test.py."""
+"""Which certificates a node rejects on its client and peer ports, and that it logs the reason.
+peer_tls_test.py tests the identity in a valid certificate."""
 
 import contextlib
 import pathlib
@@ -47,7 +47,7 @@ def check_chain(node, port, authority):
 
 
 def check_revoked(node, port, authority):
-    """The ticket of an earlier connection does not get round it."""
+    """A session ticket from an earlier connection does not bypass revocation."""
     stolen = authority.issue("stolen")
     caller = Caller(stolen)
     with caller.connect(port) as first:
@@ -75,7 +75,7 @@ def check_versions(node, port, good):
 
 
 def check_server_names(node, port, own):
-    """The address says what is served: neither the name asked for nor a member's certificate."""
+    """The port determines the service, regardless of SNI or a member's certificate."""
     for name in (node.name, "other.example"):
         assert Caller(own, server_name=name).is_served(port)
         assert not Caller(own, server_name=name).is_served(node.peer)

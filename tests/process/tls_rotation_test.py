@@ -1,6 +1,6 @@
-"""Three nodes rotate their CA as docs/guides/certificates.md says, meet half-written files, and
-outlive their certificates. No node is restarted for it, no client connection is lost, and after
-every step a write through each node is acknowledged."""
+"""Three nodes rotate their CA as in docs/guides/certificates.md, read half-written files, and
+outlive their certificates. No node restarts, no client connection is lost, and a write through each
+node succeeds after every step."""
 
 import pathlib
 import ssl
@@ -53,7 +53,8 @@ class Rotation:
             self.expect_writes()
 
     def check_half_written(self):
-        """Of two authorities the first is whole then: it must not be the only one afterwards."""
+        """In a truncated file of two CAs the first is intact. It must not become the only trusted
+        CA."""
         node = self.cluster.nodes[0]
         own = Certificate(self.folder / node.name)
         for file in (own.cert, own.key, self.believed.cert):
@@ -66,7 +67,7 @@ class Rotation:
         self.expect_writes()
 
     def check_expiry(self):
-        """Of the nodes' certificates and of a client's: connections that stand stay."""
+        """Established connections survive the expiry of node and client certificates."""
         brief = Caller(self.new.issue("brief", days=20))
         self.standing += [brief.connect(port) for port in self.ports]
         self.expect_writes()

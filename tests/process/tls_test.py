@@ -1,5 +1,5 @@
-"""TLS as people use it: redis-py and redis-cli over rediss://, HTTPS, certificates that are wrong,
-foreign or replaced while clients are connected."""
+"""Typical TLS use: redis-py and redis-cli over rediss://, HTTPS, and certificates that are invalid,
+untrusted or replaced while clients are connected."""
 
 import http.client
 import json
@@ -95,7 +95,7 @@ def serial_shown(port: int, authority: Authority, app: Certificate) -> str:
 
 
 def check_reload(node: Node, port: int, authority: Authority, app: Certificate) -> None:
-    """The files are replaced under their names; a half-written one changes nothing."""
+    """The files are replaced in place. A half-written file changes nothing."""
     connected = client(port, authority, app)
     assert connected.ping() and connected.client_id() > 0
     before = connected.client_id()

@@ -1,7 +1,6 @@
-"""Transactions over five shards and database 0 on four real nodes, while shards are split, merged,
-moved and handed over, clocks are an hour wrong, and nodes are killed and paused: money is neither
-made nor lost in any audit, the history of lists is strictly serialisable, and what dead nodes have
-left is ended by the others."""
+"""Transactions across five shards and database 0 on four nodes, during splits, merges, moves,
+leadership transfers, an hour of clock skew, kills and pauses. Every audit finds the same total, the
+list history is strictly serializable, and the survivors recover the dead nodes' transactions."""
 
 import itertools
 import json
@@ -20,7 +19,7 @@ from program import order
 DATABASE = 17
 ACCOUNTS = [f"{letter}:account" for letter in "abcdefghijklmnopqrst"]
 TOTAL = 100 * len(ACCOUNTS)
-# The last one lies in database 0. Lists are changed for new ones, so that they stay short.
+# The last list is in database 0. Lists are replaced regularly to keep them short.
 LISTS = "bfjnr0"
 APPENDS_TO_A_LIST = 30
 HOUR = 3600
@@ -35,7 +34,7 @@ def together(client, commands):
 
 
 def thinking(client, commands, level):
-    """The same, by a transaction that answers each at once."""
+    """The same, as an interactive transaction."""
     *replies, end = client.pipeline([("OSTRAKA.BEGIN", level), *commands, ("OSTRAKA.COMMIT",)])
     if isinstance(end, RedisError):
         raise end
@@ -43,7 +42,7 @@ def thinking(client, commands, level):
 
 
 class Clients:
-    """Threads that do their act again and again, each through any node that answers."""
+    """Threads that repeat their action, each through any available node."""
 
     def __init__(self, cluster):
         self.cluster = cluster
@@ -140,7 +139,7 @@ class Clients:
             self.lines.append({"process": process, "type": kind, "value": operations})
 
     def go_on(self, what):
-        """Each of them has done something since."""
+        """Waits until every thread has made progress."""
         before = dict(self.done)
         try:
             wait_until(lambda: self.faults or all(self.done[seed] > count + 10
@@ -174,7 +173,7 @@ def shards(node):
 
 
 def reshape(node, verb, *flags):
-    """Of the first shard."""
+    """Operates on the first shard."""
     before = wait_until(lambda: shards(node), 30, "the list of shards")
     done = subprocess.run([binary(), "shard", verb, str(before[0]["id"]), *flags, "--endpoint",
                            f"127.0.0.1:{node.http}"], capture_output=True, text=True, timeout=30,
@@ -221,7 +220,7 @@ def disturb(cluster, clients, clocks):
         clients.go_on("transactions without a node")
         node.start()
         clients.go_on("transactions with it again")
-    # It wakes with commits in its hands that the others have aborted meanwhile.
+    # The node resumes with commits in progress that the others have aborted meanwhile.
     first.pause()
     wait_until(lambda: served(cluster.nodes[1], "MGET", *ACCOUNTS), 30, "accounts in a pause")
     first.resume()

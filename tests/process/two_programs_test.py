@@ -1,8 +1,9 @@
-"""Two programs in one cluster under load: today's, and the released one or today's as another
-Debian builds it, with another RocksDB. Each takes a snapshot of the other's, then each data
-directory goes on with the other program; every key is read back from each of them as the leader.
+"""Two builds in one cluster under load: the current program, and either a release or the current
+source built with another Debian's RocksDB. Each installs a snapshot from the other, and then they
+swap data directories. Every key is read back with each build as the leader.
 
-OSTRAKA_RELEASED names the other program; of several, the last."""
+OSTRAKA_RELEASED names the other program; if it names several, the last is used.
+"""
 
 import sys
 
@@ -10,8 +11,8 @@ from harness import Cluster, RedisError, binary, wait_until
 from upgrade_test import released_programs
 from workload import Load, seeded
 
-# 330 MB, more than the log keeps for a member that is away. Every second value is large enough for
-# a file of its own.
+# 330 MB, more than the log retains for an absent member. Every second value is large enough for a
+# blob file.
 KEYS, AT_ONCE, SMALL, LARGE = 4400, 20, 50_000, 100_000
 
 
@@ -26,12 +27,12 @@ def lead(cluster, node):
 
 
 def write_much(cluster, content):
-    """More than the log keeps; `content` becomes what is there now."""
+    """Writes more than the log retains, and updates `content`."""
     step = len(content)
     for begin in range(0, KEYS, AT_ONCE):
         new = {f"much:{i}": f"{step}.{i}.".encode().ljust(LARGE if i % 2 else SMALL, b"v")
                for i in range(begin, begin + AT_ONCE)}
-        new[f"step:{step}:{begin}"] = b"x"  # one key more, with a deadline far away
+        new[f"step:{step}:{begin}"] = b"x"  # one more key, with a long TTL
         gone = f"much:{begin + step % AT_ONCE}"
         commands = [("SET", key, value, "EX", 100_000) if key.startswith("step") else
                     ("SET", key, value) for key, value in new.items()]
@@ -49,7 +50,7 @@ def write_much(cluster, content):
 
 
 def check(cluster, node, content):
-    """What the node has: nobody else is asked while it leads."""
+    """Checks this node's own data by making it the leader."""
     cluster.wait_until_whole(60)
     lead(cluster, node)
     names = list(content)
@@ -68,7 +69,7 @@ def snapshots_installed(node):
 
 
 def send_snapshot(cluster, sender, receiver, content):
-    """The receiver is away for longer than the log keeps."""
+    """Keeps the receiver down until the entries that it needs are truncated."""
     cluster.wait_until_whole(60)
     receiver.kill()
     write_much(cluster, content)
@@ -98,7 +99,7 @@ def main():
                 node.start()
                 check(cluster, node, content)
             load.wait_for_progress()
-        cluster.program = today  # it judges
+        cluster.program = today  # it provides the checker
         load.judge()
     print("ok")
 

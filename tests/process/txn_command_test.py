@@ -1,4 +1,4 @@
-"""`ostraka txn` from a pipe and from a terminal: what it prints, what is done, its exit codes."""
+"""`ostraka txn` from a pipe and from a terminal: its output, its effects and its exit codes."""
 
 import os
 import subprocess
@@ -21,7 +21,7 @@ def run(node, text, *flags):
 
 
 def begun(node):
-    """One that has read `a` and written `b`, and waits for more."""
+    """A transaction that has read `a`, has written `b`, and waits for more input."""
     process = start(node)
     process.stdin.write("GET a\nSET b never\n")
     process.stdin.flush()
@@ -60,7 +60,7 @@ def check_what_is_not_done(node, client):
 
 
 def check_terminal(node, client):
-    """There an error leaves the choice to who types."""
+    """At a terminal, the user decides how to continue after an error."""
     keyboard, terminal = os.openpty()
     process = start(node, stdin=terminal)
     os.write(keyboard, b"INCR a\nSET 'typed\nINCR typed\ncommit\n")

@@ -1,6 +1,6 @@
-"""A leader that cannot do its work gives way: its log hangs (writes delayed by strace), or a table
-of its engine is damaged. Every command is answered in time, nothing wrong is read, and the damaged
-node fetches its data again without a restart."""
+"""An unhealthy leader transfers its leadership when its log stalls (writes delayed by strace) or a
+table file is corrupt. Every command is answered in time, no read returns wrong data, and the
+damaged node refetches its data without a restart."""
 
 import contextlib
 import os
@@ -18,7 +18,8 @@ VALUES = 600
 
 
 def delay_writes(node, folder):
-    """Attaches to the node; from now on every write to a file takes DELAY_S. Sockets go on."""
+    """Attaches strace to the node, so that every file write takes DELAY_S. Sockets are unaffected.
+    """
     errors = tempfile.TemporaryFile(dir=folder)
     tracer = subprocess.Popen(
         ["strace", "-f", "-p", str(node.process.pid), "-o", "/dev/null", "-e",
@@ -37,7 +38,7 @@ def delay_writes(node, folder):
 
 
 class Writers:
-    """One client at each node writes; keeps the longest answer and what was acknowledged."""
+    """One writer per node. Records the longest latency and the acknowledged writes."""
 
     def __init__(self, nodes):
         self.longest, self.done, self.stopped = 0.0, 0, False
@@ -89,7 +90,7 @@ def hang(cluster):
             tracer.terminate()
             tracer.wait(10)
     assert b"handing leadership to" in leader.output(leader.log_start)
-    # That each command ends in time is judged in the simulator, whose clock no load can stretch.
+    # The simulator checks the latency bound, because machine load cannot affect its clock.
     print(f"  longest answer: {writers.longest:.2f} s", flush=True)
     check(cluster.nodes[0], writers.acknowledged)
     wait_until(lambda: all(each["disk"] == "ok" for each in leader.status()["nodes"]), 30,
@@ -142,7 +143,7 @@ def rot(cluster):
 
 
 def last_copy(cluster):
-    """Two of three are gone: what is left can be read, and says what it is."""
+    """Two of three nodes are down. The last replica serves stale reads and reports its state."""
     with cluster.nodes[0].client() as client:
         client.call("SET", "last", "copy")
     cluster.wait_until_whole()

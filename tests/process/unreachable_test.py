@@ -1,4 +1,4 @@
-"""Messages about what does not answer: a name server, a wrong port to join, a lost quorum."""
+"""Error messages for an unresponsive name server, a wrong join port and a lost quorum."""
 
 import os
 
@@ -37,7 +37,7 @@ def main():
         cluster.start_all()
         cluster.wait_for_leader()
         first, *others = cluster.nodes
-        # These wait for their time limits side by side.
+        # These wait for their timeouts concurrently.
         at_redis_port = start_joining(cluster, "j1", f"127.0.0.1:{first.redis}")
         by_name = start_joining(cluster, "j2", "stalled.test:1", stalled)
         tools = [begin(*words, "--endpoint", "timeout.test:1", prefix=stalled)

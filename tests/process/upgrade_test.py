@@ -1,9 +1,10 @@
-"""A cluster of the released program becomes one of today's, node by node, under load: a leader is
-killed at each step, and one node goes a step back in the middle. The way back ends when the cluster
-version is raised: then the released program is refused, and says so.
+"""A rolling upgrade from a release to the current program under load. A leader is killed at each
+step, and one node is downgraded midway. Once the cluster version is raised, the released program is
+rejected and reports why.
 
 OSTRAKA_RELEASED names the released programs, separated by ':'. If a release has keyspaces, clients
-write to one of every kind meanwhile."""
+write to a keyspace of every kind meanwhile.
+"""
 
 import contextlib
 import os
@@ -69,7 +70,7 @@ class KeyspaceWriters:
                     if not ledger.keyspace.linearizable:
                         client.call("OSTRAKA.CONSISTENCY", "all")
                     wrong = ledger.compare(client)
-                    # A leaderless keyspace may still have to hand hints over.
+                    # A leaderless keyspace may still have hints to hand off.
                     assert not wrong or not ledger.keyspace.linearizable, wrong
                     return not wrong
             wait_until(is_read, 60, f"{ledger.keyspace.name} has every acknowledged write")
@@ -77,7 +78,7 @@ class KeyspaceWriters:
 
 
 def replace(cluster, load, node, program):
-    """The node goes on with another program; then whoever leads dies and comes back."""
+    """Restarts the node with another program, then kills and restarts the leader."""
     assert node.stop() == 0, node.last_line()
     node.program = program
     node.start()
@@ -99,7 +100,7 @@ def upgrade(cluster, load, writers, rng, programs):
     old, new = programs
     before = version(cluster)
     first, second, third = rng.sample(cluster.nodes, len(cluster.nodes))
-    # One node goes back when two are upgraded, and one when all are.
+    # One node is downgraded after two are upgraded, and another after all are.
     for node, program in ((first, new), (second, new), (first, old), (first, new), (third, new),
                           (second, old), (second, new)):
         replace(cluster, load, node, program)
@@ -159,7 +160,7 @@ def check_release(old, new, rng):
             check_refusal(cluster, load, old, new)
         writers.judge()
         cluster.wait_until_whole()
-        cluster.program = new  # it judges: a release may be built without its checker
+        cluster.program = new  # provides the checker, which a release may lack
         load.judge()
 
 

@@ -1,5 +1,5 @@
-"""Users with rights of their own (--aclfile) on three nodes, through redis-py: their commands and
-keys, in scripts as well; a new file by SIGHUP; a wrong one; a leader that is killed."""
+"""ACL users (--aclfile) on three nodes, through redis-py: command and key permissions, also in
+scripts; a reload by SIGHUP; an invalid file; and a killed leader."""
 
 import signal
 import sys
@@ -18,7 +18,7 @@ SECOND = FIRST.replace("user report on >first ~shop:* +@read\n", "").replace("-@
 
 
 def refused(client, *words):
-    """What the error of the command says."""
+    """Returns the command's error message."""
     try:
         return f"no error but {client.execute_command(*words)}"
     except redis.exceptions.ResponseError as error:

@@ -1,5 +1,5 @@
-"""Four nodes in three zones: copies are kept apart, leaders go where they are wanted, and `status`
-says what cannot be had when nodes are missing."""
+"""Four nodes in three zones: replicas are spread across zones, leaders follow their preferences,
+and `status` reports the constraints that cannot be met when nodes are down."""
 
 import sys
 

@@ -1,4 +1,4 @@
-# The Redis front end from outside. differential.py needs a running node: see its --server.
+# Black-box tests of the Redis front end. differential.py needs a running node: see its --server.
 find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 
 add_test(NAME redis.command_docs COMMAND ${Python3_EXECUTABLE} tests/redis/command_docs.py --check
@@ -48,7 +48,7 @@ if(TARGET ostraka)
                        PROPERTIES LABELS net SKIP_RETURN_CODE 77 TIMEOUT 300)
 endif()
 if(TARGET ostraka AND NOT OSTRAKA_SANITIZE)
-  # Servers in clusters: the harness of the process tests.
+  # These tests run clusters, with the harness of the process tests.
   add_test(NAME process.transfer COMMAND ${Python3_EXECUTABLE} transfer.py
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   add_test(NAME process.follow_transfer COMMAND ${Python3_EXECUTABLE} follow_transfer.py

@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Clients that subscribe, publish and keep copies of values: who is told what, in which order.
+"""Compares pub/sub and client tracking with Redis: which client gets which message, and when.
 
 Usage: channels.py --server PROGRAM [--seed N] [--count SEQUENCES] [--length STEPS]
 
-Plays the same steps with a node of PROGRAM and with redis-server, both started here, on connections
-of RESP2 and RESP3. After each step every client must have the same replies and the same messages.
-Exit code: 0 equal, 1 different, 77 no Redis 7.0 is installed.
+Starts a node of PROGRAM and a redis-server, and runs the same steps on RESP2 and RESP3 connections.
+After each step every client must have the same replies and messages. Exit code: 0 equal, 1
+different, 77 Redis 7.0 is not installed.
 """
 
 import argparse
@@ -22,13 +22,13 @@ from resp_client import Connection, Reply, encode
 Words = list[bytes]
 
 PROTOCOLS = (2, 2, 3, 3)
-WRITER = len(PROTOCOLS)  # the client that writes keys; it listens to nothing
-# Not the empty name: * fits it here, and not in Redis.
+WRITER = len(PROTOCOLS)  # the client that writes keys; it never subscribes
+# Excludes the empty name, which * matches here but not in Redis.
 CHANNELS = [b"a", b"ab", b"b", b"a*", b"\x00\xff"]
 PATTERNS = [b"*", b"a*", b"?", b"[^a]*", b"a\\*", b"a", b""]
 KEYS = [b"k1", b"k2", b"other"]
 STALE = b"__redis__:invalidate"
-# Stands for the identifier of the first client, which is another one on each server.
+# A placeholder for the first client's ID, which differs between the servers.
 FIRST = b"<first>"
 END = b"end of the step"
 MESSAGES = (b"message", b"pmessage", b"smessage", b"invalidate")
@@ -57,8 +57,8 @@ def comparable_reply(words: Words, reply: Reply) -> Any:
 
 
 def comparable(commands: list[Words], frames: list[Reply]) -> tuple[list[Any], list[Any]]:
-    """Replies and messages, without the order that Redis takes from its hash tables: that of lists
-    of channels, of all that a client leaves at once, and of the patterns that one message fits."""
+    """Normalises the orders that Redis takes from its hash tables: channel lists, bulk
+    unsubscribes, and the patterns that match one message."""
     messages = [sorted(frame.raw for frame in same) for _, same in itertools.groupby(
         filter(is_message, frames), lambda frame: (kind_of(frame), frame.content[-1].raw))]
     replies, words = [frame for frame in frames if not is_message(frame)], commands[-1]
@@ -73,7 +73,7 @@ def comparable(commands: list[Words], frames: list[Reply]) -> tuple[list[Any], l
 
 
 def mend_nulls(frames: list[Reply]) -> None:
-    """For a client of RESP3 that redirects, Redis sends its kind of null to one of RESP2."""
+    """When a RESP3 client redirects to a RESP2 client, Redis sends the RESP3 null."""
     for frame in frames:
         if frame.kind == "*" and is_message(frame) and frame.content[-1].kind == "_":
             frame.content[-1].raw = b"$-1\r\n"
@@ -91,8 +91,8 @@ class Side:
             client.ask("HELLO", protocol)
 
     def tell(self, number: int, commands: list[Words], messages: int = 0) -> list[Reply]:
-        """All that comes for these commands. It waits for so many messages: the order between
-        them and replies is not promised."""
+        """Everything received for these commands. Waits for the given number of messages, because
+        their order relative to replies is not guaranteed."""
         client, frames = self.clients[number], []
         client.socket.sendall(b"".join(
             encode([self.first if word == FIRST else word for word in words])
@@ -113,7 +113,7 @@ class Side:
         return frames
 
     def close(self) -> None:
-        """A server learns only later that a connection has gone, and would count it till then."""
+        """Waits until the server notices the disconnect; until then it would count the client."""
         for number, client in enumerate(self.clients):
             self.tell(number, [[b"RESET"]])
             client.close()
@@ -146,12 +146,13 @@ class Steps:
             [pick([b"NUMSUB", b"SHARDNUMSUB"]), *self.some(CHANNELS, 0)], [b"NUMPAT"]])]
 
     def telling(self) -> Words:
-        """What transactions and scripts may do too; not SUBSCRIBE and its kind (scan-in-multi)."""
+        """Commands also used in transactions and scripts; not the SUBSCRIBE family (scan-in-multi).
+        """
         words = self.random.choice([self.publishing, self.publishing, self.asking])()
         return [b"EVAL", CALL, b"0", *words] if self.random.random() < 0.25 else words
 
     def tracking(self, number: int) -> list[Words]:
-        """Off stays off: turned on again, Redis would tell of keys that were read before."""
+        """Tracking stays off: if re-enabled, Redis would invalidate keys that were read earlier."""
         pick = self.random.choice
         way = pick([[], [], [b"OPTIN"], [b"OPTOUT"], [b"NOLOOP"], [b"BCAST"],
                     [b"BCAST", b"PREFIX", b"k"], [b"PREFIX", b"k"], [b"OPTIN", b"OPTOUT"]])
@@ -182,7 +183,8 @@ class Steps:
             [b"EVAL", CALL, b"0", b"SUBSCRIBE", b"a"]])]
 
     def of_copies(self) -> tuple[int, list[Words]]:
-        """Only a client without copies writes: what one hears of its own writes differs."""
+        """Only a non-tracking client writes, because invalidations for a client's own writes
+        differ."""
         pick, dice = self.random.choice, self.random.random()
         if dice < 0.1:
             return 0, [[pick([b"SUBSCRIBE"] * 3 + [b"UNSUBSCRIBE"]), STALE]]

@@ -1,11 +1,10 @@
 #!/usr/bin/env python3
-"""Every command and subcommand of Redis 7.0 is known here, and described as Redis describes it.
-INFO has the fields that Redis' has.
+"""Every Redis 7.0 command and subcommand is known, and described as Redis describes it.
 
 Usage: command_table.py --server PROGRAM
 
-Rights of users and the routing of cluster clients follow from these descriptions. Exit code: 0
-equal, 1 different, 77 skipped.
+ACL permissions and the routing of cluster clients depend on these descriptions. Also checks that
+INFO has the fields of Redis. Exit code: 0 equal, 1 different, 77 skipped.
 """
 
 import argparse
@@ -16,7 +15,7 @@ from typing import Any
 from differential import start_ours, start_reference
 from resp_client import Connection, Reply
 
-# Refused, and so described without their keys.
+# Unsupported, and so described without their keys.
 WITHOUT_KEYS = {b"migrate", b"pfdebug"}
 WHOLE_COMMANDS = [
     "set k v", "set k get GET", "bitfield k get u8 0", "bitfield k incrby u8 0 1", "mset a 1 b 2",
@@ -24,7 +23,7 @@ WHOLE_COMMANDS = [
     "xread count 1 streams a b 0 0", "bitop and d a b", "memory usage k", "ping a", "spublish a b",
     "georadius a 1 1 1 m store b", "rename a b", "blmpop 0 2 a b left",
 ]
-# Of INFO. Exporters read none of them.
+# INFO fields that are absent here. Exporters read none of them.
 ABSENT_FIELDS = re.compile(
     rb".*_perc|used_memory_(lua|vm|scripts).*_human|current_.*_human|instantaneous_.*|.*_api"
     rb"|current_(cow|save)_.*|.*_active_defrag_time|aof_rewrites.*|rss_overhead_.*|redis_git_.*"

@@ -1,7 +1,7 @@
-"""Which commands of the table a differential test has to compare, and which of them it has.
+"""Tracks which commands a differential test must compare, and which it has compared.
 
-A command counts when Redis has carried it out and found something: an error, nil, 0 or an empty
-reply would be the same from a server that does nothing.
+A command counts only when Redis executed it and found something, because a server that does nothing
+could also return an error, nil, 0 or an empty reply.
 """
 
 import collections
@@ -11,7 +11,7 @@ from resp_client import Reply
 
 # Their commands are not about data, unless they read or write.
 WITHOUT_DATA = ("connection", "server", "cluster", "pubsub")
-# The rest is for differential.py, whatever group is added.
+# differential.py covers all other groups, including new groups.
 TESTS_OF_GROUPS = {"stream": "streams", "scripting": "scripts"}
 EXCUSED = {
     "lolwut": "reads nothing",
@@ -62,7 +62,7 @@ def has_found(reply: Reply) -> bool:
 
 class Covered:
     def __init__(self, version: tuple[int, ...] = (7, 0)) -> None:
-        self.version = version  # of the Redis that is compared with
+        self.version = version  # of the reference Redis
         self.times: collections.Counter[bytes] = collections.Counter()
 
     def note(self, words: list[bytes], redis: Reply) -> None:

@@ -3,8 +3,8 @@
 
 Usage: dumps.py --server PROGRAM
 
-Starts a node and a redis-server on free loopback ports. Exit code: 0 all came over as they were,
-1 not, 77 skipped because no redis-server is installed.
+Starts a node and a redis-server on free loopback ports. Exit code: 0 all values are unchanged, 1
+some differ, 77 skipped because no redis-server is installed.
 """
 
 import argparse
@@ -23,7 +23,7 @@ READS = {b"string": [b"GET"], b"list": [b"LRANGE", b"0", b"-1"], b"hash": [b"HGE
 
 
 def commands():
-    """Makes every key; small and large collections are kept in different ways."""
+    """Creates every key. Small and large collections use different encodings."""
     for i, text in enumerate(TEXTS):
         yield [b"SET", b"string:%d" % i, text]
     numbers = [b"%d" % (i * i * i - 5000) for i in range(600)]
@@ -40,7 +40,7 @@ def commands():
 
 
 def stream_commands():
-    """One with groups, and an empty one that had entries."""
+    """A stream with groups, and an empty stream that once had entries."""
     for i in range(1, 301):
         yield [b"XADD", b"stream", b"%d-%d" % (i * i * 1000, i), b"a", TEXTS[i % len(TEXTS)],
                b"other" if i % 7 == 0 else b"b", b"%d" % i]
@@ -74,7 +74,7 @@ def content(connection, key):
 
 
 def state_of_stream(connection, key):
-    """Who has what of it, without the moments at which consumers were seen."""
+    """A stream's groups and pending entries, without the consumers' last-seen times."""
     info = connection.ask("XINFO", "STREAM", key).content
     groups = connection.ask("XINFO", "GROUPS", key)
     pending = [connection.ask("XPENDING", key, group.content[1].content, "-", "+", "1000")
@@ -91,7 +91,7 @@ def state_of_stream(connection, key):
 
 
 def move(source, target):
-    """Returns the keys that did not come over as they are."""
+    """Returns the keys that changed in transit."""
     wrong = []
     keys = [key.content for key in source.ask("KEYS", "*").content]
     for key in keys:

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs random commands against Ostraka and Redis and compares the events of keys that they tell.
+"""Runs random commands against Ostraka and Redis and compares their keyspace notifications.
 
 Usage: as differential.py.
 """
@@ -12,7 +12,7 @@ from differential import Pair
 from resp_client import Connection
 
 END = b"__keyevent@0__:end"
-# Commands that tell other events than Redis, on purpose: docs/redis/differences.md, "events".
+# Commands whose notifications deliberately differ from Redis: docs/redis/differences.md, "events".
 DIFFERENT = {b"xreadgroup", b"xclaim", b"xautoclaim"}
 
 
@@ -24,7 +24,7 @@ class Listener:
         self.connection.ask("PSUBSCRIBE", "__keyevent@*")
 
     def events(self) -> list[tuple[bytes, bytes]]:
-        """What has been told since the last call."""
+        """The notifications since the last call."""
         self.speaker.ask("PUBLISH", END, "")
         found = []
         while True:
@@ -39,7 +39,7 @@ class Listener:
 
 
 class EventPair(Pair):
-    """Replies only say whether both have done the same."""
+    """Uses replies only to check that both servers did the same."""
 
     def __init__(self, ours: str, redis: str) -> None:
         super().__init__(ours, redis)

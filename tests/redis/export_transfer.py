@@ -56,7 +56,7 @@ def writes_meanwhile(ours, endpoint):
 
 
 def passing_errors(ours, endpoint):
-    """They must not be taken for the last database, or for a key without a TTL."""
+    """Transient errors must not be mistaken for the last database or for a key without a TTL."""
     ours.ask("SELECT", 5)
     ours.ask("SET", "k", "v", "PXAT", FAR)
     for words in (["SELECT", 3], ["PEXPIRETIME", "k"]):

@@ -1,12 +1,11 @@
 #!/usr/bin/env python3
-"""Runs random commands on hashes whose fields expire against Ostraka and Redis, and compares their
-replies and the events that they tell.
+"""Runs random commands on hashes with expiring fields against Ostraka and Redis, and compares their
+replies and keyspace notifications.
 
 Usage: field_differential.py --server PROGRAM [--seed N] [--count N]
 
-Needs a redis-server of 7.4 or later, named by OSTRAKA_NEWER_REDIS or on the PATH; with 8.0 or later
-HGETEX, HSETEX and HGETDEL are compared too. Exit code: 0 no difference, 1 one was found, 77
-skipped.
+Needs redis-server 7.4 or later, named by OSTRAKA_NEWER_REDIS or on the PATH. With 8.0 or later,
+HGETEX, HSETEX and HGETDEL are compared too. Exit code: 0 equal, 1 different, 77 skipped.
 """
 
 import argparse
@@ -23,7 +22,7 @@ from resp_client import Connection
 
 FAR = 4102444800  # 2100
 STEPS = 200
-# Seconds between any two times from now: neither clock decides which is the later one.
+# Seconds between any two relative times, so that clock differences cannot change their order.
 APART = 1000
 KEYS = ("a", "b", "c")
 TELLING = {"HTTL": 1, "HPTTL": 1000, "HEXPIRETIME": 1, "HPEXPIRETIME": 1000}  # units in a second
@@ -32,8 +31,8 @@ WRONG = ("x", "-1", "", "1.5", "9223372036854775807", "70368744177664")
 
 
 def start_newer_redis(*flags):
-    """The server and its version; no server, and it says why, unless its fields can expire.
-    One that was asked for by name and does not fit is a failure."""
+    """Returns the server and its version, or no server and prints why if it lacks field expiry. An
+    explicitly named server that is unsuitable fails the test."""
     named = os.environ.get("OSTRAKA_NEWER_REDIS")
     program = named and shutil.which(named)
     if named and not program:
@@ -79,7 +78,7 @@ class Commands:
                  for condition in ([], [choice(("NX", "xx"))], [choice(("GT", "lt"))])]
         timed += [[choice(list(TELLING)), key, *fields]] * 2 + [["HPERSIST", key, *fields]]
         if self.version >= (8, 0):
-            # Of a hash that is made and gone in one command only Redis tells that it is new.
+            # Only Redis sends "new" for a hash that one command both creates and deletes.
             timed += [["HGETDEL", key, *fields],
                       ["HGETEX", key, *choice(([], ["PERSIST"], [way, time])), *fields],
                       ["HSETEX", key, *choice(([], ["FNX"], ["FXX"]) if time else (["FXX"],)),
@@ -94,7 +93,7 @@ class Commands:
                     ["SET", "c", "text"]))])
 
     def perhaps_wrong(self, words):
-        """Later versions take the words in any order, and call mistakes otherwise."""
+        """Later versions accept the arguments in any order and word their errors differently."""
         if self.version < (8, 4) and self.random.random() < 0.15:
             at = self.random.randrange(2, words.index("FIELDS") + 2)
             words[at:at + 1] = self.random.choice(([], [self.random.choice(WRONG)]))
@@ -131,7 +130,7 @@ class Both:
         assert ours == redis, (what, ours, redis)
 
     def let_expire(self, key, name):
-        """Until both have told that the field is gone."""
+        """Waits until both servers have notified the field's expiry."""
         told = [[], []]
         for server, listener, events in zip(self.servers, self.listeners, told):
             if server.ask("HPEXPIRE", key, 1, "FIELDS", 1, name).raw == b"*1\r\n:1\r\n":
@@ -146,7 +145,7 @@ class Both:
         assert ours == redis, (key, ours, redis)
 
     def exchange(self, key):
-        """Each goes on with the value that the other one had."""
+        """Swaps the value between the two servers."""
         payloads = [server.ask("DUMP", key).content for server in self.servers]
         for server, payload in zip(self.servers, reversed(payloads)):
             if any(payloads):

@@ -1,9 +1,9 @@
-"""Deadlines of fields come through `ostraka export`, `redis-cli --rdb` and `import`.
+"""Hash field TTLs survive `ostraka export`, `redis-cli --rdb` and `import`.
 
 Usage: field_transfer.py own | redis
 
-own: through a file of the cluster itself. redis: from a Redis of 7.4 or later that is followed, and
-back to it; OSTRAKA_NEWER_REDIS names one that is not on the PATH.
+own: through the cluster's own dump file. redis: by following Redis 7.4 or later, and back to it;
+OSTRAKA_NEWER_REDIS names a server that is not on the PATH.
 """
 
 import signal

@@ -1,6 +1,5 @@
-"""`ostraka import` at its edges: deadlines that are renewed while it is behind, every way to end,
-databases, commands that only a source may send, files of other versions, and a source that takes no
-replica.
+"""Edge cases of `ostraka import`: TTLs that are renewed while it lags, every way to exit,
+databases, replication-only commands, files of other versions, and a source that rejects replicas.
 
 Usage: follow_transfer.py [CASE ...]
 """
@@ -52,7 +51,7 @@ def dump_of(*keys):
 
 
 class Source:
-    """Stands for a Redis whose commands come as late as the test wants."""
+    """A mock Redis source whose commands the test can delay."""
 
     def __init__(self, dump, first_bytes=None):
         self.listener = socket.create_server(("127.0.0.1", 0))
@@ -147,7 +146,7 @@ def renewed_deadlines(ours, endpoint):
 
 
 def lost_source(ours, endpoint):
-    keys = [b"%d" % i for i in range(620)]  # more than a page of the walk
+    keys = [b"%d" % i for i in range(620)]  # more than one page of the scan
     source = Source(dump_of(*(string_key(key, FAR) for key in keys)))
     with following(source, endpoint) as importing:
         source.forget()
@@ -278,7 +277,7 @@ def source_that_takes_no_replica(ours, endpoint):
 
 
 def progress_on_a_terminal(ours, endpoint):
-    """The second half of the dump comes byte by byte until a line has said so."""
+    """The second half of the dump is sent byte by byte until a progress line appears."""
     value, clear = b"v" * (2 << 20), b"\r\x1b[K"
     dump, sent, shown = dump_of(b"\x00" + text(b"k") + text(value)), 1 << 20, b""
     screen, terminal = os.openpty()

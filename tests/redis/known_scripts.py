@@ -1,4 +1,4 @@
-"""Scripts of the kinds that applications run, each with a few calls: (keys, arguments)."""
+"""Typical application scripts, each with a few calls: (keys, arguments)."""
 
 TOKEN_BUCKET = """
 local now = tonumber(ARGV[3])
@@ -66,10 +66,10 @@ KNOWN = {
     "get or set": (GET_OR_SET, [(["cached"], ["new", 100]), (["cached"], ["newer", 100])]),
 }
 
-# What the scripts above find.
+# The initial data for the scripts above.
 BEFORE = [("SET", "lock", "yours"), ("ZADD", "delayed", 1, "a", 2, "b", 3, "c", 50, "d")]
 
-# Texts on their own: values, errors, libraries.
+# Standalone scripts that test values, errors and libraries.
 SINGLE = [
     "return {1, 'a', true, false, 1.9, {2, {ok = 'x'}}, nil, 3}",
     "return {err = 'MY words'}", "return {err = 'word'}", "return {ok = 'a\\r\\nb'}",
@@ -119,7 +119,7 @@ SINGLE = [
     "#!lua x=y\nreturn 1", "#!python\nreturn 1", "#!lua\nreturn nope", "#!lua",
 ]
 
-# Libraries: what FUNCTION and FCALL are called with, in this order.
+# Function libraries: the arguments of FUNCTION and FCALL, in order.
 ONE = "#!lua name=one\n"
 FUNCTIONS = [
     ("FUNCTION", "FLUSH"),
@@ -157,7 +157,7 @@ FUNCTIONS = [
     "#!lua name=a\nredis.register_function{function_name='a', callback=function() end, flags=5}",
     "#!lua name=a\nfor i = 1, 2 do redis.register_function('a', function() end) end")]
 
-# Letters in any case, quotation marks, lines that end as on Windows.
+# Mixed case, quotation marks and CRLF line endings.
 READER = ("redis.register_function{function_name='Read', callback=function() return 7 end, "
           "flags={'no-writes'}}")
 FUNCTIONS += [("FUNCTION", "LOAD", "REPLACE", header + READER) for header in (

@@ -1,6 +1,5 @@
-"""`redis-cli --rdb` gets the data of one moment from any node, and Redis loads the file; a transfer
-that breaks off leaves nothing that Redis would take for whole.
-"""
+"""`redis-cli --rdb` gets a consistent snapshot from any node, and Redis loads the file. An
+interrupted transfer leaves nothing that Redis would accept as complete."""
 
 import os
 import subprocess
@@ -26,7 +25,7 @@ def load(redis):
 
 
 def begin_fetch(node):
-    """A transfer that has begun, and stands still until its output is read."""
+    """Starts a transfer, which stalls until its output is read."""
     words = ["redis-cli", "-h", "127.0.0.1", "-p", str(node.redis), "--rdb", "-"]
     process = subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
     assert process.stdout.read(5) == b"REDIS"
@@ -73,9 +72,9 @@ def when_nodes_go(leader, followers, file):
         assert end_fetch(process, file) != 0
         assert subprocess.run(["redis-check-rdb", file], capture_output=True).returncode != 0
     os.remove(file)
-    # On a busy machine it may have come to lead, and its lease may not be over.
+    # On a busy machine this node may have become the leader and still hold its lease.
     wait_until(lambda: followers[1].get("/ready")[0] != 200, 30, "the last node has no leader")
-    done = fetch(followers[1], file)  # which cannot know whether its copy is the latest
+    done = fetch(followers[1], file)  # it cannot know whether its replica is current
     assert done.returncode != 0 and "failed: -" in done.stderr, done.stderr
     assert not os.path.exists(file)
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What the files in testdata/ hold, and how a Redis is made to write one.
+"""The contents of the files in testdata/, and how to regenerate a file with Redis.
 
 Usage: sample_dumps.py REDIS-SERVER FILE
 """
@@ -13,7 +13,7 @@ from differential import start_redis
 from resp_client import Connection
 
 FAR = 4102444800000  # 2100
-# So low that a few elements make the encodings of large values.
+# Low enough that a few elements trigger the large encodings.
 LIMITS = {"hash-max-ziplist-entries": 12, "zset-max-ziplist-entries": 12,
           "set-max-intset-entries": 12, "list-max-ziplist-size": 12, "list-compress-depth": 1,
           "stream-node-max-entries": 3}
@@ -85,7 +85,7 @@ def plain(reply: Any) -> Any:
 
 
 def assert_filled(ours: Connection) -> None:
-    """It has what fill() writes, and no more."""
+    """Asserts that the server has exactly what fill() writes."""
     def ask(*words: Any) -> Any:
         return plain(ours.ask(*words))
 

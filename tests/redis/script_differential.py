@@ -20,7 +20,7 @@ from resp_client import Connection
 
 KEYS = ["a", "b", "c"]
 VALUES = ["0", "1", "-7", "3.5", "x", "", "long " * 20, "\\0\\255"]
-# Commands whose replies do not depend on an order or a time that is the server's own.
+# Commands whose replies do not depend on server-specific order or time.
 COMMANDS = [
     "'GET', {k}", "'SET', {k}, {v}", "'SET', {k}, {v}, 'NX', 'GET'", "'INCR', {k}",
     "'INCRBY', {k}, {i}", "'INCRBYFLOAT', {k}, {v}", "'APPEND', {k}, {v}", "'STRLEN', {k}",
@@ -120,7 +120,7 @@ def run_known(comparison):
 
 
 def exchange_libraries(comparison):
-    """Dumps differ in their bytes, so both restore that of each."""
+    """The dumps differ in their bytes, so both servers restore both dumps."""
     for server in (comparison.ours, comparison.redis):
         dump = server.ask("FUNCTION", "DUMP")
         comparison.covered.note([b"function", b"dump"], dump)

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""The comparisons with Redis in databases that are cut so finely that nearly every key has a shard
-of its own: replies of commands with several keys and of transactions, and events of keys.
+"""Runs the Redis comparisons in databases where nearly every key has its own shard.
 
 Usage: shard_differential.py --server PROGRAM [--seed N] [--count SEQUENCES] [--keep-going]
-Exit code: as of differential.py.
+
+Compares the replies of multi-key commands and transactions, and keyspace notifications. Exit code:
+as for differential.py.
 """
 
 import argparse
@@ -20,12 +21,12 @@ from resp_client import Connection
 from stream_differential import StreamPair, Streams
 from workload import COUNTED, KEYS, VALUES, Workload
 
-# Commands of the workloads name 16, and some of the first sixteen.
+# The workloads' commands use database 16 and some of databases 0 to 15.
 SLOTS, RANGES = 16, 17
 CUTS = {SLOTS: ["--partition", "slots", "--shards", "8"],
         RANGES: ["--partition", "range", "--split-at",
                  "a,b,c,counted:2,counted:3,geo,geo:2,key:1,key:2,large,s,t"]}
-# Commands with several keys, by the command that makes the values which they need.
+# Multi-key commands, grouped by the command that creates their input values.
 FAMILIES = {
     "set": "bitop lcs mget mset msetnx pfcount pfmerge geosearchstore",
     "rpush": "blmove blmpop blpop brpop brpoplpush lmove lmpop rpoplpush sort",
@@ -75,13 +76,13 @@ class SeveralStreams(Streams):
 
 
 class EventsByKeyPair(EventPair):
-    """Shards tell their events side by side, and all but one of them after the reply."""
+    """Shards send their notifications concurrently, and all but one shard after the reply."""
 
     def step(self, index: int, words: list[bytes]) -> tuple[Any, Any, str]:
         told, expected, verdict = super().step(index, words)
         if verdict != "different":
             return told, expected, verdict
-        for database in CUTS:  # a walk waits for what is committed and not applied yet
+        for database in CUTS:  # a scan waits until committed entries are applied
             self.listeners[0].speaker.ask("SELECT", database)
             self.listeners[0].speaker.ask("DBSIZE")
         told += self.listeners[0].events()
@@ -115,7 +116,7 @@ def cut(program: str, node: differential.Started) -> None:
         subprocess.run([os.path.abspath(program), "keyspace", "create", f"cut{database}", "--db",
                         str(database), *flags, "--split-ops", "0", "--split-bytes", "0",
                         "--endpoint", http], stdout=subprocess.DEVNULL, timeout=60, check=True)
-        # A new leader calls no waiter at first, and those of the workloads wait a millisecond.
+        # A new leader wakes no waiters at first, and the workloads block for only a millisecond.
         connection = Connection(node.endpoint)
         connection.ask("SELECT", database)
         for key in KEYS:

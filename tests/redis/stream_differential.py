@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Runs random commands on streams against Ostraka and Redis and compares the raw replies.
 
-Usage: as differential.py. Ids are in the future, so that those which a server makes follow from the
-stream and not from its clock; times are compared within some seconds.
+Usage: as differential.py. IDs are in the future, so that generated IDs depend on the stream and not
+on the server's clock. Times are compared with a tolerance of a few seconds.
 """
 
 import sys
@@ -23,7 +23,7 @@ SECONDS_MS = 5000
 
 
 class Streams:
-    """A workload, as differential.py wants it."""
+    """A workload for differential.py."""
 
     def __init__(self, random):
         self.random = random
@@ -164,7 +164,7 @@ class StreamPair(Pair):
     def __init__(self, ours, redis):
         super().__init__(ours, redis)
         for connection in (self.ours[0], self.redis[0]):
-            # A long name lets this one be kept as large collections are.
+            # A long name forces the storage layout of large collections.
             connection.ask("XGROUP", "CREATE", "large", "z", "$", "MKSTREAM")
             connection.ask("XGROUP", "CREATECONSUMER", "large", "z", "x" * 5000)
             connection.ask("XGROUP", "DESTROY", "large", "z")
@@ -191,7 +191,7 @@ class StreamPair(Pair):
         return super().compare_one(words, name, ours, redis)
 
     def are_alike(self, name, ours, redis, is_idle=False):
-        """The same but for times."""
+        """Whether two replies are equal except for times."""
         if ours.kind != redis.kind:
             return False
         if ours.kind == ":":

@@ -1,6 +1,5 @@
-"""Everything that a Redis has comes over, by its file and from the running server, which is
-followed while it is written and leaders are killed, and back by the file that the cluster exports.
-"""
+"""All data of a Redis is imported, from its dump and by following the running server under writes
+and leader kills. The cluster's export then restores the data to Redis."""
 
 import contextlib
 import os
@@ -61,7 +60,7 @@ def fill(redis):
 
 
 def content(connection):
-    """All that is in database 0, and the rest in short."""
+    """All contents of database 0, and a summary of the other databases."""
     keys = sorted(key.content for key in connection.ask("KEYS", "*").content)
     found = {key: dumps.content(connection, key) for key in keys}
     connection.ask("SELECT", 5)
@@ -94,7 +93,7 @@ def answer_of(endpoint, *words):
 
 
 def load(cluster, redis_server, redis, folder):
-    """By the file, then from the running server with the leader killed."""
+    """Imports from the file, then from the running server while the leader is killed."""
     cluster.wait_for_leader()
     endpoint = f"127.0.0.1:{cluster.nodes[0].redis}"
     file = f"{folder}/dump.rdb"
@@ -135,7 +134,7 @@ def ends_within(process, seconds):
 
 
 class Writer(threading.Thread):
-    """Commands that show whether one was applied twice, or not at all."""
+    """Commands that reveal a duplicated or lost write."""
 
     def __init__(self, endpoint):
         super().__init__(daemon=True)
@@ -160,7 +159,7 @@ class Writer(threading.Thread):
 
 
 def follow(cluster, redis_server, redis, endpoint):
-    """Behind a Redis that is written, while the leader is killed."""
+    """Follows a Redis under writes while the leader is killed."""
     ours = Connection(endpoint)
     ours.ask("FLUSHALL")
     ours.close()
@@ -178,7 +177,8 @@ def follow(cluster, redis_server, redis, endpoint):
         writer.join()
         wait_until(lambda: answer_of(endpoint, "GET", "counter") == b"%d" % writer.count, 30,
                    "all is applied")
-        # Asked to end while the cluster takes nothing: what had come is applied all the same.
+        # Stops the import while the cluster is unavailable. It must still apply what it has
+        # received.
         for node in cluster.nodes[1:]:
             node.kill()
         redis.ask("SET", "last", "one")
@@ -198,7 +198,7 @@ def follow(cluster, redis_server, redis, endpoint):
 
 
 def bring_back(endpoint, redis, folder):
-    """Redis reads the file that the cluster gives, and so does a cluster."""
+    """Both Redis and a cluster can load the exported file."""
     ours = Connection(endpoint)
     before = content(ours)
     file = f"{folder}/exported.rdb"

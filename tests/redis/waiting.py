@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Clients that wait for lists, sorted sets and streams: who is served, with what, in which order.
+"""Compares blocking commands with Redis: which client is served, with what, and in which order.
 
 Usage: waiting.py --server PROGRAM [--seed N] [--count SEQUENCES] [--length STEPS]
 
-Plays the same steps with a node of PROGRAM and with redis-server, both started here: some clients
-wait, another one writes. After each step the same clients must have the same answers, and what is
-left must be the same. Exit code: 0 equal, 1 different, 77 no Redis 7.0 is installed.
+Starts a node of PROGRAM and a redis-server, and runs the same steps on lists, sorted sets and
+streams: some clients block and another writes. After each step the replies and the remaining data
+must be equal. Exit code: 0 equal, 1 different, 77 Redis 7.0 is not installed.
 """
 
 import argparse
@@ -114,7 +114,7 @@ def play(ours, redis, seed, length):
                 replies = [[side.writer.ask(*words).raw for words in commands] for side in sides]
                 if replies[0] != replies[1]:
                     return played, replies
-            # Redis has served everybody before it answers this.
+            # Redis serves all blocked clients before it answers this.
             sides[1].writer.ask("PING")
             for number in list(busy):
                 if sides[1].answered(number, 0):

@@ -23,7 +23,7 @@ import harness  # noqa: E402: found by the line above
 KINDS = (("raft-1", "raft", 1), ("raft-3", "raft", 3), ("multi-paxos-3", "multi-paxos", 3),
          ("zab-3", "zab", 3))
 YEAR_2100_MS = 4_102_444_800_000
-LARGE_BYTES = 100_000  # beyond 64 KiB a value lies in a file of its own
+LARGE_BYTES = 100_000  # values above 64 KiB go into blob files
 # The membership is stored with its addresses, so they must be free on every machine: nobody else
 # listens on these loopback addresses.
 HOSTS = ("127.77.58.1", "127.77.58.2", "127.77.58.3")
@@ -63,7 +63,7 @@ class Content:
 
 
 def fill(cluster: harness.Cluster) -> Content:
-    """A checkpoint with everything, and a log behind it that repeats it in other words."""
+    """Leaves a checkpoint with all data, followed by a log with similar writes."""
     content = Content()
     cluster.start_all()
     with cluster.wait_for_leader().client() as client:
@@ -84,8 +84,8 @@ def fill(cluster: harness.Cluster) -> Content:
 
 
 def pack(folder: pathlib.Path, names: list[str], archive: pathlib.Path) -> None:
-    """Writes `archive` with the ending .xz."""
-    # Segments of the log are full of zeroes. Copied they are holes, which tar leaves out.
+    """Writes `archive` with the extension .xz."""
+    # Log segments are mostly zeroes. A sparse copy turns them into holes, which tar omits.
     packed = folder / f"packed-{archive.name}"
     packed.mkdir()
     subprocess.run(["cp", "-r", "--sparse=always", *(str(folder / n) for n in names), str(packed)],

@@ -41,7 +41,7 @@ LEADERLESS = {
     23: "latest --replication leaderless --conflict last-writer-wins",
 }
 LIBRARY = "#!lua name=kept\nredis.register_function('answer', function() return 42 end)"
-MANY = 600  # elements; so many do not fit into the record of their key
+MANY = 600  # elements; too many to be stored inline in the key's record
 
 Command = tuple[object, ...]
 
@@ -72,7 +72,7 @@ def collections(part: str) -> tuple[list[Command], list[Command]]:
         reads += [("HLEN", h), ("HMGET", h, *names), ("LRANGE", li, 0, -1), ("SMEMBERS", s),
                   ("ZRANGE", z, 0, -1, "WITHSCORES"), ("XRANGE", x, "-", "+"),
                   ("XPENDING", x, "group")]
-    both = f"a:both:{part}", f"z:both:{part}"  # a transaction over shards
+    both = f"a:both:{part}", f"z:both:{part}"  # a cross-shard transaction
     writes += [("PFADD", f"p:sketch:{part}", *range(50)), ("SETBIT", f"bits:{part}", 1000, 1),
                ("MSET", both[0], 1, both[1], 2)]
     return writes, [*reads, ("PFCOUNT", f"p:sketch:{part}"), ("BITPOS", f"bits:{part}", 1),

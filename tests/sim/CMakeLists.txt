@@ -1,4 +1,4 @@
-# The simulator as a program. Not under sanitizers: there the scenarios run in their own stage.
+# Tests of `ostraka sim`. Not under sanitizers, where the scenarios run in a separate stage.
 if(TARGET ostraka AND BUILD_TESTING AND NOT OSTRAKA_FUZZ AND NOT OSTRAKA_SANITIZE)
   set(same_trace ${CMAKE_CURRENT_SOURCE_DIR}/same_trace.sh $<TARGET_FILE:ostraka>)
   # Every `planted` line of every scenario must be caught within the seeds that it names.
@@ -22,20 +22,20 @@ if(TARGET ostraka AND BUILD_TESTING AND NOT OSTRAKA_FUZZ AND NOT OSTRAKA_SANITIZ
     add_test(NAME sim.exact.${scenario} COMMAND ${same_trace} ${scenario})
     set_tests_properties(sim.exact.${scenario} PROPERTIES LABELS sim TIMEOUT 300)
   endforeach()
-  # A program whose runs depend on an address does not pass that.
+  # The determinism test must fail if a run depends on a memory address.
   add_test(NAME sim.exact_can_fail COMMAND ${same_trace} no_faults --plant sim:seed_by_address)
   set_tests_properties(sim.exact_can_fail PROPERTIES LABELS sim PASS_REGULAR_EXPRESSION "two runs differ")
-  # The words of the first release for them, in flags and in a scenario.
+  # The first release's spellings for planted bugs, in flags and in a scenario.
   file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/released_words.scn
        "nodes 3\nworkload counters clients=2 keys=2\nrun 2000\nmutant kv:cache_keeps_old 3\n")
   add_test(NAME sim.released_words COMMAND ostraka sim --scenario released_words.scn --mutants)
   add_test(NAME sim.released_flag COMMAND ostraka sim --scenario s1_old_term --mutant raft:commit_any_term)
   set_tests_properties(sim.released_words PROPERTIES LABELS sim PASS_REGULAR_EXPRESSION "1 passed, 0 failed")
   set_tests_properties(sim.released_flag PROPERTIES LABELS sim PASS_REGULAR_EXPRESSION "0 passed, 1 failed")
-  # The planner on paper: ends with 1 unless everything comes to rest within 10 % of even.
+  # The placement planner alone. Exits with 1 unless it converges to within 10 % of an even balance.
   add_test(NAME sim.placement COMMAND ostraka sim --placement --nodes 50 --shards 5000 --zones 5)
   set_tests_properties(sim.placement PROPERTIES LABELS sim)
-  # Seeds that once found something, in the product or in a checker.
+  # Seeds that once found a bug in the product or in a checker.
   foreach(run IN ITEMS ttl_slow_clock:3 ttl_wall_clock_step:10 ttl_wall_clock_step:23 fsync_failures:2 wiped_voter:102 wal_damaged:2
                        wal_damaged_single_node:4 partition_minority:500006 partition_topologies:101
                        merge_random_faults:3 storm:110)
@@ -51,16 +51,16 @@ if(TARGET ostraka AND BUILD_TESTING AND NOT OSTRAKA_FUZZ AND NOT OSTRAKA_SANITIZ
              COMMAND ostraka sim --scenario damage_resharding --seed ${first} --runs 100)
     set_tests_properties(sim.damage_resharding.${first} PROPERTIES LABELS sim TIMEOUT 600)
   endforeach()
-  # A database is cut under the other engines, too.
+  # Resharding under the other engines.
   foreach(engine IN ITEMS multi-paxos zab)
     foreach(scenario IN ITEMS resharding_no_faults resharding_random_faults resharding_controller_failure)
       add_test(NAME sim.${scenario}.${engine} COMMAND ostraka sim --scenario ${scenario} --engine ${engine})
       set_tests_properties(sim.${scenario}.${engine} PROPERTIES LABELS sim TIMEOUT 300)
     endforeach()
   endforeach()
-  # Under ZAB: 11 and 14 found candidates that were elected for ever by nodes that could not reach
-  # them, and a snapshot that a leader refused to send before it served.
-  # members: a leader went on before its invariants had heard what it had applied.
+  # Regression seeds for ZAB. 11 and 14: candidates elected forever by nodes that could not reach
+  # them, and a leader that refused to send a snapshot before it served. members: a leader proceeded
+  # before the invariant checker had seen its applied entries.
   foreach(run IN ITEMS members:8 partition_random:1 partition_random:11 partition_random:14 membership_uncommitted_removal:1)
     string(REPLACE ":" ";" parts ${run})
     list(GET parts 0 scenario)

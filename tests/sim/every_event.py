@@ -1,12 +1,14 @@
 #!/usr/bin/env python3
-"""Power fails at every disk event of a split, a move and a merge, on each node in turn, under a
-counter and under a bank; and each node dies, loses power, is paused and is cut off behind every
-event of a transaction over shards and of a flush.
+"""Injects a fault at every event of an operation, on each node in turn.
 
-A run is fixed by its seed, and the same as any other of that seed until its crash. So the runs with
-a crash at event 1, 2, 3, … leave out no durable step, whatever clients write in between. They go on
-until the event lies behind the time in which a run without a crash has the change done and in
-its checkpoints, or the transaction forgotten. The last line is "N passed, N failed, N skipped".
+Power fails at every disk event of a split, a move and a merge, under the counter and bank
+workloads. Each node also dies, loses power, pauses and is partitioned after every event of a
+cross-shard transaction and of a flush.
+
+Runs with the same seed are identical until the fault, so faults at events 1, 2, 3, … miss no
+durable step, whatever clients write in between. The runs stop once the event is later than the time
+at which a fault-free run has checkpointed the change or cleaned up the transaction. The last line
+of output is "N passed, N failed, N skipped".
 """
 import argparse
 import concurrent.futures
@@ -20,7 +22,7 @@ import tempfile
 from typing import NamedTuple
 
 CHECKPOINT_MS = 1200  # with small knobs one comes every 500 ms
-# A new controller waits 20 s before it strikes out a holder that it has never seen in the group.
+# A new controller waits 20 s before it removes a replica that it has never seen in the group.
 REPAIR_MS = 35000
 
 
@@ -28,7 +30,7 @@ class Change(NamedTuple):
     spares: int
     order: str
     done: tuple  # conditions
-    done_ms: int  # from the order on
+    done_ms: int  # measured from the request
     keyspace: str = "slots shards=1"
     workload: str = "counters clients=2 keys=40 database=17 think_ms=200"
     before: tuple = ()  # steps
@@ -45,10 +47,10 @@ CHANGES = {
 }
 
 
-# The workload, and what its client c1 is asked for.
+# The workload, and the operation requested from its client c1.
 TRANSACTIONS = {
     "transaction": ("appends clients=1 keys=3 databases=17 think_ms=400", "write"),
-    # Two rounds, where the one above has one.
+    # Two-phase commit, where the entry above uses parallel commit.
     "script": ("appends clients=1 keys=3 databases=17 think_ms=400 scripts_percent=100", "write"),
     "flush": ("twins clients=1 keys=6 database=17 think_ms=400", "remove"),
 }
@@ -73,20 +75,20 @@ def with_crash(change, node, event):
     return scenario(change, [
         change.order, f"die_at_event {node} {event}",
         f"await down {node} within {change.done_ms + CHECKPOINT_MS}",
-        "wait 600",  # the others go on with what is half done
+        "wait 600",  # the others continue the half-finished operation
         f"restart {node}",
         *(f"demand {each} within {REPAIR_MS}" for each in change.done)])
 
 
 def with_fault(name, node, fault, event):
-    """n1 is the coordinator, n2 leads the shard of the anchor, n3 the two others."""
+    """n1 is the coordinator, n2 leads the primary key's shard, and n3 leads the other two."""
     workload, order = TRANSACTIONS[name]
     steps = [
         "elect n2", "await settled", "wait 1000", "hand 17 register0 n2", "hand 17 register3 n3",
         "hand 17 register6 n3", "wait 100", "write c1 n1", "await ok c1", "wait 100",
         f"after {node} {event} {fault.format(node)}", f"{order} c1 n1",
         f"await marked struck > 0 within {FORGOTTEN_MS}",
-        "wait 7000",  # beyond the lease of a seal, and the patience of the client
+        "wait 7000",  # longer than a shard lock's lease and the client's timeout
         f"read c1 {'n2' if node == 'n3' else 'n3'}",
         "demand ok c1 within 1000"]  # while the node is still away
     return "\n".join([
@@ -95,7 +97,7 @@ def with_fault(name, node, fault, event):
 
 
 def run(args, text):
-    """The violation, or None when the event did not come; empty: all held."""
+    """Returns the violation, an empty string if the run passed, or None if the event never came."""
     with tempfile.NamedTemporaryFile("w", suffix=".scn") as file:
         file.write(text)
         file.flush()

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# same_trace.sh <program> <scenario> [<flag>...]: the scenario as written, twice. Its schedule is
-# reached, and the same program, seed and scenario give the same trace in another process, with
-# another environment and folder.
+# same_trace.sh <program> <scenario> [<flag>...] runs the scenario twice with seed 1. The schedule
+# must be reached, and the trace must be identical in another process with another environment and
+# folder.
 set -euo pipefail
 program=$1 scenario=$2
 shift 2

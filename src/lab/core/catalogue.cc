@@ -50,7 +50,7 @@ std::vector<std::string> names_of(const Record& record) {
   return names;
 }
 
-// What an intervention names, as processes.
+// The names of the processes that an intervention refers to.
 std::vector<std::string> named_by(const Intervention& what) {
   const auto ends_of = [](const std::string& message) {
     const std::size_t first = message.find('.');
@@ -97,7 +97,7 @@ std::optional<std::string> stranger_of(const Intervention& what,
 
 using Placed = std::vector<std::pair<std::size_t, Intervention>>;
 
-// The scenario's, as far as its processes exist with these parameters, then the caller's.
+// The scenario's interventions whose processes exist with these parameters, then the caller's.
 base::Result<Placed> interventions_of(const Scenario& scenario, const RunRequest& request,
                                       Record& record) {
   const std::vector<std::string> names = names_of(record);
@@ -148,7 +148,7 @@ void describe(const Declaration& declaration, const Scenario& scenario, const Ru
   }
 }
 
-// Operations of processes that do not exist with these parameters are left out, and told.
+// Skips operations of processes that do not exist with these parameters, and adds a remark.
 void add_inputs(const Scenario& scenario, Setup& setup, Record& record) {
   const std::vector<std::string> names = names_of(record);
   setup.inputs.insert(setup.inputs.end(), scenario.inputs.begin(), scenario.inputs.end());

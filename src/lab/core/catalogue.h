@@ -1,7 +1,7 @@
-// The protocols that there are, and a run of one of them by name.
+// The catalogue of laboratory protocols, and running a protocol by name.
 //
-// Threads: read-only after construction. Errors: invalid_argument for a wrong protocol, scenario,
-// parameter, value or intervention, with the nearest names in the text.
+// Threads: read-only after construction. Errors: invalid_argument for an unknown protocol,
+// scenario, parameter, value or intervention; the message suggests similar names.
 #pragma once
 
 #include "base/result.h"
@@ -18,8 +18,8 @@ namespace ostraka::lab {
 
 struct WorldOptions;
 
-// Plays a run to its end, as play() of world.h does, which it replaces: of what has a world of its
-// own. Interventions that it does not know are told in their remarks.
+// Replaces play() of world.h for an entry that has its own runtime. It reports unsupported
+// interventions in their remarks.
 using Play = void (*)(const Parameters& parameters, WorldOptions options, Record& record);
 
 struct Entry {
@@ -28,16 +28,16 @@ struct Entry {
   Play play = nullptr;                       // null: the laboratory's own runtime
 };
 
-// The whole of a run: the same request gives the same record, on every machine.
+// Determines a run completely: the same request gives the same record on every machine.
 struct RunRequest {
   std::string protocol = {};
-  std::string scenario = {};  // empty: the first
+  std::string scenario = {};  // empty: the first scenario
   std::uint64_t seed = 1;
   std::vector<std::pair<std::string, std::string>> set = {};
   std::vector<std::string> interventions = {};
 };
 
-// What one run may grow to; reached, the record ends there and says so.
+// Size limits of a run. At a limit the record ends and names that limit.
 struct RunLimits {
   std::size_t events = 20'000;
   std::size_t bytes = 16U << 20;  // of texts and fields in the record
@@ -54,12 +54,12 @@ class Catalogue {
   std::vector<Entry> entries_;
 };
 
-// Of one declaration, without a catalogue.
+// Runs a declaration without a catalogue.
 [[nodiscard]] base::Result<Record> run(const Declaration& declaration, const RunRequest& request,
                                        RunLimits limits = {}, Play in_place_of_play = nullptr);
 [[nodiscard]] base::Result<Scenario> find_scenario(const Declaration& declaration,
                                                    std::string_view name);
-// The command that repeats a record.
+// The command line that reproduces a record.
 [[nodiscard]] std::string command_of(const Record& record);
 
 }  // namespace ostraka::lab

@@ -1,4 +1,4 @@
-// Happened before, on a record made by hand: p1 sends in event 2 what p2 receives in event 4.
+// Happened-before on a hand-built record: p1 sends in event 2 and p2 receives in event 4.
 #include "lab/core/causality.h"
 
 #include <gtest/gtest.h>
@@ -33,7 +33,7 @@ TEST(Causality, FollowsProcessesAndMessages) {
   EXPECT_TRUE(causality.happened_before(send, receive));
   EXPECT_TRUE(causality.happened_before(idle, receive));
   EXPECT_TRUE(causality.happened_before(send, later));
-  EXPECT_TRUE(causality.happened_before(said, first));  // the step sent with what it said
+  EXPECT_TRUE(causality.happened_before(said, first));  // the send belongs to the same step
   EXPECT_TRUE(causality.happened_before(first, second));
   EXPECT_FALSE(causality.happened_before(second, first));
   EXPECT_FALSE(causality.happened_before(receive, send));

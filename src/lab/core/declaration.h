@@ -1,5 +1,5 @@
-// How a protocol enters the laboratory: one value with its texts, parameters, properties and
-// scenarios, and two functions. src/lab/README.md shows a whole one.
+// The declaration of a laboratory protocol: its texts, parameters, properties, scenarios, setup
+// function and checker. protocols/two_generals is the smallest complete example.
 //
 // Threads: values; functions are pure.
 #pragma once
@@ -34,7 +34,7 @@ struct ProcessSpec {
   ClockModel clock = {};
 };
 
-// An operation that a client asks of a process.
+// A client operation sent to a process.
 struct Operation {
   base::Instant at = {};
   std::string process = {};
@@ -42,13 +42,13 @@ struct Operation {
   Fields fields = {};
 };
 
-// A run's cast.
+// The processes and inputs of a run.
 struct Setup {
   std::vector<ProcessSpec> processes = {};
-  std::vector<Operation> inputs = {};  // those that follow from parameters; beside the scenario's
+  std::vector<Operation> inputs = {};  // derived from parameters; added to the scenario's inputs
 };
 
-// One more process, made as P(birth, parameters).
+// Adds a process that is constructed as P(birth, parameters).
 template <typename P>
 void add_process(Setup& setup, std::string_view name, std::string_view role,
                  const Parameters& parameters) {
@@ -58,7 +58,7 @@ void add_process(Setup& setup, std::string_view name, std::string_view role,
                                return std::make_unique<P>(birth, parameters);
                              }});
 }
-// `count` of them: NAME1, NAME2, …
+// Adds `count` processes: NAME1, NAME2, …
 template <typename P>
 void add_processes(Setup& setup, std::string_view name, std::string_view role, std::int64_t count,
                    const Parameters& parameters) {
@@ -67,23 +67,23 @@ void add_processes(Setup& setup, std::string_view name, std::string_view role, s
   }
 }
 
-// What a Declaration's functions are told.
+// The context passed to a Declaration's functions.
 struct RunContext {
   const Parameters& parameters;
   std::string_view scenario = {};
   std::uint64_t seed = {};
 };
 
-// Takes the verdicts. Every safety property begins as held, every liveness property as open.
+// Collects the verdicts. Safety properties start as held, liveness properties as open.
 class Judge {
  public:
   explicit Judge(Record& record) : record_(record) {}
-  // `events`: the counter-example, fewest first. The first violation of a property stays.
+  // `events` is the counter-example, ideally minimal. Only a property's first violation is kept.
   void violated(std::string_view property, std::vector<EventId> events, std::string sentence);
   void held(std::string_view property, std::vector<EventId> events = {}, std::string sentence = {});
   void open(std::string_view property, std::string sentence);
-  // A liveness property that wants something to happen: held when it did; violated when it did not
-  // and never can, because the run ended quiet; else open.
+  // Judges a liveness property: held if `reached`, violated if the run went quiet without reaching
+  // it, and otherwise open.
   void eventually(std::string_view property, bool reached, std::vector<EventId> events,
                   std::string sentence);
 
@@ -92,12 +92,12 @@ class Judge {
   Record& record_;
 };
 
-// Finding things in a record, for checkers.
+// Record queries for checkers.
 [[nodiscard]] std::vector<const RecordEvent*> outputs_of(const Record& record,
                                                          std::string_view kind);
 [[nodiscard]] std::vector<const RecordEvent*> events_of(const Record& record, EventKind kind,
                                                         std::string_view topic = {});
-// Up, and so able to act, when the run ended.
+// Whether the process was up when the run ended.
 [[nodiscard]] bool is_up_at_end(const Record& record, ProcessId process);
 
 struct AlgorithmStep {
@@ -116,15 +116,15 @@ enum class ScenarioKind : std::uint8_t { normal, famous_failure, famous_fix };
 struct Scenario {
   std::string_view name = {};  // [a-z][a-z0-9_]*
   ScenarioKind kind = ScenarioKind::normal;
-  std::string_view title = {};  // one line: what is to be seen
+  std::string_view title = {};  // one line: what the scenario shows
   std::vector<Setting> set = {};
   std::vector<Operation> inputs = {};
-  std::vector<std::string_view> interventions = {};  // the words of intervention.h
-  // Verdicts that differ from held; with every seed the checker must find exactly this.
+  std::vector<std::string_view> interventions = {};  // in the syntax of intervention.h
+  // The expected verdicts other than held. The checker must find exactly these with every seed.
   std::vector<std::pair<std::string_view, Verdict>> expect = {};
 };
 
-// Every message takes 10 ms, so that a scenario can say when something happens; and `more`.
+// Settings for a fixed 10 ms message delay, which makes event times predictable, plus `more`.
 [[nodiscard]] std::vector<Setting> even(std::vector<Setting> more = {});
 
 struct Declaration {
@@ -133,13 +133,13 @@ struct Declaration {
   std::string_view family =
       {};  // "agreement", "commit", "time and order", "broadcast", "gossip", …
   std::string_view summary = {};                   // one line
-  std::vector<std::string_view> assumptions = {};  // of the model: one sentence each
+  std::vector<std::string_view> assumptions = {};  // the system model, one sentence each
   std::vector<AlgorithmStep> steps = {};           // numbered from 1
   std::vector<Parameter> parameters = {};
-  std::vector<Setting> defaults = {};  // of common parameters, where they differ
+  std::vector<Setting> defaults = {};  // overrides for common parameters
   std::vector<Property> properties = {};
   std::vector<Scenario> scenarios = {};  // at least one of each kind; the first is the default
-  // Optional: refuses values, each possible, that do not go together.
+  // Optional: rejects invalid combinations of individually valid values.
   base::Status (*validate)(const Parameters&) = nullptr;
   Setup (*make)(const RunContext&) = nullptr;
   void (*check)(const RunContext&, const Record&, Judge&) = nullptr;

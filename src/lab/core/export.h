@@ -1,4 +1,4 @@
-// A record as text: JSON (docs/formats/lab-run.md), ShiViz' log, SVG, lines for a terminal.
+// Exports a record as JSON (docs/formats/lab-run.md), a ShiViz log, SVG or a terminal listing.
 //
 // Threads: pure functions.
 #pragma once
@@ -11,25 +11,25 @@
 
 namespace ostraka::lab {
 
-// One JSON object, without a line break at its end.
+// One JSON object, without a trailing newline.
 [[nodiscard]] std::string to_json(const Record& record);
-// Over the record's JSON: the same run, the same hash.
+// A hash of the record's JSON, equal for equal runs.
 [[nodiscard]] std::uint64_t hash_of(const Record& record);
-// One line an event: {"host":…,"clock":{…},"event":…,…}. Opens in ShiViz with the parser
-// (?<event>) of README.md.
+// One line per event: {"host":…,"clock":{…},"event":…,…}. docs/formats/lab-run.md explains how to
+// open it in ShiViz.
 [[nodiscard]] std::string to_shiviz(const Record& record);
-// A space-time diagram, complete in itself.
+// A self-contained space-time diagram.
 [[nodiscard]] std::string to_svg(const Record& record);
-// A small SVG in which the run plays, again and again, without a script: for a page or a slide.
+// A small looping SVG animation of the run, without scripts, for a page or a slide.
 [[nodiscard]] std::string to_animation(const Record& record);
-// The first messages as a small SVG without words: what the protocol looks like.
+// A small SVG of the first messages, without text.
 [[nodiscard]] std::string to_thumbnail(const Record& record);
 // Space-time listing and verdicts.
 [[nodiscard]] std::string to_listing(const Record& record);
 
 // {"protocols":[{"name":…,"title":…,"family":…,"summary":…,"scenarios":[…]}]}
 [[nodiscard]] std::string catalogue_json(const Catalogue& catalogue);
-// Everything that is declared of one protocol, with its page.
+// A protocol's full declaration, with its page.
 [[nodiscard]] std::string declaration_json(const Entry& entry);
 
 }  // namespace ostraka::lab

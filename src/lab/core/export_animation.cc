@@ -1,5 +1,5 @@
-// A run that plays by itself. Only CSS moves in it: that is what a picture may do within a page of
-// somebody else, and what stops for a reader who wants no motion, who then sees the end.
+// Exports a run as an animated SVG. It uses only CSS animation, which works in an embedded image
+// and respects the reduced-motion setting; that setting shows the final frame.
 #include "lab/core/export.h"
 #include "lab/core/internal/markup.h"
 #include "lab/core/internal/sketch.h"
@@ -25,14 +25,14 @@ constexpr Sketch::Frame kFirstLane{.left = 226, .top = 70, .width = 570, .height
 constexpr std::size_t kFilmMessagesMax = 160;
 
 constexpr std::int64_t kSeconds = 20;
-constexpr std::int64_t kPlayPermille = 850;  // of the time; then the end stands still
+constexpr std::int64_t kPlayPermille = 850;  // share of the loop; the rest shows the final frame
 
 constexpr std::int64_t kCellsLeft = 102;
 constexpr std::int64_t kCellWidth = 22;
 constexpr std::size_t kCellsShown = 5;
 constexpr std::size_t kCellLetters = 2;
 constexpr std::size_t kStateLetters = 14;
-constexpr std::int64_t kLetterWidth = 6;  // of a label, at most about
+constexpr std::int64_t kLetterWidth = 6;  // approximate upper bound in a label
 
 constexpr std::string_view kFilmStyle =
     "text{font:11px sans-serif;fill:#1c2128}.name{font:600 13px sans-serif}.dim{fill:#59636e}"
@@ -41,7 +41,7 @@ constexpr std::string_view kFilmStyle =
     ".committed rect{fill:#c6ebd0;stroke:#1a7f37}"
     "@media(prefers-reduced-motion:reduce){g{animation:none!important}}";
 
-// At most so many letters of UTF-8.
+// Truncates UTF-8 text to `letters` characters.
 std::string shortened(std::string_view text, std::size_t letters) {
   constexpr unsigned kHighBits = 0xC0;
   constexpr unsigned kContinues = 0x80;
@@ -112,7 +112,7 @@ class Animation {
   }
 
  private:
-  // What stands at the head of a line, by the thousandth of the film from which it does.
+  // A process's header content, keyed by its start time in thousandths of the animation.
   using Track = std::map<std::int64_t, std::string>;
 
   [[nodiscard]] std::string legend() const {
@@ -127,7 +127,7 @@ class Animation {
             : "");
   }
 
-  // Faults, and outputs of a kind that is rare, as far as their line has room.
+  // Labels faults and rare output kinds, as far as space allows.
   void draw_labels() {
     constexpr std::int64_t kAbove = 9;
     std::map<std::string, std::size_t> counts;
@@ -154,7 +154,7 @@ class Animation {
     }
   }
 
-  // It covers what has not happened yet, and rests beyond the edge.
+  // The curtain hides future events, and ends beyond the right edge.
   void draw_curtain() {
     constexpr std::int64_t kBeyondLanes = 24;
     const std::int64_t top = frame_.top - kBeyondLanes;
@@ -225,7 +225,7 @@ class Animation {
   Sketch sketch_;
   std::string body_;
   std::string motions_;  // CSS
-  int shown_ = 0;        // groups that come and go
+  int shown_ = 0;        // number of animated groups
 };
 
 }  // namespace

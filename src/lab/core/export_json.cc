@@ -198,12 +198,13 @@ std::vector<Parameter> common_of(const Declaration& declaration) {
   const std::span<const Parameter> all = common_parameters();
   Parameters parameters({all.begin(), all.end()});
   for (const auto& [name, value] : declaration.defaults) {
-    static_cast<void>(parameters.set(name, value));  // others are of its own parameters
+    // Fails harmlessly for the protocol's own parameters.
+    static_cast<void>(parameters.set(name, value));
   }
   return parameters.declared();
 }
 
-// Texts of users (parameters, interventions) may hold any bytes.
+// User input (parameters, interventions) may contain invalid UTF-8.
 std::string dump(const Json& json) {
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }

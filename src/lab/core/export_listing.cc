@@ -15,7 +15,7 @@ std::string milliseconds(base::Instant at) {
 
 enum class Life : std::uint8_t { up, paused, down };
 
-// One column a process: '|' up, ':' paused, ' ' down, a mark where something happens.
+// One column per process: '|' up, ':' paused, ' ' down, or an event mark.
 class Columns {
  public:
   explicit Columns(const Record& record) {
@@ -85,7 +85,7 @@ char mark_of(EventKind kind) {
   return 'o';
 }
 
-// "sends prepare(number=1) to a1, a2, a3 (lost: partition)", equal contents together.
+// "sends prepare(number=1) to a1, a2, a3 (lost: partition)": groups messages with equal contents.
 std::string sends_of(const Record& record, const RecordEvent& event,
                      const std::map<std::string_view, const RecordMessage*>& messages) {
   std::vector<std::pair<std::string, std::string>> groups;

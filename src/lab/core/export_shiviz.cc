@@ -1,5 +1,5 @@
-// Vector clocks from the record: an event counts for its process, a reception joins the clock of
-// the event that sent.
+// Exports a run for ShiViz. Each event increments its process's vector clock, and a receive merges
+// the clock of the sending event.
 #include "lab/core/export.h"
 
 #include <fmt/format.h>
@@ -14,7 +14,7 @@ namespace {
 
 using Clock = std::vector<std::uint32_t>;
 
-// ShiViz takes events apart by a regular expression that knows no escapes.
+// ShiViz parses events with a regular expression that does not support escapes.
 std::string plain(std::string text) {
   std::ranges::replace(text, '"', '\'');
   std::ranges::replace(text, '\\', '/');
@@ -40,12 +40,12 @@ std::string to_shiviz(const Record& record) {
     messages[message.id] = &message;
   }
   std::vector<Clock> now(record.processes.size(), Clock(record.processes.size()));
-  std::vector<Clock> at;  // of each event
+  std::vector<Clock> at;  // by event
   std::string out;
   for (const RecordEvent& event : record.events) {
     at.emplace_back();
     if (event.process.is_none()) {
-      continue;  // a partition happens to no process
+      continue;  // a partition has no process
     }
     Clock& clock = now.at(event.process.value() - 1);
     ++clock.at(event.process.value() - 1);

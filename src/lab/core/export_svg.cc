@@ -1,5 +1,5 @@
-// Time runs to the right, a process is a line. Everything is in the file: no script, no font, no
-// style from elsewhere.
+// Exports a run as an SVG space-time diagram, with time running to the right and one line per
+// process. The file needs no script, font or external style.
 #include "lab/core/export.h"
 #include "lab/core/internal/markup.h"
 
@@ -118,7 +118,7 @@ class Drawing {
     out_ += "</line>\n";
   }
 
-  // A life line in the pieces of up, paused and down.
+  // Draws each lifeline in up, paused and down segments.
   void draw_lives() {
     for (std::size_t i = 0; i < record_.processes.size(); ++i) {
       const ProcessId process{static_cast<std::uint32_t>(i + 1)};
@@ -193,7 +193,7 @@ class Drawing {
       line("cross", {x2 - 5, y2 - 5}, {x2 + 5, y2 + 5});
       line("cross", {x2 - 5, y2 + 5}, {x2 + 5, y2 - 5});
     }
-    // A third of the way, so that labels of one broadcast stand apart.
+    // At a third of the arrow, so that the labels of a broadcast do not overlap.
     text(x1 + (x2 - x1) / 3 + 4, y1 + (y2 - y1) / 3 + (y2 > y1 ? -3 : 9), "label", message.kind);
   }
 
@@ -241,7 +241,7 @@ class Drawing {
 
   const Record& record_;
   double width_ = 0;
-  double scale_ = 1;  // pixels a microsecond
+  double scale_ = 1;  // pixels per microsecond
   std::string out_;
 };
 

@@ -68,7 +68,7 @@ base::Result<Intervention> parse_partition(const Words& words) {
   return partition;
 }
 
-// The words of a form; "" stands for any word.
+// The syntax of an intervention; "" matches any word.
 struct Form {
   std::string_view shown;
   std::array<std::string_view, 6> words;

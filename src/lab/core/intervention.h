@@ -1,19 +1,20 @@
-// What a person (or a scenario) does to a run, in words that stay meaningful when the run changes:
+// Interventions: the faults that a user or a scenario applies to a run. Their syntax stays
+// meaningful when the run changes.
 //
 //   drop MESSAGE
-//   delay MESSAGE 50ms                              later by so much; not lost by chance
-//   duplicate MESSAGE [50ms]                        a second copy, so much behind the first
+//   delay MESSAGE 50ms                              also exempts it from random loss
+//   duplicate MESSAGE [50ms]                        the duplicate arrives this much later
 //   crash PROCESS at 120ms
 //   restart PROCESS at 300ms
 //   pause PROCESS at 120ms for 50ms
-//   partition p1,a1|a2,a3 at 120ms until 300ms      processes not named reach everyone
+//   partition p1,a1|a2,a3 at 120ms until 300ms      unnamed processes reach everyone
 //
-// MESSAGE is its identity, SENDER.RECEIVER.KIND.NUMBER with the number counted from 1 for that
-// sender, receiver and kind: p1.a2.accept.1; a duplicate is p1.a2.accept.1+1. Times are true time
-// since the start: 120ms, 1500us, 2s.
+// MESSAGE is a message ID, SENDER.RECEIVER.KIND.NUMBER, numbered from 1 per sender, receiver and
+// kind: p1.a2.accept.1. Its duplicate is p1.a2.accept.1+1. Times are true time since the start:
+// 120ms, 1500us, 2s.
 //
-// A fork of a run is the same protocol, scenario, parameters and seed with one more intervention.
-// Threads: values. Errors: invalid_argument with what is wrong and the form that is right.
+// A fork of a run has the same protocol, scenario, parameters and seed, and one more intervention.
+// Threads: values. Errors: invalid_argument, with the mistake and the correct syntax.
 #pragma once
 
 #include "base/result.h"
@@ -60,10 +61,10 @@ using Intervention = std::variant<DropMessage, DelayMessage, DuplicateMessage, C
                                   RestartProcess, PauseProcess, Partition>;
 
 [[nodiscard]] base::Result<Intervention> parse_intervention(std::string_view text);
-// The text that parses to it.
+// The inverse of parsing.
 [[nodiscard]] std::string render(const Intervention& intervention);
 
-// "120ms" and "1500us" and "2s" to a duration of at most an hour.
+// Parses "120ms", "1500us" or "2s", up to one hour.
 [[nodiscard]] base::Result<base::Duration> parse_duration(std::string_view text);
 [[nodiscard]] std::string render(base::Duration duration);
 

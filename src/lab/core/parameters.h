@@ -1,9 +1,8 @@
-// Parameters of a protocol: declared as a table, set by name, integers all of them. A choice is an
-// integer with names; a yes/no is 0 or 1.
+// Protocol parameters: integers that are declared in a table and set by name. A choice is an
+// integer with named values; a boolean is 0 or 1.
 //
-// Every protocol has the common ones too (common_parameters()): the network, the disk, the time.
-// Threads: values. Errors: a wrong name or value is invalid_argument, with the nearest names or the
-// range in the text.
+// Every protocol also has common_parameters() for the network, disk and time. Threads: values.
+// Errors: invalid_argument for a bad name or value, with similar names or the valid range.
 #pragma once
 
 #include "base/result.h"
@@ -23,10 +22,10 @@ struct Parameter {
   std::string_view name = {};  // [a-z][a-z0-9_]*
   std::int64_t min = 0;
   std::int64_t max = 1;
-  std::int64_t value = 0;      // by default
+  std::int64_t value = 0;      // the default
   std::string_view unit = {};  // "ms", "%", "" for a plain number
   std::string_view doc = {};
-  // Not empty: the values are these, named; min = 0, max = size - 1.
+  // If not empty, the names of the values; min = 0, max = size - 1.
   std::vector<std::string_view> choices = {};
 };
 
@@ -37,7 +36,7 @@ using Setting = std::pair<std::string_view, std::string_view>;
 // write is durable), time_limit (ms of virtual time).
 [[nodiscard]] std::span<const Parameter> common_parameters();
 
-// Every parameter of one run with its value.
+// The values of all parameters in one run.
 class Parameters {
  public:
   // The value of `name`; it must be declared.
@@ -54,10 +53,10 @@ class Parameters {
   [[nodiscard]] base::Status set(std::string_view name, std::string_view value);
 
  private:
-  std::vector<Parameter> declared_;  // `value` is the run's
+  std::vector<Parameter> declared_;  // `value` holds this run's value
 };
 
-// "unknown X 'nmae'; did you mean 'name'?" or, when nothing is near, all names.
+// "unknown X 'nmae'; did you mean 'name'?", or a list of all names if none is similar.
 [[nodiscard]] std::string unknown_name(std::string_view what, std::string_view given,
                                        std::span<const std::string> known);
 

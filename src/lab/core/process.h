@@ -1,20 +1,20 @@
-// A process of the laboratory: a deterministic state machine without I/O, of the same shape as
-// protocol::Protocol. Everything that happens to it is an Event, everything that it wants done is
-// an effect; the runtime (world.h) carries effects out, draws delays and losses, and records all.
+// A laboratory process: a deterministic state machine without I/O, like protocol::Protocol. It
+// receives Events and emits effects. The runtime (world.h) executes the effects, draws delays and
+// losses, and records everything.
 //
 //   void step(const Event& event, Effects& effects) {
 //     if (const auto* got = std::get_if<Received>(&event.body)) {
 //       effects.at(2);                                    // step 2 of the algorithm on the page
 //       effects.write("promised", ballot);                // to stable storage
 //       effects.send_after_durable(got->from, "promise", {{"ballot", ballot}});
-//       effects.note("promise", "promises ballot 3");     // shown as an event of its own
+//       effects.note("promise", "promises ballot 3");     // shown as a separate event
 //     }
 //   }
 //
-// Rules: no clock, no randomness but the seed of Birth, no state shared with another process, no
-// iteration over hashed containers. The same events give the same effects.
-// Threads: one. Ownership: the runtime owns the process and destroys it when it crashes; a restart
-// makes a new one from what Storage kept.
+// The same events must give the same effects: no real clock, no randomness except Birth's seed, no
+// state shared between processes, and no iteration over hashed containers. Threads: one. Ownership:
+// the runtime owns the process and destroys it on a crash; a restart constructs a new process from
+// its Storage.
 #pragma once
 
 #include "base/strong_id.h"
@@ -34,9 +34,9 @@
 
 namespace ostraka::lab {
 
-// Place in Setup::processes, from 1.
+// Index into Setup::processes, from 1.
 using ProcessId = base::StrongId<struct ProcessIdTag, std::uint32_t>;
-// Names the writes of one step; rising within the life of a process.
+// Identifies the writes of one step. Increases until the process crashes.
 using WriteToken = base::StrongOrdinal<struct WriteTokenTag>;
 // What survives a crash: the values whose write became durable.
 using Storage = std::map<std::string, Value, std::less<>>;
@@ -44,28 +44,28 @@ using Storage = std::map<std::string, Value, std::less<>>;
 struct Message {
   std::string kind;  // [a-z][a-z0-9_]*
   Fields fields;
-  Fields hidden = {};       // for the receiver alone: of no use to a reader, so no export has them
-  bool is_routine = false;  // a heartbeat or its answer: pictures may leave it out
+  Fields hidden = {};       // for the receiver only; never exported
+  bool is_routine = false;  // a heartbeat or its reply; diagrams may omit it
 };
 
-// A replicated log as one process has it, or the last part of it. Entries count from 1.
+// One process's view of a replicated log, or of its tail. Entries count from 1.
 struct LogView {
   struct Cell {
-    std::string term;   // or ballot, or epoch; empty: the place is a gap
+    std::string term;   // or ballot, or epoch; empty for a gap
     std::string value;  // empty: none, or not known
     friend bool operator==(const Cell&, const Cell&) = default;
   };
-  std::uint64_t first = 1;  // the number of cells[0]
+  std::uint64_t first = 1;  // index of cells[0]
   std::vector<Cell> cells = {};
   std::uint64_t durable = 0;
   std::uint64_t committed = 0;
-  std::uint64_t truncated_from = 0;  // this step threw away what stood from here on; 0: nothing
+  std::uint64_t truncated_from = 0;  // index from which this step truncated; 0 = none
   friend bool operator==(const LogView&, const LogView&) = default;
 };
 
 // -- events
 
-struct Started {};  // the first event of every life
+struct Started {};  // the first event after every start
 struct TimerFired {
   std::string name;
 };
@@ -73,7 +73,7 @@ struct Received {
   ProcessId from;
   const Message* message;  // not owned; valid during the step
 };
-// An operation of the scenario: what a client asks of this process.
+// A client operation from the scenario.
 struct Input {
   std::string kind;
   Fields fields;
@@ -84,16 +84,16 @@ struct Durable {
 };
 
 struct Event {
-  base::Instant now;  // this process's clock: never decreases, differs from others' by its model
+  base::Instant now;  // the local clock: monotonic, with its own offset and rate
   std::variant<Started, TimerFired, Received, Input, Durable> body;
 };
 
-// -- effects, in the order in which the process asked for them
+// -- effects, in the order in which the process emitted them
 
 struct Send {
   ProcessId to;
   Message message;
-  bool after_durable = false;  // behind the writes of this step and all before it
+  bool after_durable = false;  // waits for the writes of this and earlier steps
 };
 struct Arm {
   std::string timer;  // replaces its earlier deadline
@@ -107,31 +107,31 @@ struct Write {
   Value value;
   bool erase = false;
 };
-// A change or decision that people should see: "promise", "becomes leader".
+// A state change or decision to show to the reader: "promise", "becomes leader".
 struct Note {
   std::string kind;
   std::string text;
 };
-// What properties are judged on: a decided value, a delivered message, a critical section entered.
+// A result that checkers evaluate: a decided value, a delivered message, a critical section entry.
 struct Output {
   std::string kind;
   Fields fields;
   std::string text;  // empty: made from kind and fields
 };
-// A line of the process's visible state; an empty text takes it away.
+// A line of the process's displayed state; empty text removes the line.
 struct Show {
   std::string key;
   std::string text;
 };
 
 struct Effect {
-  int step = 0;  // of the algorithm on the protocol's page; 0 = none of them
+  int step = 0;  // algorithm step on the protocol's page; 0 = none
   std::variant<Send, Arm, Disarm, Write, Note, Output, Show, LogView> body;
 };
 
 class Effects {
  public:
-  // What follows belongs to this step of the algorithm. Each call of Process::step starts at 0.
+  // Attributes the following effects to this algorithm step. Each Process::step() starts at 0.
   void at(int step) { step_ = step; }
   void send(ProcessId to, std::string kind, Fields fields = {}) {
     add(Send{.to = to, .message = {std::move(kind), std::move(fields)}});
@@ -142,7 +142,7 @@ class Effects {
   }
   void arm(std::string timer, base::Instant deadline) { add(Arm{std::move(timer), deadline}); }
   void disarm(std::string timer) { add(Disarm{std::move(timer)}); }
-  // All writes of a step become durable together; Durable tells when (token()).
+  // All writes of a step become durable atomically. A Durable event with token() reports that.
   void write(std::string key, Value value) { add(Write{std::move(key), std::move(value)}); }
   void erase(std::string key) { add(Write{.key = std::move(key), .value = {}, .erase = true}); }
   void note(std::string kind, std::string text) { add(Note{std::move(kind), std::move(text)}); }
@@ -159,7 +159,7 @@ class Effects {
   // The token that Durable will carry for writes of this step.
   [[nodiscard]] WriteToken token() const { return token_; }
   [[nodiscard]] const std::vector<Effect>& items() const { return items_; }
-  // The runtime's, before each step.
+  // Called by the runtime before each step.
   void begin(WriteToken token) {
     items_.clear();
     step_ = 0;
@@ -185,13 +185,13 @@ class Process {
   virtual void step(const Event& event, Effects& effects) = 0;
 };
 
-// What a process knows when its life begins.
+// What a process knows when it starts.
 struct Birth {
   ProcessId self;
-  std::uint64_t seed = 0;            // of this life: differs per process and restart
-  base::Instant now;                 // its clock
-  bool is_restart = false;           // an earlier life crashed
-  const Storage* storage = nullptr;  // what that life left; valid during the call only
+  std::uint64_t seed = 0;            // differs per process and restart
+  base::Instant now;                 // the local clock
+  bool is_restart = false;           // the process crashed before
+  const Storage* storage = nullptr;  // durable state; valid only during the call
 };
 
 using ProcessFactory = std::function<std::unique_ptr<Process>(const Birth&)>;

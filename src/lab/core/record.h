@@ -1,8 +1,8 @@
-// Everything that happened in one run, as values: what viewers draw, checkers judge and exports
-// write. docs/formats/lab-run.md is the same as JSON.
+// The record of one run, which viewers draw, checkers evaluate and exporters write.
+// docs/formats/lab-run.md describes its JSON form.
 //
-// Times are true (virtual) time since the start, whatever the processes' clocks say.
-// Threads: values.
+// Times are true (virtual) time since the start, independent of the processes' clocks. Threads:
+// values.
 #pragma once
 
 #include "base/strong_id.h"
@@ -23,17 +23,17 @@ using EventId = base::StrongId<struct EventIdTag, std::uint32_t>;  // from 1, in
 
 enum class EventKind : std::uint8_t {
   start,    // a process begins
-  receive,  // takes a message
+  receive,  // a message arrives
   timer,    // a timer fires
   input,    // a client's operation
   durable,  // writes reached stable storage
-  note,     // a process's own word on a change or decision (topic, text)
-  output,   // what properties are judged on (topic, fields)
-  crash,    // by an intervention, as all below
+  note,     // a state change or decision (topic, text)
+  output,   // a result for checkers (topic, fields)
+  crash,    // this and the following kinds come from interventions
   restart,
   pause,
   resume,
-  partition,  // of no process
+  partition,  // has no process
   heal,
 };
 
@@ -43,18 +43,18 @@ struct RecordEvent {
   ProcessId process = {};  // none: partition, heal
   EventKind kind = EventKind::start;
   std::string topic = {};    // note, output: its kind; timer: its name; input: the operation
-  std::string text = {};     // for people, one line
+  std::string text = {};     // one human-readable line
   Fields fields = {};        // output, input
-  int step = 0;              // of the algorithm on the page; 0 = none
-  EventId cause = {};        // note, output: the event whose step said so
-  std::string message = {};  // receive: the identity
-  std::vector<std::string> sent = {};                           // identities of what its step sent
+  int step = 0;              // algorithm step on the page; 0 = none
+  EventId cause = {};        // note, output: the event whose step emitted it
+  std::string message = {};  // receive: the message ID
+  std::vector<std::string> sent = {};  // IDs of the messages that its step sent
   std::vector<std::pair<std::string, std::string>> state = {};  // lines that changed; "" = gone
-  std::optional<LogView> log = {};                              // when it changed here
+  std::optional<LogView> log = {};                              // set if the log changed
 };
 
 enum class Fate : std::uint8_t {
-  open,  // under way when the run ended
+  open,  // in flight when the run ended
   delivered,
   lost,
 };
@@ -65,11 +65,11 @@ struct RecordMessage {
   ProcessId to = {};
   std::string kind = {};
   Fields fields = {};
-  Fields hidden = {};  // these two as in Message
+  Fields hidden = {};  // as in Message, like is_routine
   bool is_routine = false;
   int step = 0;
   base::Instant sent = {};
-  base::Instant ends = {};  // arrival, the place of its loss, or when it would have arrived
+  base::Instant ends = {};  // time of arrival or loss, or when it would have arrived
   Fate fate = Fate::open;
   std::string why = {};        // of a loss: "by chance", "partition", "p1 is down", "intervention"
   EventId send_event = {};     // the event whose step sent it
@@ -80,7 +80,7 @@ struct RecordIntervention {
   std::string text = {};
   bool by_scenario = false;
   bool acted = false;
-  std::string remark = {};  // why it did not act
+  std::string remark = {};  // why it had no effect
 };
 
 enum class Verdict : std::uint8_t { held, violated, open };
@@ -91,9 +91,9 @@ struct Judgement {
   PropertyKind kind = PropertyKind::safety;
   std::string doc = {};
   Verdict verdict = Verdict::open;
-  // Of the scenario; does not count when the run was changed by parameters or interventions.
+  // The scenario's expectation. Does not apply if the caller changed parameters or interventions.
   Verdict expected = Verdict::held;
-  std::vector<EventId> events = {};  // the counter-example, or what it was held by
+  std::vector<EventId> events = {};  // the counter-example, or the evidence that it held
   std::string sentence = {};
 };
 
@@ -103,7 +103,7 @@ struct Plot {
   std::string x_label = {};
   std::string y_label = {};
   bool bars = false;                         // else lines
-  std::vector<std::string> categories = {};  // of bars: the names of x = 0, 1, …; may be empty
+  std::vector<std::string> categories = {};  // for bars: labels of x = 0, 1, …; may be empty
   struct Series {
     std::string name = {};
     std::vector<std::pair<double, double>> points = {};
@@ -112,7 +112,7 @@ struct Plot {
 };
 
 enum class EndReason : std::uint8_t {
-  quiet,  // no message, timer, write or operation is left: nothing can happen any more
+  quiet,  // no message, timer, write or operation is pending
   time_limit,
   event_limit,
   output_limit,  // bytes of the record
@@ -129,7 +129,7 @@ struct Record {
   std::string scenario = {};
   std::string scenario_title = {};
   std::uint64_t seed = 0;
-  std::string command = {};  // that repeats it; empty: 'ostraka lab run' with what stands here
+  std::string command = {};  // reproduces the run; empty: `ostraka lab run` with these fields
   std::vector<std::pair<std::string, std::string>> parameters = {};  // all, with their values
   std::vector<std::pair<std::string, std::string>> set = {};         // those that the caller set
   std::vector<RecordIntervention> interventions = {};
@@ -143,7 +143,7 @@ struct Record {
   std::vector<RecordMessage> messages = {};  // in order of sending
   std::vector<Judgement> properties = {};
   std::vector<Plot> plots = {};
-  std::vector<std::string> remarks = {};  // what people should know: a limit that was reached …
+  std::vector<std::string> remarks = {};  // notes for the reader, such as a limit that was reached
   base::Instant end = {};
   EndReason end_reason = EndReason::quiet;
 
@@ -151,7 +151,7 @@ struct Record {
     return processes.at(process.value() - 1).name;
   }
   [[nodiscard]] const RecordEvent& event(EventId id) const { return events.at(id.value() - 1); }
-  // The caller changed neither parameters nor interventions: the scenario's expectation counts.
+  // The caller changed neither parameters nor interventions, so the scenario's expectations apply.
   [[nodiscard]] bool is_as_written() const;
   // No property differs from the scenario's expectation. Requires is_as_written().
   [[nodiscard]] bool is_as_expected() const;

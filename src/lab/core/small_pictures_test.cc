@@ -23,7 +23,7 @@ std::size_t times_in(std::string_view text, std::string_view what) {
   return count;
 }
 
-// a sends to b, one message after the other, each for 10 ms.
+// a sends messages to b in sequence; each takes 10 ms.
 Record chatter(std::int64_t messages) {
   Record record{.processes = {{"a", ""}, {"b", ""}}, .end = after_ms(10 * messages)};
   for (std::int64_t i = 0; i < messages; ++i) {

@@ -1,8 +1,8 @@
-// What messages carry and stable storage keeps: integers, texts, lists of these, under names, in an
-// order that people read. Small: a message of the laboratory fits on one line.
+// The values in messages and stable storage: integers, strings and lists, in named and ordered
+// fields. A laboratory message is small enough to fit on one line.
 //
-// Threads: values; no sharing. Errors: asking for a field that is not there, or as another type, is
-// a programming error and aborts: both sides are code of one protocol.
+// Threads: values; no sharing. Errors: reading a missing field or the wrong type aborts, because
+// sender and receiver are code of the same protocol.
 #pragma once
 
 #include <concepts>

@@ -77,7 +77,7 @@ class World {
   std::uint64_t order_ = 0;
   base::Instant now_;
   Effects effects_;
-  std::vector<Write> written_;  // in the step under way
+  std::vector<Write> written_;  // by the current step
   std::size_t bytes_ = 0;
 };
 
@@ -184,7 +184,7 @@ void World::happen(Planned& what) {
   std::visit([this](const auto& it) { on(it); }, what);
 }
 
-// A paused process takes it later, in the same order.
+// A paused process handles its events later, in the same order.
 bool World::is_waiting(ProcessId process, const Planned& what) {
   Host& it = host(process);
   if (it.is_up() && it.pauses > 0) {
@@ -249,7 +249,7 @@ void World::on(const TimerDue& it) {
        record_.events.size() - 1);
 }
 
-// The disk works while the process is paused; the process hears of it later.
+// The disk keeps working during a pause; the process is notified when it resumes.
 void World::on(const WriteDone& it) {
   Host& owner = host(it.process);
   if (owner.life != it.life || !owner.is_up()) {
@@ -266,7 +266,7 @@ void World::on(const WriteDone& it) {
   effects_.begin(owner.issued);
   owner.process->step({.now = owner.local(now_), .body = Durable{it.token}}, effects_);
   if (disk_ == base::Duration() && effects_.items().empty()) {
-    return;  // nobody waited for it: no event
+    return;  // no event if nothing waited for the write
   }
   add_event(it.process, EventKind::durable, "writes are durable");
   const std::size_t at = record_.events.size() - 1;
@@ -451,7 +451,7 @@ void World::apply(ProcessId process, std::size_t, int, const Disarm& disarm) {
   stop_timer(host(process), disarm.timer);
 }
 
-// Off the agenda too: a timer that cannot fire must not keep a run from being quiet.
+// Also removes the agenda entry, so that a cancelled timer does not keep the run from going quiet.
 void World::stop_timer(Host& host, const std::string& timer) {
   if (const auto armed = host.timers.extract(timer); !armed.empty()) {
     agenda_.erase(armed.mapped());
@@ -502,7 +502,7 @@ void World::apply(ProcessId process, std::size_t at, int, const LogView& log) {
     return;
   }
   shown = log;
-  shown->truncated_from = 0;  // of this step alone: its absence in the next one is no change
+  shown->truncated_from = 0;  // applies to one step only, so clearing it is not a change
   record_.events[at].log = log;
   for (const LogView::Cell& cell : log.cells) {
     bytes_ += kCellBytes + cell.term.size() + cell.value.size();

@@ -1,16 +1,18 @@
-// The runtime of one run: virtual time, a network, clocks, stable storage, faults and client
-// operations, one process stepped at a time.
+// The laboratory's runtime: virtual time, network, clocks, stable storage, faults and client
+// operations. It steps one process at a time.
 //
-// Every draw is a function of what it is for, not of a running generator: delay, loss and
-// duplication of a message follow from (seed, identity of the message), a life's seed from (seed,
-// process, number of the life), so that an intervention changes only what it causes. Events of one
-// moment happen in the order in which they were planned.
+// Random draws are keyed instead of sequential, so an intervention changes only what it causes. A
+// message's delay, loss and duplication depend on (seed, message ID), and a process's seed on
+// (seed, process, restart count). Simultaneous events run in scheduling order.
 //
-// Semantics: with disk = 0 a write is durable at once, within its step; else after so long. A crash
-// loses writes that are not durable and messages that wait for them; a message to a process that is
-// down is lost; a paused process takes everything that came meanwhile when it resumes; a message
-// that meets a partition when it is sent or when it would arrive is lost; with fifo a message does
-// not overtake an earlier one of its link. A message to oneself arrives at once and is never lost.
+// Semantics:
+// - A write becomes durable after `disk` ms; with disk = 0, within its step.
+// - A crash loses non-durable writes and the messages that wait for them.
+// - A message is lost if its receiver is down, or if a partition is in effect when it is sent or
+//   would arrive. A message to self arrives immediately and is never lost.
+// - A paused process handles all queued events when it resumes.
+// - With `fifo`, messages on one link arrive in order.
+//
 // Threads: none. Owns the processes. Bounds: RunLimits, time_limit.
 #pragma once
 
@@ -27,15 +29,15 @@
 namespace ostraka::lab {
 
 struct WorldOptions {
-  Setup setup;  // inputs of the scenario included
-  // with their places in record.interventions
+  Setup setup;  // includes the scenario's inputs
+  // Each with its index in record.interventions.
   std::vector<std::pair<std::size_t, Intervention>> interventions;
   RunLimits limits;
   std::uint64_t seed = 1;
 };
 
-// Plays a run to its end and fills events, messages, remarks, end and what interventions did.
-// Requires record.processes and that every name in `options` is one of them.
+// Runs to the end and fills in the record's events, messages, remarks, end and intervention
+// results. Requires record.processes, which must contain every name in `options`.
 void play(const Parameters& parameters, WorldOptions options, Record& record);
 
 }  // namespace ostraka::lab

@@ -1,5 +1,5 @@
-// What the runtime promises to processes and people, on a protocol made for it: a sends numbered
-// messages to b, b writes them down and answers.
+// Tests the runtime's semantics with a test protocol: a sends numbered messages to b, which stores
+// and acknowledges them.
 #include "lab/core/catalogue.h"
 #include "lab/core/export.h"
 
@@ -105,7 +105,7 @@ TEST(LabWorld, EndsQuietWhenNothingIsLeft) {
   EXPECT_EQ(record.properties[0].verdict, Verdict::held);
 }
 
-// The heart of forks: what the intervention does not touch keeps its identity, delay and content.
+// Forks depend on this: unaffected messages keep their ID, delay and content.
 TEST(LabWorld, ADropChangesOnlyWhatItCauses) {
   const Record plain = run_with({});
   const Record fork = run_with({"drop a.b.item.4"});
@@ -203,7 +203,7 @@ TEST(LabWorld, StopsAtItsLimitsAndSaysSo) {
   EXPECT_EQ(brief.properties[0].verdict, Verdict::open);
 }
 
-// Vector clocks: a reception knows what its sender knew.
+// A receive event's vector clock includes the sender's clock.
 TEST(LabExport, ShiVizKnowsWhatHappenedBefore) {
   const std::string log = to_shiviz(run_with({}));
   EXPECT_THAT(log, HasSubstr(R"({"host":"a","clock":{"a":1},"event":"starts")"));

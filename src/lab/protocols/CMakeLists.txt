@@ -1,6 +1,7 @@
-# A protocol is a folder here with PROTOCOL.h, which declares `const Declaration& PROTOCOL();`, a
-# page docs/lab/PROTOCOL.md, a line in `protocols`, and its files in the lists below. The page
-# travels inside the program. `ostraka lab list` shows the protocols in this order.
+# To add a protocol, create a folder with PROTOCOL.h, which declares `const Declaration&
+# PROTOCOL();`, write docs/lab/PROTOCOL.md, and add it to `protocols` and its files to the lists
+# below. The page is compiled into the program. `ostraka lab list` shows the protocols in this
+# order.
 set(protocols
     two_generals
     basic_paxos

@@ -1,4 +1,4 @@
-// Every protocol of the laboratory. The list is in CMakeLists.txt, from which the code is made.
+// The catalogue of all laboratory protocols, generated from the list in CMakeLists.txt.
 //
 // Threads: any; read-only.
 #pragma once

@@ -1,5 +1,5 @@
-// The checker of atomic commitment against records in which each safety property is broken: the
-// protocols themselves never break all of them.
+// Tests the atomic commitment checker on records that violate each safety property, because the
+// protocols themselves never violate some of them.
 #include "base/prng.h"
 #include "base/testing/seeds_test.h"
 #include "lab/core/catalogue.h"

@@ -1,5 +1,4 @@
-// The worked example of the lecture, event by event: two proposers, three acceptors, offers 1
-// and 2.
+// Golden traces of the worked example: two proposers, three acceptors, values 1 and 2.
 #include "lab/core/export.h"
 #include "lab/protocols/all.h"
 
@@ -22,7 +21,7 @@ std::string listing_of(const std::string& scenario) {
 
 class WorkedExample : public testing::TestWithParam<const char*> {};
 
-// OSTRAKA_GOLDEN=update writes the files anew.
+// OSTRAKA_GOLDEN=update regenerates the files.
 TEST_P(WorkedExample, RunsAsDescribed) {
   const std::string path = std::string("testdata/basic_paxos_") + GetParam() + ".txt";
   const std::string listing = listing_of(GetParam());
@@ -40,7 +39,7 @@ INSTANTIATE_TEST_SUITE_P(Lab, WorkedExample,
                          testing::Values("worked_example", "worked_example_turned"),
                          [](const auto& info) { return std::string(info.param); });
 
-// docs/lab/basic_paxos.md: the patience is shorter than a whole ballot, and still one alone ends.
+// docs/lab/basic_paxos.md: the timeout is shorter than a ballot, yet a lone proposer terminates.
 TEST(BasicPaxosDuel, EndsWhenOneOfTheTwoDies) {
   for (const std::string crash : {"crash p1 at 200ms", "crash p2 at 200ms", "crash p1 at 105ms"}) {
     const auto record = all_protocols().run({.protocol = "basic_paxos",

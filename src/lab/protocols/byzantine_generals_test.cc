@@ -1,5 +1,4 @@
-// The bound of OM(m): with n >= 3m + 1 no number of traitors up to m does harm; with n = 3m they
-// do.
+// The bound of OM(m): n >= 3m + 1 tolerates up to m traitors, and n = 3m does not.
 #include "lab/protocols/byzantine_generals/byzantine_generals.h"
 
 #include "lab/core/catalogue.h"

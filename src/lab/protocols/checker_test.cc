@@ -1,5 +1,5 @@
-// Checkers against records that were tampered with: what no scenario can make go wrong, because no
-// process does it, the checker must still find. And what the pages promise to whoever tries.
+// Tests the checkers on tampered records, for violations that no scenario can produce. Also tests
+// the experiments that the pages suggest.
 #include "lab/core/export.h"
 #include "lab/protocols/all.h"
 
@@ -21,7 +21,7 @@ Record run_of(const std::string& protocol) {
   return record.has_value() ? std::move(*record) : Record();
 }
 
-// Judges the record again, and gives the verdict on one property.
+// Rechecks the record and returns one property's verdict.
 Verdict verdict_on(Record& record, std::string_view property) {
   for (Judgement& each : record.properties) {
     each.verdict = each.kind == PropertyKind::safety ? Verdict::held : Verdict::open;
@@ -79,7 +79,8 @@ TEST(OneValue, CountsNoAcceptanceThatACrashUndid) {
   EXPECT_EQ(found->verdict, Verdict::held) << found->sentence;
 }
 
-// docs/lab/version_vectors.md: b1 comes again after it was read and replaced, as a new write.
+// docs/lab/version_vectors.md: a duplicate of b1 arrives after b1 was replaced, and counts as a new
+// write.
 TEST(VersionVectors, KeepWhatArrivesTwice) {
   const auto record = all_protocols().run({.protocol = "version_vectors",
                                            .scenario = "dotted",
@@ -91,7 +92,7 @@ TEST(VersionVectors, KeepWhatArrivesTwice) {
   EXPECT_EQ(found->verdict, Verdict::violated);
 }
 
-// docs/lab/total_order.md: with a disk that takes time, delivering and counting are two steps.
+// docs/lab/total_order.md: with a slow disk, delivery and its durable count are separate steps.
 TEST(TotalOrder, DeliversTwiceWhenItsCountWasNotDurable) {
   const auto record =
       all_protocols().run({.protocol = "total_order",

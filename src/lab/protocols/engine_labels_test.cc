@@ -1,5 +1,5 @@
-// What a reader sees of the product's engines: words without internals, heartbeats that say what
-// they are, logs as cells.
+// Tests how the product's engines are displayed: labels without internals, recognisable heartbeats,
+// and logs as cells.
 #include "lab/protocols/all.h"
 
 #include <gmock/gmock.h>

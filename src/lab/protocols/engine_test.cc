@@ -1,5 +1,4 @@
-// A product's message survives the way through the laboratory's form, whatever its engine calls a
-// term.
+// The product's messages round-trip through the laboratory's form, for every engine's term format.
 #include "lab/protocols/engine/wire.h"
 
 #include <gtest/gtest.h>
@@ -42,7 +41,7 @@ protocol::Message whole_message() {
 
 TEST_P(Wire, KeepsEveryField) {
   const protocol::Message sent = whole_message();
-  // Slot 5 was something else at a lower ballot.
+  // Slot 5 had another value at a lower ballot.
   const Payloads payloads{{{model::LogIndex{5}, model::Term{1 << 16 | 1}}, "old!"},
                           {{model::LogIndex{5}, model::Term{2 << 16 | 2}}, "blue"}};
   const Message told = to_lab(spec_, sent, payloads);

@@ -1,5 +1,5 @@
-// What every protocol of the laboratory owes: each scenario gives the verdicts that it declares
-// with every seed, a run is fixed by its request, and its texts are complete.
+// Requirements for every laboratory protocol: each scenario gives its declared verdicts with every
+// seed, runs are deterministic, and all texts are present.
 #include "base/testing/seeds_test.h"
 #include "lab/core/export.h"
 #include "lab/core/intervention.h"
@@ -81,7 +81,7 @@ TEST_P(EveryScenario, IsFixedByItsRequest) {
   }
 }
 
-// A fork changes nothing before its intervention, and is as fixed as the run itself.
+// A fork changes nothing before its intervention, and is deterministic too.
 TEST_P(EveryScenario, ForksWhereItIsInterferedWith) {
   const auto record = run(*GetParam().declaration, request_of(GetParam(), 1));
   ASSERT_TRUE(record.has_value());

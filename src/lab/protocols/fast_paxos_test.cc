@@ -1,5 +1,5 @@
-// The rule by which a round of Fast Paxos picks its value, by table; and its safety in bad weather,
-// whatever follows a collision.
+// Table tests of Fast Paxos's value selection rule, and its safety under faults with every recovery
+// mode.
 #include "lab/protocols/fast_paxos/fast_paxos.h"
 
 #include "base/prng.h"
@@ -98,8 +98,8 @@ INSTANTIATE_TEST_SUITE_P(
         Race{"all_are_needed", cast_of("4", "1", "0"), {kBlue, kRed}, true}),
     [](const auto& info) { return std::string(info.param.name); });
 
-// For every split of a classic quorum between two values: where n > 2e + f at most one of them may
-// be chosen, and that one is picked; elsewhere some split leaves both.
+// Tries every split of a classic quorum between two values. If n > 2e + f, at most one value may be
+// chosen and it is picked; otherwise some split leaves both possible.
 TEST(FastQuorums, DistinguishTwoValuesExactlyWhenTheyAreLargeEnough) {
   for (std::uint32_t n = 1; n <= 9; ++n) {
     for (std::uint32_t f = 0; 2 * f < n && f <= 4; ++f) {
@@ -132,7 +132,7 @@ TEST(FastPaxos, RefusesQuorumsOfNobody) {
             "this number");
 }
 
-// Message delays from the first value to the last who learns it.
+// Message delays from the first proposal to the last learner.
 std::int64_t delays(const std::string& scenario) {
   const auto record = run(fast_paxos(), {.protocol = "fast_paxos", .scenario = scenario});
   EXPECT_TRUE(record.has_value());

@@ -1,4 +1,4 @@
-// How fast gossip is, against what theory says.
+// Compares the speed of gossip with theory.
 #include "lab/protocols/gossip/gossip.h"
 
 #include "lab/protocols/gossip/sweep.h"

@@ -1,5 +1,5 @@
-// Safety that does not rest on a kind network or on processes that stay up: the default scenarios
-// of such protocols under loss, copies and crashes. Liveness may go; nothing may go wrong.
+// Checks safety in the protocols' default scenarios under loss, duplication and crashes. Liveness
+// is not required.
 #include "base/prng.h"
 #include "base/testing/seeds_test.h"
 #include "lab/protocols/all.h"
@@ -19,7 +19,7 @@ struct Case {
   const char* protocol;
   std::vector<std::string> crashing = {};  // processes that may go down and come back
   const char* duplicate = "15";            // per cent
-  const char* keep = "";                   // of an engine: entries before a snapshot
+  const char* keep = "";                   // engines only: entries before a snapshot
   std::int64_t crashes_until = 200;        // ms
   const char* scenario = "";               // empty: the first
   const char* switched_on = "";            // a parameter

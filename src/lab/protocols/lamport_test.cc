@@ -1,5 +1,5 @@
-// The worked examples of Lamport clocks and mutual exclusion: testdata/PROTOCOL_SCENARIO.txt.
-// OSTRAKA_GOLDEN=update writes them; read the difference before it is committed.
+// Golden traces of the Lamport clock and mutual exclusion examples: testdata/PROTOCOL_SCENARIO.txt.
+// OSTRAKA_GOLDEN=update regenerates them; review the diff before committing.
 #include "lab/core/export.h"
 #include "lab/protocols/all.h"
 

@@ -1,4 +1,4 @@
-// What the page of leaderless quorums tells, and promises to whoever tries.
+// Tests the statements and suggested experiments of docs/lab/leaderless.md.
 #include "lab/protocols/story_test.h"
 
 #include <gmock/gmock.h>

@@ -1,4 +1,4 @@
-// What the pages of primary–backup and chain tell, and promise to whoever tries.
+// Tests the statements and suggested experiments of the primary-backup and chain pages.
 #include "lab/protocols/story_test.h"
 
 #include <gmock/gmock.h>
@@ -21,7 +21,7 @@ Story chain_of(const char* scenario, std::vector<std::string> interventions = {}
   return Story({"chain", scenario, 1, {}, std::move(interventions)});
 }
 
-// In the time of the run.
+// In true time.
 std::int64_t second_write_ms(const Story& story) {
   return (outputs_of(story.record, "acknowledged").at(1)->at - base::Instant()).as_milliseconds();
 }
@@ -88,7 +88,7 @@ TEST(ChainLesson, ClosesAroundEachLink) {
   EXPECT_THAT(chain_of("no_directory", {"restart directory at 1200ms"}).complaints(), IsEmpty());
 }
 
-// With the numbers of its earlier life, y would be taken for x, and never be applied.
+// If the client reused request numbers, y would be deduplicated as x and never applied.
 TEST(ChainLesson, TakesWritesOfAClientThatHasRestarted) {
   const Story story = chain_of("new_tail", {"crash c1 at 400ms", "restart c1 at 600ms"});
   EXPECT_THAT(story.told("read"), ElementsAre("c1: reads [x, y, z]"));

@@ -1,4 +1,4 @@
-// The choice of what goes into a message, and what the page promises to whoever compares.
+// Tests the selection of deltas for a message, and the comparisons on the page.
 #include "lab/protocols/all.h"
 #include "lab/protocols/reconciliation/store.h"
 
@@ -44,7 +44,7 @@ TEST(Reconciliation, ChoosesByItsMethod) {
   EXPECT_EQ(chosen(Method::scuttle_gaps, 2), "2@2 2@1 ");
 }
 
-// Who goes first is drawn; each owner's own order never is.
+// The order of owners is random, but the order within an owner is fixed.
 TEST(Reconciliation, BreadthTakesOneOfEachOwnerInTurn) {
   bool is_first[2] = {false, false};
   for (std::uint64_t seed = 1; seed <= 50; ++seed) {
@@ -83,7 +83,7 @@ TEST(Reconciliation, ADigestKeepsToItsBytesAndBeginsAnywhere) {
   EXPECT_LE(digest_bytes(Method::precise_oldest, digest.size()), 170);
 }
 
-// docs/lab/reconciliation.md: with many entries the precise digest costs more than the news.
+// docs/lab/reconciliation.md: with many entries, the precise digest is larger than the updates.
 TEST(Reconciliation, ScuttlebuttNeedsFewerBytesWhereThereAreManyEntries) {
   const auto record = all_protocols().run({.protocol = "reconciliation",
                                            .scenario = "scuttlebutt",

@@ -1,4 +1,4 @@
-// For tests of what a page tells: a scenario with changes, and what is said in it.
+// A helper for testing a page's statements: runs a modified scenario and queries its record.
 #pragma once
 
 #include "lab/protocols/all.h"
@@ -13,7 +13,7 @@ namespace ostraka::lab {
 struct Story {
   explicit Story(const RunRequest& request) : record(all_protocols().run(request).value()) {}
 
-  // "c1: x is written", of the outputs of this kind.
+  // The outputs of this kind, as "c1: x is written".
   [[nodiscard]] std::vector<std::string> told(std::string_view kind) const {
     std::vector<std::string> lines;
     for (const RecordEvent* event : outputs_of(record, kind)) {
@@ -21,7 +21,7 @@ struct Story {
     }
     return lines;
   }
-  // "n1.n2", of the messages of this kind whose fields hold this text.
+  // The links, as "n1.n2", of the messages of this kind whose fields contain this text.
   [[nodiscard]] std::vector<std::string> links(std::string_view kind, std::string_view with) const {
     std::vector<std::string> all;
     for (const RecordMessage& message : record.messages) {
@@ -31,7 +31,7 @@ struct Story {
     }
     return all;
   }
-  // "progress open", of the properties that are not held.
+  // The properties that did not hold, as "progress open".
   [[nodiscard]] std::vector<std::string> complaints() const {
     std::vector<std::string> all;
     for (const Judgement& each : record.properties) {

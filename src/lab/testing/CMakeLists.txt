@@ -1,4 +1,4 @@
-# Not part of the program: what tests of several modules share.
+# Test helpers shared by several modules; not part of the program.
 ostraka_module(
   NAME lab/testing
   LAYER 5b

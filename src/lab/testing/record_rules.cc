@@ -122,7 +122,7 @@ class Rules {
            "event {} sends {}, which does not say so", id, sent.get<std::string>());
     }
     for (const auto& [key, text] : event.value("state", Json::object()).items()) {
-      // A number as a name would lose its place in some readers.
+      // Some JSON readers reorder numeric keys.
       need(!key.empty() && !(key[0] >= '0' && key[0] <= '9') && text.is_string(),
            "event {} shows '{}'", id, key);
     }

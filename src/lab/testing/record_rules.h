@@ -1,5 +1,5 @@
-// The rules of docs/formats/lab-run.md, checked on a run's JSON as any reader would see it. Shared
-// by the tests of whatever writes such a run: the laboratory and the simulator.
+// Checks a run's JSON against the rules of docs/formats/lab-run.md. Shared by the tests of the
+// laboratory and the simulator.
 //
 // Threads: a pure function.
 #pragma once
@@ -10,7 +10,7 @@
 
 namespace ostraka::lab {
 
-// Each rule that `json` breaks, as a sentence; empty: it is a run. Stops after twenty.
+// One sentence for each rule that `json` violates, at most twenty. Empty if the run is valid.
 [[nodiscard]] std::vector<std::string> broken_rules(std::string_view json);
 
 }  // namespace ostraka::lab

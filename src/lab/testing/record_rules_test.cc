@@ -1,4 +1,4 @@
-// The checker finds what is wrong: each damage to a good run is named.
+// The format checker reports each kind of damage to a valid run.
 #include "lab/testing/record_rules.h"
 
 #include <gtest/gtest.h>

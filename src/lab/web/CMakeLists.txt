@@ -1,5 +1,5 @@
-# The viewer travels inside the program: every file of web/lab that the page needs is named here.
-# index.html comes first; a module stands behind those that it imports (web/lab/README.md).
+# The viewer is compiled into the program, so every file of web/lab that the page needs is listed
+# here. index.html comes first, and a module comes after its imports (web/lab/README.md).
 set(files
     index.html
     lab.css

@@ -1,9 +1,9 @@
-// What the viewer asks for, without HTTP around it: a query to a request, a form to a text.
+// The viewer's API without the HTTP layer: parses queries into run requests and renders records.
 //
-// A query is the part of an address behind '?': protocol=NAME&scenario=NAME&seed=N&set=k:v,k:v&
-// do=drop p1.a1.accept.1;crash a2 at 50ms, with %XX and + decoded. The viewer's own address has the
-// same parts, so that a link holds the whole run.
-// Threads: pure functions. Errors: invalid_argument with a text for people.
+// A query is the part of a URL after '?', with %XX and + decoded:
+//   protocol=NAME&scenario=NAME&seed=N&set=k:v,k:v&do=drop p1.a1.accept.1;crash a2 at 50ms
+// The viewer's own URL has the same parts, so a link determines the whole run. Threads: pure
+// functions. Errors: invalid_argument with a user-facing message.
 #pragma once
 
 #include "base/result.h"
@@ -17,14 +17,14 @@ namespace ostraka::lab {
 
 using Query = std::map<std::string, std::string, std::less<>>;
 
-// A key that stands twice is an error, so that no half of a link is ignored.
+// A duplicate key is an error, so that no part of a link is silently ignored.
 [[nodiscard]] base::Result<Query> parse_query(std::string_view text);
-// Requires `protocol`; other keys than those of a run are errors, `form` excepted.
+// Requires `protocol`. Keys that do not belong to a run are errors, except `form`.
 [[nodiscard]] base::Result<RunRequest> request_of(const Query& query);
-// The query of a record: what a link to it holds.
+// The query that reproduces a record.
 [[nodiscard]] std::string query_of(const Record& record);
 
-// A record as a file: by the ending .html, .json, .ndjson (ShiViz), .svg, .txt (listing).
+// A record rendered by file extension: .html, .json, .ndjson (ShiViz), .svg or .txt (listing).
 struct Rendered {
   std::string content_type;
   std::string text;

@@ -39,7 +39,7 @@ TEST(LabQuery, HoldsAWholeRun) {
             (std::vector<std::string>{"drop p1.a2.accept.1", "crash a3 at 50ms"}));
 }
 
-// The link of a record asks for that record.
+// A record's link reproduces that record.
 TEST(LabQuery, ReturnsToTheSameRun) {
   const RunRequest request{
       .protocol = "basic_paxos",
@@ -76,7 +76,7 @@ TEST(LabForms, AreThoseThatAreNamed) {
   EXPECT_THAT(wrong.error().context, HasSubstr("did you mean 'json'"));
 }
 
-// One file: no reference to another, and no text of the run can end the element that holds it.
+// The file references no other file, and no text in the run can close its enclosing element.
 TEST(LabHtml, NeedsNoServer) {
   Record record;
   record.title = "</script><script>alert(1)</script>";
@@ -84,7 +84,7 @@ TEST(LabHtml, NeedsNoServer) {
   EXPECT_THAT(page, Not(HasSubstr("static/")));
   EXPECT_THAT(page, Not(HasSubstr("<script>alert")));
   EXPECT_THAT(page, HasSubstr(R"(id="run">{"format":"ostraka-lab-run")"));
-  // Modules without their imports and exports, each behind those that it imports.
+  // Modules have no imports or exports and appear in dependency order.
   EXPECT_THAT(page, Not(HasSubstr("\nimport ")));
   EXPECT_THAT(page, Not(HasSubstr("\nexport ")));
   std::size_t last = 0;

@@ -21,8 +21,8 @@ void replace(std::string& text, std::string_view what, std::string_view with) {
   }
 }
 
-// The modules as one: in the order of the list each stands behind what it imports, so that the
-// import lines go and `export` goes; names of the top level are unique (tests/browser checks that).
+// Concatenates the modules in dependency order and strips import lines and `export`. This needs
+// unique top-level names, which tests/browser checks.
 std::string one_module() {
   std::string all;
   for (const Asset& asset : all_assets()) {
@@ -46,8 +46,7 @@ std::string one_module() {
   return all;
 }
 
-// "</script>" or "<!--" within a text would end or change the element; this is the same text in
-// JSON.
+// "</script>" or "<!--" in a string would end or alter the element, so use equivalent JSON escapes.
 std::string in_script(const std::string& text) {
   std::string out;
   for (const char c : text) {

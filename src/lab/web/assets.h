@@ -1,4 +1,4 @@
-// The viewer's files, as they are in web/lab, and a page of them that needs no server.
+// The viewer's files from web/lab, and a self-contained page built from them.
 //
 // Threads: any; read-only.
 #pragma once
@@ -18,7 +18,7 @@ struct Asset {
 
 // index.html is the first.
 [[nodiscard]] std::span<const Asset> all_assets();
-// "text/css; charset=utf-8" by the name's ending.
+// The content type by file extension, such as "text/css; charset=utf-8".
 [[nodiscard]] std::string_view content_type_of(std::string_view name);
 // The viewer with its styles, scripts and this run inside one file.
 [[nodiscard]] std::string to_html(const Record& record);

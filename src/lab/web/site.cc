@@ -18,7 +18,7 @@ using gateway::http::Request;
 using gateway::http::Responder;
 using gateway::http::Response;
 
-// Nothing from other hosts, whatever a page says.
+// The content security policy: nothing loads from other hosts.
 constexpr const char* kPolicy =
     "default-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data: blob:; "
     "frame-ancestors 'none'; base-uri 'none'; form-action 'none'";
@@ -49,7 +49,7 @@ base::Result<Response> answer_run(const Catalogue& catalogue, std::string_view t
   OSTRAKA_ASSIGN(Rendered rendered, render_as(record, form == query.end() ? "json" : form->second));
   Response response = page(std::move(rendered.content_type), std::move(rendered.text));
   if (form != query.end() && form->second == "html") {
-    // To be kept: here the policy would forbid the scripts within it.
+    // Served as a download, because the policy would block its inline scripts.
     response.headers.emplace_back("Content-Disposition",
                                   fmt::format("attachment; filename=\"{}-{}-{}.html\"",
                                               record.protocol, record.scenario, record.seed));

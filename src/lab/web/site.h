@@ -1,14 +1,14 @@
-// What `ostraka lab serve` answers: the viewer and its data.
+// The HTTP handler of `ostraka lab serve`: the viewer and its data.
 //
 //   GET /                       the viewer (web/lab/index.html)
 //   GET /static/FILE            its other files
 //   GET /api/protocols          {"protocols": [...]}
-//   GET /api/protocol?name=N    everything declared of one, with its page
+//   GET /api/protocol?name=N    a protocol's declaration and page
 //   GET /api/picture?name=N     its first scenario as a small SVG
-//   GET /api/run?QUERY          a run (api.h); form=html|json|ndjson|svg|txt, json if absent
+//   GET /api/run?QUERY          a run (api.h); form=html|json|ndjson|svg|txt, default json
 //
-// What is wrong with a query is answered with 400 and {"error": "invalid_argument", "text": …}.
-// Nothing is kept between requests. Threads: those of the server. `catalogue` outlives it.
+// An invalid query gets status 400 and {"error": "invalid_argument", "text": …}. The handler is
+// stateless. Threads: the server's. `catalogue` outlives the handler.
 #pragma once
 
 #include "gateway/http/server.h"

@@ -20,7 +20,7 @@ namespace {
 using SiteJson = nlohmann::ordered_json;
 
 constexpr std::string_view kSitePlace = "<!-- site -->";
-// The policy is that of `lab serve`, as far as a page can ask for it without a header.
+// The policy of `lab serve`, as far as a page can set it without an HTTP header.
 constexpr std::string_view kSiteHead =
     R"(<meta http-equiv="Content-Security-Policy" content="default-src 'self'; )"
     R"(style-src 'self' 'unsafe-inline'; img-src 'self' data: blob:; base-uri 'none'; )"
@@ -29,9 +29,9 @@ constexpr std::string_view kSiteHead =
     R"(<meta id="site" name="ostraka-site" content="data/site.json">)";
 
 base::Result<RunRequest> request_of_link(std::string_view link) {
-  link.remove_prefix(link.find('?') + 1);  // all of it, if it is the query alone
+  link.remove_prefix(link.find('?') + 1);  // no-op for a bare query
   OSTRAKA_ASSIGN(Query query, parse_query(link.substr(0, link.find('#'))));
-  // The place of the cursor and the stop of the tour are no part of a run.
+  // The cursor position and the tour stop do not affect the run.
   query.erase("t");
   query.erase("tour");
   return request_of(query);
@@ -59,7 +59,7 @@ base::Status add_choice(const Catalogue& catalogue, const std::string& choice,
   return {};
 }
 
-// As it was asked for and not as the record tells it: links hold the words of who made them.
+// Uses the request instead of the record, because links keep their author's spelling.
 SiteJson line_of(const RunRequest& request, const Record& record, const std::string& path) {
   SiteJson set = SiteJson::array();
   for (const auto& [name, value] : request.set) {

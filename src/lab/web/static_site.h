@@ -1,12 +1,12 @@
-// The viewer and chosen runs as files that any web server can hand out, under any path:
+// Exports the viewer and selected runs as a static site that works under any path:
 //
-//   index.html, static/FILE     the viewer, told that no program stands behind it
-//   data/site.json              {"protocols": [...], "runs": [...]}: what there is
-//   data/PROTOCOL.json, .svg    what is declared of a protocol; its picture
-//   data/PROTOCOL-HASH.json     a run, named by its content: no cache gives another one
+//   index.html, static/FILE     the viewer, in serverless mode
+//   data/site.json              the index: {"protocols": [...], "runs": [...]}
+//   data/PROTOCOL.json, .svg    a protocol's declaration and thumbnail
+//   data/PROTOCOL-HASH.json     a run, named by its content so that caches are never stale
 //
-// No name of a file holds a text of the caller's, and such texts stand in JSON only.
-// Threads: pure functions. Errors: invalid_argument with a text for people.
+// Caller-supplied text appears only inside JSON, never in a file name. Threads: pure functions.
+// Errors: invalid_argument with a user-facing message.
 #pragma once
 
 #include "base/result.h"
@@ -24,14 +24,14 @@ struct SiteFile {
   std::string text;
 };
 
-// What `choices` name. Each is PROTOCOL (all its scenarios), PROTOCOL/SCENARIO, or a link of the
-// viewer; none is every scenario of every protocol.
+// Resolves `choices`. Each is PROTOCOL (all its scenarios), PROTOCOL/SCENARIO, or a viewer link. No
+// choices select every scenario of every protocol.
 [[nodiscard]] base::Result<std::vector<RunRequest>> chosen_runs(
     const Catalogue& catalogue, std::span<const std::string> choices);
 
 inline constexpr std::size_t kSiteBytesMax = 256U << 20;
 
-// index.html is the last: who writes them in order has no page before its data.
+// index.html comes last, so writing the files in order never publishes a page before its data.
 [[nodiscard]] base::Result<std::vector<SiteFile>> site_of(const Catalogue& catalogue,
                                                           std::span<const RunRequest> runs,
                                                           std::size_t bytes_max = kSiteBytesMax);

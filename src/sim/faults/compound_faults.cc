@@ -22,7 +22,7 @@ replica::Replica* leading_replica(World& world) {
   return leader.empty() ? nullptr : world.machine(leader).node()->store()->find(model::ShardId{1});
 }
 
-// Until somebody leads and takes the change.
+// Retries until a leader accepts the change.
 void promote_learners(World& world) {
   replica::Replica* leader = leading_replica(world);
   if (leader != nullptr) {
@@ -42,7 +42,7 @@ void promote_learners(World& world) {
 
 constexpr int kPollsMax = 2000;
 
-// Until the leader of now has committed something behind `last`.
+// Waits until the current leader has committed an entry after `last`, then crashes it.
 void crash_when_committed(World& world, const std::string& leader, model::LogIndex last,
                           int looks) {
   if (looks == 0 || world.leader() != leader) {

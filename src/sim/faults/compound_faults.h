@@ -1,25 +1,25 @@
-// Faults that take several steps, or that know the product: lost replies, changes of membership,
-// entries of the next version. Threads: one.
+// Faults that take several steps or depend on product internals: lost replies, membership changes,
+// and log entries of a future version. Threads: one.
 #pragma once
 
 #include "sim/world.h"
 
 namespace ostraka::sim::internal {
 
-// The leader's answers to another node are lost while it goes on committing with the rest; then it
-// crashes, and the other node is cut off until others have collected their logs. What it had
-// forwarded it sends again to the next leader.
+// Drops the leader's replies to one node while the leader keeps committing with the other nodes.
+// Then the leader crashes, and that node stays partitioned until the others have truncated their
+// logs. The node resends its forwarded commands to the next leader.
 void lose_replies(World& world);
 
-// The leader crashes as soon as it has committed something that it does not hold yet: most of its
+// Crashes the leader as soon as it commits an entry that is not in its log yet, so most of its
 // replies are lost.
 void crash_committed(World& world);
 
-// By joint consensus a follower becomes a learner; a while later it votes again.
+// Demotes a follower to learner by joint consensus, and promotes it again later.
 void change_membership(World& world);
 
-// The leader, when it is of the next version (WorldOptions::next_version), proposes an entry of a
-// type that this version does not know; while no such node leads, later.
+// A leader that runs the next version (WorldOptions::next_version) proposes an entry type that the
+// current version does not know. Retries later if no such node is the leader.
 void propose_unknown_entry(World& world);
 
 }  // namespace ostraka::sim::internal

@@ -1,5 +1,5 @@
-// The engine of a machine whose files may rot: from a moment on half of the keys that the family
-// `data` has then cannot be read, over restarts, until everything is replaced.
+// A storage engine wrapper that simulates data corruption. Once triggered, half of the keys then in
+// the `data` family are unreadable, across restarts, until all data is replaced.
 //
 // Threads: none; the simulator has one.
 #pragma once
@@ -14,10 +14,10 @@
 
 namespace ostraka::sim::internal {
 
-// Belongs to the disk: outlives the processes.
+// Part of the disk's state, so it survives process restarts.
 struct EngineCorruption {
   bool spoiled = false;
-  bool found = false;  // by this process: the engine says so
+  bool found = false;  // this process has hit the damage, so the engine reports it
   std::optional<std::set<std::string, std::less<>>> keys = {};  // chosen at the first access
 };
 

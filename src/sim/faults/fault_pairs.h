@@ -1,4 +1,4 @@
-// Two faults in a row: which, and where, is chosen by the seed. Threads: one.
+// Injects two consecutive faults. The seed selects their kinds and their time. Threads: one.
 #pragma once
 
 #include "sim/scenario.h"
@@ -8,7 +8,7 @@
 
 namespace ostraka::sim::internal {
 
-// Seed s takes number (s - 1) modulo pairs.count(). Marks "pair KIND,KIND" and the position.
+// Seed s selects pair (s - 1) modulo pairs.count(). Marks "pair KIND,KIND" and the position.
 void schedule_pair(World& world, const FaultPairs& pairs, std::uint64_t seed);
 
 }  // namespace ostraka::sim::internal

@@ -30,8 +30,8 @@ std::int64_t number_at(const Words& words, std::size_t at, std::int64_t otherwis
 
 std::string text_of(const Words& words) { return fmt::format("{}", fmt::join(words, " ")); }
 
-// The machines that a word names now.
-// "17.0": the primary or head of database 17; "17.1": its first backup, and so on.
+// Parses a replica selector. "17.0" is the primary or head of database 17, "17.1" its first backup,
+// and so on.
 bool is_place_of(const std::string& who, std::uint32_t& database, std::uint32_t& place) {
   const char* const end = who.data() + who.size();
   const auto first = std::from_chars(who.data(), end, database);
@@ -80,7 +80,7 @@ void set_disk(World& world, const std::string& name, const Words& words) {
     disk.set_capacity(disk.used_bytes());
     world.mark("disk_full");
   } else if (what == "low") {
-    // Inside the reserve, above the half that removals may use.
+    // Free space is inside the reserve, in the half that deletes may still use.
     disk.set_capacity(disk.used_bytes() + (store::Options{}.disk_reserve_bytes * 3 / 4));
     world.mark("disk_low");
   } else if (what == "free") {
@@ -178,7 +178,7 @@ void on_pair(World& world, const Words& words) {
   }
 }
 
-// What ends a random fault again.
+// Schedules the action that ends a random fault.
 void undo_later(World& world, const Words& undo, std::int64_t after_ms) {
   world.scheduler().schedule(world.now() + Duration::milliseconds(after_ms), sim_ports::OwnerId{},
                              [&world, undo] { static_cast<void>(carry_out(world, undo)); });
@@ -200,7 +200,7 @@ base::Status strike_after_events(World& world, const Words& words) {
   return {};
 }
 
-// Faults without a machine of their own.
+// Faults that do not name a target machine.
 bool strike_compound(World& world, const std::string& kind) {
   if (kind == "lose_replies") {
     internal::lose_replies(world);

@@ -56,7 +56,7 @@ std::optional<Batch> batch_at(const std::string& bytes, std::uint64_t offset) {
   return batch;
 }
 
-// The batches of a segment's present life, as far as their headers go.
+// Parses the batch headers of the segment's current generation, as far as they are valid.
 Segment read_segment(std::string path, std::string bytes) {
   Segment segment{.path = std::move(path), .bytes = std::move(bytes), .batches = {}};
   std::uint64_t offset = 0;
@@ -86,7 +86,7 @@ std::optional<Segment> last_segment(const sim_ports::SimDisk& disk) {
   return last;
 }
 
-// How many batches of the segment a later one states as durable.
+// The number of batches that a later batch declares durable.
 std::size_t evidenced(const Segment& segment) {
   const Batch& last = segment.batches.back();
   return last.durable_generation == last.generation ? last.durable_number + std::size_t{1} : 0;
@@ -94,7 +94,7 @@ std::size_t evidenced(const Segment& segment) {
 
 void flip(std::string& bytes, std::uint64_t at) { bytes[at] = static_cast<char>(~bytes[at]); }
 
-// The damaged bytes of the file, and the batch that can no longer be read.
+// Returns the file's contents with `batch` made unreadable.
 std::string damaged(const Segment& segment, const Batch& batch, const std::string& kind,
                     base::Prng& prng) {
   std::string bytes = segment.bytes;
@@ -134,7 +134,7 @@ void expect_refusal(World& world, const std::string& name, const Segment& segmen
 
 void start_thrice(World& world, const std::string& name) {
   world.start(name);
-  // What is appended now must survive two more restarts.
+  // Entries appended from now on must survive two more restarts.
   for (const std::int64_t later_ms : {1200, 2400}) {
     world.scheduler().schedule(world.now() + Duration::milliseconds(later_ms), sim_ports::OwnerId{},
                                [&world, name] {
@@ -144,7 +144,7 @@ void start_thrice(World& world, const std::string& name) {
   }
 }
 
-// A write that the power cut tore in half: its header is there, its blocks are not.
+// A torn write: the batch header reached the disk, but its blocks did not.
 void expect_truncated(World& world, const std::string& name, const Segment& segment) {
   const std::uint64_t end = segment.end();
   if (end + kSector > segment.bytes.size()) {
@@ -153,13 +153,13 @@ void expect_truncated(World& world, const std::string& name, const Segment& segm
   std::string bytes = segment.bytes;
   const Batch& last = segment.batches.back();
   bytes.replace(end, kHeaderBytes, bytes.substr(last.offset, kHeaderBytes));
-  bytes[end + 32] = static_cast<char>(bytes[end + 32] + 1);  // the next number: a bad checksum
+  bytes[end + 32] = static_cast<char>(bytes[end + 32] + 1);  // bad checksum
   world.machine(name).disk().set_contents(segment.path, std::move(bytes));
   world.mark("torn_tail");
   start_thrice(world, name);
 }
 
-// The last sector that was written, of an empty batch behind an idle log: nothing is in it.
+// Zeroes the last written sector of an idle log. It holds only an empty batch, so nothing is lost.
 void expect_kept(World& world, const std::string& name, const Segment& segment) {
   if (segment.batches.back().content == kHeaderBytes) {
     std::string bytes = segment.bytes;

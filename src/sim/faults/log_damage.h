@@ -1,8 +1,8 @@
-// Damage to the write-ahead log of a machine, and what a node must make of it.
+// Corrupts a machine's write-ahead log and checks how the node reacts (I-D4).
 //
-// Below what a later batch states as durable: the node refuses to serve and names file and offset.
-// Behind the last batch, as a torn write leaves it: the node starts, and what it appends then
-// survives further restarts. Format: docs/formats/wal.md. Threads: one.
+// If a later batch declares the damaged bytes durable, the node must refuse to start and report the
+// file and offset. If the damage is after the last batch, like a torn write, the node must start,
+// and its new entries must survive further restarts. Format: docs/formats/wal.md. Threads: one.
 #pragma once
 
 #include "base/result.h"
@@ -12,10 +12,12 @@
 
 namespace ostraka::sim::internal {
 
-// Kinds: middle (a byte of a batch), length (a length field of a batch), cut (the file ends inside
-// acknowledged batches), tail (half a batch behind the last). The process is killed, the log
-// damaged, a start judged; refused damage is undone and the node started again. Does nothing while
-// the machine is off or its log too short. Errors: invalid_argument for an unknown kind.
+// Kills the process, damages the log and checks the next start. If the node refuses to start, the
+// damage is undone and the node restarted. Does nothing if the machine is off or its log too short.
+//
+// Kinds: middle (a byte of a batch), newest (the newest batch known to be durable), length (a
+// length field), cut (the file ends inside acknowledged batches), tail (half a batch after the last
+// batch), zero (the last sector of an idle log). Errors: invalid_argument for an unknown kind.
 [[nodiscard]] base::Status damage_log(World& world, const std::string& name,
                                       const std::string& kind);
 

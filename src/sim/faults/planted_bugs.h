@@ -1,4 +1,4 @@
-// Which bug of base/planted_bug.h a run has, as scenarios and the command line name it.
+// Maps the planted-bug names of scenarios and the command line to base/planted_bug.h.
 #pragma once
 
 #include "base/planted_bug.h"
@@ -11,7 +11,7 @@ namespace ostraka::sim {
 
 // Errors: invalid_argument.
 [[nodiscard]] base::Result<base::PlantedBug> parse_bug(const std::string& name);
-// The replication engine that has this bug; null when the bug is not of an engine.
+// The replication engine that contains this bug; null if the bug is in another module.
 [[nodiscard]] const protocol::EngineProbe* engine_with(base::PlantedBug bug);
 
 }  // namespace ostraka::sim

@@ -19,7 +19,7 @@ std::string order_of(const std::string& database, const std::string& partition) 
   return R"({"name":")" + database + R"(","partition":")" + partition + '"' + cuts + "}";
 }
 
-// In a turn of its own, and in the trace.
+// Sends the request in a separate event and records it in the trace.
 void ask_later(World& world, const std::string& path, const std::string& body,
                const std::function<void(const Operator::Answer&)>& on_answer) {
   world.scheduler().schedule(world.now(), sim_ports::OwnerId{}, [&world, path, body, on_answer] {
@@ -30,7 +30,7 @@ void ask_later(World& world, const std::string& path, const std::string& body,
   });
 }
 
-// `then` is told whether it is whole.
+// Passes `then` whether the database is unsharded.
 void await_place(World& world, const std::string& database, const std::function<void(bool)>& then) {
   ask_later(world, "keyspace/show", R"({"name":")" + database + R"("})",
             [&world, database, then](const Operator::Answer& answer) {
@@ -47,7 +47,7 @@ void await_place(World& world, const std::string& database, const std::function<
             });
 }
 
-// `instead`, if any, is ordered right behind it.
+// `instead`, if given, is requested immediately after the first placement.
 void place(World& world, const std::string& database, const std::string& order,
            const std::string& instead, const std::function<void(bool)>& then) {
   world.admin_operator().insist("keyspace/alter", order,
@@ -60,7 +60,7 @@ void place(World& world, const std::string& database, const std::string& order,
                                 });
 }
 
-// `now`: how it is cut, or was last.
+// `now` is the database's current or most recent partitioning.
 void shuttle(World& world, const std::string& database, base::Instant until, bool is_whole,
              const std::string& now) {
   if (world.now() >= until) {

@@ -1,5 +1,5 @@
-// The operator has one of databases 0 to 15 cut or put back, and waits until that is done. Marks:
-// move_begun, move_ended, database_cut, database_whole, and move_taken_back.
+// Resharding as a fault: the operator shards or unshards one of databases 0 to 15 and waits for the
+// migration. Marks: move_begun, move_ended, database_cut, database_whole, move_taken_back.
 #pragma once
 
 #include "base/result.h"
@@ -10,11 +10,11 @@
 
 namespace ostraka::sim::internal {
 
-// `place DATABASE range|slots|whole`; `shuttle DATABASE MS`: one after the other, for so long, and
-// now and then an order is taken back. Errors: invalid_argument.
+// `place DATABASE range|slots|whole` runs one migration. `shuttle DATABASE MS` runs migrations back
+// to back for MS milliseconds and cancels some of them. Errors: invalid_argument.
 [[nodiscard]] base::Status migrate_database(World& world, const std::vector<std::string>& words);
 
-// Whether every move that was ordered has come to its end.
+// Whether every requested migration has finished.
 [[nodiscard]] bool have_migrations_ended(const World& world);
 
 }  // namespace ostraka::sim::internal

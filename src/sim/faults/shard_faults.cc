@@ -10,7 +10,7 @@
 namespace ostraka::sim::internal {
 namespace {
 
-constexpr std::size_t kShardsMax = 12;  // random splits end there
+constexpr std::size_t kShardsMax = 12;  // limit for random splits
 constexpr int kAgreed = 200;
 
 std::uint32_t number_of(const std::string& word) {
@@ -27,7 +27,7 @@ void split(World& world, model::ShardId shard, const std::string& at, bool slots
                                 [](const Operator::Answer&) {});
 }
 
-// At a place that it has, if one of some that are drawn is such.
+// Splits at a point inside the shard, if a few random draws find such a point.
 void split_inside(World& world, model::ShardId shard, const model::ShardBounds& bounds) {
   constexpr int kDraws = 20;
   const bool slots = bounds.partition == model::Partition::slots;
@@ -42,7 +42,7 @@ void split_inside(World& world, model::ShardId shard, const model::ShardBounds& 
   }
 }
 
-// With the one behind it; refused when there is none.
+// Merges with the right neighbour; the request is rejected if there is none.
 void merge(World& world, model::ShardId shard) {
   world.admin_operator().insist("shard/merge", R"({"shard":)" + std::to_string(shard.value()) + "}",
                                 [&world](const Operator::Answer& answer) {
@@ -89,7 +89,7 @@ base::Status order(World& world, const std::vector<std::string>& words) {
   const std::uint32_t database = number_of(words[1]);
   const model::ShardId shard = world.shard_inspector().shard_at(database, words[2]);
   if (shard.is_none() && !world.shard_inspector().shards_of(database).empty()) {
-    return {};  // a shard has just given it away, and its child has not been seen yet
+    return {};  // just split off; the child shard has not been seen yet
   }
   if (shard.is_none()) {
     return base::fail(base::ErrorCode::invalid_argument,

@@ -1,5 +1,5 @@
-// What scenarios do to the shards of keyspaces: through the operator's interface where there is
-// one, so that nothing is asked of a cluster that a person could not ask.
+// Shard operations as faults: split, merge, leadership transfer and drain. They use the admin API
+// where possible, so a scenario requests only what an operator could request.
 //
 // Threads: one, on the world's events.
 #pragma once
@@ -12,15 +12,16 @@
 
 namespace ostraka::sim::internal {
 
-// split DATABASE AT: the shard that has this key (of slots: this number) is cut there.
-// merge DATABASE AT: the shard that has it takes the keys of the one behind it.
-// hand DATABASE AT NODE: the shard's leader hands over to that node.
-// drain NODE, undrain NODE: everything moves away from it; it may have copies again.
+//   split DATABASE AT       splits the shard at key AT (with slots: at that slot number)
+//   merge DATABASE AT       merges the shard that contains AT with its right neighbour
+//   hand DATABASE AT NODE   transfers that shard's leadership to NODE
+//   drain NODE              moves all replicas off NODE; `undrain NODE` allows them again
 [[nodiscard]] bool is_shard_fault(const std::string& word);
-// Nobody waits for the answer. Errors: invalid_argument.
+// Does not wait for the reply. Errors: invalid_argument.
 [[nodiscard]] base::Status order(World& world, const std::vector<std::string>& words);
-// One of shard_split (mostly refused: the place is drawn apart from the shard), shard_split_inside,
-// shard_merge, shard_drain, shard_hand, as the world's generator draws it.
+// `kind` is shard_split, shard_split_inside, shard_merge, shard_drain or shard_hand; the world's
+// generator picks the target. shard_split is usually rejected, because its split point is drawn
+// independently of the shard.
 void inject_shard_fault(World& world, const std::string& kind);
 
 }  // namespace ostraka::sim::internal

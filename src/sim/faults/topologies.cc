@@ -14,7 +14,7 @@ namespace {
 
 using Names = std::vector<std::string>;
 
-// What was so when the topology had settled.
+// The cluster's state at the end of the settle time.
 struct Settled {
   std::uint64_t elections = 0;
   model::Term highest_term;
@@ -27,7 +27,7 @@ void shuffle(Names& names, base::Prng& prng) {
   }
 }
 
-// Each direction of each link of the node is cut or not; if none is, all are.
+// Partitions each direction of each of the node's links at random; all of them if none is drawn.
 void edge_off(World& world, const std::string& node, const Names& all) {
   bool any = false;
   for (const std::string& other : all) {

@@ -1,5 +1,5 @@
-// Random topologies in which a majority stays connected: there a leader must be found
-// and stay, writes must go on, and nobody on the edge may disturb that. Threads: one.
+// Random network partitions that leave a majority connected. The majority must elect and keep a
+// leader and accept writes, and the minority must not disrupt it (I-L1). Threads: one.
 #pragma once
 
 #include "sim/scenario.h"
@@ -10,8 +10,8 @@
 
 namespace ostraka::sim::internal {
 
-// Draws a topology by the world's generator at each of the times; each begins with all links
-// healed. `writes` counts acknowledged writes. A demand that is not met fails the run.
+// At each step, heals all links and draws a new topology from the world's generator. `writes`
+// counts acknowledged writes. An unmet requirement fails the run.
 void schedule_topologies(World& world, const Topologies& topologies,
                          const std::function<std::uint64_t()>& writes);
 

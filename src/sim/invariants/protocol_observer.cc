@@ -15,7 +15,7 @@ namespace {
 
 constexpr base::Duration kQuietRetry = base::Duration::milliseconds(20);
 
-// Its state may be there: the log of a slot engine begins behind that without a first promise.
+// Ignores the snapshot: a slot-based engine's log can start after a snapshot with no promise yet.
 bool has_written_nothing(const protocol::Recovered& recovered) {
   return recovered.entries.empty() && recovered.hard_state == protocol::HardState{};
 }
@@ -103,7 +103,7 @@ class ObservedProtocol final : public protocol::Protocol {
   void set_applied(model::LogIndex index) { applied_ = index; }
 
  private:
-  // A lease read is asked and answered at the same moment, at the commit index.
+  // A lease read is requested and answered in the same instant, at the commit index.
   [[nodiscard]] bool as_read(bool is_leased) const {
     if (is_leased) {
       const protocol::RequestId id{(std::uint64_t{1} << 63) | ++group_.lease_reads};
@@ -132,7 +132,7 @@ class ObservedProtocol final : public protocol::Protocol {
     observer_.moved_ = true;
   }
 
-  // What schedules hold back, and what is recorded.
+  // Applies the schedule's message holds and feeds the recording.
   void step_of_meta_shard(const Event& event, Effects& effects) {
     if (observer_.recording_ != nullptr) {
       observer_.recording_->step(self_, event);
@@ -182,7 +182,7 @@ class ObservedProtocol final : public protocol::Protocol {
     }
   }
 
-  // No order of a controller takes data out of a majority.
+  // A controller command must never make a node without data a voter (I-G5).
   void check_new_voters(const Effects& effects) {
     for (const protocol::ConfigurationAt& change : effects.append.configurations) {
       for (const model::Member& voter : change.configuration->voters) {
@@ -219,13 +219,14 @@ class ObservedProtocol final : public protocol::Protocol {
     } else if (const auto* applied = std::get_if<protocol::Applied>(&event.body)) {
       note_applied(applied->index);
     } else if (const auto* compacted = std::get_if<protocol::LogCompacted>(&event.body)) {
-      // A state that was replaced beneath the protocol is ahead of what that was told.
+      // A state machine replaced by a snapshot is ahead of the applied index that the protocol
+      // knows.
       note_applied(compacted->index);
     }
   }
 
-  // While a driver resets its log behind a snapshot, it sends what has become durable and tells its
-  // protocol only afterwards.
+  // While the driver resets its log after a snapshot install, it sends the messages that have
+  // become durable first and notifies the protocol afterwards.
   void note_delivered(const protocol::Message& message) {
     const auto found = std::ranges::find_if(delayed_, [&message](const auto& each) {
       return each.message.to == message.to && each.message.kind == message.kind &&
@@ -238,8 +239,8 @@ class ObservedProtocol final : public protocol::Protocol {
     }
   }
 
-  // The entries of this node's state machine; their content is compared by state hashes. Before the
-  // step, in which a leader may go on from there.
+  // Records the applied entries; state hashes compare their contents. Must run before the step, in
+  // which a leader may already build on them.
   void note_applied(model::LogIndex upto) {
     for (; applied_ < upto; applied_ = applied_.next()) {
       const model::Term term = inner_->term_at(applied_.next());
@@ -249,8 +250,8 @@ class ObservedProtocol final : public protocol::Protocol {
     }
   }
 
-  // A schedule may keep a node from standing for election by itself: the timer is put off. Where an
-  // election is a common search, a node that takes part in one goes on.
+  // A schedule can stop a node from starting elections, by postponing its timer. Where the election
+  // is a joint search for the best history (ZAB), a node that has joined the search continues.
   [[nodiscard]] bool is_withheld(const Event& event, Effects& effects) const {
     const auto* fired = std::get_if<protocol::TimerFired>(&event.body);
     if (!is_meta_shard_ || fired == nullptr || fired->id != observer_.engine_.election_timer ||
@@ -295,7 +296,7 @@ class ObservedProtocol final : public protocol::Protocol {
   protocol::AppendToken durable_;
   model::LogIndex applied_;
   bool is_installing_ = false;
-  std::uint64_t resent_ = 0;  // as the instance said last
+  std::uint64_t resent_ = 0;  // the instance's last reported value
 };
 
 const protocol::EngineProbe& Observer::engine_of(model::ShardId shard) const {
@@ -333,7 +334,7 @@ store::ProtocolFactory Observer::factory() {
       }
     }
     if (!parts.recovered.snapshot.index.is_none()) {
-      group.has_data.insert(parts.self);  // also what was installed just before a crash
+      group.has_data.insert(parts.self);  // includes data installed just before a crash
     }
     group.invariants->observe_started(parts.self, parts.recovered);
     auto observed =

@@ -1,10 +1,9 @@
-// Watches every replica's protocol from outside and holds the invariants of its engine over
-// the whole simulated cluster, for each shard by itself.
+// Observes every replica's protocol instance and checks the engine's invariants across the
+// simulated cluster, separately for each shard.
 //
-// A protocol instance is wrapped when a node makes it; the wrapper tells the observer what goes in
-// and what comes out. The
-// product knows nothing of it. Threads: one. Ownership: the observer outlives the wrapped
-// instances.
+// Each instance is wrapped when a node creates it, and the wrapper reports its events and effects
+// to the observer. Product code is unaware of the wrapper. Threads: one. Ownership: the observer
+// outlives the wrapped instances.
 #pragma once
 
 #include "base/time.h"
@@ -30,7 +29,7 @@ namespace ostraka::sim {
 
 class ObservedProtocol;
 
-// Hears what replicas of shards other than the home shard say to each other.
+// Receives the messages between replicas of data shards.
 class ShardListener {
  public:
   ShardListener() = default;
@@ -45,46 +44,45 @@ class Observer {
  public:
   Observer(const protocol::EngineProbe& engine, const protocol::Settings& settings)
       : engine_(engine), settings_(settings) {}
-  // Makes instances of the engine, each wrapped.
+  // Creates wrapped instances of the engine.
   [[nodiscard]] store::ProtocolFactory factory();
-  // Whether messages are held against what is durable (R9). Not, when a planted bug sends what is
-  // not and must be caught by what comes of it.
+  // Whether sent messages are checked against durable state (R9). Disabled when a planted bug must
+  // be caught by its consequences instead.
   void watch_sent(bool watches) { watches_sent_ = watches; }
 
-  // `clock` gives the monotonic clock of a node that runs now.
+  // `clocks` returns the monotonic clock of a running node.
   using Clocks = std::function<base::Instant(model::NodeId)>;
-  // After every event of the world. The first violation, or nothing.
+  // Call after every event. Returns the first violation, if any.
   [[nodiscard]] std::optional<std::string> check(const Clocks& clocks);
   void crashed(model::NodeId node);
   void wiped(model::NodeId node);
-  // Whether something happened in any replica since this was asked last.
+  // Whether any replica has taken a step since the last call.
   [[nodiscard]] bool take_moved() { return std::exchange(moved_, false); }
-  // A replica of a shard other than the home shard.
   struct DataShardReplica {
     model::ShardId shard;
     model::NodeId node;
   };
-  // Those in which something happened since this was asked last.
+  // The replicas that have taken a step since the last call.
   [[nodiscard]] std::vector<DataShardReplica> take_shards_changed() {
     return std::exchange(shards_changed_, {});
   }
 
-  // Is told of every step and message from now on. Not owned.
+  // Reports every later step and message to `recording`. Not owned.
   void record(Recording& recording) { recording_ = &recording; }
-  // Not owned; null: nobody listens.
+  // Not owned; may be null.
   void listen(ShardListener* listener) { listener_ = listener; }
   [[nodiscard]] const protocol::EngineProbe& engine() const { return engine_; }
-  // Exact schedules hold messages of the home shard back by it.
+  // Lets exact schedules hold back the meta shard's messages.
   [[nodiscard]] MessageControl& control() { return control_; }
-  // What runs on that node, behind the wrapper; null when nothing does.
+  // The unwrapped instance on that node; null if none is running.
   [[nodiscard]] const protocol::Protocol* protocol(model::NodeId node,
                                                    model::ShardId shard = model::kMetaShard) const;
 
-  // Of the home shard: leaders seen over the run; elections for liveness scenarios.
+  // The number of meta shard leaders seen during the run, for liveness scenarios.
   [[nodiscard]] std::uint64_t elections() const { return elections_; }
-  // Received snapshots that took the place of a replica's state.
+  // The number of received snapshots that replaced a replica's state.
   [[nodiscard]] std::uint64_t snapshots_installed() const { return snapshots_installed_; }
-  // Payload of entries that leaders sent again to a peer.
+  // Entry payload bytes that leaders resent to a peer.
   [[nodiscard]] std::uint64_t resent_bytes() const { return resent_bytes_; }
   [[nodiscard]] model::Term highest_term() const { return highest_term_; }
 
@@ -93,15 +91,15 @@ class Observer {
   struct Group {
     std::unique_ptr<protocol::ClusterInvariants> invariants;
     std::map<model::NodeId, protocol::Protocol*> running = {};
-    std::map<model::NodeId, ObservedProtocol*> observed = {};  // valid for those that are running
-    std::set<model::NodeId> closed = {};  // while their process went on: to be deleted
-    // That have been without a vote since they were opened. They may be deleted while closed.
+    std::map<model::NodeId, ObservedProtocol*> observed = {};  // valid only for running replicas
+    std::set<model::NodeId> closed = {};  // closed by a running process, for deletion
+    // Replicas that have been non-voters since they were opened. They may be deleted while closed.
     std::set<model::NodeId> dropped = {};
-    std::set<model::NodeId> replicas = {};  // that have been opened, now or before a crash
-    // Of them those that a split began and that have written nothing yet: their beginning is in the
-    // log of the parent, and when that gets a snapshot after a crash they begin with nothing.
+    std::set<model::NodeId> replicas = {};  // ever opened, including before a crash
+    // Replicas created by a split that have written nothing yet. Their initial state is only in the
+    // parent's log, so they restart empty if the parent receives a snapshot after a crash.
     std::set<model::NodeId> unwritten = {};
-    // Who had the shard's data when it began, or has got it since.
+    // Nodes that had the shard's data at its creation or have received it since.
     std::set<model::NodeId> has_data = {};
     std::uint64_t lease_reads = 0;
     bool dirty = false;
@@ -116,7 +114,7 @@ class Observer {
   Recording* recording_ = nullptr;
   ShardListener* listener_ = nullptr;
   std::map<model::Term, model::NodeId> leaders_;
-  std::optional<std::string> unfounded_;  // who got a vote and has nothing
+  std::optional<std::string> unfounded_;  // violation: a node without data became a voter
   std::uint64_t elections_ = 0;
   std::uint64_t snapshots_installed_ = 0;
   std::uint64_t resent_bytes_ = 0;

@@ -76,7 +76,7 @@ std::optional<std::string> ShardOwnershipChecker::take(model::ShardId shard,
                                                        const ShardBounds& bounds) {
   const auto known = held_.find(shard);
   if (ended_.contains(shard) || (known != held_.end() && bounds.epoch < known->second.epoch)) {
-    return std::nullopt;  // a replica that lags
+    return std::nullopt;  // a lagging replica
   }
   if (known != held_.end() && bounds.epoch == known->second.epoch) {
     return "I-G1: shard " + name(shard) + " holds " + interval_text(bounds) + " and " +
@@ -87,11 +87,11 @@ std::optional<std::string> ShardOwnershipChecker::take(model::ShardId shard,
       ++other;
       continue;
     }
-    // `shard recover` continues a shard under a new number, in the next epoch.
+    // `shard recover` continues a shard under a new ID, in the next epoch.
     const bool is_successor = known == held_.end() && covers(other->second, bounds) &&
                               bounds.epoch == other->second.epoch.next();
     const bool has_grown = known != held_.end() && !covers(known->second, bounds);
-    // What a shard takes over it takes whole.
+    // A shard that takes over another shard's keys must take all of them.
     if (!covers(bounds, other->second) || !(is_successor || has_grown)) {
       return "I-G1: shard " + name(shard) + " holds " + interval_text(bounds) + ", shard " +
              name(other->first) + " " + interval_text(other->second);

@@ -1,9 +1,8 @@
-// Which shard holds which keys, seen over all nodes at once: at every time no two shards hold one
-// key, none of them is served by two, and at the end nothing is held by nobody.
+// Checks key range ownership across all nodes (I-G1): no two shards ever own or serve the same key,
+// and at the end every key has an owner.
 //
-// It believes each shard's own log, as the replicas have applied it, and never the directory: a
-// change of bounds counts from the first replica that has it. Threads: one. Memory: a record for
-// each copy.
+// The source of truth is each shard's applied log, never the directory. A change of bounds takes
+// effect when the first replica applies it. Threads: one. Memory: one record per replica.
 #pragma once
 
 #include "model/ids.h"
@@ -23,36 +22,36 @@ class ShardOwnershipChecker {
   struct ReplicaRange {
     model::NodeId node;
     model::ShardId shard;
-    const model::ShardBounds* bounds = nullptr;  // as applied there
-    bool serves = false;  // answers reads by itself now: a lease, and all applied that is committed
+    const model::ShardBounds* bounds = nullptr;  // as applied on this replica
+    bool serves = false;  // serves local reads: has a lease and has applied all committed entries
   };
 
-  // Any copy as it is at this time; nothing when there is none.
+  // Looks up the current state of any replica; nullopt if it does not exist.
   using Others = std::function<std::optional<ReplicaRange>(model::ShardId, model::NodeId)>;
 
-  // A copy in which something has just happened. The first violation, or nothing.
+  // Checks a replica that has just taken a step. Returns the first violation, if any.
   [[nodiscard]] std::optional<std::string> inspect(const ReplicaRange& copy, const Others& others);
-  // What of `keyspace` no shard holds; empty: all is held.
+  // Describes a range of `keyspace` that no shard owns; empty if there is no gap.
   [[nodiscard]] std::string gap_in(model::KeyspaceId keyspace) const;
   [[nodiscard]] const std::map<model::ShardId, model::ShardBounds>& held() const { return held_; }
-  // Shards that there were so far.
+  // The number of shards that have existed so far.
   [[nodiscard]] std::size_t count() const { return held_.size() + ended_.size(); }
 
  private:
   [[nodiscard]] std::optional<std::string> take(model::ShardId shard,
                                                 const model::ShardBounds& bounds);
 
-  // Another copy of another shard that serves keys of this one; nothing: there is none.
+  // A replica of another shard that serves some of this shard's keys, if any.
   [[nodiscard]] std::optional<ReplicaRange> conflicting_replica(const ReplicaRange& copy,
                                                                 const Others& others) const;
 
-  std::map<model::ShardId, model::ShardBounds> held_;  // the newest that any replica had
-  // What each copy held when something happened there last.
+  std::map<model::ShardId, model::ShardBounds> held_;  // newest bounds on any replica
+  // Each replica's bounds at its last step.
   std::map<std::pair<model::ShardId, model::NodeId>, model::ShardBounds> seen_;
-  std::set<model::ShardId> ended_;  // another one has all that they held
+  std::set<model::ShardId> ended_;  // shards whose whole range another shard took over
 };
 
-// "[g, n)", of slots "[0, 8192)".
+// "[g, n)", or "[0, 8192)" for slots.
 [[nodiscard]] std::string interval_text(const model::ShardBounds& bounds);
 
 }  // namespace ostraka::sim

@@ -20,7 +20,7 @@ const ShardOwnershipChecker::Others kNone = [](model::ShardId, model::NodeId) {
 
 class ShardOwnershipCheckerTest : public testing::Test {
  protected:
-  // What a replica of `shard` on `node` holds now.
+  // Reports the current bounds of `shard` on `node`.
   std::string see(std::uint64_t shard, const ShardBounds& held, std::uint32_t node = 1) {
     const ShardOwnershipChecker::ReplicaRange copy{model::NodeId(node), model::ShardId(shard),
                                                    &held, false};
@@ -60,7 +60,7 @@ TEST_F(ShardOwnershipCheckerTest, AShardTakesOverAnotherOneWhole) {
   EXPECT_EQ(see(3, bounds("m", "t")), "");
   EXPECT_EQ(see(4, bounds("t", "")), "");
   EXPECT_EQ(see(2, bounds("", "t", 2)), "");
-  EXPECT_EQ(see(3, bounds("m", "t"), 2), "");  // a copy that nobody has closed yet
+  EXPECT_EQ(see(3, bounds("m", "t"), 2), "");  // a stale replica that is still open
   EXPECT_EQ(watch.gap_in(model::kPartitionedFirst), "");
   EXPECT_NE(see(2, bounds("", "z", 3)), "");
 }

@@ -17,7 +17,7 @@ StaleCommandChecker::OnEnd StaleCommandChecker::on_step(const cluster::ArrivedSt
     world_.mark("order_arrived");
     const std::string done =
         fmt::format("I-G5: {} carried out an order for shard {}", name, step.shard.value());
-    // The term as the protocol has it, not as the node says.
+    // Reads the term from the protocol instance instead of trusting the node.
     const protocol::Protocol* meta_shard = world_.observer().protocol(node->id());
     if (meta_shard != nullptr && !step.controller.is_none() &&
         step.controller < meta_shard->status().term) {

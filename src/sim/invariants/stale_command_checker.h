@@ -1,8 +1,8 @@
-// I-G5 for the orders of controllers: none is carried out by a node that has heard of a later
-// term of the home shard than its sender's, and none for other members than the shard has.
+// Checks that stale controller commands are fenced (I-G5). A node must not execute a command if it
+// knows a later meta shard term than the sender's, or if the shard's members have changed.
 //
-// Marks: order_arrived; old_order_refused (of a controller that has a successor);
-// order_for_others_refused. Threads: one. Ownership: the world outlives it.
+// Marks: order_arrived, old_order_refused (deposed controller), order_for_others_refused. Threads:
+// one. Ownership: the world outlives it.
 #pragma once
 
 #include "cluster/agent/step_observer.h"
@@ -19,7 +19,8 @@ class StaleCommandChecker final : public cluster::StepObserver {
   [[nodiscard]] OnEnd on_step(const cluster::ArrivedStep& step) override;
 
  private:
-  // Done, it fails the run with `violation`; refused as stale, it sets `mark`.
+  // The callback fails the run with `violation` if the command is executed, and sets `mark` if it
+  // is rejected as stale.
   [[nodiscard]] OnEnd must_be_refused(std::string violation, const char* mark);
 
   World& world_;

@@ -1,5 +1,5 @@
-// Where real nodes play a page of the laboratory: their world, its record, and what the visitor
-// does to it.
+// The stage for laboratory lessons that run real nodes: the simulated world, its record, and the
+// user's interventions.
 //
 // Threads: one. Ownership: the record outlives it.
 #pragma once
@@ -20,14 +20,14 @@ namespace ostraka::sim::internal {
   return base::Instant{} + base::Duration::milliseconds(ms);
 }
 
-// Real nodes: nothing makes them one by one.
+// A setup without process factories, because the simulator creates the nodes.
 [[nodiscard]] lab::Setup cast_of_nodes(std::uint32_t count);
-// Refuses the common parameters that real nodes cannot follow.
+// Rejects the common parameters that real nodes do not support.
 [[nodiscard]] base::Status validate_for_nodes(const lab::Parameters& parameters);
 
 class LessonStage {
  public:
-  // Of `nodes` the seed and the delays are those of the run.
+  // The run's seed and delays override those in `nodes`.
   LessonStage(const lab::Parameters& parameters, lab::WorldOptions run, const WorldOptions& nodes,
               lab::Record& record);
 
@@ -36,9 +36,9 @@ class LessonStage {
   void schedule_interventions();
   void crash(const std::string& name);
   [[nodiscard]] bool goes_on() const;
-  // The picture ends here.
+  // Ends the recorded part of the run.
   void end();
-  // An output at the end, named as the property; none without a complaint.
+  // Emits a final output named after the property, unless `error_message` is empty.
   void report_verdict(const char* property, const std::string& error_message);
 
   const lab::WorldOptions options;

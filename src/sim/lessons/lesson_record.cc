@@ -68,14 +68,14 @@ RecordEvent& LessonRecord::tell(const std::string& machine, EventKind kind, std:
   return event;
 }
 
-// Heartbeats, acknowledgements and rounds of reads would hide what the page is about.
+// Heartbeats, acknowledgements and read rounds would clutter the lesson.
 bool LessonRecord::is_shown(const protocol::Message& message) const {
   static const std::set<std::string_view> kAlways{"vote", "vote_ack", "timeout_now"};
   return !is_full() && (!message.entries.empty() || kAlways.contains(protocol::kind_name(
                                                         world_.observer().engine(), message.kind)));
 }
 
-// The step that says something: what took a message just now, or one of its own.
+// The event to attach output to: the node's current step if there is one, otherwise a new event.
 RecordEvent& LessonRecord::step_of(model::NodeId node, model::ShardId shard) {
   const lab::ProcessId process(node.value());
   if (!record_.events.empty()) {
@@ -124,7 +124,7 @@ void LessonRecord::on_received(model::ShardId shard, const protocol::Message& me
   if (found == open.end() || is_full()) {
     return;
   }
-  // A connection keeps its order: what was sent before went with an older one.
+  // Connections are FIFO, so earlier undelivered messages were lost with an older connection.
   for (auto before = open.begin(); before != found; ++before) {
     RecordMessage& lost = record_.messages[before->message];
     lost.fate = lab::Fate::lost;

@@ -1,9 +1,8 @@
-// Writes down what a run does to shards, for the laboratory: which interval each of them has, who
-// has a copy and who leads, what transactions have there, and the messages that carry entries and
-// votes.
+// Records a run's shard activity for the laboratory: key ranges, replicas, leaders, transaction
+// state, and the messages that carry entries and votes.
 //
-// What the machines show is looked at every millisecond. Threads: one. Ownership: what it is given
-// outlives it.
+// Machine state is sampled every millisecond. Threads: one. Ownership: the constructor's arguments
+// outlive this object.
 #pragma once
 
 #include "lab/core/record.h"
@@ -24,9 +23,9 @@ class LessonRecord final : public ShardListener {
   LessonRecord(World& world, lab::Record& record, std::size_t events_max);
   ~LessonRecord() override;
 
-  // A look at all machines now.
+  // Samples all machines now.
   void look();
-  // Something that happens to a machine (none: to the network), or is asked of it.
+  // Records an event or a request on a machine (empty name: on the network).
   lab::RecordEvent& tell(const std::string& machine, lab::EventKind kind, std::string topic,
                          std::string text);
   [[nodiscard]] bool is_full() const { return record_.events.size() >= events_max_; }
@@ -37,11 +36,11 @@ class LessonRecord final : public ShardListener {
  private:
   using Link = std::tuple<model::ShardId, model::NodeId, model::NodeId>;
   struct Open {
-    std::size_t message;  // its place in the record
+    std::size_t message;  // index in the record
     std::uint8_t kind;
     std::uint64_t index;
   };
-  // By what is shown: "shard 2", "leader, keys < n".
+  // Maps a label to its text, such as "shard 2" to "leader, keys < n".
   using Shown = std::map<std::string, std::string>;
 
   [[nodiscard]] bool is_shown(const protocol::Message& message) const;
@@ -54,7 +53,7 @@ class LessonRecord final : public ShardListener {
   std::size_t events_max_;
   std::map<std::string, Shown> shown_;
   std::map<Link, std::deque<Open>> open_;
-  std::map<std::string, std::uint64_t> counts_;  // of messages, by what their identities begin with
+  std::map<std::string, std::uint64_t> counts_;  // messages, by ID prefix
 };
 
 }  // namespace ostraka::sim::internal

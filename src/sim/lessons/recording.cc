@@ -18,7 +18,7 @@ using lab::RecordEvent;
 using lab::RecordMessage;
 using protocol::Message;
 
-constexpr std::size_t kOpenMax = 4096;  // of a link; what is older has been lost
+constexpr std::size_t kOpenMax = 4096;  // per link; older messages count as lost
 constexpr std::array<std::string_view, 5> kRoles{"learner", "follower", "pre-candidate",
                                                  "candidate", "leader"};
 
@@ -50,7 +50,7 @@ constexpr std::array<StepName, std::variant_size_v<protocol::EventBody>> kSteps{
     {EventKind::input, "appointment", "learns the primary-backup configuration"},
 }};
 
-// What the codec carries: the copy that arrives is equal in it.
+// Compares the fields that the codec transmits, which are equal in the received message.
 bool is_same(const Message& a, const Message& b) {
   return a.kind == b.kind && a.reject == b.reject && a.flags == b.flags && a.term == b.term &&
          a.index == b.index && a.log_term == b.log_term && a.commit == b.commit &&
@@ -82,7 +82,7 @@ bool is_heartbeat(std::string_view kind) {
   return kind.starts_with("heartbeat") || kind == "ping" || kind == "pong";
 }
 
-// The terms of the last entries; what those hold is the driver's.
+// Only the terms of the last entries: the driver owns their payloads.
 lab::LogView tail_of(const protocol::Protocol& protocol, const protocol::ProtocolStatus& status) {
   constexpr std::uint64_t kCells = 12;
   const std::uint64_t end = status.last_index.value() + 1;
@@ -102,7 +102,7 @@ std::string joined(const std::vector<std::string>& names) {
   return fmt::format("{}", fmt::join(names, ", "));
 }
 
-// The state that a process shows, brought forward by one event.
+// Applies one event to the displayed state of its process.
 void fold(const RecordEvent& event, std::map<std::string, std::string>& shown) {
   if (event.kind == EventKind::crash) {
     shown.clear();
@@ -112,7 +112,7 @@ void fold(const RecordEvent& event, std::map<std::string, std::string>& shown) {
   }
 }
 
-// Machines that a sentence of a checker names: "node 2", "nodes 1 and 3", "n2".
+// The machines named in a checker's message: "node 2", "nodes 1 and 3", "n2".
 std::vector<std::uint32_t> machines_in(const std::string& text) {
   static const std::regex kNamed(R"((?:\bnodes? |\bn|\band )(\d{1,2})\b)");
   std::vector<std::uint32_t> machines;
@@ -150,7 +150,7 @@ RecordEvent& Recording::add(lab::ProcessId process, EventKind kind, std::string 
   return event;
 }
 
-// Pauses end without an event of the world.
+// The world has no event for the end of a pause.
 void Recording::add_resumes() {
   while (!resumes_.empty() && resumes_.begin()->first <= clock_()) {
     const auto [at, process] = *resumes_.begin();
@@ -192,9 +192,9 @@ void Recording::received(const Message& message, RecordEvent& event) {
   const auto found = std::ranges::find_if(
       open, [&](const OpenMessage& each) { return is_same(each.message, message); });
   if (found == open.end()) {
-    return;  // sent before its link was watched
+    return;  // sent before recording of this link began
   }
-  // A connection keeps its order: what was sent before and is of this kind went with an older one.
+  // Connections are FIFO, so earlier messages of this kind were lost with an older connection.
   for (auto it = open.begin(); it != found; ++it) {
     if (it->message.kind == message.kind) {
       lose(*it, "its connection broke");
@@ -231,7 +231,7 @@ std::string Recording::id_of(const Message& message) {
 }
 
 void Recording::sent(const Message& message) {
-  std::string id = id_of(message);  // the same number whatever the window
+  std::string id = id_of(message);  // numbering is independent of the window
   if (!has_step_ || message.to == message.from) {
     return;
   }
@@ -421,7 +421,7 @@ void Recording::prune() {
   }
 }
 
-// What the machines are when the window begins, so that it can be read without what came before.
+// Adds each machine's state at the start of the window, so that the record is self-contained.
 void Recording::report_earlier(lab::Record& record) const {
   const base::Instant at = events_.empty() ? clock_() : events_.front().at;
   const auto tell = [&](lab::ProcessId process, EventKind kind, std::string text) -> RecordEvent& {
@@ -495,7 +495,7 @@ void Recording::judge(lab::Record& record) const {
     return;
   }
   it.sentence = violation_->second;
-  // What is wrong shows in the last steps of those that the sentence names.
+  // The counter-example is the last step of each machine that the violation names.
   for (const std::uint32_t machine : machines_in(violation_->second)) {
     const auto last = std::ranges::find_if(
         record.events.rbegin(), record.events.rend(), [&](const RecordEvent& each) {

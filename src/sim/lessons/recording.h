@@ -1,10 +1,10 @@
-// A run of the simulator as a record of the laboratory (docs/formats/lab-run.md), so that it can be
-// looked at in its viewer: messages between protocol instances, their steps and words, faults, and
-// the violation. It watches and decides nothing; the run is the same without it.
+// Records a simulator run in the laboratory's format (docs/formats/lab-run.md) for its viewer:
+// protocol messages, steps and traces, faults, and the violation. Recording does not affect the
+// run.
 //
-// Holds a window of the run: what is asked for, or the last two seconds, and kEventsMax events at
-// most. What is cut is said in the record's remarks; each machine's state at the cut goes with it.
-// Threads: one. Ownership: outlives the World that it watches.
+// Keeps a window of at most kEventsMax events: the requested interval, or the last two seconds. The
+// record's remarks say what was omitted, and each machine's state at the start of the window is
+// included. Threads: one. Ownership: outlives the World that it records.
 #pragma once
 
 #include "base/time.h"
@@ -31,15 +31,15 @@ class Recording {
   static constexpr std::size_t kEventsMax = 20'000;
   static constexpr base::Duration kLast = base::Duration::seconds(2);
   struct Window {
-    std::optional<base::Instant> from;   // else kLast before the end
-    std::optional<base::Instant> until;  // else the end
+    std::optional<base::Instant> from;   // default: kLast before the end
+    std::optional<base::Instant> until;  // default: the end
   };
   using KindName = std::function<std::string_view(std::uint8_t)>;
   using Clock = std::function<base::Instant()>;
 
   explicit Recording(Window window) : window_(window) {}
 
-  // --- For the world and the observer, in the order in which things happen. ---
+  // --- Called by the world and the observer, in event order. ---
   // Machine i is node i + 1. `clock` is true time.
   void begin(const std::vector<std::string>& names, KindName kind_name, Clock clock);
   void step(model::NodeId node, const protocol::Event& event);
@@ -52,16 +52,16 @@ class Recording {
   void fault(model::NodeId node, const std::string& text);
   void violated(const std::string& text);
 
-  // The record, without its head (scenario, seed, command). Ends the recording.
+  // Ends the recording. The caller fills in the record's scenario, seed and command.
   [[nodiscard]] lab::Record finish();
 
  private:
   using Link = std::pair<model::NodeId, model::NodeId>;
   struct OpenMessage {
-    std::uint64_t number = 0;  // of all messages that were recorded, from 0
+    std::uint64_t number = 0;  // index among all recorded messages
     protocol::Message message;
   };
-  // What was there before the first event that is kept.
+  // The state before the first retained event.
   struct Before {
     void take(const lab::RecordEvent& event);
     std::map<lab::ProcessId, std::map<std::string, std::string>> shown = {};
@@ -89,19 +89,19 @@ class Recording {
   std::vector<std::string> names_;
   KindName kind_name_;
   Clock clock_;
-  std::deque<lab::RecordEvent> events_;  // with identities of the whole run
-  std::uint32_t forgotten_ = 0;          // events before the first of those
+  std::deque<lab::RecordEvent> events_;  // IDs count from the start of the run
+  std::uint32_t forgotten_ = 0;          // events dropped from the front
   std::deque<lab::RecordMessage> messages_;
   std::uint64_t forgotten_messages_ = 0;
-  std::map<Link, std::deque<OpenMessage>> open_;  // sent and not received, bounded
+  std::map<Link, std::deque<OpenMessage>> open_;  // in flight; bounded
   std::map<std::tuple<model::NodeId, model::NodeId, std::uint8_t>, std::uint64_t> counts_;
   Before before_;
-  std::map<lab::ProcessId, std::map<std::string, std::string>> shown_;  // now
+  std::map<lab::ProcessId, std::map<std::string, std::string>> shown_;  // current display
   std::set<lab::ProcessId> up_;
   std::set<lab::ProcessId> lived_;
   std::map<base::Instant, lab::ProcessId> resumes_;
   std::vector<std::string> partitions_;
-  bool has_step_ = false;  // the last event is a step that goes on
+  bool has_step_ = false;  // the last event is an unfinished step
   bool is_full_ = false;
   std::optional<std::pair<lab::EventId, std::string>> violation_;
 };

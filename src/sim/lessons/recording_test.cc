@@ -1,5 +1,5 @@
-// Runs of the simulator as records of the laboratory: they keep the format's rules, show a
-// violation with its events, and change nothing.
+// Recordings of simulator runs follow the laboratory's format, show a violation with its events,
+// and do not affect the run.
 #include "sim/lessons/recording.h"
 
 #include "lab/core/export.h"
@@ -73,7 +73,7 @@ TEST(Recording, TheMachinesThatAViolationNamesAreItsEvents) {
   const RunResult result = run("vote_power_loss", "raft:vote_before_durable", Recording::Window{});
   ASSERT_TRUE(result.record.has_value());
   const lab::Judgement& safety = result.record->properties.front();
-  // R1: two nodes lead one term.
+  // R1: two leaders in one term.
   ASSERT_NE(safety.sentence.find("lead term"), std::string::npos) << safety.sentence;
   std::set<std::string> machines;
   for (const lab::EventId id : safety.events) {
@@ -92,7 +92,7 @@ TEST(Recording, MessagesAreMatchedWithTheirArrivals) {
   const auto delivered =
       std::ranges::count(record.messages, lab::Fate::delivered, &lab::RecordMessage::fate);
   EXPECT_GT(record.messages.size(), 100U);
-  // Nothing breaks here: all but those under way at the end arrive.
+  // No faults here, so only the messages in flight at the end are undelivered.
   EXPECT_LE(record.messages.size() - static_cast<std::size_t>(delivered), 20U);
   EXPECT_EQ(std::ranges::count(record.messages, lab::Fate::lost, &lab::RecordMessage::fate), 0);
   EXPECT_EQ(record.properties.front().verdict, lab::Verdict::held);
@@ -133,7 +133,7 @@ TEST(Recording, APartOfARunSaysWhatWasBefore) {
   EXPECT_NE(record.remarks.front().find("A part of the run"), std::string::npos);
   EXPECT_GE(record.events.front().at, at_ms(2000));
   EXPECT_LE(record.end, at_ms(2500));
-  EXPECT_EQ(count(record, lab::EventKind::partition), 1U);  // still there
+  EXPECT_EQ(count(record, lab::EventKind::partition), 1U);  // still in effect
   EXPECT_EQ(count(record, lab::EventKind::crash), 1U);      // n3 is down
   EXPECT_TRUE(std::ranges::any_of(record.events, [](const lab::RecordEvent& event) {
     return event.topic == "before" && !event.state.empty();

@@ -20,7 +20,7 @@ using base::Instant;
 using internal::at_ms;
 using lab::EventKind;
 
-constexpr std::uint32_t kNodes = 3;  // and n4, which has nothing at first
+constexpr std::uint32_t kNodes = 3;  // plus n4, which starts empty
 constexpr std::uint32_t kDatabase = 17;
 constexpr Duration kPlotStep = Duration::milliseconds(100);
 
@@ -43,7 +43,7 @@ class Lesson {
     schedule();
     load_->start();
     watch();
-    // The clients' writes go on all the time, and are not what this lesson is about.
+    // Client writes are continuous background traffic in this lesson.
     for (lab::RecordMessage& message : record_.messages) {
       message.is_routine = message.kind == "append";
     }
@@ -111,7 +111,7 @@ class Lesson {
     writes_.series.front().points.emplace_back(seconds, static_cast<double>(writes));
   }
 
-  // What is read at the end, and whether all is at rest, is no part of the picture.
+  // The final reads and the convergence check are not recorded.
   void judge() {
     const std::string open = world_.shard_inspector().unsettled(/*at_rest=*/false);
     world_.observer().listen(nullptr);

@@ -1,5 +1,5 @@
-// A page of the laboratory on shards: real nodes in the simulator are played in place of the
-// laboratory's own processes, so that a split and a move are seen as they are.
+// The laboratory's lesson on shards. It runs real nodes in the simulator instead of laboratory
+// processes, so it shows the product's actual split and replica move.
 //
 // Threads: one for each run; a run is a function of its request.
 #pragma once

@@ -23,7 +23,7 @@ lab::Record run(const std::string& scenario, std::vector<std::string> interventi
   return record.has_value() ? *std::move(record) : lab::Record{};
 }
 
-// What a node shows at the end, by shard.
+// A node's final displayed state, by shard.
 std::map<std::string, std::string> shown(const lab::Record& record, std::uint32_t node) {
   std::map<std::string, std::string> lines;
   for (const lab::RecordEvent& event : record.events) {

@@ -21,10 +21,10 @@ using lab::EventKind;
 
 constexpr std::uint32_t kBankDatabase = 17;
 constexpr std::int64_t kLeadersPlacedMs = 2200;
-// Soon after: the controller spreads the leaders again.
+// Early, because the controller soon rebalances the leaders.
 constexpr std::int64_t kPaymentMs = 2500;
 constexpr Duration kBetweenAudits = Duration::milliseconds(300);
-// Less than a packet takes: the coordinator dies before it hears what a shard has done.
+// Shorter than the network delay, so the coordinator dies before a shard's reply arrives.
 constexpr Duration kFastCheckInterval = Duration::microseconds(20);
 constexpr Duration kFastCheckDuration = Duration::milliseconds(200);
 constexpr std::string_view kUnpaid = "100, 100, 100";
@@ -76,7 +76,7 @@ class PaymentLesson {
     });
   }
 
-  // The coordinator leads nothing, so that no election is in the picture.
+  // The coordinator leads no shard, so its crash causes no election.
   void place_leaders() {
     const std::string database = std::to_string(kBankDatabase);
     for (const auto& [key, node] : {std::pair("ann", "n2"), {"bob", "n3"}, {"cat", "n2"}}) {

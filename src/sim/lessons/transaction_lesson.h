@@ -1,5 +1,5 @@
-// A page of the laboratory on one transaction over three shards, whose coordinator dies between the
-// phases: played by real nodes, as that of shard_lesson.h.
+// The laboratory's lesson on a three-shard transaction whose coordinator dies between the commit
+// phases. It runs real nodes, like shard_lesson.h.
 //
 // Threads: one for each run; a run is a function of its request.
 #pragma once

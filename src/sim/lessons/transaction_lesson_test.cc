@@ -28,7 +28,7 @@ lab::Record payment(const std::string& scenario, std::vector<std::string> interv
   return *std::move(record);
 }
 
-// Whether events with these texts come in this order.
+// Whether events with these texts occur in this order.
 bool tells(const lab::Record& record, const std::vector<std::string>& texts) {
   auto next = texts.begin();
   for (const lab::RecordEvent& event : record.events) {

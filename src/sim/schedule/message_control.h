@@ -1,10 +1,9 @@
-// The will of an exact schedule over single protocol messages and elections: what is held back,
-// what may go on, who does not stand for election by itself.
+// Gives an exact schedule control over individual protocol messages and elections.
 //
-// The wrapper around each protocol instance (observer.cc) asks before a message leaves. A held
-// message has not been sent: it is lost when its sender's process ends, and when its receiver is
-// not there at the time it is let go. Those of one sender leave in their order.
-// Threads: one. Ownership: values only.
+// The wrapper around each protocol instance (invariants/protocol_observer.cc) consults this class
+// before a message is sent. A held message has not left its sender: it is lost if the sender's
+// process ends, or if the receiver is down when it is released. Each sender's messages leave in
+// order. Threads: one. Ownership: values only.
 #pragma once
 
 #include "model/ids.h"
@@ -22,47 +21,47 @@
 
 namespace ostraka::sim {
 
-// Which messages: of one kind or of any, between two nodes or any (none).
+// Matches messages by kind, sender and receiver. An unset field matches everything.
 struct MessageRule {
   std::uint8_t kind = 0;  // 0 = any
-  bool own_term = false;  // only those with an entry of the sender's own term
+  bool own_term = false;  // only messages with an entry of the sender's term
   model::NodeId from;
   model::NodeId to;
 
   [[nodiscard]] bool matches(const protocol::Message& message) const;
 };
 
-// A kind of the engine (for Raft append, append_ack, heartbeat, …); any; append_own = append with
-// an entry of the sender's own term, and so for every kind. False: no such kind.
+// `name` is `any` or one of the engine's message kinds (for Raft: append, append_ack, heartbeat,
+// …). The suffix `_own` also requires an entry of the sender's term. Returns false if unknown.
 [[nodiscard]] bool set_kind(MessageRule& rule, std::string_view name,
                             const protocol::EngineProbe& engine);
 
 class MessageControl {
  public:
-  // From now on such messages are kept.
+  // Holds matching messages from now on.
   void hold(const MessageRule& rule) { rules_.push_back(rule); }
-  // What the pair (none = any) has in keeping may leave; its rules stay.
+  // Lets the held messages between two nodes (none = any) leave, and keeps the rules.
   void pass(model::NodeId from, model::NodeId to);
-  // The same, and the rules of the pair end.
+  // Like pass(), but also removes the pair's rules.
   void release(model::NodeId from, model::NodeId to);
-  // What the pair has in keeping is lost.
+  // Discards the pair's held messages.
   void drop(model::NodeId from, model::NodeId to);
-  // This node's election timer does not count.
+  // Disables or enables the node's election timer.
   void set_quiet(model::NodeId node, bool quiet);
-  void end();  // everything is let go, everybody may stand
+  void end();  // releases all messages and enables all elections
 
   [[nodiscard]] std::size_t held(const MessageRule& rule) const;
   // Messages that left since the last forget_sent().
   [[nodiscard]] std::size_t sent(const MessageRule& rule) const;
   void forget_sent() { sent_.clear(); }
-  // Senders with something that may leave: it does at their next event.
+  // Senders with released messages, which leave at the sender's next event.
   [[nodiscard]] std::vector<model::NodeId> senders_to_wake() const;
 
   // --- For the wrapper. ---
   [[nodiscard]] bool is_quiet(model::NodeId node) const { return quiet_.contains(node); }
-  // Adds what may leave to the outboxes, which the step has not filled yet.
+  // Adds released messages to the outboxes. Call before the step fills them.
   void let_go(model::NodeId sender, protocol::AppendToken durable, protocol::Effects& effects);
-  // Takes what is to be kept out of the outboxes, from these places on.
+  // Removes the messages to be held from the outboxes, starting at the given indexes.
   void keep(model::NodeId sender, std::size_t now_from, std::size_t delayed_from,
             protocol::Effects& effects);
   void note_sent(const protocol::Message& message);

@@ -61,7 +61,7 @@ TEST(MessageControl, LetsGoInOrderAndTheRuleStaysUntilReleased) {
   effects.clear();
   control.let_go(kOne, {}, effects);
   effects.send_now.add() = message(MessageKind::heartbeat, kTwo, 3);
-  control.keep(kOne, 2, 0, effects);  // what was let go is not kept again
+  control.keep(kOne, 2, 0, effects);  // a released message is not held again
   ASSERT_EQ(effects.send_now.size(), 2U);
   EXPECT_EQ(effects.send_now[0].context, 1U);
   EXPECT_EQ(effects.send_now[1].context, 2U);

@@ -12,17 +12,17 @@ namespace {
 
 using base::Duration;
 
-// How often a condition is looked at.
+// The polling interval for conditions.
 constexpr Duration kLook = Duration::microseconds(50);
-// The same, where all nodes have to be asked for all they have, and of marks, which stay.
+// The interval for conditions that are expensive to evaluate, and for marks, which are never reset.
 constexpr Duration kFullCheckInterval = Duration::milliseconds(20);
-// A node that was refused asks again after this.
+// The delay before a rejected candidate campaigns again.
 constexpr Duration kCampaignRetry = Duration::milliseconds(20);
-// Where an election takes its time, and asking again begins another.
+// The same for engines with slow elections, where a retry restarts the election.
 constexpr Duration kElectAgain = Duration::milliseconds(200);
-// Longer than a promise: a node that does not search then has a leader that is alive.
+// Longer than a lease promise: a node that is not searching by then has a live leader.
 constexpr Duration kHasLeader = Duration::milliseconds(500);
-// Longer than a promise after a restart: a node that is still refused lacks entries of the others.
+// Longer than the promise after a restart: a candidate that is still rejected lacks entries.
 constexpr Duration kOutvoted = Duration::milliseconds(1000);
 
 std::string text_of(const Step& step) {
@@ -87,7 +87,7 @@ void Schedule::run() {
   end("schedule_reached");
 }
 
-// With jitter some steps come late.
+// With jitter, some steps are delayed.
 Duration Schedule::pause_after() {
   if (!options_.jitter || !prng_.chance(1, 6)) {
     return {};
@@ -186,7 +186,7 @@ Schedule::Outcome Schedule::start_campaign(const Step& step) {
   return Outcome::again;
 }
 
-// Whom an election has found hands over.
+// The elected node transfers leadership to the requested node.
 void Schedule::ask_to_lead(const Step& step, model::NodeId known) {
   const bool found = searches_ && step.kind == Step::Kind::elect && !known.is_none();
   if (replica::Replica* leader = found ? replica(known) : nullptr; leader != nullptr) {
@@ -199,7 +199,7 @@ void Schedule::ask_to_lead(const Step& step, model::NodeId known) {
   }
 }
 
-// Who can be elected whatever the others lack.
+// The node with the most up-to-date log, which can always be elected.
 model::NodeId Schedule::newest_log() const {
   model::NodeId newest;
   std::pair<model::Term, model::LogIndex> last;
@@ -265,7 +265,7 @@ void Schedule::set_quiet(const Step& step) {
   }
 }
 
-// A sender lets messages go at its next event; this one changes nothing else.
+// Released messages leave at the sender's next event, so inject an event with no other effect.
 void Schedule::wake_senders() {
   for (const model::NodeId sender : control_.senders_to_wake()) {
     if (replica::Replica* replica = this->replica(sender); replica != nullptr) {
@@ -274,7 +274,7 @@ void Schedule::wake_senders() {
   }
 }
 
-// The answer to an earlier change may come late; it is not the answer to this one.
+// A late reply to an earlier change must not be taken for the reply to this change.
 Schedule::OnChanged Schedule::next_change() {
   change_refused_.reset();
   return [this, mine = ++changes_](const base::Status& status) {
@@ -433,7 +433,7 @@ bool Schedule::compares(const Condition& condition) const {
   return false;
 }
 
-// Below zero: there is no such value now.
+// Negative if the value does not currently exist.
 std::int64_t Schedule::value_of(const Operand& operand) const {
   if (operand.kind == Operand::Kind::number) {
     return operand.number;

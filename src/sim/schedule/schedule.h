@@ -1,10 +1,10 @@
-// Runs the steps of an exact schedule one after the other, each as soon as the one before is done.
+// Runs the steps of an exact schedule in order. The grammar is in step.h.
 //
-// The grammar is in step.h. In an exact run (seed 1, no planted bug) a condition that does not come
-// true fails the run with "schedule not reached"; with jitter, or under a planted bug, the rest of
-// the schedule is passed over, but for a `demand`, which fails any run. When it ends, one way or
-// the other, nothing is held back any more. Marks: schedule_reached, schedule_passed_over. Threads:
-// one, on the world's events. Ownership: what it is given outlives it.
+// In an exact run (seed 1, no planted bug), a condition that stays false fails the run with
+// "schedule not reached". With jitter or a planted bug, the rest of the schedule is skipped
+// instead. A failed `demand` fails any run. When the schedule ends, all held messages are released.
+// Marks: schedule_reached, schedule_passed_over. Threads: one, on the world's events. Ownership:
+// the constructor's arguments outlive this object.
 #pragma once
 
 #include "base/prng.h"
@@ -25,9 +25,9 @@ namespace ostraka::sim {
 
 struct ScheduleOptions {
   bool exact = true;
-  bool jitter = false;  // moves `wait` by up to half, and waits between steps now and then
+  bool jitter = false;  // varies `wait` by up to half and delays some steps
   std::uint64_t seed = 1;
-  const protocol::EngineProbe* engine = nullptr;  // required; for what its terms mean
+  const protocol::EngineProbe* engine = nullptr;  // required, to interpret terms
 };
 
 class Schedule {
@@ -35,10 +35,9 @@ class Schedule {
   Schedule(World& world, const std::vector<Step>& steps,
            const std::vector<std::unique_ptr<Workload>>& workloads, ScheduleOptions options);
   void start();
-  // No step follows.
+  // Runs no further steps.
   void finish();
-  // A step that cannot be carried out at all: a fault that nobody knows, a client that is not
-  // there.
+  // Set if a step is invalid, for example because it names an unknown fault or client.
   [[nodiscard]] const std::optional<base::Error>& error() const { return error_; }
   // Elections won while an `elect` step waited for its leader.
   [[nodiscard]] std::uint64_t elections_asked_for() const { return elections_asked_for_; }
@@ -87,13 +86,12 @@ class Schedule {
   base::Instant check_at_;
   std::optional<base::Instant> step_began_;
   std::optional<base::Instant> asked_to_campaign_;
-  bool searches_ =
-      false;  // asked, it took part in an election that finds the best, or has a leader
-  std::optional<std::uint64_t> elections_before_;  // of elect
+  bool searches_ = false;                          // it joined a search, or has a leader
+  std::optional<std::uint64_t> elections_before_;  // count at the start of `elect`
   std::uint64_t elections_asked_for_ = 0;
   std::optional<base::Instant> wait_until_;
   std::uint64_t changes_ = 0;
-  std::optional<bool> change_refused_;  // of the latest change or transfer
+  std::optional<bool> change_refused_;  // result of the latest change or transfer
   std::optional<base::Error> error_;
   bool ended_ = false;
 };

@@ -1,4 +1,4 @@
-// Exact schedules as a scenario file has them, run on whole clusters.
+// Runs exact schedules from scenario text on complete clusters.
 #include "sim/engines.h"
 #include "sim/faults/planted_bugs.h"
 #include "sim/runner.h"
@@ -117,7 +117,7 @@ TEST(Schedule, PowerFailsInPlaceOfTheNamedDiskEvent) {
 TEST(Schedule, ARepeatedBlockRunsForEachNumber) {
   const base::Result<Scenario> scenario = parse_scenario(
       "test", std::string(kHead) + "repeat K 2 4\nstep crash n$K power\nstep wait $K\nend\n");
-  EXPECT_FALSE(scenario.has_value());  // $K stands for a whole word
+  EXPECT_FALSE(scenario.has_value());  // $K replaces only a whole word
   const base::Result<Scenario> good =
       parse_scenario("test", std::string(kHead) + "repeat K 2 4\nstep wait $K\nend\n");
   ASSERT_TRUE(good.has_value());

@@ -21,7 +21,7 @@ std::optional<std::int64_t> number_of(std::string_view word) {
   return value;
 }
 
-// "n3"; with `wide` also all and any, which are no node in particular.
+// Parses "n3". With `wide`, also accepts `all` and `any`, which give no specific node.
 std::optional<model::NodeId> node_of(std::string_view word, bool wide = false) {
   if (wide && (word == "all" || word == "any")) {
     return model::NodeId{};
@@ -54,7 +54,7 @@ std::optional<MessageRule> rule_of(Words words, const protocol::EngineProbe& eng
   return rule;
 }
 
-// Takes + NUMBER off the front, if it is there.
+// Consumes an optional leading `+ NUMBER`.
 std::optional<Operand> take_plus(Words& words, Operand operand) {
   if (words.empty() || words[0] != "+") {
     return operand;
@@ -68,7 +68,7 @@ std::optional<Operand> take_plus(Words& words, Operand operand) {
   return operand;
 }
 
-// Takes what it understands off the front.
+// Consumes one operand from the front of `words`.
 std::optional<Operand> take_operand(Words& words) {
   static const std::map<std::string, Operand::Kind, std::less<>> kOfNode{
       {"term", Operand::Kind::term},           {"last", Operand::Kind::last},
@@ -379,7 +379,7 @@ std::optional<Step> parse_step(const std::vector<std::string>& words, std::uint3
   }
   const auto kind = kKinds.find(words[0]);
   if (kind == kKinds.end()) {
-    return step;  // a fault; its words are checked when it is carried out
+    return step;  // a fault; its arguments are checked when it is injected
   }
   step.kind = kind->second;
   return take_simple(rest, step, engine) ? std::optional(step) : std::nullopt;

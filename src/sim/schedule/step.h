@@ -1,33 +1,21 @@
-// The steps of an exact schedule and the conditions that they wait for: the grammar only.
+// The grammar of exact schedules. docs/reference/simulator.md explains each step and value.
 //
-//   await COND [or COND …] [within MS]   until it holds; 5000 ms unless said
-//   expect COND [or COND …]              it holds now
-//   demand COND [or COND …] [within MS]  as await; but when it does not come true, that is a
-//                                        violation in every run, with a planted bug, too
-//   wait MS                              so much time passes
-//   note NAME VALUE                      remembers a value
-//   hold|release|pass|drop KIND FROM TO  see message_control.h; release, pass, drop: FROM TO
-//   quiet NODE|all · loud NODE|all       does not, does stand for election by itself
-//   campaign NODE · elect NODE           until it is a candidate, until it leads; where an election
-//                                        finds the best history, the elected one hands over to it
-//   change NODE +NODE|-NODE              the leader NODE promotes a learner, removes a member
-//   transfer NODE NODE                   from the one to the other
-//   die_at_event NODE K                  loses power before the K-th disk event from now
-//   plant [unwatched]                    the planted bug, if any, is there from now on;
-//                                        unwatched: R9 looks away, what comes of it must show
-//   write|remove|read|read_follower CLIENT NODE  one operation of the workload `script`
-//   anything else                        a fault of faults.h
-// COND: VALUE <|<=|=|!=|>=|> VALUE · role NODE = ROLE · role NODE != ROLE · down NODE · up NODE
-//   sent KIND FROM TO · held KIND FROM TO · lease NODE · no_lease NODE · refused · accepted
-//   open|ok|failed|unknown|ended CLIENT · settled (every shard of a keyspace has its copies, level,
-//   and nobody else has one)
-// role any: of some node.
-// VALUE: a number, a noted name, or term|last|durable|commit|applied|voters|version|sending|
-// receiving|copies NODE (voters: how many; version: of the cluster, as applied there; sending,
-// receiving: streams of snapshots under way; copies: of shards other than the home shard), or
-// elections (won so far), highest_term (of any node; of a ballot the round), shards (of keyspaces,
-// that there were so far), merged (of those), marked NAME (how often that path was taken so far);
-// each of them followed by + NUMBER or not. Errors: what is not understood. Threads: values only.
+//   STEP   await COND [or COND …] [within MS] · demand COND [or COND …] [within MS]
+//          expect COND [or COND …] · wait MS · note NAME VALUE
+//          hold KIND FROM TO · release|pass|drop FROM TO      (message_control.h)
+//          quiet|loud NODE|all · campaign NODE · elect NODE
+//          change NODE +NODE|-NODE · transfer NODE NODE
+//          die_at_event NODE K · plant [unwatched]
+//          write|remove|read|read_follower CLIENT NODE
+//          anything else is a fault                           (faults/faults.h)
+//   COND   VALUE <|<=|=|!=|>=|> VALUE · role NODE|any =|!= ROLE · down|up NODE
+//          sent|held KIND FROM TO · lease|no_lease NODE · refused · accepted
+//          open|ok|failed|unknown|ended CLIENT · settled
+//   VALUE  NUMBER · noted NAME · elections · highest_term · shards · merged · marked NAME
+//          term|last|durable|commit|applied|voters|version|sending|receiving|copies NODE
+//          each optionally followed by + NUMBER
+//
+// Threads: values only.
 #pragma once
 
 #include "base/time.h"
@@ -64,7 +52,7 @@ struct Operand {
   };
   Kind kind = Kind::number;
   std::int64_t number = 0;
-  std::string note;  // or mark
+  std::string note;  // name of a note or a mark
   model::NodeId node;
   std::int64_t plus = 0;
 };
@@ -119,14 +107,14 @@ struct Step {
   };
   Kind kind = Kind::fault;
   std::vector<Condition> any_of;
-  base::Duration time;  // of wait; limit of await, demand, campaign, elect
-  std::string name;     // of note
-  Operand value;        // of note
+  base::Duration time;  // duration of wait; timeout of await, demand, campaign, elect
+  std::string name;     // for note
+  Operand value;        // for note
   MessageRule rule;
   model::NodeId node;      // none = all
-  model::NodeId other;     // of change, transfer
-  bool adds = false;       // of change
-  bool unwatched = false;  // of plant
+  model::NodeId other;     // for change and transfer
+  bool adds = false;       // for change
+  bool unwatched = false;  // for plant
   std::uint64_t event = 0;
   std::size_t client = 0;
   OrderKind order = OrderKind::write;
@@ -134,7 +122,7 @@ struct Step {
   std::uint32_t line = 0;
 };
 
-// Nothing when it is not understood. `engine` names the kinds of messages.
+// Returns nullopt on a syntax error. `engine` supplies the message kinds.
 [[nodiscard]] std::optional<Step> parse_step(const std::vector<std::string>& words,
                                              std::uint32_t line,
                                              const protocol::EngineProbe& engine);

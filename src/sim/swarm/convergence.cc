@@ -28,7 +28,7 @@ const model::Directory& directory_at(World& world, const std::string& name) {
   return world.machine(name).node()->router()->map().directory();
 }
 
-// Two failures that the product reports, and for which the manual names a command.
+// Handles two failures that the product reports and for which the manual prescribes a command.
 void resolve_lost_shard(World& world, const nlohmann::json& shard) {
   const model::ShardId id(shard["id"].get<std::uint64_t>());
   const auto replica_nodes = shard["copies"].get<std::vector<std::string>>();
@@ -43,18 +43,18 @@ void resolve_lost_shard(World& world, const nlohmann::json& shard) {
   }
   if (removed != 0 && removed < replica_nodes.size() &&
       (has_empty || 2 * removed >= replica_nodes.size())) {
-    // It was split off as one voter was removed and another lagged, or was created on nodes whose
-    // death was not noticed yet. No write may be lost.
+    // The shard was split off while one voter was removed and another lagged, or was created on
+    // nodes whose death was not detected yet. No write may be lost.
     send_command(world, "recover_lost", "shard/recover",
                  fmt::format(R"({{"shards":[{}],"recover":true,"force":true}})", id.value()));
   } else if (removed == replica_nodes.size() && shard["keyspace"].dump().contains("scratch")) {
-    // Its only replica was created on such a node.
+    // The shard's only replica was created on such a node.
     send_command(world, "drop", "keyspace/drop",
                  fmt::format(R"({{"name":{}}})", shard["keyspace"].dump()));
   }
 }
 
-// As `ostraka shard list` shows them to the operator.
+// Uses the operator's view, as in `ostraka shard list`.
 std::string unfinished_operations(World& world, bool is_late) {
   const auto answer = std::make_shared<std::optional<Operator::Answer>>();
   world.admin_operator().ask(world.leader(), "shards", {},
@@ -122,7 +122,7 @@ std::string obstacle(World& world, MemberOperator& members, bool is_late) {
   return found.empty() ? misplaced_replicas(world, directory_at(world, world.leader())) : found;
 }
 
-// One key in each range that the operator's splits can make; together they meet most slot ranges.
+// One key in each range that the operator's splits can create. They also cover most slot ranges.
 std::vector<std::string> probe_keys(const std::string& node) {
   std::vector<std::string> keys{"!" + node};
   for (int digit = 0; digit < 10; ++digit) {
@@ -149,7 +149,7 @@ struct Probe {
       expect({"GET", key}, node);
     }
     if (has_shards) {
-      expect({"DBSIZE"}, std::nullopt);  // asks every shard
+      expect({"DBSIZE"}, std::nullopt);  // queries every shard
     }
   }
 

@@ -1,5 +1,5 @@
-// What must hold after the faults and the operator's commands have ended: no dead ends.
-// Both functions run the world, and report by World::fail().
+// Checks that the cluster converges after the faults and admin commands have ended. Both functions
+// advance the world and report failures through World::fail().
 #pragma once
 
 #include "sim/swarm/member_operator.h"
@@ -11,7 +11,7 @@ namespace ostraka::sim::internal {
 // leader and its replication factor, and no node keeps a replica of any other shard.
 void await_convergence(World& world, MemberOperator& members);
 
-// Through every node, writes and reads back keys from all over every database.
+// Writes and reads back keys across every database, through every node.
 void probe_all_keys(World& world);
 
 }  // namespace ostraka::sim::internal

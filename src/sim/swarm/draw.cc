@@ -50,8 +50,8 @@ class Draw {
     loses_data_ = prng_.chance(1, 3);
   }
 
-  // The other kinds may acknowledge a write that one node has alone: with them, the permanent loss
-  // of a node may rightly lose data.
+  // The other kinds may acknowledge a write that only one node has, so they may legitimately lose
+  // data when a node is lost permanently.
   void keyspace(int database) {
     const std::int64_t kind = loses_data_ ? 0 : prng_.between(0, 6);
     const std::string start = fmt::format("keyspace k{0} {0}", database);
@@ -159,8 +159,8 @@ class Draw {
   std::string text_;
   int nodes_ = 0;  // at the start
   int latency_ms_ = 0;
-  bool loses_data_ = false;     // of whole nodes: they die for good, or their files are damaged
-  std::vector<int> databases_;  // that take part in transactions
+  bool loses_data_ = false;     // nodes are lost permanently or their files are corrupted
+  std::vector<int> databases_;  // databases used in transactions
 };
 
 }  // namespace

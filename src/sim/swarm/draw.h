@@ -1,6 +1,6 @@
-// Swarm testing (Groce et al., ISSTA 2012): each seed switches a random subset of all features on.
-// A run with every feature hides the bugs that need few of them to meet often.
-// docs/design/0027-swarm.md.
+// Swarm testing (Groce et al., ISSTA 2012): each seed enables a random subset of all features. A
+// run with every feature would hide the bugs that need a few features to interact often. See
+// docs/design/0027.
 #pragma once
 
 #include "protocol/core/invariants/engine_probe.h"

@@ -59,7 +59,7 @@ bool MemberOperator::is_joining() const {
   return !leaving_.contains(last) && (node == nullptr || node->id().value() != next_joiner_);
 }
 
-// A node that is joining needs the member that it was told to ask.
+// A joining node needs its contact member to stay.
 bool MemberOperator::may_take_one() const {
   return next_joiner_ - leaving_.size() > kMembersMin && !is_joining();
 }
@@ -106,7 +106,7 @@ void MemberOperator::remove() {
   const std::string name = any_staying();
   leaving_.insert(name);
   ++removals_open_;
-  world_.allow_refusal(name);  // a removed node may end itself
+  world_.allow_refusal(name);  // a removed node may stop itself
   if (has_leaderless_keyspace()) {
     await_drained(name);
     return;
@@ -127,8 +127,8 @@ bool MemberOperator::has_leaderless_keyspace() const {
   });
 }
 
-// As `ostraka node remove` does without --force. `member remove` alone accepts the loss of the
-// leaderless writes that only a silent node has.
+// Waits as `ostraka node remove` does without --force. `member remove` alone accepts the loss of
+// leaderless writes that only an unresponsive node has.
 void MemberOperator::await_drained(const std::string& name) {
   set_draining(name, true);
   world_.admin_operator().ask(any_staying(), "nodes", {}, [this, name](const auto& answer) {
@@ -156,7 +156,7 @@ void MemberOperator::ask_to_remove(const std::string& name) {
   });
 }
 
-// By the configuration of every replica, since any of them may be the one that counts.
+// Checks the configuration on every replica, since any of them may be the effective configuration.
 bool MemberOperator::survives_loss_of(const std::string& name) const {
   const auto keeps_majority = [&](const std::vector<model::Member>& voters) {
     const auto gone = std::ranges::count_if(voters, [&](const model::Member& voter) {
@@ -207,7 +207,7 @@ void MemberOperator::spoil() {
 
 void MemberOperator::stop() {
   stopped_ = true;
-  // Behind every request that may still be on its way.
+  // Runs after every request that may still be in flight.
   world_.scheduler().schedule(world_.now() + Duration::seconds(12), sim_ports::OwnerId{}, [this] {
     for (const std::string& name : world_.present()) {
       world_.admin_operator().insist("node/change",

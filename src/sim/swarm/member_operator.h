@@ -1,7 +1,7 @@
-// The part of the simulated operator that changes the members of the cluster.
+// The part of the simulated operator that changes the cluster's membership.
 //
-// It relies on the admin API to refuse a removal that would cost data. Only lose() and spoil()
-// look into the replicas, because no API can refuse a hardware failure.
+// It relies on the admin API to reject a removal that would lose data. Only lose() and spoil()
+// inspect the replicas, because no API can reject a hardware failure.
 //
 // Threads: one. Ownership: the world outlives it.
 #pragma once
@@ -29,15 +29,15 @@ class MemberOperator {
   // Starts the next absent node.
   void join();
   void promote();
-  // Removes a node that runs. It goes on running, and its clients go on writing to it.
+  // Removes a running node. The node keeps running, and its clients keep writing to it.
   void remove();
-  // A node dies for good, and is then removed.
+  // Kills a node permanently and then removes it.
   void lose();
-  // A node's stored data is damaged, if all shards have other replicas to repair it from.
+  // Corrupts a node's stored data, if every shard has other replicas to repair it from.
   void spoil();
   void drain();
   void transfer_leader();
-  // Ends drains and gives up removals of running nodes. Lost nodes are still removed.
+  // Ends drains and abandons removals of running nodes. Lost nodes are still removed.
   void stop();
 
   // Switches removed nodes off. Returns what is unfinished; empty when the members of the cluster
@@ -56,10 +56,10 @@ class MemberOperator {
 
   World& world_;
   base::Prng prng_;
-  std::size_t next_joiner_;        // in World::names()
-  std::set<std::string> leaving_;  // whose removal was asked for
+  std::size_t next_joiner_;        // index into World::names()
+  std::set<std::string> leaving_;  // nodes whose removal was requested
   std::set<std::string> lost_;
-  std::size_t removals_open_ = 0;  // of running nodes
+  std::size_t removals_open_ = 0;  // pending removals of running nodes
   base::Instant lost_at_;
   bool stopped_ = false;
 };

@@ -128,7 +128,7 @@ void RandomOperator::on_shard(const std::string& command, const model::ShardReco
   }
 }
 
-// Between the keys of the workloads, at a place inside the shard if a few draws find one.
+// Splits between the workloads' keys, at a point inside the shard if a few draws find one.
 void RandomOperator::split(const model::ShardRecord& shard) {
   constexpr int kDraws = 20;
   const bool by_slots = shard.bounds.partition == model::Partition::slots;
@@ -184,7 +184,7 @@ void RandomOperator::drop() {
                fmt::format(R"({{"name":"scratch{}"}})", kScratchDatabase + prng_.below(2)));
 }
 
-// Database 0 moves into shards of its own, or back into the home shard.
+// Reshards database 0 into its own shards, or back into the meta shard.
 void RandomOperator::reshard() {
   const std::array<std::string_view, 3> partitions{
       R"("whole")", R"("range","split_at":["register3","register6"])", R"("slots","shards":2)"};

@@ -1,7 +1,7 @@
-// A simulated operator who sends admin commands through the nodes' HTTP API, at random times and
-// without waiting for earlier ones. Many are refused; none may do harm.
+// A simulated operator that sends admin commands through the HTTP API at random times, without
+// waiting for earlier commands. Many are rejected; none may do harm.
 //
-// Commands come in bursts on one shard and its right neighbour, because conflicts need two
+// Commands come in bursts on one shard and its right neighbour, because a conflict needs two
 // operations on the same keys within a few milliseconds.
 //
 // Threads: one. Ownership: the world outlives it.
@@ -47,10 +47,10 @@ class RandomOperator {
   World& world_;
   base::Prng prng_;
   MemberOperator members_;
-  // Those that name no shard.
+  // The commands that do not target a shard.
   std::map<std::string, std::function<void()>> commands_;
   RandomFaults plan_;
-  model::Directory directory_;  // as some node had it at the last burst
+  model::Directory directory_;  // one node's view at the last burst
   bool loses_data_ = false;
   bool stopped_ = false;
 };

@@ -30,7 +30,7 @@ void BulkWorkload::start() {
   }
 }
 
-// The links are not limited for long any more: from here on the clients take their time.
+// The bandwidth limit ends soon, so the clients slow down from here on.
 void BulkWorkload::check_goodput() {
   options_.think_ms_max = std::max<std::int64_t>(options_.think_ms_max, 1000);
   if (ok_ < options_.done_min) {

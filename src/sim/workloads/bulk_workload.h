@@ -1,7 +1,8 @@
-// Large values, one after the other: entries and snapshots of many megabytes.
+// Workload `bulk`: sequential writes of large values, which produce entries and snapshots of many
+// megabytes.
 //
-// Every acknowledged value must be there in full at the end; where it is asked for, a goodput is
-// reached and nothing fails. Threads: one.
+// Every acknowledged value must be intact at the end. Optionally, a goodput must be reached without
+// any failed operation. Threads: one.
 #pragma once
 
 #include "sim/workloads/client_workload.h"
@@ -15,13 +16,13 @@ namespace ostraka::sim::internal {
 
 struct BulkOptions {
   std::uint32_t clients = 2;
-  std::uint32_t keys = 8;  // of each client
+  std::uint32_t keys = 8;  // per client
   std::int64_t value_bytes = 1 << 20;
   std::int64_t think_ms_max = 100;
-  std::uint32_t node = 0;         // that all clients speak to; 0 = any
-  bool spread = false;            // client i speaks to node i, round and round
-  std::uint32_t get_percent = 0;  // of the operations read a value that was written
-  // By then so many operations are done, and none has ended otherwise; 0 = not asked.
+  std::uint32_t node = 0;         // the node that all clients use; 0 = any
+  bool spread = false;            // client i uses node i modulo the node count
+  std::uint32_t get_percent = 0;  // share of operations that read a written value
+  // By this time `done_min` operations must have succeeded and none failed; 0 = not checked.
   std::int64_t until_ms = 0;
   std::uint64_t done_min = 0;
 };
@@ -52,7 +53,7 @@ class BulkWorkload final : public ClientWorkload {
   BulkOptions options_;
   std::vector<Lane> lanes_;
   std::string verdict_;
-  std::string failed_;  // how the first operation that was not done ended
+  std::string failed_;  // outcome of the first unsuccessful operation
 };
 
 }  // namespace ostraka::sim::internal

@@ -14,7 +14,7 @@ namespace {
 constexpr std::size_t kPilesOfCart = 2;
 constexpr base::Duration kConvergenceLimit = base::Duration::seconds(30);
 
-// Of all siblings in a reply of OSTRAKA.GET.
+// The items of all siblings in an OSTRAKA.GET reply.
 std::set<std::string> items_of_cart(const Reply& reply) {
   std::set<std::string> items;
   for (std::size_t i = 1; i < reply.items.size(); ++i) {
@@ -95,7 +95,7 @@ void CartWorkload::add_to_cart(std::size_t client, std::size_t cart) {
   });
 }
 
-// Nobody replaces its siblings, so none may go.
+// A pile's siblings are never replaced, so none may disappear.
 void CartWorkload::add_to_pile(std::size_t client, std::size_t cart) {
   const std::string item = std::to_string(next_item_++);
   ask(client, {"OSTRAKA.PUT", unique_key(std::to_string(cart)), item, ""},
@@ -127,7 +127,7 @@ void CartWorkload::set_or_remove(std::size_t client) {
   ask(client,
       sets ? std::vector<std::string>{"SET", key, "1"} : std::vector<std::string>{"DEL", key},
       [this, client, key, sets](const Reply& reply) {
-        // A DEL removes what it has read.
+        // DEL removes only the versions that it has read.
         if (reply.outcome == Outcome::ok && (sets || reply.text == "1")) {
           (sets ? standing_ : removed_).push_back(key);
         }
@@ -183,7 +183,7 @@ void CartWorkload::read_finally(const std::vector<std::string>& command,
   });
 }
 
-// Before anything is read: reads would repair.
+// Compares the replicas before any read, because reads trigger read repair.
 void CartWorkload::read_final_state() {
   base::Instant limit = world_.now() + kConvergenceLimit;
   std::size_t fewest = partitions_to_hand_off();
@@ -228,7 +228,7 @@ void CartWorkload::read_final_state() {
   }
 }
 
-// The final reads have spoken.
+// The final reads have already reported any violation.
 std::string CartWorkload::judge() {
   for (const std::string& name : world_.present()) {
     const leaderless::Counters counters =

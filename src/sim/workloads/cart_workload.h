@@ -1,8 +1,8 @@
-// Clients of a leaderless keyspace with siblings, who write wherever they can: they add to carts by
-// OSTRAKA.GET and OSTRAKA.PUT, to piles without reading, count, and remove keys that they have set
-// before.
+// Workload `carts`: clients of a leaderless keyspace with siblings write through any reachable
+// node. They add to carts with OSTRAKA.GET and OSTRAKA.PUT, add to piles with blind writes,
+// increment counters, and delete keys that they have set.
 //
-// At the end the copies must have become equal by themselves, with every acknowledged write.
+// At the end the replicas must have converged without reads, and hold every acknowledged write.
 #pragma once
 
 #include "sim/workloads/client_workload.h"
@@ -18,7 +18,7 @@
 namespace ostraka::sim::internal {
 
 struct CartOptions {
-  std::uint32_t clients = 5;  // client i speaks to node i, around
+  std::uint32_t clients = 5;  // client i uses node i modulo the node count
   std::uint32_t keys = 3;     // carts, and as many counters
   std::uint32_t database = 0;
   std::int64_t think_ms_max = 50;
@@ -43,7 +43,7 @@ class CartWorkload final : public ClientWorkload {
   void add_to_pile(std::size_t client, std::size_t cart);
   void count(std::size_t client, std::size_t counter);
   void set_or_remove(std::size_t client);
-  // Empty: owners have the same, and nobody else has anything.
+  // Empty if all owners agree and no other node holds records.
   [[nodiscard]] std::string replica_difference();
   // Partitions of which a node holds records without owning them, in all leaderless keyspaces.
   [[nodiscard]] std::size_t partitions_to_hand_off();
@@ -52,9 +52,9 @@ class CartWorkload final : public ClientWorkload {
 
   CartOptions options_;
   std::vector<std::unique_ptr<Client>> clients_;
-  std::vector<std::set<std::string>> carts_;  // what was acknowledged; behind them the piles
+  std::vector<std::set<std::string>> carts_;  // acknowledged items; carts first, then piles
   std::vector<Count> counts_;
-  std::vector<std::string> standing_;  // set, and nobody has tried to remove them
+  std::vector<std::string> standing_;  // keys that were set, with no delete attempted
   std::vector<std::string> removed_;
   std::uint64_t next_item_ = 1;
 };

@@ -1,4 +1,4 @@
-// What workloads of clients that think between their operations have in common.
+// Base class for workloads whose clients pause for a think time between operations.
 //
 // Threads: one. Ownership: the world outlives it.
 #pragma once
@@ -21,14 +21,14 @@ class ClientWorkload : public Workload {
   [[nodiscard]] std::uint64_t operations_open() const override { return open_; }
 
  protected:
-  // `kind` names its keys.
+  // `kind` is used in the key names.
   ClientWorkload(World& world, std::string kind)
       : world_(world),
         prng_(world.prng().next()),
         kind_(std::move(kind)),
         before_(world.count_workload(kind_)) {}
 
-  // A key that no other workload of the run has, of the same kind neither.
+  // A key that no other workload of the run uses, even of the same kind.
   [[nodiscard]] std::string unique_key(const std::string& name) const {
     return (before_ == 0 ? "" : std::to_string(before_ + 1) + ".") + kind_ + name;
   }
@@ -54,7 +54,7 @@ class ClientWorkload : public Workload {
 
  private:
   std::string kind_;
-  std::uint32_t before_ = 0;  // workloads of this kind in this run
+  std::uint32_t before_ = 0;  // earlier workloads of this kind in the run
 };
 
 }  // namespace ostraka::sim::internal

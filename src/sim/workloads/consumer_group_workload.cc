@@ -9,7 +9,7 @@ namespace {
 
 constexpr const char* kField = "n";
 
-// The values of all entries of an answer, whose arrays are laid flat.
+// The values of all stream entries in a flattened reply.
 std::vector<std::uint64_t> entries_in(const Reply& reply) {
   std::vector<std::uint64_t> entries;
   for (std::size_t i = 1; i < reply.items.size(); ++i) {
@@ -45,7 +45,7 @@ void ConsumerGroupWorkload::start() {
   }
 }
 
-// Until it is there: a new cluster has no streams before it knows its version.
+// Retries, because a new cluster supports streams only once it knows its cluster version.
 void ConsumerGroupWorkload::create(Stream& stream) {
   ++open_;
   stream.producer->send(

@@ -1,6 +1,6 @@
-// Streams whose entries groups of consumers share, through all nodes. What a consumer was given is
-// its own until it has acknowledged it, whatever becomes of the answer: so every entry is given to
-// one consumer, and nothing is missing.
+// Workload `groups`: consumer groups read streams through all nodes. A delivered entry stays
+// pending for its consumer until acknowledged, even if the reply is lost. So every entry must be
+// delivered to exactly one consumer.
 #pragma once
 
 #include "sim/workloads/client_workload.h"
@@ -16,7 +16,7 @@ namespace ostraka::sim::internal {
 
 struct GroupOptions {
   std::uint32_t streams = 3;
-  std::uint32_t consumers = 3;  // of each
+  std::uint32_t consumers = 3;  // per stream
   std::int64_t think_ms_max = 60;
   std::int64_t timeout_ms = 500;
 };
@@ -32,16 +32,16 @@ class ConsumerGroupWorkload final : public ClientWorkload {
   struct Consumer {
     std::string name;
     std::unique_ptr<Client> client;
-    bool in_doubt = false;  // it may have been given something that it does not know
+    bool in_doubt = false;  // a lost reply may have delivered entries
   };
   struct Stream {
     std::string key;
     std::unique_ptr<Client> producer;
     std::vector<Consumer> consumers;
     std::uint64_t added = 0;
-    std::set<std::uint64_t> acknowledged;        // to the producer
-    std::map<std::uint64_t, std::string> given;  // who got what
-    std::vector<std::uint64_t> entries;          // at the end
+    std::set<std::uint64_t> acknowledged;        // entries acknowledged to the producer
+    std::map<std::uint64_t, std::string> given;  // entry -> consumer
+    std::vector<std::uint64_t> entries;          // stream contents at the end
   };
 
   void create(Stream& stream);

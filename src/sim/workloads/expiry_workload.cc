@@ -9,7 +9,7 @@ namespace {
 
 using base::Duration;
 
-// Reads go to the newest keys: older ones are gone for long.
+// Reads target the newest keys, because older keys expired long ago.
 constexpr std::size_t kReadAmong = 60;
 
 std::string milliseconds(Duration span) { return std::to_string(span.as_milliseconds()) + " ms"; }
@@ -123,7 +123,7 @@ void ExpiryWorkload::violated(const Key& key, const std::string& what) {
 }
 
 std::string ExpiryWorkload::judge() {
-  // Every key has a deadline: whatever is left stands in the expiry index.
+  // Every key has a TTL, so any remaining key is in the expiry index.
   constexpr std::int64_t kFarMs = std::int64_t{1} << 52;
   for (const std::string& name : world_.names()) {
     node::Node* node = world_.machine(name).node();

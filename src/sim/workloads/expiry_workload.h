@@ -1,10 +1,9 @@
-// Keys with a time to live: not gone before it has passed, never back, gone at the
-// end.
+// Workload `expiry`: a key must not expire early, never reappears, and is gone at the end.
 //
-// Every SET … PX writes a key of its own; any client reads it after the acknowledgement (GET or
-// PTTL). True time is the judge's clock: log time follows the clocks of a quorum within bounds, so
-// `slack_ms` says how far a fair clock may be from the log time, and `late_ms` how long log time
-// may stand still (while there is no leader, or until clocks that are behind have caught up).
+// Every SET … PX writes a new key, which any client reads after the acknowledgement (GET or PTTL).
+// The checker uses true time, while log time follows a quorum's clocks within bounds. `slack_ms` is
+// the allowed difference between the two. `late_ms` is how long log time may stall, without a
+// leader or while slow clocks catch up.
 #pragma once
 
 #include "base/time.h"
@@ -31,7 +30,7 @@ class ExpiryWorkload final : public ClientWorkload {
  public:
   ExpiryWorkload(World& world, ExpiryOptions options);
   void start() override;
-  // Reads the state of every replica that runs.
+  // Reads the state of every running replica.
   [[nodiscard]] std::string judge() override;
 
  private:
@@ -42,7 +41,7 @@ class ExpiryWorkload final : public ClientWorkload {
     base::Instant set_returned;
     bool acknowledged = false;
     bool seen_gone = false;
-    base::Instant gone_since;  // the return of the first read that did not find it
+    base::Instant gone_since;  // completion time of the first read that missed the key
   };
 
   void next(std::size_t client);

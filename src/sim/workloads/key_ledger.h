@@ -1,6 +1,6 @@
-// Which keys a database must have, and which it may have, during a command that takes its time and
-// runs beside writes and FLUSHDB. A write or flush whose outcome is unknown may happen at any later
-// time. It has to be told of all that is done to the database. Threads: one.
+// Tracks which keys a database must contain and may contain during a long command that runs
+// concurrently with writes and FLUSHDB. A write or flush with an unknown outcome may take effect at
+// any later time. Every change to the database must be reported to the ledger. Threads: one.
 #pragma once
 
 #include "sim/client.h"
@@ -15,7 +15,7 @@ namespace ostraka::sim::internal {
 
 class KeyLedger {
  public:
-  using Time = std::uint64_t;  // counts what the ledger is told
+  using Time = std::uint64_t;  // logical time: counts reported events
 
   // What was known when a command began.
   struct Before {
@@ -61,11 +61,11 @@ class KeyLedger {
     }
     return before;
   }
-  // There all the time from the beginning of that command until now.
+  // Keys that existed throughout the command so far.
   [[nodiscard]] std::set<std::string> certain(const Before& before) const {
     return is_kept_since(before.at) ? before.there : std::set<std::string>();
   }
-  // Perhaps there at some time in between.
+  // Keys that may have existed at some point during the command.
   [[nodiscard]] std::set<std::string> possible(const Before& before) const {
     std::set<std::string> keys;
     for (const auto& [key, known] : keys_) {
@@ -78,14 +78,14 @@ class KeyLedger {
 
  private:
   struct Key {
-    Time began = 0;  // the last of its acknowledged writes
+    Time began = 0;  // start of the last acknowledged write
     Time ended = 0;
     std::uint32_t open = 0;
   };
 
   std::map<std::string, Key> keys_;
   Time now_ = 0;
-  Time flush_began_ = 0;  // the last of those acknowledged
+  Time flush_began_ = 0;  // start of the last acknowledged flush
   Time flush_ended_ = 0;
   std::uint32_t flushes_open_ = 0;
 };

@@ -112,7 +112,7 @@ void LastWriterWorkload::check_winner(const Race& race, const Reply& reply) {
   }
 }
 
-// The final reads have spoken.
+// The final reads have already reported any violation.
 std::string LastWriterWorkload::judge() {
   for (const std::string& name : world_.names()) {
     if (world_.machine(name).node()->leaderless()->status().counters.overwritten != 0) {

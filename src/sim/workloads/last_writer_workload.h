@@ -1,7 +1,7 @@
-// Pairs of clients of a keyspace with last-writer-wins, at two nodes. One writes a new key, and
-// some time after its answer the other one does.
+// Workload `races`: pairs of clients at two nodes of a last-writer-wins keyspace. One client writes
+// a new key, and the other overwrites it some time after the reply.
 //
-// The later write may lose only if it came within the loss window that the nodes showed then.
+// The later write may lose only within the loss window that the nodes reported at that time.
 #pragma once
 
 #include "sim/workloads/client_workload.h"
@@ -16,7 +16,7 @@
 namespace ostraka::sim::internal {
 
 struct RaceOptions {
-  std::uint32_t pairs = 6;  // each ordered pair of nodes in turn
+  std::uint32_t pairs = 6;  // cycles through the ordered pairs of nodes
   std::uint32_t database = 0;
   std::int64_t start_ms = 0;
   std::int64_t gap_ms_max = 1'000;
@@ -30,22 +30,22 @@ class LastWriterWorkload final : public ClientWorkload {
   [[nodiscard]] std::string judge() override;
 
  private:
-  // Of which both writes were acknowledged.
+  // A key for which both writes were acknowledged.
   struct Race {
     std::string key;
-    base::Duration gap;  // from the answer to the first to the sending of the second
+    base::Duration gap;  // from the first reply to the second request
     base::Duration window;
   };
 
   void write_first(std::size_t pair);
   void write_second(std::size_t pair, const std::string& key, base::Instant first_answered);
   void ask(std::size_t client, const std::vector<std::string>& command, Client::OnReply on_reply);
-  // The narrowest, of the nodes that claim to have measured all clocks.
+  // The narrowest loss window among the nodes that report having measured all clocks.
   [[nodiscard]] std::optional<base::Duration> window_shown();
   void check_winner(const Race& race, const Reply& reply);
 
   RaceOptions options_;
-  std::vector<std::unique_ptr<Client>> clients_;  // two of each pair
+  std::vector<std::unique_ptr<Client>> clients_;  // two per pair
   std::vector<Race> races_;
   std::uint64_t keys_ = 0;
 };

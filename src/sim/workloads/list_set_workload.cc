@@ -9,10 +9,10 @@ namespace {
 
 using check::ElementFunction;
 
-// More do not lie in the record of their key (docs/design/0012-collections.md).
+// Larger collections are not stored inline in the key's record (docs/design/0012).
 constexpr std::size_t kElementsOfARecord = 128;
 
-// What is no number is 0, which nobody adds.
+// Non-numeric text gives 0, which no client adds.
 std::uint64_t element_of(const std::string& text) {
   std::uint64_t element = 0;
   std::from_chars(text.data(), text.data() + text.size(), element);
@@ -93,7 +93,7 @@ void ElementWorkload::write(Client& client, Key& key, const Arguments& command,
       });
 }
 
-// With the size that the key keeps, as of the same moment.
+// Reads the elements and the stored size atomically.
 void ElementWorkload::read(Client& client, Key& key) {
   for (const Arguments& queued :
        {Arguments{"MULTI"}, Arguments{of_lists() ? "LLEN" : "SCARD", key.name},

@@ -1,7 +1,8 @@
-// Lists or sets that all clients add to, take from and read; check/elements.h judges each.
+// Workloads `lists` and `sets`: all clients add, remove and read elements; check/elements.h checks
+// each key's history.
 //
-// They grow, so that they begin in one record and end as rows. From every second one elements are
-// taken by name only: there no pop without an answer can hide a loss.
+// The collections grow from inline records into rows. Every second collection has elements removed
+// only by value, so that a pop with a lost reply cannot hide a lost element.
 #pragma once
 
 #include "check/elements.h"
@@ -47,7 +48,7 @@ class ElementWorkload final : public ClientWorkload {
   ElementOptions options_;
   std::vector<std::unique_ptr<Client>> clients_;
   std::vector<Key> keys_;
-  std::int64_t events_ = 0;  // calls and answers so far: the time of the histories
+  std::int64_t events_ = 0;  // calls and replies so far: the histories' logical time
   std::uint64_t writes_ok_ = 0;
 };
 

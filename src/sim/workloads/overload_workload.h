@@ -1,10 +1,11 @@
-// Clients in an open loop: they send by the clock, whether answers come or not, and for a while
-// more than the cluster can do.
+// Workload `flood`: open-loop clients send at a fixed rate, with a spike above the cluster's
+// capacity.
 //
-// Each client overwrites a key of its own with rising numbers, so the number read at the end must
-// be the highest acknowledged one: a higher one was refused and done, a lower one was lost. Every
-// answer, of a refusal as well, comes within a bound; writes are refused in the spike, and enough
-// are done; a while after it nothing is refused and no answer is late. Threads: one.
+// Each client overwrites its own key with increasing numbers, so the final value must be the
+// highest acknowledged number. A higher value means that a rejected write was applied; a lower
+// value means a lost write. Every reply, including a rejection, must arrive within a bound. During
+// the spike some writes must be rejected and enough must succeed. After a recovery time, no write
+// may be rejected or slow. Threads: one.
 #pragma once
 
 #include "sim/workloads/client_workload.h"
@@ -17,17 +18,17 @@
 namespace ostraka::sim::internal {
 
 struct OverloadOptions {
-  std::uint32_t clients = 30;  // client i speaks to node i, round and round
+  std::uint32_t clients = 30;  // client i uses node i modulo the node count
   std::int64_t value_bytes = 100;
-  std::int64_t rate = 1000;  // writes of all clients in a second, outside the spike
+  std::int64_t rate = 1000;  // total writes per second outside the spike
   std::int64_t spike_rate = 10'000;
-  std::int64_t start_ms = 2000;       // the clients begin then
-  std::int64_t spike_ms = 4000;       // the spike: from here
-  std::int64_t until_ms = 8000;       // until here
-  std::int64_t wait_ms = 1000;        // no answer takes longer
-  std::uint64_t done_min = 1;         // writes that were answered with OK in the spike
-  std::int64_t back_ms = 10'000;      // so long after the spike all is as before it:
-  std::int64_t stable_wait_ms = 100;  // OK within this
+  std::int64_t start_ms = 2000;       // when the clients start
+  std::int64_t spike_ms = 4000;       // start of the spike
+  std::int64_t until_ms = 8000;       // end of the spike
+  std::int64_t wait_ms = 1000;        // latency bound for every reply
+  std::uint64_t done_min = 1;         // minimum successful writes during the spike
+  std::int64_t back_ms = 10'000;      // recovery time after the spike
+  std::int64_t stable_wait_ms = 100;  // latency bound before the spike and after recovery
 };
 
 class OverloadWorkload final : public ClientWorkload {
@@ -41,9 +42,9 @@ class OverloadWorkload final : public ClientWorkload {
   struct Lane {
     std::unique_ptr<Client> client;
     std::string key;
-    std::uint64_t sent = 0;  // numbers so far
+    std::uint64_t sent = 0;  // writes sent so far
     std::uint64_t acknowledged = 0;
-    bool unknown = false;  // some number's fate is not known
+    bool unknown = false;  // some write has an unknown outcome
   };
 
   void tick();

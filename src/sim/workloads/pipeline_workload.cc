@@ -19,7 +19,7 @@ PipelineWorkload::PipelineWorkload(World& world, PipelineOptions options)
 std::string PipelineWorkload::new_key(std::size_t at) {
   const std::string key =
       unique_key(std::to_string(at + 1) + "." + std::to_string(lanes_[at].generation));
-  // Between the keys of `registers`, where scenarios cut.
+  // Interleaved with the keys of `registers`, where scenarios split shards.
   return options_.database == 0 ? key : "register" + std::to_string(prng_.below(10)) + "." + key;
 }
 
@@ -34,9 +34,8 @@ void PipelineWorkload::next(std::size_t at) {
     return;
   }
   Lane& lane = lanes_[at];
-  // After an unknown outcome a new list begins: on the old one a later number could come in front
-  // of a late one only through
-  // another connection, which keeps no order with the first.
+  // Starts a new list after an unknown outcome: a delayed append from the old connection could land
+  // after appends from the new connection.
   if (lane.last_unknown != 0 || lane.sent > 400) {
     ++lane.generation;
     lane.key = new_key(at);
@@ -73,7 +72,7 @@ void PipelineWorkload::append(std::size_t at) {
 }
 
 void PipelineWorkload::trickle(std::size_t at, std::uint32_t left) {
-  // Behind an unknown outcome the connection may be another one.
+  // After an unknown outcome the client may have reconnected.
   if (left == 0 || lanes_[at].last_unknown != 0) {
     read_back(at, false);
     return;
@@ -100,8 +99,8 @@ void PipelineWorkload::read_back(std::size_t at, bool final_read) {
   });
 }
 
-// Numbers must rise; every acknowledged one must be there. (A number that failed for certain may be
-// missing.)
+// Numbers must increase, and every acknowledged number must be present. A number that definitely
+// failed may be missing.
 void PipelineWorkload::check_value(const Lane& lane, const std::string& value) {
   std::vector<std::uint32_t> numbers;
   std::uint32_t number = 0;

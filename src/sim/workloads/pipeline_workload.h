@@ -1,9 +1,9 @@
-// Pipelines of dependent commands on one connection: effects and replies must keep
-// program order.
+// Workload `pipelines`: dependent commands pipelined on one connection must take effect and be
+// answered in program order.
 //
-// Each client owns its keys: APPENDs of consecutive numbers to a list in one pipeline, then a GET
-// in the same pipeline. The value
-// read back must be a sequence without gaps or repeats in which everything acknowledged stands.
+// Each client APPENDs consecutive numbers to its own key and then GETs the key in the same
+// pipeline. The value must be a sequence without gaps or duplicates that contains every
+// acknowledged number.
 #pragma once
 
 #include "sim/workloads/client_workload.h"
@@ -18,8 +18,8 @@ struct PipelineOptions {
   std::uint32_t clients = 3;
   std::uint32_t depth = 16;
   std::uint32_t database = 0;
-  // Between two commands of a pipeline; 0: all at once. Only with it a node can learn where a key
-  // has gone between two of them.
+  // The longest gap between two commands of a pipeline; 0 sends them together. A gap lets the node
+  // learn between two commands that the key has moved.
   std::int64_t gap_ms_max = 0;
 };
 
@@ -28,7 +28,7 @@ class PipelineWorkload final : public ClientWorkload {
   PipelineWorkload(World& world, PipelineOptions options);
   void start() override;
   void read_final_state() override;
-  [[nodiscard]] std::string judge() override { return {}; }  // it fails the run at once
+  [[nodiscard]] std::string judge() override { return {}; }  // violations are reported at once
 
  private:
   struct Lane {
@@ -37,7 +37,7 @@ class PipelineWorkload final : public ClientWorkload {
     std::uint32_t generation = 0;
     std::uint32_t sent = 0;  // numbers appended so far under this key
     std::vector<std::uint32_t> acknowledged;
-    std::uint32_t last_unknown = 0;  // a number whose fate is not known; 0 = none
+    std::uint32_t last_unknown = 0;  // a number with an unknown outcome; 0 = none
   };
 
   [[nodiscard]] std::string new_key(std::size_t at);

@@ -51,7 +51,7 @@ void QueueWorkload::push(Queue& queue) {
           ++ok_;
           queue.acknowledged.insert(number);
         } else if (reply.outcome == Outcome::unknown) {
-          queue.in_order = false;  // the next one may come in front of it
+          queue.in_order = false;  // the next push may overtake it
         }
         after_think_time(*queue.producer, options_.think_ms_max, [this, &queue] { push(queue); });
       });

@@ -1,9 +1,9 @@
-// Queues of jobs: elements that are pushed once and given out once, to clients that wait for them.
+// Workload `queues`: job queues with blocking consumers. Each element is pushed once and delivered
+// once.
 //
-// Half of the queues are taken from with BLPOP, by one consumer each, who gets them in order. The
-// others with BLMOVE, by several at once, into a second list: there nothing at all may be missing.
-// An element that BLPOP took may be missing when its node died, or its connection broke, with the
-// answer on its way.
+// Half of the queues have one BLPOP consumer, which must receive the elements in order. The others
+// have several consumers that BLMOVE into a second list, where no element may be missing. An
+// element popped by BLPOP may be lost if its node dies or its connection breaks during the reply.
 #pragma once
 
 #include "sim/workloads/client_workload.h"
@@ -18,10 +18,10 @@ namespace ostraka::sim::internal {
 
 struct QueueOptions {
   std::uint32_t queues = 4;
-  std::uint32_t consumers = 2;  // of a queue with BLMOVE
+  std::uint32_t consumers = 2;  // per BLMOVE queue
   std::int64_t think_ms_max = 60;
   std::int64_t timeout_ms = 500;
-  // A connection that breaks may not cost an element: for faults that no node dies of.
+  // A broken connection must not lose an element. For scenarios in which no node dies.
   bool strict = false;
 };
 
@@ -35,14 +35,14 @@ class QueueWorkload final : public ClientWorkload {
  private:
   struct Queue {
     std::string key;
-    std::string taken;  // BLMOVE: where they go; else empty
+    std::string taken;  // the BLMOVE destination; empty for BLPOP
     std::unique_ptr<Client> producer;
     std::vector<std::unique_ptr<Client>> consumers;
     std::uint64_t pushed = 0;
     std::set<std::uint64_t> acknowledged;
-    std::vector<std::uint64_t> given;  // to consumers
-    std::uint64_t broken = 0;          // times that a consumer got no answer
-    bool in_order = true;              // every push and every taking had its answer so far
+    std::vector<std::uint64_t> given;  // delivered to consumers
+    std::uint64_t broken = 0;          // replies that consumers lost
+    bool in_order = true;              // every push and pop so far got its reply
     std::vector<std::uint64_t> left;   // in the lists at the end
   };
 

@@ -1,5 +1,5 @@
-// Clients that work on keys one operation at a time, with everything recorded for the
-// linearizability checker.
+// Workloads `registers` and `counters`: each client runs one operation at a time, and the history
+// is checked for linearizability.
 #pragma once
 
 #include "check/history.h"
@@ -16,17 +16,17 @@ struct RecordedOptions {
   std::uint32_t keys = 5;
   std::int64_t think_ms_max = 20;
   bool counters = false;
-  // One increment in so many: the leader crashes when it has committed something after it was
-  // called, before its replies arrive; 0 = none.
+  // For one increment in this many, the leader crashes after its next commit and before its replies
+  // arrive; 0 = never.
   std::uint32_t crash_one_in = 0;
-  // Of a hundred increments, so many are scripts that read the number and write the next one.
+  // The share of increments that are read-modify-write scripts.
   std::uint32_t scripts_percent = 0;
-  // Without any write acknowledged for so long the run fails; 0 = not checked.
+  // The run fails if no write is acknowledged for this long; 0 = not checked.
   std::int64_t progress_ms = 0;
-  std::int64_t start_ms = 0;  // the clients begin then
-  bool spread = false;        // client i speaks to node i, around; else to any
+  std::int64_t start_ms = 0;  // when the clients start
+  bool spread = false;        // client i uses node i modulo the node count; otherwise any node
   std::uint32_t database = 0;
-  bool asks_for_quorum = false;  // of a leaderless keyspace: nobody stands in
+  bool asks_for_quorum = false;  // leaderless: strict quorum, no fallback replicas
   std::string key_prefix = "register";
 };
 

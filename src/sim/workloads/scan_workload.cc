@@ -44,7 +44,7 @@ void ScanWorkload::ask(std::size_t at, const std::vector<std::string>& command,
   send(*lanes_[at].reader, command, [this, at, go = std::move(then)](const Reply& reply) mutable {
     if (reply.outcome == Outcome::ok) {
       go(reply);
-    } else if (reply.text.starts_with("ERR")) {  // no fault excuses that, as of a cursor
+    } else if (reply.text.starts_with("ERR")) {  // e.g. a bad cursor; no fault excuses it
       world_.fail(fmt::format("walks: n{} answered '{}'", at + 1, reply.text));
     } else {
       next(at);
@@ -63,7 +63,7 @@ void ScanWorkload::next(std::size_t at) {
 }
 
 void ScanWorkload::write(std::size_t at) {
-  // Between the keys of `registers`, where scenarios cut.
+  // Interleaved with the keys of `registers`, where scenarios split shards.
   const std::string key =
       fmt::format("register{}.{}", prng_.below(options_.keys), unique_key(std::to_string(at + 1)));
   const KeyLedger::Time began = ledger_.begin_write(key);
@@ -84,7 +84,7 @@ void ScanWorkload::flush(std::size_t at) {
   send(*lanes_[at].writer, {"FLUSHDB"}, [this, at, began](const Reply& reply) {
     ledger_.end_flush(began, reply.outcome);
     if (reply.outcome == Outcome::ok) {
-      end(at, {});  // those who look next judge it
+      end(at, {});  // later reads check the result
     } else {
       next(at);
     }
@@ -169,7 +169,7 @@ std::string ScanWorkload::check_scan(const Lane& lane) {
     if (!possible.contains(key)) {
       return "gave " + key + ", which was not there";
     }
-    // A cursor lies behind the last key given, wherever shards end: so none comes twice.
+    // A cursor points after the last returned key, regardless of shard bounds, so no key repeats.
     std::string position;
     codec::append_position(position, partition, key);
     if (position <= last) {

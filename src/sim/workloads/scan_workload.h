@@ -1,14 +1,14 @@
-// Commands on a whole database and reads at followers, which no history of single keys at their
-// leaders judges. The database is this workload's alone.
+// Workload `walks`: whole-database commands and follower reads, which single-key histories do not
+// cover. It needs a database to itself.
 //
-// Client i increments one of its keys through any node. Then, at node i, it reads that key from
-// any copy without staleness (READONLY 0), and looks at the database with SCAN, KEYS, DBSIZE or
-// RANDOMKEY. The read has the increment. A walk gives every key that was there all the time, none
-// that was not there at any time, and each once, in the order of positions; a count and a drawn
-// key are within the same bounds. Now and then a FLUSHDB takes the place of the increment.
+// Client i increments one of its keys through any node. It then reads the key at node i with
+// READONLY 0, which must return the increment, and runs SCAN, KEYS, DBSIZE or RANDOMKEY. A scan
+// must return every key that existed throughout and no key that never existed during it, each once
+// and in position order. DBSIZE and RANDOMKEY have the same bounds. Occasionally a FLUSHDB replaces
+// the increment.
 //
-// Marks, of each of the five: NAME; NAME_in_move, when a copy was on its way at its end;
-// NAME_in_split, when a shard was split between its beginning and its end.
+// Marks for each of the five commands: NAME; NAME_in_move if a replica was moving when it ended;
+// NAME_in_split if a shard split while it ran.
 #pragma once
 
 #include "sim/workloads/client_workload.h"
@@ -23,9 +23,9 @@ namespace ostraka::sim::internal {
 
 struct ScanOptions {
   std::uint32_t clients = 3;
-  std::uint32_t keys = 10;  // of each client
+  std::uint32_t keys = 10;  // per client
   std::uint32_t database = 0;
-  std::uint32_t flush_one_in = 0;  // rounds; 0 = never
+  std::uint32_t flush_one_in = 0;  // one round in this many flushes; 0 = never
   std::int64_t think_ms_max = 100;
 };
 
@@ -33,21 +33,21 @@ class ScanWorkload final : public ClientWorkload {
  public:
   ScanWorkload(World& world, ScanOptions options);
   void start() override;
-  [[nodiscard]] std::string judge() override { return {}; }  // it fails the run at once
+  [[nodiscard]] std::string judge() override { return {}; }  // violations are reported at once
 
  private:
   struct Lane {
     std::unique_ptr<Client> writer;
     std::unique_ptr<Client> reader;
-    // Of the command on the whole database that is under way.
+    // The whole-database command in progress.
     std::string command;
-    std::size_t shards = 0;  // at its beginning
+    std::size_t shards = 0;  // shard count when the command began
     KeyLedger::Before before;
     std::vector<std::string> given;
   };
 
   void send(Client& client, const std::vector<std::string>& command, Client::OnReply then);
-  // `then` follows a command that was done; any other begins the next round.
+  // Calls `then` if the command succeeds; otherwise starts the next round.
   void ask(std::size_t at, const std::vector<std::string>& command, Client::OnReply then);
   void next(std::size_t at);
   void write(std::size_t at);
@@ -57,7 +57,7 @@ class ScanWorkload final : public ClientWorkload {
   void look(std::size_t at);
   void scan(std::size_t at, const std::string& cursor);
   void begin(Lane& lane, std::string command);
-  // `wrong`: what is wrong with the answer; empty: nothing.
+  // `wrong` describes the error in the reply; empty if the reply is correct.
   void end(std::size_t at, const std::string& wrong);
   [[nodiscard]] std::string check_scan(const Lane& lane);
   [[nodiscard]] std::string check_count(const Lane& lane, const Reply& reply) const;

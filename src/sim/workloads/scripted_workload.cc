@@ -57,7 +57,7 @@ bool ScriptedWorkload::order(std::size_t number, OrderKind kind, const std::stri
     operation.argument = check::kAbsent;
   } else {
     operation.function = check::Function::read;
-    // The connection may be a new one: said each time.
+    // Sent every time, because the client may have reconnected.
     const bool follower = kind == OrderKind::read_follower;
     speaker.send(follower ? std::vector<std::string>{"READONLY", "0"}
                           : std::vector<std::string>{"READWRITE"},

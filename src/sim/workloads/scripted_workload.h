@@ -1,8 +1,8 @@
-// Clients that do what a schedule tells them, each at the node that it names, all on one register;
-// judged as any register is.
+// Workload `script`: clients run the operations that a schedule's steps request, on one register
+// whose history is checked for linearizability.
 //
-// read_follower is a read after READONLY 0: answered from the node's own copy, and still
-// linearizable. A client's node is fixed by its latest order.
+// read_follower is a read after READONLY 0: served by the node's own replica, but still
+// linearizable. A client uses the node named in its latest step.
 #pragma once
 
 #include "sim/workloads/recorded_workload.h"
@@ -23,7 +23,7 @@ class ScriptedWorkload final : public RecordedWorkload {
  private:
   struct Orders {
     std::string node;
-    std::uint64_t number = 0;  // of the latest
+    std::uint64_t number = 0;  // identifies the latest request
     OrderState state = OrderState::none;
   };
   std::vector<Orders> orders_;

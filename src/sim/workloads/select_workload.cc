@@ -11,7 +11,7 @@ SelectWorkload::SelectWorkload(World& world, std::uint32_t database)
   }
 }
 
-// The news of a keyspace takes a moment to reach every node; see docs/redis.md.
+// A new keyspace takes a short time to reach every node; see docs/redis/README.md.
 void SelectWorkload::start() {
   constexpr base::Duration kFirstWrite = base::Duration::seconds(2);
   for (const auto& client : clients_) {

@@ -1,6 +1,5 @@
-// Clients that send SELECT and a write in one pipeline on a new connection, without waiting for the
-// reply to SELECT, as client libraries do. Whatever SELECT answers, the write must never reach
-// database 0.
+// Workload `selects`: clients pipeline SELECT and a write on a new connection, as client libraries
+// do. Whatever SELECT returns, the write must never reach database 0.
 //
 // Threads: one. Ownership: the world outlives it.
 #pragma once
@@ -21,7 +20,7 @@ class SelectWorkload final : public ClientWorkload {
 
   void start() override;
   void read_final_state() override;
-  [[nodiscard]] std::string judge() override { return {}; }  // the final read judges
+  [[nodiscard]] std::string judge() override { return {}; }  // checked by the final read
 
  private:
   void next(Client& client);

@@ -50,7 +50,7 @@ std::string SessionWorkload::as_presented(const std::string& token) {
       changed->seen_by = changed->seen_by + base::Duration::seconds(1'000);
       changed->last_read.index = changed->last_read.index + 1'000'000;
       break;
-    default:  // believed, it would let any copy answer
+    default:  // a foreign token; if trusted, it would let any replica answer
       ++changed->cluster;
       changed->seen_by = {};
       changed->last_read = {.shard = changed->last_read.shard};
@@ -92,7 +92,7 @@ void SessionWorkload::request(std::size_t user) {
   });
 }
 
-// Its answer promises nothing to sessions, so for them its outcome stays unknown.
+// This write's reply guarantees nothing to sessions, so it is recorded with an unknown outcome.
 void SessionWorkload::write_as_outsider(std::size_t user, std::size_t database) {
   const std::string name = unique_key(std::to_string(prng_.below(options_.keys)));
   const check::ValueId value = record(users_.size() + 1, database, true, name);
@@ -161,7 +161,7 @@ void SessionWorkload::finish(std::size_t first, std::size_t count, const Reply& 
   }
 }
 
-// Of each node's own copy, where it has one.
+// Reads each node's local replica, where the node has a replica.
 void SessionWorkload::read_final_state() {
   for (const std::string& node : world_.names()) {
     for (std::size_t database = 0; database < options_.databases.size(); ++database) {
@@ -189,7 +189,7 @@ std::string SessionWorkload::judge() {
       judged.push_back(history_[i]);
     }
   }
-  // The weakest level that is broken says most.
+  // Reports the weakest violated level, which is the most informative.
   using check::SessionLevel;
   for (const SessionLevel level :
        {SessionLevel::read_your_writes, SessionLevel::monotonic_reads,

@@ -1,7 +1,7 @@
-// Users of a web site: each request goes to some node, and brings the token of the one before.
-// Reads may be answered by any copy, however old (READONLY ANY). Tokens get lost or damaged, and
-// some are of the future or of another cluster. The history must be sequentially consistent,
-// and at the end all nodes must answer alike.
+// Workload `sessions`: like the users of a web site, each request goes to any node and carries the
+// previous request's session token. Any replica may serve reads, however stale (READONLY ANY).
+// Tokens may be lost, corrupted, from the future or from another cluster. The history must be
+// sequentially consistent, and all nodes must agree at the end.
 #pragma once
 
 #include "check/history.h"
@@ -15,7 +15,7 @@ namespace ostraka::sim::internal {
 
 struct SessionOptions {
   std::uint32_t clients = 5;
-  std::uint32_t keys = 4;  // of each database
+  std::uint32_t keys = 4;  // per database
   std::vector<std::uint32_t> databases = {0};
   std::int64_t think_ms_max = 20;
   // One request in so many is a write without a session, which sessions may see at any later time.
@@ -39,7 +39,8 @@ class SessionWorkload final : public ClientWorkload {
   void request(std::size_t user);
   void write_as_outsider(std::size_t user, std::size_t database);
   [[nodiscard]] std::string as_presented(const std::string& token);
-  // Adds an operation of unknown outcome to the history; the value that it writes, if it does.
+  // Adds an operation with an unknown outcome to the history. Returns the value that it writes, if
+  // any.
   check::ValueId record(std::size_t process, std::size_t database, bool writes,
                         const std::string& name);
   // One command on the keys with these numbers.
@@ -50,7 +51,7 @@ class SessionWorkload final : public ClientWorkload {
   SessionOptions options_;
   std::vector<User> users_;
   std::vector<std::unique_ptr<Client>> final_readers_;
-  std::vector<bool> is_leaderless_;  // of each database
+  std::vector<bool> is_leaderless_;  // per database
   std::vector<check::Operation> history_;
   std::vector<bool> failed_;
   std::uint64_t writes_ok_ = 0;

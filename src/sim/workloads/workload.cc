@@ -38,7 +38,7 @@ std::int64_t take_number(Parameters& parameters, const std::string& name, std::i
   const std::string& text = found->second;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   if (error != std::errc() || end != text.data() + text.size() || number < 0) {
-    return otherwise;  // stays in the list and is reported as not understood
+    return otherwise;  // stays in the list and is reported as invalid
   }
   parameters.erase(found);
   return number;
@@ -137,7 +137,7 @@ internal::OverloadOptions flood_options(Parameters& rest) {
   return options;
 }
 
-// "17,18,0". What is not understood stays, as with take_number().
+// Parses "17,18,0". An invalid value stays in `rest`, as with take_number().
 std::vector<std::uint32_t> take_databases(Parameters& rest) {
   const auto found = rest.find("databases");
   if (found == rest.end()) {
@@ -237,7 +237,7 @@ std::unique_ptr<Workload> make_of_transactions(World& world, const std::string& 
   if (name == "rivals") {
     internal::CrossShardOptions options = spread_options(rest, 3, take_databases(rest));
     const std::uint32_t depth = std::max(1U, take_count(rest, "depth", 16));
-    // The flush of another, or one that is done late, would fit no order.
+    // A flush by another client, or a delayed flush, would invalidate the expected values.
     const bool may_flush =
         options.is_strict && options.clients <= 2 && options.databases.size() == 1;
     const std::uint32_t flush_one_in = may_flush ? take_count(rest, "flush_one_in", 0) : 0;

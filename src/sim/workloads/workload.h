@@ -1,8 +1,7 @@
-// What clients do during a run, and how their histories are judged.
+// The workload interface: what clients do during a run, and how their histories are checked.
 //
-// Every operation has a unique value; outcomes are ok, failed (certainly not done) or unknown.
-// Workloads are made by name
-// from a scenario file: "workload NAME key=value …". Threads: one.
+// Every operation has a unique value. Its outcome is ok, failed (definitely not executed) or
+// unknown. A scenario creates a workload with "workload NAME key=value …". Threads: one.
 #pragma once
 
 #include "base/result.h"
@@ -19,9 +18,9 @@ namespace ostraka::sim {
 
 using Parameters = std::map<std::string, std::string>;
 
-// One operation that a schedule asks for, of a client that speaks to one node only.
+// An operation that a schedule requests from a client at a specific node.
 enum class OrderKind : std::uint8_t { write, remove, read, read_follower };
-// What became of a client's last order.
+// The state of a client's last requested operation.
 enum class OrderState : std::uint8_t { none, open, ok, failed, unknown };
 
 class Workload {
@@ -31,33 +30,33 @@ class Workload {
   Workload& operator=(const Workload&) = delete;
   virtual ~Workload() = default;
   virtual void start() = 0;
-  // No new operations; the running ones end.
+  // Starts no new operations; running operations finish.
   virtual void stop() = 0;
-  // After the quiet end: last reads. They run as events; the runner gives them time.
+  // Starts the final reads after the quiet period. The runner gives them time to finish.
   virtual void read_final_state() {}
-  // Clients count from 1. False: not such a workload, or no such client.
+  // Clients count from 1. Returns false if the workload takes no requests or has no such client.
   virtual bool order(std::size_t /*client*/, OrderKind /*kind*/, const std::string& /*node*/) {
     return false;
   }
   [[nodiscard]] virtual OrderState order_state(std::size_t /*client*/) const {
     return OrderState::none;
   }
-  // The verdict; empty when good.
+  // Returns the violation; empty if there is none.
   [[nodiscard]] virtual std::string judge() = 0;
   [[nodiscard]] virtual std::uint64_t operations_ok() const = 0;
-  // Of these, the writes: what shows that the cluster goes on.
+  // Successful writes, which show that the cluster makes progress.
   [[nodiscard]] virtual std::uint64_t writes_ok() const { return operations_ok(); }
   [[nodiscard]] virtual std::uint64_t operations_open() const = 0;
 };
 
-// Names: registers, counters, pipelines, lists, sets, queues, groups, script, expiry, bulk, flood,
-// walks, sessions, bank, appends, twins, rivals, pasts, moments, chain, carts, races, selects.
-// Errors: invalid_argument for an unknown name or parameter.
+// docs/reference/simulator.md lists the workloads and their parameters. Errors: invalid_argument
+// for an unknown name or parameter.
 [[nodiscard]] base::Result<std::unique_ptr<Workload>> make_workload(World& world,
                                                                     const std::string& name,
                                                                     const Parameters& parameters);
 
-// A whole number parameter, or its default. Consumed, so that unknown ones can be reported.
+// Returns an integer parameter or its default. Removes it, so that unknown parameters can be
+// reported.
 [[nodiscard]] std::int64_t take_number(Parameters& parameters, const std::string& name,
                                        std::int64_t otherwise);
 

@@ -1,6 +1,6 @@
-// The cluster client of ioredis against the address of --redis-cluster: cluster.js PORT. Says
-// "ready" when it has read back what it wrote, then writes until a line comes in, and reads all of
-// that back. Whatever is not as it should be ends it with an error.
+// Runs the ioredis cluster client against the --redis-cluster address: cluster.js PORT. Prints
+// "ready" after reading back its first writes, keeps writing until a line arrives on stdin, and
+// reads everything back. Exits with an error on any mismatch.
 "use strict";
 const assert = require("node:assert/strict");
 const readline = require("node:readline");
@@ -23,7 +23,7 @@ async function checkCommands(client) {
   assert.deepEqual(await pipeline.exec(), [[null, "2"], [null, "3"]]);
 }
 
-// A SET that was cut off may have been done; doing it again changes nothing.
+// An interrupted SET may have been applied, but repeating it is harmless.
 async function setSurely(client, name, value) {
   for (;;) {
     try {

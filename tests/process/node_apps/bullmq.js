@@ -1,8 +1,8 @@
-// Plain, delayed and prioritised jobs are each done once, and their results are told. The leader is
-// killed in the middle. One producer is connected to it and sends again what had no answer, for
-// which BullMQ promises one job for an id. So is one of three workers, which ends the job that it
-// holds at another node and goes on there. It asks for no job at that moment: one that is on its
-// way to a broken connection comes again only after a minute, and may be done twice.
+// Plain, delayed and prioritised jobs each run once and report their results, while the leader is
+// killed. One producer is connected to the leader and resends unanswered requests; BullMQ
+// deduplicates by job ID. One of three workers is connected to it too, and finishes its current job
+// through another node. That worker is not fetching at the kill: a job sent to a broken connection
+// is redelivered only after a minute and may run twice.
 import assert from "node:assert/strict";
 import {FlowProducer, Queue, QueueEvents, Worker} from "bullmq";
 import {
@@ -38,8 +38,8 @@ async function squareAndMove({data: {number}}) {
   return number * number;
 }
 
-// A flow is one transaction that calls a script several times, and sends its text once. It comes
-// first: afterwards the node would know the script.
+// A flow is one transaction that calls a script several times but sends its text once. It runs
+// first, while the node does not know the script yet.
 const flows = new FlowProducer({connection: followers[0]});
 const children = numbersBelow(3).map((data) => ({name: "part", queueName: "parts", data}));
 await flows.add({name: "whole", queueName: "wholes", children});

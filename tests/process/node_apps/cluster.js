@@ -1,4 +1,4 @@
-// The cluster of node_apps_test.py, as a program sees it that was started by it.
+// Lets a program started by node_apps_test.py control that test's cluster.
 import assert from "node:assert/strict";
 import {once} from "node:events";
 import {connect, createServer} from "node:net";
@@ -17,13 +17,13 @@ async function order(what) {
   await once(answers, "line");
 }
 
-// Over when another node leads.
+// Resolves when another node leads.
 export const killLeader = () => order("kill");
-// Over when it has caught up.
+// Resolves when the node has caught up.
 export const restartLeader = () => order("restart");
 
-// An address as a load balancer gives it: each connection goes to the first of these nodes that
-// takes it, and breaks with that node. `reached` has the nodes that have taken one.
+// A minimal load balancer: each connection goes to the first of these nodes that accepts it, and
+// breaks when that node fails. `reached` holds the nodes that have accepted a connection.
 export async function balancer(nodes) {
   const reached = new Set();
   const server = createServer({noDelay: true}, async (client) => {

@@ -1,6 +1,6 @@
-// A server of Socket.IO at each node, and a client at each server. Broadcasts reach the clients at
-// the nodes that stay once and in order while the leader is killed. The third misses what is sent
-// while its node is down, as the adapter says, and nothing before or afterwards.
+// A Socket.IO server and client at each node. While the leader is killed, broadcasts reach the
+// clients of the surviving nodes once and in order. The third client misses only what is sent while
+// its node is down, as the adapter documents.
 import assert from "node:assert/strict";
 import {once} from "node:events";
 import {createServer} from "node:http";
@@ -38,10 +38,10 @@ function broadcast(count) {
   }
 }
 
-// The adapter asks the database how many servers listen, and waits for an answer of each.
+// The adapter asks the database how many servers listen, and waits for a reply from each.
 async function checkTogether(sites) {
   for (const {subscriber} of sites) {
-    await subscriber.ping();  // behind its subscriptions
+    await subscriber.ping();  // ordered after its subscriptions
   }
   for (const {server} of sites) {
     await waitUntil(async () => await server.of("/").adapter.serverCount() === sites.length,

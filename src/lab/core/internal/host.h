@@ -1,4 +1,4 @@
-// What the runtime keeps of one process: its life, clock, disk and what waits.
+// The runtime's state for one process: its incarnation, clock, disk and pending events.
 //
 // Threads: none.
 #pragma once
@@ -19,15 +19,15 @@
 
 namespace ostraka::lab {
 
-// What can be planned for a moment. Lives number the times that a process began.
+// The events that can be scheduled. A `life` numbers the starts of a process.
 struct Arrival {
-  std::size_t message;  // place in record.messages
+  std::size_t message;  // index into record.messages
 };
 struct TimerDue {
   ProcessId process;
   std::uint64_t life;
   std::string timer;
-  std::uint64_t armed;  // the second half of its AgendaKey: a later arming replaces it
+  std::uint64_t armed;  // second half of the AgendaKey; re-arming replaces it
 };
 struct WriteDone {
   ProcessId process;
@@ -35,19 +35,19 @@ struct WriteDone {
   WriteToken token;
 };
 struct InputDue {
-  std::size_t input;  // place in setup.inputs
+  std::size_t input;  // index into setup.inputs
 };
 enum class Fault : std::uint8_t { crash, restart, pause, resume, cut, heal };
 struct FaultDue {
   Fault fault;
-  std::size_t place;  // in WorldOptions::interventions
+  std::size_t place;  // index into WorldOptions::interventions
 };
 struct Begin {
   ProcessId process;
 };
 using Planned = std::variant<Begin, Arrival, TimerDue, WriteDone, InputDue, FaultDue>;
 
-// When, and the how-manieth thing that was planned: the order of one moment.
+// Time, then scheduling sequence number, which orders simultaneous events.
 using AgendaKey = std::pair<base::Instant, std::uint64_t>;
 
 struct Host {
@@ -55,9 +55,9 @@ struct Host {
   std::unique_ptr<Process> process;  // null: down
   Storage storage;
   std::uint64_t life = 0;
-  int pauses = 0;               // under way
-  std::deque<Planned> waiting;  // came while paused
-  WriteToken issued;            // steps of this life
+  int pauses = 0;               // active pauses
+  std::deque<Planned> waiting;  // arrived while paused
+  WriteToken issued;            // steps since the last start
   struct PendingWrite {
     WriteToken token;
     std::vector<Write> writes;
@@ -70,17 +70,17 @@ struct Host {
     int step;
   };
   std::deque<HeldSend> held;
-  std::map<std::string, AgendaKey> timers;  // where each one that is armed stands
+  std::map<std::string, AgendaKey> timers;  // agenda entry of each armed timer
   std::map<std::string, std::string> shown;
   std::optional<LogView> shown_log;
 
   [[nodiscard]] bool is_up() const { return process != nullptr; }
-  // Its clock at true time `now`.
+  // The local clock at true time `now`.
   [[nodiscard]] base::Instant local(base::Instant now) const;
-  // The first whole microsecond of true time, not before `now`, at which its clock reads `deadline`
-  // or more.
+  // The first whole microsecond of true time, at or after `now`, at which the local clock reaches
+  // `deadline`.
   [[nodiscard]] base::Instant true_time(base::Instant deadline, base::Instant now) const;
-  void forget();  // what a crash loses
+  void forget();  // discards volatile state
 };
 
 }  // namespace ostraka::lab

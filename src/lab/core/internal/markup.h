@@ -1,4 +1,4 @@
-// Texts within SVG.
+// Text escaping for SVG.
 //
 // Threads: pure functions.
 #pragma once
@@ -8,7 +8,7 @@
 
 namespace ostraka::lab {
 
-// As the content of an element or of an attribute in quotation marks: it stays text.
+// Escapes text for element content or a quoted attribute.
 [[nodiscard]] std::string escape(std::string_view text);
 
 }  // namespace ostraka::lab

@@ -1,5 +1,5 @@
-// What the network does to a message: delay, loss, copies; by chance from the seed and the
-// message's identity, by interventions that name it, by partitions.
+// The laboratory's network. It delays, drops and duplicates messages, based on the seed and the
+// message ID, on interventions, and on partitions.
 //
 // Threads: none.
 #pragma once
@@ -22,12 +22,12 @@ namespace ostraka::lab {
 
 class NetworkModel {
  public:
-  // Of one copy of a message.
+  // What happens to one copy of a message.
   struct Fate {
-    base::Instant arrives;                     // or would have
-    std::string lost_why;                      // empty: it is on its way
-    std::optional<base::Duration> copy_after;  // a second copy, so much behind this one
-    std::vector<std::size_t> acted;            // places of the interventions that named it
+    base::Instant arrives;                     // set even if it is lost
+    std::string lost_why;                      // empty: not lost
+    std::optional<base::Duration> copy_after;  // the delay of a duplicate after this copy
+    std::vector<std::size_t> acted;            // indexes of the interventions that matched
   };
   using Named = std::pair<std::size_t, Intervention>;
 

@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::int64_t kMark = 4;  // half the size of a cross or a diamond
 constexpr std::int64_t kCutMargin = 8;
-constexpr std::int64_t kSilenceMax = 2;  // in usual delays of a message: more takes no more room
+constexpr std::int64_t kSilenceMax = 2;  // in typical message delays; longer gaps are compressed
 
 bool is_worth_seeing(const RecordEvent& event) {
   const bool is_plain_step = event.kind == EventKind::receive || event.kind == EventKind::timer ||
@@ -93,7 +93,7 @@ std::int64_t Sketch::y(ProcessId process) const {
   return frame_.top + frame_.height * (process.value() - 1) / gaps;
 }
 
-// One field for as long as any partition lasts.
+// One shaded area for each period with any partition.
 std::string Sketch::cuts() const {
   std::string out;
   int open = 0;
@@ -150,7 +150,7 @@ std::string Sketch::life_of(ProcessId process) const {
 std::string Sketch::line_of(const RecordMessage& message) const {
   const bool is_lost = message.fate == Fate::lost;
   const std::int64_t from = y(message.from);
-  // Half a lane before its receiver: on a line, the cross would be taken for a crash.
+  // Half a lane before the receiver: on the lifeline, the cross would look like a crash.
   const ProcessId passed{message.to.value() > message.from.value() ? message.to.value() - 1
                                                                    : message.to.value() + 1};
   const std::int64_t to = is_lost ? (y(passed) + y(message.to)) / 2 : y(message.to);

@@ -1,6 +1,6 @@
-// The beginning of a run in a frame of fixed size, without words and without routine messages: what
-// small pictures are made of. Time runs to the right and is not to scale. Lengths are whole pixels,
-// so that the text of a picture is the same on every machine.
+// A fixed-size sketch of the beginning of a run, without text or routine messages, for thumbnails
+// and animations. Time runs to the right and is not to scale. Lengths are whole pixels, so the
+// output is identical on every machine.
 //
 // Threads: none. Ownership: the record outlives it.
 #pragma once
@@ -25,7 +25,7 @@ class Sketch {
     std::int64_t height = 0;  // down to the line of the last one
   };
 
-  // Colours that can be seen on white and on black.
+  // Colours that are visible on both white and black.
   static constexpr std::string_view kStyle =
       "path{fill:none}.up{stroke:#8b949e;stroke-width:1.5}.down{stroke:#8b949e;"
       "stroke-dasharray:1 5}.message{stroke:#3584e4}.lost{stroke:#e5484d;stroke-dasharray:3 3}"
@@ -33,12 +33,12 @@ class Sketch {
 
   Sketch(const Record& record, Frame frame, std::size_t messages_max);
 
-  // Where the picture ends: behind the last thing worth seeing, or where messages became too many.
+  // The sketch ends after the last notable event, or at the message limit.
   [[nodiscard]] base::Instant end() const { return end_; }
   [[nodiscard]] bool is_whole() const { return is_whole_; }
   [[nodiscard]] std::int64_t x(base::Instant at) const;
   [[nodiscard]] std::int64_t y(ProcessId process) const;
-  // Elements of SVG, one a line, with the classes of kStyle.
+  // SVG elements, one per line, using the classes of kStyle.
   [[nodiscard]] std::string shapes() const;
 
  private:
@@ -53,7 +53,7 @@ class Sketch {
   Frame frame_;
   base::Instant end_;
   bool is_whole_ = true;
-  std::map<base::Instant, std::int64_t> places_;  // from the left edge; of the start and end too
+  std::map<base::Instant, std::int64_t> places_;  // x offset by time, including the start and end
 };
 
 }  // namespace ostraka::lab

@@ -1,8 +1,8 @@
-// A participant of an atomic commitment that has one state between its vote and the decision: in
-// doubt. What its vote is sent to, and whom it asks when it hears nothing, is its protocol's.
+// A participant in an atomic commitment protocol with a single in-doubt state between its vote and
+// the decision. Subclasses define where the vote goes and whom to ask after a timeout.
 //
-// Stable storage: "vote" before a yes is sent, "outcome". Threads: none. Limits: one transaction a
-// run.
+// Stable storage: "vote", written before a yes is sent, and "outcome". Threads: none. Limits: one
+// transaction per run.
 #pragma once
 
 #include "lab/core/parameters.h"
@@ -21,21 +21,21 @@ class Participant : public Process {
  protected:
   enum class State : std::uint8_t { working, in_doubt, committed, aborted };
 
-  // Asks when it has been in doubt for `silence`, again and again. `is_forced`: its vote is on
-  // stable storage before it is sent.
+  // Asks for the outcome after every `silence` in doubt. With `is_forced`, the vote is durable
+  // before it is sent.
   Participant(const Birth& birth, base::Duration silence, bool is_forced = true);
 
   virtual void on_message(ProcessId from, const Message& message, base::Instant now,
                           Effects& effects) = 0;
   virtual void send_vote(bool is_yes, Effects& effects) = 0;
-  // Sends what it asks; the next time is arranged for.
+  // Sends the query. The base class schedules the next attempt.
   virtual void ask(Effects& effects) = 0;
 
-  // It is asked to prepare: votes.
+  // Handles a prepare request by voting.
   void prepare(base::Instant now, Effects& effects);
-  // Requires a vote yes.
+  // Requires a yes vote.
   void commit(Effects& effects);
-  // Unless it has decided.
+  // Does nothing after a decision.
   void abort(const char* why, Effects& effects);
   [[nodiscard]] State state() const { return state_; }
 

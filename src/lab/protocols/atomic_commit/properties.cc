@@ -70,7 +70,7 @@ bool is_fault(EventKind kind) {
   return kind == EventKind::crash || kind == EventKind::pause || kind == EventKind::partition;
 }
 
-// Anything that was not as the time-outs assume, up to this event.
+// Whether anything violated the timing assumptions before this event.
 bool has_failure_before(const RunContext& context, const Record& record, const RecordEvent& event) {
   const base::Duration slowest = context.parameters.milliseconds("delay_max");
   const base::Duration disk = context.parameters.milliseconds("disk");
@@ -100,9 +100,9 @@ void check_aborts(const RunContext& context, const Record& record, Judge& judge)
   }
 }
 
-// Who voted, or took the client's request in this life, and is up, must come to a decision.
+// A running process must decide if it voted, or accepted the client's request since its last start.
 void check_termination(const Record& record, Judge& judge) {
-  std::map<ProcessId, bool> bound;  // true: even a crash does not release it
+  std::map<ProcessId, bool> bound;  // true: the obligation survives a crash
   std::set<ProcessId> down;
   for (const RecordEvent& event : record.events) {
     if (event.kind == EventKind::output && event.topic == "vote") {

@@ -1,10 +1,9 @@
-// What every atomic commitment protocol owes, judged from the record alone: AC1 to AC5 of
-// Bernstein, Hadzilacos, Goodman, "Concurrency Control and Recovery in Database Systems" (1987),
-// section 7.3.
+// Checks the atomic commitment properties AC1 to AC5 on a record (Bernstein, Hadzilacos, Goodman,
+// "Concurrency Control and Recovery in Database Systems", 1987, section 7.3).
 //
-// Reads the inputs "commit" (to the coordinator), the outputs "vote" {yes} and "decision" {commit},
-// faults, and the fates of messages. Participants are the processes with that role. Needs the
-// parameter "patience", in milliseconds.
+// Reads the input "commit" (to the coordinator), the outputs "vote" {yes} and "decision" {commit},
+// faults, and message fates. Participants are the processes with that role. Needs the parameter
+// "patience", in milliseconds.
 #pragma once
 
 #include "lab/core/declaration.h"
@@ -16,7 +15,7 @@ namespace ostraka::lab::commit {
 [[nodiscard]] std::vector<Property> properties();
 void check(const RunContext& context, const Record& record, Judge& judge);
 
-// Operations of scenarios: the client asks c at the beginning; a participant will vote no.
+// Scenario operations: the client asks c to commit at the start; a participant is set to vote no.
 [[nodiscard]] Operation ask_for_commit();
 [[nodiscard]] Operation refuse(std::string participant);
 

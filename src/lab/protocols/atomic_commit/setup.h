@@ -1,5 +1,5 @@
-// The cast that commit protocols share: c, whom the client asks at the beginning, and the
-// participants p1, p2, …; and what their declarations say alike.
+// The setup and declaration parts shared by the commit protocols: the coordinator c, which receives
+// the client's request at the start, and the participants p1, p2, …
 //
 // Threads: pure functions.
 #pragma once
@@ -22,12 +22,12 @@ inline constexpr ProcessId kCoordinator{1};
 
 // "participants".
 [[nodiscard]] Parameter participants_parameter();
-// Crashes, and a network that may do anything but forge.
+// Crash faults, and a network that may do anything except forge messages.
 [[nodiscard]] std::vector<std::string_view> assumptions(std::string_view more);
 
-// `protocol` with family, properties and checker.
+// Completes the declaration with the family, properties and checker.
 [[nodiscard]] Declaration declare(Declaration protocol);
-// A fifth of the messages is lost.
+// Loses 20 % of the messages.
 [[nodiscard]] Scenario lossy(std::vector<Setting> more = {});
 
 template <typename Coordinator, typename Participant>

@@ -24,12 +24,12 @@ void check_basic_paxos(const RunContext& context, const Record& record, Judge& j
   one_value::check(context, record, judge, [&cast](std::int64_t) { return cast.majority(); });
 }
 
-// The example of the lecture: the number is what a proposer bribes with, 1 and 2 the offers.
+// The classic bribery example: the proposal number is the bribe, and the values are 1 and 2.
 const std::vector<Setting> kExample = even({{"learners", "0"}, {"patience", "150"}});
 const std::vector<Setting> kDuel =
     even({{"patience", "30"}, {"back_off", "none"}, {"time_limit", "400"}});
 const std::vector<Setting> kBackOff = even({{"patience", "30"}, {"back_off", "random"}});
-// a2 is back with or without its memory when p2 asks a2 and a3.
+// a2 has restarted, with or without its state, when p2 asks a2 and a3.
 const std::vector<std::string_view> kForgetful{"crash a2 at 100ms", "restart a2 at 150ms",
                                                "drop p2.a1.prepare.1", "drop p2.a1.accept.1",
                                                "drop p1.a3.accept.1"};

@@ -1,4 +1,4 @@
-// Basic Paxos, the agreement on one value: proposers, acceptors, learners. Page:
+// Basic (single-decree) Paxos with proposers, acceptors and learners. Page:
 // docs/lab/basic_paxos.md.
 //
 // Source: Lamport, "Paxos Made Simple", 2001, sections 2.2 to 2.4. Threads: none.

@@ -106,7 +106,7 @@ void Proposer::send_accept(Effects& effects) {
 }
 
 void Proposer::on_accepted(ProcessId from, const Fields& fields, Effects& effects) {
-  // Of an earlier ballot as well: what a majority has accepted with one number is chosen.
+  // Counts earlier ballots too: a value that a majority accepted with the same number is chosen.
   std::set<ProcessId>& accepted = accepted_[fields.integer("number")];
   accepted.insert(from);
   if (accepted.size() == cast_.majority()) {

@@ -1,7 +1,6 @@
 // The three roles of Basic Paxos as processes.
 //
-// Numbers of proposals: round * proposers + place of the proposer, so that no two share one.
-// Threads: none.
+// A proposal number is round * proposers + proposer index, so it is unique. Threads: none.
 #pragma once
 
 #include "base/prng.h"
@@ -19,7 +18,7 @@ namespace ostraka::lab::paxos {
 // The steps of the algorithm on the page.
 enum Step : int { prepare = 1, promise, propose, accept, learn, retry };
 
-// Who is who: proposers come first, then acceptors, then learners.
+// Process IDs: proposers first, then acceptors, then learners.
 struct Cast {
   std::uint32_t proposers = 0;
   std::uint32_t acceptors = 0;
@@ -57,11 +56,11 @@ class Proposer final : public Process {
   base::Duration wait_timeout_;
   base::Duration back_off_;  // zero: none
   std::string own_value_;    // empty: nothing to propose yet
-  std::int64_t number_ = 0;  // of the ballot under way
-  std::int64_t seen_ = 0;    // the highest number heard of
+  std::int64_t number_ = 0;  // of the current ballot
+  std::int64_t seen_ = 0;    // the highest seen
   std::set<ProcessId> promised_;
   std::map<std::int64_t, std::set<ProcessId>> accepted_;  // by number
-  Proposal highest_;                                      // accepted before, among the promises
+  Proposal highest_;                     // highest accepted proposal among the promises
   std::optional<std::string> proposed_;  // the value of this ballot, once phase 2 has begun
   bool is_done_ = false;
 };
@@ -77,7 +76,7 @@ class Acceptor final : public Process {
   void show(Effects& effects) const;
 
   Cast cast_;
-  bool is_stable_;  // writes before it answers
+  bool is_stable_;  // persists before it replies
   std::int64_t promised_ = 0;
   Proposal accepted_;
 };

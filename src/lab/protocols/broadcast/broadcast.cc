@@ -45,11 +45,11 @@ Setup make_broadcast(const RunContext& context) {
 struct Sent {
   ProcessId origin;
   EventId event;
-  // What its origin had broadcast or delivered before: its causes.
+  // The causal past: what the origin had broadcast or delivered before.
   std::set<std::string> past;
 };
 
-// The checker's own account of a run.
+// The checker's independent view of a run.
 struct Account {
   std::map<std::string, Sent> sent;
   std::map<ProcessId, std::set<std::string>> delivered;

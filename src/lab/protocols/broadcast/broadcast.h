@@ -1,5 +1,5 @@
-// Broadcast in four strengths: best effort, reliable, FIFO, causal; each with what the weaker one
-// gets wrong. Page: docs/lab/broadcast.md.
+// Best-effort, reliable, FIFO and causal broadcast, each with the anomaly that the weaker level
+// allows. Page: docs/lab/broadcast.md.
 //
 // Sources: Hadzilacos, Toueg, "A Modular Approach to Fault-Tolerant Broadcasts and Related
 // Problems", 1994; Birman, Schiper, Stephenson, "Lightweight Causal and Atomic Group Multicast",

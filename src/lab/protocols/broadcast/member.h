@@ -1,8 +1,8 @@
-// A member of the group. Operations: broadcast(value); answer(to, value): as soon as `to` is
-// delivered, broadcast `value`.
+// A member of a broadcast group. Operations: broadcast(value), and answer(to, value), which
+// broadcasts `value` once `to` is delivered.
 //
-// It does not come back from a crash: a restarted one stays silent.
-// Threads: none. Bounds: keeps one entry for each message, and those that wait for their turn.
+// Crash-stop: a restarted member stays silent. Threads: none. Bounds: one entry per message, plus
+// the messages that await delivery.
 #pragma once
 
 #include "lab/core/parameters.h"
@@ -33,7 +33,7 @@ class Member final : public Process {
 
  private:
   struct Item {
-    Dot dot;             // origin and its number there
+    Dot dot;             // origin and sequence number
     VersionVector past;  // what the origin had delivered when it sent
     std::string value;
   };
@@ -52,7 +52,7 @@ class Member final : public Process {
   Guarantee guarantee_;
   bool is_silent_;
   std::uint64_t sent_ = 0;
-  VersionVector delivered_;  // how many of each origin; in order with fifo and causal only
+  VersionVector delivered_;  // count per origin; in order only with fifo and causal
   std::set<Dot> seen_;
   std::vector<Item> waiting_;
   std::multimap<std::string, std::string> answers_;

@@ -8,10 +8,10 @@
 namespace ostraka::lab {
 namespace {
 
-using Path = std::vector<std::int64_t>;  // the commander first, then who relayed
+using Path = std::vector<std::int64_t>;  // the commander, then each relay
 
 constexpr const char* kAttack = "attack";
-constexpr const char* kRetreat = "retreat";  // also what counts when there is no majority
+constexpr const char* kRetreat = "retreat";  // also the default without a majority
 
 bool is_traitor(const Parameters& parameters, std::int64_t general) {
   return general == 1 ? parameters.is_set("traitor_commander")
@@ -45,8 +45,8 @@ class General final : public Process {
     return std::ranges::find(path, general) != path.end();
   }
 
-  // Who signs nothing can be made to say anything, but not by another's name: the last of the path
-  // is whom it comes from.
+  // Unsigned messages can carry any value, but the sender cannot be forged: the last element of the
+  // path must be the sender.
   void on_order(ProcessId from, const Fields& fields) {
     Path path;
     for (const Value& each : fields.list("path")) {
@@ -57,8 +57,8 @@ class General final : public Process {
     }
   }
 
-  // A loyal general passes on what it heard. A traitor that commands says attack to one half, one
-  // that relays says the opposite.
+  // A loyal general relays what it received. A traitorous commander tells one half to attack, and a
+  // traitorous relay inverts the value.
   void tell(Path path, const std::string& value, Effects& effects) {
     path.push_back(self_);
     for (std::int64_t other = 2; other <= generals_; ++other) {
@@ -91,7 +91,7 @@ class General final : public Process {
     effects.arm("round", now + interval_);
   }
 
-  // What came by this path, against what the others say came to them by it.
+  // The majority of the value received on this path and the values that the others relayed for it.
   [[nodiscard]] std::string value_of(const Path& path) const {
     const auto own = heard_.find(path);
     const bool is_attack = own != heard_.end() && own->second == kAttack;

@@ -1,4 +1,4 @@
-// The Byzantine generals with oral messages, OM(m). docs/lab/byzantine_generals.md is its page.
+// The Byzantine generals problem with oral messages, OM(m). Page: docs/lab/byzantine_generals.md.
 //
 // Threads: none.
 #pragma once

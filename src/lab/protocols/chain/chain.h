@@ -1,5 +1,5 @@
-// Chain replication: the product's own state machine (protocol/primary_backup) in the laboratory.
-// Page: docs/lab/chain.md.
+// Chain replication, running the product's state machine (protocol/primary_backup). Page:
+// docs/lab/chain.md.
 //
 // Source: van Renesse and Schneider, "Chain replication for supporting high throughput and
 // availability", 2004. Threads: none.

@@ -7,13 +7,13 @@
 namespace ostraka::lab::engine {
 namespace {
 
-// Who is appointed and does not serve yet is about to.
+// A configured primary that rejects a request will start serving soon.
 constexpr base::Duration kPauseAfterRefusal = base::Duration::milliseconds(300);
 constexpr std::int64_t kRequestsPerMsMax = 10;
 
 }  // namespace
 
-// By its clock: a write to its disk might not have survived.
+// Derived from the clock, because a disk write might not have survived.
 std::int64_t numbers_spent(const Birth& birth) {
   return birth.is_restart
              ? ((birth.now - base::Instant()).as_milliseconds() + 1) * kRequestsPerMsMax
@@ -39,7 +39,7 @@ std::uint32_t ClientProcess::node_by(const model::PrimaryConfig& primary_config)
   return (is_for_tail ? primary_config.tail() : primary_config.primary).value();
 }
 
-// A write that its primary has is not sent again: only the backups that it waits for have changed.
+// A write is not resent to the same primary: only its set of backups has changed.
 void ClientProcess::on_primary_config(model::PrimaryConfig told, base::Instant now,
                                       Effects& effects) {
   if (!primary_config_.has_value() || told.serial <= primary_config_->serial) {
@@ -59,7 +59,7 @@ void ClientProcess::on_message(const Message& message, base::Instant now, Effect
     return;
   }
   if (wanted_.empty() || message.fields.integer("number") != number_) {
-    return;  // an answer that came twice
+    return;  // duplicate reply
   }
   if (message.kind == "redirect" || message.kind == "refused") {
     const std::int64_t leader = message.kind == "refused" ? 0 : message.hidden.integer("leader");
@@ -69,7 +69,7 @@ void ClientProcess::on_message(const Message& message, base::Instant now, Effect
     } else if (primary_config_.has_value()) {
       effects.arm("again", now + kPauseAfterRefusal);
     }
-    return;  // nobody leads: the timer asks again
+    return;  // no leader; the timer retries
   }
   if (const Wanted& value = wanted_.front(); value.has_value()) {
     Fields told = message.fields;

@@ -1,6 +1,6 @@
-// A client of a replicated log: asks one node after the other until its write or read is done, one
-// operation at a time. Where leaders are appointed it goes by the directory's news instead, as the
-// product's routers do: writes to the primary, reads to the tail of a chain.
+// A client of a replicated log. It runs one operation at a time and tries the nodes in turn until
+// the operation succeeds. With primary-backup replication it follows the directory's configuration,
+// like the product's router: writes go to the primary, and a chain's reads go to its tail.
 //
 // Threads: none.
 #pragma once
@@ -17,7 +17,7 @@
 
 namespace ostraka::lab::engine {
 
-// Above the numbers of all requests that earlier lives of a client have sent; 0 in its first.
+// An upper bound on the request numbers used before a restart; 0 on the first start.
 [[nodiscard]] std::int64_t numbers_spent(const Birth& birth);
 
 class ClientProcess final : public Process {
@@ -42,8 +42,8 @@ class ClientProcess final : public Process {
   std::uint32_t nodes_;
   base::Duration wait_timeout_;
   std::optional<model::PrimaryConfig> primary_config_;
-  std::uint32_t node_ = 1;     // whom it asks
-  std::int64_t number_;        // of the first of `wanted_`
+  std::uint32_t node_ = 1;     // the current target
+  std::int64_t number_;        // request number of the first of `wanted_`
   std::deque<Wanted> wanted_;  // in order
 };
 

@@ -21,7 +21,7 @@ protocol::Settings settings_of(const Parameters& parameters) {
   settings.election_timeout_min = parameters.milliseconds("election_min");
   settings.election_timeout_max =
       std::max(settings.election_timeout_min, parameters.milliseconds("election_max"));
-  settings.trailing_interval = {};  // as the papers have it: everybody gets everything at once
+  settings.trailing_interval = {};  // as in the papers: replicate to all nodes at once
   settings.trace = true;
   return settings;
 }
@@ -34,7 +34,7 @@ std::shared_ptr<const model::Configuration> configuration_of(std::uint32_t nodes
   return std::make_shared<const model::Configuration>(std::move(configuration));
 }
 
-// Everybody applies the same entry at the same place.
+// Every node applies the same entry at the same index.
 void check_order(const Record& record, Judge& judge) {
   std::map<std::int64_t, const RecordEvent*> first;
   for (const RecordEvent* event : outputs_of(record, "applied")) {
@@ -50,7 +50,7 @@ void check_order(const Record& record, Judge& judge) {
   }
 }
 
-// Nobody leads what another has led.
+// At most one leader per term.
 void check_leaders(const Record& record, Judge& judge) {
   std::map<std::int64_t, const RecordEvent*> first;
   for (const RecordEvent* event : outputs_of(record, "leads")) {
@@ -64,7 +64,7 @@ void check_leaders(const Record& record, Judge& judge) {
   }
 }
 
-// A read shows what was acknowledged, to whomever, before it was asked.
+// A read sees every write that was acknowledged to any client before the read began.
 void check_reads(const Record& record, Judge& judge) {
   std::map<std::pair<ProcessId, std::int64_t>, EventId> asked;
   for (const RecordEvent* event : outputs_of(record, "asks")) {
@@ -84,9 +84,9 @@ void check_reads(const Record& record, Judge& judge) {
   }
 }
 
-// What a client was told is written was applied by then, and by whoever applies that far.
+// An acknowledged write was applied before the reply, and by every node that applies that far.
 void check_durability(const Record& record, Judge& judge) {
-  std::map<std::string, EventId> applied;  // "client#number", when first
+  std::map<std::string, EventId> applied;  // "client#number" -> first apply
   for (const RecordEvent* event : outputs_of(record, "applied")) {
     const std::string& entry = event->fields.text("entry");
     applied.emplace(entry.substr(0, entry.find(':')), event->id);

@@ -154,7 +154,7 @@ void NodeProcess::on(const Received& received, base::Instant now, Effects& out) 
   incoming_.clear();
 }
 
-// What an operator can ask: campaign, change.
+// Operator requests: campaign and change.
 void NodeProcess::on(const Input& input, base::Instant now, Effects& out) {
   if (input.kind == "change") {
     on_change(input.fields, now, out);
@@ -183,7 +183,7 @@ void NodeProcess::on(const Durable& durable, base::Instant now, Effects& out) {
 void NodeProcess::on_change(const Fields& fields, base::Instant now, Effects& out) {
   auto target = std::make_shared<model::Configuration>();
   for (const Value& each : fields.list("voters")) {
-    const std::string number = each.text().substr(1);  // of "n3"
+    const std::string number = each.text().substr(1);  // "n3" -> "3"
     target->voters.push_back(member(static_cast<std::uint32_t>(std::stoul(number))));
   }
   const protocol::RequestId id{++last_request_};
@@ -233,7 +233,8 @@ void NodeProcess::on_request(ProcessId client, const Fields& fields, base::Insta
   settle(now, out);
 }
 
-// By the lease at once, from what is applied, as the product does; else when the engine says so.
+// With a lease, replies immediately from the applied state, like the product. Otherwise waits for
+// the engine's read index.
 void NodeProcess::on_read(ProcessId client, const Fields& fields, base::Instant now, Effects& out) {
   const protocol::ProtocolStatus status = engine_->status();
   const std::int64_t number = fields.integer("number");
@@ -242,7 +243,7 @@ void NodeProcess::on_read(ProcessId client, const Fields& fields, base::Instant 
     out.send(client, redirect_to(status.leader, number));
     return;
   }
-  // Unlike those of any other node: the watchers tell reads by it.
+  // Unique across nodes, because the invariant checker identifies reads by this ID.
   const protocol::RequestId id{std::uint64_t{node_.value()} << 32 | ++last_request_};
   options_.watch->invariants->observe_read_asked(node_, id);
   if (is_tail_with_lease || engine_->lease_covers(now)) {
@@ -306,8 +307,8 @@ void NodeProcess::settle(base::Instant now, Effects& out) {
   compact(out);
 }
 
-// From the client's request or the message being stepped; an entry that is written again at another
-// term has what this node has there.
+// The payload comes from the current client request or message. An entry that is rewritten in
+// another term keeps this node's payload at that index.
 std::string NodeProcess::payload_for(const protocol::EntryMeta& entry) const {
   if (entry.kind == protocol::EntryKind::noop) {
     return {};
@@ -332,7 +333,7 @@ void NodeProcess::take_append(Effects& out) {
   if (!append.present) {
     return;
   }
-  std::vector<std::string> payloads;  // before anything is cut or written over
+  std::vector<std::string> payloads;  // collected before any truncation or overwrite
   payloads.reserve(append.entries.size());
   for (const protocol::EntryMeta& entry : append.entries) {
     payloads.push_back(payload_for(entry));
@@ -364,7 +365,7 @@ void NodeProcess::take_append(Effects& out) {
                                  append.hard_state->second_term.value()});
   }
   if (append.entries.empty() && !append.hard_state) {
-    out.write("written", append.token.value());  // a cut alone is a write as well
+    out.write("written", append.token.value());  // a bare truncation is a write too
   }
   options_.watch->invariants->observe_append(node_, append, hashes);
   writes_.push_back({out.token(), append.token, append.term, append.index});
@@ -388,8 +389,7 @@ void NodeProcess::send(const protocol::Message& message, const Payloads& payload
   if (message.to == node_) {
     return;
   }
-  // An entry that was cut or written over while its message waited for the disk: no longer to be
-  // told.
+  // Drops a message whose entries were truncated or overwritten while it waited for the disk.
   const bool is_whole = std::ranges::all_of(message.entries, [&](const auto& entry) {
     return entry.kind == protocol::EntryKind::noop || payloads.contains({entry.index, entry.term});
   });
@@ -432,7 +432,7 @@ void NodeProcess::report_role(const protocol::RoleChange& change, Effects& out) 
     if (leads) {
       primary_backup_->report_leadership(*engine_, payloads_, change.term, out);
     }
-    return;  // what the others are, the directory has said
+    return;  // the directory already reported the other roles
   }
   const std::string text =
       fmt::format("{} in {} {}", kRoles.at(static_cast<std::size_t>(change.role)), spec.term_name,

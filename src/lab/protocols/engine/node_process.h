@@ -1,8 +1,8 @@
-// A production engine as a process of the laboratory: the driver around protocol::Protocol, with
-// stable storage, payloads, a list of applied values, and answers to clients.
+// Runs one of the product's engines as a laboratory process. This is the driver around
+// protocol::Protocol: stable storage, payloads, the applied values, and replies to clients.
 //
-// It shows each write, message and applied entry to the engine's ClusterInvariants, which all nodes
-// of a run share for watching; a violation becomes an output "invariant". Threads: none.
+// Every write, message and applied entry is reported to the engine's ClusterInvariants, which all
+// nodes of a run share. A violation becomes an "invariant" output. Threads: none.
 #pragma once
 
 #include "lab/core/process.h"
@@ -20,10 +20,10 @@
 
 namespace ostraka::lab::engine {
 
-inline constexpr const char* kSnapshotTimer = "snapshot";  // beside those of the engine
-[[nodiscard]] std::string key_of(model::LogIndex index);   // of an entry in Storage
+inline constexpr const char* kSnapshotTimer = "snapshot";  // in addition to the engine's timers
+[[nodiscard]] std::string key_of(model::LogIndex index);   // an entry's key in Storage
 
-// What watches a run: nothing in it decides anything.
+// The invariant checker of a run. It never affects the nodes.
 struct Watch {
   std::unique_ptr<protocol::ClusterInvariants> invariants;
   std::map<model::NodeId, const protocol::Protocol*> up;
@@ -36,16 +36,17 @@ class NodeProcess final : public Process {
     const Spec* spec = nullptr;
     protocol::Settings settings;
     std::shared_ptr<const model::Configuration> configuration;
-    std::uint64_t keep = 0;  // entries before a snapshot takes their place; 0 = for ever
+    std::uint64_t keep = 0;  // entries kept before a snapshot; 0 = unlimited
     base::PlantedBug bug = base::PlantedBug::none;
-    std::shared_ptr<Watch> watch;  // of all nodes of the run
+    std::shared_ptr<Watch> watch;  // shared by all nodes of the run
     PrimaryBackupRole::Options primary_backup = {};
   };
 
   NodeProcess(const Birth& birth, Options options);
   ~NodeProcess() override;
   void step(const Event& event, Effects& effects) override;
-  // True: the copy held writes that a takeover has lost, and is erased. It takes no further step.
+  // Returns true if the replica had diverged after a failover and was erased. It takes no further
+  // step.
   [[nodiscard]] bool discard_if_diverged(Effects& out);
 
  private:
@@ -64,7 +65,7 @@ class NodeProcess final : public Process {
   struct Read {
     ProcessId client;
     std::int64_t number = 0;
-    model::LogIndex index;  // when this is applied the answer is new enough
+    model::LogIndex index;  // the read can be served once this is applied
   };
 
   struct SnapshotWrite {
@@ -117,27 +118,27 @@ class NodeProcess final : public Process {
   std::unique_ptr<protocol::Protocol> engine_;
   protocol::Effects effects_;
   Payloads payloads_;
-  Payloads incoming_;      // of the message being stepped
-  std::string proposing_;  // of the request being stepped
+  Payloads incoming_;      // from the current message
+  std::string proposing_;  // from the current request
   std::map<model::LogIndex, protocol::EntryMeta> log_;
-  model::LogIndex truncated_from_;  // by the step under way
+  model::LogIndex truncated_from_;  // by the current step
   std::deque<PendingWrite> writes_;
   protocol::AppendToken durable_;
   std::deque<std::pair<protocol::AppendToken, protocol::Message>> waiting_;
   std::map<model::LogIndex, Request> requests_;  // proposed here, not applied yet
-  std::map<protocol::RequestId, Read> asked_;    // reads whose place in the log is not known yet
+  std::map<protocol::RequestId, Read> asked_;    // reads that await their read index
   std::deque<Read> ready_;
   std::uint64_t last_request_ = 0;
   model::LogIndex applied_;
-  std::set<std::string> done_;  // requests that the state has seen
+  std::set<std::string> done_;  // applied requests, for deduplication
   List state_;
-  std::shared_ptr<const model::Configuration> configuration_;  // of the last one applied
-  model::LogIndex compacted_;                                  // the log begins behind it
-  std::set<protocol::RequestId> changes_;                      // under way
+  std::shared_ptr<const model::Configuration> configuration_;  // the last applied configuration
+  model::LogIndex compacted_;                                  // the log starts after this index
+  std::set<protocol::RequestId> changes_;                      // pending
   ProcessId staged_from_;
-  Fields staged_;                            // a snapshot that came, until it is on disk
-  std::optional<SnapshotWrite> installing_;  // of another node
-  std::optional<SnapshotWrite> compacting_;  // its own
+  Fields staged_;                            // a received snapshot, until it is durable
+  std::optional<SnapshotWrite> installing_;  // a received snapshot
+  std::optional<SnapshotWrite> compacting_;  // a local snapshot
   std::map<model::NodeId, model::LogIndex> sending_;
   std::optional<PrimaryBackupRole> primary_backup_;  // absent if the engine holds elections
 };

@@ -1,5 +1,5 @@
-// Snapshots of a node: in place of entries that its log no longer has, and for a follower that
-// needs them. The whole state travels in one message.
+// A node's snapshots, for log compaction and for lagging followers. The whole state is sent in one
+// message.
 #include "lab/protocols/engine/node_process.h"
 
 #include <fmt/format.h>
@@ -11,7 +11,8 @@ namespace ostraka::lab::engine {
 namespace {
 
 constexpr const char* kStored = "snapshot";
-const base::Duration kTimeout = base::Duration::milliseconds(500);  // until it counts as lost
+// Then the snapshot counts as lost.
+const base::Duration kTimeout = base::Duration::milliseconds(500);
 
 std::uint64_t number_of(const Value& value) { return static_cast<std::uint64_t>(value.integer()); }
 
@@ -69,7 +70,8 @@ void NodeProcess::recover_snapshot(const Storage& storage, protocol::Recovered& 
   }
 }
 
-// The entries leave the disk with the write of the snapshot, and the log when that is durable.
+// The snapshot's write deletes the entries from disk. They leave the in-memory log once it is
+// durable.
 void NodeProcess::compact(Effects& out) {
   const bool is_due = options_.keep != 0 && !compacting_ && !installing_ &&
                       applied_.value() - compacted_.value() >= options_.keep &&
@@ -165,7 +167,7 @@ void NodeProcess::on_snapshot(ProcessId from, const Message& message, base::Inst
     return;
   }
   if (installing_) {
-    return;  // one at a time; the sender asks again
+    return;  // one at a time; the sender retries
   }
   const Fields& fields = message.hidden;
   staged_from_ = from;

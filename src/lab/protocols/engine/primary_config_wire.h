@@ -1,5 +1,5 @@
-// An appointment as a message of the laboratory, and back. Members and rules do not change in a
-// run, so they do not travel.
+// Converts a PrimaryConfig to and from a laboratory message. Members and rules are constant during
+// a run and are not sent.
 //
 // Threads: pure functions.
 #pragma once
@@ -11,15 +11,15 @@
 
 namespace ostraka::lab::engine {
 
-// Kinds of messages. A node asks the directory to record an appointment; the directory tells what
-// it has when that changes or is asked for, and reminds everybody of it now and then.
+// Message kinds. A node asks the directory to record a configuration. The directory sends its
+// configuration on a change, on request, and periodically.
 inline constexpr const char* kAsk = "ask";
 inline constexpr const char* kLook = "look";
 inline constexpr const char* kUpdate = "news";
 inline constexpr const char* kReminder = "reminder";
 
 [[nodiscard]] Value value_of(const model::PrimaryConfig& primary_config);
-// With members and rules of `first`.
+// Takes the members and rules from `first`.
 [[nodiscard]] model::PrimaryConfig parse_primary_config(const Value& value,
                                                         model::PrimaryConfig first);
 
@@ -29,9 +29,9 @@ inline constexpr const char* kReminder = "reminder";
                                                         model::PrimaryConfig first);
 [[nodiscard]] bool carries_primary_config(const Message& message);
 
-// "n1 with n2, n3", "n1 alone"; of a chain "n1 → n2 → n3".
+// "n1 with n2, n3" or "n1 alone"; for a chain, "n1 → n2 → n3".
 [[nodiscard]] std::string words_of(const model::PrimaryConfig& primary_config);
-// What a node is by it: "primary", "backup", "head", "tail", "does not count" …
+// A node's role in the configuration, for display: "primary", "backup", "head", "tail" and so on.
 [[nodiscard]] std::string place_in(const model::PrimaryConfig& primary_config, model::NodeId node);
 
 }  // namespace ostraka::lab::engine

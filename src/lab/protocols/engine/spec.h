@@ -1,5 +1,5 @@
-// What the laboratory must know of a production engine to run it: how to build it, what its
-// messages and timers are called, which step of its page they belong to.
+// Describes one of the product's engines to the laboratory: how to construct it, the names of its
+// messages and timers, and their algorithm steps on its page.
 //
 // Threads: values.
 #pragma once
@@ -27,9 +27,9 @@ struct Start {
 
 struct Kind {
   std::string_view name;
-  int step = 0;  // of the algorithm on the page
+  int step = 0;  // algorithm step on the page
   bool is_routine = false;
-  // Adds what this kind keeps in a message's hints, flags or context and a reader should know.
+  // Adds readable fields for what this kind encodes in a message's hints, flags or context.
   void (*explain)(const protocol::Message&, Fields&) = nullptr;
 };
 inline constexpr bool kRoutine = true;
@@ -38,9 +38,10 @@ inline constexpr bool kRoutine = true;
 struct TraceNote {
   std::string_view topic;
   int step = 0;
-  // With the record's {a}, {b}, {c}, and {term}, which is b as a term. Empty: the engine's words.
+  // May use the record's {a}, {b} and {c}, and {term} for b as a term. Empty: the engine's own
+  // text.
   std::string_view text = {};
-  std::vector<std::string_view> reasons = {};  // by c, from 1: said behind the text
+  std::vector<std::string_view> reasons = {};  // indexed by c, from 1; appended to the text
 };
 
 struct Spec {
@@ -50,20 +51,20 @@ struct Spec {
   std::vector<std::string_view> timers = {};  // by protocol::TimerId, from 0
   std::string_view term_name = "term";        // what the page calls it
   unsigned term_node_bits = 0;                // a term is round << bits | node; 0: a plain number
-  // Trace records that are worth a note, with the step they belong to.
+  // The trace records that become notes, with their algorithm steps.
   std::vector<std::pair<std::uint16_t, TraceNote>> traces = {};
   int propose_step = 0;
   int apply_step = 0;
   int role_step = 0;
   int read_step = 0;
-  int change_step = 0;    // of membership, or of the backups that count
-  int snapshot_step = 0;  // in place of entries
-  int diverged_step = 0;  // a copy holds writes that a takeover has lost
+  int change_step = 0;    // change of membership or of the in-sync backups
+  int snapshot_step = 0;  // a snapshot replaces entries
+  int diverged_step = 0;  // a replica holds writes that a failover lost
   // In the order of the choices of the parameter `bug`, none first.
   std::vector<base::PlantedBug> bugs = {base::PlantedBug::none};
 };
 
-// What fills Spec::make for an engine with the usual constructor.
+// The Spec::make for an engine with the usual constructor.
 template <typename Engine>
 std::unique_ptr<protocol::Protocol> make_engine(const Start& start) {
   return std::make_unique<Engine>(start.self, start.settings, start.recovered, start.seed,
@@ -73,7 +74,7 @@ template <typename Invariants>
 std::unique_ptr<protocol::ClusterInvariants> make_invariants() {
   return std::make_unique<Invariants>();
 }
-// Of a record in Spec::traces.
+// The key of a record in Spec::traces.
 template <typename TraceKind>
 std::uint16_t number(TraceKind kind) {
   return static_cast<std::uint16_t>(kind);

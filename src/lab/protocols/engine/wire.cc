@@ -12,7 +12,7 @@
 namespace ostraka::lab::engine {
 namespace {
 
-// Numbers that a page cannot show exactly are told as text.
+// Numbers that JavaScript cannot represent exactly are sent as text.
 constexpr std::uint64_t kExactMax = 1ULL << 53;
 
 Value term_value(const Spec& spec, model::Term term) {
@@ -68,7 +68,7 @@ std::uint64_t get(const Fields& fields, std::string_view name) {
 }
 
 constexpr std::string_view kNoop = "(no-op)";
-constexpr std::string_view kVoters = "(voters";  // no client's request begins so
+constexpr std::string_view kVoters = "(voters";  // no client request has this prefix
 constexpr std::string_view kWith = "with";
 
 protocol::EntryKind kind_of(std::string_view payload) {

@@ -1,6 +1,6 @@
-// A message of a production engine as one of the laboratory, and back. Nothing is lost on the way:
-// all of it travels in `hidden`, payloads with their entries; `fields` tell it to people. What is
-// zero is left out of both.
+// Converts the product's protocol messages to and from laboratory messages without loss. `hidden`
+// carries the whole message, including entry payloads; `fields` is the readable summary. Both omit
+// zero values.
 //
 // Threads: pure functions.
 #pragma once
@@ -18,19 +18,19 @@
 
 namespace ostraka::lab::engine {
 
-// By place and term: a place may be written again at another one.
+// Keyed by index and term, because an index may be rewritten in another term.
 using Payloads = std::map<std::pair<model::LogIndex, model::Term>, std::string>;
 
-// What a configuration entry holds: "(voters 1 2 4)", joint "(voters 1 2 4 with 1 2 3)".
+// The payload of a configuration entry: "(voters 1 2 4)", or "(voters 1 2 4 with 1 2 3)" if joint.
 [[nodiscard]] std::string text_of(const model::Configuration& configuration);
 [[nodiscard]] std::shared_ptr<const model::Configuration> configuration_in(std::string_view text);
 [[nodiscard]] model::Member member(std::uint32_t node);
 
-// What the log holds of a client's request with `number` and `value`, and whose it is.
+// The log payload for a client's request: its client, `number` and `value`.
 [[nodiscard]] std::string payload_of(ProcessId client, const Fields& request);
 [[nodiscard]] std::pair<ProcessId, std::int64_t> sender_of(std::string_view payload);
 
-// What an entry holds, for people: "x" of a client's request, "voters n1 n2 n4".
+// A payload for display: "x" for a client request, or "voters n1 n2 n4".
 [[nodiscard]] std::string words_of(std::string_view payload);
 [[nodiscard]] std::string name_of_node(std::uint64_t node);
 

@@ -86,7 +86,7 @@ void Acceptor::on_propose(const Fields& fields, Effects& effects) {
   }
 }
 
-// One vote a round, for what came first, as long as no later round is promised.
+// Votes once per round, for the first value received, unless a later round was promised.
 void Acceptor::vote_freely(Effects& effects) {
   if (offered_.has_value() && any_ == promised_ && vote_.round < any_) {
     vote_for(any_, *offered_, effects);
@@ -99,7 +99,7 @@ void Acceptor::on_accept(ProcessId from, const Fields& fields, Effects& effects)
   if (round < promised_) {
     refuse(from, round, effects);
   } else if (round == vote_.round) {
-    tell(effects);  // it came twice
+    tell(effects);  // duplicate
   } else {
     vote_for(round, fields.text("value"), effects);
   }
@@ -132,7 +132,7 @@ void Acceptor::tell(Effects& effects) const {
   }
 }
 
-// After a collision everybody who has the same votes picks the same value, without being asked.
+// Uncoordinated recovery: after a collision, acceptors with the same votes pick the same value.
 void Acceptor::on_vote(ProcessId from, const Vote& vote, Effects& effects) {
   Votes& votes = votes_[vote.round];
   votes[from] = vote;

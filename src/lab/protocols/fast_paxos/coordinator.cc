@@ -58,8 +58,8 @@ void Coordinator::on_message(ProcessId from, const Message& message, base::Insta
   }
 }
 
-// The first coordinator is the first to lose patience; chance keeps two from overtaking each other
-// for ever.
+// The first coordinator times out first. Random jitter keeps two coordinators from duelling
+// forever.
 void Coordinator::wait_for_decision(base::Instant now, Effects& effects) {
   is_waiting_ = true;
   const std::int64_t place = self_.value() - cast_.coordinator(0).value();
@@ -136,7 +136,8 @@ void Coordinator::on_vote(ProcessId from, const Fields& fields, Effects& effects
   }
 }
 
-// Its votes say what promises of the next round would say, if that follows at once.
+// Coordinated recovery: this round's votes serve as the promises of the immediately following
+// round.
 void Coordinator::on_collision(const Votes& votes, Effects& effects) {
   if (cast_.recovery == Recovery::start_over) {
     effects.at(Step::fall_back);

@@ -11,7 +11,7 @@ namespace {
 using fast::Cast;
 using one_value::propose;
 
-// Quorums that nobody could ever form. Those that are too small are there to be tried.
+// Rejects impossible quorums. Quorums that are too small stay allowed, for experiments.
 base::Status validate(const Parameters& parameters) {
   for (const char* name : {"f", "e"}) {
     if (parameters[name] >= parameters["acceptors"]) {
@@ -47,13 +47,14 @@ std::vector<Operation> two_values_wanted() {
   return {propose(100, "p1", "blue"), propose(100, "p2", "red")};
 }
 
-// Blue comes to a1 and a2 first, red to a3 and a4.
+// Blue reaches a1 and a2 first; red reaches a3 and a4 first.
 std::vector<std::string_view> halves(std::vector<std::string_view> more = {}) {
   more.insert(more.begin(), {"delay p1.a3.propose.1 5ms", "delay p1.a4.propose.1 5ms"});
   return more;
 }
 
-// Of five acceptors three have voted for blue, two of which the coordinator does not hear; p1 does.
+// Three of five acceptors vote for blue. The coordinator misses two of those votes, but p1 gets
+// them.
 std::vector<std::string_view> unheard_majority() {
   return {"delay p1.a4.propose.1 5ms", "delay p1.a5.propose.1 5ms", "drop a1.c1.accepted.1",
           "drop a2.c1.accepted.1",     "drop c1.a1.prepare.2",      "drop c1.a2.prepare.2"};

@@ -1,5 +1,5 @@
-// Fast Paxos, the agreement on one value in two message delays: proposers p1, …, coordinators c1,
-// …, acceptors a1, …. Page: docs/lab/fast_paxos.md.
+// Fast Paxos: single-value consensus in two message delays, with proposers p1, …, coordinators c1,
+// … and acceptors a1, …. Page: docs/lab/fast_paxos.md.
 //
 // Source: Lamport, "Fast Paxos", Distributed Computing 19, 2006. Threads: none.
 #pragma once

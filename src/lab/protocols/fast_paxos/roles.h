@@ -1,5 +1,5 @@
-// The processes of Fast Paxos: proposers, which send their values to the acceptors themselves,
-// coordinators and acceptors.
+// The processes of Fast Paxos: proposers, which send their values directly to the acceptors,
+// coordinators, and acceptors.
 //
 // Threads: none.
 #pragma once
@@ -54,7 +54,7 @@ class Coordinator final : public Process {
   enum class Phase : std::uint8_t {
     idle,
     preparing,
-    waiting,  // promised a classic round, and nobody has a value
+    waiting,  // a classic round is promised, but there is no value yet
     proposed
   };
 
@@ -73,12 +73,12 @@ class Coordinator final : public Process {
   base::Duration wait_timeout_;
   bool is_restart_;
   Phase phase_ = Phase::idle;
-  std::int64_t round_ = 0;  // its latest
-  std::int64_t seen_ = 0;   // the highest that it heard of
+  std::int64_t round_ = 0;  // its latest round
+  std::int64_t seen_ = 0;   // the highest seen
   Votes promises_;
   std::map<std::int64_t, Votes> votes_;  // by round
   Tally tally_;
-  std::optional<std::string> wanted_;  // what a client proposed first
+  std::optional<std::string> wanted_;  // the first value that a client proposed
   bool is_waiting_ = false;            // the timer runs
   std::optional<Vote> chosen_;
 };
@@ -103,9 +103,9 @@ class Acceptor final : public Process {
   ProcessId self_;
   Cast cast_;
   std::int64_t promised_ = 0;
-  std::int64_t any_ = 0;  // the fast round that was opened here last
+  std::int64_t any_ = 0;  // the latest fast round opened here
   Vote vote_;
-  std::optional<std::string> offered_;   // what a proposer sent first
+  std::optional<std::string> offered_;   // the first value that a proposer sent
   std::map<std::int64_t, Votes> votes_;  // of all acceptors, by round; for uncoordinated recovery
 };
 

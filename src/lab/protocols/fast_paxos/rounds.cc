@@ -5,7 +5,7 @@
 namespace ostraka::lab::fast {
 namespace {
 
-// How often each value was voted for in the highest round that occurs.
+// The vote count of each value in the highest round among the votes.
 std::map<std::string, std::size_t> latest_counts(const Votes& votes) {
   std::int64_t round = 0;
   std::map<std::string, std::size_t> counts;

@@ -1,9 +1,8 @@
-// Who is who in Fast Paxos, which round is of which kind, how many acceptors make a quorum, and the
-// rule by which a round picks its value.
+// The roles, rounds, quorum sizes and value selection rule of Fast Paxos.
 //
-// Rounds: 1 is fast and belongs to the first coordinator, as do 2 and 3, which a collision may need
-// without a new phase 1; from 4 on rounds are classic, and the coordinators have them in turn.
-// Threads: pure functions and values.
+// Round 1 is fast. It belongs to the first coordinator, as do rounds 2 and 3, which collision
+// recovery may use without a new phase 1. Rounds from 4 on are classic and rotate among the
+// coordinators. Threads: pure functions and values.
 #pragma once
 
 #include "lab/core/parameters.h"
@@ -19,7 +18,8 @@
 
 namespace ostraka::lab::fast {
 
-enum class Recovery : std::uint8_t { start_over, coordinated, uncoordinated };  // as the choices
+// In parameter order.
+enum class Recovery : std::uint8_t { start_over, coordinated, uncoordinated };
 
 inline constexpr std::int64_t kFirstFreeRound = 4;
 
@@ -27,8 +27,8 @@ struct Cast {
   std::uint32_t proposers = 0;
   std::uint32_t coordinators = 0;
   std::uint32_t acceptors = 0;
-  std::uint32_t f = 0;  // a classic round bears so many acceptors that are down
-  std::uint32_t e = 0;  // a fast round so many
+  std::uint32_t f = 0;  // failures that a classic round tolerates
+  std::uint32_t e = 0;  // failures that a fast round tolerates
   Recovery recovery = Recovery::coordinated;
 
   explicit Cast(const Parameters& parameters);
@@ -50,21 +50,21 @@ struct Cast {
   }
 };
 
-// An acceptor's latest; round 0: none yet.
+// An acceptor's latest vote; round 0 = none yet.
 struct Vote {
   std::int64_t round = 0;
   std::string value;
 };
 using Votes = std::map<ProcessId, Vote>;
 
-// Those that say v, and those that were not heard, are a fast quorum: v may be chosen (O4).
+// A value may be chosen if its voters and the unheard acceptors form a fast quorum (O4).
 [[nodiscard]] bool may_be_chosen(std::size_t count, const Votes& votes, const Cast& cast);
-// What a new round must propose, given the latest vote of each acceptor of a classic quorum; none:
-// whatever it likes. Of several values of one fast round that is the one that may be chosen. If
-// there is one it has the most votes; if there is none any value will do, and everybody picks alike
-// from the same votes.
+// The value that a new round must propose, given the latest votes of a classic quorum; nullopt if
+// any value is allowed. Among several values of one fast round, only the value with the most votes
+// may have been chosen. If none may have been, any value is safe, and equal votes give the same
+// pick.
 [[nodiscard]] std::optional<std::string> pick(const Votes& votes);
-// The votes of this fast round leave no value that may be chosen in it.
+// Whether no value can be chosen in this fast round any more.
 [[nodiscard]] bool is_collision(const Votes& votes, const Cast& cast);
 
 // Counts votes until a value is chosen.

@@ -27,7 +27,7 @@ Setup make_gossip(const RunContext& context) {
   return setup;
 }
 
-// Who learns was asked to make the update, or had it from one who knew before.
+// A node that learns the update either created it or received it from a node that had it.
 bool is_founded(const Record& record, const RecordEvent& learning,
                 const std::set<ProcessId>& informed) {
   const RecordEvent& cause = record.event(learning.cause);
@@ -63,7 +63,7 @@ void check_gossip(const RunContext&, const Record& record, Judge& judge) {
                                             record.processes.size()));
 }
 
-// The share that does not know, a round later (Demers et al. 1987, section 1.3).
+// The uninformed share one round later (Demers et al. 1987, section 1.3).
 double next_ignorance(Exchange exchange, double ignorant) {
   const double missed = std::exp(-(1 - ignorant));  // by every push
   switch (exchange) {

@@ -1,5 +1,5 @@
-// Epidemic spreading of one update: direct mail, rumours, anti-entropy. docs/lab/gossip.md is its
-// page.
+// Epidemic dissemination of one update: direct mail, rumour mongering and anti-entropy. Page:
+// docs/lab/gossip.md.
 //
 // Threads: none.
 #pragma once

@@ -41,7 +41,7 @@ ProcessId Node::draw_other() {
   return ProcessId{drawn < self_ ? drawn : drawn + 1};
 }
 
-// With a backup, the second half of the rounds is anti-entropy by push and pull.
+// With `backup`, the second half of the rounds is push-pull anti-entropy.
 void Node::on_round(base::Instant now, Effects& effects) {
   if (++round_ > rounds_) {
     return;

@@ -1,6 +1,6 @@
 // A node that spreads an update.
 //
-// Threads: none. Limits: one update a run.
+// Threads: none. Limits: one update per run.
 #pragma once
 
 #include "base/prng.h"
@@ -21,8 +21,8 @@ struct Step {
   };
 };
 
-enum class Method : std::uint8_t { direct_mail, rumour, anti_entropy };  // as the parameter's
-enum class Exchange : std::uint8_t { push, pull, push_pull };            // choices
+enum class Method : std::uint8_t { direct_mail, rumour, anti_entropy };  // in parameter order
+enum class Exchange : std::uint8_t { push, pull, push_pull };            // in parameter order
 
 class Node final : public Process {
  public:
@@ -33,7 +33,7 @@ class Node final : public Process {
   void on_round(base::Instant now, Effects& effects);
   void on_message(ProcessId from, const Message& message, Effects& effects);
   void learn(const char* how, Effects& effects);
-  // After the update was passed on; `is_wasted`: to one who knew it, as far as is known.
+  // Called after spreading the update. `is_wasted`: the receiver is known to have had it already.
   void tire(bool is_wasted, Effects& effects);
   [[nodiscard]] ProcessId draw_other();
 
@@ -50,7 +50,7 @@ class Node final : public Process {
   base::Prng prng_;
   std::int64_t round_ = 0;
   bool knows_ = false;
-  bool is_hot_ = false;  // passes it on
+  bool is_hot_ = false;  // still spreads the update
   bool is_comparing_ = false;
   std::uint64_t wasted_ = 0;
 };

@@ -45,7 +45,7 @@ class Rounds {
       for (std::uint32_t id = 1; id <= nodes_.size(); ++id) {
         step(id, TimerFired{"round"});
       }
-      // Questions first: an answer tells what was known when the round began.
+      // Requests first, so that a reply reflects the state at the start of the round.
       deliver(questions_, reach);
       deliver(updates_, reach);
     }
@@ -128,7 +128,7 @@ Reach reach(std::vector<Parameter> declared, Exchange exchange, std::uint32_t no
   };
   set("method", static_cast<std::int64_t>(Method::anti_entropy));
   set("exchange", static_cast<std::int64_t>(exchange));
-  set("nodes", nodes);  // more than a picture has room for
+  set("nodes", nodes);  // more than a diagram can show
   set("rounds", kRoundsMax);
   const Parameters parameters(std::move(declared));
   Reach mean;

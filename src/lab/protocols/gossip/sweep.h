@@ -1,7 +1,7 @@
-// How many rounds and bytes an update needs to reach all of n nodes by anti-entropy: the nodes of
-// node.h in rounds without delay and loss, against theory.
+// Compares with theory how many rounds and bytes anti-entropy needs to reach all n nodes. Runs the
+// nodes of node.h in synchronous rounds without loss.
 //
-// Threads: pure; the sweep is made once in the life of a program (about 0.1 s).
+// Threads: pure; the sweep is computed once per program run (about 0.1 s).
 #pragma once
 
 #include "lab/core/parameters.h"
@@ -21,11 +21,12 @@ struct Reach {
 inline constexpr std::int64_t kSweepBytes = 100;
 inline constexpr std::int64_t kHeaderBytes = 20;
 
-// The mean over `samples` seeds until everyone knows. `declared`: the parameters of the protocol.
+// The mean over `samples` seeds until every node has the update. `declared` is the protocol's
+// parameter table.
 [[nodiscard]] Reach reach(std::vector<Parameter> declared, Exchange exchange, std::uint32_t nodes,
                           std::uint64_t samples);
 
-// Rounds, and bytes a node, against log2 n.
+// Plots rounds and bytes per node against log2 n.
 [[nodiscard]] const std::vector<Plot>& sweep(const std::vector<Parameter>& declared);
 
 }  // namespace ostraka::lab::gossip_detail

@@ -16,7 +16,7 @@ namespace {
 using hash_ring_detail::Method;
 using hash_ring_detail::Placement;
 
-constexpr double kSpreadMax = 1.3;  // as few keys as a run has stray by themselves
+constexpr double kSpreadMax = 1.3;  // allows for the variance of a small key count
 
 Setup make_hash_ring(const RunContext& context) {
   const Parameters& parameters = context.parameters;
@@ -45,7 +45,7 @@ std::vector<Change> changes_of(const RunContext& context, const Record& record) 
   for (std::uint32_t node = 1; node < record.processes.size(); ++node) {
     weights[node] = hash_ring_detail::first_weight(context.parameters, node);
   }
-  std::vector<Change> changes{{.after = weights}};  // that of number 0 is how it begins
+  std::vector<Change> changes{{.after = weights}};  // change 0 is the initial state
   for (const RecordEvent* input : events_of(record, EventKind::input)) {
     Change change{.node = input->fields.integer("node"), .before = weights};
     weights[change.node] = input->fields.integer("weight");
@@ -64,8 +64,8 @@ double due_of(const std::map<std::int64_t, std::int64_t>& weights, std::int64_t 
   return total == 0 || own == weights.end() ? 0 : static_cast<double>(own->second) / total;
 }
 
-// A change moves what the node gains or loses by its weight, 5 % more for chance, and nothing
-// between two others.
+// A change may move only the node's gain or loss by weight, plus 5 % for variance, and no key
+// between two other nodes.
 void check_movement(const Record& record, std::vector<Change> changes, double keys, Judge& judge) {
   for (const RecordEvent* gives : outputs_of(record, "gives")) {
     const auto version = static_cast<std::size_t>(gives->fields.integer("version"));
@@ -94,10 +94,10 @@ void check_movement(const Record& record, std::vector<Change> changes, double ke
   }
 }
 
-// Who has which key, by what the nodes say they give and take.
+// Which node holds each key, according to the nodes' outputs.
 struct Holders {
   std::map<std::int64_t, std::set<ProcessId>> of;
-  std::map<ProcessId, EventId> last;  // what changed a node's keys
+  std::map<ProcessId, EventId> last;  // the last event that changed a node's keys
 };
 
 Holders check_holders(const Record& record, Judge& judge) {
@@ -148,7 +148,7 @@ void check_hash_ring(const RunContext& context, const Record& record, Judge& jud
   judge.eventually("settled", lost == 0, {},
                    lost == 0 ? "every key is at a node" : fmt::format("{} keys are nowhere", lost));
   if (lost > 0) {
-    return;  // the spread of what is under way means nothing
+    return;  // balance is meaningless while keys are in transit
   }
   double worst = 0;
   for (const auto& [node, its_keys] : count) {

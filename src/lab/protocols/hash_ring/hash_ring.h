@@ -1,5 +1,5 @@
-// Distribution of keys over nodes: modulo hashing, a ring with hashed tokens, and the product's
-// ring. docs/lab/hash_ring.md is its page.
+// Consistent hashing: compares modulo hashing, a ring with hashed tokens, and the product's ring.
+// Page: docs/lab/hash_ring.md.
 //
 // Threads: none.
 #pragma once

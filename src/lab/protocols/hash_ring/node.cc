@@ -40,7 +40,7 @@ void Administrator::step(const Event& event, Effects& effects) {
 
 Node::Node(const Birth& birth, const Parameters& parameters)
     : self_(birth.self.value() - 1),
-      key_count_(birth.is_restart ? 0 : parameters["keys"]),  // a crash loses what it had
+      key_count_(birth.is_restart ? 0 : parameters["keys"]),  // a crash loses all keys
       placement_(static_cast<Method>(parameters["method"]),
                  static_cast<std::uint32_t>(parameters["tokens"])) {
   for (std::uint32_t node = 1; node <= nodes_in_all(parameters); ++node) {

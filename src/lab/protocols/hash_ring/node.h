@@ -1,6 +1,5 @@
-// The processes: an administrator (process 1) that changes who takes part, and nodes (2, 3, …) that
-// keep keys and hand over those that are not theirs any more. Every node computes the owners itself
-// from the same changes in the same order.
+// An administrator (process 1) changes the membership, and nodes (2, 3, …) store keys and hand off
+// the keys that they no longer own. Every node computes the owners from the same ordered changes.
 //
 // Threads: none.
 #pragma once
@@ -26,11 +25,11 @@ struct Step {
 };
 
 [[nodiscard]] inline ProcessId process_of(std::uint32_t node) { return ProcessId{node + 1}; }
-// As many as take part at first, and one that may enter.
+// The initial members, plus one node that may join.
 [[nodiscard]] inline std::uint32_t nodes_in_all(const Parameters& parameters) {
   return static_cast<std::uint32_t>(parameters["nodes"]) + 1;
 }
-// The weight of a node at first.
+// A node's initial weight.
 [[nodiscard]] std::uint32_t first_weight(const Parameters& parameters, std::uint32_t node);
 
 class Administrator final : public Process {
@@ -58,8 +57,10 @@ class Node final : public Process {
   std::int64_t key_count_;
   Placement placement_;
   std::int64_t version_ = 0;  // of the last change that was applied
-  std::map<std::int64_t, std::pair<std::uint32_t, std::uint32_t>> changes_;  // that came too early
-  // With the change that its giver knew of: older knowledge does not judge where a key belongs.
+  // Received out of order.
+  std::map<std::int64_t, std::pair<std::uint32_t, std::uint32_t>> changes_;
+  // Each key with its sender's membership version. A node with an older version must not forward
+  // it.
   std::map<std::int64_t, std::int64_t> keys_;
 };
 

@@ -1,4 +1,4 @@
-// Which node has a key: three ways, behind one face, so that they can be compared.
+// Maps keys to nodes by three methods behind one interface, so that they can be compared.
 //
 // Threads: none. Limits: those of protocol/ring.
 #pragma once
@@ -11,7 +11,7 @@
 
 namespace ostraka::lab::hash_ring_detail {
 
-enum class Method : std::uint8_t { modulo, hashed, ring };  // as the parameter's choices
+enum class Method : std::uint8_t { modulo, hashed, ring };  // in parameter order
 
 class Placement {
  public:

@@ -111,7 +111,7 @@ Operation event(std::int64_t ms, std::string process) {
           .kind = "event"};
 }
 
-// How far the wall clock of the i-th process is ahead, from 0.
+// The wall clock offset of process i, counted from 0.
 std::int64_t ahead_ms(const Parameters& parameters, std::uint64_t i) {
   return i == 1 ? -parameters["behind_p2"] : i == 2 ? parameters["ahead_p3"] : 0;
 }
@@ -166,7 +166,7 @@ void check_nearness(const RunContext& context, const Record& record, const Recor
   }
 }
 
-// Receptions that were given no stamp: the message was refused.
+// Receive events without a timestamp, because the message was rejected.
 std::set<EventId> not_stamped(const Record& record, const std::vector<const RecordEvent*>& stamps) {
   std::set<EventId> receptions;
   for (const RecordEvent* each : events_of(record, EventKind::receive)) {
@@ -236,13 +236,13 @@ std::vector<Setting> steady_with(std::vector<Setting> more) {
   return more;
 }
 
-// p3 tells p1, p1 tells p2.
+// p3 sends to p1, and p1 sends to p2.
 std::vector<Operation> chain() {
   return {send(10, "p3", 1), send(30, "p1", 2), event(50, "p2"), send(60, "p2", 1),
           event(90, "p1")};
 }
 
-// p2, whose clock is behind, hears from p1, crashes, and does something after its restart.
+// p2, whose clock is behind, receives from p1, crashes, and has an event after its restart.
 std::vector<Operation> around_a_crash() {
   return {send(10, "p1", 2), event(30, "p2"), event(80, "p2"), send(90, "p2", 3)};
 }

@@ -1,5 +1,5 @@
-// Hybrid logical clocks: stamps that respect causes and stay near the wall clock, within a bound
-// that is checked. Page: docs/lab/hybrid_clock.md.
+// Hybrid logical clocks: timestamps that respect causality and stay within a checked bound of the
+// wall clock. Page: docs/lab/hybrid_clock.md.
 //
 // Source: Kulkarni and others, "Logical Physical Clocks and Consistent Snapshots in Globally
 // Distributed Databases", 2014. Threads: none.

@@ -17,7 +17,7 @@ using protocol::clock::LamportTimestamp;
 
 enum Step : int { local = 1, send, receive, order };
 
-// Operations: event(name), send(name, to, then): the reception is the event `then`.
+// Operations: event(name) and send(name, to, then), where `then` names the receive event.
 class Participant final : public Process {
  public:
   Participant(ProcessId self, const Parameters& parameters)
@@ -70,7 +70,7 @@ Operation at(std::int64_t ms, std::string process, std::string kind, Fields fiel
           .fields = std::move(fields)};
 }
 
-// Events and messages drawn from the seed; a reception has the name of its sending with an r.
+// Random events and messages. A receive event has the name of its send event with an "r".
 std::vector<Operation> drawn(const RunContext& context, std::int64_t processes) {
   base::Prng prng(context.seed);
   std::vector<Operation> all;

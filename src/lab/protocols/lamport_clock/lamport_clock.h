@@ -1,5 +1,5 @@
-// Lamport's logical clock and the total order made from it, beside wall clocks that get it wrong.
-// Page: docs/lab/lamport_clock.md.
+// Lamport's logical clock and its total order, compared with skewed wall clocks. Page:
+// docs/lab/lamport_clock.md.
 //
 // Source: Lamport, "Time, Clocks, and the Ordering of Events in a Distributed System", 1978.
 // Threads: none.

@@ -46,14 +46,14 @@ Setup make_lamport_mutex(const RunContext& context) {
                                }});
   }
   base::Prng prng(context.seed);
-  for (std::int64_t i = 0; i < parameters["requests"]; ++i) {  // one a process at most
+  for (std::int64_t i = 0; i < parameters["requests"]; ++i) {  // at most one per process
     setup.inputs.push_back(request(prng.between(0, 100), fmt::format("p{}", i), 20));
   }
   return setup;
 }
 
 void check_exclusion(const Record& record, Judge& judge) {
-  std::map<ProcessId, EventId> inside;  // with the event of entering
+  std::map<ProcessId, EventId> inside;  // with the entry event
   for (const RecordEvent& event : record.events) {
     if (event.kind == EventKind::crash || event.topic == "leave") {
       inside.erase(event.process);
@@ -126,9 +126,10 @@ std::vector<Setting> steady_with(std::vector<Setting> more) {
   return more;
 }
 
-// p1's request to p0 is long under way; its answer to p0's own request overtakes it.
+// p1's request to p0 is delayed, and its reply to p0's own request overtakes it.
 const std::vector<std::string_view> kOvertaken{"delay p1.p0.request.1 60ms"};
-// p1 asks and tells p2, which asks too; p1's request to the server (or to p0) is late.
+// p1 requests the lock and notifies p2, which requests it too. p1's request to the server (or p0)
+// is late.
 const std::vector<std::string_view> kLate{"delay p1.p0.request.1 60ms"};
 
 std::vector<Scenario> lamport_mutex_scenarios() {

@@ -11,12 +11,12 @@ base::Duration hold_of(const Fields& fields) {
   return base::Duration::milliseconds(fields.integer("hold"));
 }
 
-// The example of the source documents counts processes from 0, as [time:process].
+// Formats [time:process], with processes counted from 0 as in the worked example.
 std::string text_of(const LamportTimestamp& stamp) {
   return fmt::format("[{}:{}]", stamp.time, stamp.process);
 }
 
-// p0 is the first of the cast.
+// p0 is the first process.
 ProcessId named(const std::string& name) {
   return ProcessId{static_cast<std::uint32_t>(std::stoul(name.substr(1)) + 1)};
 }

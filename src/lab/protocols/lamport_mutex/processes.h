@@ -1,7 +1,7 @@
-// The two ways to one lock, as processes: all keep the queue, or one server does.
+// Two implementations of a lock: a queue at every process, or a central server.
 //
-// Operations: request(hold, tell): asks for the lock, to give it back `hold` ms after having it;
-// then tells the process named `tell`, if that is there, which requests in its turn. Threads: none.
+// Operation: request(hold, tell) requests the lock and releases it `hold` ms after acquiring it. It
+// also notifies the process `tell`, if given, which then requests the lock too. Threads: none.
 #pragma once
 
 #include "lab/core/parameters.h"
@@ -44,7 +44,7 @@ class Peer final : public Process {
   LamportClock clock_;
   std::set<LamportTimestamp> queue_;
   std::optional<LamportTimestamp> mine_;
-  std::set<ProcessId> acknowledged_;  // by a message that is later than mine_
+  std::set<ProcessId> acknowledged_;  // by a message with a later timestamp than mine_
   base::Duration hold_;
   bool is_inside_ = false;
 };

@@ -1,6 +1,6 @@
-// The one key of a run, a shopping cart: what its values look like, and who keeps it.
+// The single key of a run, a shopping cart: the format of its values, and its owners.
 //
-// Threads: values that do not change.
+// Threads: immutable values.
 #pragma once
 
 #include "lab/core/parameters.h"
@@ -28,13 +28,12 @@ enum Step : int { coordinates = 1, reads, writes, merges, repairs, is_fallback, 
 using Items = std::set<std::string>;
 [[nodiscard]] Items items_in(const List& values);
 [[nodiscard]] std::string value_of(const Items& items);
-// Its siblings, the newest first.
+// The record's siblings, newest first.
 [[nodiscard]] List values_of(const ostraka::leaderless::Record& record);
 // "nothing", "milk", "siblings eggs | milk".
 [[nodiscard]] std::string words_of(const List& values);
 
-// The ring decides who owns the key; the nodes are named by it, so that n1, n2, … are its
-// preference list.
+// The ring determines the key's owners. Nodes are named so that n1, n2, … is its preference list.
 class Cluster {
  public:
   explicit Cluster(const Parameters& parameters);

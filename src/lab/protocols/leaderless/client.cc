@@ -12,7 +12,7 @@ namespace ostraka::lab::quorums {
 namespace {
 
 constexpr const char* kTimeoutTimer = "patience";
-// Longer than a node works on a request.
+// Longer than a node's own request timeout.
 constexpr base::Duration kClientTimeout = base::Duration::milliseconds(1500);
 
 Operation operation_of(std::int64_t ms, std::string client, const char* kind, Fields fields) {
@@ -45,7 +45,7 @@ Operation of_all(Operation operation) {
   return operation;
 }
 
-// By the numbers of router::Copies.
+// The values are those of the router's consistency level enum.
 Parameter level_parameter() {
   return {
       .name = "level",
@@ -88,7 +88,7 @@ void CartClient::begin(base::Instant now, Effects& effects) {
       now, effects);
 }
 
-// With fewer nodes than the scenario has, the last one is asked.
+// Falls back to the last node if the run has fewer nodes than the scenario expects.
 void CartClient::ask(Message request, base::Instant now, Effects& effects) {
   const Fields& wish = wanted_.front().fields;
   const std::int64_t node = std::min<std::int64_t>(std::stoll(wish.text("via").substr(1)), nodes_);

@@ -1,13 +1,13 @@
-// A client with a shopping cart. It does one operation at a time, each through the node that the
-// scenario names, and repeats none.
+// A shopping cart client. It runs one operation at a time, through the node that the scenario
+// names, and never retries.
 //
 //   get          reads the cart
-//   add ITEM     reads it, and writes it back with one more item
-//   set ITEM     writes a cart of this item, whatever there was
+//   add ITEM     reads the cart and writes it back with one more item
+//   set ITEM     overwrites the cart with this item
 //
-// With the parameter `context` it reads all siblings (`get_all`) and writes with the context that
-// came with them (`put`); else it sends `get` and `set`. A request has a `number`, a write its
-// `value`. Outputs: `begins` and then `written`, `read` or `failed`. Threads: none.
+// With the parameter `context` it reads all siblings (`get_all`) and writes with their context
+// (`put`); otherwise it sends `get` and `set`. A request has a `number`, and a write has a `value`.
+// Outputs: `begins`, followed by `written`, `read` or `failed`. Threads: none.
 #pragma once
 
 #include "lab/core/declaration.h"
@@ -20,13 +20,13 @@
 
 namespace ostraka::lab::quorums {
 
-// The operations, at so many milliseconds through the node with this number.
+// Scenario operations, at time `ms` through the node with the given number.
 [[nodiscard]] Operation get(std::int64_t ms, std::string client, std::int64_t node);
 [[nodiscard]] Operation add(std::int64_t ms, std::string client, std::int64_t node,
                             std::string item);
 [[nodiscard]] Operation set(std::int64_t ms, std::string client, std::int64_t node,
                             std::string item);
-// It waits for every owner, whatever the parameter `level` says.
+// Makes the operation wait for every owner, overriding the parameter `level`.
 [[nodiscard]] Operation of_all(Operation operation);
 
 // Its choices are those of OSTRAKA.CONSISTENCY.
@@ -46,8 +46,8 @@ class CartClient final : public Process {
   std::int64_t nodes_;
   bool uses_context_;
   router::ConsistencyLevel level_;
-  std::deque<Input> wanted_;  // the first is under way
-  std::int64_t number_;       // of the request that is
+  std::deque<Input> wanted_;  // the first is in progress
+  std::int64_t number_;       // number of the current request
 };
 
 }  // namespace ostraka::lab::quorums

@@ -57,8 +57,8 @@ Scenario missed_write(Scenario scenario) {
   return scenario;
 }
 
-// c2 asks one of two nodes that own nothing. They are cut off from the start, when nodes greet
-// each other: so they have found the owners silent before the write, whomever they probe.
+// c2 uses one of the two non-owners. They are partitioned from the start, when nodes first connect,
+// so they detect the owners as unreachable before the write regardless of probe order.
 Scenario owners_unreachable(Scenario scenario) {
   scenario.set.insert(scenario.set.end(), {{"nodes", "5"}, {"time_limit", "2800"}});
   scenario.inputs = {set(1220, "c2", 4, "milk"), get(1620, "c1", 1), get(2620, "c1", 1)};

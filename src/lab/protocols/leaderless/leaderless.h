@@ -1,8 +1,8 @@
-// Leaderless replication: the product's own service (src/leaderless) in the laboratory. Page:
+// Leaderless replication, running the product's service (src/leaderless). Page:
 // docs/lab/leaderless.md.
 //
-// Source: DeCandia and others, "Dynamo: Amazon's highly available key-value store", 2007.
-// Threads: none.
+// Source: DeCandia and others, "Dynamo: Amazon's highly available key-value store", 2007. Threads:
+// none.
 #pragma once
 
 #include "lab/core/declaration.h"

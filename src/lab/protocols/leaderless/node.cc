@@ -28,7 +28,7 @@ namespace product = ostraka::leaderless;
 constexpr const char* kTick = "tick";
 constexpr base::Duration kRequestTime = base::Duration::seconds(1);
 
-// The log is never shortened, so the engine may begin empty in every life.
+// The log is never truncated, so the storage engine can be empty after every restart.
 class ClusterHost final : public product::Host {
  public:
   ClusterHost(const Cluster& cluster, port::Executor& executor)
@@ -51,7 +51,7 @@ class ClusterHost final : public product::Host {
   port::Executor& executor_;
 };
 
-// A client's message as a command, and its results as the answer.
+// Turns a client's message into a command, and the command's results into the reply.
 class ClientCall final : public router::Call {
  public:
   ClientCall(ProcessId from, const Message& request, base::Instant now)
@@ -149,7 +149,7 @@ class ServiceProcess final : public Process {
     std::unique_ptr<router::Session> session;
     std::int64_t number = 0;  // of its last request
   };
-  std::map<ProcessId, Connection> connections_;  // go before their calls
+  std::map<ProcessId, Connection> connections_;  // destroyed before their calls
   List held_;
   std::uint64_t read_repairs_ = 0;
 };
@@ -177,7 +177,7 @@ void ServiceProcess::step(const Event& event, Effects& effects) {
   carry_out(effects);
 }
 
-// A write may have reached the disk of an earlier life that never heard of it.
+// A write may have become durable before the crash without the process being notified.
 void ServiceProcess::on(const Started&, Effects& effects) {
   hold(held_after(log_.found()), effects);
   const base::Status opened = service_.open();
@@ -198,7 +198,7 @@ void ServiceProcess::on(const Received& received, Effects& /*effects*/) {
   }
   Connection& connection = connections_[received.from];
   if (message.fields.integer("number") <= connection.number) {
-    return;  // a connection brings nothing twice
+    return;  // a real connection never duplicates
   }
   connection.number = message.fields.integer("number");
   if (connection.session == nullptr) {
@@ -263,7 +263,7 @@ void ServiceProcess::carry_out(Effects& effects) {
   }
 }
 
-// Since it was last asked. A repair stores as a write does: only the service can tell them apart.
+// Whether a repair began since the last call. Only the service can distinguish it from a write.
 bool ServiceProcess::has_begun_repair() {
   const std::uint64_t begun = service_.status().counters.read_repairs;
   return std::exchange(read_repairs_, begun) != begun;

@@ -1,5 +1,5 @@
-// The product's leaderless service as a process: it gets its ports, the requests of clients as the
-// gateway would give them, and is watched for what its disk has of the key.
+// Runs the product's leaderless service as a process. It supplies the service's ports, submits
+// client requests as the gateway would, and reports the key's values on disk.
 //
 // Threads: none.
 #pragma once
@@ -12,8 +12,8 @@
 
 namespace ostraka::lab::quorums {
 
-// Takes `get`, `get_all`, `set` and `put` with the fields of client.h, and answers `done` or
-// `failed`. Outputs `holds` with `values` whenever other ones are on its disk.
+// Handles `get`, `get_all`, `set` and `put` with the fields of client.h, and replies `done` or
+// `failed`. Outputs `holds` with `values` whenever the values on its disk change.
 [[nodiscard]] std::unique_ptr<Process> make_node(const Birth& birth,
                                                  std::shared_ptr<const Cluster> cluster,
                                                  const ostraka::leaderless::Options& options);

@@ -7,7 +7,7 @@
 namespace ostraka::lab::quorums {
 namespace {
 
-// The clocks of a process begin at 0, which the product takes for "never yet".
+// Process clocks start at 0, which the product treats as "never".
 constexpr base::Duration kUptime = base::Duration::seconds(3600);
 
 }  // namespace

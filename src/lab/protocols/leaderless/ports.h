@@ -1,5 +1,5 @@
-// The ports of the product on the events and effects of a process: what the leaderless service has
-// in place of a reactor, a log on disk and connections. They only collect; the process carries out.
+// Implements the product's ports (executor, log and transport) on a process's events and effects,
+// for the leaderless service. The ports only collect requests; the process executes them.
 //
 // Threads: none.
 #pragma once
@@ -21,14 +21,14 @@
 
 namespace ostraka::lab::quorums {
 
-// A step of the process is a turn, and all timers are one of the process.
+// One process step is one reactor turn. All timers share a single process timer.
 class StepExecutor final : public port::Executor {
  public:
   explicit StepExecutor(base::Instant now) : now_(now) {}
 
   void begin_step(base::Instant now) { now_ = now; }
   void fire_due();
-  // Runs all that was posted. Returns when the next timer is due, by the clock of the process.
+  // Runs all posted closures. Returns the next timer's deadline on the process's clock.
   [[nodiscard]] base::Instant end_step();
 
   [[nodiscard]] base::Instant now() override;
@@ -41,7 +41,7 @@ class StepExecutor final : public port::Executor {
 
  private:
   class StepTimer;
-  using Due = std::pair<base::Instant, std::uint64_t>;  // when, and the how-manieth
+  using Due = std::pair<base::Instant, std::uint64_t>;  // time, sequence number
 
   base::Instant now_;
   std::deque<port::Closure> posted_;
@@ -50,16 +50,16 @@ class StepExecutor final : public port::Executor {
   std::uint64_t armings_ = 0;
 };
 
-// One log that only grows, in the stable storage of the process.
+// An append-only log in the process's stable storage.
 class StoredLog final : public port::LogStore {
  public:
   explicit StoredLog(const Storage& storage);
 
-  // Before take_recovered().
+  // Valid until take_recovered().
   [[nodiscard]] const std::vector<port::LogEntry>& found() const { return found_.entries; }
-  // What was appended in this step becomes its writes.
+  // Emits this step's appends as writes.
   void write(Effects& effects);
-  // The entries that are durable by this token; notify_durable() lets the service know.
+  // The entries that `token` makes durable. notify_durable() then informs the service.
   [[nodiscard]] std::vector<port::LogEntry> take_durable(WriteToken token);
   void notify_durable();
 
@@ -71,7 +71,7 @@ class StoredLog final : public port::LogStore {
   void append(model::ShardId shard, std::uint64_t cookie, port::LogWrite write) override;
   [[nodiscard]] port::LogStoreStats stats() const override { return {}; }
 
-  // Of shards and checkpoints, which a run does not have.
+  // Unused: a run has no shards or checkpoints.
   [[nodiscard]] std::vector<model::ShardId> shards() const override { unused(); }
   void read(model::ShardId, model::LogIndex, model::LogIndex, std::size_t, OnRead) override {
     unused();
@@ -100,7 +100,7 @@ class StoredLog final : public port::LogStore {
   std::uint64_t durable_ = 0;
 };
 
-// Everybody is connected all the time; what becomes of a frame is up to the laboratory's network.
+// All peers always count as connected; the laboratory's network decides each frame's fate.
 class FrameCollector final : public peer::Transport {
  public:
   struct Frame {
@@ -115,7 +115,7 @@ class FrameCollector final : public peer::Transport {
     return true;
   }
 
-  // Of the node around the service, which a run does not have.
+  // Unused: a run has no node around the service.
   [[nodiscard]] base::Status start(const std::string&, peer::TransportHandler&) override {
     unused();
   }

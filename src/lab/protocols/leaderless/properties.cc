@@ -13,7 +13,7 @@
 namespace ostraka::lab::quorums {
 namespace {
 
-// An operation of a client, by its outputs; null what it did not come to.
+// A client operation, as its outputs. Stages that it did not reach are null.
 struct Attempt {
   const RecordEvent* begins = nullptr;
   const RecordEvent* read = nullptr;
@@ -38,7 +38,7 @@ std::vector<Attempt> attempts_in(const Record& record) {
   return all;
 }
 
-// A `set` rightly takes away all items but those that were written after it was done.
+// A `set` may replace any item, except items written after it completed.
 bool may_be_replaced(const Attempt& write, const std::vector<Attempt>& all, EventId until) {
   return std::ranges::any_of(all, [&](const Attempt& other) {
     const bool is_earlier = other.written != nullptr && other.written->id < write.begins->id;
@@ -66,7 +66,7 @@ void check_reads(const Record& record, const std::vector<Attempt>& all, Judge& j
   }
 }
 
-// The counter-example ends where the last copy gives the item up.
+// The counter-example ends where the last replica drops the item.
 void check_writes(const Record& record, const std::vector<Attempt>& all, Judge& judge) {
   const std::vector<const RecordEvent*> changes = outputs_of(record, "holds");
   for (const Attempt& write : all) {

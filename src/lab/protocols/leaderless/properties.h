@@ -1,4 +1,4 @@
-// What a leaderless keyspace is judged by: the outputs of clients, and what the nodes hold.
+// Checks a leaderless run, using the clients' outputs and the values that the nodes store.
 //
 // Threads: pure functions.
 #pragma once

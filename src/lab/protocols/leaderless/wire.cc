@@ -95,7 +95,7 @@ std::optional<Wire::TraceNote> Wire::describe_answer(ProcessId to,
     told = {.kind = "refused",
             .fields = {{"why", base::name_of(code.value_or(base::ErrorCode::unknown_outcome))}}};
   } else if (exchange.step == reads) {
-    // A record is sent only to who has another one.
+    // A record is sent only to a node that has a different record.
     const bool is_same = answer.body.empty() && answer.number != 0;
     told.fields = is_same ? Fields{{"values", "the same"}} : values_in(answer.body);
   } else if (exchange.kind == Kind::roots && answer.body.empty()) {

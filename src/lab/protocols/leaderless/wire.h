@@ -1,6 +1,6 @@
-// Frames of the leaderless service as messages of the laboratory, and back. Each request and answer
-// about the key becomes a message of its own, which can be lost by itself; `hidden` has its bytes,
-// `fields` tell it to people. Whatever else a frame has is one heartbeat.
+// Converts the leaderless service's frames to and from laboratory messages. Each request or reply
+// about the key becomes a separate message that can be lost independently. `hidden` carries its
+// bytes, and `fields` is the readable summary. The rest of a frame becomes one heartbeat.
 //
 // Threads: none.
 #pragma once
@@ -17,12 +17,12 @@
 
 namespace ostraka::lab::quorums {
 
-// Of one node: an answer is called after its question, so the questions are remembered.
+// One per node. Remembers requests, because a reply is named after its request.
 class Wire {
  public:
   struct TraceNote {
     Message message;
-    int step = 0;  // of the algorithm on the page
+    int step = 0;  // algorithm step on the page
   };
 
   [[nodiscard]] std::vector<TraceNote> to_lab(ProcessId to, base::ByteView frame) const;

@@ -42,8 +42,8 @@ Setup make_lease(const RunContext& context) {
   return setup;
 }
 
-// Who believes in a lease, through the events of a run. A paused process believes nothing; as it
-// wakes up it may look at its clock before that counts.
+// Tracks which processes believe that they hold the lease. A paused process does not count, and may
+// check its clock on resuming before it counts again.
 void check_holders(const Record& record, Judge& judge) {
   std::map<ProcessId, EventId> holding;
   std::map<ProcessId, EventId> paused;

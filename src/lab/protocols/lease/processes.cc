@@ -79,7 +79,7 @@ void Holder::on_message(const Message& message, Instant now, Effects& effects) {
     return;
   }
   if (!is_asking_ || message.fields.integer("number") != request_) {
-    return;  // of a request that was given up
+    return;  // reply to an abandoned request
   }
   if (message.kind == "denied") {
     effects.arm("ask", now + retry_);

@@ -1,6 +1,6 @@
-// Issuer, holders and the store that holders write to.
+// The lease issuer, the holders, and the store that holders write to.
 //
-// The cast: issuer, store, h1, h2, … Operation: work, of a holder: it wants the lease once.
+// Processes: issuer, store, h1, h2, … Operation: `work` makes a holder request the lease once.
 // Threads: none.
 #pragma once
 
@@ -18,7 +18,7 @@ enum Step : int { ask = 1, grant, hold, use, fence };
 inline constexpr ProcessId kIssuer{1};
 inline constexpr ProcessId kStore{2};
 
-// Keeps its promise by its own clock; its memory of it is on stable storage.
+// Times each lease on its own clock, and keeps the grant on stable storage.
 class Issuer final : public Process {
  public:
   Issuer(const Birth& birth, const Parameters& parameters);
@@ -47,10 +47,10 @@ class Holder final : public Process {
   base::Duration write_every_;
   std::int64_t bound_percent_;
   bool counts_from_send_;
-  std::int64_t request_ = 0;  // number of the latest
-  base::Instant sent_;        // when that was sent, by the own clock
+  std::int64_t request_ = 0;  // the latest request number
+  base::Instant sent_;        // its send time on the local clock
   bool is_asking_ = false;
-  std::int64_t token_ = 0;  // of the lease in hand; 0: none
+  std::int64_t token_ = 0;  // of the current lease; 0 = none
   base::Instant until_;
   std::int64_t written_ = 0;
 };

@@ -94,14 +94,13 @@ std::vector<Operation> gap_inputs() {
   return {campaign(10, "n1"), write(300, "c1", "x"), write(305, "c2", "y"), campaign(1000, "n3")};
 }
 
-// n1 dies before it sends slot 2 again, when n2 alone has slot 3. The restart of n2 lets n3 stand
-// first.
+// n1 dies before it resends slot 2, while only n2 has slot 3. Restarting n2 lets n3 campaign first.
 std::vector<std::string_view> gap_left() {
   return {"drop n1.n2.accept.2", "drop n1.n3.accept.2", "drop n1.n3.accept.3", "crash n1 at 340ms",
           "crash n2 at 600ms",   "restart n2 at 700ms", "restart n1 at 2000ms"};
 }
 
-// x is chosen by n1 and n2, n1 dies, n3 learns of it by n2's report alone.
+// n1 and n2 choose x, n1 dies, and n3 learns x only from n2's report.
 std::vector<Operation> report_inputs() {
   return {campaign(10, "n1"), write(300, "c1", "x"), campaign(1000, "n3"), write(2500, "c2", "y")};
 }
@@ -110,7 +109,7 @@ std::vector<std::string_view> report_faults() {
   return {"drop n1.n3.accept.2", "crash n1 at 345ms", "crash n2 at 600ms", "restart n2 at 700ms"};
 }
 
-// n1 sleeps while n2 is elected, and wakes up with a request and its old ballot.
+// n1 is paused while n2 is elected, and resumes with a request and its old ballot.
 std::vector<Operation> old_leader_inputs() {
   return {campaign(10, "n1"), write(200, "c1", "x"), write(420, "c2", "late"), campaign(915, "n2")};
 }

@@ -1,4 +1,4 @@
-// Multi-Paxos: the product's own state machine (protocol/multi_paxos) in the laboratory. Page:
+// Multi-Paxos, running the product's state machine (protocol/multi_paxos). Page:
 // docs/lab/multi_paxos.md.
 //
 // Source: Lamport, "Paxos Made Simple", 2001, sections 2 and 3. Threads: none.

@@ -42,7 +42,7 @@ Duration reading_error(const RecordEvent& event) {
 
 double as_ms(Duration duration) { return static_cast<double>(duration.as_microseconds()) / 1000; }
 
-// While it was measured the clock drifted and was slewed: that much is not the estimate's fault.
+// Allows for drift and slewing during the measurement, which are not estimation errors.
 Duration tolerance(const Parameters& parameters) {
   const Duration round = ntp_roles::kBurstGap * parameters["burst"] + ntp_roles::kTimeout;
   const std::int64_t ppm = std::abs(parameters["drift"]) + parameters["slew_rate"];
@@ -99,7 +99,7 @@ void plot_ntp(const RunContext&, const Record& record, std::vector<Plot>& plots)
   plots.push_back(std::move(plot));
 }
 
-// The way back takes 200 ms longer: of every answer, or of all but one of a burst.
+// Delays the return path by 200 ms, for every reply or for all but one reply of a burst.
 const std::vector<std::string_view> kAllBack{
     "delay s1.c.answer.1 200ms", "delay s1.c.answer.2 200ms", "delay s1.c.answer.3 200ms",
     "delay s1.c.answer.4 200ms"};

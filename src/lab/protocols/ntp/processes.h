@@ -1,8 +1,8 @@
-// A client that corrects its clock, and servers that tell theirs.
+// An NTP client that corrects its clock, and the servers that it queries.
 //
-// The client asks in rounds: a burst of requests to every server, then a verdict on the best answer
-// of each. What it measured is forgotten after the round, as the clock is another one then.
-// Threads: none. Bounds: servers times eight samples.
+// In each round the client sends a burst of requests to every server and evaluates each server's
+// best reply. Samples are discarded after the round, because the clock has changed. Threads: none.
+// Bounds: servers times eight samples.
 #pragma once
 
 #include "lab/core/parameters.h"

@@ -16,7 +16,7 @@ struct Chosen {
   std::vector<EventId> events;  // the acceptances
 };
 
-// The process crashed before its disk had what it accepted, or was asked for: it told nobody.
+// The process crashed before this acceptance or request was durable, so it told no other process.
 bool is_undone(const RunContext& context, const Record& record, const RecordEvent& event) {
   const base::Instant durable = event.at + context.parameters.milliseconds("disk");
   return std::ranges::any_of(record.events, [&](const RecordEvent& each) {
@@ -67,7 +67,7 @@ void check_chosen(const Record& record, const std::vector<Chosen>& chosen, Judge
   }
 }
 
-// Learners, and proposers that a client asked, if they are up.
+// Running learners, and running proposers that a client asked.
 std::set<ProcessId> who_should_learn(const RunContext& context, const Record& record) {
   std::set<ProcessId> all;
   std::set<ProcessId> down;

@@ -1,4 +1,4 @@
-// Who is who, what is told; and the acceptors.
+// Paxos Commit: process numbering, message encoding, and the acceptor.
 #include "lab/protocols/atomic_commit/setup.h"
 #include "lab/protocols/paxos_commit/roles.h"
 
@@ -92,7 +92,7 @@ void Acceptor::write_accepted(Effects& effects) const {
   }
 }
 
-// The leader is told of all votes in one message, or at once of a no.
+// Reports all votes to the leader in one message, or a no vote immediately.
 void Acceptor::on_vote(ProcessId from, bool is_prepared, Effects& effects) {
   effects.at(Step::accept);
   const std::int64_t participant = from.value() - commit::kCoordinator.value();
@@ -101,7 +101,7 @@ void Acceptor::on_vote(ProcessId from, bool is_prepared, Effects& effects) {
     return;
   }
   if (!accepted_.emplace(participant, Acceptance{0, is_prepared}).second) {
-    return;  // it came twice
+    return;  // duplicate
   }
   write_accepted(effects);
   effects.note("accept", fmt::format("accepts that p{} is {}", participant,

@@ -77,7 +77,7 @@ void Leader::on_accepted(ProcessId from, const Acceptances& accepted, Effects& e
   }
 }
 
-// Any leader comes to the same: what is chosen stays chosen.
+// Every leader reaches the same decision, because a chosen value stays chosen.
 void Leader::decide(bool is_commit, const char* why, Effects& effects) {
   outcome_ = is_commit;
   effects.at(Step::decide);
@@ -102,8 +102,7 @@ void Leader::on_ask(ProcessId from, base::Instant now, Effects& effects) {
   }
 }
 
-// One ballot for all instances. A random time keeps two leaders from overtaking each other for
-// ever.
+// One ballot covers all instances. A random delay keeps two leaders from duelling forever.
 void Leader::begin_ballot(base::Instant now, Effects& effects) {
   const std::int64_t above = std::max(ballot_, seen_);
   do {
@@ -123,8 +122,8 @@ void Leader::begin_ballot(base::Instant now, Effects& effects) {
   effects.arm("patience", now + wait_timeout_ * 2 + extra);
 }
 
-// For each participant what was accepted at the highest ballot; where nothing was, it is free to
-// say aborted, and must not say prepared.
+// Proposes each participant's highest-ballot accepted value. Without an accepted value, the leader
+// may propose aborted but never prepared.
 void Leader::on_promise(ProcessId from, const Fields& fields, Effects& effects) {
   if (phase_ != Phase::preparing || fields.integer("ballot") != ballot_) {
     return;

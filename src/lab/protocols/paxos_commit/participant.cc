@@ -19,7 +19,7 @@ void Participant::on_message(ProcessId, const Message& message, base::Instant no
   }
 }
 
-// Phase 2a of ballot 0 of its own instance: nobody else may propose in that ballot.
+// Phase 2a of ballot 0 in this participant's instance. No other process may use that ballot.
 void Participant::send_vote(bool is_yes, Effects& effects) {
   for (const ProcessId each : cast_.acceptors()) {
     effects.send_after_durable(each, "vote", {{"answer", is_yes ? "prepared" : "aborted"}});

@@ -21,9 +21,9 @@ Setup make_paxos_commit(const RunContext& context) {
   return setup;
 }
 
-// Votes are sent at 10 ms, accepted at 20 ms, the decision falls at 30 ms.
+// Votes are sent at 10 ms and accepted at 20 ms; the decision is made at 30 ms.
 const std::vector<Setting> kEven = even();
-// a3 hears no vote; c tells p1 of the commit and is gone; then a1 and a2 crash and come back.
+// a3 receives no vote. c notifies p1 of the commit and dies; then a1 and a2 crash and restart.
 const std::vector<std::string_view> kAcceptorsCrash{
     "drop p1.a3.vote.1",  "drop p2.a3.vote.1", "drop p3.a3.vote.1", "drop c.p2.commit.1",
     "drop c.p3.commit.1", "crash c at 35ms",   "crash a1 at 50ms",  "restart a1 at 60ms",

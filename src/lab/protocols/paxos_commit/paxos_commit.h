@@ -1,5 +1,5 @@
-// Paxos Commit: one transaction, a leader c, participants p1, p2, …, acceptors a1, …, and leaders
-// c2, … that go on when c is silent. docs/lab/paxos_commit.md is its page.
+// Paxos Commit for one transaction, with a leader c, participants p1, p2, …, acceptors a1, …, and
+// standby leaders c2, … that take over if c is silent. Page: docs/lab/paxos_commit.md.
 //
 // Threads: none.
 #pragma once

@@ -1,8 +1,8 @@
-// The processes of Paxos Commit. Each participant has an instance of Paxos of its own, which
-// decides whether it is prepared; ballots and messages are for all instances together.
+// The processes of Paxos Commit. One Paxos instance per participant decides whether that
+// participant is prepared. Ballots and messages cover all instances at once.
 //
-// Ballot 0 belongs to the participants, each for its own instance; the others to the leaders in
-// turn. Threads: none. Limits: one transaction a run.
+// Ballot 0 belongs to each participant for its own instance; later ballots rotate among the
+// leaders. Threads: none. Limits: one transaction per run.
 #pragma once
 
 #include "base/prng.h"
@@ -37,7 +37,7 @@ struct Step {
 struct Cast {
   std::int64_t participants = 0;
   std::int64_t leaders = 0;
-  std::int64_t f = 0;  // of 2 f + 1 acceptors so many may be down
+  std::int64_t f = 0;  // tolerated failures among 2f + 1 acceptors
 
   explicit Cast(const Parameters& parameters);
   [[nodiscard]] ProcessId leader(std::int64_t place) const;  // from 0; 0 is c
@@ -50,7 +50,7 @@ struct Acceptance {
   std::int64_t ballot = 0;
   bool is_prepared = false;  // else: aborted
 };
-// By the number of the participant; what is not there has not been accepted.
+// Keyed by participant number; absent if nothing was accepted.
 using Acceptances = std::map<std::int64_t, Acceptance>;
 
 class Participant final : public commit::Participant {
@@ -64,7 +64,7 @@ class Participant final : public commit::Participant {
   void ask(Effects& effects) override;
 
   Cast cast_;
-  std::int64_t asked_ = 0;  // how often
+  std::int64_t asked_ = 0;  // number of queries so far
 };
 
 class Acceptor final : public Process {
@@ -82,7 +82,7 @@ class Acceptor final : public Process {
   void show(Effects& effects) const;
 
   Cast cast_;
-  bool is_stable_;  // writes before it answers
+  bool is_stable_;  // persists before it replies
   std::int64_t promised_ = 0;
   Acceptances accepted_;
 };
@@ -109,16 +109,16 @@ class Leader final : public Process {
   base::Prng prng_;
   base::Duration wait_timeout_;
   Phase phase_ = Phase::idle;
-  std::int64_t ballot_ = 0;  // its latest
-  std::int64_t seen_ = 0;    // the highest that it heard of
+  std::int64_t ballot_ = 0;  // its latest ballot
+  std::int64_t seen_ = 0;    // the highest seen
   std::map<ProcessId, Acceptances> promises_;
-  // who has accepted, by participant and ballot: the ballot fixes the value
+  // The acceptors for each participant and ballot. The ballot determines the value.
   std::map<std::pair<std::int64_t, std::int64_t>, std::set<ProcessId>> acceptors_;
-  std::set<std::int64_t> prepared_;  // participants for which that is chosen
+  std::set<std::int64_t> prepared_;  // participants for which "prepared" is chosen
   std::optional<bool> outcome_;
 };
 
-// [["p1", "prepared", 0], …], as messages and disks have it.
+// The form in messages and storage: [["p1", "prepared", 0], …].
 [[nodiscard]] List to_list(const Acceptances& accepted);
 [[nodiscard]] Acceptances to_acceptances(const List& list);
 

@@ -42,7 +42,7 @@ Setup make_primary_backup(const RunContext& context) {
   return primary_backup_common::make_shard(context, kSpec, backup_rules(context.parameters));
 }
 
-// One story in each of the modes: y is written while the only backup is down.
+// The same scenario in each mode: y is written while the only backup is down.
 Scenario backup_lost(std::string_view mode, std::string_view title) {
   return {.name = mode,
           .kind = ScenarioKind::normal,
@@ -52,7 +52,7 @@ Scenario backup_lost(std::string_view mode, std::string_view title) {
           .interventions = {"crash n2 at 350ms", "restart n2 at 1850ms"}};
 }
 
-// The same, and then the primary is lost before the backup is back.
+// As above, and then the primary fails before the backup returns.
 std::vector<Scenario> both_lost() {
   return {
       {.name = "protection_keeps",

@@ -1,8 +1,8 @@
-// Primary–backup: the product's own state machine (protocol/primary_backup) in the laboratory.
-// Page: docs/lab/primary_backup.md.
+// Primary-backup replication, running the product's state machine (protocol/primary_backup). Page:
+// docs/lab/primary_backup.md.
 //
 // Source: Lamport, Malkhi and Zhou, "Vertical Paxos and primary-backup replication", 2009; the
-// modes are called as those of Oracle Data Guard. Threads: none.
+// modes are named after those of Oracle Data Guard. Threads: none.
 #pragma once
 
 #include "lab/core/declaration.h"

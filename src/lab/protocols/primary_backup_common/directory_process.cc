@@ -10,7 +10,7 @@ namespace ostraka::lab::primary_backup_common {
 namespace {
 
 constexpr const char* kRecorded = "appointment";
-// In the product every node has a copy of the directory, which catches up by itself.
+// In the product, every node has a directory replica that catches up automatically.
 constexpr base::Duration kRemindEvery = base::Duration::milliseconds(500);
 
 }  // namespace
@@ -41,7 +41,7 @@ void DirectoryProcess::step(const Event& event, Effects& effects) {
 
 void DirectoryProcess::on_message(ProcessId from, const Message& message, Effects& effects) {
   if (writing_.has_value()) {
-    return;  // everybody is about to get news
+    return;  // a broadcast is about to follow
   }
   if (message.kind == engine::kAsk) {
     model::PrimaryConfig asked = engine::parse_primary_config(message, *options_.first);
@@ -59,7 +59,7 @@ void DirectoryProcess::on_message(ProcessId from, const Message& message, Effect
 
 void DirectoryProcess::record(model::PrimaryConfig next, Effects& effects) {
   const std::string named = engine::words_of(next);
-  // In the mode performance a new primary says how much of earlier epochs it has.
+  // In performance mode, a new primary records how much of the earlier epochs it has.
   const bool names_the_same = next.epoch == recorded_.epoch && next.backups == recorded_.backups;
   recorded_ = std::move(next);
   options_.watch->invariants->observe_primary_config(recorded_);

@@ -1,5 +1,5 @@
-// The directory, as far as one shard needs it: a register on stable storage that takes an
-// appointment only over the one before it. In the product that is the home shard, under consensus.
+// The directory for one shard: a durable compare-and-set register for the primary-backup
+// configuration. In the product, the meta shard provides this by consensus.
 //
 // Threads: none.
 #pragma once
@@ -18,8 +18,8 @@ class DirectoryProcess final : public Process {
  public:
   struct Options {
     std::shared_ptr<const model::PrimaryConfig> first;
-    std::uint32_t processes = 0;  // of the run: all others are told
-    int step = 0;                 // of the algorithm on the page
+    std::uint32_t processes = 0;  // process count; all others are notified
+    int step = 0;                 // algorithm step on the page
     std::shared_ptr<engine::Watch> watch;
   };
 

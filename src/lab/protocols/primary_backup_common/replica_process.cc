@@ -14,7 +14,7 @@ ReplicaProcess::ReplicaProcess(const Birth& birth, engine::NodeProcess::Options 
   open(birth);
 }
 
-// A copy that replaces another is no founder: an old appointment must not make it lead.
+// A replacement replica is not a founder, so an old configuration must not make it the primary.
 void ReplicaProcess::open(const Birth& birth) {
   if (birth.storage->contains(kReplaced)) {
     options_.configuration = std::make_shared<const model::Configuration>();

@@ -1,5 +1,5 @@
-// A node with a copy of an appointed shard. When that holds writes which a takeover has lost, it is
-// deleted and an empty one takes its place, as in the product.
+// A node with a replica of a primary-backup shard. As in the product, a replica that has diverged
+// after a failover is deleted and replaced by an empty replica.
 //
 // Threads: none.
 #pragma once

@@ -30,7 +30,7 @@ std::unique_ptr<protocol::Protocol> make_replica(const engine::Start& start) {
                               .recovered = start.recovered});
 }
 
-// What the logs are compared by matters to a reader only where no entries come along.
+// Shows the log-matching fields only for appends without entries.
 void explain_append(const protocol::Message& message, Fields& fields) {
   fields = fields.has("entries")
                ? Fields{{"entries", fields["entries"]}}
@@ -72,11 +72,12 @@ std::shared_ptr<const model::PrimaryConfig> founding(const model::Replication& r
     initial_members.push_back(engine::member(id));
   }
   model::PrimaryConfig first = model::initial_primary_config(rules, initial_members);
-  first.epoch = model::Term{1};  // here no entries come before it
+  first.epoch = model::Term{1};  // no earlier entries exist here
   return std::make_shared<const model::PrimaryConfig>(std::move(first));
 }
 
-// Whoever leads a later epoch has the write, be it answered before or after the takeover.
+// Every later epoch's primary has the write, whether it was acknowledged before or after the
+// failover.
 void check_failovers(const Record& record, Judge& judge) {
   const std::vector<const RecordEvent*> failovers = outputs_of(record, "leads");
   for (const RecordEvent* write : outputs_of(record, "acknowledged")) {

@@ -73,8 +73,8 @@ const engine::Spec& raft_spec() {
 
 Setup make_raft(const RunContext& context) { return engine::make_cluster(context, raft_spec()); }
 
-// n1 and n3 stand in one term, n2 votes for n1 and dies before its disk has the vote; later n3's
-// request reaches it.
+// n1 and n3 campaign in the same term. n2 votes for n1 and crashes before the vote is durable; n3's
+// request reaches it later.
 std::vector<Setting> lost_vote(std::string_view bug) {
   return {
       {"bug", bug},     {"delay_min", "10"},     {"delay_max", "10"},     {"disk", "50"},
@@ -86,7 +86,7 @@ std::vector<std::string_view> lost_vote_faults() {
           "restart n2 at 150ms", "partition n1|n2,n3 at 105ms until 900ms"};
 }
 
-// n1 commits with n2 alone, both die, n2 comes back to n3.
+// n1 commits with only n2, both crash, and n2 restarts alongside n3.
 std::vector<Setting> lost_entry(std::string_view bug) {
   return {{"bug", bug},   {"delay_min", "10"}, {"delay_max", "10"},
           {"disk", "50"}, {"clients", "2"},    {"time_limit", "6000"}};
@@ -101,8 +101,7 @@ std::vector<std::string_view> lost_entry_faults() {
           "restart n2 at 700ms"};
 }
 
-// The clock of n1 runs at less than a third of its speed, and so its lease lasts three times as
-// long.
+// The clock of n1 runs at less than a third of true speed, so its lease lasts three times as long.
 std::vector<Setting> slow_leader() {
   return {{"clock_n1", "-70"},     {"delay_min", "10"},      {"delay_max", "10"},
           {"patience", "100"},     {"clients", "2"},         {"time_limit", "5000"},
@@ -114,7 +113,7 @@ std::vector<Operation> stale_read_inputs() {
           read(1150, "c1")};
 }
 
-// Disks that are too slow for what was said.
+// Scenarios in which a reply is sent before a slow disk has made it durable.
 std::vector<Scenario> disk_scenarios() {
   return {
       {.name = "vote_lost",
@@ -188,8 +187,8 @@ std::vector<Scenario> read_scenarios() {
   };
 }
 
-// The one change comes before an entry of the leader's own term is committed, the other two while a
-// change is under way; the last one is in time.
+// The first change comes before the leader has committed an entry in its term. Two more come while
+// a change is pending. The last change is valid.
 std::vector<Operation> hasty_changes() {
   return {campaign(10, "n1"),
           change(55, "n1", {1, 2, 3, 4, 5}, false),
@@ -205,8 +204,8 @@ std::vector<Setting> four_and_one(std::string_view bug) {
           {"delay_min", "10"}, {"delay_max", "10"}, {"time_limit", "2000"}};
 }
 
-// Thesis, section 4.1, and the correction to it: n1 takes n5 in, n2 (in a later term, before
-// anything of it is committed) takes n1 out, and n1 comes back with n4 and n5.
+// Raft thesis, section 4.1, and its erratum: n1 adds n5; n2 removes n1 in a later term, before
+// committing anything in that term; n1 returns with n4 and n5.
 std::vector<Setting> rivals(std::string_view bug) {
   std::vector<Setting> set = four_and_one(bug);
   set.insert(set.end(), {{"election_min", "420"}, {"election_max", "10000"}});

@@ -10,7 +10,7 @@
 namespace ostraka::lab::reconciliation_detail {
 namespace {
 
-constexpr std::uint64_t kSamples = 4;  // of each curve that is computed
+constexpr std::uint64_t kSamples = 4;  // per computed curve
 constexpr std::array<std::pair<Method, const char*>, 4> kMethods{
     {{Method::precise_oldest, "precise, oldest first"},
      {Method::precise_newest, "precise, newest first"},
@@ -22,7 +22,7 @@ struct Round {
   double bytes = 0;
 };
 
-// Entries that a node knows an older version of than their owner.
+// Counts the entries for which a node has an older version than their owner.
 std::int64_t stale_of(const Views& views) {
   std::int64_t stale = 0;
   for (const auto& view : views) {
@@ -35,7 +35,8 @@ std::int64_t stale_of(const Views& views) {
   return stale;
 }
 
-// The same load in rounds: everybody changes entries, then one after the other meets a partner.
+// The same load in synchronous rounds: all nodes update entries, then each in turn contacts a
+// partner.
 class Model {
  public:
   Model(const Plan& plan, std::uint64_t seed)

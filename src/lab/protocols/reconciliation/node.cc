@@ -8,7 +8,7 @@
 namespace ostraka::lab::reconciliation_detail {
 namespace {
 
-constexpr std::size_t kNamed = 4;  // deltas of a text
+constexpr std::size_t kNamed = 4;  // deltas listed in a label
 
 List lines_of(const std::vector<Known>& digest) {
   List list;
@@ -130,7 +130,7 @@ void Node::on_round(base::Instant now, Effects& effects) {
   const std::int64_t other = drawn < self_ ? drawn : drawn + 1;
   const std::int64_t first = prng_.between(1, plan_.nodes);
   effects.at(Step::digest);
-  // What it says is known must be so after a crash as well.
+  // What the node reports as known must survive a crash.
   effects.send_after_durable(
       ProcessId{static_cast<std::uint32_t>(other)}, "digest",
       {{"knows", lines_of(store_.digest(plan_.method, first, plan_.bytes_max))}});

@@ -1,4 +1,4 @@
-// A node that changes its own entries and reconciles everybody's with a partner, round by round.
+// A node that updates its own entries and reconciles all entries with a partner in each round.
 //
 // Threads: none.
 #pragma once
@@ -23,24 +23,24 @@ struct Step {
   };
 };
 
-// What the parameters ask for.
+// The run's parameters.
 struct Plan {
   explicit Plan(const Parameters& parameters);
   Method method;
   std::int64_t nodes;
   std::int64_t keys;
   std::int64_t writers;  // n1, …
-  std::int64_t updates;  // of each writer and busy round
+  std::int64_t updates;  // per writer and busy round
   std::int64_t busy;     // rounds
   std::int64_t rounds;
   base::Duration interval;
   std::int64_t value_bytes;
-  std::int64_t bytes_max;  // of a message
+  std::int64_t bytes_max;  // per message
 };
 
 [[nodiscard]] List to_list(const std::vector<Delta>& deltas);
 [[nodiscard]] std::vector<Delta> deltas_from(const List& list);
-// Of a message of this protocol.
+// The size of a message of this protocol.
 [[nodiscard]] std::int64_t bytes_of(const Plan& plan, const Fields& fields);
 
 class Node final : public Process {

@@ -28,8 +28,8 @@ Setup make_reconciliation(const RunContext& context) {
   return setup;
 }
 
-// Who says by its highest version that it knows all below must know them: the newest of the owner's
-// entries that are not above.
+// A digest's highest version claims all earlier versions, so the node must have the owner's newest
+// entries up to that version.
 void check_digest(const Record& record, const RecordEvent& event, const Views& views,
                   std::size_t owner, Judge& judge) {
   const auto& known = views.at(event.process.value() - 1).at(owner);

@@ -1,5 +1,5 @@
-// Anti-entropy over many entries with messages of a bounded size: precise and Scuttlebutt
-// reconciliation. docs/lab/reconciliation.md is its page.
+// Anti-entropy over many entries with bounded message size: precise and Scuttlebutt reconciliation.
+// Page: docs/lab/reconciliation.md.
 //
 // Threads: none.
 #pragma once

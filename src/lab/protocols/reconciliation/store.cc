@@ -12,7 +12,7 @@ constexpr std::int64_t kOwnerBytes = 4;
 constexpr std::int64_t kKeyBytes = 4;
 constexpr std::int64_t kVersionBytes = 4;
 
-// By rising rank; equals stay as they are.
+// Stable sort by ascending rank.
 template <typename Item, typename Rank>
 std::vector<Item> ordered(const std::vector<Item>& items, Rank rank) {
   std::vector<std::pair<std::int64_t, std::size_t>> places;
@@ -29,8 +29,8 @@ std::vector<Item> ordered(const std::vector<Item>& items, Rank rank) {
   return order;
 }
 
-// Of each owner what is older first: no version of it is told before all below. Owners in the order
-// in which they are met.
+// Groups by owner, oldest first, so that no version is sent before an earlier version. Owners keep
+// their order of appearance.
 std::vector<std::vector<Delta>> by_owner(const std::vector<Delta>& deltas) {
   std::vector<std::vector<Delta>> lists;
   for (const Delta& each : deltas) {
@@ -47,7 +47,7 @@ std::vector<std::vector<Delta>> by_owner(const std::vector<Delta>& deltas) {
   return lists;
 }
 
-// One of each owner, then a second of each, and so on.
+// One delta per owner, then a second per owner, and so on.
 std::vector<Delta> breadth_first(const std::vector<Delta>& deltas) {
   std::vector<Delta> order;
   const std::vector<std::vector<Delta>> lists = by_owner(deltas);
@@ -61,7 +61,7 @@ std::vector<Delta> breadth_first(const std::vector<Delta>& deltas) {
   return order;
 }
 
-// All of the owner with the most to tell, then all of the next.
+// All deltas of the owner with the most deltas, then the next owner.
 std::vector<Delta> depth_first(const std::vector<Delta>& deltas) {
   const auto lists = ordered(by_owner(deltas), [](const std::vector<Delta>& list) {
     return -static_cast<std::int64_t>(list.size());
@@ -168,7 +168,7 @@ std::vector<Known> KnownEntries::digest(Method method, std::int64_t first,
 
 std::vector<Known> KnownEntries::answer(Method method, const std::vector<Known>& other) const {
   std::vector<Known> lines;
-  std::int64_t last = 0;  // the lines of an owner stand together
+  std::int64_t last = 0;  // an owner's lines are contiguous
   for (const Known& each : other) {
     if (each.owner != last) {
       describe(method, each.owner, lines);
@@ -201,7 +201,7 @@ bool KnownEntries::lacks(const std::vector<Known>& digest) const {
 std::vector<Delta> choose(Method method, std::vector<Delta> deltas, std::size_t count,
                           base::Prng& prng) {
   if (!deltas.empty()) {
-    // Whose turn it is among equals.
+    // Breaks ties at random.
     const auto first = static_cast<std::ptrdiff_t>(prng.below(deltas.size()));
     std::ranges::rotate(deltas, deltas.begin() + first);
   }

@@ -1,8 +1,8 @@
-// What a node knows of everybody's entries, what it tells of that in a digest, and which entries it
-// sends to one whose digest it has: the two reconciliations as functions of values.
+// A node's view of all entries, its digest, and the deltas that it sends in reply to a digest: both
+// reconciliation methods as pure functions.
 //
-// Owners and keys count from 1, versions of an owner too: each change of one of its entries takes
-// its next version. Lengths are bytes. Threads: none.
+// Owners, keys and each owner's versions count from 1. Every update takes its owner's next version.
+// Lengths are in bytes. Threads: none.
 #pragma once
 
 #include "base/prng.h"
@@ -13,17 +13,17 @@
 
 namespace ostraka::lab::reconciliation_detail {
 
-enum class Method : std::uint8_t {  // as the parameter's choices
+enum class Method : std::uint8_t {  // in parameter order
   precise_oldest,
   precise_newest,
   scuttle_breadth,
   scuttle_depth,
-  scuttle_gaps,  // wrong: the newest first, though the digest is a maximum
+  scuttle_gaps,  // deliberately wrong: newest first, although the digest is a maximum
 };
 
 [[nodiscard]] constexpr bool is_precise(Method method) { return method <= Method::precise_newest; }
 
-// A digest's line: the version that is known of an entry, or (key 0) the highest of an owner.
+// A digest line: the known version of an entry, or (key 0) an owner's highest version.
 struct Known {
   std::int64_t owner = 0;
   std::int64_t key = 0;
@@ -34,7 +34,7 @@ struct Delta {
   std::int64_t owner = 0;
   std::int64_t key = 0;
   std::int64_t version = 0;
-  std::int64_t written = 0;  // when, in ms
+  std::int64_t written = 0;  // write time in ms
 };
 
 inline constexpr std::int64_t kHeaderBytes = 20;
@@ -46,7 +46,7 @@ class KnownEntries {
   KnownEntries(std::int64_t owners, std::int64_t keys);
   // The owner itself changes an entry.
   Delta update(std::int64_t owner, std::int64_t key, std::int64_t written);
-  // False: what is known is as new.
+  // Returns false if the known version is at least as new.
   bool take(const Delta& delta);
   [[nodiscard]] std::int64_t version(std::int64_t owner, std::int64_t key) const;
   [[nodiscard]] std::int64_t highest(std::int64_t owner) const;
@@ -55,11 +55,11 @@ class KnownEntries {
   // As many owners as fit into `bytes_max`, at least one, from `first` on.
   [[nodiscard]] std::vector<Known> digest(Method method, std::int64_t first,
                                           std::int64_t bytes_max) const;
-  // The same of the owners that `other` names.
+  // The digest restricted to the owners in `other`.
   [[nodiscard]] std::vector<Known> answer(Method method, const std::vector<Known>& other) const;
-  // What is newer here than that digest says.
+  // The local entries that are newer than the digest.
   [[nodiscard]] std::vector<Delta> newer_than(const std::vector<Known>& digest) const;
-  // The digest tells of something that is newer than here.
+  // Whether the digest has anything newer than the local state.
   [[nodiscard]] bool lacks(const std::vector<Known>& digest) const;
 
  private:
@@ -72,7 +72,7 @@ class KnownEntries {
   std::vector<Delta> entries_;  // by owner, then key; version 0 = not known
 };
 
-// The `count` of `deltas` that go first. Ties are drawn.
+// The `count` highest-priority deltas. Ties are broken at random.
 [[nodiscard]] std::vector<Delta> choose(Method method, std::vector<Delta> deltas, std::size_t count,
                                         base::Prng& prng);
 

@@ -19,7 +19,7 @@ using protocol::swim::Packet;
 using protocol::swim::Rumour;
 using protocol::swim::State;
 
-// Of the algorithm on the page.
+// The steps of the algorithm on the page.
 enum SwimStep : std::uint8_t { probe = 1, detour, suspicion, refutation, verdict, health, reunion };
 
 std::string member_name(NodeId member) { return fmt::format("n{}", member.value()); }
@@ -39,7 +39,7 @@ std::string belief_text(const Rumour& rumour) {
   return fmt::format("{} ({})", name_of(rumour.state), rumour.incarnation);
 }
 
-// That somebody is alive in its first incarnation is no news to a reader.
+// Omits "alive" updates of a first incarnation, which tell the reader nothing.
 Message swim_message(const Packet& packet) {
   constexpr std::array<std::string_view, 6> kKinds{"ping", "ack",  "ping_request",
                                                    "nack", "push", "pull"};

@@ -1,7 +1,7 @@
-// protocol::swim::Swim as a process of the laboratory. It decides nothing: it carries packets, and
-// puts into words what the state machine does.
+// Runs protocol::swim::Swim as a laboratory process. It only carries packets and describes the
+// state machine's actions.
 //
-// Outputs: "suspect", "dead", "alive" (member), whenever its belief changes.
+// Outputs: "suspect", "dead" or "alive" (member), whenever its view of a member changes.
 #pragma once
 
 #include "base/time.h"
@@ -15,7 +15,7 @@
 
 namespace ostraka::lab::swim_roles {
 
-// n1 is the one that may be slow, from then on.
+// The member that may become slow (n1), and the time at which it does.
 inline constexpr ProcessId kSlowMember{1};
 inline constexpr base::Instant kSlowFrom = base::Instant() + base::Duration::milliseconds(200);
 

@@ -30,7 +30,7 @@ void check_accuracy(const RunContext& context, const Record& record, Judge& judg
   }
   for (const RecordEvent& event : record.events) {
     if (event.kind == EventKind::partition) {
-      return;  // nobody can tell it from a crash
+      return;  // indistinguishable from a crash
     }
     if (event.kind == EventKind::crash || event.kind == EventKind::pause) {
       troubled.insert(event.process);
@@ -44,7 +44,7 @@ void check_accuracy(const RunContext& context, const Record& record, Judge& judg
 }
 
 void check_views(const Record& record, Judge& judge) {
-  // By who believes, and of whom: the last output of this life. Without one it is "alive".
+  // By observer and subject: the last output since the observer started. The default is "alive".
   std::map<ProcessId, std::map<ProcessId, const RecordEvent*>> beliefs;
   std::set<ProcessId> down;
   for (const RecordEvent& event : record.events) {

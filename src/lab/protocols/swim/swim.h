@@ -1,8 +1,8 @@
-// Who is alive: the product's own SWIM (protocol/swim), with Lifeguard's local health. Page:
-// docs/lab/swim.md.
+// Failure detection, running the product's SWIM (protocol/swim) with Lifeguard's local health.
+// Page: docs/lab/swim.md.
 //
-// Source: Das, Gupta, Motivala, "SWIM", 2002; Dadgar, Phillips, Currey, "Lifeguard", 2018.
-// Threads: none.
+// Source: Das, Gupta, Motivala, "SWIM", 2002; Dadgar, Phillips, Currey, "Lifeguard", 2018. Threads:
+// none.
 #pragma once
 
 #include "lab/core/declaration.h"

@@ -47,8 +47,8 @@ void Participant::show(Effects& effects) const {
                                                                  : "prepares the others");
 }
 
-// Its memory may be older than what the others did meanwhile: only with quorums may it take part
-// again, else it asks.
+// The recovered state may be stale. The participant may rejoin only under quorum termination;
+// otherwise it asks for the outcome.
 void Participant::recover(base::Instant now, Effects& effects) {
   if (!is_restart_ || is_decided()) {
     return;
@@ -162,7 +162,7 @@ void Participant::on_decision(bool is_commit, Effects& effects) {
   }
 }
 
-// Each waits longer than the one before it, so that one at a time takes over.
+// Staggered timeouts make the participants take over one at a time.
 void Participant::arm_silence(base::Instant now, Effects& effects) const {
   const std::int64_t turns = termination_ == Termination::time_outs ? 1 : self_.value() - 1;
   if (!is_restart_ || termination_ == Termination::quorum) {
@@ -239,7 +239,7 @@ void Participant::prepare(State goal, base::Instant now, Effects& effects) {
     }
   }
   effects.arm("acks", now + wait_timeout_);
-  on_prepared(self_, state_, effects);  // nobody to wait for?
+  on_prepared(self_, state_, effects);  // there may be no other process to wait for
 }
 
 void Participant::on_prepared(ProcessId from, State goal, Effects& effects) {

@@ -1,4 +1,4 @@
-// Deciding, telling and asking; and the coordinator.
+// Three-phase commit: the shared decision logic, and the coordinator.
 #include "lab/protocols/three_phase_commit/roles.h"
 
 namespace ostraka::lab::three_phase {

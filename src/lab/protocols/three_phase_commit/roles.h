@@ -1,7 +1,7 @@
-// The processes of three-phase commit: coordinator (process 1) and participants (2, 3, …), of which
-// one takes the coordinator's place when that is silent.
+// The processes of three-phase commit: the coordinator (process 1) and the participants (2, 3, …),
+// one of which takes over if the coordinator is silent.
 //
-// Threads: none. Limits: one transaction a run.
+// Threads: none. Limits: one transaction per run.
 #pragma once
 
 #include "lab/core/parameters.h"
@@ -29,9 +29,9 @@ struct Step {
   };
 };
 
-enum class Termination : std::uint8_t { time_outs, elected, quorum };  // as the parameter's choices
+enum class Termination : std::uint8_t { time_outs, elected, quorum };  // in parameter order
 
-// What coordinator and participants share: deciding, telling, asking.
+// Shared by the coordinator and the participants: deciding, announcing and querying the outcome.
 class Party : public Process {
  public:
   Party(const Birth& birth, const Parameters& parameters);
@@ -41,10 +41,10 @@ class Party : public Process {
   [[nodiscard]] bool has_committed() const { return outcome_ == true; }
   [[nodiscard]] std::size_t quorum() const { return participants_ / 2 + 1; }
   void decide(bool is_commit, const std::string& why, Effects& effects);
-  // The decision, to everyone else or to one.
+  // Sends the decision to all other processes, or to one process.
   void notify_all(Effects& effects) const;
   void tell(ProcessId to, Effects& effects) const;
-  // For the outcome, of everyone else, again and again.
+  // Repeatedly asks all other processes for the outcome.
   void ask_all(base::Instant now, Effects& effects);
 
   ProcessId self_;
@@ -94,7 +94,7 @@ class Participant final : public Party {
   void on_silence(base::Instant now, Effects& effects);
   void arm_silence(base::Instant now, Effects& effects) const;
   void move_to(State state, Effects& effects);
-  // As the coordinator's substitute.
+  // The termination protocol, run as the substitute coordinator.
   void take_over(base::Instant now, Effects& effects);
   void choose(base::Instant now, Effects& effects);
   void prepare(State goal, base::Instant now, Effects& effects);
@@ -108,8 +108,8 @@ class Participant final : public Party {
   bool is_refusing_ = false;
   Backup backup_ = Backup::none;
   State goal_ = State::working;         // of `prepares`
-  std::map<ProcessId, State> answers_;  // to it, its own among them
-  std::set<ProcessId> waiting_;         // whose acknowledgement is missing
+  std::map<ProcessId, State> answers_;  // reported states, including its own
+  std::set<ProcessId> waiting_;         // processes that have not acknowledged
 };
 
 }  // namespace ostraka::lab::three_phase

@@ -18,7 +18,7 @@ const std::vector<Setting> kEvenQuorum = even({{"termination", "quorum"}});
 // Only p1 is pre-committed when the coordinator is gone.
 const std::vector<std::string_view> kOnePreCommitted{"drop c.p2.pre_commit.1",
                                                      "drop c.p3.pre_commit.1", "crash c at 25ms"};
-// The same, but it is not gone: nobody can tell the difference.
+// The same, but the coordinator is only partitioned, which is indistinguishable.
 const std::vector<std::string_view> kPartition{"partition c,p1|p2,p3 at 21ms until 1500ms"};
 
 std::vector<Scenario> three_phase_commit_scenarios() {

@@ -1,5 +1,5 @@
-// Three-phase commit: one transaction, a coordinator c and participants p1, p2, …, with three ways
-// to go on without the coordinator. docs/lab/three_phase_commit.md is its page.
+// Three-phase commit for one transaction, with a coordinator c, participants p1, p2, …, and three
+// termination protocols. Page: docs/lab/three_phase_commit.md.
 //
 // Threads: none.
 #pragma once

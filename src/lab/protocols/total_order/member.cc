@@ -54,7 +54,7 @@ void Member::step(const Event& event, Effects& effects) {
 void Member::come_back(Effects& effects) {
   effects.at(Step::rejoin);
   if (self_ == kSequencer) {
-    // The last message again: whoever missed any sees the gap and asks.
+    // Resends the last message, so that a member that missed any sees the gap and requests it.
     for (std::uint32_t i = 1; i <= members_ && !order_.empty(); ++i) {
       effects.send(ProcessId{i}, "ordered", ordered_fields(order_.size() - 1));
     }

@@ -1,8 +1,7 @@
-// A member of the group; the first one is the sequencer too. Operation: broadcast(value).
+// A group member; the first member is also the sequencer. Operation: broadcast(value).
 //
-// What it has delivered is counted on stable storage, and so is the sequencer's order, so that a
-// member that comes back goes on where it stopped.
-// Threads: none. Bounds: the sequencer keeps the whole order.
+// The delivery count and the sequencer's order are on stable storage, so a restarted member resumes
+// where it stopped. Threads: none. Bounds: the sequencer keeps the whole order.
 #pragma once
 
 #include "lab/core/parameters.h"
@@ -28,7 +27,7 @@ class Member final : public Process {
  private:
   struct Item {
     std::int64_t origin = 0;
-    std::int64_t number = 0;  // of the origin's
+    std::int64_t number = 0;  // the origin's sequence number
     std::string value;
   };
   void recover(const Storage& storage);
@@ -45,15 +44,15 @@ class Member final : public Process {
   ProcessId self_;
   std::uint32_t members_;
   bool uses_sequencer_;
-  bool replays_;       // asks for what it missed, as it comes back
+  bool replays_;       // requests missed messages after a restart
   bool is_forgetful_;  // the sequencer's order is in memory only
   bool is_restart_;
-  bool takes_any_ = false;  // after a restart without replay: the next one will do
+  bool takes_any_ = false;  // after a restart without replay: accepts any position
   base::Duration retry_;
   std::int64_t sent_ = 0;
-  std::map<std::int64_t, std::string> pending_;  // own, by number; not seen in the order yet
+  std::map<std::int64_t, std::string> pending_;  // own broadcasts not yet ordered, by number
   std::int64_t delivered_ = 0;
-  std::map<std::int64_t, std::string> early_;  // by place in the order
+  std::map<std::int64_t, std::string> early_;  // by position in the order
   std::vector<Item> order_;                    // the sequencer's
 };
 

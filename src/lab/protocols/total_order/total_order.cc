@@ -89,7 +89,7 @@ void check_total_order(const RunContext&, const Record& record, Judge& judge) {
       }
     }
   }
-  // Owed: what a member that never crashed has broadcast, to everybody who is up in the end.
+  // Every broadcast of a member that never crashed must reach every member that is up at the end.
   std::set<ProcessId> crashed;
   for (const RecordEvent* event : events_of(record, EventKind::crash)) {
     crashed.insert(event->process);

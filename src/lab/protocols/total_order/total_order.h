@@ -1,5 +1,5 @@
-// Total order broadcast by a sequencer, with members that crash and come back; beside it delivery
-// in the order of arrival. Page: docs/lab/total_order.md.
+// Total order broadcast with a fixed sequencer and crash-recovery members, compared with delivery
+// in arrival order. Page: docs/lab/total_order.md.
 //
 // Sources: Hadzilacos, Toueg 1994 (atomic broadcast); Defago, Schiper, Urban, "Total Order
 // Broadcast and Multicast Algorithms", 2004, section 4.1 (fixed sequencer). Threads: none.

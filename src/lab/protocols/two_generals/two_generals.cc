@@ -10,8 +10,8 @@ namespace {
 constexpr ProcessId kA{1};
 constexpr ProcessId kB{2};
 
-// Message 1 is the order, from a to b; message k + 1 confirms message k. Who has sent or received
-// the last one attacks at dawn.
+// Message 1 is the order from a to b, and message k + 1 confirms message k. A general that has sent
+// or received the last message attacks at dawn.
 class General final : public Process {
  public:
   General(ProcessId self, const Parameters& parameters)
@@ -42,7 +42,7 @@ class General final : public Process {
  private:
   void on_message(std::int64_t number, base::Instant now, Effects& effects) {
     if (number <= reached_) {
-      return;  // another messenger with the same news
+      return;  // duplicate
     }
     reached_ = number;
     effects.at(2);
@@ -93,7 +93,7 @@ class General final : public Process {
   base::Instant dawn_;
   std::int64_t reached_ = 0;  // the highest message sent or received
   std::int64_t sending_ = 0;
-  std::int64_t left_ = 0;  // messengers still to go out with it
+  std::int64_t left_ = 0;  // messengers still to be sent with it
   bool is_ready_ = false;
 };
 

@@ -15,7 +15,7 @@ Coordinator::Coordinator(const Birth& birth, const Parameters& parameters)
     : participants_(parameters["participants"]),
       wait_timeout_(parameters.milliseconds("patience")) {
   if (birth.storage->contains("outcome")) {
-    phase_ = Phase::committed;  // nothing else is ever written down
+    phase_ = Phase::committed;  // only commits are logged
     open_ = all_participants(participants_);
   }
 }
@@ -88,7 +88,7 @@ void Coordinator::on_vote(ProcessId from, bool is_yes, Effects& effects) {
   }
 }
 
-// Nothing is written, nobody is waited for: who asks later is told abort because nothing is known.
+// Presumed abort: no write and no acknowledgements. A later query finds no record and gets "abort".
 void Coordinator::abort(const char* why, Effects& effects) {
   phase_ = Phase::idle;
   effects.at(Step::decide);

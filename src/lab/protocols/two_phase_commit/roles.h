@@ -1,6 +1,6 @@
-// The processes of two-phase commit: coordinator (process 1) and participants (2, 3, …).
+// The processes of two-phase commit: the coordinator (process 1) and the participants (2, 3, …).
 //
-// Threads: none. Limits: one transaction a run.
+// Threads: none. Limits: one transaction per run.
 #pragma once
 
 #include "lab/core/parameters.h"
@@ -44,7 +44,7 @@ class Coordinator final : public Process {
   base::Duration wait_timeout_;
   Phase phase_ = Phase::idle;
   bool is_asked_ = false;
-  std::set<ProcessId> open_;  // those whose vote, later whose acknowledgement, is missing
+  std::set<ProcessId> open_;  // participants whose vote or acknowledgement is missing
   std::set<ProcessId> refused_;
 };
 

@@ -12,7 +12,7 @@ Setup make_two_phase_commit(const RunContext& context) {
   return commit::make_cast<two_phase::Coordinator, two_phase::Participant>(context.parameters);
 }
 
-// Votes are sent at 10 ms, the decision falls at 20 ms.
+// Votes are sent at 10 ms; the decision is made at 20 ms.
 const std::vector<Setting> kEven = even();
 const std::vector<Setting> kEvenCooperative = even({{"termination", "cooperative"}});
 // Only p1 hears of the commit before the coordinator is gone.

@@ -1,5 +1,5 @@
-// Two-phase commit with presumed abort: one transaction, a coordinator c and participants p1, p2, …
-// docs/lab/two_phase_commit.md is its page.
+// Two-phase commit with presumed abort for one transaction, with a coordinator c and participants
+// p1, p2, … Page: docs/lab/two_phase_commit.md.
 //
 // Threads: none.
 #pragma once

@@ -38,7 +38,7 @@ std::int64_t components_of(const Parameters& parameters) {
   return wanted == 0 ? parameters["processes"] : wanted;
 }
 
-// Operations: event(name), send(name, to, then): the reception is the event `then`.
+// Operations: event(name) and send(name, to, then), where `then` names the receive event.
 class Participant final : public Process {
  public:
   Participant(ProcessId self, const Parameters& parameters)
@@ -76,7 +76,7 @@ class Participant final : public Process {
 
   std::int64_t components_;
   bool merges_;
-  ActorId mine_;  // the component that its events count in
+  ActorId mine_;  // the component that its events increment
   VersionVector known_;
 };
 
@@ -155,7 +155,7 @@ void check_vector_clock(const RunContext&, const Record& record, Judge& judge) {
                    fmt::format("{} of {} messages were received and stamped", received, sent));
 }
 
-// p1 tells p2, p2 tells p3; meanwhile p3 and p1 do something of their own.
+// p1 sends to p2 and p2 sends to p3, while p3 and p1 have local events.
 std::vector<Operation> chain() {
   return {at(10, 1, "a", 2), at(15, 3, "x"), at(25, 1, "b"), at(40, 2, "c", 3), at(70, 3, "d")};
 }

@@ -18,7 +18,7 @@ std::vector<std::string> sorted(std::vector<std::string> values) {
   return values;
 }
 
-// Values with a version each, of a type that compares; no two of them are ordered.
+// Values with mutually concurrent versions.
 template <typename Version>
 class Versioned : public Siblings {
  public:

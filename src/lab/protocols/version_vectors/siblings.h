@@ -1,6 +1,6 @@
-// The values that one server keeps side by side under one key, by four ways of stamping them.
+// The siblings that one server stores for one key, under four versioning schemes.
 //
-// Threads: none. Size: grows with the writes that nobody has merged; bounding it is the point.
+// Threads: none. Size: grows with the number of unmerged writes; the lesson is about bounding it.
 #pragma once
 
 #include "lab/core/value.h"
@@ -26,23 +26,23 @@ class Siblings {
   Siblings(const Siblings&) = delete;
   Siblings& operator=(const Siblings&) = delete;
   virtual ~Siblings() = default;
-  // A write that comes to server `self` from a client that has seen `context`, at `now_us` by the
-  // server's clock.
+  // Handles a write at server `self` from a client that has seen `context`. `now_us` is server
+  // time.
   virtual void put(const std::string& value, const VersionVector& context, ActorId self,
                    std::int64_t now_us) = 0;
-  // What another server keeps, as its export_all() gave it.
+  // Merges another server's export_all().
   virtual void merge(const List& other) = 0;
   [[nodiscard]] virtual List export_all() const = 0;
-  // What a reader of all values has seen.
+  // The context that a reader of all values receives.
   [[nodiscard]] virtual VersionVector context() const = 0;
   [[nodiscard]] virtual std::vector<std::string> values() const = 0;  // in a fixed order
 };
 
 enum class Stamping : std::uint8_t {
   dotted,             // a dot for the write, a vector for what its writer had seen
-  vector_per_value,   // a vector each, the server's entry raised: forgets concurrent writes
+  vector_per_value,   // a vector per value, incremented by the server: loses concurrent writes
   vector_per_server,  // one vector over all values: a stale context multiplies siblings
-  last_write,         // a time stamp; the latest wins
+  last_write,         // a timestamp; the latest write wins
 };
 
 [[nodiscard]] std::unique_ptr<Siblings> make_siblings(Stamping stamping);

@@ -162,7 +162,7 @@ Setup make_version_vectors(const RunContext& context) {
   return setup;
 }
 
-// What each write's client had read when it wrote, and what those had seen in their turn.
+// The transitive closure of what each write's client had read.
 class Seen {
  public:
   explicit Seen(const Record& record) {
@@ -191,7 +191,7 @@ class Seen {
     return values;
   }
 
-  // The writer of `later` had read `value`, or something that replaced it.
+  // Whether the writer of `later` had read `value` or a value that replaced it.
   [[nodiscard]] bool has(const std::string& later, const std::string& value) const {
     const auto it = seen_.find(later);
     return it != seen_.end() && it->second.contains(value);
@@ -203,7 +203,8 @@ class Seen {
   std::map<std::string, EventId> writes_;
 };
 
-// Whatever a server had and was offered is there afterwards, or something that has seen it.
+// Every value that a server had or received must remain, or be replaced by a write that has seen
+// it.
 void check_losses(const Record& record, const RecordEvent& stored,
                   const std::set<std::string>& before, const Seen& seen, Judge& judge) {
   const std::set<std::string> kept = Seen::values_of(stored);
@@ -283,7 +284,7 @@ void plot_version_vectors(const RunContext& context, const Record& record,
   plots.push_back(std::move(plot));
 }
 
-// Each client writes with what it read before the other's write came between.
+// Each client writes with a context that it read before the other client's write.
 std::vector<Operation> interleaved() {
   std::vector<Operation> all;
   for (std::int64_t round = 0; round < 6; ++round) {

@@ -1,6 +1,5 @@
-// A replicated value with version stamps: which of two writes has seen the other. Time stamps and
-// version vectors per server lose writes or multiply siblings; dotted versions do neither.
-// Page: docs/lab/version_vectors.md.
+// Version vectors on a replicated value. Timestamps and per-server vectors lose writes or multiply
+// siblings; dotted version vectors do neither. Page: docs/lab/version_vectors.md.
 //
 // Sources: Parker and others, "Detection of Mutual Inconsistency in Distributed Systems", 1983;
 // Preguica and others, "Dotted Version Vectors", 2010. Threads: none.

@@ -90,7 +90,7 @@ const engine::Spec& zab_spec() {
 
 Setup make_zab(const RunContext& context) { return engine::make_cluster(context, zab_spec()); }
 
-// n1 leads, is cut off with a proposal that nobody else has, and comes back to a later epoch.
+// The leader n1 is partitioned with an unreplicated proposal, and returns in a later epoch.
 std::vector<Setting> deposed() { return {{"clients", "2"}, {"time_limit", "9000"}}; }
 
 std::vector<Operation> deposed_inputs() {

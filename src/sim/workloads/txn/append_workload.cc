@@ -6,7 +6,7 @@
 namespace ostraka::sim::internal {
 namespace {
 
-// Then another list takes its place: reads stay short, and keys that are absent keep coming.
+// After this many appends the list is replaced, which keeps reads short and absent keys frequent.
 constexpr std::uint32_t kAppendsToOneList = 32;
 
 // An argument for each key: what to append, or nothing to read it.
@@ -89,7 +89,7 @@ void AppendWorkload::act(std::size_t at) {
     return;
   }
   const bool only_reads = prng_.chance(1, 5);
-  // A wrong order shows to who reads both of two writes that have no shard in common.
+  // An ordering anomaly is visible only to a reader of two writes that share no shard.
   const std::int64_t most = !options_.reads_by_snapshots ? 4 : only_reads ? 16 : 2;
   Operations operations;
   for (std::int64_t left = prng_.between(1, most); left > 0; --left) {

@@ -1,8 +1,10 @@
-// Transactions that append to lists and read them, beside plain commands on the same lists. All of
-// it together must be strictly serializable (check/transactions.h). With snapshots, whatever
-// reads beside doing something else is a transaction at SNAPSHOT, and that is the level.
+// Workload `appends`: transactions append to lists and read them, alongside plain commands on the
+// same lists. The history must be strictly serializable (check/transactions.h). With `snapshots`,
+// every multi-operation transaction that reads runs at SNAPSHOT, and the history is checked for
+// snapshot isolation.
 //
-// Orders: `write` appends to every list in one transaction, any other reads them. Threads: one.
+// Schedule steps: `write` appends to every list in one transaction; any other step reads them.
+// Threads: one.
 #pragma once
 
 #include "check/transactions.h"
@@ -31,16 +33,16 @@ class AppendWorkload final : public CrossShardWorkload {
   [[nodiscard]] check::MicroOperation append_to(std::size_t place);
   [[nodiscard]] check::MicroOperation read_of(std::size_t place) const;
   [[nodiscard]] std::vector<Command> commands_of(const Operations& operations) const;
-  // None: they are of several databases.
+  // Nullopt if the operations span several databases.
   [[nodiscard]] std::optional<Command> script_of(const Operations& operations) const;
-  // In MULTI or by a script; one alone is a plain command.
+  // Uses MULTI or a script; a single operation is a plain command.
   void run(std::size_t at, Operations operations);
   void run_open(std::size_t at, Operations operations, bool at_snapshot);
-  // Only WATCH keeps what it has read as it was.
+  // Only WATCH protects this transaction's reads.
   void run_watching(std::size_t at);
-  // Its place in the history, where its outcome is unknown until end().
+  // Returns the index in the history. The outcome is unknown until end().
   [[nodiscard]] std::size_t begin(std::size_t at, Operations operations);
-  // `answers`: to its last operations.
+  // `answers` are the replies to the transaction's last operations.
   void end(std::size_t index, Outcome outcome, const std::vector<Reply>& answers);
 
   struct Place {
@@ -48,7 +50,7 @@ class AppendWorkload final : public CrossShardWorkload {
     std::uint32_t appends = 0;
   };
   const std::uint32_t scripts_percent_;
-  std::vector<Key> lists_;  // that there ever were
+  std::vector<Key> lists_;  // all lists ever used
   std::vector<Place> places_;
   std::vector<check::Transaction> history_;
   std::uint64_t values_ = 0;

@@ -9,7 +9,7 @@ namespace ostraka::sim::internal {
 namespace {
 
 constexpr std::int64_t kShortLifeMs = 200;
-// Longer than any run, wherever its clocks jump.
+// Longer than any run, even with clock jumps.
 constexpr std::int64_t kLongLifeMs = 100'000'000;
 
 }  // namespace

@@ -1,9 +1,10 @@
-// Two keys far apart are written, given deadlines and removed together, and now and then everything
-// is flushed: no reader sees half of that, what has failed, or what was flushed.
+// Workload `twins`: two distant keys are written, given a TTL and deleted together, and the
+// database is flushed occasionally. No reader may see a partial, failed or flushed write.
 //
-// Keys expire by the log time of their own shards, so one twin may outlive the other. DBSIZE is not
-// of one moment: it is exact of the keys that nobody changes meanwhile. It has one database, to
-// itself. Orders: `write` sets all keys, `remove` flushes, any other reads. Threads: one.
+// Keys expire by their own shard's log time, so one twin may outlive the other. DBSIZE is not a
+// snapshot: it is exact only for keys that do not change while it runs. The workload needs one
+// database to itself. Schedule steps: `write` sets all keys, `remove` flushes, any other step
+// reads. Threads: one.
 #pragma once
 
 #include "sim/workloads/txn/cross_shard_workload.h"
@@ -18,12 +19,12 @@ namespace ostraka::sim::internal {
 
 class KeyPairWorkload final : public CrossShardWorkload {
  public:
-  // `seals`: flushes and counts are parts of transactions, and nothing expires.
+  // With shard locks (`seals=1`), FLUSHDB and DBSIZE run inside transactions and nothing expires.
   KeyPairWorkload(World& world, CrossShardOptions options, std::uint32_t flush_one_in,
                   bool locks_shards);
 
  private:
-  // Its place in `writes_` is the value that it writes.
+  // The value written is the index in `writes_`.
   struct Write {
     bool expires = false;
     bool has_failed = false;
@@ -33,10 +34,10 @@ class KeyPairWorkload final : public CrossShardWorkload {
   enum class Presence : std::uint8_t { gone, there, unsure };
   struct Pair {
     Presence presence = Presence::gone;
-    std::uint32_t open = 0;     // changes under way, or with an unknown outcome
-    std::uint64_t changes = 0;  // that have begun
+    std::uint32_t open = 0;     // changes in flight or with an unknown outcome
+    std::uint64_t changes = 0;  // changes started
   };
-  // Pairs, from the one to before the other.
+  // A half-open range of pairs.
   struct PairRange {
     std::size_t first = 0;
     std::size_t end = 0;
@@ -47,9 +48,10 @@ class KeyPairWorkload final : public CrossShardWorkload {
   void read_all(std::size_t at) override;
 
   [[nodiscard]] PairRange all() const { return {.first = 0, .end = pairs_.size()}; }
-  // Twins are next to each other.
+  // The two keys of a pair are adjacent in the result.
   [[nodiscard]] std::vector<Key> keys_of(PairRange some) const;
-  // Begins a change that leaves them so. Returns what takes its reply, and goes on with next().
+  // Starts a change that leaves the pairs in the given state. Returns its reply handler, which
+  // continues with next().
   [[nodiscard]] Client::OnReply change(std::size_t at, PairRange some, Presence after);
   void write(std::size_t at, PairRange some, std::int64_t lives_ms);
   void flush(std::size_t at);
@@ -64,7 +66,7 @@ class KeyPairWorkload final : public CrossShardWorkload {
   const bool locks_shards_;
   std::vector<Pair> pairs_;
   std::vector<Write> writes_;
-  std::int64_t flushed_ns_ = 0;  // when the latest flush began that was acknowledged
+  std::int64_t flushed_ns_ = 0;  // start of the latest acknowledged flush
 };
 
 }  // namespace ostraka::sim::internal

@@ -1,6 +1,6 @@
-// SequentialWriteWorkload whose readers take backups: they send the requests of `ostraka backup
-// create`, and find the keys among the rows. A backup must be consistent, and must survive every
-// fault and admin command once its timestamp is fixed.
+// Workload `backups`: a SequentialWriteWorkload whose readers send the requests of `ostraka backup
+// create` and look for the keys among the rows. A backup must be consistent, and must survive every
+// fault and admin command once its snapshot timestamp is chosen.
 //
 // Threads: one.
 #pragma once
@@ -23,7 +23,7 @@ class BackupWorkload final : public SequentialWriteWorkload {
     std::size_t database = 0;  // index into the options' databases
     std::string position = {};
     std::string cursor = {};
-    std::string last_key = {};  // of the database's records so far
+    std::string last_key = {};  // last record read from the database
   };
 
   void fix(std::size_t at) override;

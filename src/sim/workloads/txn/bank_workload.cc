@@ -27,7 +27,7 @@ void BankWorkload::act(std::size_t at) {
   }
 }
 
-// However often and late it is done: only the first time counts.
+// Idempotent: only the first execution has an effect.
 void BankWorkload::open_accounts(std::size_t at) {
   std::vector<Command> commands;
   for (std::size_t place = 0; place < options_.keys; ++place) {
@@ -84,7 +84,7 @@ void BankWorkload::read_all(std::size_t at) {
   });
 }
 
-// One account after the other, and judged before the commit.
+// Reads the accounts one by one, and checks the total before the commit.
 void BankWorkload::audit_snapshot(std::size_t at) {
   std::vector<Command> looks;
   for (const Key& key : all_keys()) {

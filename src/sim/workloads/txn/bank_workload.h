@@ -1,8 +1,9 @@
-// Money goes from account to account, over shards and databases; every audit finds all of it.
+// Workload `bank`: transfers move money across shards and databases, and every audit must find the
+// same total.
 //
-// Transfers are DECRBY and INCRBY in MULTI, or look at watched accounts and set them; with
-// snapshots, half of the latter and all audits but the last are transactions at SNAPSHOT.
-// Threads: one.
+// A transfer is DECRBY and INCRBY in MULTI, or a read-modify-write under WATCH. With `snapshots`,
+// half of the read-modify-write transfers and all audits but the last run at SNAPSHOT. Threads:
+// one.
 #pragma once
 
 #include "sim/workloads/txn/cross_shard_workload.h"
@@ -24,7 +25,7 @@ class BankWorkload final : public CrossShardWorkload {
   void open_accounts(std::size_t at);
   void transfer(std::size_t at);
   void audit_snapshot(std::size_t at);
-  // `was_open`: when the audit began.
+  // `was_open`: whether the accounts existed when the audit began.
   void check_total(const std::vector<Reply>& accounts, bool was_open);
 
   bool is_open_ = false;

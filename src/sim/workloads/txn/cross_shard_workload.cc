@@ -8,13 +8,13 @@
 namespace ostraka::sim::internal {
 namespace {
 
-// Clients stop when all faults have been over for twice as long.
+// Clients keep running for twice this time after the faults end.
 constexpr base::Duration kWrittenWithin = base::Duration::seconds(4);
 
-// No fault excuses these.
+// Errors that no fault excuses.
 bool is_refused_for_good(const Reply& reply) {
   if (reply.text.contains("stored data is damaged")) {
-    return false;  // the leader has nobody to hand over to yet
+    return false;  // the leader has no transfer target yet
   }
   return reply.text.starts_with("ERR") || reply.text.starts_with("CROSSSLOT") ||
          reply.text.starts_with("EXECABORT") || reply.text.starts_with("WRONGTYPE");
@@ -73,7 +73,7 @@ bool CrossShardWorkload::order(std::size_t client, OrderKind kind, const std::st
   }
   const std::size_t at = options_.clients;
   if (order_state_ == OrderState::open) {
-    return true;  // where steps come late; the one before goes on
+    return true;  // a delayed schedule; the previous operation continues
   }
   if (std::exchange(ordered_node_, node) != node) {
     lanes_[at].client->prefer(node);
@@ -137,7 +137,8 @@ bool CrossShardWorkload::is_connected(std::size_t at) const {
   return lane.client->is_connected() && lane.connection == lane.client->connection();
 }
 
-// A node that has just started may refuse a SELECT, and would do what follows in another database.
+// A node that has just started may reject a SELECT, and would run later commands in the wrong
+// database.
 void CrossShardWorkload::when_ready(std::size_t at, port::Closure then) {
   if (is_connected(at)) {
     then();
@@ -228,14 +229,14 @@ void CrossShardWorkload::exec(std::size_t at, const std::vector<Command>& comman
   const std::uint32_t first = commands.front().database;
   select(at, first);
   send(at, {"MULTI"}, {});
-  std::vector<std::size_t> places;  // of the commands among what is queued
+  std::vector<std::size_t> places;  // each command's index in the queued list
   std::size_t queued = 0;
   for (const Command& command : commands) {
     queued += select(at, command.database) ? 1 : 0;
     places.push_back(queued++);
     send(at, command.words, {});
   }
-  select(at, first);  // so it does not matter whether the others are carried out
+  select(at, first);  // same database whether or not EXEC runs the queue
   send(at, {"EXEC"}, [this, places, go = std::move(then)](const Reply& reply) mutable {
     Reply own{.outcome = reply.outcome, .type = reply.type, .text = reply.text};
     if (reply.type == '*') {

@@ -7,7 +7,7 @@
 namespace ostraka::sim::internal {
 namespace {
 
-// About a round of the log: a claim can come and go between two commands that are both under way.
+// About one log round trip, so a lock can come and go between two commands in flight.
 constexpr std::int64_t kRivalGapUsMax = 1500;
 
 }  // namespace

@@ -1,8 +1,8 @@
-// Pipelines whose keys are claimed by the transactions of others: every reply is what it would be
-// if the commands of the connection were done one after the other.
+// Workload `rivals`: pipelines run on keys that other clients' transactions lock. Every reply must
+// match sequential execution of the connection's commands.
 //
-// Every second client is a rival: it appends nothing to two keys of the client before it, so it
-// stages writes and changes no value. Threads: one.
+// Every second client is a rival. It appends an empty string to two keys of the preceding client,
+// which creates write intents without changing any value. Threads: one.
 #pragma once
 
 #include "sim/workloads/txn/cross_shard_workload.h"
@@ -22,10 +22,10 @@ class ContentionWorkload final : public CrossShardWorkload {
 
  private:
   struct Owner {
-    std::uint32_t generation = 0;               // of its keys
-    std::map<std::string, std::string> values;  // by the replies so far; absent is empty
-    std::uint32_t open = 0;                     // commands of its pipeline, sent or not
-    bool is_in_doubt = false;                   // a write may have been done, or not
+    std::uint32_t generation = 0;               // generation of the client's keys
+    std::map<std::string, std::string> values;  // expected values; absent = empty
+    std::uint32_t open = 0;                     // unanswered commands of the pipeline, sent or not
+    bool is_in_doubt = false;                   // a write has an unknown outcome
   };
 
   void act(std::size_t at) override;
@@ -35,15 +35,15 @@ class ContentionWorkload final : public CrossShardWorkload {
   void claim(std::size_t at);
   void trickle(std::size_t at, std::uint32_t left);
   void send_one(std::size_t at);
-  // Each of `steps` is a GET, SET, APPEND or FLUSHDB; `reply` has a part for each, unless it is of
-  // one command that sets them all.
+  // Each of `steps` is a GET, SET, APPEND or FLUSHDB. `reply` has a part for each step, unless a
+  // single command set all the keys.
   void on_reply(std::size_t at, const std::vector<Command>& steps, const Reply& reply);
   void follow(Owner& owner, const Command& step, const Reply& answer);
   void end_commands(std::size_t at, std::uint32_t count);
 
   const std::uint32_t depth_;
   const std::uint32_t flush_one_in_;
-  std::vector<Owner> owners_;  // by client; those of rivals are not used
+  std::vector<Owner> owners_;  // by client; unused for rivals
   std::uint64_t values_ = 0;
 };
 

@@ -9,9 +9,9 @@ namespace ostraka::sim::internal {
 namespace {
 
 constexpr std::uint64_t kKindsOfWrites = 5;
-// As many as fit into the quiet end.
+// The number of re-reads that fit into the quiet period.
 constexpr std::size_t kSightsAtTheEnd = 30;
-// Then a hash has rows of its own.
+// Large enough that the hash is stored as separate rows.
 constexpr std::size_t kLongFieldBytes = 5000;
 
 }  // namespace
@@ -72,8 +72,8 @@ void MvccWorkload::write(std::size_t at, std::uint64_t kind) {
   });
 }
 
-// A node's own time is the latest that it takes, and may be ahead of the leaders'. What is a little
-// before it has passed by its clock, though no entry may say so.
+// A node's current time is the latest timestamp that it accepts, and may be ahead of the leaders'
+// clocks. A slightly earlier timestamp is in the node's past even if no log entry has reached it.
 void MvccWorkload::read_now(std::size_t at) {
   ask(at, {key_at(0).database, {"TIME"}}, [this, at](const Reply& time) {
     if (time.outcome != Outcome::ok) {
@@ -135,7 +135,7 @@ void MvccWorkload::read_at(std::size_t at, std::int64_t at_ms, Client::OnReply t
                                            : part.text);
         }
         const std::string text = fmt::format(" [{}]", fmt::join(found, "] ["));
-        // Each shard counts a deadline from its own time: brief keys need not be alike.
+        // Each shard computes expiry from its own time, so short-lived keys may differ.
         const std::size_t apart = 3 * options_.databases.size();
         for (std::size_t i = apart; i + 1 < found.size(); ++i) {
           if (i % 3 != 2 && found[i] != found[i - apart]) {

@@ -1,9 +1,9 @@
-// Keys are set, changed, given deadlines, removed and flushed; what a read AT a time has found, all
-// later ones at that time must find, unless they say that it is no longer kept.
+// Workload `pasts`: checks MVCC reads while keys are set, changed, expired, deleted and flushed. A
+// read AT a timestamp must be repeatable, unless the timestamp has fallen out of retention.
 //
-// Every write is of all keys of a database, so a time has one value in all of them. Orders: `write`
-// sets them, `read` reads at the node's present time, `remove` at the time before once more.
-// Threads: one.
+// Every write covers all keys of a database, so they have the same value at any timestamp. Schedule
+// steps: `write` sets the keys, `read` reads at the node's current time, and `remove` repeats the
+// previous read. Threads: one.
 #pragma once
 
 #include "sim/workloads/txn/cross_shard_workload.h"
@@ -17,7 +17,7 @@
 namespace ostraka::sim::internal {
 
 struct MvccOptions {
-  std::int64_t retention_ms = 0;  // a time that is younger, and was read once, may not be gone
+  std::int64_t retention_ms = 0;  // a younger timestamp that was read must stay readable
   std::uint32_t flush_one_in = 0;
 };
 
@@ -38,9 +38,9 @@ class MvccWorkload final : public CrossShardWorkload {
 
   void write(std::size_t at, std::uint64_t kind);
   void read_now(std::size_t at);
-  // Then those before it, until `count` are done.
+  // Repeats this read and then earlier reads, `count` in total.
   void read_again(std::size_t at, std::size_t sight, std::size_t count);
-  // The text of the reply says all that was found.
+  // The reply's text describes all values found.
   void read_at(std::size_t at, std::int64_t at_ms, Client::OnReply then);
 
   const MvccOptions mvcc_;

@@ -13,7 +13,7 @@
 namespace ostraka::sim::internal {
 namespace {
 
-// Longer than any run, wherever its clocks jump.
+// Longer than any run, even with clock jumps.
 constexpr std::int64_t kFixedForMs = 100'000'000;
 
 }  // namespace
@@ -26,7 +26,7 @@ void SequentialWriteWorkload::act(std::size_t at) {
   }
 }
 
-// The length of a value counts its rounds: a try that is done late changes nothing.
+// A value's length is its round number, so a delayed retry changes nothing.
 void SequentialWriteWorkload::add_link(std::size_t at) {
   const Key key = key_at(links_ % options_.keys);
   ask(at, {key.database, {"SETRANGE", key.name, std::to_string(links_ / options_.keys), "x"}},
@@ -52,7 +52,7 @@ void SequentialWriteWorkload::fix(std::size_t at) {
       next(at);
       return;
     }
-    // Seals hold up the writer: it gets its turn before the reads, which must not see it.
+    // Shard locks stall the writer. Let it run before the reads, which must not see its new writes.
     client(at).executor().run_at(
         world_.now() + base::Duration::milliseconds(options_.think_ms_max * 10),
         [this, at,

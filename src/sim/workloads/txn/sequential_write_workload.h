@@ -1,6 +1,7 @@
-// One client writes to one key after the other, round and round, each when the write before was
-// answered. The others fix moments and read all keys as of them: each finds a beginning of that
-// chain, with all that was answered before it asked and nothing that was sent after its answer.
+// Workload `chain`: one client writes the keys in a cycle, each after the previous reply. The other
+// clients choose a snapshot timestamp and read all keys at it. Each snapshot must be a prefix of
+// the writes that includes every write acknowledged before the request, and no write sent after the
+// reply.
 //
 // Threads: one.
 #pragma once
@@ -27,10 +28,10 @@ class SequentialWriteWorkload : public CrossShardWorkload {
     codec::Timestamp timestamp = 0;
     std::uint64_t links_min = 0;
     std::uint64_t links_max = 0;
-    std::vector<std::uint64_t> rounds = {};  // of the keys that were read so far
+    std::vector<std::uint64_t> rounds = {};  // values of the keys read so far
   };
 
-  // Fixes a timestamp, reads all keys as of it, and ends with check() and next().
+  // Chooses a snapshot timestamp, reads all keys at it, and ends with check() and next().
   virtual void fix(std::size_t at);
   void check(const Look& look);
   [[nodiscard]] std::uint64_t links() const { return links_; }
@@ -41,7 +42,7 @@ class SequentialWriteWorkload : public CrossShardWorkload {
   void add_link(std::size_t at);
   void read_on(std::size_t at, Look look);
 
-  std::uint64_t links_ = 0;  // that were answered
+  std::uint64_t links_ = 0;  // acknowledged writes
   std::uint64_t looks_ = 0;
 };
 

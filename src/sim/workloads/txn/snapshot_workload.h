@@ -1,5 +1,6 @@
-// Asks the shard of one key after the other for its moment. That never goes back, whoever has the
-// key and leads it, and is never far ahead of the true time, whatever some clocks say.
+// Workload `moments`: asks each key's shard in turn for its hybrid clock timestamp. The timestamp
+// must never go back, across shard and leader changes, and must stay close to true time despite
+// wrong clocks.
 //
 // Threads: one.
 #pragma once
@@ -29,7 +30,7 @@ class SnapshotWorkload final : public CrossShardWorkload {
   void check(std::size_t place, codec::Timestamp before, codec::Timestamp told);
 
   const std::int64_t ahead_ms_max_;
-  std::vector<codec::Timestamp> latest_;  // that was told, by place
+  std::vector<codec::Timestamp> latest_;  // latest reported, by key index
 };
 
 }  // namespace ostraka::sim::internal
