@@ -87,7 +87,7 @@ class BackupRun {
             .number = folder_.begun.value_or(folder_.latest() + 1),
             .base = chain_.empty() ? 0 : chain_.front().number,
             .base_timestamp = chain_.empty() ? 0 : chain_.front().timestamp,
-            .unfinished = Place()};
+            .unfinished = Checkpoint()};
   }
 
   base::Status proceed() {
@@ -225,7 +225,7 @@ class BackupRun {
                     .file_bytes = options_.file_bytes,
                     .keep_lease = [this] { return keep_lease(); }};
     OSTRAKA_ASSIGN(writing.last_file, remove_unlisted());
-    for (Place& place = *point_.unfinished; place.part < point_.parts.size();
+    for (Checkpoint& place = *point_.unfinished; place.part < point_.parts.size();
          place = {.part = place.part + 1, .saved_ms = place.saved_ms}) {
       OSTRAKA_TRY(fill_part(writing));
     }
@@ -236,7 +236,7 @@ class BackupRun {
   }
 
   base::Status fill_part(Writing& writing) {
-    Place& place = *point_.unfinished;
+    Checkpoint& place = *point_.unfinished;
     std::deque<KindWriter> kinds;
     for (std::size_t kind = 0; kind < kRowKinds; ++kind) {
       kinds.emplace_back(writing, static_cast<codec::RowKind>(kind));

@@ -60,9 +60,10 @@ class Source {
   virtual void release_holds(codec::Timestamp timestamp, std::span<const RetentionHold> holds) = 0;
   // The next page of the part's rows, in the format of codec::read_mvcc_rows().
   [[nodiscard]] virtual base::Result<std::string> rows(const Part& part, codec::Timestamp timestamp,
-                                                       const Place& place) = 0;
+                                                       const Checkpoint& place) = 0;
   // The next page of a leaderless part, in the format of codec::read_merged_key_rows().
-  [[nodiscard]] virtual base::Result<std::string> gather(const Part& part, const Place& place) = 0;
+  [[nodiscard]] virtual base::Result<std::string> gather(const Part& part,
+                                                         const Checkpoint& place) = 0;
 };
 
 // Receives progress reports and controls the pace of a backup.

@@ -71,7 +71,7 @@ class MapCluster final : public Source, public ProgressListener {
   }
   // The cursor is the kind and the next key.
   base::Result<std::string> rows(const Part& part, codec::Timestamp at,
-                                 const Place& place) override {
+                                 const Checkpoint& place) override {
     if (++answers == breaks_at) {
       return base::fail(break_code, "broken");
     }
@@ -93,7 +93,7 @@ class MapCluster final : public Source, public ProgressListener {
                            out);
     return answer;
   }
-  base::Result<std::string> gather(const Part& part, const Place& place) override {
+  base::Result<std::string> gather(const Part& part, const Checkpoint& place) override {
     OSTRAKA_ASSIGN(const std::string told, rows(part, timestamp, place));
     std::string answer;
     codec::ResultWriter out(answer);

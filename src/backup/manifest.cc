@@ -75,8 +75,8 @@ base::Result<Part> read_part(base::Reader& in) {
   return part;
 }
 
-Place read_place(base::Reader& in) {
-  Place place;
+Checkpoint read_place(base::Reader& in) {
+  Checkpoint place;
   place.part = in.varint();
   place.position = in.bytes();
   place.cursor = in.bytes();
@@ -150,7 +150,7 @@ std::string encode(const Manifest& manifest) {
   for (const Part& part : manifest.parts) {
     write_part(part, out);
   }
-  if (const std::optional<Place>& place = manifest.unfinished; place.has_value()) {
+  if (const std::optional<Checkpoint>& place = manifest.unfinished; place.has_value()) {
     out.varint(place->part);
     out.bytes(place->position);
     out.bytes(place->cursor);

@@ -63,13 +63,13 @@ struct Part {
 };
 
 // The checkpoint at which an unfinished restore point resumes.
-struct Place {
+struct Checkpoint {
   std::size_t part = 0;
   std::string position = {};
   std::string cursor = {};
   std::array<std::string, kRowKinds> last_keys = {};  // in that part, by kind; empty: no row yet
   std::int64_t saved_ms = 0;                          // by the clock of the tool
-  friend bool operator==(const Place&, const Place&) = default;
+  friend bool operator==(const Checkpoint&, const Checkpoint&) = default;
 };
 
 struct Manifest {
@@ -80,7 +80,7 @@ struct Manifest {
   std::uint32_t base = 0;
   codec::Timestamp base_timestamp = 0;
   std::vector<Part> parts = {};  // the meta shard first
-  std::optional<Place> unfinished = {};
+  std::optional<Checkpoint> unfinished = {};
   friend bool operator==(const Manifest&, const Manifest&) = default;
 
   // Returns null if the point has no such part.

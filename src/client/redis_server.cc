@@ -89,10 +89,10 @@ bool is_retryable(std::string_view error) {
                              [error](std::string_view each) { return error.starts_with(each); });
 }
 
-base::Result<Reply> ask_page(std::uint64_t& count,
-                             const std::function<base::Result<Reply>(std::uint64_t count)>& ask) {
+base::Result<Reply> request_page(
+    std::uint64_t& count, const std::function<base::Result<Reply>(std::uint64_t count)>& request) {
   for (;;) {
-    base::Result<Reply> page = ask(count);
+    base::Result<Reply> page = request(count);
     if (page.has_value() || count == 1 || !page.error().context.starts_with(kTooLarge)) {
       return page;
     }
@@ -100,7 +100,8 @@ base::Result<Reply> ask_page(std::uint64_t& count,
   }
 }
 
-base::Result<Reply> ask(RedisClient& client, std::initializer_list<std::string_view> words) {
+base::Result<Reply> call_checked(RedisClient& client,
+                                 std::initializer_list<std::string_view> words) {
   OSTRAKA_ASSIGN(Reply reply, client.call(words));
   if (reply.is_error()) {
     return base::fail(base::ErrorCode::invalid_argument, reply.text);

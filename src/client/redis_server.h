@@ -49,11 +49,11 @@ inline constexpr std::string_view kArgumentTooLong = "longer than 64 MB";
 // Prefix of the error for a reply that would be too large.
 inline constexpr std::string_view kTooLarge = "ERR more elements than one command";
 // Requests a page of `count` items, and retries with a tenth of the count while it is too large.
-[[nodiscard]] base::Result<Reply> ask_page(
-    std::uint64_t& count, const std::function<base::Result<Reply>(std::uint64_t count)>& ask);
+[[nodiscard]] base::Result<Reply> request_page(
+    std::uint64_t& count, const std::function<base::Result<Reply>(std::uint64_t count)>& request);
 
 // Sends a command and converts an error reply into an error result.
-[[nodiscard]] base::Result<Reply> ask(RedisClient& client,
-                                      std::initializer_list<std::string_view> words);
+[[nodiscard]] base::Result<Reply> call_checked(RedisClient& client,
+                                               std::initializer_list<std::string_view> words);
 
 }  // namespace ostraka::client

@@ -32,7 +32,7 @@ KeyCounter::KeyCounter(port::Executor& executor, std::vector<CountedKeys> keyspa
     : executor_(executor),
       keyspaces_(std::move(keyspaces)),
       source_(std::move(source)),
-      iter_(begin()),
+      scan_(begin()),
       counted_(keyspaces_.size()),
       timer_(executor.make_timer([this] { on_timer(); })) {
   timer_->arm(executor_.now() + kStepInterval);
@@ -45,40 +45,40 @@ KeyCounter::Scan KeyCounter::begin() const {
       .counts = std::vector<KeyCount>(keyspaces_.size()), .keyspace = 0, .next = {}, .took = {}};
 }
 
-bool KeyCounter::step(Scan& iter, std::size_t keys_max) {
+bool KeyCounter::step(Scan& scan, std::size_t keys_max) {
   StateMachine* const machine = source_();
-  while (machine != nullptr && keys_max > 0 && iter.keyspace < keyspaces_.size()) {
-    const CountedKeys& keys = keyspaces_[iter.keyspace];
-    iter.next = std::max(iter.next, keys.lower);
-    const auto examined = machine->count_keys(keys.keyspace, iter.next, keys_max,
-                                              iter.counts[iter.keyspace], keys.upper);
+  while (machine != nullptr && keys_max > 0 && scan.keyspace < keyspaces_.size()) {
+    const CountedKeys& keys = keyspaces_[scan.keyspace];
+    scan.next = std::max(scan.next, keys.lower);
+    const auto examined = machine->count_keys(keys.keyspace, scan.next, keys_max,
+                                              scan.counts[scan.keyspace], keys.upper);
     if (!examined.has_value()) {
       return false;
     }
     keys_max -= std::min(keys_max, *examined);
-    if (iter.next.empty()) {
-      ++iter.keyspace;
+    if (scan.next.empty()) {
+      ++scan.keyspace;
     }
   }
-  return iter.keyspace == keyspaces_.size();
+  return scan.keyspace == keyspaces_.size();
 }
 
 void KeyCounter::on_timer() {
   const base::Instant start = executor_.now();
-  const bool whole = step(iter_, keys_per_step_);
+  const bool whole = step(scan_, keys_per_step_);
   const base::Instant end = executor_.now();
   const base::Duration took = end - start;
-  iter_.took = iter_.took + took;
+  scan_.took = scan_.took + took;
   if (took > kStepMax) {
     keys_per_step_ = std::max(keys_per_step_ / 2, kKeysPerStepMin);
   } else if (times(took, 2) < kStepMax) {
     keys_per_step_ = std::min(keys_per_step_ * 2, kKeysPerStepMax);
   }
   if (whole) {
-    counted_ = iter_.counts;
+    counted_ = scan_.counts;
     has_counted_ = true;
-    timer_->arm(end + std::max(kScanInterval, times(iter_.took, kPauseBetweenScans)));
-    iter_ = begin();
+    timer_->arm(end + std::max(kScanInterval, times(scan_.took, kPauseBetweenScans)));
+    scan_ = begin();
     return;
   }
   timer_->arm(
@@ -90,7 +90,7 @@ std::vector<KeyCount> KeyCounter::counts() {
   if (step(now, kKeysAtOnce)) {
     return now.counts;
   }
-  std::vector<KeyCount> counts = has_counted_ ? counted_ : iter_.counts;
+  std::vector<KeyCount> counts = has_counted_ ? counted_ : scan_.counts;
   for (std::size_t i = 0; i < counts.size(); ++i) {
     if (i < now.keyspace || now.counts[i].keys > counts[i].keys) {
       counts[i] = now.counts[i];

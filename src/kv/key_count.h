@@ -65,13 +65,13 @@ class KeyCounter {
   [[nodiscard]] Scan begin() const;
   // Examines at most `keys_max` keys. Returns true at the end of the last keyspace, and false
   // before that or if nothing can be read now.
-  [[nodiscard]] bool step(Scan& iter, std::size_t keys_max);
+  [[nodiscard]] bool step(Scan& scan, std::size_t keys_max);
   void on_timer();
 
   port::Executor& executor_;
   std::vector<CountedKeys> keyspaces_;
   Source source_;
-  Scan iter_;
+  Scan scan_;
   std::vector<KeyCount> counted_;
   bool has_counted_ = false;
   std::size_t keys_per_step_ = 500;

@@ -48,16 +48,16 @@ class Survivor::Impl {
   bool has_leaderless_ = false;  // the log has leaderless records
   std::unique_ptr<port::Engine> engine_;
   std::unique_ptr<store::Salvage> salvage_;
-  std::unique_ptr<store::KeyspaceShardSalvage> pieces_;
+  std::unique_ptr<store::KeyspaceShardSalvage> keyspace_shards_;
 };
 
 base::Status Survivor::Impl::open(EngineFactory open_engine, const std::string& engine,
                                   std::uint64_t seed) {
   OSTRAKA_ASSIGN(const std::optional<wal::DirectoryState> state,
                  wal::examine_data_directory(files_));
-  OSTRAKA_ASSIGN(const bool is_progress_updated, files_.exists(kContributionMarker));
+  OSTRAKA_ASSIGN(const bool has_marker, files_.exists(kContributionMarker));
   // With an identity and no pending identity change, the marker is left over from a completed join.
-  report_.contributes = is_progress_updated && (!state.has_value() || state->next.has_value());
+  report_.contributes = has_marker && (!state.has_value() || state->next.has_value());
   if (report_.contributes && !state.has_value()) {
     OSTRAKA_ASSIGN(origin_, cluster::read_origin(files_));
     report_.name = origin_.name;
@@ -73,7 +73,7 @@ base::Status Survivor::Impl::open(EngineFactory open_engine, const std::string& 
   report_.name = origin_.name;
   report_.engine = known->name;
   report_.cluster = identity_.cluster;
-  report_.barred = state->barred;
+  report_.disabled_reason = state->disabled_reason;
   report_.begun = state->next.has_value();
   next_ = state->next.value_or(identity_);
   if (!report_.begun) {
@@ -112,7 +112,7 @@ base::Status Survivor::Impl::examine(const protocol::Engine& engine) {
         base::ErrorCode::invalid_argument,
         fmt::format("'{}' was removed from its cluster; recover a member of it", origin_.name));
   }
-  if (decides_alone && members.size() == 1 && report_.barred.empty()) {
+  if (decides_alone && members.size() == 1 && report_.disabled_reason.empty()) {
     return base::fail(base::ErrorCode::invalid_argument,
                       fmt::format("'{}' is the only member of its cluster and needs no recovery: "
                                   "start it with 'ostraka server'",
@@ -120,9 +120,9 @@ base::Status Survivor::Impl::examine(const protocol::Engine& engine) {
   }
   self_ = *self;
   self_.incarnation = next_.incarnation;
-  pieces_ = std::make_unique<store::KeyspaceShardSalvage>(*engine_, engine.keeps_slots);
+  keyspace_shards_ = std::make_unique<store::KeyspaceShardSalvage>(*engine_, engine.keeps_slots);
   OSTRAKA_ASSIGN(const store::KeyspaceShardSalvage::Found replicas,
-                 pieces_->examine(*log, leaderless::kJournalShard));
+                 keyspace_shards_->examine(*log, leaderless::kJournalShard));
   OSTRAKA_ASSIGN(const model::Directory directory,
                  directory_after(salvage_->state(), salvage_->unapplied()));
   report_.keyspaces = survey_keyspaces(directory, replicas, members, identity_.node);
@@ -186,7 +186,7 @@ void Survivor::Impl::salvage_keyspaces(OnDone on_done) {
     on_done(std::move(begun));
     return;
   }
-  pieces_->carry_out(std::move(on_done));
+  keyspace_shards_->carry_out(std::move(on_done));
 }
 
 // The node will receive the meta shard of the cluster that it joins.

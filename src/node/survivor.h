@@ -49,10 +49,10 @@ struct SurvivorReport {
   std::string name;
   std::string engine;  // the replication engine
   model::ClusterId cluster;
-  std::string barred;        // why a server would reject the directory; empty: it would not
-  bool begun = false;        // an earlier recovery was interrupted
-  bool applied = false;      // it was interrupted after step 3: `found` is empty
-  bool contributes = false;  // an earlier contribution marked the directory: `found` is empty
+  std::string disabled_reason;  // why a server would reject the directory; empty: it would not
+  bool begun = false;           // an earlier recovery was interrupted
+  bool applied = false;         // it was interrupted after step 3: `found` is empty
+  bool contributes = false;     // an earlier contribution marked the directory: `found` is empty
   store::SalvageReport found;
   std::vector<KeyspaceSurvey> keyspaces;
 };

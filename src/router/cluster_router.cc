@@ -22,7 +22,7 @@ class ClusterRouter::Impl {
  public:
   Impl(port::Executor& executor, ShardAccess& shards, peer::Transport& transport_ref,
        const RouterOptions& options, MakeTransactionLayer make_transactions)
-      : meta_shard_state(options.shard),
+      : meta_shard_id(options.shard),
         access(shards),
         transport(transport_ref),
         meta_shard(executor, shards.at(options.shard), transport_ref, options),
@@ -40,12 +40,12 @@ class ClusterRouter::Impl {
 
   // The shard's router, or null. Most traffic is for the meta shard.
   [[nodiscard]] NodeRouter* find(model::ShardId shard) {
-    return shard == meta_shard_state ? &meta_shard : others.find(shard);
+    return shard == meta_shard_id ? &meta_shard : others.find(shard);
   }
   bool on_request(model::NodeId from, model::ShardId shard, base::ByteView body);
   void refuse(model::NodeId from, model::ShardId shard, base::ByteView body);
 
-  const model::ShardId meta_shard_state;
+  const model::ShardId meta_shard_id;
   ShardAccess& access;
   peer::Transport& transport;
   NodeRouter meta_shard;
@@ -246,7 +246,7 @@ bool ClusterRouter::on_frame(model::NodeId from, peer::FrameType type, model::Sh
   if (type != peer::FrameType::forward_request && type != peer::FrameType::forward_reply) {
     return false;
   }
-  if (type == peer::FrameType::forward_request && shard != impl_->meta_shard_state) {
+  if (type == peer::FrameType::forward_request && shard != impl_->meta_shard_id) {
     return from.is_none() || impl_->on_request(from, shard, body);
   }
   NodeRouter* router = impl_->find(shard);

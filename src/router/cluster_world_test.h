@@ -46,7 +46,7 @@ class NoTransactions final : public TransactionLayer {
   }
   std::unique_ptr<Transaction> begin_transaction() override { return nullptr; }
   std::unique_ptr<Transaction> begin_pessimistic(
-      const std::shared_ptr<TxnPriority>& /*seniority*/) override {
+      const std::shared_ptr<TxnPriority>& /*txn_priority*/) override {
     return nullptr;
   }
   std::unique_ptr<Transaction> begin_snapshot(std::optional<base::WallTime> /*at*/,

@@ -152,7 +152,7 @@ class Router {
   // plain writes wait. Calls also fail with invalid_argument for a key of an unsharded database.
   // Null if has_transactions() is false.
   [[nodiscard]] virtual std::unique_ptr<Transaction> begin_pessimistic(
-      const std::shared_ptr<TxnPriority>& /*seniority*/) {
+      const std::shared_ptr<TxnPriority>& /*txn_priority*/) {
     return nullptr;
   }
   // Begins a transaction that reads an MVCC snapshot as of the end of the millisecond `at`, or as

@@ -119,7 +119,7 @@ base::Status resolve_membership(const Flags& flags, Settings& out) {
 }
 
 // Parses how long a downgrade to the previous release stays possible.
-base::Result<std::optional<base::Duration>> parse_timeout(std::string_view text) {
+base::Result<std::optional<base::Duration>> parse_raise_delay(std::string_view text) {
   if (text == "never") {
     return std::optional<base::Duration>();
   }
@@ -245,7 +245,8 @@ base::Status resolve_amounts(const Flags& flags, Settings& out) {
   }
   OSTRAKA_ASSIGN(out.replica_copy_bytes,
                  mebibytes("snapshot-rate-mb (--copy-mb)", flags.copy_mb, 0, 1 << 14));
-  OSTRAKA_ASSIGN(out.raise_version_after, parse_timeout(flags.raise_version_after.value_or("60")));
+  OSTRAKA_ASSIGN(out.raise_version_after,
+                 parse_raise_delay(flags.raise_version_after.value_or("60")));
   if (flags.clock_offset_ms.has_value()) {
     OSTRAKA_ASSIGN(out.clock_offset_max, check_clock_offset(*flags.clock_offset_ms));
   }

@@ -16,7 +16,7 @@ TEST(Lanes, ACheckpointWaitsForNoSnapshot) {
   const engine_rocksdb::Options engine;
   const std::set<unsigned> lanes = {
       node.store.blocking_lane, node.store.scrub_lane, engine.lane,
-      engine.write_lane,        node.wal.first_lane,   node.store.copy_lane};
+      engine.write_lane,        node.wal.first_lane,   node.store.export_lane};
   EXPECT_EQ(lanes.size(), 6U);
 }
 

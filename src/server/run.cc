@@ -281,8 +281,8 @@ node::Options node_options(const RunOptions& options, Secrets secrets, const Mem
   out.store.scrub_bytes_per_second =
       settings.scrub_bytes.value_or(out.store.scrub_bytes_per_second);
   out.consistency.interval = settings.verify_interval.value_or(out.consistency.interval);
-  out.store.copy_bytes_per_second =
-      settings.replica_copy_bytes.value_or(out.store.copy_bytes_per_second);
+  out.store.snapshot_bytes_per_second =
+      settings.replica_copy_bytes.value_or(out.store.snapshot_bytes_per_second);
   return out;
 }
 

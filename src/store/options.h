@@ -77,12 +77,12 @@ struct Options {
   // Limits the export, and separately the transfer, of snapshots for new shard replicas that no
   // quorum waits for; 0 = no limit. Higher: a lost node's replicas are rebuilt sooner, and clients
   // get less disk and network bandwidth.
-  std::uint64_t copy_bytes_per_second = 32U << 20;
+  std::uint64_t snapshot_bytes_per_second = 32U << 20;
   // How long the sender waits for a reply, plus the same again for each 128 MiB. If this is shorter
   // than the pauses of a slow disk, the snapshot restarts every time.
   base::Duration snapshot_timeout = base::Duration::seconds(10);
   unsigned blocking_lane = 4;  // executor lane for snapshot files; not the engine's
-  unsigned copy_lane = 5;      // for rate-limited exports, one at a time
+  unsigned export_lane = 5;    // for rate-limited exports, one at a time
 
   // The scrubber periodically reads and verifies all stored data while the write load is low; 0
   // disables it. Faster or more often: damage is found before more replicas are affected, and

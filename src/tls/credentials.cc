@@ -36,7 +36,7 @@ base::Status check_readable(const NamedFile& file) {
 }
 
 // Revocation checks are soft-fail: a CA with a missing or expired CRL must not stop a node.
-int judge(int is_good, X509_STORE_CTX* chain) {
+int verify_callback(int is_good, X509_STORE_CTX* chain) {
   const int error = X509_STORE_CTX_get_error(chain);
   if (is_good == 0 &&
       (error == X509_V_ERR_UNABLE_TO_GET_CRL || error == X509_V_ERR_CRL_HAS_EXPIRED)) {
@@ -122,7 +122,7 @@ std::shared_ptr<SSL_CTX> make_context() {
   SSL_CTX_set_session_cache_mode(context.get(), SSL_SESS_CACHE_OFF);
   constexpr std::array<unsigned char, 7> kName{'o', 's', 't', 'r', 'a', 'k', 'a'};
   SSL_CTX_set_session_id_context(context.get(), kName.data(), kName.size());
-  SSL_CTX_set_verify(context.get(), SSL_VERIFY_NONE, &judge);
+  SSL_CTX_set_verify(context.get(), SSL_VERIFY_NONE, &verify_callback);
   return context;
 }
 

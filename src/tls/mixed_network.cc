@@ -100,13 +100,13 @@ class MixedNetwork final : public port::Network {
   MixedNetwork(port::Executor& executor, port::Network& plain, const Credentials& credentials,
                NetworkOptions options)
       : plain_(plain),
-        sorting_(executor, plain),
-        secure_(make_network(executor, sorting_, credentials, std::move(options))) {}
+        sniffing_(executor, plain),
+        secure_(make_network(executor, sniffing_, credentials, std::move(options))) {}
 
   [[nodiscard]] base::Result<std::unique_ptr<port::Listener>> listen(const std::string& address,
                                                                      OnAccept on_accept) override {
     auto taker = std::make_shared<OnAccept>(std::move(on_accept));
-    sorting_.send_plain_to(taker);
+    sniffing_.send_plain_to(taker);
     OSTRAKA_ASSIGN(auto listener,
                    secure_->listen(address, [weak = std::weak_ptr(taker)](auto stream) {
                      if (const auto on_stream = weak.lock()) {
@@ -130,7 +130,7 @@ class MixedNetwork final : public port::Network {
 
  private:
   port::Network& plain_;
-  SniffingNetwork sorting_;
+  SniffingNetwork sniffing_;
   std::unique_ptr<port::Network> secure_;
 };
 

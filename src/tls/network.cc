@@ -96,22 +96,22 @@ class SecureNetwork final : public port::Network {
 
  private:
   // A handshake in progress.
-  struct Greeting {
+  struct Handshake {
     std::string peer;
     OnConnect on_end;
     std::shared_ptr<Connection> connection;
     std::unique_ptr<port::Timer> limit;
   };
-  using Handshakes = std::map<std::uint64_t, Greeting>;  // oldest first
+  using Handshakes = std::map<std::uint64_t, Handshake>;  // oldest first
   struct Refusals {
     base::Instant logged_at;
     std::uint64_t not_logged = 0;
   };
 
   void accept(std::unique_ptr<port::Stream> stream, std::weak_ptr<OnAccept> user);
-  void begin(Handshakes& greetings, std::unique_ptr<port::Stream> stream, Role role,
+  void begin(Handshakes& handshakes, std::unique_ptr<port::Stream> stream, Role role,
              base::Instant deadline, OnConnect on_end);
-  static void finish(Handshakes& greetings, std::uint64_t id, const base::Status& status);
+  static void finish(Handshakes& handshakes, std::uint64_t id, const base::Status& status);
   void log_refusal(const base::Error& reason);
 
   port::Executor& executor_;
@@ -141,30 +141,30 @@ void SecureNetwork::accept(std::unique_ptr<port::Stream> stream, std::weak_ptr<O
         });
 }
 
-void SecureNetwork::begin(Handshakes& greetings, std::unique_ptr<port::Stream> stream, Role role,
+void SecureNetwork::begin(Handshakes& handshakes, std::unique_ptr<port::Stream> stream, Role role,
                           base::Instant deadline, OnConnect on_end) {
   const std::uint64_t id = ++last_id_;
-  Greeting& greeting = greetings[id];
-  greeting.peer = stream->peer_address();
-  greeting.on_end = std::move(on_end);
-  greeting.limit = executor_.make_timer([&greetings, id] {
-    finish(greetings, id, base::fail(base::ErrorCode::deadline_exceeded, "no TLS handshake"));
+  Handshake& handshake = handshakes[id];
+  handshake.peer = stream->peer_address();
+  handshake.on_end = std::move(on_end);
+  handshake.limit = executor_.make_timer([&handshakes, id] {
+    finish(handshakes, id, base::fail(base::ErrorCode::deadline_exceeded, "no TLS handshake"));
   });
-  greeting.limit->arm(deadline);
-  greeting.connection =
+  handshake.limit->arm(deadline);
+  handshake.connection =
       std::make_shared<Connection>(work_, credentials_, std::move(role), std::move(stream));
   // The handshake may finish and erase its entry before this call returns.
-  const auto connection = greeting.connection;
+  const auto connection = handshake.connection;
   connection->handshake(
-      [&greetings, id](const base::Status& status) { finish(greetings, id, status); });
+      [&handshakes, id](const base::Status& status) { finish(handshakes, id, status); });
 }
 
-void SecureNetwork::finish(Handshakes& greetings, std::uint64_t id, const base::Status& status) {
-  auto node = greetings.extract(id);
+void SecureNetwork::finish(Handshakes& handshakes, std::uint64_t id, const base::Status& status) {
+  auto node = handshakes.extract(id);
   if (node.empty()) {
     return;
   }
-  Greeting& ended = node.mapped();
+  Handshake& ended = node.mapped();
   if (status.has_value()) {
     ended.on_end(std::make_unique<SecureStream>(std::move(ended.connection), ended.peer));
   } else {

@@ -106,8 +106,8 @@ base::Result<std::optional<Identity>> read_identity(port::FileSystem& files) {
 
 base::Result<std::optional<Identity>> open_data_directory(port::FileSystem& files) {
   OSTRAKA_TRY(files.lock());
-  OSTRAKA_ASSIGN(const bool barred, files.exists(kDisabledName));
-  if (barred) {
+  OSTRAKA_ASSIGN(const bool is_disabled, files.exists(kDisabledName));
+  if (is_disabled) {
     OSTRAKA_ASSIGN(std::string why, port::read_whole_file(files, kDisabledName, kDisabledBytesMax));
     return base::fail(
         why == kBeingChanged ? base::ErrorCode::already_exists : base::ErrorCode::log_lost,
@@ -122,12 +122,13 @@ base::Result<std::optional<DirectoryState>> examine_data_directory(port::FileSys
   if (!identity.has_value()) {
     return std::optional<DirectoryState>();
   }
-  DirectoryState state{.identity = *identity, .next = {}, .barred = {}};
-  OSTRAKA_ASSIGN(const bool barred, files.exists(kDisabledName));
-  if (barred) {
-    OSTRAKA_ASSIGN(state.barred, port::read_whole_file(files, kDisabledName, kDisabledBytesMax));
+  DirectoryState state{.identity = *identity, .next = {}, .disabled_reason = {}};
+  OSTRAKA_ASSIGN(const bool is_disabled, files.exists(kDisabledName));
+  if (is_disabled) {
+    OSTRAKA_ASSIGN(state.disabled_reason,
+                   port::read_whole_file(files, kDisabledName, kDisabledBytesMax));
   }
-  if (state.barred == kBeingChanged) {
+  if (state.disabled_reason == kBeingChanged) {
     // Without that file, the change is complete except for re-enabling the directory.
     OSTRAKA_ASSIGN(const bool has_next, files.exists(kNextName));
     state.next = *identity;

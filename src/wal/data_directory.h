@@ -47,7 +47,7 @@ struct Identity {
 struct DirectoryState {
   Identity identity;
   std::optional<Identity> next;  // set while an identity change is in progress
-  std::string barred;            // why the directory is disabled; empty if it is not
+  std::string disabled_reason;   // why the directory is disabled; empty if it is not
 };
 
 // Locks the directory; empty if it has no identity. Errors: as open_data_directory(), except that a

@@ -55,7 +55,7 @@ void changed(base::ByteView input) {
   }
 }
 
-void barred(base::ByteView input) {
+void disabled(base::ByteView input) {
   const auto found = open_with("BARRED", std::string(input));
   OSTRAKA_ASSERT(!found.has_value(), "barred, whatever the file says");
 }
@@ -65,5 +65,5 @@ void barred(base::ByteView input) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size);
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  return base::testing::run_one_of(data, size, {raw, changed, barred});
+  return base::testing::run_one_of(data, size, {raw, changed, disabled});
 }

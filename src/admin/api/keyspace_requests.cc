@@ -98,7 +98,7 @@ void KeyspaceRequests::create(const std::string& body, cluster::ReadDirectory no
 
 void KeyspaceRequests::create_on_ring(model::KeyspaceRecord record, cluster::ReadDirectory now,
                                       OnReply on_reply) {
-  const base::Result<std::size_t> replicas = parts_.rings.found(record, now.directory);
+  const base::Result<std::size_t> replicas = parts_.rings.init_keyspace(record, now.directory);
   if (!replicas.has_value()) {
     on_reply(std::unexpected(replicas.error()));
     return;

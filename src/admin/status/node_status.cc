@@ -248,7 +248,7 @@ void memory_metrics(const gateway::ClientMemory::Status& memory, MetricsText& ou
   gauge(out, "ostraka_client_memory_waiting", "Connections paused at the client memory limit",
         memory.waiting);
   counter(out, "ostraka_client_memory_cut_total", "Connections closed at the client memory limit",
-          memory.cut);
+          memory.evicted);
 }
 
 void command_metrics(const gateway::resp::Statistics& redis, MetricsText& out) {

@@ -24,19 +24,19 @@ void Balance::disconnected(std::size_t endpoint) {
   Endpoint& one = endpoints_[endpoint];
   OSTRAKA_ASSERT(one.connections > 0, "more connections closed than were open");
   if (one.connections-- == clients_) {
-    ++one.presence;
+    ++one.generation;
     update();
   }
 }
 
 Balance::Ticket Balance::choose(std::uint64_t client) {
   const std::uint32_t endpoint = choice_.choose(client).value();
-  return {.endpoint = endpoint, .presence = endpoints_[endpoint].presence};
+  return {.endpoint = endpoint, .generation = endpoints_[endpoint].generation};
 }
 
 // The policy forgets an endpoint's requests when the endpoint disconnects, so ignore older tickets.
 void Balance::done(Ticket ticket, base::Duration latency) {
-  if (ticket.presence == endpoints_[ticket.endpoint].presence) {
+  if (ticket.generation == endpoints_[ticket.endpoint].generation) {
     choice_.done(ticket.endpoint, latency);
   }
 }

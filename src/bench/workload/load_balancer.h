@@ -16,7 +16,7 @@ class Balance {
   // A request that was assigned to an endpoint.
   struct Ticket {
     std::uint32_t endpoint = 0;
-    std::uint32_t presence = 0;
+    std::uint32_t generation = 0;
   };
 
   // `options` must have a balancing policy.
@@ -37,7 +37,7 @@ class Balance {
   struct Endpoint {
     std::uint32_t weight = 1;
     std::uint32_t connections = 0;
-    std::uint32_t presence = 0;  // incremented each time the endpoint becomes unavailable
+    std::uint32_t generation = 0;  // incremented each time the endpoint becomes unavailable
   };
 
   void update();

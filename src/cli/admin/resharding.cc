@@ -41,7 +41,7 @@ Answer look_at(const AdminEndpoint& endpoint, const std::string& name) {
 int follow_move(const AdminEndpoint& endpoint, Json keyspace, const std::string& wanted) {
   const std::string number = cell(keyspace, "database");
   std::string shown;
-  for (int vain = 0; keyspace.contains("move");) {
+  for (int failed_attempts = 0; keyspace.contains("move");) {
     if (std::string text = migration_text(keyspace); text != shown && !endpoint.json) {
       fmt::print("{}\n", text);
       std::fflush(stdout);
@@ -53,10 +53,10 @@ int follow_move(const AdminEndpoint& endpoint, Json keyspace, const std::string&
     if (answer.code == kExitOk && cell(answer.json, "database") != number) {
       answer = look_at(endpoint, cell(keyspace, "name"));
     }
-    vain = answer.code == kExitOk ? 0 : vain + 1;
-    if (vain == 0) {
+    failed_attempts = answer.code == kExitOk ? 0 : failed_attempts + 1;
+    if (failed_attempts == 0) {
       keyspace = std::move(answer.json);
-    } else if (vain > kMoveFailedPollsMax || answer.code == kExitFailed) {
+    } else if (failed_attempts > kMoveFailedPollsMax || answer.code == kExitFailed) {
       print_error(fmt::format("{}; resharding continues: see 'ostraka keyspace show {}'",
                               answer.error_message, number));
       return kExitUnknown;

@@ -174,12 +174,12 @@ int ShardMoves::move() {
 int ShardMoves::follow(Json body) {
   body["begun"] = true;
   std::string shown;
-  for (int vain = 0;;) {
+  for (int failed_attempts = 0;;) {
     Answer answer = request_quietly(
         endpoint_, {.method = "POST", .path = "/admin/shard/move", .body = to_body(body)});
     const std::string state = cell(answer.json, "state");
     const bool may_pass = answer.code == kExitUnreachable || answer.code == kExitUnknown;
-    if (answer.code != kExitOk && (!may_pass || ++vain > kFailedPollsMax)) {
+    if (answer.code != kExitOk && (!may_pass || ++failed_attempts > kFailedPollsMax)) {
       print_error(answer.error_message);
       return may_pass ? kExitUnknown : answer.code;
     }
@@ -195,7 +195,7 @@ int ShardMoves::follow(Json body) {
       return kExitOk;
     }
     if (answer.code == kExitOk) {
-      vain = 0;
+      failed_attempts = 0;
       if (std::string text = progress_of(answer.json);
           !text.empty() && text != shown && !endpoint_.json) {
         fmt::print("{}\n", text);

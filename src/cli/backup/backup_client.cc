@@ -151,7 +151,7 @@ void BackupClient::release_holds(codec::Timestamp timestamp,
 }
 
 base::Result<std::string> BackupClient::rows(const backup::Part& part, codec::Timestamp timestamp,
-                                             const backup::Place& place) {
+                                             const backup::Checkpoint& place) {
   OSTRAKA_ASSIGN(
       client::Reply reply,
       call({kBackupCommand, "ROWS", std::to_string(part.keyspace.id.value()),
@@ -160,7 +160,7 @@ base::Result<std::string> BackupClient::rows(const backup::Part& part, codec::Ti
 }
 
 base::Result<std::string> BackupClient::gather(const backup::Part& part,
-                                               const backup::Place& place) {
+                                               const backup::Checkpoint& place) {
   std::vector<std::string> words{kBackupCommand, "GATHER", std::to_string(part.keyspace.id.value()),
                                  place.position, place.cursor};
   if (options_.skips_absent) {

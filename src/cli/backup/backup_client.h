@@ -47,10 +47,10 @@ class BackupClient final : public backup::Source {
   void release_holds(codec::Timestamp timestamp,
                      std::span<const backup::RetentionHold> holds) override;
   [[nodiscard]] base::Result<std::string> rows(const backup::Part& part, codec::Timestamp timestamp,
-                                               const backup::Place& place) override;
+                                               const backup::Checkpoint& place) override;
   // Can also fail with no_quorum, which names the missing members.
   [[nodiscard]] base::Result<std::string> gather(const backup::Part& part,
-                                                 const backup::Place& place) override;
+                                                 const backup::Checkpoint& place) override;
 
  private:
   [[nodiscard]] base::Result<client::Reply> call_once(const std::vector<std::string>& words,

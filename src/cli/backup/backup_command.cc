@@ -84,7 +84,7 @@ class BackupCommand final : public Command {
     server_.declare(*create_);
     server_.declare(*restore_);
     for (CLI::App* each : {verify_, restore_}) {
-      each->add_option("--point", restoring_.wish.point,
+      each->add_option("--point", restoring_.request.point,
                        each == verify_
                            ? "Verify only this restore point and its base points"
                            : "Restore point number from 'backup list' (default: the latest)")
@@ -130,7 +130,7 @@ class BackupCommand final : public Command {
       return list_backups(*folder, as_json_);
     }
     if (verify_->parsed()) {
-      return verify_backups(**files, *folder, restoring_.wish.point);
+      return verify_backups(**files, *folder, restoring_.request.point);
     }
     if (const int code = reach(); code != kExitOk) {
       return code;
@@ -184,10 +184,10 @@ class BackupCommand final : public Command {
         "--at", at_,
         "Point-in-time restore: 2026-03-01T14:30:00Z or Unix time in milliseconds. Requires "
         "retained history; not supported for leaderless keyspaces");
-    restore_->add_option("--keyspace", restoring_.wish.keyspaces, "Restore only these keyspaces")
+    restore_->add_option("--keyspace", restoring_.request.keyspaces, "Restore only these keyspaces")
         ->delimiter(',')
         ->allow_extra_args(false);
-    restore_->add_option("--db", restoring_.wish.databases, "Restore only these databases")
+    restore_->add_option("--db", restoring_.request.databases, "Restore only these databases")
         ->delimiter(',')
         ->allow_extra_args(false);
     restore_
@@ -227,7 +227,7 @@ class BackupCommand final : public Command {
           fmt::format("--at '{}' is not a valid time: expected {}", *at_, codec::kTimeForms));
       return kExitUsage;
     }
-    restoring_.wish.at_ms = time->as_milliseconds();
+    restoring_.request.at_ms = time->as_milliseconds();
     return kExitOk;
   }
 

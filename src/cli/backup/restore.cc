@@ -55,13 +55,13 @@ class Restore {
       : files_(files), client_(client), progress_(progress), options_(options) {}
 
   base::Status choose(const backup::Folder& folder) {
-    OSTRAKA_ASSIGN(const std::uint32_t number, backup::choose_point(folder, options_.wish));
+    OSTRAKA_ASSIGN(const std::uint32_t number, backup::choose_point(folder, options_.request));
     OSTRAKA_ASSIGN(chain_, folder.chain(number));
-    timestamp_ = backup::timestamp_of(point(), options_.wish);
-    OSTRAKA_ASSIGN(home_,
-                   open(std::nullopt, backup::meta_shard_timestamp_of(point(), options_.wish)));
-    OSTRAKA_ASSIGN(const model::Directory directory, directory_in(*home_.dump));
-    OSTRAKA_ASSIGN(plan_, backup::plan_restore(point(), directory, options_.wish));
+    timestamp_ = backup::timestamp_of(point(), options_.request);
+    OSTRAKA_ASSIGN(meta_shard_,
+                   open(std::nullopt, backup::meta_shard_timestamp_of(point(), options_.request)));
+    OSTRAKA_ASSIGN(const model::Directory directory, directory_in(*meta_shard_.dump));
+    OSTRAKA_ASSIGN(plan_, backup::plan_restore(point(), directory, options_.request));
     std::string what = fmt::format("{} {} {}", point().cluster, point().timestamp, timestamp_);
     for (const backup::RestoredDatabase& restored : plan_) {
       what += fmt::format(" {}", restored.database);
@@ -86,7 +86,7 @@ class Restore {
     has_note_ = !note.text.empty();
     const bool goes_on = read_note(note.text);
     for (const std::uint32_t database : databases) {
-      if (!options_.wish.is_for_all() &&
+      if (!options_.request.is_for_all() &&
           std::ranges::find(plan_, database, &backup::RestoredDatabase::database) == plan_.end()) {
         continue;
       }
@@ -112,7 +112,7 @@ class Restore {
     for (const backup::RestoredDatabase& restored : plan_) {
       needed.insert(restored.keyspace.has_value() ? restored.keyspace->id : backup::kMetaShardPart);
     }
-    if (options_.wish.is_for_all()) {
+    if (options_.request.is_for_all()) {
       needed.insert(backup::kMetaShardPart);
     }
     std::vector<backup::Manifest> points = chain_;
@@ -150,7 +150,7 @@ class Restore {
     for (const backup::RestoredDatabase& restored : plan_) {
       OSTRAKA_TRY(load(restored));
     }
-    if (options_.wish.is_for_all()) {
+    if (options_.request.is_for_all()) {
       OSTRAKA_TRY(load_code());
     }
     OSTRAKA_TRY(keyspaces_.set_retention_and_commit_wait(plan_, meta_shard_history_ms()));
@@ -178,7 +178,7 @@ class Restore {
   // Databases 0 to 15 share this setting. A partial restore leaves it alone, because the other
   // databases may be in use.
   [[nodiscard]] std::uint64_t meta_shard_history_ms() const {
-    return options_.wish.is_for_all() ? point().parts.front().keyspace.history_ms : 0;
+    return options_.request.is_for_all() ? point().parts.front().keyspace.history_ms : 0;
   }
 
   base::Result<OpenPart> open(const std::optional<model::KeyspaceRecord>& keyspace,
@@ -290,7 +290,7 @@ class Restore {
       OSTRAKA_ASSIGN(const bool is_wanted, is_due(loading, key.expires_ms, key.value.size()));
       return is_wanted ? loader_.add(key) : base::Status();
     });
-    kv::Dump& dump = own.dump != nullptr ? *own.dump : *home_.dump;
+    kv::Dump& dump = own.dump != nullptr ? *own.dump : *meta_shard_.dump;
     const model::KeyspaceId id =
         restored.keyspace ? restored.keyspace->id : gateway::resp::keyspace_of(loading.database);
     for (bool has_more = true; has_more;) {
@@ -340,12 +340,12 @@ class Restore {
   }
 
   base::Status load_code() {
-    OSTRAKA_ASSIGN(const auto libraries, gateway::resp::libraries_in(*home_.dump));
+    OSTRAKA_ASSIGN(const auto libraries, gateway::resp::libraries_in(*meta_shard_.dump));
     for (const std::string& code : libraries) {
       OSTRAKA_TRY(client_.call({"FUNCTION", "LOAD", "REPLACE", code}));
     }
     libraries_ = libraries.size();
-    OSTRAKA_ASSIGN(const auto scripts, gateway::resp::scripts_in(*home_.dump));
+    OSTRAKA_ASSIGN(const auto scripts, gateway::resp::scripts_in(*meta_shard_.dump));
     for (const std::string& code : scripts) {
       OSTRAKA_TRY(client_.call({"SCRIPT", "LOAD", code}));
     }
@@ -370,7 +370,7 @@ class Restore {
       }};
   std::vector<backup::Manifest> chain_;
   codec::Timestamp timestamp_ = 0;
-  OpenPart home_;
+  OpenPart meta_shard_;
   std::vector<backup::RestoredDatabase> plan_;
   std::string name_;
   // The position that an earlier run reached. If a database has no keys, it was emptied since then.

@@ -22,7 +22,7 @@
 namespace ostraka::cli {
 
 struct RestoreOptions {
-  backup::RestoreRequest wish;
+  backup::RestoreRequest request;
   RestoreHttp http;
   std::string spool;  // a directory for temporary files of large values
 };

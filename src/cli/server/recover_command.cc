@@ -129,11 +129,11 @@ void print_survivor(const node::SurvivorReport& report) {
   }
   if (report.begun) {
     fmt::print("An earlier recovery was interrupted: restarting it.\n");
-  } else if (!report.barred.empty()) {
+  } else if (!report.disabled_reason.empty()) {
     fmt::print(
         "The data directory is blocked from starting: {}\n"
         "Recovery does not restore the data that it lost.\n",
-        report.barred);
+        report.disabled_reason);
   }
   print_losses(report);
   fmt::print(

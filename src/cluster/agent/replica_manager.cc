@@ -23,7 +23,7 @@ namespace {
 constexpr base::Duration kCampaignPause = base::Duration::milliseconds(4);
 constexpr base::Duration kCampaignLimit = base::Duration::seconds(3);
 // How long replicas wait for the directory after startup. They then serve the data on disk.
-constexpr base::Duration kDeafMax = base::Duration::seconds(10);
+constexpr base::Duration kDirectoryWaitMax = base::Duration::seconds(10);
 // Replicas created per turn; a batch takes a few milliseconds.
 constexpr std::size_t kBegunAtOnce = 32;
 // While this many new replicas have not quiesced, the next batch waits, for kUnquiescedLimit at
@@ -82,7 +82,7 @@ void ReplicaManager::open_stored() {
   // on another returning node, it could revive the old group.
   const std::vector<model::ShardId> stored = parts_.store.stored_keyspace_shards();
   if (!stored.empty()) {
-    ignore_messages_until_ = parts_.executor.now() + kDeafMax;
+    ignore_messages_until_ = parts_.executor.now() + kDirectoryWaitMax;
     parts_.store.set_suspended(true);
   }
   // A log without state belongs either to a child whose parent will recreate the state, or to an

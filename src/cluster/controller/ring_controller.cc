@@ -152,8 +152,8 @@ void RingController::tick(const model::Directory& directory) {
   });
 }
 
-base::Result<std::size_t> RingController::found(model::KeyspaceRecord& keyspace,
-                                                model::Directory& directory) const {
+base::Result<std::size_t> RingController::init_keyspace(model::KeyspaceRecord& keyspace,
+                                                        model::Directory& directory) const {
   if (rings_of(directory).size() >= leaderless::kKeyspacesMax) {
     return base::fail(
         base::ErrorCode::too_large,

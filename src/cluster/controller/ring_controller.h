@@ -54,8 +54,8 @@ class RingController {
 
   // Gives a new keyspace its identifier and first ring. Returns the resulting replicas per key.
   // Errors: no_quorum, too_large.
-  [[nodiscard]] base::Result<std::size_t> found(model::KeyspaceRecord& keyspace,
-                                                model::Directory& directory) const;
+  [[nodiscard]] base::Result<std::size_t> init_keyspace(model::KeyspaceRecord& keyspace,
+                                                        model::Directory& directory) const;
   // Whether clients can select the keyspace on every live node.
   [[nodiscard]] bool is_known_to_all(model::KeyspaceId keyspace) const;
   // Why the member must not be removed, and the remedy; empty if its removal loses no data.

@@ -211,10 +211,10 @@ void ShardRecovery::recover(Search& search, const std::vector<LostShard>& lost) 
         .successor = model::ShardId(kind + next.value()),
         .survivor = {.node = node, .incarnation = member->incarnation}};
     next = model::ShardId(next.value() + 1);
-    model::ShardRecord declared_dead = each.shard;
-    declared_dead.initial_members.clear();
-    declared_dead.replica_nodes = {record.survivor};
-    change.put(declared_dead);
+    model::ShardRecord recovered = each.shard;
+    recovered.initial_members.clear();
+    recovered.replica_nodes = {record.survivor};
+    change.put(recovered);
     change.put(record);
     begun.push_back({{"id", record.id.shard.value()},
                      {"successor", record.successor.value()},

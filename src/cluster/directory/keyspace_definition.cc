@@ -142,7 +142,7 @@ base::Status read_policy(const Json& json, model::KeyspaceRecord& record) {
   OSTRAKA_ASSIGN(record.split_bytes,
                  number_field(json, "split_bytes", record.split_bytes, 0, kAny));
   OSTRAKA_ASSIGN(record.split_ops, number_field(json, "split_ops", record.split_ops, 0, kAny));
-  return check_stays_unsharded(record);
+  return check_never_splits(record);
 }
 
 base::Status read_split_points(const Json& json, std::size_t nodes,

@@ -63,7 +63,7 @@ bool is_member_of(const model::ShardRecord& shard, model::NodeId node) {
           protocol::find_member(shard.primary_config->members.learners, node) != nullptr);
 }
 
-base::Status check_stays_unsharded(const model::KeyspaceRecord& keyspace) {
+base::Status check_never_splits(const model::KeyspaceRecord& keyspace) {
   const model::ReplicationDescriptor kind = model::descriptor_of(keyspace.replication);
   if (!kind.has_shards || kind.can_split_and_merge ||
       (keyspace.split_bytes == 0 && keyspace.split_ops == 0)) {

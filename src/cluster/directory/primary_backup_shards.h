@@ -24,7 +24,7 @@ void init_primary_config(const model::Replication& rules, model::ShardRecord& sh
 [[nodiscard]] bool is_member_of(const model::ShardRecord& shard, model::NodeId node);
 
 // Errors: invalid_argument (the keyspace would split by size or load).
-[[nodiscard]] base::Status check_stays_unsharded(const model::KeyspaceRecord& keyspace);
+[[nodiscard]] base::Status check_never_splits(const model::KeyspaceRecord& keyspace);
 // Errors: no_quorum (too few replicas to accept a write).
 [[nodiscard]] base::Status check_initial_members(const model::KeyspaceRecord& keyspace,
                                                  std::size_t initial_members);

@@ -9,7 +9,7 @@ namespace ostraka::cluster {
 namespace {
 
 // An empty upper bound is the end of the keyspace.
-bool is_behind(const std::string& upper, const std::string& other) {
+bool is_after(const std::string& upper, const std::string& other) {
   return !other.empty() && (upper.empty() || upper > other);
 }
 
@@ -23,9 +23,9 @@ void take_neighbours(std::vector<model::ShardRecord>& shards, std::size_t left,
       continue;  // it may start at the same key as an expected shard, and sort before it
     }
     const bool is_in = shard.bounds.keyspace == shards[left].bounds.keyspace &&
-                       is_behind(upper, shard.bounds.lower);
+                       is_after(upper, shard.bounds.lower);
     if (shard.expected && !is_in && last != nullptr && shard.bounds.lower == upper &&
-        is_behind(last->bounds.upper, upper)) {
+        is_after(last->bounds.upper, upper)) {
       // This shard was split from the last absorbed shard just before the freeze.
       shard.bounds.upper = last->bounds.upper;
       shard.bounds.epoch = last->bounds.epoch.next();
@@ -47,7 +47,7 @@ void take_neighbours(std::vector<model::ShardRecord>& shards, std::size_t left,
 bool hides_a_split(const std::vector<model::ShardRecord>& shards, std::size_t left,
                    const std::string& upper,
                    const std::map<model::ShardId, ReceivedShardReport>& heard) {
-  if (left + 2 >= shards.size() || !is_behind(upper, shards[left].bounds.upper)) {
+  if (left + 2 >= shards.size() || !is_after(upper, shards[left].bounds.upper)) {
     return false;
   }
   const model::ShardRecord& phantom = shards[left + 1];
@@ -73,7 +73,7 @@ void take_bounds(std::vector<model::ShardRecord>& shards,
     if (report.epoch == bounds.epoch && !hides_a_split(shards, i, *report.upper, heard)) {
       continue;
     }
-    if (is_behind(*report.upper, bounds.upper)) {
+    if (is_after(*report.upper, bounds.upper)) {
       take_neighbours(shards, i, *report.upper);
     } else if (*report.upper != bounds.upper) {
       continue;  // a split, not a merge

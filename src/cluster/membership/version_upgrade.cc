@@ -59,7 +59,7 @@ void ClusterVersionUpgrade::tick(replica::Replica& replica) {
 }
 
 void ClusterVersionUpgrade::hear(const model::Configuration& members) {
-  if (parts_.bootstrap_version.is_none() || !parts_.wait_timeout.has_value() ||
+  if (parts_.bootstrap_version.is_none() || !parts_.raise_delay.has_value() ||
       expected_version_ == parts_.bootstrap_version) {
     return;
   }
@@ -88,15 +88,15 @@ void ClusterVersionUpgrade::announce(model::ClusterVersion version) {
 
 void ClusterVersionUpgrade::await(model::ClusterVersion next) {
   next_ = next;
-  std::optional<base::Duration> wait_timeout = parts_.wait_timeout;
-  if (wait_timeout.has_value() && next <= parts_.bootstrap_version) {
-    wait_timeout = base::Duration{};  // there is no older release to downgrade to
+  std::optional<base::Duration> raise_delay = parts_.raise_delay;
+  if (raise_delay.has_value() && next <= parts_.bootstrap_version) {
+    raise_delay = base::Duration{};  // there is no older release to downgrade to
   }
-  due_ = wait_timeout.has_value() ? parts_.executor.now() + *wait_timeout : base::Instant::never();
+  due_ = raise_delay.has_value() ? parts_.executor.now() + *raise_delay : base::Instant::never();
   const std::string when =
-      !wait_timeout.has_value()
+      !raise_delay.has_value()
           ? "held back by --raise-version-after never"
-          : fmt::format("raised in {} minutes", wait_timeout->as_milliseconds() / 60'000);
+          : fmt::format("raised in {} minutes", raise_delay->as_milliseconds() / 60'000);
   if (due_ > parts_.executor.now()) {
     parts_.log.write(LogLevel::info,
                      fmt::format("every member supports cluster version {}: {}; until then a "

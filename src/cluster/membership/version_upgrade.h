@@ -38,7 +38,7 @@ class ClusterVersionUpgrade {
     model::ClusterVersion bootstrap_version;
     // How long all members must have supported the next version under this leader; none: never
     // raise it.
-    std::optional<base::Duration> wait_timeout;
+    std::optional<base::Duration> raise_delay;
   };
   explicit ClusterVersionUpgrade(const Parts& parts) : parts_(parts) {}
 

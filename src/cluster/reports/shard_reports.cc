@@ -18,7 +18,7 @@ constexpr std::uint64_t kDrawnFrom = 1U << 20;
 // The number of reports in a shard's average load. A one-second spike is no reason to move a shard.
 constexpr int kMeanOf = 5;
 // Changes within this window, as after a node failure, share one frame.
-constexpr base::Duration kCompany = base::Duration::milliseconds(5);
+constexpr base::Duration kBatchWindow = base::Duration::milliseconds(5);
 // A quiesced shard's size still changes, because the storage engine counts data once a checkpoint
 // has written it.
 constexpr base::Duration kMeasureQuiesced = base::Duration::seconds(30);
@@ -85,14 +85,14 @@ void ShardReports::stop() {
 void ShardReports::on_change(model::ShardId shard) {
   if (active_) {
     changed_.insert(shard);
-    timer_->arm(std::min(parts_.executor.now() + kCompany, round_due_));
+    timer_->arm(std::min(parts_.executor.now() + kBatchWindow, round_due_));
   }
 }
 
 void ShardReports::on_change() {
   if (active_) {
     next_ = {};
-    round_due_ = parts_.executor.now() + kCompany;
+    round_due_ = parts_.executor.now() + kBatchWindow;
     timer_->arm(round_due_);
   }
 }
@@ -119,7 +119,7 @@ std::vector<ShardReport> ShardReports::local_leader_reports(
     const replica::Replica* const found = parts_.store.find(shard);
     if (shard == model::kMetaShard || found == nullptr || !found->leads()) {
       counted_.erase(shard);
-      quiescence_.erase(shard);
+      quiesce_counts_.erase(shard);
       parts_.samples.erase(shard);
       continue;
     }
@@ -127,7 +127,7 @@ std::vector<ShardReport> ShardReports::local_leader_reports(
     // The shard may have woken since the last report and quiesced again right after an unreported
     // change, such as a new entry or a returning member.
     const std::uint64_t sleep = replica.quiesced() ? replica.counters().quiesce_count : 0;
-    const bool is_told = std::exchange(quiescence_[shard], sleep) == sleep && sleep != 0;
+    const bool is_told = std::exchange(quiesce_counts_[shard], sleep) == sleep && sleep != 0;
     if (const auto last = heard_.find(shard); is_told && last != heard_.end() &&
                                               last->second.leader == parts_.self &&
                                               now < counted_.at(shard).holds_until) {

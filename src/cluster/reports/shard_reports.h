@@ -115,7 +115,7 @@ class ShardReports {
   };
   std::map<model::ShardId, Count> counted_;  // at the last report
   // The quiesce count at the last report; 0 if the shard was active.
-  std::map<model::ShardId, std::uint64_t> quiescence_;
+  std::map<model::ShardId, std::uint64_t> quiesce_counts_;
   std::map<model::KeyspaceId, std::uint64_t> split_bytes_;
   std::set<model::ShardId> changed_;
   model::ShardId next_;      // where the report cycle continues

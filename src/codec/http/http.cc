@@ -273,7 +273,7 @@ base::Status HttpRequestParser::parse_encoding(std::string_view value) {
   return {};
 }
 
-std::string_view write_reason_of(int status) {
+std::string_view reason_phrase(int status) {
   switch (status) {
     case 200:
       return "OK";
@@ -354,7 +354,7 @@ void append_http_response(const HttpResponse& response, HttpResponseForm form, s
   out += "HTTP/1.1 ";
   out += std::to_string(response.status);
   out += ' ';
-  out += write_reason_of(response.status);
+  out += reason_phrase(response.status);
   out += "\r\n";
   if (response.status != 204) {
     out += "Content-Type: " + response.content_type + "\r\n";

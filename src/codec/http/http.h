@@ -83,7 +83,7 @@ struct HttpResponse {
   std::vector<std::pair<std::string, std::string>> headers = {};  // additional; no line breaks
 };
 
-[[nodiscard]] std::string_view write_reason_of(int status);
+[[nodiscard]] std::string_view reason_phrase(int status);
 
 // The HTTP status for a request error.
 [[nodiscard]] int http_status_of(base::ErrorCode code);

@@ -50,7 +50,8 @@ ClientMemory::~ClientMemory() {
 }
 
 ClientMemory::Status ClientMemory::status() const {
-  return {.limit_bytes = limit_, .used_bytes = used_, .waiting = waiting_.size(), .cut = evicted_};
+  return {
+      .limit_bytes = limit_, .used_bytes = used_, .waiting = waiting_.size(), .evicted = evicted_};
 }
 
 // A connection that is alone may exceed the budget; otherwise it would wait forever.

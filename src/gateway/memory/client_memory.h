@@ -74,8 +74,8 @@ class ClientMemory {
   struct Status {
     std::size_t limit_bytes = 0;
     std::size_t used_bytes = 0;
-    std::size_t waiting = 0;  // connections that are not being read for lack of memory
-    std::uint64_t cut = 0;    // connections evicted since the start
+    std::size_t waiting = 0;    // connections that are not being read for lack of memory
+    std::uint64_t evicted = 0;  // connections evicted since the start
   };
 
   ClientMemory(port::Executor& executor, std::size_t limit_bytes);

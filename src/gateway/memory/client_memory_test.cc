@@ -74,7 +74,7 @@ TEST_F(ClientMemoryTest, WhoAsksForMoreThanThereIsWaitsForItsTurn) {
   EXPECT_EQ(c.served, 1);
   EXPECT_EQ(memory.status().used_bytes, 5 * kMega);
   EXPECT_EQ(memory.status().waiting, 0U);
-  EXPECT_EQ(memory.status().cut, 0U);
+  EXPECT_EQ(memory.status().evicted, 0U);
 }
 
 TEST_F(ClientMemoryTest, AnIdleClientIsEvictedWhileOthersWait) {
@@ -112,7 +112,7 @@ TEST_F(ClientMemoryTest, WhatIsHeldAlreadyTakesTheRoomOfTheLongestIdle) {
   EXPECT_TRUE(a.was_disconnected);
   EXPECT_FALSE(b.was_disconnected);
   EXPECT_EQ(memory.status().used_bytes, 8 * kMega);
-  EXPECT_EQ(memory.status().cut, 1U);
+  EXPECT_EQ(memory.status().evicted, 1U);
 }
 
 TEST_F(ClientMemoryTest, OneClientIsEvictedWhenAllWaitForMemory) {

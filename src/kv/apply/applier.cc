@@ -375,7 +375,7 @@ base::Status Applier::execute(base::ByteView command, model::LogIndex index) {
     return {};
   }
   codec::ResultWriter out(reply_);
-  return steps_.execute(decoded_, index + state_.meta.merge.version_offset, out);
+  return participant_.execute(decoded_, index + state_.meta.merge.version_offset, out);
 }
 
 base::Status Applier::replay_result(const codec::EntryHeader& header, const SessionHead& head,

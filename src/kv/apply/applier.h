@@ -24,7 +24,7 @@ namespace ostraka::kv {
 class Applier {
  public:
   Applier(ShardState& state, TxnParticipant& steps, Sessions& sessions)
-      : state_(state), steps_(steps), sessions_(sessions), mvcc_flush_(state) {}
+      : state_(state), participant_(steps), sessions_(sessions), mvcc_flush_(state) {}
 
   [[nodiscard]] base::Status apply(std::span<const port::LogEntry> entries,
                                    ApplyListener& listener);
@@ -78,7 +78,7 @@ class Applier {
   void drop();
 
   ShardState& state_;
-  TxnParticipant& steps_;
+  TxnParticipant& participant_;
   Sessions& sessions_;
   MvccFlush mvcc_flush_;
   std::vector<codec::Operation> decoded_;

@@ -10,7 +10,7 @@ namespace ostraka::kv {
 DryRunLayer::DryRunLayer(ShardState& state, TxnParticipant& steps, const Sessions& sessions,
                          const std::uint64_t& loads, base::WallTime log_time)
     : state_(state),
-      steps_(steps),
+      participant_(steps),
       sessions_(sessions),
       loads_now_(loads),
       loads_(loads),
@@ -59,7 +59,8 @@ base::Status DryRunLayer::execute(base::ByteView command, std::string& results) 
   }
   const Overlay::Scope turn(overlay_, log_time_);
   std::swap(state_.locks.refusals, refusals_);
-  base::Status status = steps_.execute(decoded_, index_ + state_.meta.merge.version_offset, out);
+  base::Status status =
+      participant_.execute(decoded_, index_ + state_.meta.merge.version_offset, out);
   std::swap(state_.locks.refusals, refusals_);
   return status;
 }

@@ -30,7 +30,7 @@ class DryRunLayer final : public DryRun {
   [[nodiscard]] bool flushes_shard() const;
 
   ShardState& state_;
-  TxnParticipant& steps_;
+  TxnParticipant& participant_;
   const Sessions& sessions_;
   const std::uint64_t& loads_now_;
   const std::uint64_t loads_;

@@ -228,7 +228,7 @@ base::Status Operations::perform_other(const Operation& operation, Writer& out) 
     return bits_.perform(operation, index_, out);
   }
   if (HyperLogLogOperations::has(operation.code)) {
-    return registers_.perform(operation, index_, out);
+    return hyperloglogs_.perform(operation, index_, out);
   }
   if (SortedSetOperations::has(operation)) {
     return sorted_.perform(operation, index_, out);

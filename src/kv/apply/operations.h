@@ -63,7 +63,7 @@ class Operations {
         scripts_(*this),
         fences_(state, key_operations_),
         bits_(keys_),
-        registers_(keys_),
+        hyperloglogs_(keys_),
         collections_(keys_),
         sorted_(keys_),
         lists_(keys_),
@@ -118,7 +118,7 @@ class Operations {
   ScriptOperations scripts_;
   FenceOperations fences_;
   BitOperations bits_;
-  HyperLogLogOperations registers_;
+  HyperLogLogOperations hyperloglogs_;
   CollectionOperations collections_;
   SortedSetOperations sorted_;
   ListOperations lists_;

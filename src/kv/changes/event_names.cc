@@ -114,7 +114,7 @@ EventName by_flags(const Operation& operation) {
       if (codec::type_in(operation.flags) == DataType::sorted_set) {
         event = {EventKind::sorted_set, "zrem"};
       }
-      event.is_removal_event = true;
+      event.may_precede_removal = true;
       return event;
     }
     case OpCode::set_store:

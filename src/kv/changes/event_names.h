@@ -14,7 +14,7 @@ struct EventName {
   EventKind kind = EventKind::generic;
   std::string_view name;  // empty: no event
   // If the operation leaves the key empty, a separate event for the key's removal follows.
-  bool is_removal_event = false;
+  bool may_precede_removal = false;
 };
 
 // The event for the key that the operation changes. Does not cover operations that move data

@@ -196,7 +196,7 @@ void KeyChanges::emit_key_event(const Operation& operation, const Touched& touch
   }
   const EventName event = event_name(operation);
   const bool sets = operation.code == OpCode::set || operation.code == OpCode::set_for;
-  if (touched.is_there || event.is_removal_event || sets) {
+  if (touched.is_there || event.may_precede_removal || sets) {
     add_event(keyspace, key, event.kind, event.name);
   }
   if (operation.code == OpCode::field_expire || operation.code == OpCode::field_put) {

@@ -119,7 +119,7 @@ base::Status ScanOperations::scan(const Operation& operation, Writer& out) {
   }
   OSTRAKA_TRY(cursor_.status());
   base::ByteView next =
-      forward ? state_.meta.extent.behind(operation.key2) : state_.meta.extent.below(operation.key);
+      forward ? state_.meta.extent.after(operation.key2) : state_.meta.extent.below(operation.key);
   if (cursor_.valid()) {
     next = forward ? cursor_.position() : base::ByteView(last);
   }
@@ -195,7 +195,7 @@ base::Status ScanOperations::count(const Operation& operation, Writer& out) {
   KeyCount count;
   OSTRAKA_TRY(count_keys(operation.keyspace, next, limits, count));
   if (next.empty()) {
-    next = state_.meta.extent.behind(end);
+    next = state_.meta.extent.after(end);
   }
   const bool with_expiries = (operation.flags & codec::kCountExpiries) != 0;
   if (!next.empty() || with_expiries) {

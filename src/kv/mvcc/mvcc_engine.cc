@@ -29,23 +29,23 @@ class MvccRowIterator final : public port::EngineIterator {
         skips_left_(skipped_max),
         present_(engine.iterate(range)) {
     auto [lower, upper] = old_version_interval(kind_, range.lower, range.upper);
-    version_prefix_ = engine.iterate(
+    old_versions_ = engine.iterate(
         {.family = kOldVersionFamily, .lower = std::move(lower), .upper = std::move(upper)});
   }
 
   void seek(base::ByteView key) override {
     present_->seek(key);
-    version_prefix_->seek(old_version_prefix(kind_, key));
+    old_versions_->seek(old_version_prefix(kind_, key));
     begin(true);
   }
   void seek_first() override {
     present_->seek_first();
-    version_prefix_->seek_first();
+    old_versions_->seek_first();
     begin(true);
   }
   void seek_last() override {
     present_->seek_last();
-    version_prefix_->seek_last();
+    old_versions_->seek_last();
     begin(false);
   }
   void next() override { step(true); }
@@ -63,11 +63,11 @@ class MvccRowIterator final : public port::EngineIterator {
   [[nodiscard]] base::Status status() const override {
     OSTRAKA_TRY(status_);
     OSTRAKA_TRY(present_->status());
-    return version_prefix_->status();
+    return old_versions_->status();
   }
 
  private:
-  enum class At : std::uint8_t { nothing, present, old_versions, gap };
+  enum class At : std::uint8_t { nothing, present, old_version, gap };
 
   void begin(bool forward) {
     forward_ = forward;
@@ -96,13 +96,13 @@ class MvccRowIterator final : public port::EngineIterator {
       if (skips_left_ == 0) {
         return base::fail(base::ErrorCode::too_large, "what was written to it since that time");
       }
-      if (!changed_.has_value() && version_prefix_->valid()) {
-        OSTRAKA_ASSIGN(const OldVersionKey old_versions,
-                       decode_old_version_key(version_prefix_->key()));
-        OSTRAKA_ASSIGN(changed_, key_of_version_prefix(old_versions.version_prefix));
+      if (!changed_.has_value() && old_versions_->valid()) {
+        OSTRAKA_ASSIGN(const OldVersionKey old_version,
+                       decode_old_version_key(old_versions_->key()));
+        OSTRAKA_ASSIGN(changed_, key_of_version_prefix(old_version.version_prefix));
       }
       OSTRAKA_TRY(present_->status());
-      OSTRAKA_TRY(version_prefix_->status());
+      OSTRAKA_TRY(old_versions_->status());
       if (!changed_.has_value()) {
         return present_->valid() ? At::present : At::nothing;
       }
@@ -119,7 +119,7 @@ class MvccRowIterator final : public port::EngineIterator {
         step_present();
       }
       if (is_old_version && decode_old_version(value_).has_value()) {
-        return At::old_versions;
+        return At::old_version;
       }
       if (yields_at_tombstones_) {
         return At::gap;
@@ -131,25 +131,25 @@ class MvccRowIterator final : public port::EngineIterator {
   bool take_old_version() {
     const std::string version_prefix = old_version_prefix(kind_, key_);
     const auto is_at = [&] {
-      return version_prefix_->valid() && version_prefix_->key().starts_with(version_prefix);
+      return old_versions_->valid() && old_versions_->key().starts_with(version_prefix);
     };
     const std::string wanted = old_versions_after(version_prefix, timestamp_);
-    if (!forward_ || version_prefix_->key() < wanted) {
-      version_prefix_->seek(wanted);
+    if (!forward_ || old_versions_->key() < wanted) {
+      old_versions_->seek(wanted);
     }
     const bool is_found = is_at();
     if (is_found) {
-      value_.assign(version_prefix_->value());
+      value_.assign(old_versions_->value());
     }
     if (!forward_) {
-      version_prefix_->seek(version_prefix);
-      if (version_prefix_->valid()) {
-        version_prefix_->prev();
+      old_versions_->seek(version_prefix);
+      if (old_versions_->valid()) {
+        old_versions_->prev();
       }
     } else if (is_found) {
-      version_prefix_->next();  // most keys have one old version, and a step is cheaper than a seek
+      old_versions_->next();  // most keys have one old version, and a step is cheaper than a seek
       if (is_at()) {
-        version_prefix_->seek(old_versions_end(version_prefix));
+        old_versions_->seek(old_versions_end(version_prefix));
       }
     }
     return is_found;
@@ -160,8 +160,8 @@ class MvccRowIterator final : public port::EngineIterator {
   const codec::Timestamp timestamp_;
   std::size_t skips_left_;
   std::unique_ptr<port::EngineIterator> present_;
-  std::unique_ptr<port::EngineIterator> version_prefix_;
-  std::optional<std::string> changed_;  // the key whose old versions version_prefix_ is on
+  std::unique_ptr<port::EngineIterator> old_versions_;
+  std::optional<std::string> changed_;  // the key whose old versions old_versions_ is on
   bool forward_ = true;
   At at_ = At::nothing;
   std::string key_;
@@ -184,9 +184,9 @@ base::Result<bool> MvccEngine::get(port::Family family, base::ByteView key, std:
   if (!has_changed) {
     return is_present;
   }
-  const std::optional<base::ByteView> old_versions = decode_old_version(encoded);
-  value.assign(old_versions.value_or(""));
-  return old_versions.has_value();
+  const std::optional<base::ByteView> old_version = decode_old_version(encoded);
+  value.assign(old_version.value_or(""));
+  return old_version.has_value();
 }
 
 std::unique_ptr<port::EngineIterator> MvccEngine::iterate(

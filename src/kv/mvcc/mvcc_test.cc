@@ -125,26 +125,26 @@ TEST_F(MvccTest, ATransactionIsSeenFromItsTimestampOnAndAwaitedUntilThatIsKnown)
 // Both values have the entry's version. A transaction whose snapshot lies between them must not
 // overwrite the second value, which it has not seen.
 TEST_F(MvccTest, AKeyCreatedAndReplacedByOneEntryAtALaterTimestampFailsTheReadSetCheck) {
-  const std::unique_ptr<Replica> origin_position = open_shard(world, 1);
-  set_retention(*origin_position, kHourMs);
+  const std::unique_ptr<Replica> meta_shard = open_shard(world, 1);
+  set_retention(*meta_shard, kHourMs);
   const model::KeyspaceId other(2);
   const Operation set = op(OpCode::set, "k", "v");
   const Operation swap{.code = OpCode::swap_keyspaces, .keyspace = kSpace, .keyspace2 = other};
   const auto write_as_of = [&](codec::Timestamp timestamp) {
-    close(*origin_position, timestamp);
+    close(*meta_shard, timestamp);
     Operation guard = op(OpCode::check_version, "k");
-    guard.number = std::stoll(
-        text_of(read_as_of(*origin_position, timestamp, op(OpCode::key_read_version, "k"))));
-    return origin_position->run({guard, set});
+    guard.number =
+        std::stoll(text_of(read_as_of(*meta_shard, timestamp, op(OpCode::key_read_version, "k"))));
+    return meta_shard->run({guard, set});
   };
   for (const std::string& first : {command({set}), command({swap})}) {
     for (const std::string& second :
          {command({set}), command({swap}), command({op(OpCode::flush_keyspace), set})}) {
-      origin_position->run({set, {.code = OpCode::set, .keyspace = other, .key = "k"}});
-      const codec::Timestamp between = status_of(*origin_position).now;
+      meta_shard->run({set, {.code = OpCode::set, .keyspace = other, .key = "k"}});
+      const codec::Timestamp between = status_of(*meta_shard).now;
       const Operation closing{
           .code = OpCode::retain_history, .keyspace = kSpace, .expiry_ms = between};
-      origin_position->apply({}, {first, command({closing}), second});
+      meta_shard->apply({}, {first, command({closing}), second});
       EXPECT_EQ(write_as_of(between), "aborted");
       EXPECT_EQ(write_as_of(between + 1), "nil ok");
     }

@@ -16,7 +16,7 @@ namespace {
 
 constexpr std::size_t kPageBytesMax = std::size_t{256} << 10;
 // The nominal cost of examining any item, however small. It bounds the time per page.
-constexpr std::size_t kExaminedBytesMax = 128;
+constexpr std::size_t kExaminedBytesPerItem = 128;
 // A long string is sent in parts of this many pages, because importing a part rewrites the entire
 // string.
 constexpr std::size_t kPagesOfPart = 128;
@@ -123,7 +123,7 @@ class MigrationPageBuilder {
  private:
   [[nodiscard]] bool has_room() {
     const bool has = list_.size() + rows_.size() + examined_bytes_ < bytes_max_;
-    examined_bytes_ += kExaminedBytesMax;
+    examined_bytes_ += kExaminedBytesPerItem;
     return has;
   }
 

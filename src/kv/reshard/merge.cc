@@ -94,16 +94,17 @@ bool is_due(const ShardState& state, const codec::ShardMerge& merge) {
     return false;
   }
   // A shard lock and a migration both rely on stable bounds.
-  const bool is_shard_locked = state.locks.shard_lock().has_value() || !state.fences.allows_merge();
+  const bool is_locked_or_fenced =
+      state.locks.shard_lock().has_value() || !state.fences.allows_merge();
   switch (merge.step) {
     case codec::MergeStep::freeze:
-      return !frozen.has_value() && !is_shard_locked && !own->lower.empty();
+      return !frozen.has_value() && !is_locked_or_fenced && !own->lower.empty();
     case codec::MergeStep::thaw:
       return frozen.has_value() && !frozen->absorbed && frozen->at == merge.frozen_at;
     case codec::MergeStep::renounce:
       return !frozen.has_value() && own->epoch == merge.epoch;
     case codec::MergeStep::absorb:
-      return !frozen.has_value() && !is_shard_locked && own->epoch == merge.epoch &&
+      return !frozen.has_value() && !is_locked_or_fenced && own->epoch == merge.epoch &&
              !own->upper.empty() && own->keyspace == merge.bounds.keyspace &&
              own->upper == merge.bounds.lower &&
              state.meta.applied.configuration_index == merge.configuration;

@@ -136,7 +136,7 @@ std::pair<base::ByteView, base::ByteView> Extent::clamp(base::ByteView lower,
   return {std::max(lower, base::ByteView(bounds_->lower)), ends_here ? upper : last};
 }
 
-base::ByteView Extent::behind(base::ByteView end) const {
+base::ByteView Extent::after(base::ByteView end) const {
   if (!bounds_.has_value() || planted(base::PlantedBug::kv_walk_ends_with_shard)) {
     return {};
   }

@@ -71,7 +71,7 @@ class Extent {
   [[nodiscard]] std::pair<base::ByteView, base::ByteView> clamp(base::ByteView lower,
                                                                 base::ByteView upper) const;
   // Where a scan up to `end` resumes after this shard: in the next shard, or empty if it is done.
-  [[nodiscard]] base::ByteView behind(base::ByteView end) const;
+  [[nodiscard]] base::ByteView after(base::ByteView end) const;
   // The same for a reverse scan down to `begin`.
   [[nodiscard]] base::ByteView below(base::ByteView begin) const;
 

@@ -210,7 +210,7 @@ class ShardModel {
       std::ranges::reverse(found);
     }
     const auto examined = std::min(found.size(), static_cast<std::size_t>(operation.number));
-    std::string next = down ? below(operation.key) : behind(operation.key2);
+    std::string next = down ? below(operation.key) : after(operation.key2);
     if (examined < found.size()) {
       next = down ? found[examined - 1] : found[examined];
     }
@@ -228,7 +228,7 @@ class ShardModel {
     }
     return "[" + (next.empty() ? "nil" : '"' + next + '"') + ", [" + keys + "]]";
   }
-  [[nodiscard]] std::string behind(base::ByteView end) const {
+  [[nodiscard]] std::string after(base::ByteView end) const {
     return end.empty() || end > bounds_.upper ? bounds_.upper : "";
   }
   [[nodiscard]] std::string below(base::ByteView begin) const {

@@ -37,9 +37,9 @@ struct Piece {
   std::vector<std::string> expected = {};  // results expected from the shaken replica
 };
 
-class DryRun {
+class RandomizedRun {
  public:
-  explicit DryRun(std::uint64_t seed) : prng_(seed) {
+  explicit RandomizedRun(std::uint64_t seed) : prng_(seed) {
     partition_ = prng_.chance(1, 2) ? model::Partition::range : model::Partition::slots;
     if (prng_.chance(2, 3)) {
       shaken_world_.hold_jobs();
@@ -383,16 +383,16 @@ class DryRun {
 // The first difference, or nothing.
 std::string difference(std::uint64_t seeds) {
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
-    DryRun dry_run(seed);
-    for (int i = 0; i < 150 && dry_run.error_message().empty(); ++i) {
-      dry_run.step();
+    RandomizedRun randomized(seed);
+    for (int i = 0; i < 150 && randomized.error_message().empty(); ++i) {
+      randomized.step();
       if (i % 25 == 24) {
-        dry_run.compare();
+        randomized.compare();
       }
     }
-    dry_run.finish();
-    if (!dry_run.error_message().empty()) {
-      return "seed " + std::to_string(seed) + ": " + dry_run.error_message();
+    randomized.finish();
+    if (!randomized.error_message().empty()) {
+      return "seed " + std::to_string(seed) + ": " + randomized.error_message();
     }
   }
   return {};

@@ -37,7 +37,7 @@ class Sessions;
 
 class ShardState {
  public:
-  ShardState(model::ShardId state_in, port::Engine& engine_in, SessionLimits limits_in,
+  ShardState(model::ShardId shard_in, port::Engine& engine_in, SessionLimits limits_in,
              StateMachineOptions options_in);
 
   // Drops buffered writes and loads every part from the engine. A read-only view has no sessions.

@@ -101,10 +101,10 @@ TEST_F(Shard, KeepsItsBoundsWhenAFailedApplyReloadsTheState) {
 TEST_F(Shard, BoundsThatWouldReachIntoAnotherShardStopApply) {
   model::ShardBounds whole = between("", "");
   whole.keyspace = kSpace;
-  Replica origin_position(world, model::kMetaShard);
+  Replica meta_shard(world, model::kMetaShard);
   for (const auto& [shard, bounds] :
        {std::pair(&replica, whole), std::pair(&replica, between("m", "b")),
-        std::pair(&origin_position, between("", ""))}) {
+        std::pair(&meta_shard, between("", ""))}) {
     codec::EntryHeader header;
     header.type = codec::EntryType::define_shard;
     std::string body;
@@ -297,11 +297,11 @@ TEST_F(Shard, TheLeaderFindsWhatHasExpiredByItsKey) {
 }
 
 TEST_F(Shard, TheMetaShardHasEverythingButShardedKeyspaces) {
-  Replica origin_position(world, model::kMetaShard);
+  Replica meta_shard(world, model::kMetaShard);
   const auto set_in = [&](model::KeyspaceId keyspace) {
     Operation set = op(OpCode::set, "a", "1");
     set.keyspace = keyspace;
-    return origin_position.run(set);
+    return meta_shard.run(set);
   };
   EXPECT_EQ(set_in(model::KeyspaceId(15)), "ok");
   EXPECT_EQ(set_in(model::KeyspaceId(0xffff)), "ok");
@@ -311,17 +311,17 @@ TEST_F(Shard, TheMetaShardHasEverythingButShardedKeyspaces) {
   EXPECT_EQ(set_in(model::kDirectoryKeyspace), "ok");
   replica.define(between("", ""));
   replica.run(at(OpCode::set, "a", "1"));
-  const std::uint64_t hash = origin_position.hash();
+  const std::uint64_t hash = meta_shard.hash();
   replica.run(at(OpCode::set, "b", "1"));
-  EXPECT_EQ(origin_position.hash(), hash);
+  EXPECT_EQ(meta_shard.hash(), hash);
   KeyCount counted;
   std::string next;
-  EXPECT_EQ(origin_position.machine().count_keys(kCut, next, 100, counted), std::size_t{0});
+  EXPECT_EQ(meta_shard.machine().count_keys(kCut, next, 100, counted), std::size_t{0});
   EXPECT_EQ(replica.machine().count_keys(kCut, next, 100, counted), std::size_t{2});
   EXPECT_EQ(counted.keys, 2U);
   for (const std::string& key : keys_in(world, port::Family::data)) {
     int owners = 0;
-    for (Replica* owner : {&origin_position, &replica}) {
+    for (Replica* owner : {&meta_shard, &replica}) {
       for (const port::FamilyRange& range : owner->machine().ranges()) {
         owners += range.family == port::Family::data && key >= range.lower &&
                           (range.upper.empty() || key < range.upper)

@@ -313,9 +313,9 @@ constexpr std::array<base::ByteView, 5> kValues = {"", "1", "-7", "9223372036854
 constexpr std::array<base::ByteView, 4> kPatterns = {"", "*", "a*", "[^a]"};
 
 // One test run: a replica that never restarts, a replica that does, and the model.
-class DryRun {
+class RandomizedRun {
  public:
-  explicit DryRun(std::uint64_t seed) : prng_(seed) {
+  explicit RandomizedRun(std::uint64_t seed) : prng_(seed) {
     steady_.register_session(7);
     shaken_.register_session(7);
     if (prng_.chance(2, 3)) {
@@ -533,14 +533,14 @@ class DryRun {
 TEST(Model, RandomCommandsGiveWhatTheModelGives) {
   for (std::uint64_t seed = 1; seed <= 60; ++seed) {
     SCOPED_TRACE(seed);
-    DryRun dry_run(seed);
+    RandomizedRun randomized(seed);
     for (int i = 0; i < 150; ++i) {
-      dry_run.step();
+      randomized.step();
       if (i % 25 == 0) {
-        dry_run.compare();
+        randomized.compare();
       }
     }
-    dry_run.compare();
+    randomized.compare();
     if (::testing::Test::HasFailure()) {
       break;
     }

@@ -44,7 +44,7 @@ bool names_lock(const codec::Operation& operation) {
 }
 
 // Never returns 0, which means "aborted" in replies.
-codec::Timestamp as_told(codec::Timestamp timestamp) {
+codec::Timestamp reply_timestamp(codec::Timestamp timestamp) {
   return std::max(timestamp, codec::kUnorderedTimestamp);
 }
 
@@ -220,7 +220,7 @@ base::Status TxnParticipant::prepare(Command command, model::LogIndex version, W
   // Without its shard lock, nothing would ever resolve the intent. In a parallel commit,
   // check_status may already have reported the transaction as aborted.
   if ((name->locks_shards && !state_.locks.shard_lock().has_value()) ||
-      (has_participant_key && (is_settled(*name) || now_ms() > name->expiry_ms))) {
+      (has_participant_key && (has_txn_record(*name) || now_ms() > name->expiry_ms))) {
     write_too_late(out);
     return {};
   }
@@ -386,7 +386,8 @@ void TxnParticipant::write_too_late(Writer& out) const {
 }
 
 codec::PrepareTimestamp TxnParticipant::prepare_timestamp() const {
-  return {.timestamp = as_told(state_.mvcc.now()), .retains_versions = state_.mvcc.is_retained()};
+  return {.timestamp = reply_timestamp(state_.mvcc.now()),
+          .retains_versions = state_.mvcc.is_retained()};
 }
 
 std::optional<codec::Timestamp> TxnParticipant::take_timestamp(const codec::CommitStep& step) {
@@ -425,7 +426,7 @@ base::Status TxnParticipant::commit(Command command, model::LogIndex version, Wr
     out.failure(Failure::bad_arguments);
     return {};
   }
-  if (is_settled(*name) || (!step.prepared_keys.empty() && now_ms() > name->expiry_ms)) {
+  if (has_txn_record(*name) || (!step.prepared_keys.empty() && now_ms() > name->expiry_ms)) {
     write_too_late(out);
     return {};
   }
@@ -473,7 +474,7 @@ base::Status TxnParticipant::commit(Command command, model::LogIndex version, Wr
   return {};
 }
 
-bool TxnParticipant::is_settled(const codec::TxnMeta& name) const {
+bool TxnParticipant::has_txn_record(const codec::TxnMeta& name) const {
   return state_.locks.find_txn_record(record_of(name)) != nullptr &&
          !planted(base::PlantedBug::kv_decided_twice);
 }
@@ -488,9 +489,9 @@ void TxnParticipant::check_status(const codec::CheckStatusStep& step, Writer& ou
   }
   const LockQueue* const queue = state_.locks.find(step.key);
   if (queue != nullptr && queue->front().id == name->id && !queue->front().keys.empty()) {
-    codec::write_status_reply(
-        {.status = codec::TxnStatus::prepared, .timestamp = as_told(queue->front().timestamp)},
-        out);
+    codec::write_status_reply({.status = codec::TxnStatus::prepared,
+                               .timestamp = reply_timestamp(queue->front().timestamp)},
+                              out);
     return;
   }
   const std::string record = record_of(*name);

@@ -123,7 +123,7 @@ class TxnParticipant {
   void write_at(codec::Timestamp timestamp);
   [[nodiscard]] codec::PrepareTimestamp prepare_timestamp() const;
   void write_too_late(Writer& out) const;
-  [[nodiscard]] bool is_settled(const codec::TxnMeta& name) const;
+  [[nodiscard]] bool has_txn_record(const codec::TxnMeta& name) const;
   void check_status(const codec::CheckStatusStep& step, Writer& out);
   void forget(const codec::ForgetStep& step);
   // Returns false and writes the failure if another transaction holds a key or a read-set check

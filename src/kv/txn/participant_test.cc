@@ -389,8 +389,8 @@ TEST_F(StepsTest, MisplacedStepsDoNothing) {
   EXPECT_EQ(shard->run({on(OpCode::get, "k"), lock(one, "k", 1)}), "nil !bad_arguments");
   EXPECT_FALSE(unresolved_txns().has_unresolved);
 
-  Replica origin_position(world, model::kMetaShard);
-  EXPECT_EQ(origin_position.run(op(OpCode::lock, "k", one.id)), "!bad_arguments");
+  Replica meta_shard(world, model::kMetaShard);
+  EXPECT_EQ(meta_shard.run(op(OpCode::lock, "k", one.id)), "!bad_arguments");
 }
 
 // The two participants of a parallel commit.

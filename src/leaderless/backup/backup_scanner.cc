@@ -137,7 +137,7 @@ void BackupScanner::ask(Run run) {
   base::Writer(body).bytes(run.page.end());
   const Message question{.kind = Kind::gather,
                          .id = context_.next_id(Requester::backup_scanner),
-                         .number = run.has_hints ? kGatherOwned : kGatherHints,
+                         .number = run.are_hints_collected ? kGatherOwned : kGatherHints,
                          .key = run.page.begin(),
                          .body = body};
   const base::Result<Contribution> own = contribute(context_, *keyspace, question);
@@ -161,7 +161,7 @@ void BackupScanner::ask(Run run) {
 }
 
 void BackupScanner::proceed(Run run) {
-  if (!std::exchange(run.has_hints, true)) {
+  if (!std::exchange(run.are_hints_collected, true)) {
     ask(std::move(run));
     return;
   }

@@ -57,7 +57,7 @@ class BackupScanner {
     std::set<model::NodeId> present = {};
     std::vector<std::string> absent = {};
     std::set<model::NodeId> awaited = {};
-    bool has_hints = false;  // all hints are collected; the owners are being asked
+    bool are_hints_collected = false;  // all hints are collected; the owners are being asked
     OnDone on_done = {};
   };
   // Keyed by the identifier of the current request.

@@ -19,7 +19,7 @@ constexpr base::Duration kRunMax = base::Duration::seconds(5);
 // Long enough for a reset connection to be re-established.
 constexpr base::Duration kQuorumTimeout = base::Duration::milliseconds(300);
 // Within this time after its start, a node may simply not have connected to the others yet.
-constexpr base::Duration kAcquainted = base::Duration::seconds(1);
+constexpr base::Duration kStartupGrace = base::Duration::seconds(1);
 
 std::size_t bytes_of(const Request& request) {
   return request.operation.key.size() + request.operation.value.size();
@@ -129,7 +129,7 @@ void Coordinator::begin_reading(At at, const Keyspace& keyspace) {
                   static_cast<HlcTimestamp>(std::max<std::int64_t>(old_ms, 0)) * kTimestampsPerMs);
     run.floor = run.floor.has_value() && context_.is_stable(keyspace) ? run.floor : std::nullopt;
   }
-  run.quorum.participant(keyspace.owners, run.partition,
+  run.quorum.start_round(keyspace.owners, run.partition,
                          run.floor.has_value() ? router::ConsistencyLevel::all : run.request.level,
                          keyspace.definition.read_quorum, context_.self());
   if (!run.request.grantor.is_none()) {
@@ -143,7 +143,7 @@ void Coordinator::begin_storing(At at, const Keyspace& keyspace) {
   Run& run = at->second;
   OSTRAKA_ASSERT(run.phase > Phase::reading, "a record is read before it is stored");
   const Definition& definition = keyspace.definition;
-  run.quorum.participant(
+  run.quorum.start_round(
       keyspace.owners, run.partition, run.request.level,
       run.phase == Phase::writing ? definition.write_quorum : definition.read_quorum,
       context_.self());
@@ -156,7 +156,7 @@ QuorumStatus Coordinator::select_participants(Run& run, const Keyspace& keyspace
   }
   QuorumStatus status = run.quorum.status();
   if (status.missing == 0 || !run.quorum.is_sloppy() ||
-      context_.now() - context_.started_at < kAcquainted) [[likely]] {
+      context_.now() - context_.started_at < kStartupGrace) [[likely]] {
     return status;
   }
   std::vector<model::NodeId> others = keyspace.owners.preference(run.partition);
@@ -336,7 +336,7 @@ base::Status Coordinator::check_write_quorum(const Run& run, const Keyspace& key
     return {};
   }
   Run dry_run{.request = {}, .on_done = {}, .partition = run.partition};
-  dry_run.quorum.participant(keyspace.owners, run.partition, run.request.level,
+  dry_run.quorum.start_round(keyspace.owners, run.partition, run.request.level,
                              keyspace.definition.write_quorum, context_.self());
   for (Participant& participant : dry_run.quorum.participants()) {
     participant.answer =
@@ -437,7 +437,7 @@ void Coordinator::advance_run(At at) {
     run.may_fold = false;
     begin(at);
   } else if (now >= run.request.deadline || (lacks_nodes && now - run.began >= kQuorumTimeout) ||
-             (run.phase == Phase::resting && now - run.began >= kAcquainted)) {
+             (run.phase == Phase::resting && now - run.began >= kStartupGrace)) {
     ++context_.counters.without_quorum;
     give_up(at, reason_of_failure(run.refusal));
   } else if (run.phase == Phase::resting ||

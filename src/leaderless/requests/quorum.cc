@@ -29,7 +29,7 @@ std::size_t needed_of(std::size_t owners, router::ConsistencyLevel level, std::s
 
 }  // namespace
 
-void Quorum::participant(const Owners& owners, std::uint32_t partition,
+void Quorum::start_round(const Owners& owners, std::uint32_t partition,
                          router::ConsistencyLevel level, std::size_t usual, model::NodeId self) {
   participants_.clear();
   groups_ = 0;

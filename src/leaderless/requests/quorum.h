@@ -48,7 +48,7 @@ struct QuorumStatus {
 class Quorum {
  public:
   // Starts a round that `self` coordinates at this level. `usual` is the keyspace's default quorum.
-  void participant(const Owners& owners, std::uint32_t partition, router::ConsistencyLevel level,
+  void start_round(const Owners& owners, std::uint32_t partition, router::ConsistencyLevel level,
                    std::size_t usual, model::NodeId self);
   void add_fallback_replica(model::NodeId node);
 

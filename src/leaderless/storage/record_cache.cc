@@ -12,9 +12,9 @@ namespace {
 constexpr std::size_t kCachedBytesEach = 192;
 constexpr std::size_t kSlotsLeast = 16;
 // Eviction steps per added record. More than one, so that the cache can shrink.
-constexpr std::size_t kTicksOfAdding = 4;
+constexpr std::size_t kEvictionStepsPerAdd = 4;
 // About a millisecond of work.
-constexpr std::size_t kTicksPerRelease = 4096;
+constexpr std::size_t kEvictionStepsPerRelease = 4096;
 
 }  // namespace
 
@@ -62,7 +62,7 @@ CachedRecord& RecordCache::add(model::KeyspaceId keyspace, base::ByteView key, C
   if (bytes_ > share.allowance()) {
     share.ask();
   }
-  evict(limit(), kTicksOfAdding, written);
+  evict(limit(), kEvictionStepsPerAdd, written);
   bytes_ += kCachedBytesEach + key.size() + kept.bytes.size();
   share.hold(bytes_);
   Entry& entry = *arrived_.emplace_back(std::make_unique<Entry>(
@@ -94,7 +94,7 @@ void RecordCache::give_back(Ticket written, bool is_needed) {
     const bool is_needed_elsewhere = share_->others_ask() && !is_in_use_;
     is_in_use_ = false;
     evict(is_needed_elsewhere || !is_needed ? 0 : limit(),
-          std::min(arrived_.size(), kTicksPerRelease), written);
+          std::min(arrived_.size(), kEvictionStepsPerRelease), written);
   }
 }
 

@@ -70,7 +70,7 @@ class Copier {
     }
     for (const std::uint64_t database : listed.value_or(std::set<std::uint64_t>())) {
       if (database >= copied) {
-        OSTRAKA_TRY(client::ask(client_, {"SELECT", std::to_string(database)}));
+        OSTRAKA_TRY(client::call_checked(client_, {"SELECT", std::to_string(database)}));
         OSTRAKA_TRY(copy_database(database));
       }
     }
@@ -160,7 +160,7 @@ class Copier {
     std::string cursor = "0";
     do {
       OSTRAKA_ASSIGN(const client::Reply page,
-                     client::ask(client_, {"SCAN", cursor, "COUNT", "500"}));
+                     client::call_checked(client_, {"SCAN", cursor, "COUNT", "500"}));
       if (page.items.size() != 2) {
         return base::fail(base::ErrorCode::malformed, "malformed reply to SCAN");
       }
@@ -182,7 +182,7 @@ class Copier {
 
   base::Result<std::uint64_t> count_keys() {
     client_.set_limit(kCountAnswerMax);
-    OSTRAKA_ASSIGN(const client::Reply size, client::ask(client_, {"DBSIZE"}));
+    OSTRAKA_ASSIGN(const client::Reply size, client::call_checked(client_, {"DBSIZE"}));
     client_.set_limit(kCopyAnswerMax);
     return static_cast<std::uint64_t>(size.integer);
   }

@@ -37,8 +37,8 @@ base::Result<std::vector<rdb::StreamEntry>> read_entries(client::RedisClient& cl
   std::vector<rdb::StreamEntry> entries;
   std::uint64_t count = 10'000;
   for (std::string from = "-";;) {
-    OSTRAKA_ASSIGN(client::Reply page, client::ask_page(count, [&](std::uint64_t entries_max) {
-                     return client::ask(
+    OSTRAKA_ASSIGN(client::Reply page, client::request_page(count, [&](std::uint64_t entries_max) {
+                     return client::call_checked(
                          client, {"XRANGE", key, from, "+", "COUNT", std::to_string(entries_max)});
                    }));
     if (page.items.empty()) {
@@ -61,8 +61,9 @@ base::Result<std::vector<rdb::StreamEntry>> read_entries(client::RedisClient& cl
 base::Status read_pending(client::RedisClient& client, std::string_view key,
                           rdb::StreamGroup& group) {
   for (std::string from = "-";;) {
-    OSTRAKA_ASSIGN(const client::Reply page,
-                   client::ask(client, {"XPENDING", key, group.name, from, "+", kPageEntries}));
+    OSTRAKA_ASSIGN(
+        const client::Reply page,
+        client::call_checked(client, {"XPENDING", key, group.name, from, "+", kPageEntries}));
     if (page.items.empty()) {
       return {};
     }
@@ -93,7 +94,7 @@ base::Result<rdb::StreamGroup> read_group(client::RedisClient& client, std::stri
   const client::Reply& read = value_of(about, "entries-read");
   group.read = read.kind == client::Reply::Kind::integer ? read.integer : -1;
   OSTRAKA_ASSIGN(const client::Reply consumers,
-                 client::ask(client, {"XINFO", "CONSUMERS", key, group.name}));
+                 client::call_checked(client, {"XINFO", "CONSUMERS", key, group.name}));
   for (const client::Reply& consumer : consumers.items) {
     group.consumers.push_back({.name = value_of(consumer, "name").text,
                                .seen_ms = client::now_ms() - value_of(consumer, "idle").integer});
@@ -105,7 +106,7 @@ base::Result<rdb::StreamGroup> read_group(client::RedisClient& client, std::stri
 }  // namespace
 
 base::Result<std::string> read_large_stream(client::RedisClient& client, std::string_view key) {
-  OSTRAKA_ASSIGN(const client::Reply about, client::ask(client, {"XINFO", "STREAM", key}));
+  OSTRAKA_ASSIGN(const client::Reply about, client::call_checked(client, {"XINFO", "STREAM", key}));
   OSTRAKA_ASSIGN(const std::vector<rdb::StreamEntry> entries, read_entries(client, key));
   rdb::StreamState state;
   state.last = id_of(value_of(about, "last-generated-id").text);
@@ -115,7 +116,8 @@ base::Result<std::string> read_large_stream(client::RedisClient& client, std::st
   state.removed = id_of(value_of(about, "max-deleted-entry-id").text);
   state.added = std::max<std::uint64_t>(
       static_cast<std::uint64_t>(value_of(about, "entries-added").integer), entries.size());
-  OSTRAKA_ASSIGN(const client::Reply groups, client::ask(client, {"XINFO", "GROUPS", key}));
+  OSTRAKA_ASSIGN(const client::Reply groups,
+                 client::call_checked(client, {"XINFO", "GROUPS", key}));
   for (const client::Reply& group : groups.items) {
     OSTRAKA_ASSIGN(rdb::StreamGroup read, read_group(client, key, group));
     state.groups.push_back(std::move(read));

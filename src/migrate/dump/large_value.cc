@@ -34,12 +34,13 @@ base::Result<std::string> read_ordered(client::RedisClient& client, std::string_
   std::uint64_t count = kPage;
   for (std::uint64_t at = 0;; at += count) {
     const std::string first = std::to_string(at);
-    OSTRAKA_ASSIGN(const client::Reply page, client::ask_page(count, [&](std::uint64_t items_max) {
-                     const std::string last = std::to_string(at + items_max - 1);
-                     return has_scores
-                                ? client::ask(client, {"ZRANGE", key, first, last, "WITHSCORES"})
-                                : client::ask(client, {"LRANGE", key, first, last});
-                   }));
+    OSTRAKA_ASSIGN(
+        const client::Reply page, client::request_page(count, [&](std::uint64_t items_max) {
+          const std::string last = std::to_string(at + items_max - 1);
+          return has_scores
+                     ? client::call_checked(client, {"ZRANGE", key, first, last, "WITHSCORES"})
+                     : client::call_checked(client, {"LRANGE", key, first, last});
+        }));
     for (std::size_t i = 0; i < page.items.size(); ++i) {
       const std::string& text = page.items[i].text;
       if (!has_scores || i % 2 == 0) {
@@ -94,9 +95,10 @@ base::Result<std::string> read_unordered(client::RedisClient& client, std::strin
   std::string cursor = "0";
   std::uint64_t count = kPage;
   do {
-    OSTRAKA_ASSIGN(client::Reply page, client::ask_page(count, [&](std::uint64_t elements_max) {
-                     return client::ask(client, {has_pairs ? "HSCAN" : "SSCAN", key, cursor,
-                                                 "COUNT", std::to_string(elements_max)});
+    OSTRAKA_ASSIGN(client::Reply page, client::request_page(count, [&](std::uint64_t elements_max) {
+                     return client::call_checked(
+                         client, {has_pairs ? "HSCAN" : "SSCAN", key, cursor, "COUNT",
+                                  std::to_string(elements_max)});
                    }));
     if (page.items.size() != 2) {
       return base::fail(base::ErrorCode::malformed, "malformed reply while scanning a collection");
@@ -129,7 +131,7 @@ base::Result<std::string> read_unordered(client::RedisClient& client, std::strin
 }  // namespace
 
 base::Result<std::string> read_large_value(client::RedisClient& client, std::string_view key) {
-  OSTRAKA_ASSIGN(const client::Reply type, client::ask(client, {"TYPE", key}));
+  OSTRAKA_ASSIGN(const client::Reply type, client::call_checked(client, {"TYPE", key}));
   if (type.text == "none") {
     return std::string();
   }

@@ -241,11 +241,12 @@ base::Status announce_deferral(const client::RedisServer& target,
 }
 
 base::Result<std::uint64_t> release_expiries(const client::RedisServer& target,
-                                             DeferredExpiries held) {
-  ReleaseScan scan(held.of_fields);
-  const std::uint64_t marker_database = held.databases.marker_database();
+                                             DeferredExpiries deferred) {
+  ReleaseScan scan(deferred.of_fields);
+  const std::uint64_t marker_database = deferred.databases.marker_database();
   for (std::uint64_t database = marker_database;
-       (held.of_keys || held.of_fields) && held.databases.takes_commands(database); ++database) {
+       (deferred.of_keys || deferred.of_fields) && deferred.databases.takes_commands(database);
+       ++database) {
     RetryingClient client(target, database);
     OSTRAKA_TRY(scan.scan(client));
   }

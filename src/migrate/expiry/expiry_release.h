@@ -27,6 +27,6 @@ inline constexpr std::string_view kProgressKey = "ostraka:import";
 // Scans all keys and restores their expiry times, with progress on standard error, and then removes
 // kProgressKey. Data whose time has passed expires. Returns the number of restored times.
 [[nodiscard]] base::Result<std::uint64_t> release_expiries(const client::RedisServer& target,
-                                                           DeferredExpiries held);
+                                                           DeferredExpiries deferred);
 
 }  // namespace ostraka::migrate

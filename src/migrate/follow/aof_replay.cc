@@ -85,11 +85,11 @@ base::Status replay_to_end(StreamFollower& follower, console::Progress& progress
 }  // namespace
 
 int replay_commands(const SourceParts& parts, const client::RedisServer& target,
-                    const std::set<std::uint64_t>& databases, DeferredExpiries& held) {
+                    const std::set<std::uint64_t>& databases, DeferredExpiries& deferred) {
   console::Progress progress;
   Rejections refusals(progress);
   AofCommands commands(parts);
-  StreamFollower follower(target, commands, {.flushed_databases = databases}, held, refusals);
+  StreamFollower follower(target, commands, {.flushed_databases = databases}, deferred, refusals);
   const base::Status status = replay_to_end(follower, progress);
   progress.end();
   fmt::print("replayed: {} commands, refused: {}\n", follower.applied(), refusals.count());

@@ -15,6 +15,7 @@ namespace ostraka::migrate {
 // `parts` must have been surveyed, and their snapshot loaded. `databases` are the target databases
 // that the file writes to; a FLUSHALL in the file empties only these.
 [[nodiscard]] int replay_commands(const SourceParts& parts, const client::RedisServer& target,
-                                  const std::set<std::uint64_t>& databases, DeferredExpiries& held);
+                                  const std::set<std::uint64_t>& databases,
+                                  DeferredExpiries& deferred);
 
 }  // namespace ostraka::migrate

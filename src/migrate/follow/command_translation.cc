@@ -59,8 +59,8 @@ char capital_of(char letter) {
 
 class Translator {
  public:
-  Translator(CommandArguments words, std::int64_t now_ms, DeferredExpiries& held)
-      : words_(std::move(words)), now_ms_(now_ms), held_(held) {
+  Translator(CommandArguments words, std::int64_t now_ms, DeferredExpiries& deferred)
+      : words_(std::move(words)), now_ms_(now_ms), deferred_(deferred) {
     std::ranges::transform(words_[0], words_[0].begin(), capital_of);
   }
 
@@ -162,7 +162,8 @@ class Translator {
     if (form.is_relative) {
       out_.caveat = kCaveatRelative;
     }
-    word = std::to_string(owner == Owner::key ? held_.defer_key(ms) : held_.defer_field(ms));
+    word =
+        std::to_string(owner == Owner::key ? deferred_.defer_key(ms) : deferred_.defer_field(ms));
     return true;
   }
 
@@ -221,7 +222,8 @@ class Translator {
     }
     std::optional<std::string> hash = rdb::rewrite_hash_with_expiries(
         static_cast<std::uint8_t>(body->front()), body->substr(1), rdb::dialect_of(words_[3]),
-        2 * client::kArgumentBytesMax, [this](std::int64_t ms) { return held_.defer_field(ms); });
+        2 * client::kArgumentBytesMax,
+        [this](std::int64_t ms) { return deferred_.defer_field(ms); });
     if (hash) {
       rdb::append_footer(*hash, rdb::kVersionWithFieldExpiry);
       words_[3] = *std::move(hash);
@@ -284,7 +286,7 @@ class Translator {
 
   CommandArguments words_;  // empty if out_ already has the whole translation
   std::int64_t now_ms_;
-  DeferredExpiries& held_;
+  DeferredExpiries& deferred_;
   Translation out_;
 };
 
@@ -312,8 +314,9 @@ std::vector<std::uint64_t> databases_named_by(std::span<const std::string_view> 
   return databases;
 }
 
-Translation translate_command(CommandArguments words, std::int64_t now_ms, DeferredExpiries& held) {
-  return Translator(std::move(words), now_ms, held).run();
+Translation translate_command(CommandArguments words, std::int64_t now_ms,
+                              DeferredExpiries& deferred) {
+  return Translator(std::move(words), now_ms, deferred).run();
 }
 
 }  // namespace ostraka::migrate

@@ -25,7 +25,7 @@ struct Translation {
 
 // `words` must contain at least the command name. A relative TTL counts from `now_ms`.
 [[nodiscard]] Translation translate_command(CommandArguments words, std::int64_t now_ms,
-                                            DeferredExpiries& held);
+                                            DeferredExpiries& deferred);
 
 // Whether the command's effect is independent of the selected database.
 [[nodiscard]] bool is_database_independent(std::string_view name);

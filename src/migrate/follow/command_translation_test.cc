@@ -26,13 +26,13 @@ CommandArguments words_of(const std::string& line) {
 
 // A deferred expiry time is shown as @ms.
 std::string translated(const std::string& line) {
-  DeferredExpiries held;
+  DeferredExpiries deferred;
   std::vector<std::string> lines;
-  for (CommandArguments& words : translate_command(words_of(line), kNowMs, held).commands) {
+  for (CommandArguments& words : translate_command(words_of(line), kNowMs, deferred).commands) {
     for (std::string& word : words) {
       if (const std::int64_t ms = std::strtoll(word.c_str(), nullptr, 10); is_deferred(ms)) {
         word = fmt::format("@{}", ms - kDeferredFromMs);
-        EXPECT_TRUE(line.starts_with('H') ? held.of_fields : held.of_keys) << line;
+        EXPECT_TRUE(line.starts_with('H') ? deferred.of_fields : deferred.of_keys) << line;
       }
     }
     lines.push_back(fmt::format("{}", fmt::join(words, " ")));
@@ -81,10 +81,10 @@ TEST(CommandTranslation, GivesWhatAClientMaySend) {
 }
 
 TEST(CommandTranslation, SurvivesCommandsThatEndEarly) {
-  DeferredExpiries held;
+  DeferredExpiries deferred;
   for (const auto& row : kTranslations) {
     for (CommandArguments words = words_of(row[0]); !words.empty(); words.pop_back()) {
-      for (const CommandArguments& command : translate_command(words, kNowMs, held).commands) {
+      for (const CommandArguments& command : translate_command(words, kNowMs, deferred).commands) {
         EXPECT_FALSE(command.empty()) << row[0];
       }
     }
@@ -97,18 +97,18 @@ TEST(CommandTranslation, HoldsTheExpiriesInAPayload) {
     rdb::append_footer(hash, rdb::kVersionWithFieldExpiry);
     return CommandArguments{"RESTORE", "k", "0", hash};
   };
-  DeferredExpiries held;
-  EXPECT_EQ(translate_command(payload(7), kNowMs, held).commands.at(0),
+  DeferredExpiries deferred;
+  EXPECT_EQ(translate_command(payload(7), kNowMs, deferred).commands.at(0),
             payload(kDeferredFromMs + 7));
-  EXPECT_TRUE(held.of_fields);
+  EXPECT_TRUE(deferred.of_fields);
 }
 
 TEST(CommandTranslation, ReportsInexactTranslations) {
-  DeferredExpiries held;
+  DeferredExpiries deferred;
   for (const char* line : {"EVAL x 0", "SETEX k 1 v", "XADD s IDMPAUTO p 1-1 f v"}) {
-    EXPECT_NE(translate_command(words_of(line), kNowMs, held).caveat, "") << line;
+    EXPECT_NE(translate_command(words_of(line), kNowMs, deferred).caveat, "") << line;
   }
-  EXPECT_EQ(translate_command(words_of("SET k v PXAT 7"), kNowMs, held).caveat, "");
+  EXPECT_EQ(translate_command(words_of("SET k v PXAT 7"), kNowMs, deferred).caveat, "");
 }
 
 }  // namespace

@@ -36,10 +36,10 @@ extern "C" void note_signal(int number) {
 class FollowedStreams {
  public:
   void add(const ReplicationSource& source, CommandSource& commands,
-           const client::RedisServer& target, StreamScope scope, DeferredExpiries& held) {
+           const client::RedisServer& target, StreamScope scope, DeferredExpiries& deferred) {
     streams_.push_back({.source = &source,
                         .follower = std::make_unique<StreamFollower>(
-                            target, commands, std::move(scope), held, refusals_)});
+                            target, commands, std::move(scope), deferred, refusals_)});
   }
 
   int run() {
@@ -217,12 +217,12 @@ void LiveImport::catch_signals() {
 bool LiveImport::is_stop_requested() { return is_asked_to_end != 0; }
 
 int LiveImport::run(const client::RedisServer& target, std::span<const std::uint64_t> databases,
-                    DeferredExpiries& held) {
+                    DeferredExpiries& deferred) {
   OSTRAKA_ASSERT(!links_.empty() && databases.size() == links_.size(), "one dump for each source");
   FollowedStreams streams;
   for (std::size_t i = 0; i < links_.size(); ++i) {
     streams.add(*links_[i].source, *links_[i].spool, target,
-                {.first_database = databases[i], .is_one_of_several = links_.size() > 1}, held);
+                {.first_database = databases[i], .is_one_of_several = links_.size() > 1}, deferred);
   }
   return streams.run();
 }

@@ -49,7 +49,7 @@ class LiveImport {
   // Applies commands until a stop is requested, and then verifies that none is missing. Each
   // source's stream starts in its entry of `databases`. Returns the exit code.
   [[nodiscard]] int run(const client::RedisServer& target, std::span<const std::uint64_t> databases,
-                        DeferredExpiries& held);
+                        DeferredExpiries& deferred);
 
  private:
   struct Link {

@@ -37,21 +37,21 @@ std::string random_id() {
 }  // namespace
 
 StreamFollower::StreamFollower(client::RedisServer target, CommandSource& source, StreamScope scope,
-                               DeferredExpiries& held, Rejections& refusals)
+                               DeferredExpiries& deferred, Rejections& refusals)
     : target_(std::move(target)),
       source_(source),
       scope_(std::move(scope)),
-      held_(held),
+      deferred_(deferred),
       refusals_(refusals),
       database_(scope_.first_database),
       id_(random_id()) {
-  if (held_.databases.only.has_value()) {
-    scope_.flushed_databases = std::set{*held_.databases.only};
+  if (deferred_.databases.only.has_value()) {
+    scope_.flushed_databases = std::set{*deferred_.databases.only};
   }
 }
 
 std::string StreamFollower::mark() const {
-  return progress_text(fmt::format("{}:{}", id_, number_), held_.databases);
+  return progress_text(fmt::format("{}:{}", id_, number_), deferred_.databases);
 }
 
 base::Status StreamFollower::step() {
@@ -154,11 +154,11 @@ base::Status StreamFollower::add(std::span<const base::ByteView> words, std::uin
     return {};
   }
   const Translation translation =
-      translate_command({words.begin(), words.end()}, client::now_ms(), held_);
+      translate_command({words.begin(), words.end()}, client::now_ms(), deferred_);
   if (!translation.caveat.empty()) {
     refusals_.warn(translation.caveat);
   }
-  const TargetDatabases& target = held_.databases;
+  const TargetDatabases& target = deferred_.databases;
   for (const CommandArguments& each : translation.commands) {
     if (each[0] == "FLUSHALL" && scope_.flushed_databases.has_value()) {
       for (const std::uint64_t flushed : *scope_.flushed_databases) {
@@ -176,11 +176,11 @@ base::Status StreamFollower::add(std::span<const base::ByteView> words, std::uin
 
 std::string StreamFollower::rejection_reason(std::span<const std::string_view> words,
                                              std::uint64_t database) const {
-  if (held_.databases.only.has_value() && !databases_named_by(words).empty()) {
+  if (deferred_.databases.only.has_value() && !databases_named_by(words).empty()) {
     return "it names a database, which --db does not allow";
   }
   return is_database_independent(words[0]) ? std::string()
-                                           : held_.databases.unsupported_reason(database);
+                                           : deferred_.databases.unsupported_reason(database);
 }
 
 void StreamFollower::add_translated(const CommandArguments& words, std::uint64_t database,
@@ -221,10 +221,10 @@ base::Result<StreamFollower::Outcome> StreamFollower::carry_out(const Group& gro
     if (!connected.has_value()) {
       return lose(connected.error().context);
     }
-    if (const std::uint64_t marker_database = held_.databases.marker_database();
+    if (const std::uint64_t marker_database = deferred_.databases.marker_database();
         marker_database != 0) {
       if (const auto selected =
-              client::ask(*connected, {"SELECT", std::to_string(marker_database)});
+              client::call_checked(*connected, {"SELECT", std::to_string(marker_database)});
           !selected.has_value()) {
         return lose(selected.error().context);
       }
@@ -273,7 +273,7 @@ StreamFollower::Outcome StreamFollower::send_transaction(const Group& group) {
     client::append_request(request, std::array<std::string_view, 2>{"DEL", kProgressKey});
     owners.push_back(kNobody);
   }
-  std::uint64_t database = held_.databases.marker_database();
+  std::uint64_t database = deferred_.databases.marker_database();
   for (std::size_t i = 0; i < group.size(); ++i) {
     if (group[i].database != database) {
       database = group[i].database;
@@ -282,7 +282,7 @@ StreamFollower::Outcome StreamFollower::send_transaction(const Group& group) {
     request += group[i].bytes;
     owners.push_back(i);
   }
-  select(held_.databases.marker_database());
+  select(deferred_.databases.marker_database());
   client::append_request(request, std::array<std::string_view, 3>{"SET", kProgressKey, mark()});
   owners.push_back(kNobody);
   client::append_request(request, std::array<std::string_view, 1>{"EXEC"});

@@ -42,9 +42,9 @@ struct StreamScope {
 
 class StreamFollower {
  public:
-  // `source`, `held` and `refusals` must outlive this object.
+  // `source`, `deferred` and `refusals` must outlive this object.
   StreamFollower(client::RedisServer target, CommandSource& source, StreamScope scope,
-                 DeferredExpiries& held, Rejections& refusals);
+                 DeferredExpiries& deferred, Rejections& refusals);
 
   // Applies the next batch, if there is one, or pauses briefly before a retry. Errors: those of the
   // source; malformed; unauthenticated; unsupported if an exact import is impossible.
@@ -96,7 +96,7 @@ class StreamFollower {
   client::RedisServer target_;
   CommandSource& source_;
   StreamScope scope_;
-  DeferredExpiries& held_;
+  DeferredExpiries& deferred_;
   Rejections& refusals_;
   std::optional<client::RedisClient> client_;  // has the database of kProgressKey selected
   std::string buffer_;                         // read from the source, but not parsed into a batch

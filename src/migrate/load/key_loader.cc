@@ -202,19 +202,19 @@ class KeyLoader::Pieces final : public rdb::Visitor {
   base::Status status_;
 };
 
-KeyLoader::KeyLoader(client::RedisServer server, DeferredExpiries* held, OnRefused on_refused,
+KeyLoader::KeyLoader(client::RedisServer server, DeferredExpiries* deferred, OnRefused on_refused,
                      OnWaiting on_waiting)
     : server_(std::move(server)),
-      held_(held),
+      deferred_(deferred),
       on_refused_(std::move(on_refused)),
       on_waiting_(std::move(on_waiting)) {}
 
 bool KeyLoader::holds(const rdb::FileItem& piece) const {
-  return held_ != nullptr && held_->databases.takes_commands(piece.database);
+  return deferred_ != nullptr && deferred_->databases.takes_commands(piece.database);
 }
 
 std::int64_t KeyLoader::field_expiry(const rdb::FileItem& piece, std::int64_t ms) {
-  return holds(piece) ? held_->defer_field(ms) : ms;
+  return holds(piece) ? deferred_->defer_field(ms) : ms;
 }
 
 std::optional<std::string> KeyLoader::payload_of(const rdb::FileItem& piece) {
@@ -238,7 +238,7 @@ base::Status KeyLoader::add(const rdb::FileItem& piece) {
     return push(piece, {"FUNCTION", "LOAD", "REPLACE", piece.code});
   }
   const std::string expires = std::to_string(piece.expires_ms.has_value() && holds(piece)
-                                                 ? held_->defer_key(*piece.expires_ms)
+                                                 ? deferred_->defer_key(*piece.expires_ms)
                                                  : piece.expires_ms.value_or(0));
   if (const std::optional<std::string> payload = payload_of(piece)) {
     return push(piece, {"RESTORE", piece.key, expires, *payload, "REPLACE", "ABSTTL"});

@@ -30,8 +30,8 @@ class KeyLoader {
   // Called repeatedly, with the reason, while the cluster accepts no writes.
   using OnWaiting = std::function<void(const std::string& problem)>;
 
-  // `held` must outlive this object. If it is null, expiry times are written unchanged.
-  KeyLoader(client::RedisServer server, DeferredExpiries* held, OnRefused on_refused,
+  // `deferred` must outlive this object. If it is null, expiry times are written unchanged.
+  KeyLoader(client::RedisServer server, DeferredExpiries* deferred, OnRefused on_refused,
             OnWaiting on_waiting);
 
   // Errors: the cluster is unreachable or accepts no writes for a minute, or it lacks the database.
@@ -74,7 +74,7 @@ class KeyLoader {
   [[nodiscard]] Outcome classify_reply(const Request& request, const client::Reply& reply);
 
   client::RedisServer server_;
-  DeferredExpiries* held_;
+  DeferredExpiries* deferred_;
   OnRefused on_refused_;
   OnWaiting on_waiting_;
   std::optional<client::RedisClient> client_;

@@ -108,11 +108,11 @@ class Surveyor {
   base::Status add_snapshot(SourcePart& part) {
     rdb::FileReader reader(part.bytes, /*compares=*/true);
     for (;;) {
-      OSTRAKA_ASSIGN(const auto piece, reader.next());
-      if (!piece.has_value()) {
+      OSTRAKA_ASSIGN(const auto item, reader.next());
+      if (!item.has_value()) {
         break;
       }
-      OSTRAKA_TRY(add_chunk(*piece));
+      OSTRAKA_TRY(add_item(*item));
       show(reader.offset(), part);
     }
     survey_.stream_databases.push_back(reader.database_of_commands());
@@ -122,25 +122,25 @@ class Surveyor {
     return {};
   }
 
-  base::Status add_chunk(const rdb::FileItem& piece) {
-    if (piece.kind == rdb::FileItem::Kind::library) {
-      survey_.libraries.insert(piece.code);  // every master of a Redis Cluster has a copy
+  base::Status add_item(const rdb::FileItem& item) {
+    if (item.kind == rdb::FileItem::Kind::library) {
+      survey_.libraries.insert(item.code);  // every master of a Redis Cluster has a copy
       return {};
     }
-    const std::optional<std::uint64_t> database = target_.of(piece.database);
+    const std::optional<std::uint64_t> database = target_.of(item.database);
     if (!database.has_value()) {
       return base::fail(base::ErrorCode::invalid_argument,
-                        target_.unsupported_reason(piece.database));
+                        target_.unsupported_reason(item.database));
     }
     ++survey_.keys;
     survey_.databases.insert(*database);
-    if (!has_expired(piece)) {
+    if (!has_expired(item)) {
       survey_.live_databases.insert(*database);
     }
-    if (rdb::type_of(piece.form, piece.dialect) == codec::DataType::stream) {
-      const std::uint64_t orphans = OrphanedPending::in(piece);
+    if (rdb::type_of(item.form, item.dialect) == codec::DataType::stream) {
+      const std::uint64_t orphans = OrphanedPending::in(item);
       if (orphans_ == 0 && orphans > 0) {
-        first_with_orphans_ = piece.key.substr(0, 64);
+        first_with_orphans_ = item.key.substr(0, 64);
       }
       orphans_ += orphans;
     }
@@ -188,8 +188,8 @@ class Surveyor {
 
 }  // namespace
 
-bool has_expired(const rdb::FileItem& piece) {
-  return piece.expires_ms.has_value() && *piece.expires_ms <= client::now_ms();
+bool has_expired(const rdb::FileItem& item) {
+  return item.expires_ms.has_value() && *item.expires_ms <= client::now_ms();
 }
 
 base::Result<Survey> survey_source(SourceParts& parts, const TargetDatabases& target) {

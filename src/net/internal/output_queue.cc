@@ -23,7 +23,7 @@ void OutputQueue::append(base::ByteView bytes) {
   }
   arena_.append(bytes);
   bytes_ += bytes.size();
-  if (first_chunk_ < segments_.size() && segments_.back().copied != 0) {
+  if (first_segment_ < segments_.size() && segments_.back().copied != 0) {
     segments_.back().copied += bytes.size();
   } else {
     segments_.push_back(Segment{.buffer = {}, .copied = bytes.size()});
@@ -41,8 +41,8 @@ void OutputQueue::append(base::Buffer buffer) {
 
 void OutputQueue::clear() {
   segments_.clear();
-  first_chunk_ = 0;
-  chunk_sent_ = 0;
+  first_segment_ = 0;
+  segment_sent_ = 0;
   arena_sent_ = 0;
   bytes_ = 0;
   arena_.clear();
@@ -54,9 +54,9 @@ void OutputQueue::clear() {
 std::size_t OutputQueue::gather(std::span<iovec> room) const {
   std::size_t count = 0;
   std::size_t arena_at = arena_sent_;
-  for (std::size_t i = first_chunk_; i < segments_.size() && count < room.size(); ++i) {
+  for (std::size_t i = first_segment_; i < segments_.size() && count < room.size(); ++i) {
     const Segment& piece = segments_[i];
-    const std::size_t skip = i == first_chunk_ ? chunk_sent_ : 0;
+    const std::size_t skip = i == first_segment_ ? segment_sent_ : 0;
     const std::size_t left = piece.size() - skip;
     const char* data = nullptr;
     if (piece.copied != 0) {
@@ -94,13 +94,13 @@ void OutputQueue::consume(std::size_t count) {
     return;
   }
   while (count > 0) {
-    const Segment& piece = segments_[first_chunk_];
-    const std::size_t taken = std::min(count, piece.size() - chunk_sent_);
+    const Segment& piece = segments_[first_segment_];
+    const std::size_t taken = std::min(count, piece.size() - segment_sent_);
     arena_sent_ += piece.copied != 0 ? taken : 0;
-    chunk_sent_ += taken;
+    segment_sent_ += taken;
     count -= taken;
-    if (chunk_sent_ == piece.size()) {
-      pop_chunk();
+    if (segment_sent_ == piece.size()) {
+      pop_segment();
     }
   }
   // With a persistently slow reader the queue never empties, so reclaim the sent prefix.
@@ -108,17 +108,17 @@ void OutputQueue::consume(std::size_t count) {
     arena_.erase(0, arena_sent_);
     arena_sent_ = 0;
   }
-  if (first_chunk_ > 64 && first_chunk_ > segments_.size() / 2) {
+  if (first_segment_ > 64 && first_segment_ > segments_.size() / 2) {
     segments_.erase(segments_.begin(),
-                    segments_.begin() + static_cast<std::ptrdiff_t>(first_chunk_));
-    first_chunk_ = 0;
+                    segments_.begin() + static_cast<std::ptrdiff_t>(first_segment_));
+    first_segment_ = 0;
   }
 }
 
-void OutputQueue::pop_chunk() {
-  segments_[first_chunk_].buffer = {};
-  ++first_chunk_;
-  chunk_sent_ = 0;
+void OutputQueue::pop_segment() {
+  segments_[first_segment_].buffer = {};
+  ++first_segment_;
+  segment_sent_ = 0;
 }
 
 }  // namespace ostraka::net::internal

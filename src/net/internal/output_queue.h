@@ -38,13 +38,13 @@ class OutputQueue {
     std::size_t copied = 0;
     [[nodiscard]] std::size_t size() const { return copied != 0 ? copied : buffer.size(); }
   };
-  void pop_chunk();
+  void pop_segment();
 
   std::string arena_;
   std::vector<Segment> segments_;
-  std::size_t arena_sent_ = 0;   // arena bytes that have been sent
-  std::size_t first_chunk_ = 0;  // the first segment that is not fully sent
-  std::size_t chunk_sent_ = 0;   // bytes of that segment that have been sent
+  std::size_t arena_sent_ = 0;     // arena bytes that have been sent
+  std::size_t first_segment_ = 0;  // the first segment that is not fully sent
+  std::size_t segment_sent_ = 0;   // bytes of that segment that have been sent
   std::size_t bytes_ = 0;
 };
 

@@ -58,10 +58,10 @@ void ClusterBootstrap::stop() {
 void ClusterBootstrap::log_missing_members() {
   notice_->arm(node_.now() + notice_pause_);
   notice_pause_ = std::min(notice_pause_ * 2, kNoticePauseMax);
-  node_.log(LogLevel::warning, awaited_members());
+  node_.log(LogLevel::warning, describe_wait());
 }
 
-std::string ClusterBootstrap::awaited_members() const {
+std::string ClusterBootstrap::describe_wait() const {
   const std::vector<peer::PeerConnectionStatus> peers = node_.parts.transport->status();
   std::string missing;
   for (const model::Member& member : seen_.voters) {

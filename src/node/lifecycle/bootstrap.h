@@ -35,7 +35,7 @@ class ClusterBootstrap {
   void begin();
   void stop();
   // The members that the bootstrap is waiting for, as text for the operator.
-  [[nodiscard]] std::string awaited_members() const;
+  [[nodiscard]] std::string describe_wait() const;
 
  private:
   void ask_all();

@@ -396,7 +396,7 @@ void Node::Impl::watch_version() {
           .self = context_.identity.node,
           .supported_here = options.version_known,
           .bootstrap_version = context_.identity.bootstrap_version,
-          .wait_timeout = options.raise_version_after});
+          .raise_delay = options.raise_version_after});
 }
 
 base::Status Node::Impl::open_shard() {

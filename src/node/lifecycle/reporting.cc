@@ -65,7 +65,7 @@ admin::NodeFacts Reporting::node_facts() const {
       facts.shards.quiesced += piece->quiesced() ? 1 : 0;
     }
   }
-  facts.waiting_for = awaited_members();
+  facts.waiting_for = describe_wait();
   facts.kept = parts.agent->kept();
   facts.store = parts.store->status();
   facts.consistency = parts.checks->facts();
@@ -79,10 +79,10 @@ admin::NodeFacts Reporting::node_facts() const {
 }
 
 // Empty while there is a leader.
-std::string Reporting::awaited_members() const {
+std::string Reporting::describe_wait() const {
   const replica::Replica* replica = node_.replica();
   if (replica == nullptr) {
-    return bootstrap_.awaited_members();
+    return bootstrap_.describe_wait();
   }
   return replica->leader().is_none() ? node::awaited_members(node_.members(), node_.identity.node,
                                                              node_.parts.transport->status())

@@ -28,7 +28,7 @@ class Reporting final : public admin::StatusSource {
   void cluster_status(std::move_only_function<void(std::string)> on_done) override;
 
  private:
-  [[nodiscard]] std::string awaited_members() const;
+  [[nodiscard]] std::string describe_wait() const;
 
   NodeContext& node_;
   const ClusterBootstrap& bootstrap_;

@@ -178,9 +178,9 @@ void Serving::on_stopped(model::ShardId /*shard*/, const base::Error& reason) {
   const std::string why = fmt::format(
       "{}; run 'ostraka member remove {}' and start with --join and a new, empty --data-dir",
       reason.context, node_.origin.name);
-  if (const base::Status barred = wal::disable_data_directory(node_.environment.files, why);
-      !barred.has_value()) {
-    node_.log(LogLevel::error, "BARRED: " + barred.error().to_string());
+  if (const base::Status disabled = wal::disable_data_directory(node_.environment.files, why);
+      !disabled.has_value()) {
+    node_.log(LogLevel::error, "BARRED: " + disabled.error().to_string());
   }
   node_.fatal(base::Error{reason.code, why});
 }
@@ -293,8 +293,8 @@ void Serving::look_for_leader(const replica::Replica& replica) {
   }
   const Wait wait =
       awaited_members(node_.members(), node_.identity.node, node_.parts.transport->status());
-  const base::Duration wait_timeout = wait.majority_missing ? kNoQuorumLogDelay : kNoLeaderLogDelay;
-  if (node_.now() - no_leader_since_ >= wait_timeout) {
+  const base::Duration log_delay = wait.majority_missing ? kNoQuorumLogDelay : kNoLeaderLogDelay;
+  if (node_.now() - no_leader_since_ >= log_delay) {
     node_.log(LogLevel::warning, "no leader: " + wait.text);
   }
 }

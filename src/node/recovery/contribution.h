@@ -19,8 +19,8 @@ inline constexpr const char* kContributionMarker = "CONTRIBUTES";
 
 // Does nothing when there is no marker.
 [[nodiscard]] inline base::Status unmark_contribution(port::FileSystem& files) {
-  OSTRAKA_ASSIGN(const bool is_progress_updated, files.exists(kContributionMarker));
-  if (!is_progress_updated) {
+  OSTRAKA_ASSIGN(const bool has_marker, files.exists(kContributionMarker));
+  if (!has_marker) {
     return {};
   }
   OSTRAKA_TRY(files.remove(kContributionMarker));

@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::int64_t kCountedAtOnce = 2000;
 // The pause after each step, as a multiple of the step's duration.
-constexpr std::int64_t kCountRests = 20;
+constexpr std::int64_t kCountPauseFactor = 20;
 constexpr base::Duration kCountEvery = base::Duration::seconds(1);
 
 }  // namespace
@@ -85,7 +85,7 @@ void ShardedKeyCounts::on_counted(base::Instant requested_at,
     ++database_;
   }
   const base::Instant now = executor_.now();
-  timer_->arm(now + std::min((now - requested_at) * kCountRests, kCountEvery));
+  timer_->arm(now + std::min((now - requested_at) * kCountPauseFactor, kCountEvery));
 }
 
 }  // namespace ostraka::node

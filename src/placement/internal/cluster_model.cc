@@ -25,7 +25,7 @@ constexpr double kIdleLoad = 100;
 // Load fluctuates. A move that only passes a surplus of leaders to another node must pay off even
 // if both nodes' loads are off by this fraction, or the surplus would circulate forever. Applying
 // the margin to every move would leave a new node 15 % short of its share.
-constexpr double kDoubt = 0.05;
+constexpr double kLoadMargin = 0.05;
 constexpr std::size_t kLeaders = 1;  // in Amounts
 constexpr std::size_t kLoad = 2;
 
@@ -331,7 +331,7 @@ double Cluster::gain(const NodeLoad& from, const NodeLoad& to, const Amounts& am
                      double threshold) const {
   const double ahead = from.level[kLeaders] - to.level[kLeaders];
   const double moved = amounts[kLeaders] / due_[kLeaders] * (1 / from.capacity + 1 / to.capacity);
-  const double margin = ahead > 0 && ahead < moved ? kDoubt : 0;
+  const double margin = ahead > 0 && ahead < moved ? kLoadMargin : 0;
   return size_of(amounts) *
          (relief(from, amounts, margin) - burden(to, amounts, margin) - threshold);
 }

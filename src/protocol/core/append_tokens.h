@@ -25,13 +25,13 @@ class AppendTokens {
   // Finishes the append at the end of the step. See Append for `term` and `index`.
   void close(Append& append, model::Term term, model::LogIndex index);
   void complete(const Durable& event);
-  // Adds an empty message that is sent now, or as soon as `behind` is durable.
-  Message& message_after(AppendToken behind, Effects& out) const {
-    if (is_durable(behind)) {
+  // Adds an empty message that is sent now, or as soon as `after` is durable.
+  Message& message_after(AppendToken after, Effects& out) const {
+    if (is_durable(after)) {
       return out.send_now.add();
     }
     DelayedMessage& delayed = out.send_after_durable.add();
-    delayed.token = behind;
+    delayed.token = after;
     return delayed.message;
   }
 

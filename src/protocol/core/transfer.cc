@@ -39,14 +39,14 @@ bool Transfer::begin(const TransferLeadership& request, const Situation& now, Ef
   return true;
 }
 
-void Transfer::tell(std::uint64_t round, Effects& out) {
+void Transfer::note_timeout_now_sent(std::uint64_t round, Effects& out) {
   OSTRAKA_ASSERT(under_way_ && !under_way_->told, "the target is told once");
   under_way_->told = true;
   under_way_->round = round;
   trace(under_way_->to, TransferPhase::told, out);
 }
 
-void Transfer::settle(model::NodeId leader, model::Term term, Effects& out) {
+void Transfer::note_leader(model::NodeId leader, model::Term term, Effects& out) {
   if (!under_way_ || leader.is_none() || term == under_way_->term) {
     return;
   }

@@ -48,10 +48,10 @@ class Transfer {
   bool begin(const TransferLeadership& request, const Situation& now, Effects& out);
   // Records that the target has the whole log and is told to take over. Promises to this leader up
   // to `round`, the newest heartbeat round, are released.
-  void tell(std::uint64_t round, Effects& out);
+  void note_timeout_now_sent(std::uint64_t round, Effects& out);
   // Call it when a leader is known. A leader of another term ends the transfer, with success or
   // failure.
-  void settle(model::NodeId leader, model::Term term, Effects& out);
+  void note_leader(model::NodeId leader, model::Term term, Effects& out);
   void expire(base::Instant now, model::NodeId leader, Effects& out);
 
   [[nodiscard]] bool is_under_way() const { return under_way_.has_value(); }

@@ -46,13 +46,13 @@ TEST(Transfer, IsDoneWhenTheTargetLeadsALaterTerm) {
   ASSERT_TRUE(asked.ask(leading()));
   EXPECT_EQ(asked.transfer.to(), kTarget);
   EXPECT_FALSE(asked.transfer.is_timeout_now_sent());
-  asked.transfer.tell(12, asked.out);
+  asked.transfer.note_timeout_now_sent(12, asked.out);
   EXPECT_TRUE(asked.transfer.is_timeout_now_sent());
   EXPECT_EQ(asked.transfer.round(), 12U);
-  asked.transfer.settle(kSelf, model::Term{4}, asked.out);  // nothing has changed yet
-  asked.transfer.settle({}, model::Term{5}, asked.out);     // no known leader
+  asked.transfer.note_leader(kSelf, model::Term{4}, asked.out);  // nothing has changed yet
+  asked.transfer.note_leader({}, model::Term{5}, asked.out);     // no known leader
   EXPECT_TRUE(asked.out.done.empty());
-  asked.transfer.settle(kTarget, model::Term{5}, asked.out);
+  asked.transfer.note_leader(kTarget, model::Term{5}, asked.out);
   ASSERT_EQ(asked.out.done.size(), 1U);
   EXPECT_TRUE(asked.out.failed.empty());
   EXPECT_FALSE(asked.transfer.is_under_way());
@@ -62,7 +62,7 @@ TEST(Transfer, IsDoneWhenTheTargetLeadsALaterTerm) {
 TEST(Transfer, FailsWhenAnotherNodeLeadsOrTimeIsOver) {
   Asked other;
   ASSERT_TRUE(other.ask(leading()));
-  other.transfer.settle(kOther, model::Term{5}, other.out);
+  other.transfer.note_leader(kOther, model::Term{5}, other.out);
   ASSERT_EQ(other.out.failed.size(), 1U);
   EXPECT_EQ(other.out.failed[0].code, base::ErrorCode::transfer_failed);
   EXPECT_EQ(other.out.failed[0].leader_hint, kOther);

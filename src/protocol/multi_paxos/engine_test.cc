@@ -176,11 +176,11 @@ TEST(Leader, DoesNotTakeWhatItSentSinceAQuestionForLost) {
   heard.index = heard.hint_index = model::LogIndex{1};
   node.receive(heard);
   ASSERT_EQ(to_2().size(), 1U);
-  const Message question = to_2()[0];
-  EXPECT_TRUE(question.entries.empty());
+  const Message probe = to_2()[0];
+  EXPECT_TRUE(probe.entries.empty());
   node.step(Propose{RequestId{2}, 1});
   EXPECT_EQ(to_2().size(), 1U) << "sent ahead, behind the question";
-  answer(2, question.context);
+  answer(2, probe.context);
   EXPECT_TRUE(to_2().empty()) << "nothing is lost";
 }
 

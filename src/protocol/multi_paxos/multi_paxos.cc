@@ -31,7 +31,7 @@ MultiPaxos::MultiPaxos(model::NodeId self, const Settings& settings, const Recov
   // Random start values keep late replies from before a restart from matching.
   reads_.start_numbers_at(prng_.next() >> 1);
   parts_.election.campaign = prng_.next() >> 1;
-  parts_.question = prng_.next() >> 1;
+  parts_.probe_number = prng_.next() >> 1;
   reported_.apply_upto = applied_;
   const auto trace_kind = static_cast<std::uint16_t>(TraceKind::transfer);
   parts_.transfer = Transfer(self_, settings_.trace ? trace_kind : std::uint16_t{0});
@@ -121,8 +121,8 @@ model::LogIndex MultiPaxos::durable_upto() const {
   return low.is_none() ? log_.filled() : std::min(low.prev(), log_.filled());
 }
 
-Message& MultiPaxos::compose(model::NodeId to, MessageKind kind, AppendToken behind) {
-  Message& message = durability_.writes.message_after(behind, *out_);
+Message& MultiPaxos::compose(model::NodeId to, MessageKind kind, AppendToken after) {
+  Message& message = durability_.writes.message_after(after, *out_);
   message.from = self_;
   message.to = to;
   message.kind = static_cast<std::uint8_t>(kind);

@@ -94,7 +94,7 @@ class MultiPaxos final : public Protocol, private ReadIndexHost {
   }
   // Every written slot up to here is durable.
   [[nodiscard]] model::LogIndex durable_upto() const;
-  Message& compose(model::NodeId to, MessageKind kind, AppendToken behind);
+  Message& compose(model::NodeId to, MessageKind kind, AppendToken after);
   Message& compose(model::NodeId to, MessageKind kind);
   void fail(RequestId id, base::ErrorCode code) override;
   void refuse(const Message& message);
@@ -163,7 +163,7 @@ class MultiPaxos final : public Protocol, private ReadIndexHost {
   void note_range(Peer& peer, SlotRange range);
   void take_answer(Peer& peer, const Message& message);
   [[nodiscard]] static bool has_accepted(const Peer& peer, model::LogIndex slot);
-  [[nodiscard]] bool needs_no(const Peer& peer, model::LogIndex slot) const;
+  [[nodiscard]] bool can_skip_slot(const Peer& peer, model::LogIndex slot) const;
   void begin_probe(Peer& peer, model::LogIndex next);
   void ask(Peer& peer);
   [[nodiscard]] bool may_wait(const Peer& peer);
@@ -261,7 +261,7 @@ class MultiPaxos final : public Protocol, private ReadIndexHost {
     LazyTimer deadlines{kDeadlineTimer};  // for reads and leadership transfer
     LazyTimer trailing{kTrailingTimer};   // for peers that no commit waits for
     Transfer transfer;
-    std::uint64_t question = 0;  // number of the newest probe or query
+    std::uint64_t probe_number = 0;  // number of the newest probe or query
   } parts_;
   ReadIndex reads_{*this};
   mutable std::vector<std::uint64_t> scratch_;  // for quorum_value

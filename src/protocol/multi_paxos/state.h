@@ -43,7 +43,7 @@ struct Peer : Progress {
 
   // The remaining fields and the Progress are leader state. Every slot up to `match` is durable on
   // the peer at this ballot, or chosen; `received` has no gap.
-  std::uint64_t question = 0;        // number of the newest probe or query; 0 = answered
+  std::uint64_t probe_number = 0;    // number of the newest probe or query; 0 = answered
   std::vector<SlotRange> beyond;     // sorted; accepted beyond a gap after `match`
   std::uint64_t received_round = 0;  // newest heartbeat round when it reported `received`
   base::Instant heard;               // time of its last reply

@@ -198,7 +198,7 @@ void MultiPaxos::become_follower(model::NodeId leader) {
     parts_.election.leader_unreachable = false;
     parts_.election.heard_leader = now_;
     reads_.fail_forwarded();
-    parts_.transfer.settle(leader_, hard_.term, *out_);
+    parts_.transfer.note_leader(leader_, hard_.term, *out_);
   }
   restart_election_period();
 }

@@ -72,16 +72,16 @@ bool MultiPaxos::has_accepted(const Peer& peer, model::LogIndex slot) {
 
 // True if the peer has accepted the slot at the current ballot. A slot of an older ballot would
 // have to be resent after the peer restarts.
-bool MultiPaxos::needs_no(const Peer& peer, model::LogIndex slot) const {
+bool MultiPaxos::can_skip_slot(const Peer& peer, model::LogIndex slot) const {
   return log_.term_at(slot) == hard_.term && has_accepted(peer, slot);
 }
 
 // The reply to a probe or query shows how much of the earlier traffic has arrived.
 void MultiPaxos::take_answer(Peer& peer, const Message& message) {
-  if (message.context == 0 || message.context != peer.question) {
+  if (message.context == 0 || message.context != peer.probe_number) {
     return;
   }
-  peer.question = 0;
+  peer.probe_number = 0;
   const model::LogIndex received = std::min(message.hint_index, parts_.leading.proposed);
   if (peer.flow == Flow::snapshot ||
       (peer.flow == Flow::replicate && received >= peer.probe_last)) {
@@ -97,17 +97,17 @@ void MultiPaxos::take_answer(Peer& peer, const Message& message) {
 // its reply shows what arrived. Nothing is resent before that reply.
 void MultiPaxos::ask(Peer& peer) {
   peer.on_asked(parts_.leading.round, now_, settings_);
-  peer.question = ++parts_.question;
+  peer.probe_number = ++parts_.probe_number;
   Message& message = compose(peer.id, MessageKind::accept);
   message.commit = commit_;
-  message.context = peer.question;
+  message.context = peer.probe_number;
   message.after_entries = true;
 }
 
 void MultiPaxos::begin_probe(Peer& peer, model::LogIndex next) {
   peer.begin_probe(next, now_);
   peer.next = next;  // may be at or below `match`
-  peer.question = 0;
+  peer.probe_number = 0;
 }
 
 void MultiPaxos::send_to_all() {
@@ -140,7 +140,7 @@ void MultiPaxos::send_slots(Peer& peer) {
       }
       return;
     }
-    while (peer.next <= parts_.leading.proposed && needs_no(peer, peer.next)) {
+    while (peer.next <= parts_.leading.proposed && can_skip_slot(peer, peer.next)) {
       peer.next = peer.next.next();
     }
     if (peer.next > parts_.leading.proposed || peer.in_flight.is_full(settings_) ||
@@ -161,8 +161,8 @@ void MultiPaxos::send_accept(Peer& peer) {
   message.commit = commit_;
   const std::uint32_t bytes = fill_accept(message, peer);
   if (peer.flow == Flow::probe) {
-    peer.question = ++parts_.question;
-    message.context = peer.question;
+    peer.probe_number = ++parts_.probe_number;
+    message.context = peer.probe_number;
     message.after_entries = true;
     return;
   }
@@ -176,7 +176,7 @@ std::uint32_t MultiPaxos::fill_accept(Message& message, Peer& peer) {
        at <= parts_.leading.proposed && bytes < settings_.max_message_bytes &&
        message.entries.size() < kEntriesPerMessageMax;
        at = at.next()) {
-    if (needs_no(peer, at)) {
+    if (can_skip_slot(peer, at)) {
       continue;
     }
     const EntryMeta entry = log_.meta_at(at);

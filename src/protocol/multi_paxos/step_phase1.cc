@@ -197,7 +197,7 @@ void MultiPaxos::lead() {
     peer.unfit = false;
     begin_probe(peer, commit_.next());
   }
-  parts_.transfer.settle(leader_, hard_.term, *out_);
+  parts_.transfer.note_leader(leader_, hard_.term, *out_);
   send_heartbeats();
   propose_inherited();
   if (leading.proposed >= leading.inherited && may_propose(leading.proposed.next())) {

@@ -32,7 +32,7 @@ void MultiPaxos::advance_transfer() {
   Peer* peer = find(parts_.transfer.to());
   if (peer != nullptr && peer->match == leading.proposed && leading.proposed >= leading.inherited) {
     send_timeout_now(*peer);
-    parts_.transfer.tell(leading.round, *out_);
+    parts_.transfer.note_timeout_now_sent(leading.round, *out_);
   }
 }
 

@@ -83,7 +83,7 @@ class PrimaryBackup final : public Protocol {
   void enter_epoch(model::Term epoch);
   void finish();
   void persist_hard_state();
-  Message& compose(model::NodeId to, MessageKind kind, AppendToken behind);
+  Message& compose(model::NodeId to, MessageKind kind, AppendToken after);
   Message& compose(model::NodeId to, MessageKind kind);
   void fail(RequestId id, base::ErrorCode code);
   void fail_not_primary(RequestId id);
@@ -107,7 +107,7 @@ class PrimaryBackup final : public Protocol {
   void watch();
   void watch_at(base::Instant due);
   [[nodiscard]] bool has_replica_data() const;
-  [[nodiscard]] bool is_called() const;
+  [[nodiscard]] bool is_named_primary() const;
   [[nodiscard]] bool may_take_over() const;
   [[nodiscard]] base::Instant free_at() const;
   [[nodiscard]] base::Instant failover_at() const;

@@ -96,10 +96,10 @@ struct Leading {
   Ring<PendingRead> reads_after;  // confirmed reads that wait for their index to commit
   LazyTimer trailing{kTrailingTimer};
   // Chain replication only:
-  model::LogIndex released;    // the tail may have committed up to here
-  base::Instant direct_until;  // bypass the chain until then, after a message loss
+  model::LogIndex sent_to_tail;  // the tail may have committed up to here
+  base::Instant direct_until;    // bypass the chain until then, after a message loss
   // Performance mode: entries that are committed only once they are stable.
-  Ring<model::LogIndex> guarded;
+  Ring<model::LogIndex> commit_barriers;
 };
 
 // A backup's state for one epoch.

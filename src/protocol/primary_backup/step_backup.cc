@@ -16,24 +16,25 @@ void PrimaryBackup::note_primary_contact(const Message& message) {
   watch_.heard = now_;
   watch_.is_unreachable = false;
   watch_.was_deposed = false;
-  transfer_.settle(message.from, hard_.term, *out_);
+  transfer_.note_leader(message.from, hard_.term, *out_);
   watch_.suspect = {};
   if (following_.matches_primary || installing_) {
     return;
   }
-  const model::LogIndex vouched = acknowledged_index();
-  if ((message.flags & kFlagAhead) == 0 || vouched <= stable_ ||
-      log_.term_at(vouched) == hard_.term || planted(base::PlantedBug::appointed_parted_stays)) {
+  const model::LogIndex acknowledged = acknowledged_index();
+  if ((message.flags & kFlagAcksEarly) == 0 || acknowledged <= stable_ ||
+      log_.term_at(acknowledged) == hard_.term ||
+      planted(base::PlantedBug::appointed_parted_stays)) {
     following_.matches_primary = true;
     return;
   }
   if (known_ == nullptr || known_->ends_of != hard_.term) {
     return;
   }
-  const model::LogIndex kept = kept_by_primary(vouched);
-  following_.matches_primary = kept == vouched;
+  const model::LogIndex kept = kept_by_primary(acknowledged);
+  following_.matches_primary = kept == acknowledged;
   // Until the epoch has a stable entry, another primary with a longer log may still take over.
-  if (kept != vouched && (message.flags & kFlagSettled) != 0 && !known_->names(self_)) {
+  if (kept != acknowledged && (message.flags & kFlagEpochStable) != 0 && !known_->names(self_)) {
     facts_.diverged_after = kept;
   }
 }
@@ -51,8 +52,9 @@ void PrimaryBackup::compare_as_outsider() {
       installing_) {
     return;
   }
-  const model::LogIndex vouched = acknowledged_index();
-  if (const model::LogIndex kept = kept_by_primary(vouched); vouched > stable_ && kept != vouched) {
+  const model::LogIndex acknowledged = acknowledged_index();
+  if (const model::LogIndex kept = kept_by_primary(acknowledged);
+      acknowledged > stable_ && kept != acknowledged) {
     facts_.diverged_after = kept;
   }
 }

@@ -113,7 +113,7 @@ void PrimaryBackup::watch() {
   transfer_.expire(now_, leader(), *out_);
   watch_at(transfer_.deadline());
   const base::Instant again = now_ + settings_.heartbeat_interval * kAskAgainHeartbeats;
-  if (is_called()) {
+  if (is_named_primary()) {
     if (known_->is_handed_over || now_ >= free_at()) {
       begin_leading();
     } else {
@@ -138,7 +138,7 @@ bool PrimaryBackup::has_replica_data() const {
 
 // True if the directory names this node as primary of an epoch that it has not begun. The request's
 // origin does not matter, even across a restart: an epoch that is not on disk was never begun.
-bool PrimaryBackup::is_called() const {
+bool PrimaryBackup::is_named_primary() const {
   return known_ != nullptr && known_->primary == self_ && known_->epoch > hard_.term &&
          has_replica_data();
 }
@@ -205,7 +205,7 @@ void PrimaryBackup::begin_leading() {
     suspect->heard = std::min(suspect_heard, now_);
     suspect->is_unreachable = true;
   }
-  transfer_.settle(self_, hard_.term, *out_);
+  transfer_.note_leader(self_, hard_.term, *out_);
   send_heartbeats();
   append_own(EntryKind::noop, 0);
   reconsider();
@@ -241,17 +241,17 @@ void PrimaryBackup::on(const TransferLeadership& event) {
 // Once the target has the whole log, this node stops leading for good, and only then requests the
 // target's epoch.
 void PrimaryBackup::advance_transfer() {
-  const Peer* heir = find(transfer_.to());
-  if (heir == nullptr || transfer_.is_timeout_now_sent() || asked_ != nullptr ||
-      heir->log.match != log_.last() || is_failing(*heir)) {
+  const Peer* successor = find(transfer_.to());
+  if (successor == nullptr || transfer_.is_timeout_now_sent() || asked_ != nullptr ||
+      successor->log.match != log_.last() || is_failing(*successor)) {
     return;
   }
-  model::PrimaryConfig next = next_epoch_of(*known_, heir->id);
+  model::PrimaryConfig next = next_epoch_of(*known_, successor->id);
   next.is_handed_over = true;
   if (!next.has_backup(self_) && next.backups.size() < next.backups_wanted()) {
     next.backups.insert(next.backups.begin(), self_);
   }
-  transfer_.tell(leading_.round, *out_);
+  transfer_.note_timeout_now_sent(leading_.round, *out_);
   stop_leading();
   asked_ = std::make_shared<const model::PrimaryConfig>(std::move(next));
   watch();

@@ -130,7 +130,7 @@ void PrimaryBackup::send_along_chain() {
       batch.bytes -= message.entries.back().payload_bytes;
       message.entries.pop_back();
     }
-    leading_.released = std::max(leading_.released, batch.last);
+    leading_.sent_to_tail = std::max(leading_.sent_to_tail, batch.last);
     for (Peer& peer : leading_.peers) {
       if (peer.is_in_sync) {
         note_sent(peer.log, message, batch);
@@ -141,8 +141,9 @@ void PrimaryBackup::send_along_chain() {
 
 // A peer that no acknowledgement waits for gets entries in larger batches.
 bool PrimaryBackup::may_wait(const Peer& peer) {
-  const bool is_awaited = (peer.is_in_sync || peer.joining_since) &&
-                          (!acks_before_commit() || !is_settled() || !leading_.guarded.empty());
+  const bool is_awaited =
+      (peer.is_in_sync || peer.joining_since) &&
+      (!acks_before_commit() || !is_settled() || !leading_.commit_barriers.empty());
   // A higher value takes less from a primary that shares disks or CPUs with its backups, but a
   // failover loses more writes.
   constexpr int kIntervalsAhead = 3;

@@ -146,7 +146,7 @@ bool PrimaryBackup::may_drop_without_substitute(const Peer& peer) const {
 
 // True if the peer has everything that any node may have committed, in this epoch or earlier.
 bool PrimaryBackup::has_caught_up(const Peer& peer) const {
-  return peer.log.match >= std::max({stable_, leading_.released, leading_.first_of_epoch}) ||
+  return peer.log.match >= std::max({stable_, leading_.sent_to_tail, leading_.first_of_epoch}) ||
          planted(base::PlantedBug::appointed_counts_at_once);
 }
 
@@ -237,7 +237,7 @@ void PrimaryBackup::reconsider() {
   }
   // A removed replica detects lost writes from the epoch ends, so they must be final first.
   const bool changes = leading_.change && (!acks_before_commit() || is_settled());
-  // NOLINTNEXTLINE(clang-analyzer-core.NullDereference): a primary knows its appointment
+  // NOLINTNEXTLINE(clang-analyzer-core.NullDereference): a primary knows its configuration
   const model::Configuration& members =
       leading_.change && changes ? *leading_.change->target : known_->members;
   choose_joiners(members);

@@ -39,7 +39,7 @@ void PrimaryBackup::on(const Propose& event) {
   }
   out_->proposed.push_back({event.id, log_.last().next(), hard_.term});
   if (event.needs_backups && acks_before_commit()) {
-    leading_.guarded.push_back(log_.last().next());
+    leading_.commit_barriers.push_back(log_.last().next());
   }
   append_own(EntryKind::data, event.payload_bytes);
 }
@@ -133,8 +133,8 @@ void PrimaryBackup::on_heartbeat_ack(const Message& message) {
 }
 
 std::uint8_t PrimaryBackup::epoch_flags() const {
-  return static_cast<std::uint8_t>((acks_before_commit() ? kFlagAhead : 0) |
-                                   (is_settled() ? kFlagSettled : 0));
+  return static_cast<std::uint8_t>((acks_before_commit() ? kFlagAcksEarly : 0) |
+                                   (is_settled() ? kFlagEpochStable : 0));
 }
 
 void PrimaryBackup::send_heartbeats() {
@@ -171,12 +171,13 @@ void PrimaryBackup::advance_commit() {
   if (!acks_before_commit() || !is_settled()) {
     return;
   }
-  Ring<model::LogIndex>& guarded = leading_.guarded;
-  while (!guarded.empty() && guarded.front() <= stable_) {
-    guarded.pop_front();
+  Ring<model::LogIndex>& commit_barriers = leading_.commit_barriers;
+  while (!commit_barriers.empty() && commit_barriers.front() <= stable_) {
+    commit_barriers.pop_front();
   }
-  const bool passes = guarded.empty() || planted(base::PlantedBug::appointed_steps_ahead);
-  commit_ = std::max(commit_, passes ? durable() : std::min(durable(), guarded.front().prev()));
+  const bool passes = commit_barriers.empty() || planted(base::PlantedBug::appointed_steps_ahead);
+  commit_ =
+      std::max(commit_, passes ? durable() : std::min(durable(), commit_barriers.front().prev()));
 }
 
 // Acts on any new state. Call it last in a step, because the node may stop leading.

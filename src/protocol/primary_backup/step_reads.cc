@@ -24,7 +24,7 @@ bool PrimaryBackup::has_lease(base::Instant now) const {
 }
 
 bool PrimaryBackup::lease_covers(base::Instant now) const {
-  return has_lease(now) && commit_ >= leading_.released;
+  return has_lease(now) && commit_ >= leading_.sent_to_tail;
 }
 
 // No node can have committed an entry that is not on the tail's disk.
@@ -73,7 +73,7 @@ void PrimaryBackup::on(const ReadBarrier& event) {
     return;
   }
   const PendingRead read{.id = event.id,
-                         .index = std::max(commit_, leading_.released),
+                         .index = std::max(commit_, leading_.sent_to_tail),
                          .deadline = read_deadline(now_, settings_)};
   if (leading_.reads_after.size() >= kPendingReadsMax || !leading_.reads.add(read)) {
     fail(event.id, base::ErrorCode::busy);
@@ -93,7 +93,7 @@ void PrimaryBackup::advance_reads() {
     }
     if (pending.wants_round()) {
       send_heartbeats();
-      pending.begin_round(leading_.round, std::max(commit_, leading_.released));
+      pending.begin_round(leading_.round, std::max(commit_, leading_.sent_to_tail));
     }
   }
   for (; !behind.empty() && behind.front().index <= commit_; behind.pop_front()) {

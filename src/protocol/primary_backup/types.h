@@ -28,10 +28,10 @@ enum class MessageKind : std::uint8_t {
 
 // Message::flags.
 // append, heartbeat: this shard's primaries acknowledge an entry before the backups have it.
-inline constexpr std::uint8_t kFlagAhead = 1;
+inline constexpr std::uint8_t kFlagAcksEarly = 1;
 // append, heartbeat: an entry of this epoch is stable, so entries not in this log are lost for
 // good.
-inline constexpr std::uint8_t kFlagSettled = 2;
+inline constexpr std::uint8_t kFlagEpochStable = 2;
 // append: the entries are durable on all of the receiver's predecessors in the chain.
 inline constexpr std::uint8_t kFlagChain = 4;
 // heartbeat: the receiver is the tail, and has a lease.

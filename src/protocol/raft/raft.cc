@@ -72,8 +72,8 @@ void Raft::persist_hard_state() {
   durability_.hard_state = out_->append.token;
 }
 
-Message& Raft::compose(model::NodeId to, MessageKind kind, AppendToken behind) {
-  Message& message = durability_.writes.message_after(behind, *out_);
+Message& Raft::compose(model::NodeId to, MessageKind kind, AppendToken after) {
+  Message& message = durability_.writes.message_after(after, *out_);
   message.from = self_;
   message.to = to;
   message.kind = static_cast<std::uint8_t>(kind);

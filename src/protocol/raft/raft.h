@@ -80,7 +80,7 @@ class Raft final : public Protocol, private ReadIndexHost {
   [[nodiscard]] bool is_durable(AppendToken token) const {
     return durability_.writes.is_durable(token);
   }
-  Message& compose(model::NodeId to, MessageKind kind, AppendToken behind);
+  Message& compose(model::NodeId to, MessageKind kind, AppendToken after);
   Message& compose(model::NodeId to, MessageKind kind);
   void fail(RequestId id, base::ErrorCode code) override;
   void refuse(model::NodeId from, std::uint8_t kind);

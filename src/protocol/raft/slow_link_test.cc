@@ -41,7 +41,7 @@ class SlowLink : public ::testing::Test {
     for (const Message& message : appends()) {
       if (message.entries.empty()) {
         ++questions;
-        question = message;
+        probe = message;
       }
       entries += message.entries.size();
     }
@@ -73,7 +73,7 @@ class SlowLink : public ::testing::Test {
   SingleNodeHarness node;
   int questions = 0;
   std::size_t entries = 0;
-  Message question;
+  Message probe;
 };
 
 TEST_F(SlowLink, AWindowWithoutProgressIsAskedAboutAndNotSentAgain) {
@@ -84,9 +84,9 @@ TEST_F(SlowLink, AWindowWithoutProgressIsAskedAboutAndNotSentAgain) {
   // After 250 ms, 500 ms, and every 800 ms then.
   EXPECT_GE(questions, 10);
   EXPECT_LE(questions, 14);
-  EXPECT_EQ(question.index, model::LogIndex{5});
-  EXPECT_EQ(question.log_term, model::Term{1});
-  EXPECT_TRUE(question.after_entries);
+  EXPECT_EQ(probe.index, model::LogIndex{5});
+  EXPECT_EQ(probe.log_term, model::Term{1});
+  EXPECT_TRUE(probe.after_entries);
 }
 
 TEST_F(SlowLink, APlantedBugSendsTheWindowAgain) {
@@ -127,7 +127,7 @@ TEST_F(SlowLink, ALossIsRepairedByOneMessageFirst) {
   EXPECT_EQ(entries, 0U);
   EXPECT_GE(questions, 5);
   EXPECT_LE(questions, 12);
-  EXPECT_EQ(question.index, model::LogIndex{2});
+  EXPECT_EQ(probe.index, model::LogIndex{2});
   acknowledge(3);
   EXPECT_EQ(appends().size(), 2U);
   EXPECT_EQ(resent(), 3 * kValue);

@@ -179,9 +179,9 @@ void Raft::on_vote(const Message& message) {
   } else {
     trace(TraceKind::vote_refused, message.from.value(), message.term.value(), 0);
   }
-  const AppendToken behind =
+  const AppendToken after =
       planted(base::PlantedBug::raft_vote_before_durable) ? AppendToken{} : durability_.hard_state;
-  compose(message.from, MessageKind::vote_ack, behind).reject = !grant;
+  compose(message.from, MessageKind::vote_ack, after).reject = !grant;
 }
 
 void Raft::on_vote_ack(const Message& message) {
@@ -241,7 +241,7 @@ void Raft::become_leader() {
     peer.unfit = false;
     peer.begin_probe(log_.last().next(), now_);
   }
-  parts_.transfer.settle(leader_, hard_.term, *out_);
+  parts_.transfer.note_leader(leader_, hard_.term, *out_);
   send_heartbeats();
   // Section 8: committing an entry of its own term tells the leader the commit index.
   append_own(EntryKind::noop, 0, nullptr);
@@ -269,7 +269,7 @@ void Raft::become_follower(model::Term term, model::NodeId leader) {
     parts_.election.leader_unreachable = false;
     parts_.election.heard_leader = now_;
     reads_.fail_forwarded();
-    parts_.transfer.settle(leader_, hard_.term, *out_);
+    parts_.transfer.note_leader(leader_, hard_.term, *out_);
   }
   restart_election_period();
 }

@@ -33,7 +33,7 @@ void Raft::advance_transfer() {
   Peer* peer = find(parts_.transfer.to());
   if (peer != nullptr && peer->match == log_.last()) {
     send_timeout_now(*peer);
-    parts_.transfer.tell(leading.round, *out_);
+    parts_.transfer.note_timeout_now_sent(leading.round, *out_);
   }
 }
 

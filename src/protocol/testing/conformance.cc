@@ -498,16 +498,15 @@ Verdict reports_full_disks(const EngineProbe& engine) {
     return stage.end();
   }
   const std::uint32_t full = stage.other_than(leader);
-  const auto is_timeout_now_sent = [&](bool wanted) {
+  const auto reports_disk_full = [&](bool wanted) {
     return std::ranges::any_of(stage.status(leader).peers, [&](const PeerStatus& peer) {
       return peer.id == model::NodeId{full} && peer.disk_full == wanted;
     });
   };
   stage.cluster.disk_space(full, true);
-  stage.until([&] { return is_timeout_now_sent(true); }, "the leader hears of a full disk");
+  stage.until([&] { return reports_disk_full(true); }, "the leader hears of a full disk");
   stage.cluster.disk_space(full, false);
-  stage.until([&] { return is_timeout_now_sent(false); },
-              "the leader hears that it has room again");
+  stage.until([&] { return reports_disk_full(false); }, "the leader hears that it has room again");
   const auto is_unfit = [&](bool wanted) {
     return std::ranges::any_of(stage.status(leader).peers, [&](const PeerStatus& peer) {
       return peer.id == model::NodeId{full} && peer.unfit == wanted;

@@ -248,7 +248,7 @@ void Zab::open_epoch() {
       compose(peer.id, MessageKind::up_to_date).commit = std::min(commit_, peer.match);
     }
   }
-  parts_.transfer.settle(known_leader(), hard_.term, *out_);
+  parts_.transfer.note_leader(known_leader(), hard_.term, *out_);
   send_pings();
   update_lease();
   reads_.advance();
@@ -269,7 +269,7 @@ void Zab::begin_serving(model::LogIndex commit) {
     peer.failures = 0;
   }
   commit_to(std::min(commit, parts_.following.matched));
-  parts_.transfer.settle(known_leader(), hard_.term, *out_);
+  parts_.transfer.note_leader(known_leader(), hard_.term, *out_);
 }
 
 }  // namespace ostraka::protocol::zab

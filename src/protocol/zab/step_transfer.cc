@@ -33,7 +33,7 @@ void Zab::advance_transfer() {
   }
   const Peer* peer = find(parts_.transfer.to());
   if (peer != nullptr && peer->introduced && peer->match == log_.last()) {
-    parts_.transfer.tell(0, *out_);  // the epoch ends, and with it every round
+    parts_.transfer.note_timeout_now_sent(0, *out_);  // the epoch ends, and with it every round
     hand_over(peer->id);
   }
 }
@@ -77,14 +77,14 @@ bool Zab::steps_down_if_unfit() {
       now_ - parts_.leading.began < settings_.election_timeout_min) {
     return false;
   }
-  const auto heir = std::ranges::find_if(peers_, [this](const Peer& peer) {
+  const auto successor = std::ranges::find_if(peers_, [this](const Peer& peer) {
     return peer.id != self_ && peer.incoming && peer.adopted && !peer.unfit &&
            now_ - peer.heard <= settings_.election_timeout_min;
   });
-  if (heir == peers_.end()) {
+  if (successor == peers_.end()) {
     return false;
   }
-  hand_over(heir->id);
+  hand_over(successor->id);
   return true;
 }
 

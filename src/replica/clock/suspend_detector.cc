@@ -18,11 +18,11 @@ SuspendDetector::Distance SuspendDetector::distance(const ClockSample& sample) {
 
 bool SuspendDetector::shows_gap(const ClockSample& sample) const {
   const Distance now = distance(sample);
-  const auto is_in_tombstone_run = [&now](const std::optional<Distance>& earlier) {
+  const auto is_gap = [&now](const std::optional<Distance>& earlier) {
     return earlier &&
            now.ahead - earlier->ahead > kRounding + (now.at - earlier->at) / 1000 * kDriftPerMille;
   };
-  return is_in_tombstone_run(least_) || is_in_tombstone_run(before_);
+  return is_gap(least_) || is_gap(before_);
 }
 
 void SuspendDetector::note(const ClockSample& sample) {

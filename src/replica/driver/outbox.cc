@@ -49,12 +49,11 @@ void Outbox::send(protocol::Message& message) {
 }
 
 void Outbox::hold(const protocol::DelayedMessage& delayed) {
-  const protocol::AppendToken behind =
-      held_.empty() ? delayed.token : held_[held_.size() - 1].token;
+  const protocol::AppendToken after = held_.empty() ? delayed.token : held_[held_.size() - 1].token;
   protocol::DelayedMessage& place = held_.push();
   place = delayed;
   // Holding a message longer than requested is always safe, and keeps the queue sorted.
-  place.token = std::max(place.token, behind);
+  place.token = std::max(place.token, after);
   release(released_);
 }
 

@@ -16,7 +16,7 @@ constexpr base::Duration kInterval = base::Duration::milliseconds(500);
 constexpr base::Duration kLateTimer = base::Duration::milliseconds(200);
 // By then a new leader has heard the others' health. Transferring earlier would let two unfit nodes
 // pass leadership back and forth forever.
-constexpr base::Duration kAcquainted = base::Duration::milliseconds(200);
+constexpr base::Duration kHealthExchangeTime = base::Duration::milliseconds(200);
 // The source shard of a merge is usually ready immediately, or after a restart once it is replayed.
 constexpr base::Duration kLacksShardMin = base::Duration::seconds(1);
 // By then a new leader knows how much of its log each follower has.
@@ -154,7 +154,7 @@ void Health::transfer_if_unhealthy() {
     reported_.transferee = {};
     return;
   }
-  if (env_.executor.now() - role_since_ < kAcquainted ||
+  if (env_.executor.now() - role_since_ < kHealthExchangeTime ||
       planted(base::PlantedBug::replica_unfit_leader_stays)) {
     return;
   }

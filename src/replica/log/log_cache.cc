@@ -76,9 +76,9 @@ const port::LogEntry* LogCache::find(model::LogIndex index) const {
 }
 
 void LogCache::cover(model::LogIndex index) {
-  const bool nothing = first_ == end_;
-  const model::LogIndex first = nothing ? index : std::min(first_, index);
-  const model::LogIndex end = nothing ? index.next() : std::max(end_, index.next());
+  const bool is_empty = first_ == end_;
+  const model::LogIndex first = is_empty ? index : std::min(first_, index);
+  const model::LogIndex end = is_empty ? index.next() : std::max(end_, index.next());
   const std::uint64_t span = end - first;
   OSTRAKA_ASSERT(span <= kSpanMax, "cached log entries are too far apart");
   if (span > slots_.size()) {

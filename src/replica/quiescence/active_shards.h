@@ -17,7 +17,7 @@ class ActiveShards {
   void add() { ++count_; }
   void remove() { --count_; }
   // How long an idle shard stays active: `most`, while few shards are active.
-  [[nodiscard]] base::Duration wait_timeout(base::Duration most) const {
+  [[nodiscard]] base::Duration idle_time(base::Duration most) const {
     // A hundred active shards cost a few tenths of a percent of a core. Below kLeast, quiescing and
     // waking cost more messages than the heartbeats that they save.
     constexpr std::int64_t kFew = 100;

@@ -54,7 +54,7 @@ void Quiescence::offer_if_idle() {
   in_use_ = asked != std::exchange(requests_, asked) || in_use_;
   const base::Duration most = env_.unquiesced == nullptr
                                   ? *env_.options.quiesce_after
-                                  : env_.unquiesced->wait_timeout(*env_.options.quiesce_after);
+                                  : env_.unquiesced->idle_time(*env_.options.quiesce_after);
   const base::Duration quiet_for = in_use_ ? most : std::min(backoff_, most);
   if (now - used_at_ < quiet_for || !env_.work.is_ready()) {
     return;
@@ -232,8 +232,8 @@ void Quiescence::wake(model::NodeId by) {
   agreed_.clear();
   if (env_.protocol_clock.wake(now)) {
     // No earlier promise counts any more, so stall detection starts afresh.
-    env_.clock_watch = SuspendDetector(env_.options.lease);
-    env_.clock_watch.note(env_.driver.sample_clocks());
+    env_.suspend_detector = SuspendDetector(env_.options.lease);
+    env_.suspend_detector.note(env_.driver.sample_clocks());
   }
   env_.timers.resume();
   used_at_ = now;

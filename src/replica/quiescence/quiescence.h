@@ -71,7 +71,7 @@ class Quiescence {
     kv::StateMachine& state_machine;
     const LogClock& clock;
     ProtocolClock& protocol_clock;
-    SuspendDetector& clock_watch;
+    SuspendDetector& suspend_detector;
     PeerClocks& peer_clocks;
     ProtocolTimers& timers;
     LeaderMaintenance& work;

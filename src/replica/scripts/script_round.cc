@@ -189,8 +189,8 @@ base::Status ScriptRound::run_script() {
   const bool has_ended = run_->advance();
   if (view_->error().has_value() && view_->error()->code == base::ErrorCode::conflict) {
     reject_script();
-  } else if (!view_->barred().empty()) {
-    put(view_->barred());  // on apply, the migration fence rejects it for the whole script
+  } else if (!view_->fenced_command().empty()) {
+    put(view_->fenced_command());  // on apply, the migration fence rejects it for the whole script
     run_.reset();
     view_.reset();
     over_ = true;

@@ -65,7 +65,7 @@ base::Status ScriptView::execute(base::ByteView command, std::string& results) {
   } else if (codec::is_sole_failure(answer, codec::Failure::wrong_shard)) {
     status = base::fail(base::ErrorCode::conflict);
   } else if (codec::is_sole_failure(answer, codec::Failure::fence_closed)) {
-    barred_ = command;
+    fenced_command_ = command;
     status = base::fail(base::ErrorCode::database_moves);
   }
   if (status.has_value() && kind.writes && !is_refused(answer)) {

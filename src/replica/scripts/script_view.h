@@ -33,14 +33,14 @@ class ScriptView final : public port::ScriptState {
   // needed.
   [[nodiscard]] const std::optional<std::string>& locked() const { return locked_; }
   // With the error `database_moves`: the command that a migration fence rejected.
-  [[nodiscard]] const std::string& barred() const { return barred_; }
+  [[nodiscard]] const std::string& fenced_command() const { return fenced_command_; }
 
  private:
   kv::DryRun& dry_run_;
   base::WallTime log_time_;
   std::size_t bytes_max_;
   std::optional<std::string> locked_;
-  std::string barred_;
+  std::string fenced_command_;
   std::string effects_;
   std::optional<base::Error> error_;
 };

@@ -28,7 +28,7 @@ struct AsyncCalls::Waiting final : Waiter {
 
   AsyncCalls* owner = nullptr;
   std::list<Waiting>::iterator place;
-  std::optional<Pauses::iterator> wait_timeout;
+  std::optional<Pauses::iterator> pause_entry;
   std::move_only_function<void(bool)> done;
   bool has_ended = false;
 };
@@ -151,7 +151,7 @@ void AsyncCalls::end_pauses(base::Instant now) {
 }
 
 void AsyncCalls::wait_for_lock(const codec::QualifiedKey& key, base::ByteView id,
-                               base::Duration wait_timeout,
+                               base::Duration pause_entry,
                                std::move_only_function<void(bool)> done) {
   if (context_.stopped()) {
     soon([then = std::move(done)]() mutable { then(false); });
@@ -168,8 +168,8 @@ void AsyncCalls::wait_for_lock(const codec::QualifiedKey& key, base::ByteView id
                           .marks = {std::string(id)},
                           .since = now,
                           .is_new = false};
-  waiting.wait_timeout = pause_until(now + wait_timeout, [this, &waiting] {
-    waiting.wait_timeout.reset();
+  waiting.pause_entry = pause_until(now + pause_entry, [this, &waiting] {
+    waiting.pause_entry.reset();
     end_waiting(waiting, false);
   });
   waits_.wait(waiting);
@@ -179,8 +179,8 @@ void AsyncCalls::end_waiting(Waiting& waiting, bool is_lock_granted) {
   if (std::exchange(waiting.has_ended, true)) {
     return;
   }
-  if (waiting.wait_timeout.has_value()) {
-    pauses_.erase(*waiting.wait_timeout);
+  if (waiting.pause_entry.has_value()) {
+    pauses_.erase(*waiting.pause_entry);
   }
   soon([this, place = waiting.place, is_lock_granted] {
     waits_.leave(*place);

@@ -41,7 +41,7 @@ void ShardedContext::set_map(std::shared_ptr<const ShardMap> now) {
   }
   ++map_generation_;
   routers.set_map(*before, *map_);
-  if (!is_scheduled_.empty()) {
+  if (!scheduled_sessions_.empty()) {
     schedule_pass();
   }
 }
@@ -56,8 +56,8 @@ void ShardedContext::stop() {
 void ShardedContext::schedule_session(ShardedSession& session) {
   if (!session.is_scheduled) {
     session.is_scheduled = true;
-    session.position = is_scheduled_.size();
-    is_scheduled_.push_back(&session);
+    session.position = scheduled_sessions_.size();
+    scheduled_sessions_.push_back(&session);
   }
   schedule_pass();
 }
@@ -65,7 +65,7 @@ void ShardedContext::schedule_session(ShardedSession& session) {
 void ShardedContext::forget(ShardedSession& session) {
   if (session.is_scheduled) {
     session.is_scheduled = false;
-    is_scheduled_[session.position] = nullptr;
+    scheduled_sessions_[session.position] = nullptr;
   }
 }
 
@@ -86,19 +86,19 @@ void ShardedContext::look() {
   const base::Instant now = executor.now();
   base::Instant wake_at = base::Instant::never();
   // Sessions may be added and removed during the loop.
-  for (std::size_t i = 0; i < is_scheduled_.size(); ++i) {
-    if (is_scheduled_[i] == nullptr) {
+  for (std::size_t i = 0; i < scheduled_sessions_.size(); ++i) {
+    if (scheduled_sessions_[i] == nullptr) {
       continue;
     }
-    const base::Instant again = is_scheduled_[i]->advance(now);
-    if (is_scheduled_[i] != nullptr && !is_scheduled_[i]->has_waiting()) {
-      forget(*is_scheduled_[i]);
+    const base::Instant again = scheduled_sessions_[i]->advance(now);
+    if (scheduled_sessions_[i] != nullptr && !scheduled_sessions_[i]->has_waiting()) {
+      forget(*scheduled_sessions_[i]);
     }
     wake_at = std::min(wake_at, again);
   }
-  std::erase(is_scheduled_, nullptr);
-  for (std::size_t i = 0; i < is_scheduled_.size(); ++i) {
-    is_scheduled_[i]->position = i;
+  std::erase(scheduled_sessions_, nullptr);
+  for (std::size_t i = 0; i < scheduled_sessions_.size(); ++i) {
+    scheduled_sessions_[i]->position = i;
   }
   timer_->arm(wake_at);
 }

@@ -59,7 +59,7 @@ class ShardedContext {
   std::shared_ptr<const ShardMap> map_ = std::make_shared<const ShardMap>();
   std::uint64_t map_generation_ = 1;
   bool stopped_ = false;
-  std::vector<ShardedSession*> is_scheduled_;  // null: the session was destroyed
+  std::vector<ShardedSession*> scheduled_sessions_;  // null: the session was destroyed
   bool is_pass_scheduled_ = false;
   std::unique_ptr<port::Timer> timer_;
   std::deque<RoutedCall> pool_;

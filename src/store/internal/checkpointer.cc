@@ -26,7 +26,7 @@ constexpr std::size_t kBytesPerMicrosecond = 128;
 // a busy node. Offsetting their first intervals by the golden ratio spreads any number of them
 // evenly.
 constexpr std::uint64_t kStaggerPerMille = 618;
-constexpr WorkMicroseconds kCheckInterval{1};
+constexpr WorkMicroseconds kCheckCost{1};
 constexpr WorkMicroseconds kCompaction{10};
 
 }  // namespace
@@ -271,11 +271,11 @@ WorkMicroseconds Checkpointer::write_out(model::ShardId id, Shard& shard) {
   replica::Replica* replica = is_loaded() ? context_.find(id) : nullptr;
   if (replica == nullptr) {
     shard.flushing = shard.flushed;
-    return kCheckInterval;
+    return kCheckCost;
   }
   const std::size_t bytes = replica->state_machine().waiting_bytes();
   shard.flushing = replica->write_out();
-  return WorkMicroseconds{static_cast<std::size_t>(kCheckInterval) + bytes / kBytesPerMicrosecond};
+  return WorkMicroseconds{static_cast<std::size_t>(kCheckCost) + bytes / kBytesPerMicrosecond};
 }
 
 void Checkpointer::on_written_out() {
@@ -342,7 +342,7 @@ model::LogIndex Checkpointer::history_end(Shard& shard) const {
 WorkMicroseconds Checkpointer::compact(model::ShardId id, Shard& shard) {
   replica::Replica* replica = context_.find(id);
   if (replica == nullptr || stopped_ || (unquiesced_only_ && replica->quiesced())) {
-    return kCheckInterval;
+    return kCheckCost;
   }
   const Options& options = context_.options();
   const std::uint64_t pinned = context_.environment().log.pinned_bytes(id);
@@ -357,13 +357,13 @@ WorkMicroseconds Checkpointer::compact(model::ShardId id, Shard& shard) {
   // A replica whose engine was reopened may temporarily have no state.
   upto = std::min({upto, replica->protocol().trim_limit(), replica->applied()});
   if (upto <= shard.compacted) {
-    return kCheckInterval;
+    return kCheckCost;
   }
   const std::uint64_t pinned_max =
       std::min<std::uint64_t>(options.log_keep_bytes, shard.kept.allowance());
   if (context_.is_damaged() &&
       (pinned <= kSnapshotKeepFactor * pinned_max || context_.engine_replacement().is_running())) {
-    return kCheckInterval;  // the replacement snapshot may predate the checkpoint
+    return kCheckCost;  // the replacement snapshot may predate the checkpoint
   }
   if (keeps && pinned <= pinned_max) {
     upto = std::min(upto, history_end(shard));
@@ -382,7 +382,7 @@ WorkMicroseconds Checkpointer::compact(model::ShardId id, Shard& shard) {
     upto = std::min(upto, *sending);
   }
   if (upto <= shard.compacted) {
-    return kCheckInterval;
+    return kCheckCost;
   }
   shard.compacted = upto;
   replica->compact_log(upto);

@@ -39,7 +39,7 @@ Store::Impl::Impl(Environment environment, Options options)
               listener_->on_checkpoint_failed(error);
             }
           },
-          [this] { return rollback_.reload(pieces_); }),
+          [this] { return rollback_.reload(data_shards_); }),
       repair_(*this,
               [this](const std::optional<base::Error>& damage) {
                 if (listener_ != nullptr) {
@@ -163,7 +163,7 @@ bool Store::Impl::is_meant_for_predecessor(const replica::Replica& copy,
       message.kind == (uses_consensus ? engine_.heartbeat : protocol::primary_backup_heartbeat()) &&
       !message.hint_index.is_none();
   return (is_vote_request || names_acknowledgement) &&
-         copy.protocol().configuration().voters.empty() && pieces_.contains(received.shard) &&
+         copy.protocol().configuration().voters.empty() && data_shards_.contains(received.shard) &&
          kv::had_replica(environment_.engine, received.shard).value_or(true);
 }
 
@@ -334,7 +334,7 @@ base::Status Store::Impl::open_shard(model::ShardId shard,
   replicas_.emplace(shard, std::move(replica));
   by_id_.emplace(shard.value(), &opened);
   if (state_options.learns_bounds) {
-    pieces_.insert(shard);
+    data_shards_.insert(shard);
     keyspace_shard_options_ = state_options;
   }
   checkpointer_.add(shard, applied.index);
@@ -361,7 +361,7 @@ std::unique_ptr<replica::Replica> Store::Impl::close(model::ShardId shard) {
   std::unique_ptr<replica::Replica> closed = std::move(found->second);
   replicas_.erase(found);
   by_id_.erase(shard.value());
-  pieces_.erase(shard);
+  data_shards_.erase(shard);
   waiting_.erase(shard);
   uncheckpointed_merges_.erase(shard);
   checkpointer_.remove(shard);
@@ -526,7 +526,7 @@ void Store::Impl::on_role(model::ShardId shard, const protocol::RoleChange& chan
 
 // Keyspace shards name their members by id only.
 void Store::Impl::on_members(model::ShardId shard) {
-  if (!pieces_.contains(shard)) {
+  if (!data_shards_.contains(shard)) {
     report_members();
   }
 }
@@ -573,7 +573,7 @@ void Store::Impl::report_members() {
   std::vector<model::Member> possible;
   model::NodeId next;
   for (const auto& [shard, replica] : replicas_) {
-    if (pieces_.contains(shard)) {
+    if (data_shards_.contains(shard)) {
       continue;
     }
     std::ranges::move(base::planted(base::PlantedBug::store_newest_members_only)

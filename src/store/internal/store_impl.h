@@ -184,7 +184,7 @@ class Store::Impl final : public Context, public replica::Host {
   KnownMembers known_members_;
   std::map<model::ShardId, std::unique_ptr<replica::Replica>> replicas_;
   std::unordered_map<std::uint64_t, replica::Replica*> by_id_;  // looked up for every message
-  std::set<model::ShardId> pieces_;  // keyspace shards; their configurations hold only ids
+  std::set<model::ShardId> data_shards_;  // keyspace shards; their configurations hold only ids
   // (parent, child) pairs whose child is not open yet.
   std::vector<std::pair<model::ShardId, model::ShardId>> new_shards_;
   std::unique_ptr<port::Timer> new_shards_timer_;

@@ -3,7 +3,7 @@
 namespace ostraka::store {
 namespace {
 
-port::LogEntry nothing(model::LogIndex index, model::Term term) {
+port::LogEntry noop_entry(model::LogIndex index, model::Term term) {
   port::LogEntry entry;
   entry.meta.index = index;
   entry.meta.term = term;
@@ -18,7 +18,7 @@ base::Status LogTailReplay::apply(kv::StateMachine& state,
   for (const port::LogEntry& entry : rest) {
     // A slot that this replica never received becomes a no-op.
     while (state.applied().next() < entry.meta.index) {
-      const port::LogEntry missing = nothing(state.applied().next(), state.applied_term());
+      const port::LogEntry missing = noop_entry(state.applied().next(), state.applied_term());
       OSTRAKA_TRY(state.apply({&missing, 1}, *this));
     }
     if (state.applied() >= entry.meta.index) {
@@ -27,7 +27,7 @@ base::Status LogTailReplay::apply(kv::StateMachine& state,
     is_void_ = false;
     base::Status applied = state.apply({&entry, 1}, *this);
     if (is_void_) {
-      const port::LogEntry instead = nothing(entry.meta.index, entry.meta.term);
+      const port::LogEntry instead = noop_entry(entry.meta.index, entry.meta.term);
       applied = state.apply({&instead, 1}, *this);
     }
     OSTRAKA_TRY(applied);

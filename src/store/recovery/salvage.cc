@@ -16,7 +16,7 @@ namespace ostraka::store {
 namespace {
 
 // The no-op that replaces a slot which this member never received.
-port::LogEntry nothing(model::LogIndex index, model::Term term) {
+port::LogEntry noop_entry(model::LogIndex index, model::Term term) {
   port::LogEntry entry;
   entry.meta.index = index;
   entry.meta.term = term;
@@ -142,7 +142,7 @@ base::Status Salvage::apply_entries() {
     const port::LogEntry& entry = entries_[next_];
     const model::LogIndex place = state_->applied().next();
     if (place < entry.meta.index) {
-      const port::LogEntry missing = nothing(place, state_->applied_term());
+      const port::LogEntry missing = noop_entry(place, state_->applied_term());
       done = state_->apply({&missing, 1}, nobody);
       continue;
     }

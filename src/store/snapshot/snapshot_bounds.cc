@@ -19,15 +19,15 @@ void add_keys(model::ShardId shard, const model::ShardBounds& bounds,
 
 // The bounds of the replicas that hold some of these keys in a later epoch, in key order.
 std::vector<model::ShardBounds> newer_owners(Context& context, const model::ShardBounds& keys) {
-  std::vector<model::ShardBounds> replica_nodes;
+  std::vector<model::ShardBounds> owners;
   for (const model::ShardId each : context.shards()) {
     const std::optional<model::ShardBounds>& bounds = context.find(each)->state_machine().bounds();
     if (bounds.has_value() && bounds->epoch > keys.epoch && overlap(*bounds, keys)) {
-      replica_nodes.push_back(*bounds);
+      owners.push_back(*bounds);
     }
   }
-  std::ranges::sort(replica_nodes, {}, &model::ShardBounds::lower);
-  return replica_nodes;
+  std::ranges::sort(owners, {}, &model::ShardBounds::lower);
+  return owners;
 }
 
 // Keys that were split off while the replica was away are cleared with it. No other replica should

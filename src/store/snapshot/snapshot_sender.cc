@@ -20,7 +20,7 @@ constexpr std::uint64_t kBytesPerTimeout = std::uint64_t{128} << 20;
 // A shard may have been split before this node joined its group. The snapshot must be from after
 // the join, or it would cover keys that the node holds for another shard. The state of a leader
 // that has just restarted may lag its own log.
-bool has(const model::Configuration& configuration, model::NodeId node) {
+bool has_member(const model::Configuration& configuration, model::NodeId node) {
   return std::ranges::any_of(
       std::array{&configuration.voters, &configuration.voters_outgoing, &configuration.learners},
       [node](const std::vector<model::Member>* members) {
@@ -232,7 +232,7 @@ void SnapshotSender::start(const Wanted& wanted) {
       context_.is_diverged(wanted.shard) || state.applied() < wanted.request.at_least ||
       state.configuration() == nullptr ||
       (state.freeze().has_value() && state.freeze()->absorbed) ||  // merged away
-      (state.bounds().has_value() && !has(*members, wanted.request.to)) ||
+      (state.bounds().has_value() && !has_member(*members, wanted.request.to)) ||
       !engine_holds(context_, wanted.shard, state).value_or(false)) {
     if (!wanted.repairs) {
       replica->snapshot_sent(wanted.request.to, wanted.request.at_least, false);
@@ -250,7 +250,7 @@ void SnapshotSender::start(const Wanted& wanted) {
   transfer->bounds = state.bounds();
   const std::vector<model::Member>& learners = members->learners;
   transfer->is_rate_limited =
-      state.bounds().has_value() && context_.options().copy_bytes_per_second != 0 &&
+      state.bounds().has_value() && context_.options().snapshot_bytes_per_second != 0 &&
       std::ranges::find(learners, transfer->to, &model::Member::id) != learners.end();
   transfer->leader_term = term;
   transfer->progress = environment.executor.now();
@@ -277,10 +277,10 @@ void SnapshotSender::begin_export(Transfer& transfer) {
   const Options& options = context_.options();
   transfer.job_running = true;
   transfer.export_rate_limit = std::make_shared<base::RateLimit>(
-      transfer.is_rate_limited ? options.copy_bytes_per_second : 0);
+      transfer.is_rate_limited ? options.snapshot_bytes_per_second : 0);
   const std::shared_ptr<Work> work = transfer.work;
   context_.environment().executor.run_blocking(
-      transfer.is_rate_limited ? options.copy_lane : options.blocking_lane,
+      transfer.is_rate_limited ? options.export_lane : options.blocking_lane,
       [work, pace = transfer.export_rate_limit] { work->export_tables(*pace); },
       [this, id = transfer.id, alive = alive_, work] {
         work->snapshot.reset();
@@ -339,7 +339,7 @@ bool SnapshotSender::has_turn(Transfer& transfer) {
                                                         options.snapshot_chunk_bytes);
     transfer.turn = std::max(booked_until_, now - kTimerInterval);
     booked_until_ = *transfer.turn + base::Duration::microseconds(static_cast<std::int64_t>(
-                                         bytes * 1'000'000 / options.copy_bytes_per_second));
+                                         bytes * 1'000'000 / options.snapshot_bytes_per_second));
   }
   if (now < *transfer.turn) {
     return false;

@@ -38,7 +38,7 @@ void Connection::handshake(OnHandshake on_greeted) {
   on_handshake_ = std::move(on_greeted);
   stream_->start(*this);
   if (role_.is_client) {
-    greet({});
+    continue_handshake({});
   }
 }
 
@@ -48,8 +48,8 @@ std::size_t Connection::on_bytes(base::ByteView bytes) {
     stream_->pause_reading();
     return 0;
   }
-  if (state_ == State::greeting) {
-    greet(bytes);
+  if (state_ == State::handshake) {
+    continue_handshake(bytes);
   } else if (state_ == State::open && !end_.has_value()) {
     receive(bytes);
   }
@@ -58,7 +58,7 @@ std::size_t Connection::on_bytes(base::ByteView bytes) {
 
 // Handshake steps run on a pool thread: a signature takes up to a few milliseconds, which would
 // stall other clients.
-void Connection::greet(base::ByteView bytes) {
+void Connection::continue_handshake(base::ByteView bytes) {
   if (session_ == nullptr) {
     session_ = std::make_shared<Session>(credentials_, role_);
   }
@@ -71,7 +71,7 @@ void Connection::greet(base::ByteView bytes) {
         step->status = session->receive(step->received, step->plain, step->cipher);
       },
       [weak = weak_from_this(), step] {
-        if (const auto self = weak.lock(); self != nullptr && self->state_ == State::greeting) {
+        if (const auto self = weak.lock(); self != nullptr && self->state_ == State::handshake) {
           self->end_step(*step);
         }
       });
@@ -241,7 +241,7 @@ void Connection::on_drained() {
 
 void Connection::on_closed(const base::Error& reason) {
   const auto self = shared_from_this();
-  if (state_ == State::greeting) {
+  if (state_ == State::handshake) {
     refuse(reason);
   } else if (state_ == State::greeted) {
     end_ = reason;
@@ -272,14 +272,14 @@ void Connection::close() {
   if (std::exchange(scheduled_, false)) {
     work_.cancel(*this);
   }
-  const bool was_greeted = std::exchange(state_, State::ended) != State::greeting;
+  const bool was_established = std::exchange(state_, State::ended) != State::handshake;
   if (stream_ == nullptr) {
     return;
   }
-  if (was_greeted) {
+  if (was_established) {
     encrypt_some(std::numeric_limits<std::size_t>::max());
   }
-  if (stream_ != nullptr && was_greeted) {
+  if (stream_ != nullptr && was_established) {
     std::string cipher;
     session_->end(cipher);
     stream_->write(base::ByteView(cipher));

@@ -56,7 +56,7 @@ class Connection final : public port::StreamHandler,
 
  private:
   enum class State : std::uint8_t {
-    greeting,
+    handshake,
     greeted,  // start() not called yet
     open,
     ended  // on_closed or close() was called
@@ -68,7 +68,7 @@ class Connection final : public port::StreamHandler,
     std::string cipher;
     base::Status status;
   };
-  void greet(base::ByteView bytes);
+  void continue_handshake(base::ByteView bytes);
   void end_step(Step& step);
   void refuse(const base::Error& reason);
   void receive(base::ByteView bytes);
@@ -92,7 +92,7 @@ class Connection final : public port::StreamHandler,
   std::string held_;                // received and not consumed
   std::optional<base::Error> end_;  // end of input, reported after earlier input is presented
   base::Instant partly_taken_at_;
-  State state_ = State::greeting;
+  State state_ = State::handshake;
   bool paused_ = false;
   bool scheduled_ = false;  // encryption is scheduled for the end of the turn
 };

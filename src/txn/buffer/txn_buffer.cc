@@ -238,7 +238,7 @@ void TxnBuffer::on_buffered_read(const std::shared_ptr<BufferedRead>& read_op,
   if (outcome.error.has_value()) {
     end(*read_op, std::unexpected(not_committed(*outcome.error)));
   } else if (!outcome.refusal.has_value()) {
-    timestamps_ += outcome.commands;
+    shard_reads_ += outcome.commands;
     end(*read_op, take(*read_op, outcome.answers));
   } else if (coordinator_.context.executor.now() + read_op->pause > until ||
              attempt_->is_abandoned) {

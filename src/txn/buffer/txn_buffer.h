@@ -136,8 +136,8 @@ class TxnBuffer : public std::enable_shared_from_this<TxnBuffer> {
   Keys keys_;
   std::vector<std::string> scanned_;  // commands from add_range_check()
   std::int64_t scanned_records_ = 0;
-  std::size_t bytes_ = 0;       // charged to the node's RouterLoad
-  std::size_t timestamps_ = 0;  // number of separate shard reads
+  std::size_t bytes_ = 0;        // charged to the node's RouterLoad
+  std::size_t shard_reads_ = 0;  // number of separate shard reads
   bool has_written_ = false;
   std::optional<base::Error> failure_;
 };

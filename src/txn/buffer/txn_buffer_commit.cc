@@ -29,7 +29,7 @@ void TxnBuffer::commit(std::move_only_function<void(base::Status)> done) {
     return;
   }
   // A single reply from one shard is already atomic and needs no validation.
-  if (failure_.has_value() || (!has_written_ && (timestamps_ <= 1 || is_unchecked))) {
+  if (failure_.has_value() || (!has_written_ && (shard_reads_ <= 1 || is_unchecked))) {
     coordinator_.async_calls.soon([then = std::move(end), failure = failure_]() mutable {
       then(failure.has_value() ? std::unexpected(*failure) : base::Status());
     });

@@ -89,10 +89,10 @@ void CommitBatcher::distribute_results(std::vector<Member>& members,
   if (!outcome.has_value()) {
     const base::ErrorCode code = outcome.error().code;
     // A permanent, definite error may be caused by one member, so each member retries alone.
-    const bool is_batchable =
+    const bool should_retry_alone =
         base::certainty_of(code) == base::Certainty::definite && !base::is_retryable(code);
     for (Member& member : members) {
-      is_batchable ? commit_alone(std::move(member)) : member.done(outcome);
+      should_retry_alone ? commit_alone(std::move(member)) : member.done(outcome);
     }
     return;
   }

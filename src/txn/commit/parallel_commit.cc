@@ -123,11 +123,11 @@ class ParallelCommit : public std::enable_shared_from_this<ParallelCommit> {
       timestamps_.note(*prepared);
       answers_[part] = results;
     } else if (coordinator_.async_calls.has_moved(answer)) {
-      record_lock_conflict(base::fail(base::ErrorCode::conflict));
+      record_refusal(base::fail(base::ErrorCode::conflict));
     } else if (answer.has_value()) {
-      record_lock_conflict(outcome_of_rejection(coordinator_, *attempt_, *answer));
+      record_refusal(outcome_of_rejection(coordinator_, *attempt_, *answer));
     } else if (base::certainty_of(answer.error().code) == base::Certainty::definite) {
-      record_lock_conflict(std::unexpected(answer.error()));
+      record_refusal(std::unexpected(answer.error()));
     } else {
       ambiguous_error_ = {base::ErrorCode::unknown_outcome, answer.error().context};
     }
@@ -137,9 +137,9 @@ class ParallelCommit : public std::enable_shared_from_this<ParallelCommit> {
   }
 
   // A failed condition is final and takes precedence; a lock conflict only causes a retry.
-  void record_lock_conflict(base::Result<CommitResult> outcome) {
+  void record_refusal(base::Result<CommitResult> outcome) {
     if (!refusal_.has_value()) {
-      resolve();  // abort at once: other shards may be slow to reply
+      abort_attempt();  // abort at once: other shards may be slow to reply
     }
     if (!refusal_.has_value() || outcome.has_value()) {
       refusal_ = std::move(outcome);
@@ -155,7 +155,7 @@ class ParallelCommit : public std::enable_shared_from_this<ParallelCommit> {
                    timestamps_.parallel_commit_timestamp()) {
       commit(*timestamp);
     } else {
-      resolve();
+      abort_attempt();
       done_(base::fail(base::ErrorCode::conflict));
     }
   }
@@ -182,7 +182,7 @@ class ParallelCommit : public std::enable_shared_from_this<ParallelCommit> {
   }
 
   // Aborts the transaction. A status check of the participant keys reaches the same outcome.
-  void resolve() {
+  void abort_attempt() {
     OSTRAKA_ASSERT(!is_resolved_, "a transaction is aborted once");
     is_resolved_ = true;
     coordinator_.resolve(attempt_->id, std::move(keys_), {});

@@ -137,10 +137,11 @@ base::Result<port::RecoveredLog> LogStream::take_recovered(model::ShardId shard)
   out.start_term = log.start_term();
   std::vector<EntryToRead> wanted;
   wanted.reserve(log.size());
-  log.walk(model::LogIndex{}, model::LogIndex{UINT64_MAX}, [&](const IndexedEntry& entry) {
-    wanted.push_back({entry, reader_.file_of(entry.generation)});
-    return true;
-  });
+  log.for_each_entry(model::LogIndex{}, model::LogIndex{UINT64_MAX},
+                     [&](const IndexedEntry& entry) {
+                       wanted.push_back({entry, reader_.file_of(entry.generation)});
+                       return true;
+                     });
   OSTRAKA_ASSIGN(out.entries, read_entries(files_, options_.identity, wanted));
   return out;
 }
@@ -330,15 +331,16 @@ void LogStream::maybe_collect() {
   std::vector<EntryToRead> wanted;
   std::vector<model::ShardId> owners;
   for (const auto& [shard, count] : use->entries) {
-    state_of(shard).log.walk(model::LogIndex{}, model::LogIndex{UINT64_MAX},
-                             [&, owner = shard](const IndexedEntry& entry) {
-                               if (entry.generation == oldest.generation && bytes < portion) {
-                                 wanted.push_back({entry, oldest.file});
-                                 owners.push_back(owner);
-                                 bytes += entry.disk_bytes();
-                               }
-                               return bytes < portion;
-                             });
+    state_of(shard).log.for_each_entry(
+        model::LogIndex{}, model::LogIndex{UINT64_MAX},
+        [&, owner = shard](const IndexedEntry& entry) {
+          if (entry.generation == oldest.generation && bytes < portion) {
+            wanted.push_back({entry, oldest.file});
+            owners.push_back(owner);
+            bytes += entry.disk_bytes();
+          }
+          return bytes < portion;
+        });
   }
   read_copies(wanted, owners);
 }

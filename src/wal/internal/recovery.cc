@@ -167,7 +167,7 @@ class Recovery {
   }
 
   // Reads batches from the start of a segment, up to `limit` or the first invalid batch.
-  Result<ScanEnd> walk(const Candidate& candidate, std::uint32_t limit) {
+  Result<ScanEnd> scan_segment(const Candidate& candidate, std::uint32_t limit) {
     ScanEnd end;
     while (end.batches < limit) {
       OSTRAKA_ASSIGN(const BatchState state,
@@ -203,7 +203,7 @@ class Recovery {
 
   Status read_last() {
     const Candidate& last = last_->second;
-    OSTRAKA_ASSIGN(last_end_, walk(last, UINT32_MAX));
+    OSTRAKA_ASSIGN(last_end_, scan_segment(last, UINT32_MAX));
     OSTRAKA_TRY(scan_evidence(last.source(), format_, last_end_.offset, evidence_));
     add_to_chain(last, last_end_.batches, last_end_.offset);
     out_.last_batch = last_end_.last_batch;
@@ -230,7 +230,7 @@ class Recovery {
         }
         return missing(generation);
       }
-      OSTRAKA_ASSIGN(const ScanEnd end, walk(found->second, batches));
+      OSTRAKA_ASSIGN(const ScanEnd end, scan_segment(found->second, batches));
       if (end.batches < batches && !cuts_always()) {
         return base::fail(ErrorCode::corruption,
                           fmt::format("{} at offset {}: batch {} of {} is damaged",

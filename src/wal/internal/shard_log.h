@@ -69,7 +69,7 @@ class ShardLog {
   [[nodiscard]] const IndexedEntry* find(model::LogIndex index) const;
   // Entries with first <= index < end, in order.
   template <typename Visit>  // bool(const IndexedEntry&); false stops the iteration
-  void walk(model::LogIndex first, model::LogIndex end, Visit visit) const {
+  void for_each_entry(model::LogIndex first, model::LogIndex end, Visit visit) const {
     for (auto it = lower_bound(first); it != entries_.end() && it->meta.index < end; ++it) {
       if (!visit(*it)) {
         return;

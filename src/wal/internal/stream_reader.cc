@@ -49,7 +49,7 @@ void StreamReader::start_read(WaitingRead read) {
   std::vector<EntryToRead> wanted;
   std::uint64_t bytes = 0;
   if (read.first > read.shard->log.start()) {
-    read.shard->log.walk(read.first, read.end, [&](const IndexedEntry& entry) {
+    read.shard->log.for_each_entry(read.first, read.end, [&](const IndexedEntry& entry) {
       if (!wanted.empty() && bytes + entry.meta.payload_bytes > read.max_bytes) {
         return false;
       }

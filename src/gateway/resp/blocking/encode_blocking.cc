@@ -20,7 +20,7 @@ struct NonBlockingVariant {
 };
 
 // The equivalent non-blocking command.
-NonBlockingVariant twin_of(CommandId id) {
+NonBlockingVariant non_blocking_variant_of(CommandId id) {
   if (moves(id)) {
     return {.command = id == CommandId::blmove ? CommandId::lmove : CommandId::rpoplpush,
             .encode = encode_lmove};
@@ -131,18 +131,18 @@ bool encode_blocking_pop(const EncodeContext& context, Arguments args, Plan& pla
 
 // BLMOVE, BRPOPLPUSH, BLMPOP, BZMPOP. The timeout is validated last.
 bool encode_non_blocking_variant(const EncodeContext& context, Arguments args, Plan& plan) {
-  const NonBlockingVariant twin = twin_of(context.command);
+  const NonBlockingVariant non_blocking = non_blocking_variant_of(context.command);
   EncodeContext as_twin = context;
-  as_twin.command = twin.command;
+  as_twin.command = non_blocking.command;
   std::vector<base::ByteView> others(args.begin(), args.end());
   others.erase(counts_keys(context.command) ? others.begin() + 1 : others.end() - 1);
   codec::CommandBuilder unused;
   Plan dry_run(unused);
-  if (!twin.encode(as_twin, others, dry_run)) {
+  if (!non_blocking.encode(as_twin, others, dry_run)) {
     return plan.fail(dry_run.error());
   }
   return read_timeout(timeout_argument(context.command, args), plan) &&
-         twin.encode(as_twin, others, plan);
+         non_blocking.encode(as_twin, others, plan);
 }
 
 }  // namespace ostraka::gateway::resp

@@ -113,7 +113,7 @@ void Dispatcher::dispatch(Arguments args) {
     return;
   }
   const CommandSpec* spec = look_up(args);
-  if (spec == nullptr || (client_.open != nullptr && !is_handled_by_interactive_txn(*spec)) ||
+  if (spec == nullptr || (client_.open != nullptr && !interactive_txn_allows(*spec)) ||
       !accepts(*spec, args)) {
     return;
   }
@@ -153,7 +153,7 @@ const CommandSpec* Dispatcher::look_up(Arguments args) {
 }
 
 // Returns false after rejecting a command that the interactive transaction does not allow.
-bool Dispatcher::is_handled_by_interactive_txn(const CommandSpec& spec) {
+bool Dispatcher::interactive_txn_allows(const CommandSpec& spec) {
   client_.open->fail_if_overdue(server_.executor.now());
   const std::string refusal = interactive_txn_error(client_, spec);
   if (!refusal.empty()) {
@@ -210,7 +210,7 @@ bool Dispatcher::accepts(const CommandSpec& spec, Arguments args) {
     client_.database = current_database(server_, client_.database);
   }
   if (client_.database.is_sharded()) {
-    const std::string refusal = cross_shard_error(spec, args, asking);
+    const std::string refusal = routing_error(spec, args, asking);
     if (!refusal.empty()) {
       pipeline_.reject(&spec, refusal);
     }
@@ -221,7 +221,7 @@ bool Dispatcher::accepts(const CommandSpec& spec, Arguments args) {
 
 // Returns the error if the sharded or leaderless database is gone or this node cannot run the
 // command in it; otherwise an empty string.
-std::string Dispatcher::cross_shard_error(const CommandSpec& spec, Arguments args, bool asking) {
+std::string Dispatcher::routing_error(const CommandSpec& spec, Arguments args, bool asking) {
   if (client_.database.is_leaderless()) [[unlikely]] {
     return leaderless_error(server_, client_, spec, args);
   }

@@ -28,9 +28,9 @@ class Dispatcher {
 
  private:
   [[nodiscard]] const CommandSpec* look_up(Arguments args);
-  [[nodiscard]] bool is_handled_by_interactive_txn(const CommandSpec& spec);
+  [[nodiscard]] bool interactive_txn_allows(const CommandSpec& spec);
   [[nodiscard]] bool accepts(const CommandSpec& spec, Arguments args);
-  [[nodiscard]] std::string cross_shard_error(const CommandSpec& spec, Arguments args, bool asking);
+  [[nodiscard]] std::string routing_error(const CommandSpec& spec, Arguments args, bool asking);
   [[nodiscard]] bool feed_monitors(const CommandSpec& spec, Arguments args);
   void execute(const CommandSpec& spec, Arguments args);
   void execute_tracked(const CommandSpec& spec, Arguments args);

@@ -47,7 +47,7 @@ bool is_repeatable_read(const Slot& slot) {
 // The shards of a database stop serving one by one, so reads after a parked command may have been
 // answered. Repeating them after that command restores the order; otherwise it would have to fail.
 // Returns the number of reads that were parked.
-std::uint32_t strand_overtaking_reads(const ServerContext& server, const Pipeline& pipeline) {
+std::uint32_t park_overtaking_reads(const ServerContext& server, const Pipeline& pipeline) {
   std::vector<Slot*> reads;
   bool is_after_parked = false;
   for (Slot* slot = pipeline.first(); slot != nullptr; slot = slot->next) {
@@ -162,7 +162,7 @@ void MigrationRetry::resubmit_parked() {
   const bool is_idle = pipeline_.session().in_flight() == 0 &&
                        (!jobs_.is_running() || jobs_.slot()->is_parked || jobs_.has_long_reply());
   if (is_idle) {
-    parked_ += strand_overtaking_reads(server_, pipeline_.slots());
+    parked_ += park_overtaking_reads(server_, pipeline_.slots());
   }
   std::vector<Slot*> slots;
   std::size_t overtaken = 0;  // this many slots at the front were overtaken

@@ -49,19 +49,19 @@ DatabaseMigrations::MigrationEvent DatabaseMigrations::detect_changes(const rout
   for (std::uint32_t number = 0; number < locations_.size(); ++number) {
     Location& place = locations_[number];
     const router::Database database = router.database(number).value_or(router::Database());
-    const model::KeyspaceId cut =
+    const model::KeyspaceId sharded_keyspace =
         model::is_partitioned(database.keyspace) ? database.keyspace : model::KeyspaceId();
     if (database.is_migration_pending != place.held_until.has_value()) {
       place.held_until =
           database.is_migration_pending ? std::optional(now + kHoldMax) : std::nullopt;
       news = std::max(news, MigrationEvent::hold_changed);
     }
-    if (std::exchange(place.cut, cut) != cut) {
+    if (std::exchange(place.sharded_keyspace, sharded_keyspace) != sharded_keyspace) {
       ++count_;
       news = MigrationEvent::location_changed;
     }
-    if (!cut.is_none()) {
-      numbers_[cut] = number;
+    if (!sharded_keyspace.is_none()) {
+      numbers_[sharded_keyspace] = number;
     }
   }
   while (numbers_.size() > kNumbersKept) {
@@ -71,8 +71,8 @@ DatabaseMigrations::MigrationEvent DatabaseMigrations::detect_changes(const rout
 }
 
 bool DatabaseMigrations::is_any_sharded() const {
-  return std::ranges::any_of(locations_,
-                             [](const Location& place) { return !place.cut.is_none(); });
+  return std::ranges::any_of(
+      locations_, [](const Location& place) { return !place.sharded_keyspace.is_none(); });
 }
 
 bool DatabaseMigrations::holds(std::uint32_t database, base::Instant now) const {

@@ -35,7 +35,7 @@ class DatabaseMigrations {
 
  private:
   struct Location {
-    model::KeyspaceId cut;  // the sharded keyspace; none if the database is unsharded
+    model::KeyspaceId sharded_keyspace;  // the sharded keyspace; none if the database is unsharded
     std::optional<base::Instant> held_until;
   };
   std::array<Location, router::kDefaultDatabases> locations_;

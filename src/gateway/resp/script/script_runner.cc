@@ -24,18 +24,18 @@ constexpr std::size_t kCommandsPerTurn = 256;
 // Size of the cache of parsed permissions.
 constexpr std::size_t kKnownPermissionsMax = 64;
 
-bool leads_elsewhere(base::ByteView word) {
+bool is_cross_database_command(base::ByteView word) {
   constexpr std::array<std::string_view, 5> kNames{"select", "move", "copy", "swapdb", "flushall"};
   return std::ranges::any_of(kNames,
                              [word](auto name) { return equals_ignoring_case(word, name); });
 }
 
 // Checks the text between any two quotes; finding the actual string literals would need a parser.
-bool quotes_way_elsewhere(base::ByteView text) {
+bool quotes_cross_database_command(base::ByteView text) {
   for (const char quote : {'\'', '"'}) {
     for (std::size_t from = text.find(quote); from != base::ByteView::npos;) {
       const std::size_t to = text.find(quote, from + 1);
-      if (leads_elsewhere(text.substr(from + 1, to - from - 1))) {
+      if (is_cross_database_command(text.substr(from + 1, to - from - 1))) {
         return true;
       }
       from = to;
@@ -147,7 +147,7 @@ class ScriptRunner::Run final : public port::ScriptRun {
       return true;
     }
     shared_.time.has_one_database = request_->has_one_database;
-    if (!has_begun_ && !has_watched_keys()) {
+    if (!has_begun_ && !are_watched_keys_unchanged()) {
       return !client_.is_waiting();
     }
     has_begun_ = true;
@@ -182,7 +182,7 @@ class ScriptRunner::Run final : public port::ScriptRun {
   }
 
   // Checks the watched keys. Returns false if the transaction has ended or must wait.
-  bool has_watched_keys() {
+  bool are_watched_keys_unchanged() {
     if (!request_->is_transaction) {
       return true;
     }
@@ -278,8 +278,8 @@ std::unique_ptr<port::ScriptRun> ScriptRunner::begin(model::KeyspaceId /*keyspac
 bool ScriptRunner::names_other_keyspaces(base::ByteView script) const {
   const base::Result<ScriptRequest> request = decode_script_request(script);
   return request.has_value() && std::ranges::any_of(request->steps, [](const ScriptStep& step) {
-           return quotes_way_elsewhere(step.text) ||
-                  std::ranges::any_of(step.args, leads_elsewhere);
+           return quotes_cross_database_command(step.text) ||
+                  std::ranges::any_of(step.args, is_cross_database_command);
          });
 }
 

@@ -108,7 +108,7 @@ void write_stats(const InfoInput& in, Out out) {
   fmt::format_to(out,
                  "expired_keys:{}\r\nevicted_clients:{}\r\nkeyspace_hits:{}\r\n"
                  "keyspace_misses:{}\r\n{}",
-                 in.facts.expired_keys, in.server.memory.status().cut, s.keyspace_hits,
+                 in.facts.expired_keys, in.server.memory.status().evicted, s.keyspace_hits,
                  s.keyspace_misses, at_rest::kStats);
 }
 

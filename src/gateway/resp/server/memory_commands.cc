@@ -52,10 +52,11 @@ void answer_memory_doctor(LocalContext& context, Arguments /*words*/, RespWriter
   if (status.waiting > 0) {
     report += fmt::format("{} of them wait to be read until there is room.\n", status.waiting);
   }
-  if (status.cut > 0) {
-    report += fmt::format("{} were disconnected for want of memory since the start.\n", status.cut);
+  if (status.evicted > 0) {
+    report +=
+        fmt::format("{} were disconnected for want of memory since the start.\n", status.evicted);
   }
-  if (status.waiting == 0 && status.cut == 0) {
+  if (status.waiting == 0 && status.evicted == 0) {
     report += "Nobody has had to wait or to go for want of memory.\n";
   }
   reply.verbatim(report);

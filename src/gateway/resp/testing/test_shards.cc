@@ -138,14 +138,14 @@ std::optional<router::Database> ShardedKeyspaces::database(std::uint32_t number)
 }
 
 ShardState* ShardedKeyspaces::state_of(model::KeyspaceId keyspace) {
-  ShardedKeyspace* const cut = find(keyspace);
-  return cut == nullptr ? nullptr : cut->state.get();
+  ShardedKeyspace* const sharded = find(keyspace);
+  return sharded == nullptr ? nullptr : sharded->state.get();
 }
 
 ShardedKeyspaces::ShardedKeyspace* ShardedKeyspaces::find(model::KeyspaceId keyspace) {
-  for (auto& [number, cut] : sharded_) {
-    if (cut.database.keyspace == keyspace) {
-      return &cut;
+  for (auto& [number, sharded] : sharded_) {
+    if (sharded.database.keyspace == keyspace) {
+      return &sharded;
     }
   }
   OSTRAKA_ASSERT(!model::is_partitioned(keyspace), "a keyspace that was not dropped");
@@ -159,34 +159,34 @@ bool ShardedKeyspaces::concerns(base::ByteView command) {
 }
 
 void ShardedKeyspaces::advance_time(std::int64_t now_ms) {
-  for (auto& [number, cut] : sharded_) {
-    cut.state->advance_time(now_ms);
+  for (auto& [number, sharded] : sharded_) {
+    sharded.state->advance_time(now_ms);
   }
 }
 
 base::Result<std::string> ShardedKeyspaces::read(base::ByteView command) {
   std::string results;
   for (const Operation& operation : operations_of(command)) {
-    const ShardedKeyspace* cut = find(operation.keyspace);
+    const ShardedKeyspace* sharded = find(operation.keyspace);
     const bool scans = operation.code == OpCode::scan || operation.code == OpCode::count;
-    if (cut != nullptr && scans) {
-      OSTRAKA_TRY(walk(*cut, operation, results));
+    if (sharded != nullptr && scans) {
+      OSTRAKA_TRY(walk(*sharded, operation, results));
     } else {
-      OSTRAKA_TRY(read_one(operation, cut == nullptr ? meta_shard_ : *cut->state, results));
+      OSTRAKA_TRY(read_one(operation, sharded == nullptr ? meta_shard_ : *sharded->state, results));
     }
   }
   return results;
 }
 
-base::Status ShardedKeyspaces::walk(const ShardedKeyspace& cut, Operation operation,
+base::Status ShardedKeyspaces::walk(const ShardedKeyspace& sharded, Operation operation,
                                     std::string& results) {
   OSTRAKA_ASSERT(operation.number > 0, "a walk goes in steps");
-  const std::size_t shard = shard_of(cut.ends, operation.key);
-  const std::string end = shard == cut.ends.size() ? std::string() : cut.ends[shard];
+  const std::size_t shard = shard_of(sharded.ends, operation.key);
+  const std::string end = shard == sharded.ends.size() ? std::string() : sharded.ends[shard];
   const bool ends_early = !end.empty() && (operation.key2.empty() || end < operation.key2);
   operation.key2 = ends_early ? base::ByteView(end) : operation.key2;
   std::string answer;
-  OSTRAKA_TRY(read_one(operation, *cut.state, answer));
+  OSTRAKA_TRY(read_one(operation, *sharded.state, answer));
   if (ends_early) {
     go_on_at(end, answer);
   }
@@ -200,17 +200,17 @@ base::Result<std::string> ShardedKeyspaces::write(base::ByteView command, std::i
     if (operation.code == OpCode::log_time) {
       continue;
     }
-    ShardedKeyspace* cut = find(operation.keyspace);
-    OSTRAKA_ASSERT(cut != nullptr, "a write stays in its keyspace");
+    ShardedKeyspace* sharded = find(operation.keyspace);
+    OSTRAKA_ASSERT(sharded != nullptr, "a write stays in its keyspace");
     if (operation.code == OpCode::flush_keyspace) {
-      shards.emplace(cut, cut->ends.size() + 1);
+      shards.emplace(sharded, sharded->ends.size() + 1);
       continue;
     }
     const bool has_two = operation.code == OpCode::rename || operation.code == OpCode::copy;
     for (const base::ByteView key : {operation.key, has_two ? operation.key2 : operation.key}) {
       std::string position;
-      codec::append_position(position, cut->database.partition, key);
-      shards.emplace(cut, shard_of(cut->ends, position));
+      codec::append_position(position, sharded->database.partition, key);
+      shards.emplace(sharded, shard_of(sharded->ends, position));
     }
   }
   OSTRAKA_ASSERT(shards.size() == 1, "a write reaches one shard");

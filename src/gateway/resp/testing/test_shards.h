@@ -83,7 +83,7 @@ class ShardedKeyspaces {
     std::unique_ptr<ShardState> state;
   };
   ShardedKeyspace* find(model::KeyspaceId keyspace);
-  static base::Status walk(const ShardedKeyspace& cut, codec::Operation operation,
+  static base::Status walk(const ShardedKeyspace& sharded, codec::Operation operation,
                            std::string& results);
 
   port::Engine& engine_;

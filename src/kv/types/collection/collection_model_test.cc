@@ -105,9 +105,9 @@ class Model {
   std::map<std::string, Value> values_;
 };
 
-class DryRun {
+class RandomizedRun {
  public:
-  explicit DryRun(std::uint64_t seed) : prng_(seed) {
+  explicit RandomizedRun(std::uint64_t seed) : prng_(seed) {
     if (prng_.chance(1, 2)) {
       shaken_world_.hold_jobs();
     }
@@ -268,15 +268,15 @@ class DryRun {
 TEST(CollectionModel, RandomOperationsGiveWhatTheModelGives) {
   for (std::uint64_t seed = 1; seed <= 15 && !::testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE(seed);
-    DryRun dry_run(seed);
+    RandomizedRun randomized(seed);
     for (int i = 0; i < 100; ++i) {
-      dry_run.step();
+      randomized.step();
       if (i % 20 == 0) {
-        dry_run.compare();
+        randomized.compare();
       }
     }
-    dry_run.compare();
-    dry_run.end();
+    randomized.compare();
+    randomized.end();
   }
 }
 

@@ -53,13 +53,13 @@ ElementIterator List::iter(base::ByteView place, Direction direction) const {
 
 // Bounded by both ends, so that the scan does not skip the tombstones beyond them.
 ElementIterator List::iter(Direction direction) const {
-  return {items_, Part::items, direction, places::at(first_), places::at(end_)};
+  return {items_, Part::items, direction, list_positions::at(first_), list_positions::at(end_)};
 }
 
 base::Result<std::optional<std::string>> List::position_at(std::uint64_t index) const {
   OSTRAKA_ASSERT(index < size(), "the item exists");
   if (is_dense()) {
-    return places::at(first_ + index);
+    return list_positions::at(first_ + index);
   }
   const bool from_left = index < size() / 2;
   std::uint64_t steps = from_left ? index : size() - 1 - index;
@@ -88,7 +88,7 @@ base::Result<base::ByteView> List::value_at(base::ByteView place) {
 base::Status List::push(Side side, base::ByteView value) {
   ends_changed_ = true;
   const std::uint64_t number = side == Side::left ? --first_ : end_++;
-  OSTRAKA_TRY(items_.put(Part::items, places::at(number), value));
+  OSTRAKA_TRY(items_.put(Part::items, list_positions::at(number), value));
   return {};
 }
 
@@ -99,12 +99,12 @@ base::Status List::set(base::ByteView place, base::ByteView value) {
 
 base::Result<bool> List::insert(base::ByteView before, base::ByteView behind,
                                 base::ByteView value) {
-  const auto place = places::between(before, behind);
+  const auto place = list_positions::between(before, behind);
   if (!place.has_value()) {
     return false;
   }
   ends_changed_ = true;
-  inserted_ += places::is_inserted(*place) ? 1 : 0;
+  inserted_ += list_positions::is_inserted(*place) ? 1 : 0;
   OSTRAKA_TRY(items_.put(Part::items, *place, value));
   return true;
 }
@@ -118,12 +118,12 @@ base::Status List::remove(const std::vector<std::string>& places) {
       return base::fail(base::ErrorCode::corruption, "an item of a list is missing");
     }
     ends_changed_ = true;
-    if (places::is_inserted(place)) {
+    if (list_positions::is_inserted(place)) {
       --inserted_;
     }
-    if (was_dense && places::number_of(place) == first_) {
+    if (was_dense && list_positions::number_of(place) == first_) {
       ++first_;
-    } else if (was_dense && places::number_of(place) == end_ - 1) {
+    } else if (was_dense && list_positions::number_of(place) == end_ - 1) {
       --end_;
     } else {
       lost_ends = true;
@@ -134,7 +134,7 @@ base::Status List::remove(const std::vector<std::string>& places) {
 
 base::Status List::settle() {
   if (size() == 0) {
-    first_ = end_ = places::kMiddle;
+    first_ = end_ = list_positions::kMiddle;
     return {};
   }
   const ElementIterator left = iter(Direction::forward);
@@ -144,14 +144,14 @@ base::Status List::settle() {
   if (!left.valid() || !right.valid()) {
     return base::fail(base::ErrorCode::corruption, "a list is shorter than its record says");
   }
-  first_ = places::number_of(left.key());
-  end_ = places::number_of(right.key()) + 1;
+  first_ = list_positions::number_of(left.key());
+  end_ = list_positions::number_of(right.key()) + 1;
   return {};
 }
 
 base::Status List::assign(const std::vector<std::string>& values) {
   items_.clear();
-  first_ = end_ = places::kMiddle;
+  first_ = end_ = list_positions::kMiddle;
   inserted_ = 0;
   for (const std::string& value : values) {
     OSTRAKA_TRY(push(Side::right, value));

@@ -61,9 +61,9 @@ class List {
   [[nodiscard]] base::Status settle();
 
   Collection items_;
-  std::uint64_t first_ = places::kMiddle;  // number of the first item
-  std::uint64_t end_ = places::kMiddle;    // number of the last item, plus one
-  std::uint64_t inserted_ = 0;             // items whose position has several numbers
+  std::uint64_t first_ = list_positions::kMiddle;  // number of the first item
+  std::uint64_t end_ = list_positions::kMiddle;    // number of the last item, plus one
+  std::uint64_t inserted_ = 0;                     // items whose position has several numbers
   bool ends_changed_ = false;
 };
 

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <limits>
 
-namespace ostraka::kv::places {
+namespace ostraka::kv::list_positions {
 namespace {
 
 // A step leaves room on both sides: for further steps in the same direction, and for inserts
@@ -58,4 +58,4 @@ std::optional<std::string> between(base::ByteView a, base::ByteView b) {
   return fits ? std::optional<std::string>(std::move(place)) : std::nullopt;
 }
 
-}  // namespace ostraka::kv::places
+}  // namespace ostraka::kv::list_positions

@@ -11,7 +11,7 @@
 #include <optional>
 #include <string>
 
-namespace ostraka::kv::places {
+namespace ostraka::kv::list_positions {
 
 inline constexpr std::size_t kNumberBytes = 8;
 // Limited because positions become part of engine keys.
@@ -28,4 +28,4 @@ inline constexpr std::uint64_t kMiddle = std::uint64_t{1} << 63;
 // newest items add one number about every twenty inserts.
 [[nodiscard]] std::optional<std::string> between(base::ByteView a, base::ByteView b);
 
-}  // namespace ostraka::kv::places
+}  // namespace ostraka::kv::list_positions

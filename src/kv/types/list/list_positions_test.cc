@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-namespace ostraka::kv::places {
+namespace ostraka::kv::list_positions {
 namespace {
 
 TEST(Places, NumbersAreInOrder) {
@@ -66,4 +66,4 @@ TEST(Places, AnyOrderOfInsertionsHasRoom) {
 }
 
 }  // namespace
-}  // namespace ostraka::kv::places
+}  // namespace ostraka::kv::list_positions

@@ -173,7 +173,7 @@ TEST_F(SortedSets, AreCombinedWithSets) {
 }
 
 // Small and large, growing and shrinking, by few members and by many.
-class SortedSetDryRun : public SortedSets {
+class RandomizedSortedSets : public SortedSets {
  protected:
   void change() {
     const std::uint64_t kind = prng.below(8);
@@ -264,7 +264,7 @@ class SortedSetDryRun : public SortedSets {
   std::map<std::string, double> model_;
 };
 
-TEST_F(SortedSetDryRun, IsLikeItsModel) {
+TEST_F(RandomizedSortedSets, IsLikeItsModel) {
   for (int i = 0; i < 120; ++i) {
     change();
     compare();

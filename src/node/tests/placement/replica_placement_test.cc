@@ -160,7 +160,7 @@ TEST_F(PlacementTest, CopyingKeepsToItsRate) {
   for (std::size_t i = 0; i < 3; ++i) {
     Options options = member();
     options.store.snapshot_chunk_bytes = 1'000;
-    options.store.copy_bytes_per_second = 10'000;
+    options.store.snapshot_bytes_per_second = 10'000;
     start(i, std::move(options));
   }
   ASSERT_TRUE(run_until([this] { return leader().has_value(); }));

@@ -47,7 +47,7 @@ class ClusterInvariants {
   // The node's disk was replaced by an empty disk, which starts a new history.
   virtual void observe_wiped(model::NodeId node) = 0;
   // The directory recorded this configuration. Call it before any node receives it as an event.
-  virtual void observe_primary_config(const model::PrimaryConfig& /*appointment*/) {}
+  virtual void observe_primary_config(const model::PrimaryConfig& /*primary_config*/) {}
   // `hashes` are the payload hashes of append.entries, in order. If it is empty, entries with equal
   // (index, term) are assumed to have equal values.
   virtual void observe_append(model::NodeId node, const Append& append,

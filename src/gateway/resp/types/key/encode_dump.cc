@@ -169,7 +169,7 @@ std::string plan_value(const DumpedValue& value, Operation& put, std::string& li
 }
 
 // A value that has already expired is never written, so that it causes no notification.
-void plan_historical_read(const EncodeContext& context, base::ByteView key, bool replaces,
+void plan_expired_restore(const EncodeContext& context, base::ByteView key, bool replaces,
                           Plan& plan) {
   const OpCode code = replaces ? OpCode::remove : OpCode::exists;
   plan.add({.code = code, .keyspace = context.keyspace, .key = key});
@@ -258,7 +258,7 @@ bool encode_restore(const EncodeContext& context, Arguments args, Plan& plan) {
     return true;
   }
   if (options.is_absolute && *ttl != 0 && *ttl <= context.now_ms) {
-    plan_historical_read(context, args[1], options.replaces, plan);
+    plan_expired_restore(context, args[1], options.replaces, plan);
     return true;
   }
   put.value = list;

@@ -116,7 +116,7 @@ class SortJob final : public Job {
     if (source_.failure) {
       return fail(context, failure_reply(*source_.failure));
     }
-    if (!sorting_.by || sorting_.caches || source_.items.empty()) {
+    if (!sorting_.by || sorting_.keeps_stored_order || source_.items.empty()) {
       return sort(context);
     }
     step_ = Step::weights;

@@ -118,7 +118,7 @@ std::string parse_sort_options(Arguments args, bool may_read_other_keys, SortOpt
         return "ERR BY" + std::string(kNoOtherKeys);
       }
       sorting.by = has_place ? std::optional(pattern) : std::nullopt;
-      sorting.caches = sorting.caches || !has_place;
+      sorting.keeps_stored_order = sorting.keeps_stored_order || !has_place;
     } else if (is("get") && left >= 1) {
       if (!may_read_other_keys) {
         return "ERR GET" + std::string(kNoOtherKeys);
@@ -140,7 +140,8 @@ std::string encode_sort_options(const SortOptions& sorting) {
   std::string encoded;
   base::Writer out(encoded);
   out.u8(static_cast<std::uint8_t>((sorting.descending ? kDescending : 0) |
-                                   (sorting.alpha ? kAlpha : 0) | (sorting.caches ? kKeeps : 0)));
+                                   (sorting.alpha ? kAlpha : 0) |
+                                   (sorting.keeps_stored_order ? kKeeps : 0)));
   out.i64(sorting.first);
   out.i64(sorting.count);
   return encoded;
@@ -151,7 +152,7 @@ bool decode_sort_options(base::ByteView encoded, SortOptions& sorting) {
   const std::uint8_t flags = in.u8();
   sorting.descending = (flags & kDescending) != 0;
   sorting.alpha = (flags & kAlpha) != 0;
-  sorting.caches = (flags & kKeeps) != 0;
+  sorting.keeps_stored_order = (flags & kKeeps) != 0;
   sorting.first = in.i64();
   sorting.count = in.i64();
   return in.finished();
@@ -209,8 +210,8 @@ bool read_elements(codec::ResultReader& results, SortSource& source) {
 std::optional<std::vector<std::string>> sort_elements(const SortOptions& sorting,
                                                       SortSource source) {
   SortOptions order = sorting;
-  if (sorting.caches && source.is_set) {
-    order.caches = false;
+  if (sorting.keeps_stored_order && source.is_set) {
+    order.keeps_stored_order = false;
     order.alpha = true;
     order.by.reset();
   }
@@ -219,7 +220,7 @@ std::optional<std::vector<std::string>> sort_elements(const SortOptions& sorting
   for (SortItem& item : source.items) {
     items.push_back({.item = std::move(item), .rank = items.size()});
   }
-  if (order.caches) {
+  if (order.keeps_stored_order) {
     if (order.descending) {
       std::ranges::reverse(items);
     }

@@ -22,8 +22,8 @@ inline constexpr std::string_view kNoNumber =
 
 struct SortOptions {
   bool descending = false;
-  bool alpha = false;   // sort as text instead of as numbers
-  bool caches = false;  // BY a pattern without '*': keep the stored order
+  bool alpha = false;               // sort as text instead of as numbers
+  bool keeps_stored_order = false;  // BY a pattern without '*': keep the stored order
   std::int64_t first = 0;
   std::int64_t count = -1;  // negative: all
   std::optional<base::ByteView> by;
