@@ -76,7 +76,7 @@ std::vector<Scenario> chain_scenarios() {
 
 const Declaration& chain() {
   constexpr std::string_view kPaper = "van Renesse and Schneider, section 3";
-  constexpr std::string_view kDesign = "docs/design/0021-appointed.md";
+  constexpr std::string_view kDesign = "docs/design/0021-primary-backup.md";
   static const Declaration kDeclaration = primary_backup_common::declare(
       {.name = "chain",
        .title = "Chain replication",

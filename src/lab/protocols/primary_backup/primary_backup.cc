@@ -126,7 +126,7 @@ std::vector<Parameter> backup_parameters() {
 }  // namespace
 
 const Declaration& primary_backup() {
-  constexpr std::string_view kDesign = "docs/design/0021-appointed.md";
+  constexpr std::string_view kDesign = "docs/design/0021-primary-backup.md";
   static const Declaration kDeclaration = primary_backup_common::declare(
       {.name = "primary_backup",
        .title = "Primary–backup",
