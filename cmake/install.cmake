@@ -39,8 +39,9 @@ set(CPACK_PACKAGE_NAME ostraka)
 set(CPACK_PACKAGE_CONTACT "The Ostraka authors <ostraka@localhost>")
 set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "distributed key-value database behind the Redis protocol")
 set(CPACK_PACKAGE_DESCRIPTION
-    "Replicates every write by consensus to a majority of its nodes before it answers, reads\n"
-    "linearizably by default, and fails over within a second. Any node takes any command.")
+    "Ostraka is a sharded, transactional key-value database. Each keyspace chooses\n"
+    "its replication: consensus (the default), primary-backup, chain or leaderless.\n"
+    "Any node accepts any command.")
 string(CONCAT CPACK_PACKAGE_DESCRIPTION ${CPACK_PACKAGE_DESCRIPTION})
 set(CPACK_PACKAGE_DIRECTORY ${CMAKE_BINARY_DIR}/packages)
 set(CPACK_PACKAGING_INSTALL_PREFIX ${CMAKE_INSTALL_PREFIX})

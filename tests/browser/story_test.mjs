@@ -133,7 +133,8 @@ test("a site finds the runs that it has, and lists no other", () => {
   assert.equal(fileOfRun(site, plain), "plain");
   assert.equal(fileOfRun(site, {...changed, scenario: "", seed: "07"}), "changed");
   assert.throws(() => fileOfRun(site, {...plain, seed: "2"}), /not among the runs/);
-  assert.throws(() => fileOfRun(site, {...plain, protocol: "q", scenario: ""}), /not among the runs/);
+  assert.throws(() => fileOfRun(site, {...plain, protocol: "q", scenario: ""}),
+    /not among the runs/);
   const [protocol] = catalogueOfSite(site);
   assert.deepEqual(protocol.scenarios, [{name: "two"}]);
   assert.deepEqual(protocol.changed.map((it) => it.text), ["seed 7, loss = 5"]);
