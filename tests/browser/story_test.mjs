@@ -81,7 +81,8 @@ test("a run opens where it is decided, or at its start", () => {
 test("a run without faults opens when a split has reached the parent's replicas", () => {
   const shows = (ms, process, shard) =>
     ({time: ms * MS, kind: "output", process, state: {[`shard ${shard}`]: "follower"}});
-  const asked = [shows(1, "a", 2), shows(1, "b", 2), {time: 20 * MS, kind: "input", topic: "split"}];
+  const asked = [shows(1, "a", 2), shows(1, "b", 2),
+    {time: 20 * MS, kind: "input", topic: "split"}];
   const done = [...asked, shows(25, "a", 3), shows(27, "b", 3), shows(90, "a", 3)];
   const at = (events) => openingOf(runOf(events)) / MS;
   assert.equal(at(done), 27);

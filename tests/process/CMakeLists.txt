@@ -127,7 +127,7 @@ ostraka_process_fault_test(lost_tail)
 ostraka_process_fault_test(unhealthy_leader)
 ostraka_process_fault_test(replace)
 
-# Faults and concurrent admin commands: docs/nemesis.md. The timeout leaves room for the test's own
+# Faults and concurrent admin commands: docs/testing.md. The timeout leaves room for the test's own
 # timeouts, which report what did not finish.
 ostraka_process_test(nemesis)
 if(TEST process.nemesis)

@@ -2,7 +2,7 @@
 every kind of keyspace. When the faults have ended, every accepted operation has finished or failed,
 every key is readable and writable, the histories are correct, and no node has aborted.
 
-The seed fixes the schedule and the choices, but not the timing. docs/nemesis.md has the details."""
+The seed fixes the schedule and the choices, but not the timing. docs/testing.md has the details."""
 
 import argparse
 import collections
