@@ -50,7 +50,7 @@ enum class Failure : std::uint8_t {
   // Refusals of the whole command, handled by the router. Nothing was done.
   locked = 22,          // a transaction holds one of the keys; the detail is a LockConflict
   too_late = 23,        // the transaction was aborted; the detail is the log time, i64
-  too_many_locks = 24,  // the shard or the key has reached its lock limit
+  too_many_locks = 24,  // a shard or key is at its lock limit, or a commit's log entry is full
   several_shards = 25,  // a script needs keys of other shards
   past_is_gone = 26,    // the timestamp is outside the retained history
   not_closed = 27,      // writes may still get that timestamp; retain_history closes it

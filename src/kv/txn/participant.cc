@@ -86,7 +86,8 @@ bool is_well_formed(TxnParticipant::Command command, bool is_keyspace_shard) {
              (code == OpCode::check_status || code == OpCode::shard_lock || names_lock(each));
     });
   };
-  // Keys of unsharded keyspaces are never locked: if the meta shard takes part, it decides.
+  // The meta shard accepts no step that locks or prepares. A transaction that uses an unsharded
+  // keyspace has its primary key there, so the meta shard runs its part in the commit step.
   switch (first.code) {
     case OpCode::lock:
     case OpCode::resolve:
@@ -218,7 +219,8 @@ base::Status TxnParticipant::prepare(Command command, model::LogIndex version, W
   }
   const bool has_participant_key = !name->participant_keys.empty();
   // Without its shard lock, nothing would ever resolve the intent. In a parallel commit,
-  // check_status may already have reported the transaction as aborted.
+  // check_status may already have reported the transaction as aborted: it then left a record, or
+  // the commit deadline (expiry_ms) has passed.
   if ((name->locks_shards && !state_.locks.shard_lock().has_value()) ||
       (has_participant_key && (has_txn_record(*name) || now_ms() > name->expiry_ms))) {
     write_too_late(out);
@@ -242,8 +244,9 @@ base::Status TxnParticipant::prepare(Command command, model::LogIndex version, W
   for (DryRunWrites::Key& prepared : tried.keys) {
     const base::ByteView key = prepared.key;
     codec::CommandBuilder& writes = prepared.writes;
-    // The expiry of a key that was only read would be a write that the transaction has not seen. A
-    // no-op intent makes reads wait too.
+    // A key that was only read normally does not block other readers. But if it expires while it
+    // is locked, they could see it disappear before this transaction, which saw it, is resolved.
+    // A no-op write intent makes them wait.
     OSTRAKA_ASSIGN(const bool expires,
                    writes.operation_count() == 0 ? operations_.may_expire(keyspace, key) : false);
     if (expires) {
@@ -426,6 +429,8 @@ base::Status TxnParticipant::commit(Command command, model::LogIndex version, Wr
     out.failure(Failure::bad_arguments);
     return {};
   }
+  // Recovery may already have aborted the transaction: it then left a record, or the commit
+  // deadline (expiry_ms) has passed.
   if (has_txn_record(*name) || (!step.prepared_keys.empty() && now_ms() > name->expiry_ms)) {
     write_too_late(out);
     return {};
@@ -435,7 +440,9 @@ base::Status TxnParticipant::commit(Command command, model::LogIndex version, Wr
     return {};
   }
   if (state_.buffer.pending.entry_bytes() > kEntryBytesMax / 2) {
-    out.failure(Failure::too_many_locks);  // this entry has too little room left
+    // too_many_locks also means that this log entry has too little room left for the writes. The
+    // coordinator reports both cases as `busy`.
+    out.failure(Failure::too_many_locks);
     return {};
   }
   if (step.results_were_seen) {
@@ -507,6 +514,9 @@ void TxnParticipant::check_status(const codec::CheckStatusStep& step, Writer& ou
   }
 }
 
+// Resolves a write intent: releases the transaction's lock on the key, then runs the intent's
+// operations if the transaction committed, or discards them if it aborted. A repeated step finds no
+// lock and does nothing.
 base::Status TxnParticipant::resolve(const codec::ResolveStep& step, model::LogIndex version) {
   if (step.resolution.only_if_expired && !is_lock_expired(step.key, step.id)) {
     return {};
@@ -515,7 +525,9 @@ base::Status TxnParticipant::resolve(const codec::ResolveStep& step, model::LogI
   if (!own.has_value() || !step.resolution.commits) {
     return {};
   }
-  if (!own->keys.empty()) {  // or unresolved participants would conclude an abort
+  // Only the intent of a participant key has `keys`. A transaction record must replace it, or
+  // check_status would report an abort to the shards that have not resolved their intents yet.
+  if (!own->keys.empty()) {
     state_.locks.decide(record_of(own->id.view(), step.key, true),
                         {.name = std::string(own->name.view()),
                          .is_committed = true,
@@ -530,9 +542,11 @@ base::Status TxnParticipant::resolve(const codec::ResolveStep& step, model::LogI
   }
   std::string results;  // already returned by the prepare step
   Writer dropped(results);
-  write_at(
-      step.resolution.timestamp);  // also for a key that was only read: later writes must follow
+  // The intent's writes get the commit timestamp. This also advances the shard's clock, even for a
+  // key that was only read, so that no later write gets an earlier timestamp.
+  write_at(step.resolution.timestamp);
   base::Status status = perform_timed(*operations, version, dropped);
+  // The remaining writes of this log entry get the shard's current timestamp again.
   state_.write_at(state_.mvcc.now());
   return status;
 }

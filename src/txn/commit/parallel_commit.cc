@@ -160,7 +160,8 @@ class ParallelCommit : public std::enable_shared_from_this<ParallelCommit> {
     }
   }
 
-  // Resolves before replying, so the client's next write follows the resolution in each log.
+  // Submits the resolve steps before replying, but does not wait for their results. The client's
+  // next write therefore follows the resolution in each log.
   void commit(codec::Timestamp timestamp) {
     OSTRAKA_ASSERT(open_ == 0 && !is_resolved_,
                    "a transaction commits only when every shard has prepared");
