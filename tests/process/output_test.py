@@ -36,7 +36,8 @@ def check_full(words):
     with open("/dev/full", "wb") as full:
         done = run_into(full, words)
     lines = done.stderr.splitlines()
-    assert len(lines) == 1 and lines[0].startswith("ostraka: standard output"), done.stderr
+    assert len(lines) == 1, done.stderr
+    assert lines[0].startswith("ostraka: cannot write to standard output"), done.stderr
     assert "No space left" in lines[0] and done.returncode == 1, f"{words}: {done}"
 
 

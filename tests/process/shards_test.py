@@ -50,14 +50,21 @@ class Writer:
         wait_until(lambda: len(self.written) > before + keys, 30, "writes go on")
 
 
-def ostraka(node, *arguments, code=0, typed=None):
+def ostraka(node, *arguments, code=0, typed=None, harmless=None):
     done = subprocess.run([binary(), *arguments, "--endpoint", f"127.0.0.1:{node.http}"],
                           capture_output=True, text=True, timeout=90, input=typed or "",
                           check=False)
     print(f"  $ ostraka {' '.join(arguments)}\n" + "".join(
         f"    {line}\n" for line in (done.stdout + done.stderr).splitlines()), end="", flush=True)
+    if harmless and done.returncode == REFUSED and harmless in done.stderr:
+        return done.stderr
     assert done.returncode == code, f"code {done.returncode} in place of {code}"
     return done.stdout if code == 0 else done.stderr
+
+
+def transfer(node, number, name):
+    """The balancer may have made the target the leader since the caller looked."""
+    ostraka(node, "shard", "transfer", number, "--to", name, harmless="already leads")
 
 
 def shards(node, keyspace):
@@ -80,10 +87,10 @@ def check_moves(cluster):
     heir = next(name for name in shard["copies"] if name != leader)
     # Two concurrent moves: the second waits for the first.
     with ThreadPoolExecutor() as hands:
-        list(hands.map(lambda name: ostraka(first, "shard", "transfer", number, "--to", name),
+        list(hands.map(lambda name: transfer(first, number, name),
                        [name for name in shard["copies"] if name != leader]))
-    ostraka(first, "shard", "transfer", number, "--to", leader)
-    ostraka(first, "shard", "transfer", number, "--to", heir)
+    transfer(first, number, leader)
+    transfer(first, number, heir)
     # The leader must transfer leadership first.
     said = ostraka(first, "shard", "move", number, "--from", heir, "--to", others[0], "--pin")
     assert f"is now on {others[0]}" in said, said

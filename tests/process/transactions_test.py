@@ -198,7 +198,9 @@ def move_and_hand_over(cluster, clients):
     spare = next(node.name for node in cluster.nodes if node.name not in shard["copies"])
     order(first, "shard", "move", shard["id"], "--from", shard["copies"][0], "--to", spare)
     clients.go_on("transactions after a move")
-    order(first, "shard", "transfer", shard["id"], "--to", spare)
+    # With --pin the command also succeeds if the balancer has moved the leader there already.
+    order(first, "shard", "transfer", shard["id"], "--to", spare, "--pin")
+    order(first, "shard", "unpin", shard["id"])
     clients.go_on("transactions after a transfer")
 
 
