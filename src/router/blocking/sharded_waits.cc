@@ -1,6 +1,7 @@
 #include "router/blocking/sharded_waits.h"
 
 #include "codec/cluster/position.h"
+#include "router/sharded/shard_routers.h"
 
 #include <algorithm>
 #include <string>
