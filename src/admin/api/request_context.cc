@@ -40,6 +40,7 @@ void RequestContext::attempt(const Handler& handler, const std::string& body, On
 
 void RequestContext::attempt_until(base::Instant deadline, const Handler& handler,
                                    const std::string& body, OnReply on_reply) {
+  // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks): the closure owns its std::function
   auto done = [this, alive = std::weak_ptr<bool>(alive_), deadline, handler, body,
                reply = std::move(on_reply)](base::Result<std::string> answer) mutable {
     const bool stale = !answer.has_value() && answer.error().code == base::ErrorCode::stale_epoch;

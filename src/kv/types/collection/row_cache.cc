@@ -13,7 +13,7 @@ constexpr std::size_t kLoadedBytes = 1024;
 constexpr std::size_t kLoadedRowsMin = 8;
 constexpr std::size_t kLoadedBytesMax = std::size_t{16} << 10;
 // A larger value is not cached: the lookup is cheap compared with copying its bytes.
-constexpr std::size_t kValueBytesMax = 4096;
+constexpr std::size_t kCachedValueBytesMax = 4096;
 // Adjacent pages that fit in this size are joined; a page of twice this size is split.
 constexpr std::size_t kPageBytes = 2048;
 // The overhead of the map node and the page.
@@ -23,7 +23,7 @@ constexpr std::size_t kLoadsPerScan = 8;
 constexpr std::size_t kEvictionScanMax = 1024;
 
 std::optional<base::ByteView> cached_value_of(base::ByteView value) {
-  return value.size() <= kValueBytesMax ? std::optional(value) : std::nullopt;
+  return value.size() <= kCachedValueBytesMax ? std::optional(value) : std::nullopt;
 }
 
 }  // namespace
