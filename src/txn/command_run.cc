@@ -170,8 +170,8 @@ void CommandRun::run_buffered() {
   execute_in_buffer(
       txn_buffer, command_, [self = shared_from_this(), txn_buffer](router::Answer answer) {
         if (answer.has_value() && codec::is_sole_failure(*answer, codec::Failure::script_ended)) {
-          self->on_attempt_finished(
-              std::move(answer));  // it wrote nothing, so its reads need no validation
+          // The script wrote nothing, so its reads need no validation.
+          self->on_attempt_finished(std::move(answer));
           return;
         }
         txn_buffer->commit(
@@ -182,7 +182,7 @@ void CommandRun::run_buffered() {
               }
               self->on_attempt_finished(std::move(results));
             });
-      });
+      });  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the callback owns its closure
 }
 
 void CommandRun::on_attempt_finished(router::Answer answer) {
