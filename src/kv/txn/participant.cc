@@ -244,9 +244,8 @@ base::Status TxnParticipant::prepare(Command command, model::LogIndex version, W
   for (DryRunWrites::Key& prepared : tried.keys) {
     const base::ByteView key = prepared.key;
     codec::CommandBuilder& writes = prepared.writes;
-    // A key that was only read normally does not block other readers. But if it expires while it
-    // is locked, they could see it disappear before this transaction, which saw it, is resolved.
-    // A no-op write intent makes them wait.
+    // If a key that was only read expires while it is locked, other readers could see it vanish
+    // before this transaction, which saw it, is resolved. A no-op write intent makes them wait.
     OSTRAKA_ASSIGN(const bool expires,
                    writes.operation_count() == 0 ? operations_.may_expire(keyspace, key) : false);
     if (expires) {
