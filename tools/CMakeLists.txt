@@ -9,6 +9,7 @@ endfunction()
 ostraka_style_test(check ${Python3_EXECUTABLE} tools/tidy/style_check.py --manifest
                    ${CMAKE_BINARY_DIR}/ostraka_manifest.txt)
 ostraka_style_test(check_self_test ${Python3_EXECUTABLE} tools/tidy/style_check_test.py)
+ostraka_style_test(terms_self_test ${Python3_EXECUTABLE} tools/tidy/style_terms_test.py)
 ostraka_style_test(clang_tidy_self_test ${Python3_EXECUTABLE} tools/tidy/clang_tidy_test.py)
 ostraka_style_test(doc_links ${Python3_EXECUTABLE} tools/tidy/doc_links.py)
 ostraka_style_test(doc_links_self_test ${Python3_EXECUTABLE} tools/tidy/doc_links_test.py)

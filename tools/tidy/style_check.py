@@ -2,8 +2,9 @@
 """The style test: banned includes and calls by layer, banned words, size budget, dead files.
 
 Prints one line per violation, `path:line: rule: message`, and fails if there is any. The rules
-are in style_rules.py, style_sizes.py and style_layout.py. Layers come from cmake/edges.cmake; the
-list of built files comes from the manifest that CMake writes into the build folder.
+are in style_rules.py, style_sizes.py, style_layout.py and style_terms.py. Layers come from
+cmake/edges.cmake; the list of built files comes from the manifest that CMake writes into the build
+folder.
 """
 
 import argparse
@@ -14,6 +15,7 @@ import sys
 import style_layout
 import style_rules
 import style_sizes
+import style_terms
 from style_source import Source, modules_from_edges
 
 TEXT_SUFFIXES = {".h", ".cc", ".py", ".sh", ".cmake", ".txt", ".md", ".json", ".toml", ".ts", ".js",
@@ -31,7 +33,7 @@ def tracked_files(root):
     return sorted(n for n in set(names) if (root / n).is_file())
 
 
-def check(root, manifest=None):
+def check(root, manifest=None, protocols=style_terms.PROTOCOLS):
     """Returns the sorted list of violations under root."""
     root = pathlib.Path(root)
     modules = modules_from_edges(root / "cmake" / "edges.cmake")
@@ -53,6 +55,7 @@ def check(root, manifest=None):
         sources.append(source)
     violations += style_sizes.check(root, sources)
     violations += style_layout.check(sources)
+    violations += style_terms.check(sources, protocols)
     if manifest:
         violations += style_rules.check_dead_files(names, pathlib.Path(manifest).read_text())
     return sorted(set(violations))

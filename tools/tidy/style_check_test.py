@@ -33,7 +33,7 @@ class StyleCheckTest(unittest.TestCase):
             if manifest is not None:
                 (root / "manifest").write_text(manifest)
                 manifest = root / "manifest"
-            return [v.split(": ")[1] for v in style_check.check(root, manifest)]
+            return [v.split(": ")[1] for v in style_check.check(root, manifest, protocols=())]
 
     def found_in(self, path, text):
         return self.run_on({path: ("#pragma once\n" if path.endswith(".h") else "") + text})

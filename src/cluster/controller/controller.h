@@ -7,26 +7,33 @@
 // the configuration or epoch that it was planned for, and each directory change the version that
 // was read. The recipient rejects whatever is out of date.
 //
-// Replica move. Invariant: a voter leaves only in the change that promotes a caught-up replacement.
+// Replica move: replaces one voter of a shard.
+// Invariant: a move removes the old voter only in the change that promotes a caught-up replacement.
 // 1. The directory assigns the shard to the new node, which creates an empty replica.
 // 2. The shard's leader adds that replica as a learner, and it receives a snapshot.
 // 3. One joint consensus change promotes the learner and removes the old voter.
 // 4. When the leader's report no longer lists the old node, the directory drops it, and the node
 //    deletes its replica (agent/replica_retention.h).
 //
-// If a step is lost or rejected, or the controller changes, the next plan continues from the
-// reported state. An assignment that never reaches the group expires after kArrival. A learner that
-// stops answering is removed (stuck_replicas.h).
+// Failures:
+// - A step is lost or rejected, or the controller changes: the next plan continues from the
+//   reported state.
+// - The assignment never reaches the group: it expires after kArrival.
+// - The learner stops answering: it is removed (stuck_replicas.h), and the old voter stays.
+// - The shard has no leader: the move waits for the next leader's report.
 //
-// Split. Invariant: the directory lists a child before the child exists, so no node mistakes it for
-// a dropped shard.
+// Shard split: the controller's side of kv/reshard/split.h.
+// Invariant: the directory lists a child before the child exists, so no node mistakes it for a
+// dropped shard.
 // 1. The directory records the child as `expected`.
 // 2. The parent's leader proposes the split entry. Each replica applies it without copying data.
 // 3. When the parent reports that it ends at the split key, both records are corrected.
 //
-// Any controller repeats step 2, with the same child identifier, until step 3 happens. A duplicate
-// has no effect, and the epoch rejects a split that arrives after a merge. A router with an old map
-// gets the definite error wrong_shard and retries.
+// Failures:
+// - The request is lost, or the controller changes: the current controller repeats step 2, with the
+//   same child identifier, until step 3 happens. A duplicate has no effect.
+// - A delayed split arrives after a merge: the epoch rejects it.
+// - A router has an old map: it gets the definite error wrong_shard and retries.
 //
 // Threads: one reactor.
 #pragma once

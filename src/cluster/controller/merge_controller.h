@@ -1,5 +1,5 @@
-// The controller's side of the shard merge protocol (docs/design/0009). The left shard takes over
-// the keys of its right neighbour without copying data.
+// Shard merge: the controller's side of kv/reshard/merge.h (docs/design/0009). The left shard takes
+// over the keys of its right neighbour without copying data.
 //
 // Invariant: at most one of the two shards serves the right shard's keys. The left shard's log
 // alone decides whether the merge happens, and the right shard stays frozen while that is
@@ -12,11 +12,14 @@
 // 4. The right shard's record stays for kAnswersFor after all left replicas have caught up, so that
 //    its sessions can still deduplicate resent writes. Then the record is removed.
 //
-// If a step fails, the controller retries with exponential backoff. If the controller dies after
-// the freeze, the right shard asks the left shard to renounce the merge and then thaws
-// (agent/frozen_shards.h). Renouncing raises the left shard's epoch, which voids any delayed absorb
-// step. The leaders' side of the protocol is in agent/merge_steps.h.
-// Threads: one reactor.
+// Failures:
+// - A step fails: the controller retries with exponential backoff.
+// - The controller dies after the freeze: the right shard asks the left shard to renounce the merge
+//   and then thaws (agent/frozen_shards.h). Renouncing raises the left shard's epoch, which voids
+//   any delayed absorb step.
+// - The left shard has no leader after the freeze: the right shard stays frozen until it has one.
+//
+// The leaders' side of the protocol is in agent/merge_steps.h. Threads: one reactor.
 #pragma once
 
 #include "base/result.h"

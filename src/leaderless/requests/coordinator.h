@@ -1,13 +1,15 @@
-// Quorum reads and writes: coordinates one operation on one key, in the style of Dynamo.
+// Leaderless reads and writes: coordinates one quorum operation on one key, in the style of Dynamo.
 //
 // 1. A node that does not own the key forwards the request to a live owner, if there is one.
 // 2. Read round: the coordinator asks all live owners, and merges the records until R have replied.
+//    It asks no other node if its own record completes the quorum.
 // 3. A write builds a new record from the merged and the local record, and succeeds when W replicas
 //    have stored it durably. If a read finds that the replicas differ, it first stores the merged
 //    record on R replicas (read repair), so that a later read cannot miss what it returned.
 //
 // Invariants:
-// - A replica counts towards a read or a write only when its record is durable.
+// - A replica counts towards a read or a write only when its record is durable. The read round of
+//   a write is exempt, because the new record includes the records that were read.
 // - Replies count only in the epoch in which they were requested.
 // - A write creates its version once; retries only resend the same record.
 // - A forwarded write is made under a lease from the forwarding node (forwarding.cc), which reports

@@ -22,6 +22,7 @@
 // - A shard refuses its part (lock conflict, failed condition, moved keys, definite error): the
 //   coordinator aborts all parts at once. After a conflict the caller retries with two-phase
 //   commit.
+// - The prepare timestamps are too far apart: the coordinator aborts and reports a conflict.
 // - A prepare has an unknown outcome and no shard has refused: the coordinator must not abort,
 //   because every part may be prepared. The client gets unknown_outcome, and recovery decides.
 // - The coordinator fails, or a ResolveStep is lost: recovery checks the participant keys when the
