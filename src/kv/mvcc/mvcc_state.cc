@@ -143,7 +143,7 @@ base::Status MvccState::load(port::Engine& engine, model::ShardId shard, base::W
                  engine.get(port::Family::meta, meta_key(shard, MetaKind::mvcc), value));
   base::Reader in(value);
   if (present && in.u8() != kMetaFormatVersion && in.ok()) {
-    return base::fail(base::ErrorCode::format_unknown, "record of the past");
+    return base::fail(base::ErrorCode::format_unknown, "MVCC state record");
   }
   if (present) {
     lead_ = bounded(in.i64());
@@ -159,7 +159,7 @@ base::Status MvccState::load(port::Engine& engine, model::ShardId shard, base::W
       }
     }
     if (!in.finished()) {
-      return base::fail(base::ErrorCode::corruption, "record of the past");
+      return base::fail(base::ErrorCode::corruption, "MVCC state record");
     }
   }
   log_ = timestamp_of(log_time);

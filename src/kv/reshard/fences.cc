@@ -34,7 +34,7 @@ void put_fence(port::WriteBatch& batch, model::ShardId shard, model::KeyspaceId 
 base::Result<MigrationFence> decode_fence(base::ByteView record) {
   base::Reader in(record);
   if (const std::uint8_t format = in.u8(); in.ok() && format != kFenceFormat) {
-    return base::fail(base::ErrorCode::format_unknown, "record of a gate");
+    return base::fail(base::ErrorCode::format_unknown, "migration fence record");
   }
   const MigrationFence fence{
       .state = static_cast<codec::FenceState>(in.u8()),
@@ -44,7 +44,7 @@ base::Result<MigrationFence> decode_fence(base::ByteView record) {
       .marked = {.keyspace = model::KeyspaceId(in.u32()), .generation = in.u32()},
       .is_invalidated = in.u8() != 0};
   if (!in.finished() || fence.state > codec::FenceState::filling) {
-    return base::fail(base::ErrorCode::corruption, "record of a gate");
+    return base::fail(base::ErrorCode::corruption, "migration fence record");
   }
   return fence;
 }
@@ -61,7 +61,7 @@ base::Status MigrationFences::load() {
   for (it->seek_first(); it->valid(); it->next()) {
     OSTRAKA_ASSIGN(const MigrationFence fence, decode_fence(it->value()));
     if (it->key().size() != lower.size() + 4) {
-      return base::fail(base::ErrorCode::corruption, "record of a gate");
+      return base::fail(base::ErrorCode::corruption, "migration fence record");
     }
     fences_[model::KeyspaceId(versioned::get_u32_be(it->key().data() + lower.size()))] = fence;
   }

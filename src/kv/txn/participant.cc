@@ -537,7 +537,7 @@ base::Status TxnParticipant::resolve(const codec::ResolveStep& step, model::LogI
   const std::string& writes = own->writes;
   const auto operations = writes.empty() ? std::vector<Operation>() : codec::operations_of(writes);
   if (!operations.has_value() || !std::ranges::all_of(*operations, has_one_key)) {
-    return base::fail(base::ErrorCode::corruption, "what a transaction has staged");
+    return base::fail(base::ErrorCode::corruption, "write intent");
   }
   std::string results;  // already returned by the prepare step
   Writer dropped(results);
