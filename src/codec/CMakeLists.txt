@@ -58,6 +58,7 @@ ostraka_module(
     time_text.h
     txn/transaction.h
     txn/steps.h
+    txn/read_steps.h
     txn/mvcc.h
   INTERNAL_HEADERS
     command/result_array.h
@@ -77,6 +78,7 @@ ostraka_module(
     resp/resp_writer_test.cc
     time_text_test.cc
     txn/steps_test.cc
+    txn/read_steps_test.cc
   FUZZ
     command/command_fuzz.cc
     cluster/directory_fuzz.cc

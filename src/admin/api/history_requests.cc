@@ -4,6 +4,7 @@
 #include "cluster/json_text.h"
 #include "codec/command/operation.h"
 #include "codec/txn/mvcc.h"
+#include "codec/txn/read_steps.h"
 
 #include <algorithm>
 #include <utility>
@@ -167,10 +168,9 @@ void HistoryRequests::answer_of_meta_shard(Request request) {
     return;
   }
   codec::CommandBuilder command;
-  command.add({.code = codec::OpCode::retain_history,
-               .keyspace = kOfMetaShard,
-               .flags = codec::kRetainByPolicy,
-               .number = survey->retention_ms()});
+  const codec::SetRetentionStep step{.keyspace = kOfMetaShard,
+                                     .retention_ms = survey->retention_ms()};
+  command.add(step.encode());
   caller_.ask(std::move(command), survey->deadline,
               [this, survey](const base::Result<std::string>& results) {
                 if (results.has_value()) {

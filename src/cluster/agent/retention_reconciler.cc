@@ -2,6 +2,7 @@
 
 #include "codec/command/operation.h"
 #include "codec/txn/mvcc.h"
+#include "codec/txn/read_steps.h"
 #include "replica/replica.h"
 
 #include <algorithm>
@@ -97,11 +98,10 @@ void RetentionReconciler::correct(model::ShardId shard) {
   const model::ShardBounds bounds =
       parts_.store.find(shard)->state_machine().bounds().value_or(model::ShardBounds());
   codec::CommandBuilder command;
-  command.add({.code = codec::OpCode::retain_history,
-               .keyspace = bounds.keyspace,
-               .flags = codec::kRetainByPolicy,
-               .number = wanted_ms_.at(bounds.keyspace),
-               .key = bounds.lower});
+  const codec::SetRetentionStep step{.keyspace = bounds.keyspace,
+                                     .position = bounds.lower,
+                                     .retention_ms = wanted_ms_.at(bounds.keyspace)};
+  command.add(step.encode());
   caller_.ask(std::move(command), parts_.executor.now() + kCorrectionLimit,
               [this, shard](const base::Result<std::string>&) { in_flight_.erase(shard); });
 }

@@ -1,6 +1,6 @@
 #include "kv/mvcc/mvcc_flush.h"
 
-#include "codec/txn/transaction.h"
+#include "codec/txn/steps.h"
 #include "kv/mvcc/version_key.h"
 
 #include <algorithm>
@@ -15,14 +15,17 @@ constexpr std::size_t kFlushCopiedBytes = std::size_t{512} << 10;
 }  // namespace
 
 codec::Timestamp MvccFlush::flush_timestamp_in(codec::EntryReader commands) const {
-  constexpr std::uint32_t kFlushes = codec::kShardLockEnds | codec::kResolveCommitted;
   const std::optional<KeyLock>& shard_lock = state_.locks.shard_lock();
   for (base::ByteView command; shard_lock.has_value() && commands.next(command).value_or(false);) {
     codec::Operation first;
-    if (codec::CommandReader(command).next(first).value_or(false) &&
-        first.code == codec::OpCode::shard_lock && (first.flags & kFlushes) == kFlushes &&
-        first.key2 == shard_lock->name.view() && !shard_lock->writes.empty()) {
-      return MvccState::bounded(first.number);
+    if (!codec::CommandReader(command).next(first).value_or(false) ||
+        !codec::UnlockShardStep::matches(first)) {
+      continue;
+    }
+    const auto step = codec::UnlockShardStep::decode(first);
+    if (step.resolution.commits && step.name == shard_lock->name.view() &&
+        !shard_lock->writes.empty()) {
+      return MvccState::bounded(step.resolution.timestamp);
     }
   }
   return 0;

@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "codec/txn/mvcc.h"
+#include "codec/txn/read_steps.h"
 
 #include <algorithm>
 
@@ -18,34 +19,36 @@ void answer_mvcc_status(const ShardState& state, codec::ResultWriter& out) {
                            out);
 }
 
-void hold_history(ShardState& state, const codec::Operation& operation) {
-  state.mvcc.hold(operation.number2, operation.number,
-                  operation.key2.empty() ? 0 : base::hash64(operation.key2));
+void hold_history(ShardState& state, const codec::RetainVersionsStep& step) {
+  state.mvcc.hold(step.retain_from, step.duration_ms,
+                  step.owner.empty() ? 0 : base::hash64(step.owner));
 }
 
 void retain_history(ShardState& state, const codec::Operation& operation,
                     codec::ResultWriter& out) {
-  const codec::Timestamp closed = MvccState::bounded(operation.expiry_ms);
-  if ((operation.flags & codec::kRetainAnySkew) == 0 && !state.mvcc.is_within_skew(closed)) {
+  const codec::RetainVersionsStep step = codec::decode_retain_versions(operation);
+  const codec::Timestamp closed = MvccState::bounded(step.close_timestamp);
+  if (!codec::ignores_clock_skew(operation) && !state.mvcc.is_within_skew(closed)) {
     out.failure(codec::Failure::clocks_differ);
     return;
   }
-  if ((operation.flags & codec::kRetainByPolicy) != 0) {
-    state.mvcc.set_retention(operation.number);
+  if (codec::SetRetentionStep::matches(operation)) {
+    state.mvcc.set_retention(codec::SetRetentionStep::decode(operation).retention_ms);
   } else {
-    hold_history(state, operation);
+    hold_history(state, step);
   }
   state.mvcc.reach(closed + 1);
   answer_mvcc_status(state, out);
 }
 
-// Runs while the shards of the other keyspaces are locked; `expiry_ms` is their latest timestamp.
+// Runs while the shards of the other keyspaces are locked.
 void choose_snapshot_timestamp(ShardState& state, const codec::Operation& operation,
                                codec::ResultWriter& out) {
-  hold_history(state, operation);
+  const auto step = codec::ChooseTimestampStep::decode(operation);
+  hold_history(state, step.retention());
   codec::SnapshotTimestamp fixed{.since = state.mvcc.since()};
-  if ((operation.flags & codec::kRetainRenewOnly) == 0) {
-    fixed.timestamp = std::max(state.mvcc.now(), MvccState::bounded(operation.expiry_ms));
+  if (!step.only_renews) {
+    fixed.timestamp = std::max(state.mvcc.now(), MvccState::bounded(step.at_least));
     state.mvcc.reach(fixed.timestamp + 1);
   }
   codec::write_snapshot_timestamp(fixed, out);

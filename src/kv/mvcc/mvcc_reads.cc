@@ -1,6 +1,7 @@
 #include "kv/mvcc/mvcc_reads.h"
 
 #include "base/planted_bug.h"
+#include "codec/txn/read_steps.h"
 #include "codec/txn/transaction.h"
 #include "codec/types/collection.h"
 #include "kv/apply/operations.h"
@@ -64,16 +65,17 @@ base::Status MvccReads::read(const codec::Operation& first, codec::CommandReader
   if (!admits(command, out)) {
     return {};
   }
-  if (state_.buffer.old_versions.is_unwritten(first.number)) {
+  const auto as_of = codec::AsOfStep::decode(first);
+  if (state_.buffer.old_versions.is_unwritten(as_of.timestamp)) {
     OSTRAKA_TRY(state_.write());
     state_.buffer.old_versions.note_written();
   }
   if (reader_ == nullptr) {
     reader_ = std::make_unique<Reader>(state_);
   }
-  OSTRAKA_TRY(reader_->view.show(state_.meta.extent.bounds(), state_.keyspaces, first.number));
+  OSTRAKA_TRY(reader_->view.show(state_.meta.extent.bounds(), state_.keyspaces, as_of.timestamp));
   reader_->view.state.meta.applied.log_time = base::WallTime::from_milliseconds(
-      first.expiry_ms > 0 ? first.expiry_ms : first.number / codec::kTimestampsPerMs);
+      as_of.log_time_ms > 0 ? as_of.log_time_ms : as_of.timestamp / codec::kTimestampsPerMs);
   reader_->view.state.begin_read(nullptr);
   base::Status status = reader_->answer(command, out);
   static_cast<void>(reader_->view.state.end_read());
@@ -83,10 +85,11 @@ base::Status MvccReads::read(const codec::Operation& first, codec::CommandReader
 bool MvccReads::admits(std::span<const codec::Operation> operations,
                        codec::ResultWriter& out) const {
   const codec::Operation& first = operations.front();
-  const codec::Timestamp timestamp = first.number;
+  const codec::Timestamp timestamp = codec::AsOfStep::decode(first).timestamp;
   const bool is_of_rows = first.code == codec::OpCode::mvcc_rows;
-  const codec::Timestamp earliest =
-      is_of_rows && first.number2 > 0 ? std::min(first.number2, timestamp) : timestamp;
+  const codec::Timestamp after =
+      is_of_rows ? codec::MvccRowsStep::decode(first).old_versions_after : 0;
+  const codec::Timestamp earliest = after > 0 ? std::min(after, timestamp) : timestamp;
   const bool is_closed = timestamp < state_.mvcc.now() ||
                          (planted(base::PlantedBug::kv_read_time_forgotten) &&
                           timestamp < MvccState::timestamp_of(state_.log_time_of_read()));

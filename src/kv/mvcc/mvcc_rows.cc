@@ -2,6 +2,7 @@
 // be past the cursor, and it advances when a shard has no more rows.
 #include "kv/mvcc/mvcc_rows.h"
 
+#include "codec/txn/read_steps.h"
 #include "kv/mvcc/version_key.h"
 #include "versioned/key.h"
 
@@ -47,13 +48,14 @@ RowInterval interval_of(RowKind kind, versioned::KeyPrefix prefix) {
 
 class RowPageBuilder {
  public:
-  RowPageBuilder(MvccView& view, const codec::Operation& operation, RowKind kind)
+  RowPageBuilder(MvccView& view, const codec::MvccRowsStep& step, RowKind kind)
       : view_(view),
-        timestamp_(operation.number),
-        after_(operation.number2 <= 0 ? timestamp_ : std::min(operation.number2, timestamp_)),
+        timestamp_(step.timestamp),
+        after_(step.old_versions_after <= 0 ? timestamp_
+                                            : std::min(step.old_versions_after, timestamp_)),
         kind_(kind),
-        from_(operation.key2.substr(std::min<std::size_t>(operation.key2.size(), 1))),
-        position_(operation.key) {}
+        from_(step.cursor.substr(std::min<std::size_t>(step.cursor.size(), 1))),
+        position_(step.position) {}
 
   base::Status tell(codec::ResultWriter& out) {
     const std::optional<model::ShardBounds>& bounds = view_.state.meta.extent.bounds();
@@ -204,14 +206,15 @@ class RowPageBuilder {
 
 base::Status answer_mvcc_rows(MvccView& view, const codec::Operation& operation,
                               codec::ResultWriter& out) {
-  const auto kind = static_cast<std::uint8_t>(operation.key2.empty() ? 0 : operation.key2.front());
+  const auto step = codec::MvccRowsStep::decode(operation);
+  const auto kind = static_cast<std::uint8_t>(step.cursor.empty() ? 0 : step.cursor.front());
   const RowKind last =
       view.state.options.learns_bounds ? RowKind::old_element : RowKind::old_keyspaces;
   if (kind > static_cast<std::uint8_t>(last)) {
     out.failure(codec::Failure::bad_arguments);
     return {};
   }
-  return RowPageBuilder(view, operation, static_cast<RowKind>(kind)).tell(out);
+  return RowPageBuilder(view, step, static_cast<RowKind>(kind)).tell(out);
 }
 
 }  // namespace ostraka::kv

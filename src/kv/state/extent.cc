@@ -1,6 +1,7 @@
 #include "kv/state/extent.h"
 
 #include "base/planted_bug.h"
+#include "codec/txn/steps.h"
 #include "codec/txn/transaction.h"
 #include "codec/types/collection.h"
 #include "kv/mvcc/version_key.h"
@@ -33,7 +34,7 @@ constexpr model::KeyspaceId kUnshardedLast{model::kPartitionedFirst.value() - 1}
 bool bypasses_fences(const codec::Operation& operation) {
   const OpCode code = operation.code;
   if (code == OpCode::shard_lock) {
-    return (operation.flags & codec::kShardLockEnds) != 0;
+    return codec::UnlockShardStep::matches(operation);
   }
   return codec::has_no_key(code) || codec::is_shard_operation(code) ||
          code == OpCode::import_chunk || code == OpCode::resolve || code == OpCode::check_status ||

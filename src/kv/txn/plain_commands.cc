@@ -1,6 +1,7 @@
 #include "kv/txn/plain_commands.h"
 
 #include "base/planted_bug.h"
+#include "codec/txn/read_steps.h"
 #include "codec/types/collection.h"
 #include "kv/apply/overlay.h"
 #include "kv/mvcc/mvcc_operations.h"
@@ -145,14 +146,14 @@ base::Status PlainCommands::execute(Command command, model::LogIndex version, Wr
     return {};
   }
   if (!command.empty() && command.front().code == OpCode::follows) {
-    const auto known = static_cast<std::uint64_t>(command.front().number);
-    const bool by_any_key = (command.front().flags & codec::kFollowsAnyKey) != 0;
+    const auto follows = codec::FollowsStep::decode(command.front());
+    const std::uint64_t known = follows.known_refusals;
     command = command.subspan(1);
     const bool is_any =
         state_.locks.refusals.count() > known && !planted(base::PlantedBug::kv_follower_overtakes);
-    const std::uint64_t last = !is_any      ? 0
-                               : by_any_key ? state_.locks.refusals.count()
-                                            : last_conflict(command);
+    const std::uint64_t last = !is_any                   ? 0
+                               : follows.touches_any_key ? state_.locks.refusals.count()
+                                                         : last_conflict(command);
     if (last > known) {
       record_lock_conflict(command, last);  // refuses successors that share another of its keys
       codec::write_lock_conflict(lock_conflict_for(std::nullopt), out);
@@ -174,8 +175,9 @@ base::Status PlainCommands::read(const Operation& operation, Reading& reading, W
     return {};  // outside the log, the router preserves the order
   }
   if (operation.code == OpCode::scan_horizon) {
-    reading.horizon = static_cast<std::uint64_t>(operation.number);
-    reading.id = operation.value;
+    const auto step = codec::ScanHorizonStep::decode(operation);
+    reading.horizon = step.version;
+    reading.id = step.id;
     return {};
   }
   if (operation.code == OpCode::is_lock_granted) {
@@ -196,8 +198,9 @@ base::Status PlainCommands::read(const Operation& operation, Reading& reading, W
 }
 
 base::Status PlainCommands::view(const Operation& operation, Writer& out) {
-  const auto inner = codec::operations_of(operation.value);
-  const auto earlier = static_cast<std::size_t>(operation.number);
+  const auto step = codec::ViewStep::decode(operation);
+  const auto inner = codec::operations_of(step.command);
+  const std::size_t earlier = step.replayed_count;
   if (!inner.has_value() || earlier > inner->size() || !std::ranges::all_of(*inner, can_dry_run) ||
       !operations_.holds_all(*inner)) {
     out.failure(Failure::bad_arguments);

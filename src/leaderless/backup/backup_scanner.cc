@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "codec/leaderless/backup_rows.h"
+#include "codec/txn/read_steps.h"
 #include "leaderless/repair/merkle_tree.h"
 
 #include <fmt/format.h>
@@ -95,12 +96,13 @@ void BackupScanner::start(const codec::Operation& operation, base::Instant deadl
 }
 
 base::Result<BackupScanner::Run> BackupScanner::plan(const codec::Operation& operation) const {
-  const Keyspace* const keyspace = context_.find(operation.keyspace);
+  const auto step = codec::MvccRowsStep::decode(operation);
+  const Keyspace* const keyspace = context_.find(step.keyspace);
   if (is_stopped_ || keyspace == nullptr || runs_.size() >= kGatheringsMax) {
     return base::fail(is_stopped_ ? base::ErrorCode::shutting_down : base::ErrorCode::busy);
   }
   OSTRAKA_ASSIGN(MergedPage page,
-                 MergedPage::at(operation.key, operation.key2, keyspace->definition.conflicts));
+                 MergedPage::at(step.position, step.cursor, keyspace->definition.conflicts));
   Run run{.keyspace = keyspace->id(),
           .epoch = keyspace->epoch(),
           .members = hash_of_members(context_),
@@ -113,7 +115,7 @@ base::Result<BackupScanner::Run> BackupScanner::plan(const codec::Operation& ope
     }
   }
   const std::string away = fmt::format("away: {}", fmt::join(run.absent, ", "));
-  if (!run.absent.empty() && (operation.flags & codec::kMergeSkipsAbsent) == 0) {
+  if (!run.absent.empty() && !step.skips_absent_members) {
     return base::fail(base::ErrorCode::no_quorum, away);
   }
   // Otherwise keys whose replicas are all absent would appear deleted.

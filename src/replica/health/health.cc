@@ -2,7 +2,7 @@
 
 #include "base/planted_bug.h"
 #include "codec/command/operation.h"
-#include "codec/txn/transaction.h"
+#include "codec/txn/steps.h"
 
 #include <algorithm>
 #include <utility>
@@ -31,8 +31,8 @@ bool needs_snapshot(const protocol::ProtocolStatus& status, model::NodeId node) 
 bool begins_flush(base::ByteView command) {
   codec::Operation first;
   return codec::CommandReader(command).next(first).value_or(false) &&
-         first.code == codec::OpCode::shard_lock &&
-         (first.flags & (codec::kShardLockEnds | codec::kShardLockKeepsKeys)) == 0;
+         first.code == codec::OpCode::shard_lock && !codec::UnlockShardStep::matches(first) &&
+         codec::LockShardStep::decode(first).flushes;
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
+#include "codec/txn/read_steps.h"
 #include "codec/txn/transaction.h"
 #include "model/shard.h"
 
@@ -152,13 +153,11 @@ base::Result<bool> ScriptRound::admit(const codec::Operation& script) {
     over_ = true;  // the dry run recorded the rejection differently than the entry will
     return false;
   }
-  if ((script.flags & codec::kScriptFollows) == 0) {
+  const auto step = codec::FollowsStep::embedded_in_script(script);
+  if (!step.has_value()) {
     return true;
   }
-  const codec::Operation follows{.code = codec::OpCode::follows,
-                                 .keyspace = script.keyspace,
-                                 .flags = codec::kFollowsAnyKey,
-                                 .number = script.number2};
+  const codec::Operation follows = step->encode();
   results_.clear();
   OSTRAKA_TRY(dry_run_->execute(codec::command_of({&follows, 1}), results_));
   if (codec::is_sole_failure(results_, codec::Failure::locked)) {

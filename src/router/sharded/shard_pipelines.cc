@@ -1,6 +1,7 @@
 #include "router/sharded/shard_pipelines.h"
 
 #include "codec/command/operation.h"
+#include "codec/txn/read_steps.h"
 #include "codec/txn/transaction.h"
 
 #include <algorithm>
@@ -13,16 +14,15 @@ namespace {
 constexpr std::size_t kWindowAfterConflict = 16;
 
 base::Buffer as_follower(base::ByteView command, std::uint64_t refusals) {
-  codec::Operation first{.code = codec::OpCode::follows,
-                         .keyspace = codec::first_keyspace(command),
-                         .number = static_cast<std::int64_t>(refusals)};
+  const codec::FollowsStep step{.keyspace = codec::first_keyspace(command),
+                                .known_refusals = refusals};
   if (!codec::is_only(command, codec::OpCode::run_script)) {
-    return base::Buffer::take(codec::with_first(first, command));
+    return base::Buffer::take(codec::with_first(step.encode(), command));
   }
-  static_cast<void>(codec::CommandReader(command).next(first));  // routing has parsed it
-  first.flags |= codec::kScriptFollows;
-  first.number2 = static_cast<std::int64_t>(refusals);
-  return base::Buffer::take(codec::command_of({&first, 1}));
+  codec::Operation script;
+  static_cast<void>(codec::CommandReader(command).next(script));  // routing has parsed it
+  step.embed_in_script(script);
+  return base::Buffer::take(codec::command_of({&script, 1}));
 }
 
 }  // namespace
@@ -41,11 +41,9 @@ base::Buffer ShardPipelines::keep_order(ShardChannel& shard_channel, const Route
       (!reads || order.written != 0) && (routed.keys & (order.written | order.read)) != 0;
   (reads ? order.read : order.written) |= routed.keys;
   if (routed.horizon.has_value() && routed.horizon->map_generation == context_.map_generation()) {
-    command = base::Buffer::take(
-        codec::with_first({.code = codec::OpCode::scan_horizon,
-                           .keyspace = codec::first_keyspace(command.view()),
-                           .number = static_cast<std::int64_t>(routed.horizon->version)},
-                          command.view()));
+    const codec::ScanHorizonStep step{.keyspace = codec::first_keyspace(command.view()),
+                                      .version = routed.horizon->version};
+    command = base::Buffer::take(codec::with_first(step.encode(), command.view()));
   }
   return follows && services_.has_transactions() ? as_follower(command.view(), order.refusals)
                                                  : std::move(command);

@@ -1,5 +1,6 @@
 #include "txn/buffer/cross_shard_run.h"
 
+#include "codec/txn/read_steps.h"
 #include "codec/txn/transaction.h"
 #include "codec/types/collection.h"
 #include "txn/commit/two_phase_commit.h"
@@ -54,8 +55,8 @@ void CrossShardRun::compute(const std::vector<codec::Operation>& operations, The
     tried.add(each);
   }
   const std::string inner = tried.take();
-  const codec::Operation view{
-      .code = codec::OpCode::view, .keyspace = kScratchKeyspace, .number = 1, .value = inner};
+  const codec::Operation view =
+      codec::ViewStep{.keyspace = kScratchKeyspace, .command = inner, .replayed_count = 1}.encode();
   txn_buffer_->coordinator().async_calls.ask(
       {.shard = model::kMetaShard,
        .command = base::Buffer::take(codec::command_of({&view, 1})),

@@ -3,6 +3,7 @@
 #include "txn/buffer/txn_buffer.h"
 
 #include "codec/command/result_value.h"
+#include "codec/txn/read_steps.h"
 #include "txn/commit/two_phase_commit.h"
 #include "txn/locks/key_locks.h"
 #include "txn/snapshot/snapshot.h"
@@ -199,15 +200,15 @@ base::Status TxnBuffer::plan_part(BufferedRead& read_op, Part& part) {
     view.add_all(write);
   }
   view.add(now);
-  const auto earlier = static_cast<std::int64_t>(view.operation_count());
+  const std::size_t earlier = view.operation_count();
   for (const std::size_t i : part.operations) {
     view.add(read_op.operations[i]);
   }
-  read_op.request.push_back({.code = OpCode::view,
-                             .keyspace = name.keyspace,
-                             .number = earlier,
+  const codec::ViewStep step{.keyspace = name.keyspace,
                              .key = name.key,
-                             .value = read_op.views.emplace_back(view.take())});
+                             .command = read_op.views.emplace_back(view.take()),
+                             .replayed_count = earlier};
+  read_op.request.push_back(step.encode());
   return {};
 }
 
@@ -215,10 +216,10 @@ void TxnBuffer::send(std::shared_ptr<BufferedRead> read_op) {
   RoundRequest request{
       .operations = read_op->request, .read_only = true, .deadline = attempt_->deadline};
   if (attempt_->shard_lock_meta.has_value()) {
-    request.first = {.code = OpCode::scan_horizon,
-                     .keyspace = request.operations.front().keyspace,
-                     .number = std::numeric_limits<std::int64_t>::max(),
-                     .value = attempt_->id};
+    const codec::ScanHorizonStep step{.keyspace = request.operations.front().keyspace,
+                                      .version = std::numeric_limits<std::int64_t>::max(),
+                                      .id = attempt_->id};
+    request.first = step.encode();
   }
   auto then = [self = shared_from_this(), read_op = std::move(read_op)](RoundOutcome outcome) {
     self->on_buffered_read(read_op, std::move(outcome));

@@ -1,6 +1,7 @@
 #include "txn/snapshot/snapshot.h"
 
 #include "codec/command/result_value.h"
+#include "codec/txn/read_steps.h"
 #include "codec/txn/steps.h"
 #include "txn/commit/two_phase_commit.h"
 
@@ -89,10 +90,10 @@ void Snapshot::on_visited(const std::vector<codec::Operation>& requests,
 
 void Snapshot::send() {
   RoundRequest request = request_;
-  request.first = {.code = codec::OpCode::as_of,
-                   .keyspace = request.operations.front().keyspace,
-                   .number = timestamp_,
-                   .expiry_ms = log_time_ms_};
+  const codec::AsOfStep step{.keyspace = request.operations.front().keyspace,
+                             .timestamp = timestamp_,
+                             .log_time_ms = log_time_ms_};
+  request.first = step.encode();
   run_round(coordinator_, std::move(request), [self = shared_from_this()](RoundOutcome outcome) {
     self->on_answered(std::move(outcome));
   });

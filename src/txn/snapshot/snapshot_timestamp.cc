@@ -1,6 +1,7 @@
 #include "txn/snapshot/snapshot_timestamp.h"
 
 #include "codec/txn/mvcc.h"
+#include "codec/txn/read_steps.h"
 #include "codec/txn/steps.h"
 #include "txn/commit/round.h"
 #include "txn/commit/two_phase_commit.h"
@@ -34,11 +35,7 @@ class SnapshotTimestampRun : public std::enable_shared_from_this<SnapshotTimesta
     std::vector<codec::Operation> holds;
     holds.reserve(operations_.size());
     for (const codec::Operation& each : operations_) {
-      const codec::RetainVersionsStep step{.keyspace = each.keyspace,
-                                           .owner = each.key2,
-                                           .duration_ms = each.number,
-                                           .retain_from = each.number2};
-      holds.push_back(step.encode());
+      holds.push_back(codec::ChooseTimestampStep::decode(each).retention().encode());
     }
     broadcast_to_shards(coordinator_, std::move(holds), attempt_->deadline,
                         [self = shared_from_this()](const base::Result<MvccStatuses>& statuses) {
@@ -64,7 +61,7 @@ class SnapshotTimestampRun : public std::enable_shared_from_this<SnapshotTimesta
         request.keyspaces.insert(operations_[i].keyspace);
       }
     }
-    if ((operations_.front().flags & codec::kRetainRenewOnly) != 0) {
+    if (codec::ChooseTimestampStep::decode(operations_.front()).only_renews) {
       answer();
       return;
     }
@@ -89,7 +86,7 @@ class SnapshotTimestampRun : public std::enable_shared_from_this<SnapshotTimesta
   // A shard whose clock is pushed forward stays at that timestamp until its log time catches up.
   // Its history could not distinguish the writes of that period by time.
   base::Status check_clocks(const MvccStatuses& statuses) {
-    if ((operations_.front().flags & codec::kRetainAnySkew) != 0) {
+    if (codec::ChooseTimestampStep::decode(operations_.front()).ignores_clock_skew) {
       return {};
     }
     Clock latest{.now = 0};
@@ -133,10 +130,11 @@ class SnapshotTimestampRun : public std::enable_shared_from_this<SnapshotTimesta
       unlock_shards();
       return;
     }
-    codec::Operation fix = *meta_shard;
-    fix.expiry_ms = timestamp_;
+    auto step = codec::ChooseTimestampStep::decode(*meta_shard);
+    step.at_least = timestamp_;
+    const codec::Operation choose = step.encode();
     coordinator_.async_calls.ask({.shard = model::kMetaShard,
-                                  .command = base::Buffer::take(codec::command_of({&fix, 1})),
+                                  .command = base::Buffer::take(codec::command_of({&choose, 1})),
                                   .deadline = unlock_at_},
                                  [self = shared_from_this()](const router::Answer& answer) {
                                    self->on_meta_shard_timestamp(answer);

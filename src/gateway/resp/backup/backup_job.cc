@@ -5,6 +5,7 @@
 #include "codec/leaderless/backup_rows.h"
 #include "codec/resp/resp_number.h"
 #include "codec/txn/mvcc.h"
+#include "codec/txn/read_steps.h"
 #include "gateway/resp/backup/restore_note.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/job.h"
@@ -107,14 +108,14 @@ class BackupJob final : public Job {
       return timestamp_ >= 0;
     }
     if (is("fix", 3, kAny)) {
-      return request_timestamp(context.call, 0, {}, arguments);
+      return request_timestamp(context.call, {}, arguments);
     }
     if (is("force", 3, kAny)) {
-      return request_timestamp(context.call, codec::kRetainAnySkew, {}, arguments);
+      return request_timestamp(context.call, {.ignores_clock_skew = true}, arguments);
     }
     if (is("renew", 4, kAny)) {
       return backup_number(arguments[0]).has_value() &&
-             request_timestamp(context.call, codec::kRetainRenewOnly, arguments[0],
+             request_timestamp(context.call, {.owner = arguments[0], .only_renews = true},
                                arguments.subspan(1));
     }
     if (is("gather", 3, 4)) {
@@ -154,9 +155,8 @@ class BackupJob final : public Job {
 
   void ask_keyspaces(codec::CommandBuilder& call, base::ByteView from) {
     if (timestamp_ > 0) {
-      call.add({.code = codec::OpCode::as_of,
-                .keyspace = model::kDirectoryKeyspace,
-                .number = timestamp_});
+      const codec::AsOfStep step{.keyspace = model::kDirectoryKeyspace, .timestamp = timestamp_};
+      call.add(step.encode());
     }
     call.add({.code = codec::OpCode::scan,
               .keyspace = model::kDirectoryKeyspace,
@@ -167,8 +167,9 @@ class BackupJob final : public Job {
     answer_ = &BackupJob::answer_keyspaces;
   }
 
-  // With an `owner`, this renews a lease instead of choosing a timestamp; a 0 ms lease releases it.
-  bool request_timestamp(codec::CommandBuilder& call, std::uint32_t flags, base::ByteView owner,
+  // Adds `step` for each keyspace in `arguments`. With an owner, the step renews a lease instead of
+  // choosing a timestamp; a 0 ms lease releases it.
+  bool request_timestamp(codec::CommandBuilder& call, codec::ChooseTimestampStep step,
                          Arguments arguments) {
     const std::int64_t lease_ms = backup_number(arguments[0]).value_or(-1);
     for (std::size_t i = 1; i + 1 < arguments.size(); i += 2) {
@@ -177,15 +178,13 @@ class BackupJob final : public Job {
       if (!part.has_value() || !from.has_value()) {
         return false;
       }
-      call.add({.code = codec::OpCode::choose_snapshot_timestamp,
-                .keyspace = *part,
-                .flags = flags,
-                .number = lease_ms,
-                .number2 = *from,
-                .key2 = owner});
+      step.keyspace = *part;
+      step.duration_ms = lease_ms;
+      step.retain_from = *from;
+      call.add(step.encode());
     }
     answer_ = &BackupJob::answer_timestamp;
-    return lease_ms >= (owner.empty() ? 1 : 0) && lease_ms <= kBackupLeaseMsMax &&
+    return lease_ms >= (step.owner.empty() ? 1 : 0) && lease_ms <= kBackupLeaseMsMax &&
            arguments.size() % 2 == 1;
   }
 
@@ -196,12 +195,12 @@ class BackupJob final : public Job {
     if (!part.has_value() || from == 0 || from > timestamp) {
       return false;
     }
-    call.add({.code = codec::OpCode::mvcc_rows,
-              .keyspace = *part,
-              .number = timestamp,
-              .number2 = from,
-              .key = arguments[3],
-              .key2 = arguments[4]});
+    const codec::MvccRowsStep step{.keyspace = *part,
+                                   .position = arguments[3],
+                                   .cursor = arguments[4],
+                                   .timestamp = timestamp,
+                                   .old_versions_after = from};
+    call.add(step.encode());
     answer_ = &BackupJob::answer_rows;
     return true;
   }
@@ -212,11 +211,11 @@ class BackupJob final : public Job {
     if (!part.has_value() || !model::is_partitioned(*part) || (!skips && arguments.size() == 4)) {
       return false;
     }
-    call.add({.code = codec::OpCode::mvcc_rows,
-              .keyspace = *part,
-              .flags = skips ? codec::kMergeSkipsAbsent : 0,
-              .key = arguments[1],
-              .key2 = arguments[2]});
+    const codec::MvccRowsStep step{.keyspace = *part,
+                                   .position = arguments[1],
+                                   .cursor = arguments[2],
+                                   .skips_absent_members = skips};
+    call.add(step.encode());
     answer_ = &BackupJob::answer_rows;
     return true;
   }

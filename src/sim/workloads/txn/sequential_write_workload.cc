@@ -1,6 +1,7 @@
 #include "sim/workloads/txn/sequential_write_workload.h"
 
 #include "codec/command/result_value.h"
+#include "codec/txn/read_steps.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -41,9 +42,9 @@ void SequentialWriteWorkload::fix(std::size_t at) {
   codec::CommandBuilder command;
   for (const std::uint32_t database :
        std::set(options_.databases.begin(), options_.databases.end())) {
-    command.add({.code = codec::OpCode::choose_snapshot_timestamp,
-                 .keyspace = keyspace_of({.database = database, .name = {}}),
-                 .number = kFixedForMs});
+    const codec::ChooseTimestampStep step{
+        .keyspace = keyspace_of({.database = database, .name = {}}), .duration_ms = kFixedForMs};
+    command.add(step.encode());
   }
   ask_router(std::move(command), [this, at,
                                   before = links_](const base::Result<std::string>& results) {
@@ -70,8 +71,7 @@ void SequentialWriteWorkload::read_on(std::size_t at, Look look) {
   }
   const Key key = key_at(look.rounds.size());
   codec::CommandBuilder command;
-  command.add(
-      {.code = codec::OpCode::as_of, .keyspace = keyspace_of(key), .number = look.timestamp});
+  command.add(codec::AsOfStep{.keyspace = keyspace_of(key), .timestamp = look.timestamp}.encode());
   command.add({.code = codec::OpCode::get, .keyspace = keyspace_of(key), .key = key.name});
   ask_router(std::move(command), [this, at, so_far = std::move(look)](
                                      const base::Result<std::string>& results) mutable {
