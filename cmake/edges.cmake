@@ -54,12 +54,15 @@ ostraka_edges(protocol/engines 1b base model protocol/core protocol/raft protoco
               protocol/zab protocol/primary_backup)
 ostraka_edges(codec 1b base model protocol/core)
 ostraka_edges(rdb 1b base codec)
+ostraka_edges(etcd/api 1b base model codec)
+ostraka_edges(etcd/store 1b base model codec etcd/api)
 ostraka_edges(check 1b base)
 ostraka_edges(placement 1b base model codec)
 
 # Layer 2: system calls and third-party libraries, and their simulated counterparts
 ostraka_edges(net 2 base model port protocol/core)
 ostraka_edges(tls 2 base port)
+ostraka_edges(http2 2 base port)
 ostraka_edges(file 2 base model port protocol/core)
 ostraka_edges(engine_write 2 base model port protocol/core)
 ostraka_edges(engine_memory 2 base model port protocol/core engine_write)
@@ -71,7 +74,7 @@ ostraka_edges(script 2 base port codec)
 ostraka_edges(wal 3a base model port codec protocol/core)
 ostraka_edges(peer 3a base model port codec protocol/core)
 ostraka_edges(versioned 3a base model port protocol/core codec)
-ostraka_edges(kv 3a base model port protocol/core codec rdb versioned)
+ostraka_edges(kv 3a base model port protocol/core codec rdb versioned etcd/api etcd/store)
 ostraka_edges(replica 3b base model port codec protocol/core protocol/clock kv)
 ostraka_edges(backup 3b base model port codec)
 ostraka_edges(store 3c base model port codec protocol/core protocol/quorum
@@ -84,6 +87,8 @@ ostraka_edges(leaderless 4a base model port codec protocol/core protocol/ring pr
               router)
 ostraka_edges(gateway/auth 4a base)
 ostraka_edges(gateway/memory 4a base port)
+ostraka_edges(gateway/grpc 4a base port codec gateway/memory)
+ostraka_edges(gateway/etcd 4b base model port codec etcd/api router gateway/grpc gateway/memory)
 ostraka_edges(gateway/resp 4b base model port codec rdb router kv gateway/auth gateway/memory)
 ostraka_edges(gateway/http 4b base model port codec router gateway/memory)
 

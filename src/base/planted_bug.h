@@ -90,6 +90,9 @@
   X(kv, change_unmarked, "a key that is removed during resharding comes back")                     \
   X(kv, gate_lets_in, "the source of a migration accepts writes after the fence closes")           \
   X(kv, follower_overtakes, "executes commands that follow a command with a lock conflict")        \
+  X(etcd, early_progress, "reports progress past events that a watch has not been sent")           \
+  X(etcd, lost_delete, "compaction drops the deletions of the compaction revision")                \
+  X(etcd, stale_expiry, "a lease expires by a deadline that a renewal has replaced")               \
   X(replica, lease_by_cached_clock, "compares the lease with the clock as of the read before")     \
   X(replica, log_time_follows_step, "log time follows any step of the leader's wall clock")        \
   X(replica, log_time_waits, "log time stands still while the leader's clock is behind it")        \

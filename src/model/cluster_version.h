@@ -41,6 +41,8 @@ inline constexpr ClusterVersion kClusterVersionShortCursors{4};
 inline constexpr ClusterVersion kClusterVersionAppendLimit{4};
 // The owner of a leaderless key writes for another node only under that node's lease.
 inline constexpr ClusterVersion kClusterVersionForwardLeases{4};
+// Keyspaces with the etcd API.
+inline constexpr ClusterVersion kClusterVersionEtcd{4};
 // The highest version that this binary supports. Version 2 introduced the entry that raises the
 // version, larger entries and frames, and shards. Versions 3 and 4 introduced the features above.
 inline constexpr ClusterVersion kClusterVersionNewest{4};

@@ -58,6 +58,12 @@ enum class PipelineOrder : std::uint8_t {
   return database < 16 ? PipelineOrder::connection : PipelineOrder::per_key;
 }
 
+// The data model of a keyspace, fixed at its creation. The values are stored; never reuse one.
+enum class KeyspaceApi : std::uint8_t {
+  redis = 0,
+  etcd = 1,  // one consensus shard with revisions, leases and watches (docs/etcd.md)
+};
+
 struct KeyspaceRecord {
   KeyspaceId id;
   std::string name;            // unique display name
@@ -76,6 +82,8 @@ struct KeyspaceRecord {
   Replication replication = {};
   std::string ring = {};  // leaderless only: the ring layout (leaderless/membership/layout.h)
   PipelineOrder pipeline_order = PipelineOrder::implied;
+  KeyspaceApi api = KeyspaceApi::redis;
+  std::uint64_t compact_after_ms = 0;  // etcd only: the age at which history is compacted; 0: never
   friend bool operator==(const KeyspaceRecord&, const KeyspaceRecord&) = default;
 };
 
@@ -142,6 +150,8 @@ struct NodeRecord {
   bool draining = false;                      // all replicas are being moved off the node
   // Keyspace name -> HOST:PORT at which Redis Cluster clients reach the keyspace on this node.
   std::map<std::string, std::string> cluster_addresses;
+  // Keyspace name -> URL at which etcd clients reach the keyspace on this node.
+  std::map<std::string, std::string> etcd_urls = {};
   friend bool operator==(const NodeRecord&, const NodeRecord&) = default;
 };
 

@@ -65,6 +65,8 @@ class Stream {
   // The host names and addresses in the peer's certificate; empty if the peer presented none. Null
   // if the stream is not encrypted.
   [[nodiscard]] virtual const std::vector<std::string>* certified_names() const { return nullptr; }
+  // The common name of the peer's verified certificate; empty if there is none.
+  [[nodiscard]] virtual std::string certified_common_name() const { return {}; }
 };
 
 class Listener {

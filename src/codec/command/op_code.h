@@ -119,6 +119,9 @@ enum class OpCode : std::uint8_t {
   // them -> MvccRows
   mvcc_rows = 85,
   export_chunks = 86,  // resharding (codec/cluster/migration_fence.h); key = a position
+  // Alone in its command; key = empty, value = an etcd::Command that reads (etcd/api/command.h) ->
+  // bytes: an etcd::Reply
+  etcd_read = 87,
   // Writes
   // key, value, expiry_ms (0 = none), flags -> ok | nil | bytes (kSetGet: old value)
   set = 100,
@@ -225,6 +228,7 @@ enum class OpCode : std::uint8_t {
   choose_snapshot_timestamp = 206,
   set_fence = 207,     // resharding (codec/cluster/migration_fence.h); key = a position
   import_chunk = 208,  // the same; for one key
+  etcd_write = 209,    // like etcd_read, for a command that writes
   // Alone in its command, and never in a log. key = one of the script's keys, or empty; value = the
   // script for a port::ScriptRunner; key2 = its declared keys (append_qualified_key) in sharded
   // keyspaces; kScriptFollows: number2 as in `follows` -> bytes: its reply

@@ -85,13 +85,13 @@ constexpr std::pair<OpCode, OpCode> kKnown[] = {
     {OpCode::list_range, OpCode::list_find},
     {OpCode::sorted_range, OpCode::sorted_combine},
     {OpCode::stream_range, OpCode::stream_pending},
-    {OpCode::get_bit, OpCode::export_chunks},
+    {OpCode::get_bit, OpCode::etcd_read},
     {OpCode::set, OpCode::check_keys},
     {OpCode::list_push, OpCode::list_insert},
     {OpCode::sorted_put, OpCode::sorted_combine_store},
     {OpCode::run_script, OpCode::shard_lock},
     {OpCode::stream_add, OpCode::stream_claim_idle},
-    {OpCode::set_bit, OpCode::import_chunk},
+    {OpCode::set_bit, OpCode::etcd_write},
 };
 
 constexpr std::array<bool, 256> kIsKnown = [] {

@@ -20,6 +20,10 @@ namespace ostraka::router {
 // transaction's identifier.
 inline constexpr codec::DataType kWaitsForLock = codec::DataType::string;
 
+// Used in place of a collection type to wait until an etcd keyspace has passed a revision, which is
+// then the mark. No blocking command waits for a hash.
+inline constexpr codec::DataType kWaitsForRevision = codec::DataType::hash;
+
 // Waits until any of these keys has elements.
 struct WaitRequest {
   model::KeyspaceId keyspace;
