@@ -1,0 +1,94 @@
+// The watches of one etcd keyspace on one node.
+//
+// While it has watchers, the hub follows the keyspace's change log and hands each event to the
+// watchers of its key. It works the same with and without a local replica. See README.md.
+// Threads: one reactor.
+#pragma once
+
+#include "base/time.h"
+#include "etcd/api/command.h"
+#include "etcd/api/error.h"
+#include "gateway/grpc/call.h"
+#include "model/ids.h"
+#include "port/executor.h"
+#include "router/router.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <functional>
+#include <memory>
+#include <string>
+
+namespace ostraka::gateway::etcd_api {
+
+struct WatchOptions {
+  model::KeyspaceId keyspace;
+  std::uint64_t cluster_id = 0;
+  std::uint64_t member_id = 0;
+  // Whether this node knows a leader of the keyspace's shard. A quiescent shard has a leader.
+  std::function<bool()> has_leader = [] { return true; };
+  // Identifies the client of a stream, once for each watch that it creates. Unset: anonymous.
+  std::function<std::expected<etcd::Caller, etcd::Error>(const grpc::Call&)> identify = {};
+
+  // How often an idle watch with `progress_notify` is told the revision.
+  base::Duration progress_interval = base::Duration::seconds(600);
+  // A stream with the metadata `hasleader` ends after this long without a leader.
+  base::Duration no_leader_max = base::Duration::seconds(3);
+  std::size_t watchers_per_stream_max = 100'000;
+  std::size_t watchers_max = 500'000;
+  std::size_t watched_key_bytes_max = std::size_t{64} << 20;  // the keys of all watchers
+  std::size_t recent_bytes_max = std::size_t{4} << 20;        // the buffer of recent events
+  std::size_t fragment_bytes = std::size_t{3} << 19;          // for watches with `fragment`
+};
+
+struct WatchStats {
+  std::size_t streams = 0;
+  std::size_t watchers = 0;
+  std::size_t slow_watchers = 0;  // behind the hub
+  std::size_t recent_bytes = 0;
+  std::uint64_t events_sent = 0;
+};
+
+// The change that a ChangeWait waits for.
+struct AwaitedChange {
+  std::string key;
+  std::string range_end = {};       // as in a RangeRequest
+  std::int64_t start_revision = 1;  // the first revision that counts; positive
+  bool only_deletes = false;
+};
+
+// Destruction ends the wait, and is allowed within the callback.
+class ChangeWait {
+ public:
+  ChangeWait() = default;
+  ChangeWait(const ChangeWait&) = delete;
+  ChangeWait& operator=(const ChangeWait&) = delete;
+  virtual ~ChangeWait() = default;
+};
+
+class WatchHub {
+ public:
+  // The executor and the router outlive the hub. Streams and waits may outlive it, and then do
+  // nothing.
+  WatchHub(port::Executor& executor, router::Router& router, WatchOptions options);
+  WatchHub(const WatchHub&) = delete;
+  WatchHub& operator=(const WatchHub&) = delete;
+  ~WatchHub();
+
+  // The handler of a call of /etcdserverpb.Watch/Watch.
+  [[nodiscard]] std::unique_ptr<grpc::CallHandler> start_stream(grpc::Call& call);
+
+  // Calls `done` once, never from within this function: after the change, or if the hub cannot tell
+  // because the history is compacted or the keyspace is gone. So read the keys again in `done`. The
+  // wait survives leader changes, has no deadline and checks no permissions.
+  [[nodiscard]] std::unique_ptr<ChangeWait> wait_for(AwaitedChange change, port::Closure done);
+
+  [[nodiscard]] WatchStats stats() const;
+
+ private:
+  struct Parts;
+  std::shared_ptr<Parts> parts_;
+};
+
+}  // namespace ostraka::gateway::etcd_api
