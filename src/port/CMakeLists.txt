@@ -2,6 +2,7 @@ ostraka_module(
   NAME port
   LAYER 1a
   SOURCES executor.cc file_system.cc
-  HEADERS address.h engine.h executor.h file_system.h interpreter.h log_store.h network.h script.h
+  HEADERS address.h engine.h executor.h file_system.h http2.h interpreter.h log_store.h network.h
+    script.h
   INTERNAL_HEADERS durable_write_contract.h file_system_contract.h
   DEPS base model protocol/core)
