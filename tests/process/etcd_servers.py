@@ -1,0 +1,122 @@
+"""Servers of the etcd v3 API on free loopback ports: an Ostraka cluster, and a real etcd.
+
+    with EtcdCluster(3) as cluster, RealEtcd() as reference:
+        cluster.start_all()
+        cluster.etcdctl()("put", "k", "v")
+        cluster.etcd_leader().kill()
+"""
+
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import tempfile
+
+from etcd_client import SECONDS, EtcdError, Etcdctl, Gateway
+from harness import Cluster, die_with_parent, free_ports, skip, wait_until
+
+
+def wait_until_served(port, tls=None):
+    with Gateway(port, timeout=10, tls=tls) as gateway:
+        wait_until(gateway.serves, SECONDS, f"port {port} serves the etcd API")
+
+
+class EtcdCluster(Cluster):
+    """Each node serves the default etcd keyspace on the port `node.etcd`. If the nodes use TLS, set
+    `tls` to the client's ssl.SSLContext."""
+
+    def __init__(self, count, program=None, flags=()):
+        super().__init__(count, program, flags)
+        self.tls = None
+        for node in self.nodes:
+            node.etcd = free_ports(1)[0]
+            node.flags += ["--etcd", f"127.0.0.1:{node.etcd}"]
+
+    def join(self, name):
+        """Starts one more node, which joins through a running node."""
+        through = self.running()[0]
+        node = self.add_node(name)
+        node.etcd = free_ports(1)[0]
+        node.flags = ["--peer", f"127.0.0.1:{node.peer}", "--join", f"127.0.0.1:{through.peer}",
+                      "--etcd", f"127.0.0.1:{node.etcd}"]
+        node.start(seconds=SECONDS)
+        return node
+
+    def running(self):
+        return [node for node in self.nodes if node.is_running()]
+
+    def start_all(self):
+        super().start_all()
+        self.wait_until_served()
+
+    def wait_until_served(self):
+        for node in self.running():
+            wait_until_served(node.etcd, self.tls)
+
+    def gateway(self, node=None):
+        return Gateway((node or self.running()[0]).etcd, tls=self.tls)
+
+    def etcdctl(self, *flags, nodes=None):
+        """etcdctl with the given nodes as its endpoints, by default all of them."""
+        return Etcdctl([node.etcd for node in nodes or self.nodes], *flags,
+                       scheme="https" if self.tls else "http")
+
+    def etcd_leader(self):
+        """Waits for the running node that reports itself as the leader of the etcd keyspace."""
+        def found():
+            for node in self.running():
+                try:
+                    with self.gateway(node) as gateway:
+                        status = gateway.call("maintenance/status")
+                except (OSError, EtcdError):
+                    continue
+                if status.get("leader") == status["header"]["member_id"]:
+                    return node
+            return None
+        return wait_until(found, SECONDS, "the etcd keyspace has a leader")
+
+
+class RealEtcd:
+    """One etcd process, which runs inside the `with` block. `version` is a tuple of numbers."""
+
+    def __init__(self, *flags):
+        if shutil.which("etcd") is None:
+            skip("etcd is not installed")
+        self.flags = flags
+        self.port, self.peer = free_ports(2)
+        self.folder = self.process = self.version = None
+
+    def __enter__(self):
+        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="ostraka-test-etcd-"))
+        client, peer = (f"http://127.0.0.1:{port}" for port in (self.port, self.peer))
+        with open(self.folder / "log", "wb") as log:
+            self.process = subprocess.Popen(
+                ["etcd", "--name=e", f"--data-dir={self.folder}/data",
+                 f"--initial-cluster=e={peer}", f"--listen-peer-urls={peer}",
+                 f"--initial-advertise-peer-urls={peer}", f"--listen-client-urls={client}",
+                 f"--advertise-client-urls={client}", *self.flags],
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                env={"PATH": os.environ["PATH"]}, preexec_fn=die_with_parent)
+        try:
+            wait_until_served(self.port)
+        except AssertionError as error:
+            self.__exit__(type(error))
+            raise
+        with self.gateway() as gateway:
+            version = json.loads(gateway.request("GET", "/version")[1])["etcdserver"]
+        self.version = tuple(map(int, version.split(".")))
+        return self
+
+    def __exit__(self, kind, *_):
+        self.process.kill()
+        self.process.wait()
+        if kind is not None:
+            print(f"--- etcd\n{(self.folder / 'log').read_text(errors='replace')[-1000:]}")
+        shutil.rmtree(self.folder, ignore_errors=True)
+
+    def gateway(self):
+        return Gateway(self.port)
+
+    def etcdctl(self, *flags):
+        return Etcdctl([self.port], *flags)
