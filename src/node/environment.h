@@ -9,6 +9,7 @@
 #include "port/engine.h"
 #include "port/executor.h"
 #include "port/file_system.h"
+#include "port/http2.h"
 #include "port/interpreter.h"
 #include "port/network.h"
 
@@ -37,6 +38,8 @@ struct Environment {
   port::Network* secure_network = nullptr;         // TLS for clients; null: no TLS
   port::Network* peer_network = nullptr;           // to the other nodes; null: `network`
   port::Network* redis_cluster_network = nullptr;  // for Options::redis_cluster; null: `network`
+  port::Network* etcd_network = nullptr;           // TLS with ALPN for etcd; null: `network`
+  port::Http2* http2 = nullptr;                    // required if there is an etcd listener
   [[nodiscard]] port::Network& to_peers() const {
     return peer_network == nullptr ? network : *peer_network;
   }

@@ -1,5 +1,5 @@
 // One node, assembled from ports: data directory, log, storage engine, peers, shards, router, and
-// the Redis and HTTP front ends. The same class runs in the server and in the simulator.
+// the Redis, etcd and HTTP front ends. The same class runs in the server and in the simulator.
 //
 // Start order: directory lock and identity; log; storage engine; the meta shard from its checkpoint
 // and log; listeners. Stop order: leadership is transferred while clients are still served; the
@@ -34,6 +34,17 @@
 namespace ostraka::node {
 
 inline constexpr const char* kPeerListen = "127.0.0.1:7379";
+
+// The listeners for etcd clients (docs/etcd.md).
+struct EtcdOptions {
+  // Keyspace name -> HOST:PORT. The cluster creates the keyspace `etcd` by itself.
+  std::map<std::string, std::string> listen;
+  // Keyspace name -> the URL in member lists; absent: derived from the listen address.
+  std::map<std::string, std::string> advertise;
+  bool is_https = false;  // the scheme of derived URLs
+  // How often an idle watch that asked for progress notifications gets one.
+  base::Duration progress_interval = base::Duration::seconds(600);
+};
 
 struct Options {
   std::string name = "n1";
@@ -75,6 +86,7 @@ struct Options {
   std::string executable;   // for INFO
   std::uint64_t seed = 0;   // new for every process start
   gateway::resp::Options redis;
+  EtcdOptions etcd;
   store::Options store;
   kv::StateMachineOptions state;
   wal::Options wal;
@@ -94,6 +106,7 @@ struct Addresses {
   std::string http;
   std::string redis_tls;
   std::string http_tls;
+  std::map<std::string, std::string> etcd = {};  // keyspace name -> HOST:PORT
 };
 
 class NodeListener {

@@ -187,7 +187,9 @@ std::optional<Database> ClusterRouter::database(std::uint32_t number) const {
   std::optional<Database> found =
       phase == MigrationPhase::filling || phase == MigrationPhase::taking_over
           ? Router::database(number)
-          : Database{.keyspace = record->id, .partition = record->partition};
+          : Database{.keyspace = record->id,
+                     .partition = record->partition,
+                     .is_etcd = record->api == model::KeyspaceApi::etcd};
   if (record != nullptr && !model::descriptor_of(record->replication).has_shards) {
     return Database{.keyspace = record->id, .partition = model::Partition::ring};
   }

@@ -100,6 +100,7 @@ struct Database {
   model::KeyspaceId keyspace;
   model::Partition partition = model::Partition::unsharded;
   bool is_migration_pending = false;  // databases 0 to 15: the migration fence may refuse new calls
+  bool is_etcd = false;               // accepts only the commands of etcd/api/command.h
 };
 
 // Databases 0 to 15 always exist, and are unsharded until they are resharded. Higher numbers exist

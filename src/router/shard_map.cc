@@ -16,6 +16,7 @@ ShardMap::ShardMap(model::Directory directory) : directory_(std::move(directory)
   for (std::size_t i = 0; i < directory_.keyspaces.size(); ++i) {
     databases_.emplace(directory_.keyspaces[i].database, i);
     has_commit_waits_ |= directory_.keyspaces[i].commit_wait_ms != 0;
+    has_etcd_keyspaces_ |= directory_.keyspaces[i].api == model::KeyspaceApi::etcd;
   }
 }
 
@@ -34,6 +35,11 @@ const model::KeyspaceRecord* ShardMap::keyspace(model::KeyspaceId id) const {
 const model::KeyspaceRecord* ShardMap::database(std::uint32_t number) const {
   const auto at = databases_.find(number);
   return at == databases_.end() ? nullptr : &directory_.keyspaces[at->second];
+}
+
+const model::KeyspaceRecord* ShardMap::named(std::string_view name) const {
+  const auto at = std::ranges::find(directory_.keyspaces, name, &model::KeyspaceRecord::name);
+  return at == directory_.keyspaces.end() ? nullptr : &*at;
 }
 
 std::span<const model::ShardRecord> ShardMap::shards(model::KeyspaceId keyspace) const {

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <map>
 #include <span>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -23,6 +24,7 @@ class ShardMap {
   // Null if not found. Pointers are valid as long as the map.
   [[nodiscard]] const model::KeyspaceRecord* keyspace(model::KeyspaceId id) const;
   [[nodiscard]] const model::KeyspaceRecord* database(std::uint32_t number) const;
+  [[nodiscard]] const model::KeyspaceRecord* named(std::string_view name) const;
   // Whether the keyspace once existed. A map can also lack a keyspace because the map is older.
   [[nodiscard]] bool was_dropped(model::KeyspaceId id) const {
     return model::is_partitioned(id) && id < directory_.next_keyspace && keyspace(id) == nullptr;
@@ -36,6 +38,7 @@ class ShardMap {
   [[nodiscard]] const model::ShardRecord* shard(model::ShardId id) const;
   [[nodiscard]] const model::Directory& directory() const { return directory_; }
   [[nodiscard]] bool has_commit_waits() const { return has_commit_waits_; }
+  [[nodiscard]] bool has_etcd_keyspaces() const { return has_etcd_keyspaces_; }
 
  private:
   model::Directory directory_;
@@ -43,6 +46,7 @@ class ShardMap {
   std::vector<std::pair<model::ShardId, std::size_t>> by_id_;
   std::map<std::uint32_t, std::size_t> databases_;  // indexes into directory_.keyspaces
   bool has_commit_waits_ = false;
+  bool has_etcd_keyspaces_ = false;
 };
 
 }  // namespace ostraka::router
