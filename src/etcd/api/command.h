@@ -25,7 +25,15 @@ enum class CommandKind : std::uint8_t {
   lease_time_to_live = 5,  // LeaseTimeToLiveRequest -> LeaseTimeToLiveResponse
   lease_step = 6,          // LeaseStepRequest -> LeaseStepResponse
   check_watch = 7,         // WatchCreateRequest -> StoreStatus, if the caller may read the range
-  // 20 to 39 read users and roles.
+  // 20 to 39 read users and roles (auth_messages.h).
+  check_user = 20,        // Empty -> Empty, if the caller is a user or authentication is disabled
+  check_admin = 21,       // the same for a user with the root role; for maintenance calls
+  auth_status = 22,       // AuthStatusRequest -> AuthStatusResponse
+  auth_credentials = 23,  // a user's name -> LoginRecord. Internal callers only
+  user_get = 24,          // AuthUserGetRequest -> AuthUserGetResponse
+  user_list = 25,         // AuthUserListRequest -> AuthUserListResponse
+  role_get = 26,          // AuthRoleGetRequest -> AuthRoleGetResponse
+  role_list = 27,         // AuthRoleListRequest -> AuthRoleListResponse
 
   put = 100,               // PutRequest -> PutResponse
   delete_range = 101,      // DeleteRangeRequest -> DeleteRangeResponse
@@ -37,20 +45,33 @@ enum class CommandKind : std::uint8_t {
   tick = 107,              // Empty -> Empty. From the leader: expires leases, compacts history
   configure = 108,         // StoreSettings -> StoreStatus
   load = 109,              // LoadRequest -> StoreStatus. For restore and import
-  // 120 to 149 change users and roles.
+  // 120 to 149 change users and roles. Each response has only a header.
+  auth_enable = 120,             // AuthEnableRequest
+  auth_disable = 121,            // AuthDisableRequest
+  user_add = 122,                // AuthUserAddRequest with Credentials as the hashed password
+  user_delete = 123,             // AuthUserDeleteRequest
+  user_change_password = 124,    // AuthUserChangePasswordRequest, like user_add
+  user_grant_role = 125,         // AuthUserGrantRoleRequest
+  user_revoke_role = 126,        // AuthUserRevokeRoleRequest
+  role_add = 127,                // AuthRoleAddRequest
+  role_delete = 128,             // AuthRoleDeleteRequest
+  role_grant_permission = 129,   // AuthRoleGrantPermissionRequest
+  role_revoke_permission = 130,  // AuthRoleRevokePermissionRequest
 };
 
 [[nodiscard]] constexpr bool is_read(CommandKind kind) {
   return static_cast<std::uint8_t>(kind) < 100;
 }
 
-// Who sent a command. The front end verifies the identity; the store checks the permissions, so
-// that they cannot change between the check and the effect.
+// Who sent a command. The store verifies a token and checks the permissions, so that neither can
+// change between the check and the effect. A front end vouches for a user without a token.
 struct Caller {
   std::string user = {};  // empty: anonymous
-  // The auth revision at which the user's password was verified; 0 for a client certificate.
+  // The auth revision at which the user's password was verified; 0 if there is no token.
   std::uint64_t login_revision = 0;
   bool is_internal = false;  // the node itself, or a client that another API has authorized
+  // The token's expiry and signature. Encoded only if login_revision is not 0.
+  std::string token_proof = {};
 };
 
 struct Command {
