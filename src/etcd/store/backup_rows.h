@@ -1,0 +1,28 @@
+// Turns the rows of a backed-up store into batches for the `load` command. Threads: one.
+#pragma once
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "etcd/api/internal_messages.h"
+
+#include <cstdint>
+#include <optional>
+
+namespace ostraka::etcd {
+
+// Whether a restore needs the row. The other rows are history and indexes, which a backup may omit.
+[[nodiscard]] bool is_restored_row(base::ByteView key);
+
+// Give it the rows in ascending key order: the header row comes first, and leases precede keys.
+class BackupRowDecoder {
+ public:
+  // Adds the row's key, lease or auth row to `batch`, or sets the batch's revision and generation.
+  // Ignores the rows that a restore does not need. Errors: corruption (also for a row before the
+  // header row), format_unknown, invalid_argument (the backup was taken during a load).
+  [[nodiscard]] base::Status add(base::ByteView key, base::ByteView value, LoadRequest& batch);
+
+ private:
+  std::optional<std::int64_t> lease_clock_ms_;  // from the header row
+};
+
+}  // namespace ostraka::etcd

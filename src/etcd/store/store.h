@@ -1,0 +1,58 @@
+// The state machine of an etcd keyspace: keys with revisions, transactions, the change log, leases
+// and compaction.
+//
+// A Store keeps nothing in memory. Each result and each write is a pure function of the rows, the
+// command and the log time, and empty rows are an empty store at revision 1. The store validates
+// requests as etcd does (empty keys, duplicate keys, the number of operations), except for their
+// size in bytes. Limits: limits.h. Format: docs/formats/etcd.md. Threads: that of the rows.
+#pragma once
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "base/time.h"
+#include "etcd/api/command.h"
+#include "etcd/api/error.h"
+#include "etcd/store/rows.h"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+namespace ostraka::etcd {
+
+// The row that holds the revision. Every command that raises the revision writes it, and so do
+// some other commands. It is absent until the first write.
+inline constexpr base::ByteView kHeaderRowKey = "H";
+// The revision in the value of that row. Errors: corruption, format_unknown.
+[[nodiscard]] base::Result<std::int64_t> revision_in_header_row(base::ByteView value);
+
+// A Reply that owns its body.
+struct Outcome {
+  Error error = Error::none;
+  std::string body = {};
+
+  [[nodiscard]] Reply reply() const { return {.error = error, .body = body}; }
+};
+
+// Errors of all methods: io_error, corruption, format_unknown. No row has changed after an error.
+class Store {
+ public:
+  explicit Store(Rows& rows) : rows_(rows) {}
+
+  // A refused command is an Outcome with an error. It writes nothing, and neither does a read.
+  [[nodiscard]] base::Result<Outcome> execute(const Command& command, base::WallTime log_time);
+
+  // The log time from which the leader should propose a `tick`; it may have passed. None if only
+  // another command can create work.
+  [[nodiscard]] base::Result<std::optional<base::WallTime>> next_tick();
+
+  // For unsafe recovery, which may have lost revisions that clients have seen. Raises the revision
+  // to max(revision + 10^9, `now` in microseconds), compacts all before it, and raises the
+  // generation.
+  [[nodiscard]] base::Status skip_revisions(base::WallTime now);
+
+ private:
+  Rows& rows_;
+};
+
+}  // namespace ostraka::etcd
