@@ -1,4 +1,5 @@
 // Corrupt files: what keeps working, what is reported, and how the engine is repaired.
+#include "background_work.h"
 #include "engine_rig.h"
 #include "engine_rocksdb/engine_rocksdb.h"
 #include "engine_rocksdb/internal/db_options.h"
@@ -9,7 +10,6 @@
 #include <rocksdb/env.h>
 
 #include <algorithm>
-#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -83,10 +83,10 @@ TEST_F(DamageTest, MetByAMergeEndsNothingButMerging) {
   executor_.advance(options_.idle_interval);
   write("after", "1");
   executor_.advance(options_.idle_interval);  // an idle engine compacts at two files
-  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(10);
-  while (engine_->stats().damage.empty() && std::chrono::steady_clock::now() < end) {
+  ASSERT_TRUE(await_background_work([&] {
     executor_.run();
-  }
+    return !engine_->stats().damage.empty();
+  }));
   executor_.advance(options_.recovery_interval);
   EXPECT_TRUE(engine_->stats().damage.contains(".sst")) << engine_->stats().damage;
   EXPECT_EQ(engine_->epoch(), 1U);

@@ -3,6 +3,7 @@
 //
 // testdata/VERSION is the output of make() with that version. OSTRAKA_GOLDEN=update regenerates it
 // for the linked version.
+#include "background_work.h"
 #include "engine_rig.h"
 #include "engine_rocksdb/internal/engine.h"
 #include "engine_rocksdb/internal/environment.h"
@@ -14,13 +15,11 @@
 
 #include <algorithm>
 #include <array>
-#include <chrono>
 #include <cstddef>
 #include <cstdlib>
 #include <filesystem>
 #include <memory>
 #include <string>
-#include <thread>
 #include <vector>
 
 namespace ostraka::engine_test {
@@ -105,13 +104,11 @@ void make(const Folder& folder) {
       // restores it after the next write.
       batch->clear();
       batch->put(Family::meta, "meta/a", "1");
-      const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(60);
-      while (tables(folder) >= kTablesOfTwoRounds && std::chrono::steady_clock::now() < end) {
-        ASSERT_TRUE(engine->write(*batch).has_value());
+      ASSERT_TRUE(await_background_work([&] {
+        EXPECT_TRUE(engine->write(*batch).has_value());
         executor.advance(base::Duration::seconds(2));
-        std::this_thread::yield();
-      }
-      ASSERT_LT(tables(folder), kTablesOfTwoRounds);
+        return tables(folder) < kTablesOfTwoRounds;
+      }));
     }
   }
   const auto tables = engine->export_ranges(*engine->snapshot(), ranges_of("a"), "snapshot");

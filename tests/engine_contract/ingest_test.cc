@@ -1,12 +1,11 @@
 // Snapshots of a shard's ranges: export, and an ingest that replaces the existing data.
+#include "background_work.h"
 #include "engine_rig.h"
 #include "shards.h"
 
 #include <gtest/gtest.h>
 
-#include <chrono>
 #include <string>
-#include <thread>
 #include <vector>
 
 namespace ostraka::engine_test {
@@ -52,13 +51,11 @@ class EngineIngest : public testing::TestWithParam<EngineKind> {
       batch->put(Family::meta, "meta/" + shard, "2");
     }
     // Compaction cannot keep up with this many ingests, so the engine is busy for a while.
-    base::Status written = rig_->engine().write(*batch);
-    const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(30);
-    while (!written.has_value() && written.error().code == base::ErrorCode::busy &&
-           std::chrono::steady_clock::now() < end) {
-      std::this_thread::yield();
+    base::Status written;
+    ASSERT_TRUE(await_background_work([&] {
       written = rig_->engine().write(*batch);
-    }
+      return written.has_value() || written.error().code != base::ErrorCode::busy;
+    }));
     ASSERT_TRUE(written.has_value()) << written.error().to_string();
   }
   void crash() {

@@ -1,4 +1,5 @@
 // State and errors that carry over, or must not, when the engine reopens its RocksDB database.
+#include "background_work.h"
 #include "engine_rig.h"
 #include "engine_rocksdb/engine_rocksdb.h"
 #include "engine_rocksdb/internal/db_options.h"
@@ -18,7 +19,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
-#include <thread>
+#include <tuple>
 #include <utility>
 
 namespace ostraka::engine_test {
@@ -59,10 +60,10 @@ class SlowOpening final : public rocksdb::Logger {
   void Logv(const char* format, va_list /*arguments*/) override {
     if (std::string_view(format).contains("DB pointer")) {
       const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(10);
-      while (switch_.tables.load() == Switch::Tables::refused && executor_.idle() &&
-             std::chrono::steady_clock::now() < end) {
-        std::this_thread::yield();
-      }
+      std::ignore = await_background_work([&] {
+        return switch_.tables.load() != Switch::Tables::refused || !executor_.idle() ||
+               std::chrono::steady_clock::now() >= end;
+      });
     }
   }
 
@@ -123,10 +124,10 @@ TEST_F(ReopenTest, AStallEndsWithItsDatabase) {
   ASSERT_LT(written, 40) << "RocksDB did not refuse writes";
   ASSERT_TRUE(engine_->stats().write_stalled);
   switch_tables(Switch::Tables::refused);
-  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(10);
-  while (engine_->epoch() == 1 && std::chrono::steady_clock::now() < end) {
+  ASSERT_TRUE(await_background_work([&] {
     executor_.run();
-  }
+    return engine_->epoch() != 1;
+  }));
   switch_tables(Switch::Tables::written);
   executor_.advance(options_.recovery_interval);
   ASSERT_EQ(engine_->epoch(), 2U);
@@ -173,10 +174,7 @@ TEST_F(ReopenTest, AMergeWithoutRoomWaitsForIt) {
   const auto before = tables();
   switch_tables(Switch::Tables::without_room);
   engine_ = open(true, nullptr);
-  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(10);
-  while (executor_.idle() && std::chrono::steady_clock::now() < end) {
-    std::this_thread::yield();
-  }
+  ASSERT_TRUE(await_background_work([&] { return !executor_.idle(); }));
   executor_.run();
   EXPECT_EQ(engine_->epoch(), 1U);
   EXPECT_FALSE(engine_->stats().write_stalled);
@@ -185,10 +183,7 @@ TEST_F(ReopenTest, AMergeWithoutRoomWaitsForIt) {
   EXPECT_TRUE(flush().has_value());
   EXPECT_EQ(tables(), before + 1);
   executor_.advance(options_.compaction_retry_interval);
-  while (tables() > 2 && std::chrono::steady_clock::now() < end) {
-    std::this_thread::yield();
-  }
-  EXPECT_LE(tables(), 2);
+  EXPECT_TRUE(await_background_work([&] { return tables() <= 2; }));
 }
 
 }  // namespace
