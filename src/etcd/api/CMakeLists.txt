@@ -6,6 +6,7 @@ ostraka_module(
     cluster_messages.cc
     command.cc
     error.cc
+    internal_messages.cc
     lock_messages.cc
     messages.cc
     protobuf.cc
@@ -14,6 +15,7 @@ ostraka_module(
     cluster_messages.h
     command.h
     error.h
+    internal_messages.h
     json.h
     lock_messages.h
     messages.h

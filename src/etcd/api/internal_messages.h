@@ -5,8 +5,6 @@
 // sets `revision` to its current revision and `raft_term` to its generation.
 #pragma once
 
-#include "base/bytes.h"
-#include "base/result.h"
 #include "etcd/api/messages.h"
 
 #include <cstdint>
@@ -14,8 +12,6 @@
 #include <vector>
 
 namespace ostraka::etcd {
-
-struct Empty {};
 
 // Reads the next part of a range, in ascending key order. A step examines a bounded number of rows
 // and bytes, so it may return few keys or none although the range continues.
@@ -30,6 +26,7 @@ struct RangeStepRequest {
   std::string resume_key = {};
   // Ends the step once it has `limit` keys. Otherwise the step goes on counting.
   bool stop_at_limit = false;
+  static const Schema kSchema;
 };
 
 struct RangeStepResponse {
@@ -44,6 +41,7 @@ struct RangeStepResponse {
   bool more = false;
   // Where the next step resumes, which need not be an existing key. Empty: the range is finished.
   std::string next_key = {};
+  static const Schema kSchema;
 };
 
 // Reads the events of a key range from the change log, in the order of their revisions and, within
@@ -58,6 +56,7 @@ struct ChangesRequest {
   bool prev_kv = false;            // as in etcd, the events of the compacted revision never have it
   std::int64_t last_revision = 0;  // the step ends after this revision; 0: no such limit
   std::uint64_t max_bytes = 0;     // lowers the store's limit on the bytes examined; 0: does not
+  static const Schema kSchema;
 };
 
 // The events are complete up to and including the revision `next_revision - 1`. The reader has
@@ -75,23 +74,27 @@ struct ChangesResponse {
   std::int64_t compact_revision = 0;  // always set; 0 if nothing has been compacted
   // The cursor is below `compact_revision`. There are no events, and the cursor is repeated.
   bool is_compacted = false;
+  static const Schema kSchema;
 };
 
 struct LeaseRecord {
   std::int64_t id = 0;
   std::int64_t granted_ttl = 0;  // seconds
   std::int64_t remaining_ms = 0;
+  static const Schema kSchema;
 };
 
 // Lists a bounded number of leases, in the order of their IDs as unsigned numbers.
 struct LeaseStepRequest {
   std::int64_t first_id = 0;  // 0 in the first step, and then the previous response's `next_id`
+  static const Schema kSchema;
 };
 
 struct LeaseStepResponse {
   ResponseHeader header = {};
   std::vector<LeaseRecord> leases = {};
   std::int64_t next_id = 0;  // 0: the list is finished
+  static const Schema kSchema;
 };
 
 // Applies until the first `configure` command.
@@ -100,6 +103,7 @@ inline constexpr std::uint64_t kCompactAfterMsDefault = 3'600'000;
 // `configure` replaces all settings. Only an internal caller may send it.
 struct StoreSettings {
   std::uint64_t compact_after_ms = 0;  // the age at which history is compacted; 0: never
+  static const Schema kSchema;
 };
 
 // `status` needs no permission, and also works during a load.
@@ -112,12 +116,14 @@ struct StoreStatus {
   std::uint64_t history_bytes = 0;  // of the change log, including compacted rows not yet deleted
   StoreSettings settings = {};
   bool is_loading = false;
+  static const Schema kSchema;
 };
 
 // A row of the users and roles, as etcd/store/backup_rows.h finds it in a backup.
 struct AuthRow {
   std::string key = {};
   std::string value = {};
+  static const Schema kSchema;
 };
 
 // One batch of a restore or an import. Only an internal caller may send it.
@@ -143,6 +149,7 @@ struct LoadRequest {
   // With `finish`, for a restore: the source may have gone on after the backup, so the revision
   // then rises to max(revision + 10^9, log time in microseconds).
   bool skip_revisions = false;
+  static const Schema kSchema;
 };
 
 }  // namespace ostraka::etcd
