@@ -3,10 +3,12 @@ ostraka_module(
   LAYER 1b
   SOURCES
     auth_messages.cc
+    base64.cc
     cluster_messages.cc
     command.cc
     error.cc
     internal_messages.cc
+    json.cc
     lock_messages.cc
     messages.cc
     protobuf.cc
@@ -21,6 +23,9 @@ ostraka_module(
     messages.h
     protobuf.h
     schema.h
-  INTERNAL_HEADERS field_access.h
+  INTERNAL_HEADERS base64.h field_access.h
   DEPS base model codec
-  EXTERNAL protozero::protozero)
+  EXTERNAL nlohmann_json::nlohmann_json protozero::protozero
+  TESTS api_test.cc
+  FUZZ codec_fuzz.cc
+  TEST_DATA testdata)

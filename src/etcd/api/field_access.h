@@ -34,7 +34,9 @@ static_assert(std::endian::native == std::endian::little);
     std::memcpy(&number, value, sizeof(number));
     return number;
   }
-  if (field.type == FieldType::boolean) return *static_cast<const bool*>(value) ? 1 : 0;
+  if (field.type == FieldType::boolean) {
+    return *static_cast<const bool*>(value) ? 1 : 0;
+  }
   std::memcpy(&number, value, field.size);
   const std::uint64_t sign = field.is_signed ? std::uint64_t{1} << ((8 * field.size) - 1) : 0;
   return (number ^ sign) - sign;
@@ -53,8 +55,12 @@ inline void store_number(const Field& field, std::uint64_t number, void* value) 
 
 // Whether the encoders write nothing for the field.
 [[nodiscard]] inline bool is_omitted(const Field& field, FieldValues values) {
-  if (field.shape != FieldShape::plain) return values.count == 0;
-  if (field.type == FieldType::message) return false;
+  if (field.shape != FieldShape::plain) {
+    return values.count == 0;
+  }
+  if (field.type == FieldType::message) {
+    return false;
+  }
   return is_number(field) ? load_number(field, values.first) == 0 : string_at(values.first).empty();
 }
 
@@ -67,7 +73,9 @@ class ElementBudget {
   // Field::add(), or null if the budget is spent.
   [[nodiscard]] void* add(const Field& field, void* message) {
     if (field.shape == FieldShape::repeated) {
-      if (left_ < field.size) return nullptr;
+      if (left_ < field.size) {
+        return nullptr;
+      }
       left_ -= field.size;
     }
     return field.add(message);

@@ -26,7 +26,9 @@ void write_submessage(const Field& field, const void* value, protozero::pbf_writ
     write_fields(*field.schema, value, inner, out);
   }
   // protozero drops an empty submessage, but its presence has a meaning: a progress request is one.
-  if (out.size() == before) writer.add_message(field.number, "", 0);
+  if (out.size() == before) {
+    writer.add_message(field.number, "", 0);
+  }
 }
 
 void write_fields(const Schema& schema, const void* message, protozero::pbf_writer& writer,
@@ -34,7 +36,9 @@ void write_fields(const Schema& schema, const void* message, protozero::pbf_writ
   for (const Field& field : schema.fields) {
     OSTRAKA_ASSERT(field.owner == &schema, "a table lists a member of another message");
     const FieldValues values = field.values(message);
-    if (is_omitted(field, values)) continue;
+    if (is_omitted(field, values)) {
+      continue;
+    }
     if (is_number(field) && field.shape == FieldShape::repeated) {
       protozero::packed_field_uint64 packed(writer, field.number);
       for (std::size_t i = 0; i < values.count; ++i) {
@@ -62,7 +66,9 @@ const Field* field_with_number(const Schema& schema, std::uint32_t number) {
     return &fields[number - 1];
   }
   for (const Field& field : schema.fields) {
-    if (field.number == number) return &field;
+    if (field.number == number) {
+      return &field;
+    }
   }
   return nullptr;
 }
@@ -74,7 +80,9 @@ class ProtobufReader {
 
   base::Status read_fields(const Schema& schema, protozero::pbf_reader in, void* message,
                            int depth) {
-    if (depth > kMaxDepth) return too_deep();
+    if (depth > kMaxDepth) {
+      return too_deep();
+    }
     while (in.next()) {
       const Field* field = field_with_number(schema, in.tag());
       if (field == nullptr) {
@@ -98,7 +106,9 @@ class ProtobufReader {
                         "wrong wire type for the field " + std::string(field.name));
     }
     void* value = budget_.add(field, message);
-    if (value == nullptr) return too_many_elements();
+    if (value == nullptr) {
+      return too_many_elements();
+    }
     if (field.type == FieldType::message) {
       return read_fields(*field.schema, in.get_message(), value, depth + 1);
     }
@@ -114,7 +124,9 @@ class ProtobufReader {
   base::Status read_packed(const Field& field, protozero::pbf_reader& in, void* message) {
     for (const std::uint64_t number : in.get_packed_uint64()) {
       void* value = budget_.add(field, message);
-      if (value == nullptr) return too_many_elements();
+      if (value == nullptr) {
+        return too_many_elements();
+      }
       store_number(field, number, value);
     }
     return {};
@@ -126,7 +138,9 @@ class ProtobufReader {
 }  // namespace
 
 void append_protobuf(const Schema& schema, const void* message, std::string& out) {
-  if (out.capacity() < kInitialCapacity) out.reserve(kInitialCapacity);
+  if (out.capacity() < kInitialCapacity) {
+    out.reserve(kInitialCapacity);
+  }
   protozero::pbf_writer writer(out);
   write_fields(schema, message, writer, out);
 }
