@@ -6,8 +6,7 @@
 #pragma once
 
 #include "base/time.h"
-#include "etcd/api/command.h"
-#include "etcd/api/error.h"
+#include "gateway/etcd/call/keyspace_client.h"
 #include "gateway/grpc/call.h"
 #include "model/ids.h"
 #include "port/executor.h"
@@ -15,12 +14,15 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <functional>
 #include <memory>
 #include <string>
 
 namespace ostraka::gateway::etcd_api {
+
+namespace watch {
+class Dispatcher;
+}
 
 struct WatchOptions {
   model::KeyspaceId keyspace;
@@ -28,8 +30,6 @@ struct WatchOptions {
   std::uint64_t member_id = 0;
   // Whether this node knows a leader of the keyspace's shard. A quiescent shard has a leader.
   std::function<bool()> has_leader = [] { return true; };
-  // Identifies the client of a stream, once for each watch that it creates. Unset: anonymous.
-  std::function<std::expected<etcd::Caller, etcd::Error>(const grpc::Call&)> identify = {};
 
   // How often an idle watch with `progress_notify` is told the revision.
   base::Duration progress_interval = base::Duration::seconds(600);
@@ -39,7 +39,7 @@ struct WatchOptions {
   std::size_t watchers_max = 500'000;
   std::size_t watched_key_bytes_max = std::size_t{64} << 20;  // the keys of all watchers
   std::size_t recent_bytes_max = std::size_t{4} << 20;        // the buffer of recent events
-  std::size_t fragment_bytes = std::size_t{3} << 19;          // for watches with `fragment`
+  std::size_t fragment_bytes = std::size_t{2} << 20;          // for watches with `fragment`
 };
 
 struct WatchStats {
@@ -53,7 +53,7 @@ struct WatchStats {
 // The change that a ChangeWait waits for.
 struct AwaitedChange {
   std::string key;
-  std::string range_end = {};       // as in a RangeRequest
+  std::string range_end = {};       // as in a RangeRequest; the range is not empty
   std::int64_t start_revision = 1;  // the first revision that counts; positive
   bool only_deletes = false;
 };
@@ -69,14 +69,15 @@ class ChangeWait {
 
 class WatchHub {
  public:
-  // The executor and the router outlive the hub. Streams and waits may outlive it, and then do
-  // nothing.
-  WatchHub(port::Executor& executor, router::Router& router, WatchOptions options);
+  // The executor, the router and the client outlive the hub. Streams and waits may outlive it, and
+  // then do nothing.
+  WatchHub(port::Executor& executor, router::Router& router, KeyspaceClient& client,
+           WatchOptions options);
   WatchHub(const WatchHub&) = delete;
   WatchHub& operator=(const WatchHub&) = delete;
   ~WatchHub();
 
-  // The handler of a call of /etcdserverpb.Watch/Watch.
+  // The handler of a call of /etcdserverpb.Watch/Watch. It checks permissions and `hasleader`.
   [[nodiscard]] std::unique_ptr<grpc::CallHandler> start_stream(grpc::Call& call);
 
   // Calls `done` once, never from within this function: after the change, or if the hub cannot tell
@@ -87,8 +88,7 @@ class WatchHub {
   [[nodiscard]] WatchStats stats() const;
 
  private:
-  struct Parts;
-  std::shared_ptr<Parts> parts_;
+  std::unique_ptr<watch::Dispatcher> dispatcher_;
 };
 
 }  // namespace ostraka::gateway::etcd_api
