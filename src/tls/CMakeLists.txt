@@ -3,6 +3,7 @@ ostraka_module(
   LAYER 2
   SOURCES
     credentials.cc
+    internal/alpn.cc
     internal/certificate.cc
     internal/connection.cc
     internal/encryption_batch.cc
@@ -11,6 +12,7 @@ ostraka_module(
     session.cc
   HEADERS credentials.h mixed_network.h network.h session.h
   INTERNAL_HEADERS
+    internal/alpn.h
     internal/certificate.h
     internal/connection.h
     internal/peeked_stream.h

@@ -1,6 +1,7 @@
 #include "tls/credentials.h"
 
 #include "base/assert.h"
+#include "tls/internal/alpn.h"
 #include "tls/internal/certificate.h"
 
 #include <openssl/err.h>
@@ -123,6 +124,7 @@ std::shared_ptr<SSL_CTX> make_context() {
   constexpr std::array<unsigned char, 7> kName{'o', 's', 't', 'r', 'a', 'k', 'a'};
   SSL_CTX_set_session_id_context(context.get(), kName.data(), kName.size());
   SSL_CTX_set_verify(context.get(), SSL_VERIFY_NONE, &verify_callback);
+  internal::enable_protocol_selection(*context);
   return context;
 }
 

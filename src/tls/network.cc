@@ -36,6 +36,9 @@ class SecureStream final : public port::Stream {
   [[nodiscard]] const std::vector<std::string>* certified_names() const override {
     return &connection_->peer_names();
   }
+  [[nodiscard]] std::string certified_common_name() const override {
+    return connection_->peer_common_name();
+  }
 
  private:
   std::shared_ptr<Connection> connection_;  // also held by running callbacks
@@ -143,6 +146,7 @@ void SecureNetwork::accept(std::unique_ptr<port::Stream> stream, std::weak_ptr<O
 
 void SecureNetwork::begin(Handshakes& handshakes, std::unique_ptr<port::Stream> stream, Role role,
                           base::Instant deadline, OnConnect on_end) {
+  role.application_protocols = options_.application_protocols;
   const std::uint64_t id = ++last_id_;
   Handshake& handshake = handshakes[id];
   handshake.peer = stream->peer_address();

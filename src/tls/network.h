@@ -18,7 +18,9 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <string>
 #include <string_view>
+#include <vector>
 
 namespace ostraka::tls {
 
@@ -44,6 +46,9 @@ struct NetworkOptions {
   // Logs a rejected client, at most once per reason in each log_interval. Null disables logging.
   std::function<void(std::string_view)> log = {};
   base::Duration log_interval = base::Duration::seconds(1);
+  // ALPN names in order of preference, such as {"h2", "http/1.1"}. A listener rejects a client that
+  // offers only other names, and accepts a client that offers none. Empty disables ALPN.
+  std::vector<std::string> application_protocols = {};
 };
 
 [[nodiscard]] std::unique_ptr<port::Network> make_network(port::Executor& executor,

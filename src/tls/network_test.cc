@@ -158,6 +158,43 @@ TEST_F(TlsNetwork, AStreamTellsWhomThePeersCertificateIsFor) {
   const auto nameless = call(load(nothing));
   ASSERT_TRUE(run_until([&] { return accepted.size() == 2; }));
   EXPECT_THAT(*accepted[1]->stream->certified_names(), IsEmpty());
+  EXPECT_EQ(accepted[0]->stream->certified_common_name(), "n2");
+  EXPECT_EQ(accepted[1]->stream->certified_common_name(), "");
+}
+
+TEST_F(TlsNetwork, AnUnverifiedCertificateHasNoCommonName) {
+  serve({});
+  EXPECT_EQ(call(load(authority.issue()))->certified_common_name(), "server");
+  const auto trusting = call(load(stranger.issue()), {.verify_servers = PeerVerification::none});
+  EXPECT_EQ(trusting->certified_common_name(), "");
+}
+
+TEST_F(TlsNetwork, OnlyAListenerWithProtocolsNegotiatesThem) {
+  using Names = std::vector<std::string>;
+  const auto negotiate = [&](const Names& served, const Names& offered) {
+    Session acceptor(server_credentials, {.application_protocols = served});
+    Session dialler(server_credentials, {.is_client = true, .application_protocols = offered});
+    std::string text;
+    std::string to_dialler;
+    while (!acceptor.is_established() || !dialler.is_established()) {
+      std::string to_acceptor;
+      if (!dialler.receive(std::exchange(to_dialler, {}), text, to_acceptor).has_value() ||
+          !acceptor.receive(to_acceptor, text, to_dialler).has_value()) {
+        return std::string("rejected");
+      }
+    }
+    return std::string(dialler.application_protocol());
+  };
+  const Names both = {"h2", "http/1.1"};
+  EXPECT_EQ(negotiate(both, {"http/1.1", "h2"}), "h2");
+  EXPECT_EQ(negotiate(both, {"http/1.1"}), "http/1.1");
+  EXPECT_EQ(negotiate(both, {}), "");
+  EXPECT_EQ(negotiate({}, both), "");
+  EXPECT_EQ(negotiate(both, {"smtp"}), "rejected");
+
+  serve({.application_protocols = both});
+  EXPECT_NE(call(server_credentials, {.application_protocols = {"h2"}}), nullptr);
+  EXPECT_EQ(call(server_credentials, {.application_protocols = {"smtp"}}), nullptr);
 }
 
 TEST_F(TlsNetwork, WhatOnlyClientsMayShowIsNoNode) {

@@ -1,6 +1,7 @@
 #include "tls/session.h"
 
 #include "base/assert.h"
+#include "tls/internal/alpn.h"
 #include "tls/internal/certificate.h"
 
 #include <arpa/inet.h>
@@ -129,6 +130,7 @@ base::Error translate(int reason, const std::string& text) {
 
 Session::Session(const Credentials& credentials, const Role& role)
     : wire_(std::make_unique<Wire>()),
+      protocols_(internal::encode_protocols(role.application_protocols)),
       ssl_(SSL_new(&credentials.context()), &SSL_free),
       between_nodes_(role.verification == PeerVerification::of_node) {
   BIO* const bio = BIO_new(wire_method<Wire>());
@@ -144,6 +146,9 @@ Session::Session(const Credentials& credentials, const Role& role)
     }
   } else {
     SSL_set_accept_state(ssl_.get());
+  }
+  if (!protocols_.empty()) {
+    internal::use_protocols(*ssl_, protocols_);
   }
 }
 
@@ -249,6 +254,16 @@ base::Status handshake(Session& session, const std::function<base::Status(std::s
 std::vector<std::string> Session::peer_names() const {
   const X509* const shown = SSL_get0_peer_certificate(ssl_.get());
   return shown == nullptr ? std::vector<std::string>() : internal::names_of(*shown);
+}
+
+std::string Session::peer_common_name() const {
+  const X509* const shown = SSL_get0_peer_certificate(ssl_.get());
+  const bool is_verified = shown != nullptr && SSL_get_verify_result(ssl_.get()) == X509_V_OK;
+  return is_verified ? internal::common_name_of(*shown) : std::string();
+}
+
+std::string_view Session::application_protocol() const {
+  return internal::selected_protocol(*ssl_);
 }
 
 }  // namespace ostraka::tls

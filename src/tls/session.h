@@ -24,6 +24,7 @@ struct Role {
   PeerVerification verification = PeerVerification::none;  // for the peer's certificate
   // The dialled host, which the server's certificate must match. Empty accepts any name.
   std::string host = {};
+  std::vector<std::string> application_protocols = {};  // see NetworkOptions
 };
 
 class Session {
@@ -47,6 +48,10 @@ class Session {
   void end(std::string& cipher);
   // The names in the peer's certificate; empty if it presented none.
   [[nodiscard]] std::vector<std::string> peer_names() const;
+  // The common name in the peer's certificate; empty unless the certificate was verified.
+  [[nodiscard]] std::string peer_common_name() const;
+  // The name that ALPN selected, or empty.
+  [[nodiscard]] std::string_view application_protocol() const;
 
  private:
   struct Wire;  // the buffers that OpenSSL reads and writes
@@ -54,6 +59,7 @@ class Session {
   [[nodiscard]] base::Error failure() const;
 
   std::unique_ptr<Wire> wire_;
+  std::string protocols_;  // in ALPN's wire format; OpenSSL points to it
   std::unique_ptr<ssl_st, void (*)(ssl_st*)> ssl_;
   bool established_ = false;
   bool peer_ended_ = false;

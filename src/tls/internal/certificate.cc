@@ -49,6 +49,23 @@ std::vector<std::string> names_of(const X509& certificate) {
   return names;
 }
 
+std::string common_name_of(const X509& certificate) {
+  const X509_NAME* const subject = X509_get_subject_name(&certificate);
+  for (int i = X509_NAME_entry_count(subject) - 1; i >= 0; --i) {
+    const X509_NAME_ENTRY* const entry = X509_NAME_get_entry(subject, i);
+    if (OBJ_obj2nid(X509_NAME_ENTRY_get_object(entry)) != NID_commonName) {
+      continue;
+    }
+    unsigned char* text = nullptr;
+    const int length = ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(entry));
+    // The length counts, so that "root\0x" does not become "root".
+    std::string name = length > 0 ? std::string(text, text + length) : std::string();
+    OPENSSL_free(text);
+    return name;
+  }
+  return {};
+}
+
 base::WallTime time_of(const ASN1_TIME& time) {
   std::tm parts = {};
   ASN1_TIME_to_tm(&time, &parts);

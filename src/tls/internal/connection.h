@@ -47,6 +47,8 @@ class Connection final : public port::StreamHandler,
   void close();
   void abort();
   [[nodiscard]] const std::vector<std::string>& peer_names() const { return peer_names_; }
+  // Requires a complete handshake.
+  [[nodiscard]] std::string peer_common_name() const { return session_->peer_common_name(); }
 
   void encrypt();
 
