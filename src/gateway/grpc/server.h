@@ -73,9 +73,9 @@ class Server {
   // May be called for several networks. Returns the bound address; errors as Network::listen.
   [[nodiscard]] base::Result<std::string> listen(port::Network& network,
                                                  const std::string& address);
-  // Stops listening and tells clients to go elsewhere. Calls that stream requests end with
-  // `unavailable` and `message`, because they would never end by themselves. Other calls continue,
-  // and each connection closes after its last call, so stats().connections falls to zero.
+  // Stops listening and tells clients to go elsewhere. Streaming calls end with `unavailable` and
+  // `message`, because they may never end by themselves. Unary calls continue, and each connection
+  // closes after its last call, so stats().connections falls to zero.
   void drain(const std::string& message = "the server is stopping");
   // Closes all listeners and connections, and destroys all handlers. Must not be called from a
   // handler.
