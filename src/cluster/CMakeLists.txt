@@ -31,6 +31,7 @@ ostraka_module(
     directory/directory_checkpoints.cc
     directory/key_text.cc
     directory/keyspace_definition.cc
+    directory/etcd_definition.cc
     directory/primary_backup_shards.cc
     directory/replication_definition.cc
     directory/reported_bounds.cc
@@ -91,6 +92,7 @@ ostraka_module(
     directory/directory_checkpoints.h
     directory/key_text.h
     directory/keyspace_definition.h
+    directory/etcd_definition.h
     directory/primary_backup_shards.h
     directory/replication_definition.h
     json_fields.h

@@ -25,6 +25,7 @@ ostraka_module(
     node_router.cc
     shard_map.cc
     sharded/async_calls.cc
+    sharded/api_guard.cc
     sharded/command_route.cc
     sharded/commit_wait.cc
     sharded/scatter.cc
@@ -42,6 +43,7 @@ ostraka_module(
     shard_map.h
     sharded/shard_scan.h
     sharded/async_calls.h
+    sharded/api_guard.h
     sharded/command_route.h
     sharded/commit_wait.h
     sharded/routed_call.h

@@ -30,6 +30,33 @@ const model::KeyspaceRecord* find_keyspace(const model::Directory& directory,
   return at == directory.keyspaces.end() ? nullptr : &*at;
 }
 
+base::Status claim_name_and_number(const model::Directory& directory,
+                                   model::KeyspaceRecord& record) {
+  for (const model::KeyspaceRecord& other : directory.keyspaces) {
+    if (other.name == record.name || other.database == record.database) {
+      return base::fail(base::ErrorCode::already_exists,
+                        fmt::format("keyspace '{}' has this name or database number: it is "
+                                    "database {}",
+                                    other.name, other.database));
+    }
+  }
+  return cluster::assign_database(directory, record);
+}
+
+// The directory keeps the records of removed nodes, so the members select among them.
+Json etcd_urls_of(const std::string& keyspace, const model::Directory& directory,
+                  const std::vector<model::Member>& members) {
+  Json urls = Json::array();
+  for (const model::NodeRecord& node : directory.nodes) {
+    const auto url = node.etcd_urls.find(keyspace);
+    if (url != node.etcd_urls.end() &&
+        std::ranges::find(members, node.id, &model::Member::id) != members.end()) {
+      urls.push_back(url->second);
+    }
+  }
+  return urls;
+}
+
 }  // namespace
 
 KeyspaceRequests::KeyspaceRequests(RequestContext& context)
@@ -50,14 +77,10 @@ void KeyspaceRequests::create(const std::string& body, cluster::ReadDirectory no
     on_reply(std::unexpected(known.error()));
     return;
   }
-  for (const model::KeyspaceRecord& other : now.directory.keyspaces) {
-    if (other.name == definition->record.name || other.database == definition->record.database) {
-      on_reply(base::fail(base::ErrorCode::already_exists,
-                          fmt::format("keyspace '{}' has this name or database number: it is "
-                                      "database {}",
-                                      other.name, other.database)));
-      return;
-    }
+  if (const base::Status is_new = claim_name_and_number(now.directory, definition->record);
+      !is_new.has_value()) {
+    on_reply(std::unexpected(is_new.error()));
+    return;
   }
   if (!model::descriptor_of(definition->record.replication).has_shards) {
     create_on_ring(definition->record, std::move(now), std::move(on_reply));
@@ -205,6 +228,9 @@ void KeyspaceRequests::show(const std::string& body, cluster::ReadDirectory now,
                       parts_.controller.cluster_info_of(now.directory),
                       [this](model::NodeId node) { return context_.name_of(node); });
   parts_.rings.add_to_keyspace(*keyspace, view);
+  if (keyspace->api == model::KeyspaceApi::etcd) {
+    view["etcd_urls"] = etcd_urls_of(keyspace->name, now.directory, parts_.store.members());
+  }
   on_reply(cluster::to_text(view));
 }
 

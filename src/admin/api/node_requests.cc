@@ -1,6 +1,8 @@
 #include "admin/api/node_requests.h"
 
 #include "admin/views/node_view.h"
+#include "cluster/directory/etcd_definition.h"
+#include "cluster/directory/keyspace_definition.h"
 #include "cluster/json_text.h"
 #include "cluster/membership/members.h"
 
@@ -33,6 +35,45 @@ bool read_texts(const Json& json, const char* key, std::map<std::string, std::st
   return true;
 }
 
+// The first node that announces a URL for the default keyspace creates it, in the same directory
+// change. The URL then shows that this has happened, so a keyspace that an operator has dropped
+// does not return empty.
+bool needs_default_keyspace(const model::Directory& directory, const model::NodeRecord& announced) {
+  const auto serves_it = [](const model::NodeRecord& node) {
+    return node.etcd_urls.contains(cluster::kDefaultEtcdKeyspace);
+  };
+  return serves_it(announced) && std::ranges::none_of(directory.nodes, serves_it) &&
+         std::ranges::find(directory.keyspaces, cluster::kDefaultEtcdKeyspace,
+                           &model::KeyspaceRecord::name) == directory.keyspaces.end();
+}
+
+// Its replication factor is the usual three. On fewer nodes it starts with fewer replicas, and the
+// controller adds the others when nodes join.
+base::Status add_default_keyspace(const RequestContext::Parts& parts, model::Directory& directory,
+                                  cluster::DirectoryChange& change) {
+  const std::string fields =
+      cluster::to_text(Json{{"name", cluster::kDefaultEtcdKeyspace}, {"api", "etcd"}});
+  OSTRAKA_ASSIGN(cluster::KeyspaceDefinition definition,
+                 cluster::parse_keyspace(fields, parts.store.members().size()));
+  OSTRAKA_TRY(cluster::assign_database(directory, definition.record));
+  OSTRAKA_ASSIGN(const auto members,
+                 parts.controller.choose_initial_members(directory, definition.record, 1));
+  const cluster::NewKeyspace added = cluster::add_keyspace(directory, definition, members);
+  change.put(added.record);
+  change.put(added.shards.front());
+  return {};
+}
+
+base::Status accept_etcd_urls(const RequestContext::Parts& parts, const model::NodeRecord& record,
+                              model::Directory& directory, cluster::DirectoryChange& change) {
+  if (record.etcd_urls.empty()) {
+    return {};
+  }
+  OSTRAKA_TRY(cluster::check_etcd_version(parts.store.find(model::kMetaShard)->cluster_version()));
+  return needs_default_keyspace(directory, record) ? add_default_keyspace(parts, directory, change)
+                                                   : base::Status();
+}
+
 }  // namespace
 
 // {"name":NODE, "labels":{…}, "draining":BOOL}: each field present replaces the stored value.
@@ -58,6 +99,10 @@ void NodeRequests::change_node(const std::string& body, cluster::ReadDirectory n
                         "'labels' and 'redis_cluster' must be objects of strings"));
     return;
   }
+  if (!read_texts(json, "etcd", record.etcd_urls)) {
+    on_reply(base::fail(base::ErrorCode::invalid_argument, "'etcd' must be an object of strings"));
+    return;
+  }
   if (const auto capacity = cluster::capacity_in(record.labels); !capacity.has_value()) {
     on_reply(std::unexpected(capacity.error()));
     return;
@@ -70,6 +115,11 @@ void NodeRequests::change_node(const std::string& body, cluster::ReadDirectory n
     record.draining = draining->get<bool>();
   }
   cluster::DirectoryChange change;
+  if (base::Status accepted = accept_etcd_urls(parts_, record, now.directory, change);
+      !accepted.has_value()) {
+    on_reply(std::unexpected(std::move(accepted).error()));
+    return;
+  }
   change.put(record);
   const std::string answer = cluster::to_text(
       Json{{"name", name}, {"labels", record.labels}, {"draining", record.draining}});

@@ -1,5 +1,6 @@
 #include "admin/api/request_context.h"
 
+#include "cluster/directory/etcd_definition.h"
 #include "cluster/directory/keyspace_definition.h"
 #include "cluster/directory/replication_definition.h"
 
@@ -74,6 +75,9 @@ std::string RequestContext::name_of(model::NodeId node) const {
 // Older members could not read the record.
 base::Status RequestContext::adapt_to_version(model::KeyspaceRecord& keyspace, bool is_new) const {
   const replica::Replica* meta_shard = parts_.store.find(model::kMetaShard);
+  if (keyspace.api == model::KeyspaceApi::etcd) {
+    OSTRAKA_TRY(cluster::check_etcd_version(meta_shard->cluster_version()));
+  }
   OSTRAKA_TRY(cluster::check_served(keyspace.replication, meta_shard->cluster_version()));
   OSTRAKA_TRY(cluster::resolve_pipeline_order(keyspace, meta_shard->cluster_version(), is_new));
   if (keyspace.commit_wait_ms != 0 &&

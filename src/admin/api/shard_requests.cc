@@ -2,6 +2,7 @@
 
 #include "admin/views/keyspace_view.h"
 #include "cluster/directory/definition_fields.h"
+#include "cluster/directory/etcd_definition.h"
 #include "cluster/directory/key_text.h"
 #include "cluster/directory/keyspace_definition.h"
 #include "cluster/directory/primary_backup_shards.h"
@@ -22,6 +23,13 @@ namespace ostraka::admin {
 namespace {
 
 using Json = nlohmann::ordered_json;
+
+base::Status check_can_split(const model::Directory& directory, const model::ShardRecord& shard) {
+  if (shard.primary_config) {
+    return cluster::unsupported_for_primary_backup(shard.id, "split");
+  }
+  return cluster::check_not_etcd_shard(directory, shard);
+}
 
 }  // namespace
 
@@ -101,8 +109,8 @@ void ShardRequests::split(const std::string& body, cluster::ReadDirectory now, O
     refuse(base::ErrorCode::not_found, fmt::format("there is no shard {}", id->dump()));
     return;
   }
-  if (parent->primary_config) {
-    on_reply(cluster::unsupported_for_primary_backup(parent->id, "split"));
+  if (base::Status can = check_can_split(now.directory, *parent); !can.has_value()) {
+    on_reply(std::unexpected(std::move(can).error()));
     return;
   }
   std::string position;

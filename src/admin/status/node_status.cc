@@ -385,6 +385,9 @@ std::string local_status_json(const NodeFacts& facts) {
   if (!facts.http_tls_address.empty()) {
     out["http_tls"] = facts.http_tls_address;
   }
+  if (!facts.etcd_addresses.empty()) {
+    out["etcd"] = facts.etcd_addresses;
+  }
   out["disk_free_bytes"] = facts.free_disk_bytes;
   out["uptime_seconds"] = static_cast<std::uint64_t>(facts.uptime_seconds);
   return cluster::to_text(out);

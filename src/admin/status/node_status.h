@@ -38,6 +38,7 @@ struct NodeFacts {
   std::string http_address;
   std::string redis_tls_address;  // empty: no TLS listener
   std::string http_tls_address;
+  std::map<std::string, std::string> etcd_addresses;  // by keyspace
   double uptime_seconds = 0;
   std::optional<replica::Status> replica;  // of the meta shard
   std::optional<ReplicaCounters> counts;   // of all current and former local replicas

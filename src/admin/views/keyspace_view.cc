@@ -134,6 +134,10 @@ Json definition_of(const model::KeyspaceRecord& keyspace) {
   model::for_each_field(keyspace.replication, [&definition](const char* field, const auto& value) {
     definition[field] = value;
   });
+  if (keyspace.api == model::KeyspaceApi::etcd) {
+    definition["api"] = "etcd";
+    definition["compact_after_ms"] = keyspace.compact_after_ms;
+  }
   if (const auto progress = codec::decode_progress(keyspace.progress); progress.has_value()) {
     definition["move"] = view_of_move(keyspace, *progress);
   }

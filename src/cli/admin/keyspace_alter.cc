@@ -3,6 +3,7 @@
 #include "cli/admin/keyspace_retention.h"
 #include "cli/admin/resharding.h"
 #include "cli/commands.h"
+#include "console/printable.h"
 
 #include <fmt/format.h>
 
@@ -43,7 +44,37 @@ void print_loss_window(const Json& window) {
       unmeasured.empty() ? "" : "; no recent clock measurement for: " + unmeasured);
 }
 
+void print_replicas(const Json& keyspace, const char* unit) {
+  const std::string spread = list_text(keyspace.value("spread", Json::array()));
+  const std::string leaders = cell(keyspace, "prefer_leader");
+  fmt::print("replicas per {}: {}{}{}\n", unit, number(keyspace, "replicas"),
+             spread.empty() ? "" : ", spread by " + spread,
+             leaders.empty() || leaders == "-" ? "" : "; preferred leaders: " + leaders);
+}
+
+void print_etcd_definition(const Json& keyspace) {
+  const std::string name = cell(keyspace, "name");
+  fmt::print("{}: etcd API, database {}\n", name, cell(keyspace, "database"));
+  if (keyspace.contains("etcd_urls")) {
+    const std::string urls = list_text(keyspace["etcd_urls"]);
+    fmt::print("endpoints: {}\n", urls.empty()
+                                      ? "none; start nodes with --etcd " + name + "=HOST:PORT"
+                                      : console::printable(urls));
+  }
+  print_compaction(keyspace);
+  if (number(keyspace, "history_ms") != 0) {
+    print_history(keyspace);
+  }
+  fmt::print("replication: {}\n", replication_cell(keyspace));
+  print_guarantees(keyspace);
+  print_replicas(keyspace, "shard");
+}
+
 void print_definition(const Json& keyspace) {
+  if (cell(keyspace, "api") == "etcd") {
+    print_etcd_definition(keyspace);
+    return;
+  }
   fmt::print("{}: {}, clients use SELECT {}\n", cell(keyspace, "name"), cell(keyspace, "partition"),
              cell(keyspace, "database"));
   if (keyspace.contains("move")) {
@@ -62,11 +93,7 @@ void print_definition(const Json& keyspace) {
     print_loss_window(keyspace["loss_window"]);
   }
   const bool is_ring = cell(keyspace, "partition") == "ring";
-  const std::string spread = list_text(keyspace.value("spread", Json::array()));
-  const std::string leaders = cell(keyspace, "prefer_leader");
-  fmt::print("replicas per {}: {}{}{}\n", is_ring ? "key" : "shard", number(keyspace, "replicas"),
-             spread.empty() ? "" : ", spread by " + spread,
-             leaders.empty() || leaders == "-" ? "" : "; preferred leaders: " + leaders);
+  print_replicas(keyspace, is_ring ? "key" : "shard");
   if (is_ring) {
     return;
   }
@@ -151,6 +178,7 @@ void KeyspaceChanges::declare_alter() {
                      "Split a shard above this many operations per second; 0 = never");
   declare_history(*alter_, history_ms_);
   declare_commit_wait(*alter_, commit_wait_ms_);
+  declare_compact_after(*alter_, compact_after_ms_);
   alter_->add_option("--read-policy,--reads", reads_, kReadsHelp);
   declare_pipeline_order(*alter_, pipeline_order_);
   CLI::Option* const partition = alter_->add_option(
@@ -240,6 +268,7 @@ int KeyspaceChanges::alter() {
   put("split_ops", split_ops_);
   put("history_ms", history_ms_);
   put("commit_wait_ms", commit_wait_ms_);
+  put("compact_after_ms", compact_after_ms_);
   put("reads", reads_);
   put("pipeline_order", pipeline_order_);
   put("partition", partition_);

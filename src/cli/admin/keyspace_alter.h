@@ -43,6 +43,7 @@ class KeyspaceChanges {
   std::optional<std::uint64_t> split_ops_;
   std::optional<std::uint64_t> history_ms_;
   std::optional<std::uint64_t> commit_wait_ms_;
+  std::optional<std::uint64_t> compact_after_ms_;
   std::optional<std::string> reads_;
   std::optional<std::string> pipeline_order_;
   std::optional<std::string> partition_;

@@ -31,8 +31,7 @@ using Json = nlohmann::ordered_json;
 constexpr const char* kExitCodes =
     "Exit codes: 0 success, 1 rejected, 3 no server or leader, 4 outcome unknown.\n";
 
-int show_list(const AdminEndpoint& endpoint, const char* what,
-              const std::vector<const char*>& columns,
+int show_list(const AdminEndpoint& endpoint, const char* what, std::vector<const char*> columns,
               const std::function<bool(const Json&)>& is_shown = {}) {
   Json answer;
   if (const int code = ask(endpoint, {.path = std::string("/admin/") + what}, answer);
@@ -54,9 +53,15 @@ int show_list(const AdminEndpoint& endpoint, const char* what,
   }
   if (endpoint.json) {
     fmt::print("{}\n", Json{{what, rows}}.dump());
-  } else {
-    print_table(flat(std::move(rows)), columns);
+    return kExitOk;
   }
+  if (std::ranges::any_of(rows, [](const Json& row) { return row.contains("api"); })) {
+    columns.push_back("api");
+    for (Json& row : rows) {
+      row.emplace("api", "redis");
+    }
+  }
+  print_table(flat(std::move(rows)), columns);
   return kExitOk;
 }
 
@@ -103,7 +108,13 @@ class KeyspaceCommand final : public Command {
 
  private:
   void declare_create() {
-    create_->add_option("--db", database_, "Database number for SELECT, 16 to 65535")->required();
+    create_->add_option("--db", database_,
+                        "Database number for SELECT, 16 to 65535; required except with --api etcd");
+    create_
+        ->add_option("--api", api_,
+                     "redis, or etcd: one shard with revisions, leases and watches, served by "
+                     "'ostraka server --etcd' (default: redis)")
+        ->check(CLI::IsMember({"redis", "etcd"}));
     create_
         ->add_option("--partition", partition_,
                      "slots: 16,384 CRC16 hash slots with {tags}, as in Redis Cluster; range: "
@@ -133,19 +144,30 @@ class KeyspaceCommand final : public Command {
     create_->add_option("--read-policy,--reads", reads_, kReadsHelp);
     declare_history(*create_, history_ms_);
     declare_commit_wait(*create_, commit_wait_ms_);
+    declare_compact_after(*create_, compact_after_ms_);
     declare_pipeline_order(*create_, pipeline_order_);
     replication_.declare(*create_, "Replication");
     create_->footer(
         "'ostraka keyspace show' prints the guarantees of the chosen replication.\n"
         "Examples:\n"
         "  ostraka keyspace create sessions --db 18\n"
+        "  ostraka keyspace create k8s --api etcd --compact-after 30m\n"
         "  ostraka keyspace create audit --db 21 --replication primary-backup --mode availability\n"
         "  ostraka keyspace create carts --db 23 --replication leaderless \\\n"
         "    --read-quorum 2 --write-quorum 2");
   }
 
   [[nodiscard]] Json definition() const {
-    Json body{{"name", name_}, {"database", database_}};
+    Json body{{"name", name_}};
+    if (database_.has_value()) {
+      body["database"] = *database_;
+    }
+    if (api_ == "etcd") {
+      body["api"] = api_;
+    }
+    if (compact_after_ms_.has_value()) {
+      body["compact_after_ms"] = *compact_after_ms_;
+    }
     replication_.add_to(body);
     if (!partition_.empty()) {
       body["partition"] = partition_;
@@ -187,6 +209,10 @@ class KeyspaceCommand final : public Command {
   }
 
   int create() {
+    if (!database_.has_value() && api_ != "etcd") {
+      print_error("--db is required");
+      return kExitUsage;
+    }
     const Json body = definition();
     Json answer;
     const int code =
@@ -194,15 +220,20 @@ class KeyspaceCommand final : public Command {
             answer);
     if (code == kExitOk && endpoint_.json) {
       fmt::print("{}\n", answer.dump());
+    } else if (code == kExitOk && api_ == "etcd") {
+      const std::string replicas = cell(answer, "replicas");
+      fmt::print("{0}: etcd API with {1} {2}; nodes serve it with --etcd {0}=HOST:PORT\n", name_,
+                 replicas, replicas == "1" ? "replica" : "replicas");
     } else if (code == kExitOk && cell(answer, "partition") == "ring") {
       fmt::print("{}: hash ring, replicas per key: {}; clients use SELECT {}\n", name_,
-                 cell(answer, "replicas"), database_);
+                 cell(answer, "replicas"), *database_);
     } else if (code == kExitOk) {
       const std::string shards = cell(answer, "shards");
       const std::string replicas = cell(answer, "replicas");
       fmt::print("{}: {} {} with {} {}{}; clients use SELECT {}\n", name_, shards,
                  shards == "1" ? "shard" : "shards", replicas,
-                 replicas == "1" ? "replica" : "replicas", shards == "1" ? "" : " each", database_);
+                 replicas == "1" ? "replica" : "replicas", shards == "1" ? "" : " each",
+                 *database_);
       if (body.contains("history_ms")) {
         print_history(answer);
       }
@@ -234,7 +265,8 @@ class KeyspaceCommand final : public Command {
 
   AdminEndpoint endpoint_;
   std::string name_;
-  std::uint32_t database_ = 0;
+  std::optional<std::uint32_t> database_;
+  std::string api_;
   std::string partition_;
   std::optional<std::uint32_t> replicas_;
   std::optional<std::uint32_t> shards_;
@@ -243,6 +275,7 @@ class KeyspaceCommand final : public Command {
   std::optional<std::uint64_t> split_ops_;
   std::optional<std::uint64_t> history_ms_;
   std::optional<std::uint64_t> commit_wait_ms_;
+  std::optional<std::uint64_t> compact_after_ms_;
   std::vector<std::string> spread_;
   std::string prefer_leader_;
   std::string reads_;

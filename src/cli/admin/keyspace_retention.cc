@@ -10,6 +10,8 @@
 namespace ostraka::cli {
 namespace {
 
+constexpr std::int64_t kCompactAfterMsMax = std::int64_t{365} * 24 * 3'600'000;  // as in the server
+
 // Validates a duration or "off", and converts it to milliseconds.
 CLI::Validator span_or_off(std::int64_t longest_ms, const char* examples) {
   const auto longest = base::Duration::milliseconds(longest_ms);
@@ -49,6 +51,14 @@ void declare_commit_wait(CLI::App& app, std::optional<std::uint64_t>& wait_ms) {
       ->transform(span_or_off(model::kCommitWaitMsMax, "5ms"));
 }
 
+void declare_compact_after(CLI::App& app, std::optional<std::uint64_t>& age_ms) {
+  app.add_option("--compact-after", age_ms,
+                 "etcd API: compact revisions that are older than this, or off to leave compaction "
+                 "to clients (default: 1h)")
+      ->type_name("TIME")
+      ->transform(span_or_off(kCompactAfterMsMax, "10m, 1h or 7d"));
+}
+
 std::string history_cell(const nlohmann::ordered_json& keyspace) {
   const std::int64_t ms = ms_in(keyspace, "history_ms").value_or(0);
   return ms <= 0 || ms > codec::kRetentionMsMax
@@ -77,6 +87,13 @@ void print_commit_wait(const nlohmann::ordered_json& keyspace) {
         "2ms\n",
         ms);
   }
+}
+
+void print_compaction(const nlohmann::ordered_json& keyspace) {
+  const std::int64_t ms = ms_in(keyspace, "compact_after_ms").value_or(0);
+  const bool is_on = ms > 0 && ms <= kCompactAfterMsMax;
+  fmt::print("automatic compaction: {}\n",
+             is_on ? "after " + codec::span_text(base::Duration::milliseconds(ms)) : "off");
 }
 
 }  // namespace ostraka::cli

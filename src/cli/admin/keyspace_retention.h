@@ -1,4 +1,5 @@
-// The keyspace flags `--history` (MVCC retention) and `--commit-wait`, and their display.
+// The keyspace flags `--history` (MVCC retention), `--commit-wait` and `--compact-after`, and their
+// display.
 #pragma once
 
 #include <CLI/CLI.hpp>
@@ -12,6 +13,7 @@ namespace ostraka::cli {
 
 void declare_history(CLI::App& app, std::optional<std::uint64_t>& history_ms);
 void declare_commit_wait(CLI::App& app, std::optional<std::uint64_t>& wait_ms);
+void declare_compact_after(CLI::App& app, std::optional<std::uint64_t>& age_ms);
 
 // The retention as "1h" or "off". `keyspace` is the server's JSON description.
 [[nodiscard]] std::string history_cell(const nlohmann::ordered_json& keyspace);
@@ -19,5 +21,7 @@ void declare_commit_wait(CLI::App& app, std::optional<std::uint64_t>& wait_ms);
 void print_history(const nlohmann::ordered_json& keyspace);
 // Prints one line if the keyspace has a commit wait.
 void print_commit_wait(const nlohmann::ordered_json& keyspace);
+// Prints one line for an etcd keyspace.
+void print_compaction(const nlohmann::ordered_json& keyspace);
 
 }  // namespace ostraka::cli

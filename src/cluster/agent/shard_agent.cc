@@ -14,6 +14,9 @@ namespace {
 
 constexpr base::Duration kLook = base::Duration::milliseconds(50);
 constexpr base::Duration kAnnounceAgain = base::Duration::seconds(5);
+// Shorter, because the first announcement creates the default etcd keyspace, for which clients
+// wait.
+constexpr base::Duration kAnnounceEtcdAgain = base::Duration::milliseconds(500);
 constexpr base::Duration kReadAgain = base::Duration::milliseconds(500);
 
 }  // namespace
@@ -183,7 +186,7 @@ void ShardAgent::tick() {
   const bool may_begin = meta_shard->cluster_version() >= kKeyspacesVersion;
   listener_.on_version_checked(may_begin);
   if (may_begin) {
-    announce_self(router_.map().directory());
+    announce_self(router_.map().directory(), meta_shard->cluster_version());
   }
   if (may_begin && version != 0) {
     nodes_.tick(replicas_.stateless());
@@ -197,7 +200,7 @@ void ShardAgent::tick() {
 }
 
 // Writes this node's startup settings to the directory as soon as the directory is writable.
-void ShardAgent::announce_self(const model::Directory& directory) {
+void ShardAgent::announce_self(const model::Directory& directory, model::ClusterVersion version) {
   const base::Instant now = parts_.executor.now();
   const auto at = std::ranges::find(directory.nodes, parts_.self.node, &model::NodeRecord::id);
   const model::NodeRecord known = at == directory.nodes.end() ? model::NodeRecord{} : *at;
@@ -206,13 +209,17 @@ void ShardAgent::announce_self(const model::Directory& directory) {
   }
   const bool labels = !parts_.labels.empty() && known.labels != parts_.labels;
   const bool addresses = known.cluster_addresses != cluster_addresses_;
-  if ((!labels && !addresses) || now < announce_again_at_) {
+  const bool urls = version >= model::kClusterVersionEtcd && known.etcd_urls != etcd_urls_;
+  if ((!labels && !addresses && !urls) || now < announce_again_at_) {
     return;
   }
-  announce_again_at_ = now + kAnnounceAgain;
+  announce_again_at_ = now + (urls ? kAnnounceEtcdAgain : kAnnounceAgain);
   nlohmann::ordered_json change{{"name", parts_.name}, {"redis_cluster", cluster_addresses_}};
   if (labels) {
     change["labels"] = parts_.labels;
+  }
+  if (urls) {
+    change["etcd"] = etcd_urls_;
   }
   admin_->execute(
       {.op = AdminOp::keyspaces, .name = to_text(change), .address = "node/change"},

@@ -113,6 +113,8 @@ class ShardAgent {
   void announce(std::map<std::string, std::string> cluster_addresses) {
     cluster_addresses_ = std::move(cluster_addresses);
   }
+  // Sets this node's URLs for etcd clients, by keyspace.
+  void announce_etcd(std::map<std::string, std::string> urls) { etcd_urls_ = std::move(urls); }
   // Takes the body of a shard_report frame.
   void on_report(model::NodeId from, base::ByteView body);
   // As store::StoreListener.
@@ -131,7 +133,7 @@ class ShardAgent {
   void tick();
   void route();
   void on_leader(model::ShardId shard);
-  void announce_self(const model::Directory& directory);
+  void announce_self(const model::Directory& directory, model::ClusterVersion version);
   void follow();
 
   Parts parts_;
@@ -164,6 +166,7 @@ class ShardAgent {
   bool are_leaderless_keys_replicated_ = false;
   bool reading_ = false;
   std::map<std::string, std::string> cluster_addresses_;
+  std::map<std::string, std::string> etcd_urls_;
   AdminService* admin_ = nullptr;
   base::Instant announce_again_at_;
   base::Instant read_again_at_;

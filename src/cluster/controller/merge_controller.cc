@@ -1,6 +1,7 @@
 #include "cluster/controller/merge_controller.h"
 
 #include "base/assert.h"
+#include "cluster/directory/etcd_definition.h"
 #include "cluster/json_text.h"
 #include "cluster/rpc/admin_service.h"
 #include "placement/placement.h"
@@ -59,6 +60,7 @@ base::Result<model::ShardId> MergeController::neighbour(const std::string& body,
   if (left == nullptr) {
     return base::fail(base::ErrorCode::not_found, fmt::format("there is no shard {}", id->dump()));
   }
+  OSTRAKA_TRY(check_not_etcd_shard(directory, *left));
   if (right == nullptr) {
     return base::fail(
         base::ErrorCode::invalid_argument,

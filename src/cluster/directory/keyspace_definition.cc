@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "cluster/directory/definition_fields.h"
+#include "cluster/directory/etcd_definition.h"
 #include "cluster/directory/primary_backup_shards.h"
 #include "cluster/directory/replication_definition.h"
 #include "cluster/json_text.h"
@@ -16,6 +17,7 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 #include <string_view>
 #include <utility>
 
@@ -38,10 +40,11 @@ constexpr std::array kReadSpreads{
 
 // An unknown field is probably a typing error, so it is rejected instead of ignored.
 base::Status check_fields(const Json& json) {
-  constexpr std::array<std::string_view, 15> kKnown{
-      "name",          "database",    "partition",      "replicas",       "spread",
-      "prefer_leader", "split_bytes", "split_ops",      "shards",         "split_at",
-      "reads",         "history_ms",  "commit_wait_ms", "pipeline_order", "restored"};
+  constexpr std::array<std::string_view, 17> kKnown{
+      "name",          "database",        "partition",      "replicas",       "spread",
+      "prefer_leader", "split_bytes",     "split_ops",      "shards",         "split_at",
+      "reads",         "history_ms",      "commit_wait_ms", "pipeline_order", "restored",
+      "api",           "compact_after_ms"};
   for (const auto& [key, value] : json.items()) {
     if (std::ranges::find(kKnown, key) == kKnown.end() && !is_replication_field(key)) {
       return invalid_field(fmt::format("'{}' is no field of a keyspace", key));
@@ -142,6 +145,7 @@ base::Status read_policy(const Json& json, model::KeyspaceRecord& record) {
   OSTRAKA_ASSIGN(record.split_bytes,
                  number_field(json, "split_bytes", record.split_bytes, 0, kAny));
   OSTRAKA_ASSIGN(record.split_ops, number_field(json, "split_ops", record.split_ops, 0, kAny));
+  OSTRAKA_TRY(read_fields_of_api(json, record));
   return check_never_splits(record);
 }
 
@@ -222,7 +226,9 @@ base::Result<KeyspaceDefinition> parse_keyspace(base::ByteView text, std::size_t
   }
   OSTRAKA_ASSIGN(const std::uint64_t database,
                  number_field(json, "database", 0, router::kDefaultDatabases, kDatabaseMax));
-  if (database == 0) {
+  OSTRAKA_TRY(choose_api(json, record));
+  const bool is_etcd = record.api == model::KeyspaceApi::etcd;
+  if (database == 0 && !is_etcd) {
     return invalid_field(
         fmt::format("'database' is missing: the number from {} to {} by which clients "
                     "SELECT the keyspace",
@@ -234,7 +240,8 @@ base::Result<KeyspaceDefinition> parse_keyspace(base::ByteView text, std::size_t
   if (json.contains("partition") && partition != "range" && partition != "slots") {
     return invalid_field("'partition' must be 'range' or 'slots'");
   }
-  record.partition = partition == "range" ? model::Partition::range : model::Partition::slots;
+  const bool is_range = partition == "range" || (partition.empty() && is_etcd);
+  record.partition = is_range ? model::Partition::range : model::Partition::slots;
   record.spread = {"zone"};
   if (!model::descriptor_of(record.replication).can_split_and_merge) {
     record.split_bytes = 0;
@@ -262,6 +269,7 @@ base::Result<model::KeyspaceRecord> alter_keyspace(base::ByteView text, model::K
   };
   for (const Fixed& each :
        {Fixed{"restored", "it applies only at creation"},
+        Fixed{"api", "it determines how keys are stored; create another keyspace"},
         Fixed{"partition",
               "it determines where keys are stored; create another keyspace and copy them"},
         Fixed{"database", "clients use it; drop the keyspace to free the number"},
@@ -286,7 +294,8 @@ base::Status resolve_pipeline_order(model::KeyspaceRecord& record, model::Cluste
   using model::PipelineOrder;
   const bool can_be_stored = version >= model::kClusterVersionPipelineOrder;
   if (is_new && can_be_stored && record.pipeline_order == PipelineOrder::implied &&
-      model::descriptor_of(record.replication).has_shards) {
+      model::descriptor_of(record.replication).has_shards &&
+      record.api == model::KeyspaceApi::redis) {
     record.pipeline_order = PipelineOrder::connection;
   }
   if (record.pipeline_order == model::implied_pipeline_order(record.database)) {
@@ -298,6 +307,23 @@ base::Status resolve_pipeline_order(model::KeyspaceRecord& record, model::Cluste
                       "--raise-version-after");
   }
   return {};
+}
+
+base::Status assign_database(const model::Directory& directory, model::KeyspaceRecord& record) {
+  if (record.database != 0) {
+    return {};
+  }
+  std::set<std::uint32_t> used;
+  for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
+    used.insert(keyspace.database);
+  }
+  for (std::uint32_t number = kDatabaseMax; number >= router::kDefaultDatabases; --number) {
+    if (!used.contains(number)) {
+      record.database = number;
+      return {};
+    }
+  }
+  return base::fail(base::ErrorCode::already_exists, "all database numbers are in use");
 }
 
 NewKeyspace add_keyspace(model::Directory& directory, const KeyspaceDefinition& definition,

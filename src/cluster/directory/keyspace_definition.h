@@ -29,7 +29,8 @@ struct KeyspaceDefinition {
 // "spread":[…], "prefer_leader", "split_bytes", "split_ops", "shards" (slots, evenly divided),
 // "split_at":[KEY,…] (range), and those of replication_definition.h. `nodes`: the number of nodes;
 // a slots keyspace has two shards per node by default. A leaderless keyspace has no split points.
-// Errors: invalid_argument.
+// With "api":"etcd" (etcd_definition.h), "database" is optional: see assign_database(). Errors:
+// invalid_argument.
 [[nodiscard]] base::Result<KeyspaceDefinition> parse_keyspace(base::ByteView json,
                                                               std::size_t nodes);
 
@@ -44,6 +45,11 @@ struct KeyspaceDefinition {
 // version 4.
 [[nodiscard]] base::Status resolve_pipeline_order(model::KeyspaceRecord& record,
                                                   model::ClusterVersion version, bool is_new);
+
+// Gives a record without a database number the highest free number, far from those that operators
+// usually choose. Errors: already_exists.
+[[nodiscard]] base::Status assign_database(const model::Directory& directory,
+                                           model::KeyspaceRecord& record);
 
 // The records of a new keyspace and its shards, ready to add to the directory. Building them takes
 // one list of founders per shard, and allocates identifiers from `directory`.

@@ -19,6 +19,45 @@ TEST(KeyspaceDefinition, SlotsAreSplitEvenly) {
   EXPECT_EQ(definition->split_points[2], codec::slot_begin(codec::kSlots / 2));
 }
 
+TEST(KeyspaceDefinition, AnEtcdKeyspaceIsOneShardWithAFreeDatabaseNumber) {
+  auto definition = parse_keyspace(R"({"name":"k8s","api":"etcd"})", 3);
+  ASSERT_TRUE(definition.has_value()) << definition.error().context;
+  model::KeyspaceRecord& record = definition->record;
+  EXPECT_TRUE(definition->split_points.empty());
+  EXPECT_EQ(record.partition, model::Partition::range);
+  EXPECT_EQ(record.split_bytes + record.split_ops, 0U);
+  EXPECT_EQ(record.compact_after_ms, 3'600'000U);
+  ASSERT_TRUE(resolve_pipeline_order(record, model::kClusterVersionEtcd, true).has_value());
+  EXPECT_EQ(record.pipeline_order, model::PipelineOrder::implied);
+
+  model::Directory directory;
+  directory.keyspaces.emplace_back().database = kDatabaseMax;
+  ASSERT_TRUE(assign_database(directory, record).has_value());
+  EXPECT_EQ(record.database, kDatabaseMax - 1);
+
+  const auto altered = alter_keyspace(R"({"name":"k8s","compact_after_ms":0})", record);
+  ASSERT_TRUE(altered.has_value()) << altered.error().context;
+  EXPECT_EQ(altered->compact_after_ms, 0U);
+  for (const std::string field : {R"("api":"redis")", R"("split_ops":9)"}) {
+    EXPECT_FALSE(alter_keyspace(R"({"name":"k8s",)" + field + "}", record).has_value()) << field;
+  }
+}
+
+TEST(KeyspaceDefinition, SettingsOfTheOtherApiAreRefusedByName) {
+  for (const std::string field :
+       {R"("replication":"chain")", R"("replication":"leaderless")", R"("partition":"slots")",
+        R"("shards":2)", R"("split_at":["m"])", R"("split_bytes":1)", R"("split_ops":1)",
+        R"("reads":"random")", R"("commit_wait_ms":5)", R"("pipeline_order":"connection")",
+        R"("compact_after_ms":999)"}) {
+    const auto refused = parse_keyspace(R"({"name":"k8s","api":"etcd",)" + field + "}", 3);
+    ASSERT_FALSE(refused.has_value()) << field;
+    const std::string name = field.substr(1, field.find('"', 1) - 1);
+    EXPECT_TRUE(refused.error().context.starts_with("'" + name + "'")) << refused.error().context;
+  }
+  EXPECT_FALSE(parse_keyspace(R"({"name":"a","database":17,"compact_after_ms":0})", 3).has_value());
+  EXPECT_FALSE(parse_keyspace(R"({"name":"a","database":17,"api":"zk"})", 3).has_value());
+}
+
 TEST(KeyspaceDefinition, ARangeIsSplitAtTheGivenKeys) {
   const auto definition = parse_keyspace(
       R"({"name":"orders","database":17,"partition":"range","replicas":5,"spread":["zone"],)"

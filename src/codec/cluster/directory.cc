@@ -23,6 +23,10 @@ constexpr std::uint8_t kKeyspaceWithReplication = 4;
 constexpr std::uint8_t kKeyspaceWithCommitWait = 5;
 // Since cluster version 4: adds the pipeline order.
 constexpr std::uint8_t kKeyspaceWithPipelineOrder = 6;
+// Since cluster version 4: adds the API and its settings.
+constexpr std::uint8_t kKeyspaceWithApi = 7;
+// Since cluster version 4, and only for a node that serves etcd clients.
+constexpr std::uint8_t kNodeWithEtcdUrls = 2;
 // For a shard with primary-backup replication.
 constexpr std::uint8_t kShardWithPrimaryConfig = 2;
 constexpr std::uint8_t kExpected = 1;
@@ -131,6 +135,9 @@ void write_replication(const model::Replication& replication, base::Writer& writ
 // The lowest format that can express the record, so that older members can read as much as
 // possible.
 std::uint8_t format_of_keyspace(const model::KeyspaceRecord& record) {
+  if (record.api != model::KeyspaceApi::redis) {
+    return kKeyspaceWithApi;
+  }
   if (record.pipeline_order != model::PipelineOrder::implied) {
     return kKeyspaceWithPipelineOrder;
   }
@@ -183,7 +190,14 @@ void read_keyspace(base::Reader& in, std::uint8_t version, model::KeyspaceRecord
   }
   if (version >= kKeyspaceWithPipelineOrder) {
     record.pipeline_order = read_choice_up_to(in, model::PipelineOrder::per_key);
-    if (record.pipeline_order == model::PipelineOrder::implied) {
+    if (record.pipeline_order == model::PipelineOrder::implied && version < kKeyspaceWithApi) {
+      in.mark_bad();
+    }
+  }
+  if (version >= kKeyspaceWithApi) {
+    record.api = read_choice_up_to(in, model::KeyspaceApi::etcd);
+    record.compact_after_ms = in.varint();
+    if (record.api == model::KeyspaceApi::redis) {
       in.mark_bad();
     }
   }
@@ -286,11 +300,17 @@ void read_texts(base::Reader& in, std::map<std::string, std::string>& texts) {
   }
 }
 
-void read_node(base::Reader& in, model::NodeRecord& record) {
+void read_node(base::Reader& in, std::uint8_t version, model::NodeRecord& record) {
   record.id = read_id<model::NodeId>(in);
   record.draining = in.u8() != 0;
   read_texts(in, record.labels);
   read_texts(in, record.cluster_addresses);
+  if (version == kNodeWithEtcdUrls) {
+    read_texts(in, record.etcd_urls);
+    if (record.etcd_urls.empty()) {
+      in.mark_bad();
+    }
+  }
 }
 
 void read_recovery(base::Reader& in, model::RecoveryRecord& record) {
@@ -365,6 +385,10 @@ std::string encode(const model::KeyspaceRecord& record) {
     if (version >= kKeyspaceWithPipelineOrder) {
       writer.u8(static_cast<std::uint8_t>(record.pipeline_order));
     }
+    if (version >= kKeyspaceWithApi) {
+      writer.u8(static_cast<std::uint8_t>(record.api));
+      writer.varint(record.compact_after_ms);
+    }
     writer.u8(has_replication ? 1 : 0);
   }
   if (has_replication) {
@@ -398,11 +422,14 @@ std::string encode(const model::ShardRecord& record) {
 std::string encode(const model::NodeRecord& record) {
   std::string out;
   base::Writer writer(out);
-  writer.u8(kDirectoryFormat);
+  writer.u8(record.etcd_urls.empty() ? kDirectoryFormat : kNodeWithEtcdUrls);
   writer.varint(record.id.value());
   writer.u8(record.draining ? 1 : 0);
   write_texts(record.labels, writer);
   write_texts(record.cluster_addresses, writer);
+  if (!record.etcd_urls.empty()) {
+    write_texts(record.etcd_urls, writer);
+  }
   return out;
 }
 
@@ -446,14 +473,16 @@ base::Status decode_directory_record(base::ByteView key, base::ByteView value,
   const std::uint8_t version = in.u8();
   const bool is_keyspace = key.starts_with(static_cast<char>(Kind::keyspace));
   const bool is_shard = key.starts_with(static_cast<char>(Kind::shard));
-  const bool is_known = version == kDirectoryFormat ||
-                        (version == kKeyspaceWithReads && is_keyspace) ||
-                        (version == kKeyspaceWithHistory && is_keyspace) ||
-                        (version == kKeyspaceWithReplication && is_keyspace) ||
-                        (version == kKeyspaceWithCommitWait && is_keyspace) ||
-                        (version == kKeyspaceWithPipelineOrder && is_keyspace) ||
-                        (version == kShardWithPrimaryConfig && is_shard) ||
-                        (version == kHeadWithSteps && key == kDirectoryHead);
+  const bool is_node = key.starts_with(static_cast<char>(Kind::node));
+  const bool is_known =
+      version == kDirectoryFormat || (version == kKeyspaceWithReads && is_keyspace) ||
+      (version == kKeyspaceWithHistory && is_keyspace) ||
+      (version == kKeyspaceWithReplication && is_keyspace) ||
+      (version == kKeyspaceWithCommitWait && is_keyspace) ||
+      (version == kKeyspaceWithPipelineOrder && is_keyspace) ||
+      (version == kKeyspaceWithApi && is_keyspace) || (version == kNodeWithEtcdUrls && is_node) ||
+      (version == kShardWithPrimaryConfig && is_shard) ||
+      (version == kHeadWithSteps && key == kDirectoryHead);
   if (in.ok() && !is_known) {
     return base::fail(base::ErrorCode::format_unknown, "record of the directory");
   }
@@ -470,8 +499,8 @@ base::Status decode_directory_record(base::ByteView key, base::ByteView value,
   } else if (is_shard) {
     read_shard(in, version, directory.shards.emplace_back());
     known = key == directory_key(directory.shards.back().id);
-  } else if (key.starts_with(static_cast<char>(Kind::node))) {
-    read_node(in, directory.nodes.emplace_back());
+  } else if (is_node) {
+    read_node(in, version, directory.nodes.emplace_back());
     known = key == directory_key(directory.nodes.back().id);
   } else if (key.starts_with(static_cast<char>(Kind::recovery))) {
     read_recovery(in, directory.recoveries.emplace_back());

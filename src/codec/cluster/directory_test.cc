@@ -129,6 +129,34 @@ TEST(Directory, ACommitWaitGoesWithAnyReplicationAndIsBounded) {
   }
 }
 
+TEST(Directory, AnEtcdKeyspaceHasItsOwnFormat) {
+  model::KeyspaceRecord record = sample().keyspaces[0];
+  record.api = model::KeyspaceApi::etcd;
+  record.compact_after_ms = 100;
+  const std::string key = directory_key(record.id);
+  std::string value = encode(record);
+  EXPECT_EQ(value[0], 7);
+  EXPECT_TRUE(value.ends_with(std::string("\0\1\x64\0", 4)));
+  model::Directory read;
+  ASSERT_TRUE(decode_directory_record(key, value, read).has_value());
+  EXPECT_EQ(read.keyspaces.front(), record);
+  for (const char api : {'\0', '\2'}) {
+    value[value.size() - 3] = api;
+    EXPECT_FALSE(decode_directory_record(key, value, read).has_value());
+  }
+}
+
+TEST(Directory, OnlyANodeWithEtcdUrlsHasTheNewerFormat) {
+  model::NodeRecord record;
+  record.id = model::NodeId(3);
+  EXPECT_EQ(encode(record), std::string("\1\3\0\0\0", 5));
+  record.etcd_urls = {{"k", "u"}};
+  EXPECT_EQ(encode(record), std::string("\2\3\0\0\0\1\1k\1u", 10));
+  model::Directory read;
+  ASSERT_TRUE(decode_directory_record(directory_key(record.id), encode(record), read).has_value());
+  EXPECT_EQ(read.nodes.front(), record);
+}
+
 TEST(Directory, APipelineOrderGoesWithAnyReplication) {
   for (const auto kind : {model::ReplicationKind::consensus, model::ReplicationKind::chain}) {
     model::KeyspaceRecord record = sample().keyspaces[0];

@@ -3,6 +3,7 @@
 #include "codec/cluster/position.h"
 #include "codec/txn/transaction.h"
 #include "codec/types/collection.h"
+#include "router/sharded/api_guard.h"
 
 #include <algorithm>
 #include <cstring>
@@ -213,6 +214,9 @@ base::Result<CommandRoute> RouteFinder::find(const ShardMap& map,
   const model::KeyspaceId keyspace = operation.keyspace;
   if (codec::has_no_key(operation.code)) {
     return CommandRoute{};
+  }
+  if (map.has_etcd_keyspaces() || is_etcd_operation(operation.code)) {
+    OSTRAKA_TRY(check_api(map, operation));
   }
   if (operation.code == OpCode::swap_keyspaces && model::is_partitioned(operation.keyspace2)) {
     return route_of_scan(map, {.code = operation.code, .keyspace = operation.keyspace2});

@@ -1,7 +1,8 @@
 // Finds the shard of a command in a shard map.
 //
 // Errors: malformed, format_unknown; not_found (the keyspace was dropped); stale_epoch (the map has
-// no shard for it yet). Threads: one at a time, because a buffer is reused between calls.
+// no shard for it yet); unsupported (api_guard.h). Threads: one at a time, because a buffer is
+// reused between calls.
 #pragma once
 
 #include "base/bytes.h"
