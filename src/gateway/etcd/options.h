@@ -18,9 +18,8 @@ struct Options {
   base::Duration no_leader_max = base::Duration::seconds(3);
   // How often an idle watch with `progress_notify` is told the revision.
   base::Duration progress_interval = base::Duration::seconds(600);
-  // etcd's defaults. A request is one log entry, so higher limits delay other clients' writes.
+  // etcd's default. A request is in one log entry, so a higher limit delays other clients' writes.
   std::size_t request_bytes_max = std::size_t{3} << 19;
-  std::size_t txn_operations_max = 128;
   // The keys and values in one response. A response is built in memory.
   std::size_t response_bytes_max = std::size_t{256} << 20;
   // Limits all responses under construction on the node. Must outlive the server; null: no limit.

@@ -4,10 +4,10 @@
 // a handler needs no code for them. Threads: one reactor.
 #pragma once
 
-#include "base/bytes.h"
-#include "base/result.h"
-#include "etcd/api/messages.h"
+#include "etcd/api/command.h"
+#include "etcd/api/json.h"
 #include "gateway/etcd/call/context.h"
+#include "gateway/etcd/call/unary_call.h"
 #include "gateway/grpc/call.h"
 
 #include <functional>
@@ -30,6 +30,10 @@ class Service {
   virtual ~Service() = default;
 
   virtual void add_methods(Methods& methods) = 0;
+  // Whether a call can stay open indefinitely. Draining ends such calls instead of awaiting them.
+  [[nodiscard]] virtual bool may_wait(const grpc::Method& method) const {
+    return method.streams_responses;
+  }
 };
 
 // Starts a `Handler(context, call, arguments...)` for each call.
@@ -40,8 +44,11 @@ template <typename Handler, typename... Arguments>
   };
 }
 
-// Ends each call with `status`.
-[[nodiscard]] StartCall refuse(grpc::Status status);
+// Ends the call with `status`, and returns a handler that does nothing.
+[[nodiscard]] std::unique_ptr<grpc::CallHandler> refuse_call(grpc::Call& call,
+                                                             const grpc::Status& status);
+// Ends each call with the code `unimplemented`. `advice` says what to use instead.
+[[nodiscard]] StartCall unimplemented(const std::string& advice);
 
 // A unary method; set the `streams_` fields of the result for other methods. `json_path` starts
 // with "/v3/", and the registry adds the same path under "/v3beta/". For example:
@@ -54,15 +61,17 @@ template <typename Request, typename Response>
       .path = path,
       .start = std::move(start_call),
       .json_paths = {json_path},
-      .request_from_json = [](base::ByteView json) -> base::Result<std::string> {
-        OSTRAKA_ASSIGN(const Request request, etcd::from_json<Request>(json));
-        return etcd::encode(request);
-      },
-      .response_to_json = [](base::ByteView protobuf) -> base::Result<std::string> {
-        OSTRAKA_ASSIGN(const Response response, etcd::decode<Response>(protobuf));
-        return etcd::to_json(response);
-      },
+      .request_from_json = &etcd::json_to_protobuf<Request>,
+      .response_to_json = &etcd::protobuf_to_json<Response>,
   };
+}
+
+// A unary method that is exactly one command.
+template <typename Request, typename Response>
+[[nodiscard]] grpc::Method forwarded_method(Context& context, const char* path,
+                                            const char* json_path, etcd::CommandKind kind) {
+  return method<Request, Response>(path, json_path,
+                                   start<ForwardedCall<Request, Response>>(context, kind));
 }
 
 }  // namespace ostraka::gateway::etcd_api

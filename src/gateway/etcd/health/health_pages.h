@@ -9,7 +9,6 @@
 #include "gateway/grpc/server.h"
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <string>
 #include <string_view>
@@ -31,7 +30,7 @@ class HealthPages {
 
  private:
   void health(std::string_view query, grpc::PageResponder respond);
-  void ready(std::string_view query, grpc::PageResponder respond);
+  void check_read(ReadMode mode, bool is_verbose, grpc::PageResponder respond);
   // Reads from the keyspace, and reports the outcome.
   void probe(ReadMode mode, KeyspaceClient::OnOutcome on_outcome);
 

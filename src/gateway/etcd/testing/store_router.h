@@ -24,6 +24,7 @@ struct Fault {
   std::optional<base::ErrorCode> error = {};
   bool is_executed = false;  // the command takes effect before it fails with `error`
   bool is_held = false;      // it waits for release(), as do the later calls of its session
+  etcd::Error refusal = etcd::Error::none;  // the reply, as from a replica in another state
 };
 
 class StoreRouter final : public router::Router {

@@ -1,0 +1,222 @@
+#include "gateway/etcd/call/keyspace_client.h"
+
+#include "base/assert.h"
+
+#include <list>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace ostraka::gateway::etcd_api {
+namespace {
+
+// Higher: more memory after a burst of reads. Lower: a burst opens more router sessions.
+constexpr std::size_t kIdleReadSessionsMax = 1024;
+
+constexpr std::pair<base::ErrorCode, etcd::Error> kEquivalents[] = {
+    {base::ErrorCode::deadline_exceeded, etcd::Error::timeout},
+    {base::ErrorCode::no_leader, etcd::Error::no_leader},
+    {base::ErrorCode::no_quorum, etcd::Error::no_leader},
+    {base::ErrorCode::not_leader, etcd::Error::no_leader},
+    {base::ErrorCode::shutting_down, etcd::Error::stopped},
+    {base::ErrorCode::busy, etcd::Error::too_many_requests},
+    {base::ErrorCode::disk_full, etcd::Error::no_space},
+    {base::ErrorCode::too_large, etcd::Error::request_too_large},
+};
+
+Outcome outcome_of(const base::Result<std::string>& results, bool is_write) {
+  if (!results.has_value()) {
+    return {.status = status_of(results.error(), is_write)};
+  }
+  const base::Result<etcd::Reply> reply = etcd::decode_shard_results(*results);
+  if (!reply.has_value()) {
+    // A reply that this node cannot read may be that of a successful write.
+    const bool is_unreadable = reply.error().code == base::ErrorCode::malformed ||
+                               reply.error().code == base::ErrorCode::format_unknown;
+    return {.status = is_write && is_unreadable ? status_of(etcd::Error::timeout)
+                                                : status_of(reply.error(), is_write)};
+  }
+  if (reply->error == etcd::Error::none) {
+    return {.body = reply->body};
+  }
+  Outcome refused{.status = status_of(reply->error), .error = reply->error};
+  // etcd's own texts must stay exact.
+  if (reply->error >= etcd::Error::malformed && !reply->body.empty()) {
+    refused.status.message.append(": ").append(reply->body);
+  }
+  return refused;
+}
+
+}  // namespace
+
+grpc::Status status_of(etcd::Error error) {
+  return {.code = static_cast<grpc::Code>(etcd::grpc_code_of(error)),
+          .message = std::string(etcd::text_of(error))};
+}
+
+grpc::Status status_of(const base::Error& error, bool is_write) {
+  const bool is_indefinite = base::certainty_of(error.code) == base::Certainty::indefinite;
+  if (is_write && is_indefinite) {
+    return status_of(etcd::Error::timeout);
+  }
+  for (const auto& [code, equivalent] : kEquivalents) {
+    if (error.code == code) {
+      return status_of(equivalent);
+    }
+  }
+  // After `unavailable`, clients repeat a read on another node.
+  const bool may_pass = is_indefinite || base::is_retryable(error.code);
+  return {.code = may_pass ? grpc::Code::unavailable : grpc::Code::internal,
+          .message = "ostraka: " + error.to_string()};
+}
+
+// A router session keeps its calls in order. All writes therefore share one session, and each read
+// borrows a session that has no other call.
+class KeyspaceClient::Impl : public std::enable_shared_from_this<Impl> {
+ public:
+  Impl(port::Executor& executor, router::Router& router, const Options& options, Stats& stats)
+      : executor_(executor), router_(router), options_(options), stats_(stats) {}
+  Impl(const Impl&) = delete;
+  Impl& operator=(const Impl&) = delete;
+  // A session completes its calls when it is destroyed, so the sessions go first.
+  ~Impl() {
+    write_session_.reset();
+    for (Request& request : requests_) {
+      request.read_session.reset();
+      if (request.ticket != nullptr) {
+        request.ticket->request = nullptr;
+      }
+    }
+  }
+
+  Pending send(const etcd::Command& command, OnOutcome on_outcome, ReadMode mode) {
+    Request& request = requests_.emplace_back(*this);
+    request.position = std::prev(requests_.end());
+    request.command = base::Buffer::take(etcd::encode_shard_command(options_.keyspace, command));
+    request.read_only = etcd::is_read(command.kind);
+    request.deadline = executor_.now() + options_.request_timeout;
+    if (request.read_only && mode == ReadMode::serializable) {
+      request.consistency.kind = router::ConsistencyKind::stale;
+    }
+    // Other calls of this turn can then share the write's log entry.
+    request.is_followed = true;
+    auto ticket = std::make_unique<Ticket>(request, std::move(on_outcome));
+    ++(request.read_only ? stats_.reads : stats_.writes);
+    session_for(request).submit(request);
+    return ticket;
+  }
+
+  [[nodiscard]] std::size_t in_flight() const { return requests_.size(); }
+
+ private:
+  struct Ticket;
+
+  struct Request final : router::Call {
+    explicit Request(Impl& client) : owner(client) {}
+    void complete(const base::Result<base::ByteView>& answer) override {
+      if (answer.has_value()) {
+        results->assign(*answer);
+      } else {
+        results = std::unexpected(answer.error());
+      }
+      owner.on_complete(*this);
+    }
+
+    Impl& owner;
+    std::list<Request>::iterator position;
+    Ticket* ticket = nullptr;  // null: cancelled
+    std::unique_ptr<router::Session> read_session;
+    base::Result<std::string> results;
+  };
+
+  struct Ticket final : PendingOperation {
+    Ticket(Request& sent, OnOutcome callback) : request(&sent), on_outcome(std::move(callback)) {
+      sent.ticket = this;
+    }
+    ~Ticket() override {
+      if (request != nullptr) {
+        request->ticket = nullptr;
+      }
+    }
+
+    Request* request;  // null: finished
+    OnOutcome on_outcome;
+  };
+
+  router::Session& session_for(Request& request) {
+    if (!request.read_only) {
+      if (write_session_ == nullptr) {
+        write_session_ = router_.open_session();
+      }
+      return *write_session_;
+    }
+    if (idle_read_sessions_.empty()) {
+      request.read_session = router_.open_session();
+    } else {
+      request.read_session = std::move(idle_read_sessions_.back());
+      idle_read_sessions_.pop_back();
+    }
+    return *request.read_session;
+  }
+
+  // The callback runs later, so that neither the router nor the sender is re-entered, and so that a
+  // read of many steps lets other work run between them.
+  void on_complete(Request& request) {
+    completed_.push_back(&request);
+    if (completed_.size() == 1) {
+      executor_.post([weak = weak_from_this()] {
+        if (const std::shared_ptr<Impl> self = weak.lock()) {
+          self->deliver_completed();
+        }
+      });
+    }
+  }
+
+  void deliver_completed() {
+    for (Request* request : std::exchange(completed_, {})) {
+      deliver(*request);
+      requests_.erase(request->position);
+    }
+  }
+
+  void deliver(Request& request) {
+    if (request.read_session != nullptr && idle_read_sessions_.size() < kIdleReadSessionsMax) {
+      idle_read_sessions_.push_back(std::move(request.read_session));
+    }
+    const Outcome outcome = outcome_of(request.results, !request.read_only);
+    if (!request.read_only && !outcome.ok() &&
+        outcome.status.message == etcd::text_of(etcd::Error::timeout)) {
+      ++stats_.unknown_outcomes;
+    }
+    if (Ticket* ticket = std::exchange(request.ticket, nullptr)) {
+      ticket->request = nullptr;
+      OnOutcome on_outcome = std::move(ticket->on_outcome);
+      on_outcome(outcome);
+    }
+  }
+
+  port::Executor& executor_;
+  router::Router& router_;
+  const Options& options_;
+  Stats& stats_;
+  std::list<Request> requests_;
+  std::vector<Request*> completed_;
+  std::unique_ptr<router::Session> write_session_;
+  std::vector<std::unique_ptr<router::Session>> idle_read_sessions_;
+};
+
+KeyspaceClient::KeyspaceClient(port::Executor& executor, router::Router& router,
+                               const Options& options, Stats& stats)
+    : impl_(std::make_shared<Impl>(executor, router, options, stats)) {}
+
+KeyspaceClient::~KeyspaceClient() {
+  OSTRAKA_ASSERT(impl_.use_count() == 1, "destroyed from one of its callbacks");
+}
+
+Pending KeyspaceClient::send(const etcd::Command& command, OnOutcome on_outcome, ReadMode mode) {
+  return impl_->send(command, std::move(on_outcome), mode);
+}
+
+std::size_t KeyspaceClient::in_flight() const { return impl_->in_flight(); }
+
+}  // namespace ostraka::gateway::etcd_api

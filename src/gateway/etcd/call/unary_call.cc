@@ -1,0 +1,46 @@
+#include "gateway/etcd/call/unary_call.h"
+
+namespace ostraka::gateway::etcd_api {
+
+void UnaryCall::on_message(base::ByteView message) {
+  if (message.size() > context_.options.request_bytes_max) {
+    ++context_.stats.refused;
+    fail(etcd::Error::request_too_large);
+    return;
+  }
+  if (!needs_caller()) {
+    run(message);
+    return;
+  }
+  request_ = message;
+  identification_ = context_.identify(call_, [this](Identity identity) {
+    if (!identity.has_value()) {
+      fail(identity.error());
+      return;
+    }
+    caller_ = *std::move(identity);
+    run(std::exchange(request_, {}));
+  });
+}
+
+void UnaryCall::send(etcd::CommandKind kind, base::ByteView request,
+                     KeyspaceClient::OnOutcome on_outcome, ReadMode mode) {
+  command_ = context_.client.send({.kind = kind, .caller = caller_, .request = request},
+                                  std::move(on_outcome), mode);
+}
+
+void UnaryCall::respond_encoded(base::ByteView response) {
+  call_.send(response);
+  call_.finish({});
+}
+
+void UnaryCall::fail(const grpc::Status& status) { call_.finish(status); }
+
+void UnaryCall::fail_malformed_request() { fail(etcd::Error::malformed); }
+
+void UnaryCall::fail_malformed_reply() {
+  fail({.code = grpc::Code::internal,
+        .message = "ostraka: cannot decode the store's reply; the request may have taken effect"});
+}
+
+}  // namespace ostraka::gateway::etcd_api

@@ -1,0 +1,124 @@
+#include "gateway/etcd/kv/kv_service.h"
+
+#include "gateway/etcd/call/unary_call.h"
+#include "gateway/etcd/kv/count_cache.h"
+#include "gateway/etcd/kv/range_reader.h"
+
+#include <optional>
+#include <utility>
+#include <variant>
+
+namespace ostraka::gateway::etcd_api {
+namespace {
+
+class RangeCall final : public UnaryCall {
+ public:
+  RangeCall(Context& context, grpc::Call& call, CountCache* counts)
+      : UnaryCall(context, call), counts_(counts) {}
+
+ private:
+  void run(base::ByteView message) override {
+    etcd::RangeRequest request;
+    if (!parse(message, request)) {
+      return;
+    }
+    if (request.key.empty()) {
+      fail(etcd::Error::key_not_provided);
+    } else if (request.sort_order < etcd::SortOrder::none ||
+               request.sort_order > etcd::SortOrder::descend ||
+               request.sort_target < etcd::SortTarget::key ||
+               request.sort_target > etcd::SortTarget::value) {
+      fail(etcd::Error::invalid_sort_option);
+    } else {
+      reader_.emplace(context(), caller(), std::move(request), counts_,
+                      [this](RangeResult result) { on_result(std::move(result)); });
+    }
+  }
+
+  void on_result(RangeResult result) {
+    if (result.status.code != grpc::Code::ok) {
+      fail(result.status);
+      return;
+    }
+    etcd::encode_to(result.encoded_keys, std::exchange(result.response, {}));
+    respond_encoded(result.encoded_keys);
+  }
+
+  CountCache* counts_;
+  std::optional<RangeReader> reader_;
+};
+
+// What a transaction may do, in either branch and at any depth.
+struct TxnUse {
+  bool writes = false;
+  bool has_serializable_range = false;
+  bool has_linearizable_range = false;
+};
+
+void add_use(const etcd::TxnRequest& txn, TxnUse& use) {
+  for (const std::vector<etcd::RequestOp>* branch : {&txn.success, &txn.failure}) {
+    for (const etcd::RequestOp& operation : *branch) {
+      if (const auto* range = std::get_if<etcd::RangeRequest>(&operation.request)) {
+        (range->serializable ? use.has_serializable_range : use.has_linearizable_range) = true;
+      } else if (const auto* nested = std::get_if<etcd::TxnRequest>(&operation.request)) {
+        add_use(*nested, use);
+      } else {
+        use.writes = true;
+      }
+    }
+  }
+}
+
+class TxnCall final : public UnaryCall {
+ public:
+  using UnaryCall::UnaryCall;
+
+ private:
+  void run(base::ByteView message) override {
+    etcd::TxnRequest request;
+    if (!parse(message, request)) {
+      return;
+    }
+    TxnUse use;
+    add_use(request, use);
+    const bool is_serializable = use.has_serializable_range && !use.has_linearizable_range;
+    forward<etcd::TxnResponse>(use.writes ? etcd::CommandKind::txn : etcd::CommandKind::read_txn,
+                               etcd::encode(request),
+                               is_serializable ? ReadMode::serializable : ReadMode::linearizable);
+  }
+};
+
+class KvService final : public Service {
+ public:
+  explicit KvService(Context& context) : context_(context) {}
+
+  void add_methods(Methods& methods) override {
+    methods.push_back(method<etcd::RangeRequest, etcd::RangeResponse>(
+        "/etcdserverpb.KV/Range", "/v3/kv/range", start<RangeCall>(context_, &counts_)));
+    methods.push_back(forwarded_method<etcd::PutRequest, etcd::PutResponse>(
+        context_, "/etcdserverpb.KV/Put", "/v3/kv/put", etcd::CommandKind::put));
+    methods.push_back(forwarded_method<etcd::DeleteRangeRequest, etcd::DeleteRangeResponse>(
+        context_, "/etcdserverpb.KV/DeleteRange", "/v3/kv/deleterange",
+        etcd::CommandKind::delete_range));
+    methods.push_back(method<etcd::TxnRequest, etcd::TxnResponse>(
+        "/etcdserverpb.KV/Txn", "/v3/kv/txn", start<TxnCall>(context_)));
+    methods.push_back(forwarded_method<etcd::CompactionRequest, etcd::CompactionResponse>(
+        context_, "/etcdserverpb.KV/Compact", "/v3/kv/compaction", etcd::CommandKind::compact));
+    // Kubernetes falls back to pages on this code.
+    methods.push_back({.path = "/etcdserverpb.KV/RangeStream",
+                       .streams_responses = true,
+                       .start = unimplemented("RangeStream is not supported; use Range")});
+  }
+
+ private:
+  Context& context_;
+  CountCache counts_;
+};
+
+}  // namespace
+
+std::unique_ptr<Service> make_kv_service(Context& context) {
+  return std::make_unique<KvService>(context);
+}
+
+}  // namespace ostraka::gateway::etcd_api
