@@ -38,6 +38,7 @@ ostraka_module(
     leaderless/backup_rows.h
     http/http.h
     log/log_record.h
+    command/etcd_flags.h
     command/op_code.h
     command/operation.h
     peer/peer_frame.h

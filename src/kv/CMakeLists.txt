@@ -14,6 +14,8 @@ ostraka_module(
     types/collection/element_garbage.cc
     types/collection/elements.cc
     changes/event_names.cc
+    etcd/etcd_shard.cc
+    etcd/shard_rows.cc
     state/extent.cc
     types/hash/field_expiry_index.cc
     mvcc/mvcc_flush.cc
@@ -119,6 +121,8 @@ ostraka_module(
     types/collection/element_garbage.h
     types/collection/elements.h
     changes/event_names.h
+    etcd/etcd_shard.h
+    etcd/shard_rows.h
     state/extent.h
     types/hash/field_expiry_index.h
     mvcc/mvcc_flush.h
@@ -198,7 +202,7 @@ ostraka_module(
     types/stream/stream_info.h
     types/stream/stream_pending_operations.h
     types/stream/stream_reads.h
-  DEPS base model port protocol/core codec rdb versioned
+  DEPS base model port protocol/core codec rdb versioned etcd/api etcd/store
   TESTS
     allocation_test.cc
     changes/awaited_keys_test.cc

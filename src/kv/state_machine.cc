@@ -7,6 +7,7 @@
 #include "kv/apply/dry_run_layer.h"
 #include "kv/apply/operations.h"
 #include "kv/apply/sessions.h"
+#include "kv/etcd/etcd_shard.h"
 #include "kv/mvcc/mvcc_reads.h"
 #include "kv/reshard/split.h"
 #include "kv/state/maintenance.h"
@@ -252,7 +253,9 @@ void StateMachine::forget(std::uint64_t awaited) { impl_->state.awaited.remove(a
 
 // An engine error is dropped here: the next apply reports it, and expiry can wait until then.
 std::string StateMachine::expired_command(base::WallTime now, std::size_t max) {
-  return impl_->maintenance.expired_command(now, max).value_or(std::string());
+  return (impl_->state.is_etcd ? due_etcd_tick(impl_->state, now)
+                               : impl_->maintenance.expired_command(now, max))
+      .value_or(std::string());
 }
 
 UnresolvedTxns StateMachine::unresolved_txns(base::WallTime now, std::size_t max) const {
@@ -264,7 +267,15 @@ bool StateMachine::has_expired_sessions(base::WallTime now) const {
 }
 
 base::WallTime StateMachine::idle_until() const {
-  const std::int64_t first = std::min(impl_->state.expiry_min, impl_->sessions.first_expiry());
+  std::int64_t due = impl_->state.expiry_min;
+  if (impl_->state.is_etcd) {  // no row has an expiry
+    constexpr auto kNever =
+        base::WallTime::from_milliseconds(std::numeric_limits<std::int64_t>::max());
+    // After an engine error, the shard is not idle.
+    due =
+        next_etcd_tick(impl_->state).value_or(base::WallTime()).value_or(kNever).as_milliseconds();
+  }
+  const std::int64_t first = std::min(due, impl_->sessions.first_expiry());
   return base::WallTime::from_milliseconds(std::max<std::int64_t>(first, 0));
 }
 
@@ -334,6 +345,9 @@ base::Status StateMachine::recover_as(model::ShardId successor,
   }
   OSTRAKA_TRY(state.buffer.check_epoch());
   OSTRAKA_TRY(state.buffer.wait_for_write());
+  if (state.is_etcd) {
+    OSTRAKA_TRY(skip_etcd_revisions(state));
+  }
   put_recovered_shard(state, successor, members);
   return state.engine.write(*state.buffer.batch);
 }

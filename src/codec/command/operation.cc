@@ -1,6 +1,7 @@
 #include "codec/command/operation.h"
 
 #include "base/assert.h"
+#include "codec/command/etcd_flags.h"
 #include "codec/command/zigzag.h"
 
 #include <algorithm>
@@ -274,6 +275,10 @@ bool takes_from_fields(const Operation& operation) {
   return operation.code == OpCode::field_expire && operation.expiry_ms == 0;
 }
 
+bool is_etcd_removal(const Operation& operation) {
+  return operation.code == OpCode::etcd_write && (operation.flags & kEtcdOnlyRemoves) != 0;
+}
+
 }  // namespace
 
 bool only_removes(base::ByteView command) {
@@ -284,7 +289,8 @@ bool only_removes(base::ByteView command) {
     if (!more.has_value() || !*more) {
       return more.has_value();
     }
-    if (!is_removal(operation.code) && !takes_from_fields(operation) && !is_read(operation.code)) {
+    if (!is_removal(operation.code) && !takes_from_fields(operation) &&
+        !is_etcd_removal(operation) && !is_read(operation.code)) {
       return false;
     }
   }

@@ -1,7 +1,9 @@
 #include "etcd/api/command.h"
 
+#include "codec/command/etcd_flags.h"
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
+#include "etcd/api/protobuf.h"
 
 namespace ostraka::etcd {
 namespace {
@@ -20,6 +22,40 @@ std::unexpected<base::Error> refusal(const codec::ResultValue& value) {
                     "the shard refused an etcd command: failure " + std::to_string(value.integer));
 }
 
+// Whether an encoded TxnRequest, or one of its RequestOps, has a put or is not well-formed. It does
+// not decode the message, because it runs for every transaction. All fields of both messages are
+// submessages.
+bool may_put(base::ByteView message, int depth) {
+  constexpr std::uint64_t kLengthDelimited = 2;
+  constexpr std::uint64_t kCompareField = 1;  // of TxnRequest
+  constexpr std::uint64_t kPutField = 2;      // of RequestOp
+  constexpr std::uint64_t kTxnField = 4;      // of RequestOp
+  const bool is_txn = depth % 2 == 0;
+  for (base::Reader in(message); !in.finished();) {
+    const std::uint64_t tag = in.varint();
+    const std::uint64_t field = tag >> 3;
+    const base::ByteView inner = in.bytes();
+    if (!in.ok() || (tag & 7) != kLengthDelimited || depth > kMaxDepth ||
+        (!is_txn && field == kPutField)) {
+      return true;
+    }
+    if ((is_txn ? field != kCompareField : field == kTxnField) && may_put(inner, depth + 1)) {
+      return true;
+    }
+  }
+  return false;
+}
+
+// On a full disk, clients must be able to free space, and leases must neither end for lack of
+// renewals nor live for ever.
+bool only_removes(const Command& command) {
+  const CommandKind kind = command.kind;
+  return kind == CommandKind::delete_range || kind == CommandKind::compact ||
+         kind == CommandKind::lease_revoke || kind == CommandKind::lease_keep_alive ||
+         kind == CommandKind::tick || kind == CommandKind::configure ||
+         (kind == CommandKind::txn && !may_put(command.request, 0));
+}
+
 }  // namespace
 
 std::string encode_shard_command(model::KeyspaceId keyspace, const Command& command) {
@@ -36,6 +72,7 @@ std::string encode_shard_command(model::KeyspaceId keyspace, const Command& comm
   codec::CommandBuilder builder;
   builder.add({.code = is_read(command.kind) ? codec::OpCode::etcd_read : codec::OpCode::etcd_write,
                .keyspace = keyspace,
+               .flags = only_removes(command) ? codec::kEtcdOnlyRemoves : 0,
                .value = value});
   return builder.take();
 }

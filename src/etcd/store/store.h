@@ -12,6 +12,7 @@
 #include "base/time.h"
 #include "etcd/api/command.h"
 #include "etcd/api/error.h"
+#include "etcd/store/limits.h"
 #include "etcd/store/rows.h"
 
 #include <cstdint>
@@ -37,7 +38,7 @@ struct Outcome {
 // Errors of all methods: io_error, corruption, format_unknown. No row has changed after an error.
 class Store {
  public:
-  explicit Store(Rows& rows) : rows_(rows) {}
+  explicit Store(Rows& rows, const Limits& limits = {}) : rows_(rows), limits_(limits) {}
 
   // A refused command is an Outcome with an error. It writes nothing, and neither does a read.
   [[nodiscard]] base::Result<Outcome> execute(const Command& command, base::WallTime log_time);
@@ -53,6 +54,7 @@ class Store {
 
  private:
   Rows& rows_;
+  Limits limits_;
 };
 
 }  // namespace ostraka::etcd

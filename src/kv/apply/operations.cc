@@ -4,6 +4,7 @@
 #include "base/planted_bug.h"
 #include "codec/txn/transaction.h"
 #include "codec/types/collection.h"
+#include "kv/etcd/etcd_shard.h"
 #include "kv/mvcc/mvcc_operations.h"
 #include "kv/mvcc/mvcc_reads.h"
 #include "kv/reshard/migration_chunks.h"
@@ -171,6 +172,9 @@ base::Status Operations::perform(const Operation& operation, Writer& out) {
     case OpCode::export_chunks:
     case OpCode::import_chunk:
       return perform_migration(operation, out);
+    case OpCode::etcd_read:
+    case OpCode::etcd_write:
+      return perform_etcd_operation(keys_, operation, index_, out);
     case OpCode::check_version:
     case OpCode::check_element:
     case OpCode::check_keys:

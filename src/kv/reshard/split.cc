@@ -18,7 +18,7 @@ bool split_shard(ShardState& state, const codec::ShardSplit& split, model::LogIn
       split.child <= model::kMetaShard) {
     return false;
   }
-  if (!state.fences.allows_split()) {
+  if (!state.fences.allows_split() || state.is_etcd) {
     return false;
   }
   // Emit the child's buffered keys before its metadata. Afterwards they are outside this shard's

@@ -7,7 +7,7 @@
 //
 // Failures:
 // - A duplicate or late entry does nothing, and neither does a split of a shard that is locked,
-//   frozen or the source of a migration.
+//   frozen, the source of a migration or an etcd shard.
 // - After a crash before the batch is durable, replaying the parent's log recreates the same child.
 // - A command routed by the old bounds gets wrong_shard and has no effect.
 //

@@ -5,6 +5,7 @@
 #include "codec/cluster/directory.h"
 #include "codec/log/configuration.h"
 #include "kv/apply/sessions.h"
+#include "kv/etcd/etcd_shard.h"
 #include "kv/mvcc/version_key.h"
 #include "kv/reshard/merge.h"
 #include "kv/state/meta_record.h"
@@ -475,11 +476,12 @@ constexpr MvccPart kMvccPart;
 constexpr LocksPart kLocksPart;
 constexpr FencesPart kFencesPart;
 constexpr SessionsPart kSessionsPart;
+constexpr EtcdPart kEtcdPart;
 
 // The list of all parts. Append a new part at the end.
 constexpr auto kAllParts = std::to_array<const ShardPart*>(
     {&kMetadataPart, &kMergeStatePart, &kExpiryIndexPart, &kFencesPart, &kLocksPart, &kMvccPart,
-     &kKeyspacesPart, &kKeysPart, &kSessionsPart});
+     &kKeyspacesPart, &kKeysPart, &kSessionsPart, &kEtcdPart});
 
 // All parts: those in `first`, then the others in the order of the list. An order can therefore not
 // omit a part.

@@ -153,6 +153,7 @@ class ShardState {
   model::LogIndex flush_copied_for;  // the entry whose flush has its old versions (mvcc_flush.h)
   MigrationFences fences{*this};
   Orphans orphans;
+  bool is_etcd = false;             // the keys are the rows of an etcd store (etcd/etcd_shard.h)
   bool is_memory_released = false;  // reads do not fill the caches
   // Set in an MVCC view: whether the entry with this version changed the stored key after the
   // view's timestamp.

@@ -31,6 +31,7 @@ enum class MetaKind : std::uint8_t {
   mvcc = 12,              // the hybrid clock and the MVCC retention
   fence = 13,             // a migration fence
   mark = 14,              // a dirty mark of a migration
+  etcd = 15,              // the keys are the rows of an etcd store
 };
 
 inline void append_u32(std::string& out, std::uint32_t value) {

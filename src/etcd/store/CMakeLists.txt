@@ -1,0 +1,41 @@
+ostraka_module(
+  NAME etcd/store
+  LAYER 1b
+  SOURCES
+    auth/authorize.cc
+    backup_rows.cc
+    internal/change_log.cc
+    internal/compaction.cc
+    internal/key_writer.cc
+    internal/layout.cc
+    internal/lease_commands.cc
+    internal/leases.cc
+    internal/load.cc
+    internal/range_reader.cc
+    internal/read_steps.cc
+    internal/staged_rows.cc
+    internal/transaction.cc
+    internal/validation.cc
+    store.cc
+  HEADERS
+    auth/auth.h
+    backup_rows.h
+    limits.h
+    memory_rows.h
+    rows.h
+    store.h
+  INTERNAL_HEADERS
+    internal/change_log.h
+    internal/compaction.h
+    internal/context.h
+    internal/key_writer.h
+    internal/layout.h
+    internal/lease_commands.h
+    internal/leases.h
+    internal/load.h
+    internal/range_reader.h
+    internal/read_steps.h
+    internal/staged_rows.h
+    internal/transaction.h
+    internal/validation.h
+  DEPS base etcd/api)

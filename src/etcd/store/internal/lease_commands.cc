@@ -1,0 +1,81 @@
+#include "etcd/store/internal/lease_commands.h"
+
+#include "etcd/store/internal/key_writer.h"
+#include "etcd/store/internal/leases.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace ostraka::etcd {
+
+base::Result<LeaseGrantResponse> grant_lease(Context& context, const LeaseGrantRequest& request) {
+  if (request.id == 0) {
+    return context.refuse(Error::malformed, "a lease without an ID");
+  }
+  if (request.ttl > kLeaseTtlMax) {
+    return context.refuse(Error::lease_ttl_too_large);
+  }
+  Leases leases(context);
+  OSTRAKA_ASSIGN(const std::optional<Lease> existing, leases.find(request.id));
+  if (existing.has_value()) {
+    return context.refuse(Error::lease_exists);
+  }
+  const std::int64_t ttl = std::max(request.ttl, kLeaseTtlMin);
+  OSTRAKA_TRY(leases.start({.id = request.id, .granted_ttl = ttl, .remaining_ms = ttl * 1000}));
+  return LeaseGrantResponse{.header = context.response_header(), .id = request.id, .ttl = ttl};
+}
+
+base::Result<LeaseRevokeResponse> revoke_lease(Context& context,
+                                               const LeaseRevokeRequest& request) {
+  OSTRAKA_TRY(KeyWriter(context).revoke(request.id));
+  return LeaseRevokeResponse{.header = context.response_header()};
+}
+
+base::Result<LeaseKeepAliveResponse> renew_lease(Context& context,
+                                                 const LeaseKeepAliveRequest& request) {
+  LeaseKeepAliveResponse response{.header = context.response_header(), .id = request.id};
+  Leases leases(context);
+  OSTRAKA_ASSIGN(const std::optional<Lease> lease, leases.find(request.id));
+  if (lease.has_value()) {
+    response.ttl = lease->ttl;
+    OSTRAKA_TRY(leases.start(
+        {.id = lease->id, .granted_ttl = lease->ttl, .remaining_ms = lease->ttl * 1000}));
+  }
+  return response;
+}
+
+base::Result<LeaseTimeToLiveResponse> describe_lease(Context& context,
+                                                     const LeaseTimeToLiveRequest& request) {
+  LeaseTimeToLiveResponse response{
+      .header = context.response_header(), .id = request.id, .ttl = -1};
+  OSTRAKA_ASSIGN(const std::optional<Lease> lease, Leases(context).find(request.id));
+  if (!lease.has_value()) {
+    return response;
+  }
+  response.ttl = lease_record_of(*lease, context.header.lease_clock_ms).remaining_ms / 1000;
+  response.granted_ttl = lease->ttl;
+  if (request.keys && lease->key_count > 0) {
+    OSTRAKA_ASSIGN(response.keys, keys_of_lease(context.rows, request.id));
+    std::uint64_t bytes = 0;
+    for (const std::string& key : response.keys) {
+      bytes += key.size();
+    }
+    if (bytes > context.limits.result_bytes) {
+      return context.refuse(Error::limit_exceeded, "the lease's keys are too large to list");
+    }
+  }
+  return response;
+}
+
+base::Status expire_leases(Context& context) {
+  OSTRAKA_ASSIGN(const std::vector<std::int64_t> expired, Leases(context).take_expired());
+  KeyWriter writer(context);
+  for (const std::int64_t id : expired) {
+    OSTRAKA_TRY(writer.revoke(id));
+  }
+  return {};
+}
+
+}  // namespace ostraka::etcd
