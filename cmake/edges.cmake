@@ -81,7 +81,7 @@ ostraka_edges(store 3c base model port codec protocol/core protocol/quorum
               protocol/engines replica wal peer versioned kv)
 
 # Layer 4: routing and gateways
-ostraka_edges(router 4a base model port codec protocol/core replica store peer kv)
+ostraka_edges(router 4a base model port codec protocol/core replica store peer kv etcd/api)
 ostraka_edges(txn 4a base model port codec kv router)
 ostraka_edges(leaderless 4a base model port codec protocol/core protocol/ring protocol/swim peer
               router)

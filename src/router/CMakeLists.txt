@@ -32,6 +32,7 @@ ostraka_module(
     sharded/shard_pipelines.cc
     sharded/sharded_context.cc
     blocking/blocked_clients.cc
+    blocking/revision_wait.cc
   HEADERS
     callback_client.h
     cluster_router.h
@@ -52,6 +53,7 @@ ostraka_module(
     transaction_layer.h
     blocking/waiter.h
     blocking/blocked_clients.h
+    blocking/revision_wait.h
   INTERNAL_HEADERS
     forward/client_session.h
     sharded/cluster_session.h
@@ -76,7 +78,7 @@ ostraka_module(
     sharded/write_run.h
     sharded/session_services.h
     sharded/shard_pipelines.h
-  DEPS base model port codec protocol/core kv replica peer
+  DEPS base model port codec protocol/core kv replica peer etcd/api
   TESTS cluster_router_test.cc cluster_world_test.h forward/frame_size_test.cc forward/frames_test.cc
         sharded/moving_world_test.cc sharded/moving_world_test.h sharded/order_test.cc forward/overload_test.cc
         forward/resend_test.cc router_test.cc router_world_test.h sharded/scatter_test.cc

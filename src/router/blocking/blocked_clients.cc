@@ -4,6 +4,7 @@
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
 #include "codec/types/collection.h"
+#include "router/blocking/revision_wait.h"
 
 #include <algorithm>
 #include <utility>
@@ -187,6 +188,10 @@ std::optional<std::uint64_t> BlockedClients::elements_of(const Queue& queue) con
   if (state == nullptr) {
     return 0;
   }
+  if (queue.id->type == kWaitsForRevision) {
+    const bool is_due = has_passed_revision(*state, queue.id->keyspace, queue.id->mark);
+    return is_due ? queue.called + queue.waiting.size() : 0;
+  }
   codec::CommandBuilder builder;
   if (queue.id->type == codec::DataType::stream) {
     builder.add({.code = codec::OpCode::stream_awaited,
@@ -259,7 +264,9 @@ void BlockedClients::call(BlockedClient& blocked_client, Queue& queue,
   blocked_client.woken_for = &queue;
   ++queue.called;
   const auto key = std::ranges::find(blocked_client.queues, &queue) - blocked_client.queues.begin();
-  wakeups.push_back({.blocked_client = blocked_client.id, .key = static_cast<std::size_t>(key)});
+  wakeups.push_back({.blocked_client = blocked_client.id,
+                     .key = static_cast<std::size_t>(key),
+                     .will_write = queue.id->type != kWaitsForRevision});
 }
 
 }  // namespace ostraka::router

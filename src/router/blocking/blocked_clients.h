@@ -38,6 +38,7 @@ struct Wakeup {
   BlockedClientId blocked_client;
   std::size_t key = 0;
   bool is_other_type = false;
+  bool will_write = true;  // so the next commit may be worth delaying for the client's command
 };
 
 class BlockedClients {

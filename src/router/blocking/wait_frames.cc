@@ -26,7 +26,8 @@ bool read_wait_request(base::Reader& in, WaitRecord& record) {
   }
   record.wait_request.marks.clear();
   const bool has_marks = record.wait_request.type == codec::DataType::stream ||
-                         record.wait_request.type == kWaitsForLock;
+                         record.wait_request.type == kWaitsForLock ||
+                         record.wait_request.type == kWaitsForRevision;
   for (std::uint64_t i = 0; has_marks && i < keys && in.ok(); ++i) {
     record.wait_request.marks.emplace_back(in.bytes());
   }

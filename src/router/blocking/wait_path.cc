@@ -208,7 +208,9 @@ void WaitPath::wake_next(base::Instant now) {
       on_wakeup(turn.blocked_client.number, turn.key, turn.is_other_type);
     } else {
       others_.send_wakeup(turn);
-      context_.shard.expect_command();
+      if (turn.will_write) {
+        context_.shard.expect_command();
+      }
     }
   }
 }

@@ -1,0 +1,46 @@
+#include "router/blocking/revision_wait.h"
+
+#include "etcd/api/command.h"
+#include "etcd/api/internal_messages.h"
+#include "kv/state_machine.h"
+
+#include <string>
+#include <utility>
+
+namespace ostraka::router {
+namespace {
+
+// The store's header row (docs/formats/etcd.md). Every command that raises the revision writes it.
+constexpr const char* kRevisionRowKey = "H";
+
+}  // namespace
+
+WaitRequest revision_wait(model::KeyspaceId keyspace, std::int64_t revision) {
+  std::string mark;
+  base::Writer(mark).i64(revision);
+  return {.keyspace = keyspace,
+          .type = kWaitsForRevision,
+          .keys = {kRevisionRowKey},
+          .marks = {std::move(mark)},
+          .since = {},
+          .is_new = false};
+}
+
+bool has_passed_revision(kv::StateMachine& state, model::KeyspaceId keyspace, base::ByteView mark) {
+  base::Reader in(mark);
+  const std::int64_t revision = in.i64();
+  const std::string command = etcd::encode_shard_command(
+      keyspace, {.kind = etcd::CommandKind::status, .caller = {.is_internal = true}});
+  std::string results;
+  if (!in.finished() || !state.read(command, results).has_value()) {
+    return false;
+  }
+  const base::Result<etcd::Reply> reply = etcd::decode_shard_results(results);
+  if (!reply.has_value() || reply->error != etcd::Error::none) {
+    return false;
+  }
+  const base::Result<etcd::StoreStatus> status = etcd::decode<etcd::StoreStatus>(reply->body);
+  return status.has_value() && status->header.revision > revision;
+}
+
+}  // namespace ostraka::router
