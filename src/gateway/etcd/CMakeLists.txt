@@ -22,6 +22,14 @@ ostraka_module(
     maintenance/maintenance_service.cc
     server.cc
     services.cc
+    watch/dispatcher.cc
+    watch/encoding.cc
+    watch/feed.cc
+    watch/range_index.cc
+    watch/reads.cc
+    watch/recent_changes.cc
+    watch/watch_hub.cc
+    watch/watch_stream.cc
   HEADERS
     call/keyspace_client.h
     call/pending.h
@@ -55,4 +63,12 @@ ostraka_module(
     maintenance/maintenance_service.h
     services.h
     version.h
+    watch/dispatcher.h
+    watch/encoding.h
+    watch/feed.h
+    watch/range_index.h
+    watch/reads.h
+    watch/recent_changes.h
+    watch/watch_stream.h
+    watch/watcher.h
   DEPS base model port codec etcd/api router gateway/grpc)
