@@ -11,6 +11,7 @@ ostraka_module(
     sim_executor.h
     sim_network.h
     sim_scheduler.h
+    sim_secrets.h
   DEPS base model port protocol/core
   TESTS
     ../port/durable_write_contract.h

@@ -9,8 +9,9 @@ ostraka_module(
     internal/encryption_batch.cc
     mixed_network.cc
     network.cc
+    secrets.cc
     session.cc
-  HEADERS credentials.h mixed_network.h network.h session.h
+  HEADERS credentials.h mixed_network.h network.h secrets.h session.h
   INTERNAL_HEADERS
     internal/alpn.h
     internal/certificate.h
@@ -20,5 +21,5 @@ ostraka_module(
     internal/encryption_batch.h
   DEPS base port
   EXTERNAL OpenSSL::SSL
-  TESTS ../port/network_contract.h credentials_test.cc network_test.cc test_ca.h
+  TESTS ../port/network_contract.h credentials_test.cc network_test.cc secrets_test.cc test_ca.h
   TEST_DEPS net)

@@ -6,6 +6,7 @@ ostraka_module(
     base64.cc
     cluster_messages.cc
     command.cc
+    credentials.cc
     error.cc
     internal_messages.cc
     json.cc
@@ -16,6 +17,7 @@ ostraka_module(
     auth_messages.h
     cluster_messages.h
     command.h
+    credentials.h
     error.h
     internal_messages.h
     json.h

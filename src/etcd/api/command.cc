@@ -10,8 +10,8 @@ namespace {
 
 constexpr std::uint8_t kCommandVersion = 1;
 constexpr std::uint8_t kInternalCaller = 1;
-// The version, the kind, the flags and two varints.
-constexpr std::size_t kMaxFixedBytes = 3 + (2 * 10);
+// The version, the kind, the flags and three varints.
+constexpr std::size_t kMaxFixedBytes = 3 + (3 * 10);
 
 // The shard refused the command before the store saw it, so the command had no effect.
 std::unexpected<base::Error> refusal(const codec::ResultValue& value) {
@@ -60,13 +60,14 @@ bool only_removes(const Command& command) {
 
 std::string encode_shard_command(model::KeyspaceId keyspace, const Command& command) {
   std::string value;
-  value.reserve(kMaxFixedBytes + command.caller.user.size() + command.request.size());
+  value.reserve(kMaxFixedBytes + command.caller.user.size() + command.caller.token_proof.size() + command.request.size());
   base::Writer out(value);
   out.u8(kCommandVersion);
   out.u8(static_cast<std::uint8_t>(command.kind));
   out.u8(command.caller.is_internal ? kInternalCaller : 0);
   out.bytes(command.caller.user);
   out.varint(command.caller.login_revision);
+  if (command.caller.login_revision != 0) out.bytes(command.caller.token_proof);
   out.raw(command.request);
 
   codec::CommandBuilder builder;
@@ -88,6 +89,7 @@ base::Result<Command> decode_command(base::ByteView value) {
   command.caller.is_internal = (flags & kInternalCaller) != 0;
   command.caller.user = in.bytes();
   command.caller.login_revision = in.varint();
+  if (command.caller.login_revision != 0) command.caller.token_proof = in.bytes();
   command.request = in.rest();
   if (!in.ok()) return base::fail(base::ErrorCode::malformed, "an etcd command");
   if (flags > kInternalCaller) {
