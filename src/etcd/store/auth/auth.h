@@ -39,6 +39,8 @@ struct State {
   bool is_enabled = false;
   std::uint64_t revision = 1;
   std::uint64_t enabled_at = 0;  // the revision at the last enabling; older tokens are invalid
+  std::uint64_t user_count = 0;
+  std::uint64_t role_count = 0;
 };
 // Reads one row. Errors: io_error, corruption.
 [[nodiscard]] base::Result<State> read_state(Rows& rows);
