@@ -89,7 +89,8 @@ ostraka_edges(gateway/auth 4a base)
 ostraka_edges(gateway/memory 4a base port)
 ostraka_edges(gateway/grpc 4a base port codec gateway/memory)
 ostraka_edges(gateway/etcd 4b base model port codec etcd/api router gateway/grpc gateway/memory)
-ostraka_edges(gateway/resp 4b base model port codec rdb router kv gateway/auth gateway/memory)
+ostraka_edges(gateway/resp 4b base model port codec rdb etcd/api router kv gateway/auth
+              gateway/memory)
 ostraka_edges(gateway/http 4b base model port codec router gateway/memory)
 
 # Layer 5: cluster management, administration, composition
