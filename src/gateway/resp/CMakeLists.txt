@@ -47,6 +47,11 @@ ostraka_module(
     types/stream/encode_streams.cc
     types/string/encode_strings.cc
     command/errors.cc
+    etcd/etcd_commands.cc
+    etcd/etcd_job.cc
+    etcd/lease_jobs.cc
+    etcd/listing_jobs.cc
+    etcd/string_jobs.cc
     types/string/float_text.cc
     server/keyspace_hits.cc
     script/function_dump.cc
@@ -169,6 +174,8 @@ ostraka_module(
     types/stream/dump_stream.h
     command/encoders.h
     command/errors.h
+    etcd/etcd_commands.h
+    etcd/etcd_job.h
     types/string/float_text.h
     server/keyspace_hits.h
     script/function_dump.h
@@ -213,7 +220,7 @@ ostraka_module(
     txn/transaction_plan.h
     command/version_gates.h
     types/key/scan_range.h
-  DEPS base model port codec rdb router kv gateway/auth gateway/memory
+  DEPS base model port codec rdb etcd/api router kv gateway/auth gateway/memory
   EXTERNAL fmt::fmt
   TESTS
     backup/backup_test.cc

@@ -16,6 +16,19 @@ void note(ServerContext& server, const ClientState& client, auth::AclLogEntry de
   server.acl_log.add(std::move(denial));
 }
 
+// Logs the denial and returns the error reply.
+std::string deny(ServerContext& server, const ClientState& client,
+                 const auth::MissingPermission& missing) {
+  note(server, client,
+       {.reason = auth::name_of(missing.right),
+        .context = {},
+        .object = std::string(missing.object),
+        .user = client.user->name,
+        .client = {},
+        .at = {}});
+  return client_permission_error(missing);
+}
+
 }  // namespace
 
 bool default_user_logs_in(const ServerContext& server) {
@@ -54,17 +67,17 @@ std::string_view user_name_of(const ClientState& client) {
 std::string permission_error(ServerContext& server, const ClientState& client,
                              const CommandSpec& spec, Arguments args) {
   const auth::MissingPermission missing = missing_permission(*client.user, spec, args);
-  if (!missing.any) {
+  return missing.any ? deny(server, client, missing) : std::string();
+}
+
+std::string key_permission_error(ServerContext& server, const ClientState& client,
+                                 base::ByteView key, bool reads, bool writes) {
+  const auth::User& user = *client.user;
+  if (user.has_all_keys || auth::has_full_access(user, key) ||
+      auth::has_restricted_access(user, key, reads, writes)) {
     return {};
   }
-  note(server, client,
-       {.reason = auth::name_of(missing.right),
-        .context = {},
-        .object = std::string(missing.object),
-        .user = client.user->name,
-        .client = {},
-        .at = {}});
-  return client_permission_error(missing);
+  return deny(server, client, {.any = true, .right = auth::Permission::key, .object = key});
 }
 
 bool may_stay_connected(const ServerContext& server, ClientState& client) {

@@ -24,6 +24,9 @@ void become_default_user(const ServerContext& server, ClientState& client);
 // Otherwise returns an empty string.
 [[nodiscard]] std::string permission_error(ServerContext& server, const ClientState& client,
                                            const CommandSpec& spec, Arguments args);
+// Like permission_error(), for a key that the command uses although it is not an argument.
+[[nodiscard]] std::string key_permission_error(ServerContext& server, const ClientState& client,
+                                               base::ByteView key, bool reads, bool writes);
 // False if the client's user was removed, or has lost access to a subscribed channel.
 [[nodiscard]] bool may_stay_connected(const ServerContext& server, ClientState& client);
 

@@ -4,7 +4,6 @@
 #include "gateway/resp/acl/authentication.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/local.h"
-#include "gateway/resp/consistency/leaderless_commands.h"
 #include "gateway/resp/database/databases.h"
 #include "gateway/resp/pubsub/publishing.h"
 
@@ -161,9 +160,9 @@ void answer_reset(LocalContext& context, Arguments /*words*/, RespWriter& reply)
 
 void answer_select(LocalContext& context, Arguments args, RespWriter& reply) {
   DatabaseChoice choice = choose_database(context.server, args[1]);
-  if (choice && choice->is_leaderless() && context.client.open != nullptr) {
-    context.client.open->fail(kNoLeaderlessTransaction);
-    choice = std::unexpected(kNoLeaderlessTransaction);
+  if (choice && context.client.open != nullptr && !isolation_error(*choice).empty()) {
+    choice = std::unexpected(isolation_error(*choice));
+    context.client.open->fail(choice.error());
   }
   if (is_transient(choice) && context.client.open != nullptr) {
     context.client.open->fail(choice.error());

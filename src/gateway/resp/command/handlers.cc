@@ -2,6 +2,7 @@
 
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/consistency/leaderless_commands.h"
+#include "gateway/resp/etcd/etcd_commands.h"
 #include "gateway/resp/script/script_plan.h"
 #include "gateway/resp/txn/interactive_commands.h"
 #include "gateway/resp/types/geo/geo_search.h"
@@ -519,6 +520,15 @@ constexpr void add_blocking(Table& table) {
   table.blocking(CommandId::bzpopmin, encode_blocking_pop);
 }
 
+// The dispatcher translates these commands in an etcd keyspace, so their handler runs only elsewhere.
+constexpr void add_etcd(Table& table) {
+  for (const CommandId id :
+       {CommandId::ostraka_campaign, CommandId::ostraka_leader, CommandId::ostraka_lease,
+        CommandId::ostraka_lock, CommandId::ostraka_unlock}) {
+    table.local(id, refuse_outside_etcd);
+  }
+}
+
 constexpr Handlers make_handlers() {
   Table table;
   add_scripts(table);
@@ -542,6 +552,7 @@ constexpr Handlers make_handlers() {
   add_users(table);
   add_operators(table);
   add_admin(table);
+  add_etcd(table);
   return table.handlers();
 }
 

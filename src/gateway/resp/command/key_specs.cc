@@ -38,7 +38,7 @@ constexpr KeyUse kKeyUses[] = {
     {"decr decrby eval evalsha fcall getex getset hincrby hincrbyfloat incr incrby incrbyfloat "
      "move setbit zincrby",
      kKeyReadAndChanged},
-    {"hgetex", kKeyReadAndChanged},
+    {"hgetex ostraka.campaign ostraka.lock", kKeyReadAndChanged},
     {"hgetdel", kKeyTakenFrom},
     {"bitfield set", "RW access update variable_flags"},
     {"blmpop blpop brpop bzmpop bzpopmax bzpopmin getdel lmpop lpop rpop spop zmpop zpopmax "
@@ -47,7 +47,7 @@ constexpr KeyUse kKeyUses[] = {
     {"hdel lrem ltrim srem xautoclaim xdel xgroup|delconsumer xgroup|destroy xtrim zrem "
      "zremrangebylex zremrangebyrank zremrangebyscore",
      "RW delete"},
-    {"del unlink", "RM delete"},
+    {"del ostraka.unlock unlink", "RM delete"},
     {"mset ostraka.put psetex restore restore-asking setex", kKeyReplaced},
     {"msetnx setnx", "OW insert"},
     {"spublish ssubscribe sunsubscribe", "not_key"},

@@ -29,6 +29,7 @@ struct SelectedDatabase {
   // A SELECT failed for a transient reason. Later commands were meant for another database, so they
   // must not use this database until a SELECT succeeds.
   bool is_suspended = false;
+  bool is_etcd = false;  // its commands are translated (etcd/etcd_commands.h)
 
   // In a sharded database, colocation rules apply and scan positions differ from keys.
   [[nodiscard]] bool is_sharded() const { return partition != model::Partition::unsharded; }

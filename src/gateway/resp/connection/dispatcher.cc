@@ -9,6 +9,7 @@
 #include "gateway/resp/consistency/leaderless_commands.h"
 #include "gateway/resp/database/colocation.h"
 #include "gateway/resp/database/databases.h"
+#include "gateway/resp/etcd/etcd_commands.h"
 #include "gateway/resp/pubsub/publishing.h"
 #include "gateway/resp/txn/interactive_commands.h"
 #include "gateway/resp/txn/transaction_plan.h"
@@ -162,6 +163,7 @@ bool Dispatcher::interactive_txn_allows(const CommandSpec& spec) {
   return refusal.empty();
 }
 
+// Returns false if the command has been rejected, or has been started in an etcd keyspace.
 bool Dispatcher::accepts(const CommandSpec& spec, Arguments args) {
   if (!arity_matches(spec, args.size())) {
     pipeline_.reject(&spec, wrong_arity(spec.name));
@@ -210,11 +212,31 @@ bool Dispatcher::accepts(const CommandSpec& spec, Arguments args) {
     client_.database = current_database(server_, client_.database);
   }
   if (client_.database.is_sharded()) {
+    if (client_.database.is_etcd) [[unlikely]] {
+      return !divert_to_etcd(spec, args);
+    }
     const std::string refusal = routing_error(spec, args, asking);
     if (!refusal.empty()) {
       pipeline_.reject(&spec, refusal);
     }
     return refusal.empty();
+  }
+  return true;
+}
+
+// Rejects the command or starts its translation. Returns false if it needs no keyspace.
+bool Dispatcher::divert_to_etcd(const CommandSpec& spec, Arguments args) {
+  if (runs_beside_etcd(spec)) {
+    return false;
+  }
+  if (const std::string refusal = etcd_refusal(server_, client_, spec); !refusal.empty()) {
+    pipeline_.reject(&spec, refusal);
+    return true;
+  }
+  client_.last_command = spec.id;
+  pipeline_.note_accepted(spec.id);
+  if (!server_.monitors.any() || feed_monitors(spec, args)) {
+    jobs_.start(spec, make_etcd_job(spec.id), args);
   }
   return true;
 }

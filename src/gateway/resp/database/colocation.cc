@@ -1,7 +1,6 @@
 #include "gateway/resp/database/colocation.h"
 
 #include "codec/cluster/position.h"
-#include "gateway/resp/consistency/leaderless_commands.h"
 #include "gateway/resp/database/databases.h"
 #include "gateway/resp/txn/transaction_plan.h"
 
@@ -68,9 +67,13 @@ std::string_view refusal_of(const SelectedDatabase& database, const CommandSpec&
 
 std::string transaction_error(const ServerContext& server, const ClientState& client) {
   for (const QueuedCommand& queued : client.transaction.queue) {
-    if (queued.id == CommandId::select &&
-        choose_database(server, queued.args[1]).value_or(SelectedDatabase()).is_leaderless()) {
-      return std::string(kNoLeaderlessTransaction);
+    if (queued.id != CommandId::select) {
+      continue;
+    }
+    const std::string_view refusal =
+        isolation_error(choose_database(server, queued.args[1]).value_or(SelectedDatabase()));
+    if (!refusal.empty()) {
+      return std::string(refusal);
     }
   }
   if (spans_shards(server)) {

@@ -2,6 +2,8 @@
 
 #include "codec/resp/resp_number.h"
 #include "gateway/resp/command/errors.h"
+#include "gateway/resp/consistency/leaderless_commands.h"
+#include "gateway/resp/etcd/etcd_commands.h"
 
 #include <fmt/format.h>
 
@@ -28,8 +30,10 @@ DatabaseChoice choose_database(const ServerContext& server, base::ByteView word)
     const bool is_certain = server.router.knows_databases() && !server.info.is_catching_up();
     return std::unexpected(is_certain ? text::kDatabase : text::kDatabaseEarly);
   }
-  return SelectedDatabase{
-      .number = index, .keyspace = database->keyspace, .partition = database->partition};
+  return SelectedDatabase{.number = index,
+                          .keyspace = database->keyspace,
+                          .partition = database->partition,
+                          .is_etcd = database->is_etcd};
 }
 
 bool is_transient(const DatabaseChoice& choice) {
@@ -58,6 +62,13 @@ std::string_view check_selects_of_transaction(const ServerContext& server, Clien
   }
   client.database.is_suspended |= !refusal.empty() && ends_elsewhere;
   return refusal;
+}
+
+std::string_view isolation_error(const SelectedDatabase& database) {
+  if (database.is_etcd) {
+    return kNoEtcdTransaction;
+  }
+  return database.is_leaderless() ? kNoLeaderlessTransaction : std::string_view();
 }
 
 void select(const DatabaseChoice& choice, ClientState& client, codec::RespWriter& reply) {

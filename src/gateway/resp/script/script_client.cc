@@ -4,7 +4,7 @@
 #include "gateway/resp/acl/command_catalog.h"
 #include "gateway/resp/acl/command_permissions.h"
 #include "gateway/resp/command/errors.h"
-#include "gateway/resp/consistency/leaderless_commands.h"
+#include "gateway/resp/database/databases.h"
 #include "gateway/resp/database/colocation.h"
 #include "gateway/resp/pubsub/publishing.h"
 #include "gateway/resp/txn/transaction_plan.h"
@@ -198,8 +198,8 @@ std::string ScriptClient::refusal(const CommandSpec& spec, Arguments args) const
   if (client_.database.is_suspended && spec.scope != Scope::local) {
     return std::string(text::kNoDatabase);
   }
-  if (client_.database.is_leaderless() && spec.scope != Scope::local) {
-    return std::string(kNoLeaderlessTransaction);
+  if (spec.scope != Scope::local && !isolation_error(client_.database).empty()) {
+    return std::string(isolation_error(client_.database));
   }
   const bool is_on_meta_shard =
       !client_.database.is_sharded() && !step_->database.is_sharded() && !state_.is_cross_shard();

@@ -5,7 +5,6 @@
 #include "codec/txn/transaction.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
-#include "gateway/resp/consistency/leaderless_commands.h"
 #include "gateway/resp/database/colocation.h"
 #include "gateway/resp/database/databases.h"
 
@@ -100,8 +99,8 @@ bool encode_copy(const EncodeContext& context, Arguments args, Plan& plan) {
   if (destination.keyspace == context.keyspace && args[1] == args[2]) {
     return plan.fail(text::kSameObject);
   }
-  if (destination.is_leaderless()) {
-    return plan.fail(kNoLeaderlessTransaction);
+  if (const std::string_view refusal = isolation_error(destination); !refusal.empty()) {
+    return plan.fail(refusal);
   }
   const bool is_sharded =
       destination.is_sharded() || context.partition != model::Partition::unsharded;
@@ -128,8 +127,8 @@ bool encode_move(const EncodeContext& context, Arguments args, Plan& plan) {
   if (choice->keyspace == context.keyspace) {
     return plan.fail(text::kSameObject);
   }
-  if (choice->is_leaderless()) {
-    return plan.fail(kNoLeaderlessTransaction);
+  if (const std::string_view refusal = isolation_error(*choice); !refusal.empty()) {
+    return plan.fail(refusal);
   }
   const bool is_sharded = choice->is_sharded() || context.partition != model::Partition::unsharded;
   if (is_sharded && !spans_shards(context.server)) {
@@ -159,8 +158,10 @@ bool encode_swapdb(const EncodeContext& context, Arguments args, Plan& plan) {
   if (!first || !second) {
     return plan.fail(first ? second.error() : first.error());
   }
-  if (first->is_leaderless() || second->is_leaderless()) {
-    return plan.fail(kNoLeaderlessTransaction);
+  for (const SelectedDatabase& each : {*first, *second}) {
+    if (const std::string_view refusal = isolation_error(each); !refusal.empty()) {
+      return plan.fail(refusal);
+    }
   }
   if ((first->is_sharded() || second->is_sharded()) && !spans_shards(context.server)) {
     return plan.fail("ERR SWAPDB works among databases 0 to 15 only");

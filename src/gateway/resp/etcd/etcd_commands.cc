@@ -1,0 +1,90 @@
+#include "gateway/resp/etcd/etcd_commands.h"
+
+#include "base/assert.h"
+#include "gateway/resp/database/databases.h"
+#include "gateway/resp/etcd/etcd_job.h"
+
+// Most commands have no translation.
+#pragma GCC diagnostic ignored "-Wswitch-enum"
+
+namespace ostraka::gateway::resp {
+namespace {
+
+using EtcdJobFactory = std::unique_ptr<Job> (*)(CommandId);
+
+// Null if the command has no translation.
+EtcdJobFactory translation_of(CommandId id) {
+  switch (id) {
+    case CommandId::get:
+    case CommandId::mget:
+    case CommandId::exists:
+    case CommandId::strlen:
+    case CommandId::type:
+    case CommandId::ttl:
+      return make_etcd_read_job;
+    case CommandId::set:
+    case CommandId::setnx:
+      return make_etcd_set_job;
+    case CommandId::mset:
+    case CommandId::del:
+    case CommandId::unlink:
+    case CommandId::getdel:
+      return make_etcd_batch_job;
+    case CommandId::incr:
+    case CommandId::incrby:
+    case CommandId::decr:
+    case CommandId::decrby:
+      return make_etcd_increment_job;
+    case CommandId::keys:
+    case CommandId::scan:
+      return make_etcd_listing_job;
+    case CommandId::dbsize:
+      return make_etcd_dbsize_job;
+    case CommandId::ostraka_lease:
+      return make_etcd_lease_job;
+    case CommandId::ostraka_lock:
+    case CommandId::ostraka_unlock:
+    case CommandId::ostraka_campaign:
+    case CommandId::ostraka_leader:
+      return make_etcd_lock_job;
+    default:
+      return nullptr;
+  }
+}
+
+}  // namespace
+
+// MULTI is accepted, because the commands after a refused MULTI would run one by one.
+// OSTRAKA.COMMIT ends a transaction whose BEGIN was rejected.
+bool runs_beside_etcd(const CommandSpec& spec) {
+  return (spec.scope == Scope::local && spec.id != CommandId::ostraka_begin) ||
+         spec.id == CommandId::ostraka_commit || spec.id == CommandId::ostraka_backup;
+}
+
+std::string etcd_refusal(const ServerContext& server, const ClientState& client,
+                         const CommandSpec& spec) {
+  if (client.transaction.active || client.open != nullptr || runs_script(spec.id) ||
+      spec.id == CommandId::ostraka_begin) {
+    return std::string(kNoEtcdTransaction);
+  }
+  if (translation_of(spec.id) == nullptr) {
+    return "ERR '" + std::string(spec.name) +
+           "' is refused in an etcd keyspace: it has only basic string commands, leases and locks";
+  }
+  if (client.tracking != nullptr) {
+    return "ERR CLIENT TRACKING does not work in an etcd keyspace: use Watch of the etcd API";
+  }
+  return missing_database(server, client.database);
+}
+
+std::unique_ptr<Job> make_etcd_job(CommandId id) {
+  const EtcdJobFactory factory = translation_of(id);
+  OSTRAKA_ASSERT(factory != nullptr, "etcd_refusal() has accepted the command");
+  return factory(id);
+}
+
+void refuse_outside_etcd(LocalContext& /*context*/, Arguments /*args*/, codec::RespWriter& reply) {
+  reply.error("ERR leases, locks and elections need an etcd keyspace: SELECT its database");
+}
+
+}  // namespace ostraka::gateway::resp

@@ -1,0 +1,103 @@
+#include "gateway/resp/etcd/etcd_job.h"
+
+#include "base/assert.h"
+#include "codec/command/operation.h"
+#include "gateway/resp/acl/authentication.h"
+
+#include <fmt/format.h>
+
+#include <charconv>
+#include <cstddef>
+#include <variant>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+// The limit of the etcd API. A larger value could exceed what etcd clients and watches expect.
+constexpr std::size_t kEtcdRequestBytesMax = std::size_t{3} << 19;
+
+std::string_view reply_prefix_of(etcd::Error error) {
+  if (error == etcd::Error::permission_denied) {
+    return "NOPERM";
+  }
+  return error == etcd::Error::loading ? "TRYAGAIN" : "ERR";
+}
+
+}  // namespace
+
+JobNext EtcdJob::resume(JobContext& context, base::ByteView results) {
+  const base::Result<etcd::Reply> reply = etcd::decode_shard_results(results);
+  if (!reply.has_value()) {
+    return fail(context,
+                error_reply(reply.error(), is_write(id_) ? Effect::may_write : Effect::read_only));
+  }
+  return reply->error == etcd::Error::none ? on_response(context, reply->body)
+                                           : on_refusal(context, *reply);
+}
+
+JobNext EtcdJob::on_refusal(JobContext& context, const etcd::Reply& refusal) {
+  return fail(context, fmt::format("{} {}{}{}", reply_prefix_of(refusal.error),
+                                   etcd::text_of(refusal.error), refusal.body.empty() ? "" : ": ",
+                                   refusal.body));
+}
+
+JobNext EtcdJob::send(JobContext& context, etcd::CommandKind kind, base::ByteView request) {
+  if (request.size() > kEtcdRequestBytesMax) {
+    return fail(context, "ERR " + std::string(etcd::text_of(etcd::Error::request_too_large)));
+  }
+  const std::string command =
+      etcd::encode_shard_command(context.client.database.keyspace,
+                                 {.kind = kind,
+                                  .caller = {.user = std::string(user_name_of(context.client))},
+                                  .request = request});
+  codec::Operation operation;
+  const bool has_operation = codec::CommandReader(command).next(operation).value_or(false);
+  OSTRAKA_ASSERT(has_operation, "an etcd command is one operation");
+  context.call.add(operation);
+  return JobNext::call;
+}
+
+JobNext EtcdJob::fail(JobContext& context, std::string_view error) {
+  context.reply.error(error);
+  return JobNext::done;
+}
+
+etcd::Compare is_absent(base::ByteView key, base::ByteView range_end) {
+  return {.target = etcd::CompareTarget::create,
+          .key = std::string(key),
+          .create_revision = 0,
+          .range_end = std::string(range_end)};
+}
+
+const etcd::KeyValue* key_in(const etcd::ResponseOp& response) {
+  if (const auto* range = std::get_if<etcd::RangeResponse>(&response.response)) {
+    return range->kvs.empty() ? nullptr : &range->kvs.front();
+  }
+  if (const auto* removal = std::get_if<etcd::DeleteRangeResponse>(&response.response)) {
+    return removal->prev_kvs.empty() ? nullptr : &removal->prev_kvs.front();
+  }
+  const auto* put = std::get_if<etcd::PutResponse>(&response.response);
+  return put != nullptr && put->prev_kv ? &*put->prev_kv : nullptr;
+}
+
+std::string end_of_prefix(base::ByteView prefix) {
+  const std::size_t last = prefix.find_last_not_of('\xff');
+  if (last == base::ByteView::npos) {
+    return {'\0'};
+  }
+  std::string end(prefix.substr(0, last + 1));
+  end.back() = static_cast<char>(static_cast<std::uint8_t>(end.back()) + 1);
+  return end;
+}
+
+std::optional<std::int64_t> parse_lease(base::ByteView word) {
+  std::int64_t lease = 0;
+  const char* const end = word.data() + word.size();
+  const auto parsed = std::from_chars(word.data(), end, lease, 16);
+  return parsed.ec == std::errc() && parsed.ptr == end && lease != 0 ? std::optional(lease)
+                                                                     : std::nullopt;
+}
+
+std::string lease_text(std::int64_t lease) { return fmt::format("{:x}", lease); }
+
+}  // namespace ostraka::gateway::resp
