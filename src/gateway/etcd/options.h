@@ -4,6 +4,7 @@
 #include "base/budget.h"
 #include "base/time.h"
 #include "model/ids.h"
+#include "port/secrets.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -12,6 +13,7 @@ namespace ostraka::gateway::etcd_api {
 
 struct Options {
   model::KeyspaceId keyspace;
+  port::Secrets* secrets = nullptr;  // required; must outlive the executor
   // For each command. A shorter time fails calls during an election that would have succeeded.
   base::Duration request_timeout = base::Duration::seconds(7);
   // Streams with the metadata `hasleader` end after this long without a leader.
