@@ -192,16 +192,18 @@ TEST(Base64, MatchesTheVectorsOfTheRfc) {
 
 TEST(Command, HasFixedBytes) {
   const std::string encoded = encode_shard_command(
-      model::KeyspaceId{7}, {.kind = CommandKind::put, .caller = {"u", 300, true}, .request = "r"});
+      model::KeyspaceId{7},
+      {.kind = CommandKind::put, .caller = {"u", 300, true, "p"}, .request = "r"});
   codec::Operation operation;
   ASSERT_TRUE(codec::CommandReader(encoded).next(operation).value());
   EXPECT_EQ(operation.code, codec::OpCode::etcd_write);
   EXPECT_EQ(operation.keyspace, model::KeyspaceId{7});
-  EXPECT_EQ(operation.value, from_hex("01 64 01 0175 ac02 72"));
+  EXPECT_EQ(operation.value, from_hex("01 64 01 0175 ac02 0170 72"));
   const Command command = decode_command(operation.value).value();
   EXPECT_EQ(command.kind, CommandKind::put);
   EXPECT_EQ(command.caller.user, "u");
   EXPECT_EQ(command.caller.login_revision, 300U);
+  EXPECT_EQ(command.caller.token_proof, "p");
   EXPECT_TRUE(command.caller.is_internal);
   EXPECT_EQ(command.request, "r");
   EXPECT_TRUE(

@@ -60,7 +60,8 @@ bool only_removes(const Command& command) {
 
 std::string encode_shard_command(model::KeyspaceId keyspace, const Command& command) {
   std::string value;
-  value.reserve(kMaxFixedBytes + command.caller.user.size() + command.caller.token_proof.size() + command.request.size());
+  value.reserve(kMaxFixedBytes + command.caller.user.size() + command.caller.token_proof.size() +
+                command.request.size());
   base::Writer out(value);
   out.u8(kCommandVersion);
   out.u8(static_cast<std::uint8_t>(command.kind));

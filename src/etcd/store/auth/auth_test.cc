@@ -41,7 +41,9 @@ class AuthTest : public ::testing::Test {
   Error run(const Caller& caller, CommandKind kind, const std::string& request) {
     const MemoryRows::Map before = rows.all();
     const Outcome outcome =
-        Store(rows).execute({.kind = kind, .caller = caller, .request = request}, kLoginTime).value();
+        Store(rows)
+            .execute({.kind = kind, .caller = caller, .request = request}, kLoginTime)
+            .value();
     EXPECT_TRUE(outcome.error == kOk || rows.all() == before) << "a refusal has changed rows";
     body = outcome.body;
     return outcome.error;
@@ -56,9 +58,9 @@ class AuthTest : public ::testing::Test {
   }
 
   Error add_user(const std::string& name, char key = 'k') {
-    return root(user_add, AuthUserAddRequest{
-                              .name = name,
-                              .hashed_password = encode_credentials(credentials_with(key))});
+    return root(user_add,
+                AuthUserAddRequest{.name = name,
+                                   .hashed_password = encode_credentials(credentials_with(key))});
   }
   Error grant_role(const std::string& user, const std::string& role) {
     return root(user_grant_role, AuthUserGrantRoleRequest{.user = user, .role = role});
@@ -148,9 +150,10 @@ TEST_F(AuthTest, ManagesUsersAndRoles) {
   EXPECT_EQ(permit(PermissionType::write, "a"), kOk);
   EXPECT_EQ(root(role_revoke_permission, AuthRoleRevokePermissionRequest{"app", "r", "s"}), kOk);
   EXPECT_EQ(as("ann", role_get, AuthRoleGetRequest{.role = "app"}), kOk);
-  EXPECT_EQ(decode<AuthRoleGetResponse>(body)->perm, (Permissions{{PermissionType::write, "a", ""},
-                                                                 {PermissionType::read, "b", "d"},
-                                                                 {PermissionType::write, "w", "x"}}));
+  EXPECT_EQ(decode<AuthRoleGetResponse>(body)->perm,
+            (Permissions{{PermissionType::write, "a", ""},
+                         {PermissionType::read, "b", "d"},
+                         {PermissionType::write, "w", "x"}}));
   EXPECT_EQ(root(user_list, Empty{}), kOk);
   EXPECT_EQ(decode<AuthUserListResponse>(body)->users, (Names{"ann", "root"}));
   EXPECT_EQ(root(role_list, Empty{}), kOk);
@@ -183,9 +186,9 @@ TEST_F(AuthTest, EveryKindIsDeniedUnlessARuleAllowsIt) {
   enable();
   const std::set<CommandKind> for_anybody = {status, auth_status};
   // An empty request names no key and no lease.
-  const std::set<CommandKind> for_users = {check_user,       lease_grant,        lease_revoke,
-                                           lease_keep_alive, lease_time_to_live, lease_step,
-                                           read_txn,         txn};
+  const std::set<CommandKind> for_users = {
+      check_user,         lease_grant, lease_revoke, lease_keep_alive,
+      lease_time_to_live, lease_step,  read_txn,     txn};
   for (int number = 0; number < 256; ++number) {
     const auto kind = static_cast<CommandKind>(number);
     const auto is_allowed = [&](const std::string& user) {

@@ -33,8 +33,8 @@ class PasswordCall : public UnaryCall {
   void hash(base::ByteView password, const etcd::Credentials& credentials) {
     if (password.size() > kPasswordBytesMax) {
       fail({.code = grpc::Code::invalid_argument,
-            .message = "ostraka: a password has at most " + std::to_string(kPasswordBytesMax) +
-                       " bytes"});
+            .message =
+                "ostraka: a password has at most " + std::to_string(kPasswordBytesMax) + " bytes"});
       return;
     }
     hashing_ = hasher_.hash(password, credentials.salt, credentials.cost,
@@ -61,7 +61,8 @@ class PasswordCall : public UnaryCall {
   Pending hashing_;
 };
 
-// Writes nothing to the log. If the password changes meanwhile, the token is invalid from the start.
+// Writes nothing to the log. If the password changes meanwhile, the token is invalid from the
+// start.
 class AuthenticateCall final : public PasswordCall {
  public:
   using PasswordCall::PasswordCall;
@@ -74,11 +75,10 @@ class AuthenticateCall final : public PasswordCall {
     if (!parse(message, request_)) {
       return;
     }
-    lookup_ = context().client.send(
-        {.kind = CommandKind::auth_credentials,
-         .caller = {.is_internal = true},
-         .request = request_.name},
-        [this](const Outcome& outcome) { on_record(outcome); });
+    lookup_ = context().client.send({.kind = CommandKind::auth_credentials,
+                                     .caller = {.is_internal = true},
+                                     .request = request_.name},
+                                    [this](const Outcome& outcome) { on_record(outcome); });
   }
 
   void on_record(const Outcome& outcome) {
@@ -174,13 +174,13 @@ class SetPasswordCall final : public PasswordCall {
   void submit(const std::string& credentials) {
     if (kind_ == CommandKind::user_add) {
       forward<etcd::AuthUserAddResponse>(
-          kind_, etcd::encode(etcd::AuthUserAddRequest{.name = request_.name,
-                                                       .options = request_.options,
-                                                       .hashed_password = credentials}));
+          kind_,
+          etcd::encode(etcd::AuthUserAddRequest{
+              .name = request_.name, .options = request_.options, .hashed_password = credentials}));
     } else {
       forward<etcd::AuthUserChangePasswordResponse>(
-          kind_, etcd::encode(etcd::AuthUserChangePasswordRequest{
-                     .name = request_.name, .hashed_password = credentials}));
+          kind_, etcd::encode(etcd::AuthUserChangePasswordRequest{.name = request_.name,
+                                                                  .hashed_password = credentials}));
     }
   }
 

@@ -93,9 +93,9 @@ Pending PasswordHasher::hash(base::ByteView password, base::ByteView salt, std::
                              OnHash on_hash) {
   OSTRAKA_ASSERT(password.size() <= kPasswordBytesMax, "the queue is bounded in bytes");
   auto request = std::make_shared<PasswordWork>(PasswordWork{.password = std::string(password),
-                                                           .salt = std::string(salt),
-                                                           .cost = cost,
-                                                           .on_hash = std::move(on_hash)});
+                                                             .salt = std::string(salt),
+                                                             .cost = cost,
+                                                             .on_hash = std::move(on_hash)});
   return queue_->add(request) ? std::make_unique<HashHandle>(request) : nullptr;
 }
 

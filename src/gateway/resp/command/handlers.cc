@@ -520,7 +520,8 @@ constexpr void add_blocking(Table& table) {
   table.blocking(CommandId::bzpopmin, encode_blocking_pop);
 }
 
-// The dispatcher translates these commands in an etcd keyspace, so their handler runs only elsewhere.
+// The dispatcher translates these commands in an etcd keyspace, so their handler runs only
+// elsewhere.
 constexpr void add_etcd(Table& table) {
   for (const CommandId id :
        {CommandId::ostraka_campaign, CommandId::ostraka_leader, CommandId::ostraka_lease,

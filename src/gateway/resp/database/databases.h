@@ -34,8 +34,8 @@ void listen_to_sharded_databases(ServerContext& server);
 [[nodiscard]] std::string_view check_selects_of_transaction(const ServerContext& server,
                                                             ClientState& client);
 
-// The error reply if transactions, scripts, COPY, MOVE and SWAPDB cannot use the database; otherwise
-// empty.
+// The error reply if transactions, scripts, COPY, MOVE and SWAPDB cannot use the database;
+// otherwise empty.
 [[nodiscard]] std::string_view isolation_error(const SelectedDatabase& database);
 
 // Applies SELECT and writes its reply.

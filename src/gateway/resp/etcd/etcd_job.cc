@@ -36,9 +36,9 @@ JobNext EtcdJob::resume(JobContext& context, base::ByteView results) {
 }
 
 JobNext EtcdJob::on_refusal(JobContext& context, const etcd::Reply& refusal) {
-  return fail(context, fmt::format("{} {}{}{}", reply_prefix_of(refusal.error),
-                                   etcd::text_of(refusal.error), refusal.body.empty() ? "" : ": ",
-                                   refusal.body));
+  return fail(context,
+              fmt::format("{} {}{}{}", reply_prefix_of(refusal.error), etcd::text_of(refusal.error),
+                          refusal.body.empty() ? "" : ": ", refusal.body));
 }
 
 JobNext EtcdJob::send(JobContext& context, etcd::CommandKind kind, base::ByteView request) {

@@ -94,8 +94,7 @@ class EtcdLeaseJob final : public EtcdJob {
   // Revoking deletes the lease's keys, so the user's key patterns must allow that.
   JobNext revoke_if_permitted(JobContext& context, const etcd::LeaseTimeToLiveResponse& lease) {
     for (const std::string& key : lease.keys) {
-      if (const std::string error = derived_key_error(context, id(), key);
-          !error.empty()) {
+      if (const std::string error = derived_key_error(context, id(), key); !error.empty()) {
         return fail(context, error);
       }
     }
@@ -207,7 +206,8 @@ class EtcdLockJob final : public EtcdJob {
       context.reply.null_array();
       return JobNext::done;
     }
-    if (const std::string error = derived_key_error(context, CommandId::ostraka_leader, leader->key);
+    if (const std::string error =
+            derived_key_error(context, CommandId::ostraka_leader, leader->key);
         !error.empty()) {
       return fail(context, error);
     }

@@ -72,7 +72,8 @@ class EtcdListingJob final : public EtcdJob {
       }
     }
     if (listed_.size() > context.server.options.connection.output_bytes_max) {
-      return fail(context, "ERR the reply is larger than a client may be sent, use a longer prefix");
+      return fail(context,
+                  "ERR the reply is larger than a client may be sent, use a longer prefix");
     }
     if (!step.next_key.empty()) {
       step_.range.revision = step.revision;

@@ -133,7 +133,8 @@ class EtcdSetJob final : public EtcdJob {
           return kBadLease;
         }
       } else if (is("ex") || is("px") || is("exat") || is("pxat") || is("keepttl")) {
-        return "ERR keys of an etcd keyspace expire only with a lease: use OSTRAKA.LEASE GRANT, and "
+        return "ERR keys of an etcd keyspace expire only with a lease: use OSTRAKA.LEASE GRANT, "
+               "and "
                "SET with LEASE";
       } else {
         return text::kSyntax;

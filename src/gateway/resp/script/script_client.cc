@@ -4,8 +4,8 @@
 #include "gateway/resp/acl/command_catalog.h"
 #include "gateway/resp/acl/command_permissions.h"
 #include "gateway/resp/command/errors.h"
-#include "gateway/resp/database/databases.h"
 #include "gateway/resp/database/colocation.h"
+#include "gateway/resp/database/databases.h"
 #include "gateway/resp/pubsub/publishing.h"
 #include "gateway/resp/txn/transaction_plan.h"
 
