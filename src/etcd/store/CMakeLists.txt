@@ -3,6 +3,9 @@ ostraka_module(
   LAYER 1b
   SOURCES
     auth/authorize.cc
+    auth/commands.cc
+    auth/key_set.cc
+    auth/records.cc
     backup_rows.cc
     internal/change_log.cc
     internal/compaction.cc
@@ -25,6 +28,8 @@ ostraka_module(
     rows.h
     store.h
   INTERNAL_HEADERS
+    auth/key_set.h
+    auth/records.h
     internal/change_log.h
     internal/compaction.h
     internal/context.h
