@@ -11,7 +11,7 @@ RUN apt-get update && apt-get install -y --no-install-recommends /tmp/packages/*
   && mkdir /data && chown ostraka:ostraka /data
 USER ostraka
 VOLUME /data
-EXPOSE 6379 7379 8379
+EXPOSE 2379 6379 7379 8379
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=5s --timeout=5s --start-period=10s CMD ["ostraka", "status"]
 # Reachable from outside the container: give a password by OSTRAKA_REQUIREPASS, or --insecure.

@@ -5,7 +5,7 @@
 set -eu
 cat "$1"
 for package in librocksdb-dev libcli11-dev libtomlplusplus-dev nlohmann-json3-dev libxxhash-dev \
-  liblua5.1-0-dev lua-cjson-dev lua-bitop-dev; do
+  liblua5.1-0-dev lua-cjson-dev lua-bitop-dev libprotozero-dev; do
   printf '\n\n==== Contained: %s ====\n\n' "$package"
   cat "/usr/share/doc/$package/copyright"
 done

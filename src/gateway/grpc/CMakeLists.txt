@@ -26,4 +26,8 @@ ostraka_module(
     internal/request_head.h
     internal/server_call.h
     internal/transport.h
-  DEPS base port codec gateway/memory)
+  DEPS base port codec gateway/memory
+  TESTS grpc_test.cc json_gateway_test.cc testing/rig_test.h
+  TEST_DEPS http2 sim_ports
+  FUZZ connection_fuzz.cc wire_fuzz.cc
+  TEST_DATA testdata)

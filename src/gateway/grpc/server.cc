@@ -43,14 +43,15 @@ class Server::Impl {
     }
   }
 
+  // The destructor calls it, so it must not use the executor.
   void stop() {
+    is_stopping_ = true;
     listeners_.clear();
     for (Connection* const connection : open_connections()) {
       connection->close();
     }
     destroy_closed();
-    sweep_timer_->disarm();
-    destroy_timer_->disarm();
+    is_stopping_ = false;
   }
 
  private:
@@ -90,7 +91,9 @@ class Server::Impl {
     OSTRAKA_ASSERT(!node.empty(), "a connection closes once");
     closed_.push_back(std::move(node.mapped()));
     context_.stats.connections = connections_.size();
-    destroy_timer_->arm(context_.executor.now());
+    if (!is_stopping_) {
+      destroy_timer_->arm(context_.executor.now());
+    }
   }
 
   // A handler's destructor may close further connections.
@@ -127,6 +130,7 @@ class Server::Impl {
   std::map<std::uint64_t, std::shared_ptr<Connection>> connections_;
   std::vector<std::shared_ptr<Connection>> closed_;
   std::uint64_t last_id_ = 0;
+  bool is_stopping_ = false;
 };
 
 Server::Server(port::Executor& executor, port::Http2& http2, ServerOptions options)
