@@ -67,6 +67,7 @@ constinit const Schema StoreStatus::kSchema = {{
     field<&StoreStatus::history_bytes>(6, "history_bytes"),
     field<&StoreStatus::settings>(7, "settings"),
     field<&StoreStatus::is_loading>(8, "is_loading"),
+    field<&StoreStatus::load_id>(9, "load_id"),
 }};
 
 constinit const Schema AuthRow::kSchema = {{
@@ -83,6 +84,9 @@ constinit const Schema LoadRequest::kSchema = {{
     field<&LoadRequest::generation>(6, "generation"),
     field<&LoadRequest::finish>(7, "finish"),
     field<&LoadRequest::skip_revisions>(8, "skip_revisions"),
+    field<&LoadRequest::load_id>(9, "load_id"),
+    field<&LoadRequest::begin>(10, "begin"),
+    field<&LoadRequest::has_auth>(11, "has_auth"),
 }};
 
 }  // namespace ostraka::etcd

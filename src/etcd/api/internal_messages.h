@@ -116,6 +116,7 @@ struct StoreStatus {
   std::uint64_t history_bytes = 0;  // of the change log, including compacted rows not yet deleted
   StoreSettings settings = {};
   bool is_loading = false;
+  std::uint64_t load_id = 0;  // of the unfinished or the last load
   static const Schema kSchema;
 };
 
@@ -149,6 +150,12 @@ struct LoadRequest {
   // With `finish`, for a restore: the source may have gone on after the backup, so the revision
   // then rises to max(revision + 10^9, log time in microseconds).
   bool skip_revisions = false;
+  // Keeps two loads from mixing their data. A load with an ID sets `begin` in its first batch, may
+  // repeat any batch, and fails with Error::not_empty once another load has discarded its data.
+  std::uint64_t load_id = 0;
+  bool begin = false;
+  // Auth rows will follow. A store with its own users or roles refuses now, before it closes.
+  bool has_auth = false;
   static const Schema kSchema;
 };
 

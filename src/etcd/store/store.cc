@@ -43,7 +43,8 @@ StoreStatus status_of(const Context& context) {
           .live_bytes = header.live_bytes,
           .history_bytes = header.history_bytes,
           .settings = {.compact_after_ms = header.compact_after_ms},
-          .is_loading = header.is_loading};
+          .is_loading = header.is_loading,
+          .load_id = header.load_id};
 }
 
 base::Result<PutResponse> run_put(Context& context, const PutRequest& request) {

@@ -31,6 +31,7 @@ void visit_fields(auto& header, auto visit) {
   visit(header.is_loading);
   visit(header.has_loaded_auth);
   visit(header.loaded_revision);
+  visit(header.load_id);
 }
 
 }  // namespace

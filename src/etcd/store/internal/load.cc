@@ -93,8 +93,9 @@ base::Status load_keys(Context& context, const std::vector<KeyValue>& kvs) {
   return {};
 }
 
-base::Status load_auth_rows(Context& context, const std::vector<AuthRow>& rows) {
-  if (!rows.empty() && !context.header.has_loaded_auth) {
+base::Status load_auth_rows(Context& context, const LoadRequest& request) {
+  const std::vector<AuthRow>& rows = request.auth_rows;
+  if ((request.has_auth || !rows.empty()) && !context.header.has_loaded_auth) {
     // A mixture of two sets of users and roles could grant what neither did.
     OSTRAKA_ASSIGN(const std::vector<std::string> own,
                    first_rows(context.rows, auth::kRowPrefix, {}));
@@ -112,14 +113,32 @@ base::Status load_auth_rows(Context& context, const std::vector<AuthRow>& rows) 
   return {};
 }
 
+// Whether the batch continues the unfinished load, or starts a load where none has left data.
+bool is_next_batch(const Header& header, const LoadRequest& request) {
+  if (!header.is_loading) {
+    return request.begin || request.load_id == 0;
+  }
+  const bool has_data = header.key_count > 0 || header.lease_count > 0 || header.has_loaded_auth;
+  return request.load_id == header.load_id || (request.begin && !has_data);
+}
+
 }  // namespace
 
 base::Status load(Context& context, const LoadRequest& request) {
   Header& header = context.header;
+  // A request that timed out may arrive again after its load has begun or finished.
+  if (request.load_id != 0 && request.load_id == header.load_id &&
+      (request.discard || (request.finish && !header.is_loading))) {
+    return {};
+  }
   if (!header.is_loading && (header.key_count > 0 || header.lease_count > 0)) {
     return context.refuse(Error::not_empty);
   }
+  if (!request.discard && !is_next_batch(header, request)) {
+    return context.refuse(Error::not_empty, "another restore or import has taken it over");
+  }
   header.is_loading = true;
+  header.load_id = request.discard ? 0 : request.load_id;
   if (request.discard) {
     return discard(context);
   }
@@ -129,7 +148,7 @@ base::Status load(Context& context, const LoadRequest& request) {
   }
   OSTRAKA_TRY(load_leases(context, request.leases));
   OSTRAKA_TRY(load_keys(context, request.kvs));
-  OSTRAKA_TRY(load_auth_rows(context, request.auth_rows));
+  OSTRAKA_TRY(load_auth_rows(context, request));
   header.loaded_revision = std::max(header.loaded_revision, request.revision);
   header.generation = std::max(header.generation, request.generation);
   if (request.finish) {
