@@ -50,7 +50,7 @@ class StoreRouter::Impl {
 
   std::string execute(const etcd::Command& command) {
     const std::uint64_t scanned = rows_.rows_scanned();
-    const etcd::Outcome outcome = store_.execute(command, executor.wall_now()).value();
+    const etcd::Outcome outcome = etcd::Store(rows_, limits).execute(command, executor.wall_now()).value();
     router_.rows_visited += rows_.rows_scanned() - scanned;
     if (!etcd::is_read(command.kind)) {
       check_waiters();
@@ -75,6 +75,7 @@ class StoreRouter::Impl {
 
   port::Executor& executor;
   std::vector<router::Waiter*> waiters;
+  etcd::Limits limits;
 
  private:
   struct Held {
@@ -125,7 +126,7 @@ class StoreRouter::Impl {
 
   void tick() {
     tick_->arm(executor.now() + kTickInterval);
-    const std::optional<base::WallTime> due = store_.next_tick().value();
+    const std::optional<base::WallTime> due = etcd::Store(rows_, limits).next_tick().value();
     if (due.has_value() && *due <= executor.wall_now()) {
       execute({.kind = etcd::CommandKind::tick, .caller = {.is_internal = true}});
     }
@@ -150,7 +151,6 @@ class StoreRouter::Impl {
 
   StoreRouter& router_;
   etcd::MemoryRows rows_;
-  etcd::Store store_{rows_};
   std::deque<Held> held_;
   std::unique_ptr<port::Timer> tick_;
   std::unique_ptr<port::Timer> wakeups_;
@@ -162,6 +162,8 @@ StoreRouter::StoreRouter(port::Executor& executor)
 StoreRouter::~StoreRouter() = default;
 
 void StoreRouter::release() { impl_->release(); }
+
+void StoreRouter::limit_steps(std::uint64_t rows) { impl_->limits.step.rows = rows; }
 
 std::string StoreRouter::execute(const etcd::Command& command) { return impl_->execute(command); }
 

@@ -43,6 +43,8 @@ class StoreRouter final : public router::Router {
   std::function<Fault(const etcd::Command&)> fault;
   // Executes the held commands in order.
   void release();
+  // Makes each step of a read end after about this many rows.
+  void limit_steps(std::uint64_t rows);
   // Bypasses the services, like a write through another node. Returns an encoded etcd::Reply.
   std::string execute(const etcd::Command& command);
 
