@@ -2,6 +2,9 @@ ostraka_module(
   NAME gateway/etcd
   LAYER 4b
   SOURCES
+    auth/auth_service.cc
+    auth/caller.cc
+    auth/password_hasher.cc
     call/keyspace_client.cc
     call/open_calls.cc
     call/service.cc
@@ -29,6 +32,7 @@ ostraka_module(
     watch/reads.cc
     watch/recent_changes.cc
     watch/watch_hub.cc
+    watch/watch_service.cc
     watch/watch_stream.cc
   HEADERS
     call/keyspace_client.h
@@ -38,8 +42,9 @@ ostraka_module(
     server.h
     watch/watch_hub.h
   INTERNAL_HEADERS
+    auth/auth_service.h
     auth/caller.h
-    call/authenticator.h
+    auth/password_hasher.h
     call/context.h
     call/open_calls.h
     call/response_limit.h
@@ -69,6 +74,18 @@ ostraka_module(
     watch/range_index.h
     watch/reads.h
     watch/recent_changes.h
+    watch/watch_service.h
     watch/watch_stream.h
     watch/watcher.h
-  DEPS base model port codec etcd/api router gateway/grpc)
+  DEPS base model port codec etcd/api router gateway/grpc
+  TESTS
+    kv/kv_test.cc
+    lock/lock_test.cc
+    services_test.cc
+    testing/fake_call.cc
+    testing/fake_call.h
+    testing/store_router.cc
+    testing/store_router.h
+    testing/test_node.cc
+    testing/test_node.h
+  TEST_DEPS etcd/store sim_ports)

@@ -43,7 +43,7 @@ class Host {
   // False only if this node knows that the shard has no reachable leader. A quiescent shard has a
   // leader. Called for each call with the metadata `hasleader`, so it must be cheap.
   [[nodiscard]] virtual bool has_leader() = 0;
-  // For lease IDs, salts and tokens: unpredictable in the server, seeded in the simulator.
+  // For lease IDs, which must differ between nodes and between starts.
   [[nodiscard]] virtual std::string random_bytes(std::size_t count) = 0;
   // The node's metrics in the Prometheus text format.
   [[nodiscard]] virtual std::string metrics_text() = 0;

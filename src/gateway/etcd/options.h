@@ -12,7 +12,7 @@
 namespace ostraka::gateway::etcd_api {
 
 struct Options {
-  model::KeyspaceId keyspace;
+  model::KeyspaceId keyspace = {};
   port::Secrets* secrets = nullptr;  // required; must outlive the executor
   // For each command. A shorter time fails calls during an election that would have succeeded.
   base::Duration request_timeout = base::Duration::seconds(7);

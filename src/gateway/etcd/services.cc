@@ -1,12 +1,14 @@
 #include "gateway/etcd/services.h"
 
 #include "base/assert.h"
+#include "gateway/etcd/auth/auth_service.h"
 #include "gateway/etcd/cluster/cluster_service.h"
 #include "gateway/etcd/health/health_service.h"
 #include "gateway/etcd/kv/kv_service.h"
 #include "gateway/etcd/lease/lease_service.h"
 #include "gateway/etcd/lock/lock_service.h"
 #include "gateway/etcd/maintenance/maintenance_service.h"
+#include "gateway/etcd/watch/watch_service.h"
 
 #include <string>
 #include <string_view>
@@ -17,12 +19,8 @@ namespace {
 
 // A service comes after those that it uses.
 constexpr std::unique_ptr<Service> (*kServices[])(Context&) = {
-    make_kv_service,           //
-    make_lease_service,        //
-    make_lock_service,         //
-    make_cluster_service,      //
-    make_maintenance_service,  //
-    make_health_service,       //
+    make_watch_service, make_kv_service,      make_lease_service,       make_lock_service,
+    make_auth_service,  make_cluster_service, make_maintenance_service, make_health_service,
 };
 
 // Clients that were written for etcd 3.3 use the prefix /v3beta.

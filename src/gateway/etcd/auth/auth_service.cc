@@ -189,12 +189,10 @@ class SetPasswordCall final : public PasswordCall {
   etcd::Credentials credentials_;
 };
 
-class AuthService final : public Service, private Authenticator {
+class AuthService final : public Service {
  public:
   explicit AuthService(Context& context)
-      : context_(context), hasher_(context.executor, *context.options.secrets) {
-    context.authenticator = this;
-  }
+      : context_(context), hasher_(context.executor, *context.options.secrets) {}
 
   void add_methods(Methods& methods) override {
     methods.push_back(method<etcd::AuthenticateRequest, etcd::AuthenticateResponse>(
@@ -211,11 +209,6 @@ class AuthService final : public Service, private Authenticator {
   }
 
  private:
-  Pending identify(const grpc::Call& call, OnIdentity on_identity) override {
-    on_identity(caller_of(call, context_.executor.wall_now()));
-    return nullptr;
-  }
-
   template <typename Request, typename Response>
   void add(Methods& methods, const char* path, const char* json_path, CommandKind kind) {
     methods.push_back(method<Request, Response>(

@@ -11,7 +11,6 @@
 
 namespace ostraka::gateway::etcd_api {
 
-// Also sets `context.authenticator`.
 [[nodiscard]] std::unique_ptr<Service> make_auth_service(Context& context);
 
 }  // namespace ostraka::gateway::etcd_api

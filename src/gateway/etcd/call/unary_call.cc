@@ -1,5 +1,7 @@
 #include "gateway/etcd/call/unary_call.h"
 
+#include "gateway/etcd/auth/caller.h"
+
 namespace ostraka::gateway::etcd_api {
 
 void UnaryCall::on_message(base::ByteView message) {
@@ -8,19 +10,10 @@ void UnaryCall::on_message(base::ByteView message) {
     fail(etcd::Error::request_too_large);
     return;
   }
-  if (!needs_caller()) {
-    run(message);
-    return;
+  if (needs_caller()) {
+    caller_ = caller_of(call_, context_.executor.wall_now());
   }
-  request_ = message;
-  identification_ = context_.identify(call_, [this](Identity identity) {
-    if (!identity.has_value()) {
-      fail(identity.error());
-      return;
-    }
-    caller_ = *std::move(identity);
-    run(std::exchange(request_, {}));
-  });
+  run(message);
 }
 
 void UnaryCall::send(etcd::CommandKind kind, base::ByteView request,

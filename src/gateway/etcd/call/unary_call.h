@@ -14,7 +14,6 @@
 #include "gateway/etcd/call/pending.h"
 #include "gateway/grpc/call.h"
 
-#include <string>
 #include <utility>
 
 namespace ostraka::gateway::etcd_api {
@@ -98,8 +97,6 @@ class UnaryCall : public grpc::CallHandler {
   Context& context_;
   grpc::Call& call_;
   etcd::Caller caller_;
-  std::string request_;  // kept until the caller is known
-  Pending identification_;
   Pending command_;
 };
 

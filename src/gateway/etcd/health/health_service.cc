@@ -12,8 +12,6 @@ class HealthCall final : public UnaryCall {
       : UnaryCall(context, call), is_watch_(is_watch) {}
 
  private:
-  [[nodiscard]] bool needs_caller() const override { return false; }
-
   void run(base::ByteView message) override {
     etcd::HealthCheckRequest request;
     if (!parse(message, request)) {

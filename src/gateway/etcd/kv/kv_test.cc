@@ -42,8 +42,9 @@ etcd::RangeResponse read(TestNode& node, const etcd::RangeRequest& request) {
 template <typename Action>
 void between_steps(TestNode& node, Action action) {
   node.router.fault = [action](const etcd::Command& command) mutable {
-    const bool is_later = command.kind == etcd::CommandKind::range_step &&
-                          !etcd::decode<etcd::RangeStepRequest>(command.request)->resume_key.empty();
+    const bool is_later =
+        command.kind == etcd::CommandKind::range_step &&
+        !etcd::decode<etcd::RangeStepRequest>(command.request)->resume_key.empty();
     return is_later ? action() : Fault{};
   };
 }
@@ -164,8 +165,8 @@ TEST(Range, PagesOverThreeNodesTakeLinearTime) {
   constexpr int kKeys = 600;
   TestNode node;
   fill(node, kKeys, 50);
-  Services second(node.executor, node.router, node.host, {});
-  Services third(node.executor, node.router, node.host, {});
+  Services second(node.executor, node.router, node.host, {.secrets = &node.secrets});
+  Services third(node.executor, node.router, node.host, {.secrets = &node.secrets});
   const std::array<Services*, 3> nodes = {&node.services, &second, &third};
   node.router.rows_visited = 0;
   etcd::RangeRequest request = all_keys();
@@ -237,10 +238,9 @@ TEST(CountCache, FindsTheNearestEarlierKeyAndEvictsTheOldest) {
 TEST(Kv, RefusesInvalidRequestsWithTheTextsOfEtcd) {
   TestNode node;
   EXPECT_EQ(node.status(kRange, etcd::RangeRequest{}).message, "etcdserver: key is not provided");
-  EXPECT_EQ(
-      node.status(kRange, etcd::RangeRequest{.key = "k", .sort_target = etcd::SortTarget{9}})
-          .message,
-      "etcdserver: invalid sort option");
+  EXPECT_EQ(node.status(kRange, etcd::RangeRequest{.key = "k", .sort_target = etcd::SortTarget{9}})
+                .message,
+            "etcdserver: invalid sort option");
   EXPECT_EQ(node.begin(kRange, "\x0a\x05k")->status.value().code, grpc::Code::invalid_argument);
   const etcd::PutRequest large{.key = "k", .value = std::string(std::size_t{3} << 19, 'v')};
   EXPECT_EQ(node.status("/etcdserverpb.KV/Put", large).message, "etcdserver: request is too large");

@@ -1,6 +1,6 @@
 #include "gateway/etcd/lease/keep_alive_stream.h"
 
-#include "base/assert.h"
+#include "gateway/etcd/auth/caller.h"
 
 #include <string>
 #include <utility>
@@ -8,20 +8,9 @@
 namespace ostraka::gateway::etcd_api {
 
 KeepAliveStream::KeepAliveStream(Context& context, grpc::Call& call)
-    : context_(context), call_(call) {
-  identification_ = context_.identify(call_, [this](Identity identity) {
-    if (identity.has_value()) {
-      caller_ = *std::move(identity);
-      update_flow();
-    } else {
-      end(identity.error());
-    }
-  });
-  update_flow();
-}
+    : context_(context), call_(call), caller_(caller_of(call, context.executor.wall_now())) {}
 
 void KeepAliveStream::on_message(base::ByteView message) {
-  OSTRAKA_ASSERT(caller_.has_value(), "the stream is paused until the caller is known");
   const base::Result<etcd::LeaseKeepAliveRequest> request =
       etcd::decode<etcd::LeaseKeepAliveRequest>(message);
   if (!request.has_value()) {
@@ -31,7 +20,7 @@ void KeepAliveStream::on_message(base::ByteView message) {
   const std::uint64_t id = ++last_renewal_;
   const std::string encoded = etcd::encode(*request);
   renewals_[id] = context_.client.send(
-      {.kind = etcd::CommandKind::lease_keep_alive, .caller = *caller_, .request = encoded},
+      {.kind = etcd::CommandKind::lease_keep_alive, .caller = caller_, .request = encoded},
       [this, id](const Outcome& outcome) {
         renewals_.erase(id);
         on_renewed(outcome);
@@ -68,8 +57,8 @@ void KeepAliveStream::on_renewed(const Outcome& outcome) {
 }
 
 void KeepAliveStream::update_flow() {
-  const bool must_pause = !caller_.has_value() || !call_.is_writable() ||
-                          renewals_.size() >= context_.options.renewals_per_stream_max;
+  const bool must_pause =
+      !call_.is_writable() || renewals_.size() >= context_.options.renewals_per_stream_max;
   if (std::exchange(is_paused_, must_pause) != must_pause) {
     call_.set_paused(must_pause);
   }

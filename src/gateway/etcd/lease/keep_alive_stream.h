@@ -14,7 +14,6 @@
 
 #include <cstdint>
 #include <map>
-#include <optional>
 
 namespace ostraka::gateway::etcd_api {
 
@@ -33,8 +32,8 @@ class KeepAliveStream final : public grpc::CallHandler {
 
   Context& context_;
   grpc::Call& call_;
-  std::optional<etcd::Caller> caller_;
-  Pending identification_;
+  // As of the start of the stream, so that the expiry of its token does not end the leases.
+  etcd::Caller caller_;
   std::uint64_t last_renewal_ = 0;
   std::map<std::uint64_t, Pending> renewals_;  // in flight
   bool is_paused_ = false;

@@ -175,8 +175,8 @@ TEST_F(LockTest, OnlyTheElectedLeaderProclaims) {
 }
 
 TEST_F(LockTest, ObserveReportsEachProclamationEvenToASlowClient) {
-  const auto observer = node.begin("/v3electionpb.Election/Observe",
-                                   etcd::encode(etcd::LeaderRequest{.name = "e"}));
+  const auto observer =
+      node.begin("/v3electionpb.Election/Observe", etcd::encode(etcd::LeaderRequest{.name = "e"}));
   const auto observed = [&] {
     node.run(base::Duration::milliseconds(50));
     std::string values;

@@ -5,6 +5,14 @@
 #include <utility>
 
 namespace ostraka::gateway::etcd_api::testing {
+namespace {
+
+Options with_secrets(Options options, port::Secrets& secrets) {
+  options.secrets = options.secrets != nullptr ? options.secrets : &secrets;
+  return options;
+}
+
+}  // namespace
 
 std::string FakeHost::random_bytes(std::size_t count) {
   std::string bytes(count, '\0');
@@ -14,7 +22,8 @@ std::string FakeHost::random_bytes(std::size_t count) {
   return bytes;
 }
 
-TestNode::TestNode(const Options& options) : services(executor, router, host, options) {}
+TestNode::TestNode(const Options& options)
+    : services(executor, router, host, with_secrets(options, secrets)) {}
 
 void TestNode::run(base::Duration duration) { scheduler.run_until(scheduler.now() + duration); }
 

@@ -2,7 +2,6 @@
 // executes commands on a real store in memory.
 #pragma once
 
-#include "base/assert.h"
 #include "base/prng.h"
 #include "base/time.h"
 #include "etcd/api/messages.h"
@@ -13,6 +12,7 @@
 #include "gateway/etcd/testing/store_router.h"
 #include "sim_ports/sim_executor.h"
 #include "sim_ports/sim_scheduler.h"
+#include "sim_ports/sim_secrets.h"
 
 #include <cstdint>
 #include <memory>
@@ -76,6 +76,7 @@ class TestNode {
   // Returns the lease ID.
   std::int64_t grant(std::int64_t ttl_seconds);
 
+  sim_ports::SimSecrets secrets{/*seed=*/1};
   sim_ports::SimScheduler scheduler;
   sim_ports::SimClock clock;
   sim_ports::SimExecutor executor{scheduler, clock, /*seed=*/1};
