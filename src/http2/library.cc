@@ -22,12 +22,14 @@ constexpr std::size_t kQueuedFramesPerStream = 4;
 constexpr std::size_t kQueuedFramesSpare = 10'000;
 
 std::string_view text_of(const std::uint8_t* bytes, std::size_t size) {
-  return {static_cast<const char*>(static_cast<const void*>(bytes)), size};
+  const void* const data = bytes;
+  return {static_cast<const char*>(data), size};
 }
 
 // The library's header type is not const, although it only reads the bytes.
 std::uint8_t* bytes_of(std::string_view text) {
-  return static_cast<std::uint8_t*>(const_cast<void*>(static_cast<const void*>(text.data())));
+  void* const data = const_cast<char*>(text.data());
+  return static_cast<std::uint8_t*>(data);
 }
 
 // Every other failure of a submission means that the stream is already closed.

@@ -412,6 +412,22 @@ TEST_F(Grpc, Http2AnswersPingsAndCarriesJsonToo) {
   EXPECT_TRUE(raw.is_closed);
 }
 
+TEST_F(Grpc, AClientThatSendsPingsButDoesNotReadIsDisconnected) {
+  serve();
+  const RawClient& raw = connect_frames();
+  raw.stream->pause_reading();
+  std::string pings;
+  for (int i = 0; i < 500; ++i) {
+    pings += frame(6, 0, 0, "12345678");
+  }
+  for (int round = 0; round < 120 && !raw.is_closed; ++round) {
+    raw.send(pings);
+    run();
+  }
+  EXPECT_TRUE(raw.is_closed);
+  EXPECT_GT(server->stats().sent_bytes, 256U << 10) << "pings are answered while there is room";
+}
+
 TEST_F(Grpc, RandomPausesAndCancelsLoseNoMessageOfOtherStreams) {
   constexpr std::size_t kStreams = 20;
   serve();

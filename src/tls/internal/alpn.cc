@@ -6,7 +6,8 @@ namespace ostraka::tls::internal {
 namespace {
 
 const unsigned char* bytes_of(const std::string& text) {
-  return static_cast<const unsigned char*>(static_cast<const void*>(text.data()));
+  const void* const data = text.data();
+  return static_cast<const unsigned char*>(data);
 }
 
 // NOLINTNEXTLINE(readability-function-size): OpenSSL prescribes the parameters.
@@ -54,7 +55,8 @@ std::string_view selected_protocol(const SSL& ssl) {
   const unsigned char* name = nullptr;
   unsigned size = 0;
   SSL_get0_alpn_selected(&ssl, &name, &size);
-  return {static_cast<const char*>(static_cast<const void*>(name)), size};
+  const void* const data = name;
+  return {static_cast<const char*>(data), size};
 }
 
 }  // namespace ostraka::tls::internal
