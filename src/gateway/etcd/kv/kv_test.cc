@@ -182,7 +182,7 @@ TEST(Range, PagesOverThreeNodesTakeLinearTime) {
     ASSERT_EQ(page.more, listed + 10 < kKeys);
     ASSERT_EQ(page.kvs.at(0).key, numbered_key(listed));
     request.key = page.kvs.back().key + '\0';
-    request.revision = page.header.revision;
+    request.revision = listed == 0 ? page.header.revision : request.revision;
     put_directly(node, "kz" + request.key, "invisible at the revision of the list");
   }
   // Each node counts the range twice. Counting it for each page would visit 30 * kKeys rows.

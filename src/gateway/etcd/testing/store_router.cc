@@ -92,24 +92,24 @@ class StoreRouter::Impl {
                             .consistency = call.consistency.kind,
                             .user = command.caller.user,
                             .request = std::string(command.request)});
-    const Fault fault = router_.fault ? router_.fault(command) : Fault{};
-    if (fault.is_held || session.held > 0) {
+    const Fault injected = router_.fault ? router_.fault(command) : Fault{};
+    if (injected.is_held || session.held > 0) {
       ++session.held;
-      held_.push_back({.session = &session, .call = &call, .fault = fault});
+      held_.push_back({.session = &session, .call = &call, .fault = injected});
     } else {
-      answer(call, fault);
+      answer(call, injected);
     }
   }
 
-  void answer(router::Call& call, const Fault& fault) {
+  void answer(router::Call& call, const Fault& injected) {
     std::string results;
-    if (fault.refusal != etcd::Error::none) {
-      codec::ResultWriter(results).bytes(etcd::encode_reply({.error = fault.refusal}));
-    } else if (!fault.error.has_value() || fault.is_executed) {
+    if (injected.refusal != etcd::Error::none) {
+      codec::ResultWriter(results).bytes(etcd::encode_reply({.error = injected.refusal}));
+    } else if (!injected.error.has_value() || injected.is_executed) {
       codec::ResultWriter(results).bytes(execute(command_in(call)));
     }
-    if (fault.error.has_value()) {
-      call.complete(base::fail(*fault.error));
+    if (injected.error.has_value()) {
+      call.complete(base::fail(*injected.error));
     } else {
       call.complete(base::ByteView(results));
     }
