@@ -162,13 +162,12 @@ TEST(Range, OfTheCurrentRevisionNeverFailsAsCompacted) {
 }
 
 TEST(Range, PagesOverThreeNodesTakeLinearTime) {
-  constexpr int kKeys = 600;
+  constexpr int kKeys = 400;
   TestNode node;
-  fill(node, kKeys, 50);
+  fill(node, kKeys, 20);
   Services second(node.executor, node.router, node.host, {.secrets = &node.secrets});
   Services third(node.executor, node.router, node.host, {.secrets = &node.secrets});
   const std::array<Services*, 3> nodes = {&node.services, &second, &third};
-  node.router.rows_visited = 0;
   etcd::RangeRequest request = all_keys();
   request.limit = 10;
   for (int listed = 0; listed < kKeys; listed += 10) {
@@ -185,8 +184,9 @@ TEST(Range, PagesOverThreeNodesTakeLinearTime) {
     request.revision = listed == 0 ? page.header.revision : request.revision;
     put_directly(node, "kz" + request.key, "invisible at the revision of the list");
   }
-  // Each node counts the range twice. Counting it for each page would visit 30 * kKeys rows.
-  EXPECT_LT(node.router.rows_visited, 9U * kKeys);
+  // A step for each page, and two counts of the range on each node. Counting the rest for each page
+  // would take 420 steps.
+  EXPECT_LE(node.router.seen.size(), std::size_t{(kKeys / 10) + (3 * 2 * kKeys / 20)});
 }
 
 TEST(Range, JoinsALargeResponseFromItsParts) {
