@@ -81,6 +81,7 @@ ostraka_module(
   TESTS
     kv/kv_test.cc
     lock/lock_test.cc
+    server_test.cc
     services_test.cc
     testing/fake_call.cc
     testing/fake_call.h
@@ -88,4 +89,4 @@ ostraka_module(
     testing/store_router.h
     testing/test_node.cc
     testing/test_node.h
-  TEST_DEPS etcd/store sim_ports)
+  TEST_DEPS etcd/store http2 sim_ports)

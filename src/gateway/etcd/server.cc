@@ -58,7 +58,7 @@ ServerStats Server::stats() const {
   const Context& context = services_->context();
   return {.services = context.stats,
           .transport = transport_.stats(),
-          .watches = context.watches != nullptr ? context.watches->stats() : WatchStats{}};
+          .watches = context.watches->stats()};
 }
 
 }  // namespace ostraka::gateway::etcd_api

@@ -40,6 +40,7 @@ class Service {
 template <typename Handler, typename... Arguments>
 [[nodiscard]] StartCall start(Context& context, Arguments... arguments) {
   return [&context, arguments...](grpc::Call& call) -> std::unique_ptr<grpc::CallHandler> {
+    // make_unique would instantiate unique_ptr for each handler, which is slow to compile.
     return std::unique_ptr<grpc::CallHandler>(new Handler(context, call, arguments...));
   };
 }

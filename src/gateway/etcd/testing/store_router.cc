@@ -49,10 +49,8 @@ class StoreRouter::Impl {
   }
 
   std::string execute(const etcd::Command& command) {
-    const std::uint64_t scanned = rows_.rows_scanned();
     const etcd::Outcome outcome =
         etcd::Store(rows_, limits).execute(command, executor.wall_now()).value();
-    router_.rows_visited += rows_.rows_scanned() - scanned;
     if (!etcd::is_read(command.kind)) {
       check_waiters();
     }

@@ -50,7 +50,6 @@ class StoreRouter final : public router::Router {
 
   std::vector<Seen> seen;  // the submitted commands
   std::size_t sessions_opened = 0;
-  std::uint64_t rows_visited = 0;  // by the store's scans
 
   [[nodiscard]] std::unique_ptr<router::Session> open_session() override;
   void wait(router::Waiter& waiter) override;

@@ -1,0 +1,93 @@
+#include "gateway/etcd/server.h"
+
+#include "etcd/api/lock_messages.h"
+#include "gateway/etcd/testing/test_node.h"
+#include "gateway/grpc/client.h"
+#include "http2/library.h"
+#include "sim_ports/sim_network.h"
+
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace ostraka::gateway::etcd_api::testing {
+namespace {
+
+// A server on the simulated network. It shares the store with `node`.
+class ServerTest : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    constexpr const char* kAddress = "server:2379";
+    ASSERT_TRUE(server->listen(server_network, kAddress).has_value());
+    client_network.connect(kAddress, base::Instant::never(), [&](auto stream) {
+      client.emplace(node.executor, library, std::move(stream).value(), kAddress);
+    });
+    settle();
+    ASSERT_TRUE(client.has_value());
+  }
+
+  void settle() { node.run(base::Duration::milliseconds(200)); }
+
+  void call(const char* path, const std::string& request, std::optional<grpc::Status>& status) {
+    client->call(path, request,
+                 [&status](const grpc::Status& ended, base::ByteView) { status = ended; });
+    settle();
+  }
+
+  void hold(etcd::CommandKind kind) {
+    node.router.fault = [kind](const etcd::Command& command) {
+      return Fault{.is_held = command.kind == kind};
+    };
+  }
+
+  void drain(base::Duration limit) {
+    server->drain(node.executor.now() + limit, [this] { server.reset(); });
+    settle();
+  }
+
+  TestNode node;
+  sim_ports::SimFabric fabric{node.scheduler, /*seed=*/1};
+  sim_ports::SimNetwork server_network{fabric, node.executor, "server"};
+  sim_ports::SimNetwork client_network{fabric, node.executor, "client"};
+  http2::Library library;
+  std::optional<Server> server{std::in_place, node.executor,
+                               library,       node.router,
+                               node.host,     ServerOptions{.services = {.secrets = &node.secrets}}};
+  std::optional<grpc::Client> client;
+};
+
+TEST_F(ServerTest, DrainingWaitsUntilALockWaiterHasRemovedItsKey) {
+  node.put("m/holder", "");
+  std::optional<grpc::Status> waiter;
+  call("/v3lockpb.Lock/Lock", etcd::encode(etcd::LockRequest{.name = "m"}), waiter);
+  const etcd::RangeRequest queue{.key = "m/", .range_end = "m0"};
+  EXPECT_EQ(node.call<etcd::RangeResponse>("/etcdserverpb.KV/Range", queue).count, 2);
+  hold(etcd::CommandKind::txn);
+  drain(base::Duration::seconds(60));
+  EXPECT_EQ(waiter.value().message, "etcdserver: server stopped");
+  EXPECT_TRUE(server.has_value());
+  node.router.release();
+  node.run(base::Duration::seconds(5));
+  EXPECT_FALSE(server.has_value());
+  EXPECT_EQ(node.call<etcd::RangeResponse>("/etcdserverpb.KV/Range", queue).count, 1);
+}
+
+TEST_F(ServerTest, AWriteThatOutlastsTheDrainGetsNoDefiniteError) {
+  hold(etcd::CommandKind::put);
+  std::optional<grpc::Status> write;
+  call("/etcdserverpb.KV/Put", etcd::encode(etcd::PutRequest{.key = "k"}), write);
+  EXPECT_EQ(server->stats().services.writes, 1U);
+  drain(base::Duration::seconds(1));
+  EXPECT_FALSE(write.has_value());
+  node.run(base::Duration::seconds(1));
+  EXPECT_FALSE(server.has_value());
+  EXPECT_TRUE(client->is_closed());
+  EXPECT_EQ(write.value().code, grpc::Code::unavailable);
+  EXPECT_FALSE(write->message.starts_with("etcdserver:"));
+}
+
+}  // namespace
+}  // namespace ostraka::gateway::etcd_api::testing
