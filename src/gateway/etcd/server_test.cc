@@ -53,9 +53,9 @@ class ServerTest : public ::testing::Test {
   sim_ports::SimNetwork server_network{fabric, node.executor, "server"};
   sim_ports::SimNetwork client_network{fabric, node.executor, "client"};
   http2::Library library;
-  std::optional<Server> server{std::in_place, node.executor,
-                               library,       node.router,
-                               node.host,     ServerOptions{.services = {.secrets = &node.secrets}}};
+  std::optional<Server> server{
+      std::in_place, node.executor, library,
+      node.router,   node.host,     ServerOptions{.services = {.secrets = &node.secrets}}};
   std::optional<grpc::Client> client;
 };
 
