@@ -168,6 +168,9 @@ base::Status admit(Context& context, const Command& command) {
   if (context.header.is_loading) {
     return context.refuse(Error::loading);
   }
+  if (!context.header.may_have_users && !auth::is_auth_command(kind)) {
+    return {};
+  }
   OSTRAKA_ASSIGN(const Error error, auth::authorize(context.rows, command));
   return error == Error::none ? base::Status() : context.refuse(error);
 }
@@ -200,6 +203,8 @@ base::Result<Outcome> Store::execute(const Command& command, base::WallTime log_
   if (is_read(command.kind)) {
     OSTRAKA_ASSERT(staged.is_empty(), "a read writes nothing");
   } else {
+    context.header.may_have_users |=
+        auth::is_auth_command(command.kind) || command.kind == CommandKind::load;
     staged.commit();
     rows_.put(kHeaderRowKey, encode_header(context.header));
   }

@@ -32,6 +32,7 @@ void visit_fields(auto& header, auto visit) {
   visit(header.has_loaded_auth);
   visit(header.loaded_revision);
   visit(header.load_id);
+  visit(header.may_have_users);
 }
 
 }  // namespace

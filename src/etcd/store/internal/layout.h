@@ -101,6 +101,10 @@ struct Header {
   std::int64_t advanced_at_ms = 0;    // the log time at which the lease clock had that value
   std::int64_t next_deadline_ms = 0;  // a lower bound on all deadlines, on the lease clock
 
+  // False until an auth command or a load has written. It saves each command the read of an absent
+  // row, which no cache holds.
+  bool may_have_users = false;
+
   bool is_loading = false;
   bool has_loaded_auth = false;      // the auth rows are those of the unfinished load
   std::int64_t loaded_revision = 0;  // the highest revision of the unfinished load
