@@ -36,6 +36,7 @@ constinit const Schema ChangesResponse::kSchema = {{
     field<&ChangesResponse::next_sequence>(4, "next_sequence"),
     field<&ChangesResponse::compact_revision>(5, "compact_revision"),
     field<&ChangesResponse::is_compacted>(6, "is_compacted"),
+    field<&ChangesResponse::auth_revision>(7, "auth_revision"),
 }};
 
 constinit const Schema LeaseRecord::kSchema = {{

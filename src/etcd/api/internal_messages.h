@@ -74,6 +74,8 @@ struct ChangesResponse {
   std::int64_t compact_revision = 0;  // always set; 0 if nothing has been compacted
   // The cursor is below `compact_revision`. There are no events, and the cursor is repeated.
   bool is_compacted = false;
+  // 0 while authentication is disabled. If it has changed, watches must be checked again.
+  std::uint64_t auth_revision = 0;
   static const Schema kSchema;
 };
 

@@ -28,6 +28,7 @@ ostraka_module(
     watch/dispatcher.cc
     watch/encoding.cc
     watch/feed.cc
+    watch/permission_check.cc
     watch/range_index.cc
     watch/reads.cc
     watch/recent_changes.cc
@@ -71,6 +72,7 @@ ostraka_module(
     watch/dispatcher.h
     watch/encoding.h
     watch/feed.h
+    watch/permission_check.h
     watch/range_index.h
     watch/reads.h
     watch/recent_changes.h
@@ -79,6 +81,7 @@ ostraka_module(
     watch/watcher.h
   DEPS base model port codec etcd/api router gateway/grpc
   TESTS
+    auth/auth_service_test.cc
     kv/kv_test.cc
     lock/lock_test.cc
     server_test.cc

@@ -1,6 +1,7 @@
 #include "etcd/store/internal/read_steps.h"
 
 #include "base/planted_bug.h"
+#include "etcd/store/auth/auth.h"
 #include "etcd/store/internal/change_log.h"
 #include "etcd/store/internal/range_reader.h"
 #include "etcd/store/internal/validation.h"
@@ -112,6 +113,10 @@ base::Result<ChangesResponse> read_changes(Context& context, const ChangesReques
       .next_revision = request.revision != 0 ? request.revision : header.revision + 1,
       .next_sequence = request.sequence,
       .compact_revision = header.compacted};
+  if (header.may_have_users) {
+    OSTRAKA_ASSIGN(const auth::State state, auth::read_state(context.rows));
+    response.auth_revision = state.is_enabled ? state.revision : 0;
+  }
   if (response.next_revision < header.compacted) {
     response.is_compacted = true;
     return response;

@@ -119,6 +119,7 @@ void Dispatcher::on_feed(ChangeReader::Result batch) {
     return;
   }
   observe(batch->header, batch->compact_revision);
+  observe_auth(batch->auth_revision);
   const std::int64_t first = std::exchange(dispatched_, batch->revision) + 1;
   if (first == 1) {
     recent_.restart(batch->revision);  // no watcher is synced before the feed has a revision
@@ -131,6 +132,18 @@ void Dispatcher::on_feed(ChangeReader::Result batch) {
     recent_.append(*std::move(batch));
   }
   announce_advance();
+}
+
+// A batch has the auth revision that was current after its last change, so streams are suspended
+// before they could get a change that follows a revocation.
+void Dispatcher::observe_auth(std::uint64_t auth_revision) {
+  if (auth_revision == 0 || std::exchange(auth_revision_, auth_revision) == auth_revision) {
+    return;
+  }
+  ++auth_changes_;
+  for (const auto& [number, subscriber] : subscribers_) {
+    subscriber->on_auth_change();
+  }
 }
 
 // The feed has skipped the revisions from `first` on. Slow watchers find that out by their reads.
@@ -262,7 +275,7 @@ void Dispatcher::run_turns() {
 
 void Dispatcher::take_turn(Subscriber& subscriber, std::size_t& bytes) {
   Subscriber::Link& link = subscriber.link;
-  if (!link.queue.empty()) {
+  if (!link.queue.empty() && !subscriber.is_suspended()) {
     Watcher& watcher = *link.queue.front();
     link.queue.pop_front();
     if (watcher.next > feed_.revision()) {
@@ -308,6 +321,12 @@ void Dispatcher::on_history(Watcher& watcher, ChangeReader::Result batch) {
     return;
   }
   observe(batch->header, batch->compact_revision);
+  observe_auth(batch->auth_revision);
+  if (watcher.subscriber->is_suspended()) {
+    end_read(watcher);
+    place(watcher);
+    return;
+  }
   if (batch->is_compacted) {
     watcher.subscriber->on_compacted(watcher, batch->compact_revision);
     return;

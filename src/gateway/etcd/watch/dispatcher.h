@@ -58,6 +58,8 @@ class Dispatcher {
   // Every synced watcher is complete up to and including this revision.
   [[nodiscard]] std::int64_t synced_revision() const { return feed_.revision(); }
   [[nodiscard]] std::int64_t newest_revision() const { return newest_revision_; }
+  // How often it has called Subscriber::on_auth_change().
+  [[nodiscard]] std::uint64_t auth_changes() const { return auth_changes_; }
 
   [[nodiscard]] bool has_room_for(const KeyRange& range) const;
   [[nodiscard]] WatchStats stats() const;
@@ -67,6 +69,7 @@ class Dispatcher {
 
  private:
   void on_feed(ChangeReader::Result batch);
+  void observe_auth(std::uint64_t auth_revision);
   void cancel_compacted(std::int64_t first, std::int64_t compact_revision);
   void dispatch(const Batch& batch, std::int64_t first);
   void dispatch_to(WatcherGroup& group, const Batch& batch, std::int64_t first, std::size_t& bytes);
@@ -93,6 +96,8 @@ class Dispatcher {
   std::int64_t newest_revision_ = 0;
   std::int64_t compact_revision_ = 0;
   std::uint64_t generation_ = 0;
+  std::uint64_t auth_revision_ = 0;
+  std::uint64_t auth_changes_ = 0;
 
   std::map<std::uint64_t, Subscriber*> subscribers_;  // by Link::number
   std::uint64_t last_number_ = 0;

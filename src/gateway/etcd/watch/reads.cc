@@ -114,7 +114,8 @@ void ChangeReader::on_step(const Outcome& outcome) {
                .has_prev_kv = request_.prev_kv,
                .header = response->header,
                .compact_revision = response->compact_revision,
-               .is_compacted = response->is_compacted});
+               .is_compacted = response->is_compacted,
+               .auth_revision = response->auth_revision});
 }
 
 void ChangeReader::finish(Result result) {

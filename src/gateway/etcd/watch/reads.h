@@ -59,6 +59,7 @@ struct Batch {
   etcd::ResponseHeader header = {};
   std::int64_t compact_revision = 0;
   bool is_compacted = false;  // the first revision is compacted, so there are no changes
+  std::uint64_t auth_revision = 0;
 };
 
 class ChangeReader {

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <utility>
 #include <variant>
+#include <vector>
 
 namespace ostraka::gateway::etcd_api::watch {
 namespace {
@@ -37,6 +38,7 @@ WatchStream::WatchStream(Dispatcher& dispatcher, grpc::Call& call)
     : dispatcher_(&dispatcher),
       call_(call),
       create_read_(dispatcher.executor(), dispatcher.client()),
+      recheck_(dispatcher.executor(), dispatcher.client()),
       progress_read_(dispatcher.executor(), dispatcher.client()) {
   dispatcher.subscribe(*this);
   if (call.metadata("hasleader") != "true") {
@@ -77,7 +79,9 @@ void WatchStream::on_writable() {
   }
 }
 
-bool WatchStream::is_writable() const { return !is_closing_ && call_.is_writable(); }
+bool WatchStream::is_writable() const {
+  return !is_closing_ && !is_suspended_ && call_.is_writable();
+}
 
 void WatchStream::update_pause() {
   const bool pauses = create_read_.is_running() || !is_writable();
@@ -96,17 +100,24 @@ void WatchStream::check(etcd::WatchCreateRequest request) {
     request.key.assign(1, '\0');
   }
   std::string encoded = etcd::encode(request);
-  create_read_.start(etcd::CommandKind::check_watch,
-                     caller_of(call_, dispatcher_->executor().wall_now()), std::move(encoded),
-                     [this, checked = std::move(request)](const Outcome& outcome) {
-                       on_checked(checked, outcome);
+  const etcd::Caller caller = caller_of(call_, dispatcher_->executor().wall_now());
+  create_read_.start(etcd::CommandKind::check_watch, caller, std::move(encoded),
+                     [this, caller, checked = std::move(request),
+                      auth_changes = dispatcher_->auth_changes()](const Outcome& outcome) {
+                       if (dispatcher_->auth_changes() != auth_changes) {
+                         check(checked);  // the answer may be older than the change
+                       } else {
+                         on_checked(checked, caller, outcome);
+                       }
                      });
 }
 
-void WatchStream::on_checked(const etcd::WatchCreateRequest& request, const Outcome& outcome) {
+void WatchStream::on_checked(const etcd::WatchCreateRequest& request, const etcd::Caller& caller,
+                             const Outcome& outcome) {
   if (outcome.error != etcd::Error::none) {
     refuse(reason_for(outcome.error));
   } else if (const std::optional<etcd::StoreStatus> status = status_or_end(outcome)) {
+    caller_ = caller;
     create(request, *status);
     update_pause();
   }
@@ -182,13 +193,41 @@ void WatchStream::create(const etcd::WatchCreateRequest& request, const etcd::St
   }
 }
 
+void WatchStream::on_auth_change() {
+  std::vector<PermissionCheck::Item> items;
+  items.reserve(watches_.size());
+  for (const auto& [id, watch] : watches_) {
+    items.push_back({.watch_id = id, .range = watch.group->range});
+  }
+  if (!items.empty()) {
+    is_suspended_ = true;
+    recheck_.start(caller_, std::move(items),
+                   [this](const PermissionCheck::Result& result) { on_rechecked(result); });
+  }
+}
+
+void WatchStream::on_rechecked(const PermissionCheck::Result& result) {
+  if (!result.has_value()) {
+    on_end(result.error());
+    return;
+  }
+  for (const PermissionCheck::Item& item : *result) {
+    if (item.denial != etcd::Error::none) {
+      cancel(item.watch_id, reason_for(item.denial));
+    }
+  }
+  is_suspended_ = false;
+  on_writable();
+}
+
 // As in etcd, an unknown ID gets no response.
-void WatchStream::cancel(std::int64_t id) {
+void WatchStream::cancel(std::int64_t id, std::string reason) {
   if (const auto found = watches_.find(id); found != watches_.end()) {
     erase(found->second);
     send({.header = dispatcher_->header_at(dispatcher_->newest_revision()),
           .watch_id = id,
-          .canceled = true});
+          .canceled = true,
+          .cancel_reason = std::move(reason)});
   }
 }
 
@@ -346,6 +385,7 @@ void WatchStream::close() {
     return;
   }
   create_read_.cancel();
+  recheck_.cancel();
   progress_read_.cancel();
   for (port::Timer* timer : {progress_timer_.get(), leader_timer_.get()}) {
     if (timer != nullptr) {

@@ -9,6 +9,7 @@
 
 #include "etcd/api/messages.h"
 #include "gateway/etcd/watch/dispatcher.h"
+#include "gateway/etcd/watch/permission_check.h"
 #include "gateway/etcd/watch/reads.h"
 #include "gateway/etcd/watch/watcher.h"
 #include "gateway/grpc/call.h"
@@ -44,15 +45,19 @@ class WatchStream final : public grpc::CallHandler, private Subscriber {
   void on_changes(Watcher& watcher, Delivery& delivery) override;
   void on_compacted(Watcher& watcher, std::int64_t compact_revision) override;
   void on_advance() override;
+  void on_auth_change() override;
+  [[nodiscard]] bool is_suspended() const override { return is_suspended_; }
   void on_end(const std::optional<grpc::Status>& status) override;
 
   void check(etcd::WatchCreateRequest request);
-  void on_checked(const etcd::WatchCreateRequest& request, const Outcome& outcome);
+  void on_checked(const etcd::WatchCreateRequest& request, const etcd::Caller& caller,
+                  const Outcome& outcome);
   [[nodiscard]] std::string obstacle_to(const etcd::WatchCreateRequest& request,
                                         const KeyRange& range) const;
   void create(const etcd::WatchCreateRequest& request, const etcd::StoreStatus& status);
   void refuse(std::string reason);
-  void cancel(std::int64_t id);
+  void on_rechecked(const PermissionCheck::Result& result);
+  void cancel(std::int64_t id, std::string reason = {});
   void erase(Watch& watch);
 
   void request_progress();
@@ -75,6 +80,10 @@ class WatchStream final : public grpc::CallHandler, private Subscriber {
   RetryingRead create_read_;
   // The highest revision in a `created` response. Lower progress would move a client back.
   std::int64_t created_revision_ = 0;
+
+  etcd::Caller caller_;  // of the newest watch; the expiry of its token ends no watch
+  PermissionCheck recheck_;
+  bool is_suspended_ = false;  // while `recheck_` runs
 
   RetryingRead progress_read_;
   bool is_progress_requested_ = false;  // a request arrived after `progress_read_` had started

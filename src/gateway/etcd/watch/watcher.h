@@ -94,6 +94,10 @@ class Subscriber {
   virtual void on_compacted(Watcher& watcher, std::int64_t compact_revision) = 0;
   // After Dispatcher::await_advance(). Must not add or remove watchers.
   virtual void on_advance() {}
+  // Users or roles have changed. Must not add or remove watchers.
+  virtual void on_auth_change() {}
+  // While true, it is not writable, and must not get even the changes that are already under way.
+  [[nodiscard]] virtual bool is_suspended() const { return false; }
   // Must remove all watchers and unsubscribe. There is no status if the hub is being destroyed.
   virtual void on_end(const std::optional<grpc::Status>& status) = 0;
 
