@@ -232,6 +232,7 @@ ostraka_module(
     command/command_test.cc
     connection/connection_test.cc
     connection/drain_test.cc
+    etcd/etcd_test.cc
     types/key/dump_test.cc
     types/hash/field_expiry_test.cc
     script/function_test.cc

@@ -122,14 +122,15 @@ ShardedKeyspaces::ShardedKeyspaces(port::Engine& engine, ShardState& meta_shard)
                           codec::slot_begin(12'000)};
 }
 
-void ShardedKeyspaces::create(std::uint32_t database, model::Partition partition) {
+void ShardedKeyspaces::create(std::uint32_t database, model::Partition partition, bool is_etcd) {
   const model::KeyspaceId keyspace(next_keyspace_++);
   auto state = std::make_unique<ShardState>(model::ShardId(keyspace.value()), engine_,
                                             kv::StateMachineOptions{.learns_bounds = true});
   state->define({.keyspace = keyspace, .partition = partition, .lower = {}, .upper = {}});
-  sharded_[database] = {.database = {.keyspace = keyspace, .partition = partition},
-                        .ends = {},
-                        .state = std::move(state)};
+  sharded_[database] = {
+      .database = {.keyspace = keyspace, .partition = partition, .is_etcd = is_etcd},
+      .ends = {},
+      .state = std::move(state)};
 }
 
 std::optional<router::Database> ShardedKeyspaces::database(std::uint32_t number) const {

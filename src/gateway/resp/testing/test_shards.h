@@ -65,7 +65,7 @@ class ShardedKeyspaces {
   std::vector<std::string>& ends(std::uint32_t database) { return sharded_.at(database).ends; }
   void drop(std::uint32_t database) { sharded_.erase(database); }
   // Creates a keyspace with one shard.
-  void create(std::uint32_t database, model::Partition partition);
+  void create(std::uint32_t database, model::Partition partition, bool is_etcd = false);
 
   [[nodiscard]] std::optional<router::Database> database(std::uint32_t number) const;
   // Whether the command accesses a sharded keyspace.
