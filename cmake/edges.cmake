@@ -100,15 +100,16 @@ ostraka_edges(admin 5a base cluster codec gateway/http gateway/memory gateway/re
               peer placement port replica router store)
 ostraka_edges(node 5a base model protocol/core protocol/quorum port protocol/engines codec check
               placement wal peer versioned kv replica store router gateway/memory
-              gateway/resp gateway/http leaderless txn cluster admin)
+              gateway/resp gateway/http leaderless txn cluster admin etcd/api gateway/grpc
+              gateway/etcd)
 ostraka_edges(lab/core 5b base)
 ostraka_edges(lab/testing 5b base)
 ostraka_edges(sim 5b base model protocol/core protocol/quorum port protocol/raft
               protocol/multi_paxos protocol/zab codec check engine_memory sim_ports script wal peer
               versioned kv replica store router gateway/resp gateway/http node lab/core
-              protocol/primary_backup leaderless cluster)
+              protocol/primary_backup leaderless cluster http2)
 ostraka_edges(server 5b base model port protocol/engines codec net tls file engine_memory
-              engine_rocksdb script gateway/auth gateway/resp cluster node)
+              engine_rocksdb script gateway/auth gateway/resp cluster node http2)
 ostraka_edges(bench 5b base model port codec net tls)
 ostraka_edges(console 5b)
 ostraka_edges(client 5b base cluster console net tls)

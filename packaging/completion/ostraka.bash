@@ -13,7 +13,7 @@ _ostraka() {
   esac
   case $path in
     '') words='--help --version backup bench check completion del demo export get import keyspace lab leader manual member node put recover scan server shard sim status txn version' ;;
-    'server') words='--aclfile --advertise --advertise-redis-cluster --cache-mb --client-memory-mb --clock-offset-ms --cluster --config --copy-mb --data-dir --dead-after --engine --help --http --http-tls --insecure --join --label --lease --lease-reads --log-io --log-level --max-clock-offset-ms --name --peer --peer-secret --peer-tls --raise-version-after --reactors --redis --redis-cluster --redis-cluster-tls --redis-tls --requirepass --requirepass-file --scrub-mb --snapshot-rate-mb --tls-auth-clients --tls-ca-cert-file --tls-cert-file --tls-key-file --verify-hours' ;;
+    'server') words='--aclfile --advertise --advertise-etcd --advertise-redis-cluster --cache-mb --client-memory-mb --clock-offset-ms --cluster --config --copy-mb --data-dir --dead-after --engine --etcd --etcd-progress-interval --etcd-tls --help --http --http-tls --insecure --join --label --lease --lease-reads --log-io --log-level --max-clock-offset-ms --name --peer --peer-secret --peer-tls --raise-version-after --reactors --redis --redis-cluster --redis-cluster-tls --redis-tls --requirepass --requirepass-file --scrub-mb --snapshot-rate-mb --tls-auth-clients --tls-ca-cert-file --tls-cert-file --tls-key-file --verify-hours' ;;
     'demo') words='--engine --help --keep --nodes' ;;
     'status') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
     'leader') words='--help transfer' ;;
@@ -31,10 +31,10 @@ _ostraka() {
     'node label') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls --user' ;;
     'keyspace') words='--help alter create drop list show' ;;
     'keyspace list') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
-    'keyspace create') words='--alone-after --cacert --cert --commit-wait --conflict --db --endpoint --help --history --json --key --mode --name --partition --password --password-file --pipeline-order --prefer-leader --read --read-policy --read-quorum --reads --replicas --replication --shards --split-at --split-bytes --split-ops --spread --sync --sync-backups --sync-timeout --tls --user --write --write-quorum' ;;
+    'keyspace create') words='--alone-after --api --cacert --cert --commit-wait --compact-after --conflict --db --endpoint --help --history --json --key --mode --name --partition --password --password-file --pipeline-order --prefer-leader --read --read-policy --read-quorum --reads --replicas --replication --shards --split-at --split-bytes --split-ops --spread --sync --sync-backups --sync-timeout --tls --user --write --write-quorum' ;;
     'keyspace drop') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls --user --yes' ;;
     'keyspace show') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls --user' ;;
-    'keyspace alter') words='--alone-after --as --cacert --cert --commit-wait --conflict --db --endpoint --help --history --json --key --mode --name --no-wait --partition --password --password-file --pipeline-order --prefer-leader --read --read-policy --read-quorum --reads --replicas --replication --shards --split-at --split-bytes --split-ops --spread --sync --sync-backups --sync-timeout --tls --user --write --write-quorum' ;;
+    'keyspace alter') words='--alone-after --as --cacert --cert --commit-wait --compact-after --conflict --db --endpoint --help --history --json --key --mode --name --no-wait --partition --password --password-file --pipeline-order --prefer-leader --read --read-policy --read-quorum --reads --replicas --replication --shards --split-at --split-bytes --split-ops --spread --sync --sync-backups --sync-timeout --tls --user --write --write-quorum' ;;
     'shard') words='--help list merge move recover split transfer unpin verify' ;;
     'shard list') words='--cacert --cert --endpoint --help --json --key --keyspace --node --password --password-file --tls --user' ;;
     'shard split') words='--at --cacert --cert --endpoint --help --json --key --password --password-file --shard --tls --user' ;;

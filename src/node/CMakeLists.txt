@@ -2,6 +2,13 @@ ostraka_module(
   NAME node
   LAYER 5a
   SOURCES
+    etcd/etcd_endpoint.cc
+    etcd/etcd_front_end.cc
+    etcd/etcd_metrics.cc
+    etcd/keyspace_host.cc
+    etcd/settings_reconciler.cc
+    etcd/shared_listener.cc
+    etcd/unavailable_server.cc
     peers/address_change.cc
     redis/pubsub_frames.cc
     redis/invalidation_frames.cc
@@ -32,6 +39,13 @@ ostraka_module(
     survivor.h
   INTERNAL_HEADERS
     client_listeners.h
+    etcd/etcd_endpoint.h
+    etcd/etcd_front_end.h
+    etcd/etcd_metrics.h
+    etcd/keyspace_host.h
+    etcd/settings_reconciler.h
+    etcd/shared_listener.h
+    etcd/unavailable_server.h
     front_end.h
     peers/address_change.h
     redis/pubsub_frames.h
@@ -79,6 +93,8 @@ ostraka_module(
     tests/txn/mvcc_retention_test.cc
     tests/admin/keyspace_changes_test.cc
     tests/admin/keyspaces_test.cc
+    tests/etcd/etcd_keyspaces_test.cc
+    tests/fixtures/host_ports_test.h
     tests/fixtures/keyspaces_world_test.h
     tests/leaderless/backup_test.cc
     tests/leaderless/faults_test.cc
@@ -125,6 +141,7 @@ ostraka_module(
     tests/membership/voters_test.cc
   DEPS base model port protocol/core protocol/engines codec placement wal peer kv replica store router
        gateway/memory gateway/resp gateway/http leaderless txn cluster admin
+       etcd/api gateway/grpc gateway/etcd
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
-  TEST_DEPS sim_ports engine_memory script
+  TEST_DEPS sim_ports engine_memory script http2
   FUZZ node_input_fuzz.cc)

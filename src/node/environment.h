@@ -12,6 +12,7 @@
 #include "port/http2.h"
 #include "port/interpreter.h"
 #include "port/network.h"
+#include "port/secrets.h"
 
 #include <functional>
 #include <memory>
@@ -40,6 +41,7 @@ struct Environment {
   port::Network* redis_cluster_network = nullptr;  // for Options::redis_cluster; null: `network`
   port::Network* etcd_network = nullptr;           // TLS with ALPN for etcd; null: `network`
   port::Http2* http2 = nullptr;                    // required if there is an etcd listener
+  port::Secrets* secrets = nullptr;                // likewise; outlives the executor
   [[nodiscard]] port::Network& to_peers() const {
     return peer_network == nullptr ? network : *peer_network;
   }

@@ -1,5 +1,5 @@
 // A client protocol that a node serves. The node's life cycle knows front ends only through this
-// interface; redis/redis_front_end.h is the implementation for the Redis protocol.
+// interface. redis/redis_front_end.h and etcd/etcd_front_end.h implement it.
 //
 // Order of calls: attach_to_store(), attach_to_cluster(), open(), drain(), close(). Events may
 // arrive after attach_to_cluster(), so before open(). A start that fails skips steps, and close()
@@ -8,6 +8,7 @@
 
 #include "admin/status/node_status.h"
 #include "base/bytes.h"
+#include "base/metrics_text.h"
 #include "base/result.h"
 #include "base/time.h"
 #include "gateway/memory/client_memory.h"
@@ -66,6 +67,8 @@ class FrontEnd {
 
   virtual void add_addresses(Addresses& addresses) const = 0;
   virtual void add_facts(admin::NodeFacts& facts) const = 0;
+  // For metrics that are not rendered from the facts.
+  virtual void append_metrics(base::MetricsText& /*out*/) const {}
   // The memory budget of its clients, which the HTTP server shares. Null if it has none.
   [[nodiscard]] virtual gateway::ClientMemory* client_memory() = 0;
 };

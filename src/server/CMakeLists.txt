@@ -3,6 +3,7 @@ ostraka_module(
   LAYER 5b
   SOURCES
     config_file.cc
+    etcd_settings.cc
     flags.cc
     security/encryption.cc
     security/exposure.cc
@@ -29,7 +30,7 @@ ostraka_module(
     process/stderr_log.h
     process/stop_limit.h
   DEPS base model port net tls file engine_rocksdb gateway/auth gateway/resp cluster node script
-       protocol/engines
+       protocol/engines codec http2
   EXTERNAL fmt::fmt spdlog::spdlog tomlplusplus::tomlplusplus
   TESTS security/exposure_test.cc flags_test.cc lanes_test.cc process/memory_limit_test.cc secrets_test.cc
   FUZZ config_fuzz.cc)

@@ -131,6 +131,10 @@ base::Result<Flags> flags_of(const toml::table& parsed, const std::string& file_
   table.text_or_number("dead-after", out.dead_after);
   table.text("redis-cluster", out.redis_cluster);
   table.text("advertise-redis-cluster", out.advertise_redis_cluster);
+  table.text("etcd", out.etcd);
+  table.text("advertise-etcd", out.advertise_etcd);
+  table.text("etcd-tls", out.etcd_tls);
+  table.text("etcd-progress-interval", out.etcd_progress_interval);
   if (std::string problem = table.problem(); !problem.empty()) {
     return base::fail(base::ErrorCode::invalid_argument, std::move(problem));
   }

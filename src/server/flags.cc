@@ -253,6 +253,14 @@ base::Status resolve_amounts(const Flags& flags, Settings& out) {
   return resolve_placement(flags, out);
 }
 
+base::Status check_lease_reads(const Flags& flags) {
+  if (const std::string lease = lower(flags.lease.value_or("on"));
+      lease != "on" && lease != "off") {
+    return std::unexpected(bad(fmt::format("--lease-reads '{}': expected on or off", lease)));
+  }
+  return {};
+}
+
 base::Status check_log(const Settings& settings) {
   constexpr std::array<std::string_view, 5> kLevels{"debug", "info", "warning", "error", "off"};
   if (std::ranges::find(kLevels, settings.log_level) == kLevels.end()) {
@@ -274,6 +282,9 @@ std::vector<Listening> listening(const Settings& settings) {
                              {"http", &settings.http},
                              {"redis-tls", &settings.tls.redis},
                              {"http-tls", &settings.tls.http}};
+  for (const auto& [keyspace, address] : settings.etcd) {
+    all.push_back({"etcd", &address});
+  }
   std::erase_if(all, [&settings](const Listening& one) {
     return one.address->empty() && one.address != &settings.peer;
   });
@@ -326,6 +337,10 @@ Flags merge(const Flags& given, const Flags& otherwise) {
   take(out.dead_after, given.dead_after);
   take(out.redis_cluster, given.redis_cluster);
   take(out.advertise_redis_cluster, given.advertise_redis_cluster);
+  take(out.etcd, given.etcd);
+  take(out.advertise_etcd, given.advertise_etcd);
+  take(out.etcd_tls, given.etcd_tls);
+  take(out.etcd_progress_interval, given.etcd_progress_interval);
   return out;
 }
 
@@ -360,6 +375,7 @@ base::Result<Settings> resolve_flags(const Flags& flags) {
                .redis_cluster = {},
                .insecure = flags.insecure.value_or(false)};
   OSTRAKA_TRY(resolve_membership(flags, out));
+  OSTRAKA_TRY(resolve_etcd(flags, out));
   OSTRAKA_TRY(resolve_tls(flags, out));
   for (const auto& [flag, address] : listening(out)) {
     OSTRAKA_TRY(check_address(flag, *address));
@@ -388,10 +404,7 @@ base::Result<Settings> resolve_flags(const Flags& flags) {
         *flags.reactors)));
   }
   OSTRAKA_TRY(check_log(out));
-  if (const std::string lease = lower(flags.lease.value_or("on"));
-      lease != "on" && lease != "off") {
-    return std::unexpected(bad(fmt::format("--lease-reads '{}': expected on or off", lease)));
-  }
+  OSTRAKA_TRY(check_lease_reads(flags));
   OSTRAKA_TRY(resolve_amounts(flags, out));
   OSTRAKA_TRY(check_distinct(out));
   OSTRAKA_TRY(check_exposure(out));

@@ -56,9 +56,13 @@ struct Flags {
   std::optional<std::string> dead_after = {};     // seconds, or as 30s, 5m
   std::optional<std::string> redis_cluster = {};  // NAME=HOST:PORT,…
   std::optional<std::string> advertise_redis_cluster = {};
+  std::optional<std::string> etcd = {};            // [NAME=]HOST:PORT,…
+  std::optional<std::string> advertise_etcd = {};  // [NAME=]URL,…
+  std::optional<std::string> etcd_tls = {};
+  std::optional<std::string> etcd_progress_interval = {};  // as 5s, 10m
 };
 
-// Whether a listener uses TLS. Applies to the peer listener and the Redis Cluster listeners.
+// Whether a listener uses TLS. Applies to the peer, Redis Cluster and etcd listeners.
 enum class TlsMode : std::uint8_t {
   off,
   both,  // accepts TLS and plaintext, while a cluster migrates to TLS
@@ -74,10 +78,11 @@ struct TlsSettings {
   tls::PeerVerification client_verification = tls::PeerVerification::none;
   TlsMode peers = TlsMode::off;
   TlsMode redis_cluster = TlsMode::off;
+  TlsMode etcd = TlsMode::off;
 
   [[nodiscard]] bool is_enabled() const {
     return !redis.empty() || !http.empty() || peers != TlsMode::off ||
-           redis_cluster != TlsMode::off;
+           redis_cluster != TlsMode::off || etcd != TlsMode::off;
   }
 };
 
@@ -115,6 +120,9 @@ struct Settings {
   std::optional<base::Duration> dead_after;        // absent: the default
   std::map<std::string, std::string> redis_cluster;
   std::map<std::string, std::string> advertise_redis_cluster = {};
+  std::map<std::string, std::string> etcd = {};               // keyspace -> HOST:PORT
+  std::map<std::string, std::string> advertise_etcd = {};     // keyspace -> URL
+  std::optional<base::Duration> etcd_progress_interval = {};  // absent: the default
   bool insecure = false;
 };
 
@@ -131,6 +139,8 @@ struct Listening {
 // Takes each value from `given` if present, else from `otherwise`: a flag overrides the file. A
 // password in `given` overrides one in `otherwise`, whether either is inline or a file.
 [[nodiscard]] Flags merge(const Flags& given, const Flags& otherwise);
+// The etcd part of resolve_flags(), except for TLS.
+[[nodiscard]] base::Status resolve_etcd(const Flags& flags, Settings& out);
 // The TLS part of resolve_flags(). Requires that the other addresses are resolved.
 [[nodiscard]] base::Status resolve_tls(const Flags& flags, Settings& out);
 // Applies defaults and validates. Errors: invalid_argument, with the flag's name and the remedy.

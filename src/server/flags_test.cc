@@ -24,6 +24,34 @@ TEST(Flags, NoFlagsGiveOneNodeOnLoopback) {
   EXPECT_TRUE(settled->cluster.empty());
 }
 
+TEST(Flags, EtcdAddressesAreListedByKeyspace) {
+  const base::Result<Flags> file = parse_config(
+      "etcd = '127.0.0.1:1,k8s=127.0.0.1:2'\nadvertise-etcd = 'k8s=https://db1:2'\n"
+      "etcd-tls = 'off'\netcd-progress-interval = '1s'",
+      "file");
+  ASSERT_TRUE(file.has_value()) << file.error().context;
+  const auto settled = resolve_flags(merge({.etcd_progress_interval = "5s"}, *file));
+  ASSERT_TRUE(settled.has_value()) << settled.error().context;
+  using Texts = std::map<std::string, std::string>;
+  EXPECT_EQ(settled->etcd, (Texts{{"etcd", "127.0.0.1:1"}, {"k8s", "127.0.0.1:2"}}));
+  EXPECT_EQ(settled->advertise_etcd, (Texts{{"k8s", "https://db1:2"}}));
+  EXPECT_EQ(settled->etcd_progress_interval, base::Duration::seconds(5));
+}
+
+TEST(Flags, InvalidEtcdFlagsAreRefusedByName) {
+  constexpr const char* kOne = "127.0.0.1:1";
+  EXPECT_TRUE(refusal({.etcd = "http://127.0.0.1:1"}).contains("not a valid HOST:PORT"));
+  EXPECT_TRUE(refusal({.etcd = "=127.0.0.1:1"}).contains("a keyspace name"));
+  EXPECT_TRUE(refusal({.etcd = "127.0.0.1:1,etcd=127.0.0.1:2"}).contains("twice"));
+  EXPECT_TRUE(refusal({.etcd = "127.0.0.1:6379"}).contains("--redis and --etcd"));
+  EXPECT_TRUE(refusal({.etcd = kOne, .advertise_etcd = "db1:1"}).contains("http://HOST:PORT"));
+  EXPECT_TRUE(
+      refusal({.etcd = kOne, .advertise_etcd = "http://0.0.0.0:1"}).contains("can connect"));
+  EXPECT_TRUE(refusal({.etcd = kOne, .advertise_etcd = "k=http://a:1"}).contains("names 'k'"));
+  EXPECT_TRUE(refusal({.etcd = kOne, .etcd_tls = "on"}).contains("--tls-cert-file"));
+  EXPECT_TRUE(refusal({.etcd_progress_interval = "5"}).contains("--etcd-progress-interval"));
+}
+
 TEST(Flags, PeerDefaultsToOnesOwnEntryOfTheCluster) {
   const base::Result<Settings> settled = resolve_flags({.name = "n2", .cluster = kThree});
   ASSERT_TRUE(settled.has_value()) << settled.error().to_string();

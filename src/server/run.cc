@@ -4,6 +4,7 @@
 #include "base/prng.h"
 #include "engine_rocksdb/engine_rocksdb.h"
 #include "file/posix_file_system.h"
+#include "http2/library.h"
 #include "net/network.h"
 #include "net/reactor.h"
 #include "node/node.h"
@@ -16,6 +17,7 @@
 #include "server/secrets.h"
 #include "server/security/encryption.h"
 #include "server/security/exposure.h"
+#include "tls/secrets.h"
 
 #include <fmt/format.h>
 
@@ -199,6 +201,9 @@ class Listener final : public node::NodeListener {
                                         {"http with TLS", &addresses.http_tls}}) {
       where += address->empty() ? "" : fmt::format("{} {}, ", what, *address);
     }
+    for (const auto& [keyspace, address] : addresses.etcd) {
+      where += fmt::format("etcd {}={}, ", keyspace, address);
+    }
     notify(stdout, fmt::format("ready to serve: {}peers {}, node {}, data {}\n", where,
                                addresses.peer, settings_.name, settings_.data_dir));
     manager_.ready(serving_ = fmt::format("serving redis on {}", addresses.redis.empty()
@@ -264,6 +269,10 @@ node::Options node_options(const RunOptions& options, Secrets secrets, const Mem
   out.labels = settings.labels;
   out.redis_cluster = settings.redis_cluster;
   out.advertise_redis_cluster = settings.advertise_redis_cluster;
+  out.etcd.listen = settings.etcd;
+  out.etcd.advertise = settings.advertise_etcd;
+  out.etcd.is_https = settings.tls.etcd == TlsMode::on;
+  out.etcd.progress_interval = settings.etcd_progress_interval.value_or(out.etcd.progress_interval);
   out.store.clock_offset_max = settings.clock_offset_max.value_or(out.store.clock_offset_max);
   out.dead_after = settings.dead_after.value_or(out.dead_after);
   out.config_file = options.config_file;
@@ -417,6 +426,7 @@ ExitCode run(const RunOptions& options) {
     return ExitCode::failed;
   }
   const std::unique_ptr<port::Interpreter> interpreter = make_interpreter(log);
+  http2::Library http2;
   ServiceManager manager(reactor, log);
   Listener listener(reactor, manager, options.settings);
   node::Environment environment{.executor = reactor,
@@ -428,7 +438,10 @@ ExitCode run(const RunOptions& options) {
                                 .interpreter = interpreter.get(),
                                 .secure_network = encryption.for_clients(),
                                 .peer_network = encryption.for_peers(),
-                                .redis_cluster_network = encryption.for_redis_cluster()};
+                                .redis_cluster_network = encryption.for_redis_cluster(),
+                                .etcd_network = encryption.for_etcd(),
+                                .http2 = &http2,
+                                .secrets = &tls::secrets()};
   auto node = std::make_unique<node::Node>(std::move(environment), std::move(*prepared), listener);
   if (const base::Status started = node->start(); !started.has_value()) {
     last_line(start_line(started.error()));

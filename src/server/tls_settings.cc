@@ -69,12 +69,13 @@ base::Status resolve_peer_tls(const Flags& flags, TlsSettings& out) {
   return {};
 }
 
-// A keyspace has one cluster address. By default it serves the clients that the ordinary addresses
-// serve, so that closing the plaintext address leaves no other one open.
-base::Status resolve_redis_cluster_tls(const Flags& flags, Settings& out) {
+// A keyspace has one Redis Cluster or etcd address. By default it serves the clients that the
+// ordinary addresses serve, so that closing the plaintext address leaves no other one open.
+base::Status resolve_keyspace_tls(const Flags& flags, Settings& out) {
   const char* const usual = out.tls.redis.empty() ? "off" : out.redis.empty() ? "on" : "both";
   OSTRAKA_ASSIGN(out.tls.redis_cluster,
                  parse_tls_mode("redis-cluster-tls", flags.redis_cluster_tls.value_or(usual)));
+  OSTRAKA_ASSIGN(out.tls.etcd, parse_tls_mode("etcd-tls", flags.etcd_tls.value_or(usual)));
   return {};
 }
 
@@ -90,13 +91,14 @@ base::Status resolve_tls(const Flags& flags, Settings& out) {
   OSTRAKA_TRY(resolve_plaintext_address("redis", out.redis, tls.redis));
   OSTRAKA_TRY(resolve_plaintext_address("http", out.http, tls.http));
   OSTRAKA_TRY(resolve_peer_tls(flags, tls));
-  OSTRAKA_TRY(resolve_redis_cluster_tls(flags, out));
+  OSTRAKA_TRY(resolve_keyspace_tls(flags, out));
   const bool has_files = !tls.cert_file.empty() && !tls.key_file.empty();
   if (tls.is_enabled() && !has_files) {
     return bad("TLS requires --tls-cert-file and --tls-key-file");
   }
   if (!tls.is_enabled() && (!tls.cert_file.empty() || !tls.key_file.empty())) {
-    return bad("--tls-cert-file has no effect without --redis-tls, --http-tls or --peer-tls");
+    return bad(
+        "--tls-cert-file has no effect without --redis-tls, --http-tls, --etcd-tls or --peer-tls");
   }
   return resolve_client_verification(flags, tls);
 }

@@ -2,8 +2,10 @@
 
 #include "base/assert.h"
 #include "engine_memory/engine_memory.h"
+#include "http2/library.h"
 #include "script/lua_interpreter.h"
 #include "sim/faults/corrupting_engine.h"
+#include "sim_ports/sim_secrets.h"
 
 #include <utility>
 
@@ -42,6 +44,7 @@ struct Machine::Process final : node::NodeListener {
       : on_fatal_call(std::move(fatal)),
         on_state_hash_call(std::move(state_hash)),
         name(machine.name_),
+        secrets(seed ^ 0x73656372),
         executor(machine.scheduler_, machine.clock_, seed, latency_of(machine, seed)),
         network(machine.fabric_, executor, machine.name_),
         files(machine.disk_->open_process()),
@@ -71,12 +74,14 @@ struct Machine::Process final : node::NodeListener {
   OnStateHash on_state_hash_call;
   std::string name;
   bool ready = false;
+  sim_ports::SimSecrets secrets;
   sim_ports::SimExecutor executor;
   sim_ports::SimNetwork network;
   std::unique_ptr<port::FileSystem> files;
   SimLog log;
   NoProcessInfo info;
   std::unique_ptr<port::Interpreter> interpreter = script::make_lua_interpreter();
+  http2::Library http2;
   std::unique_ptr<node::Node> node;
   std::unique_ptr<router::CallbackClient> caller;
 };
@@ -113,6 +118,8 @@ base::Status Machine::start(node::Options options, OnFatal on_fatal, OnStateHash
       .process = process_->info,
       .log = process_->log,
       .interpreter = process_->interpreter.get(),
+      .http2 = &process_->http2,
+      .secrets = &process_->secrets,
   };
   process_->node =
       std::make_unique<node::Node>(std::move(environment), std::move(options), *process_);

@@ -252,6 +252,10 @@ Json view_of(const model::KeyspaceRecord& keyspace, const model::Directory& dire
                       {"session", session_guarantee(as_it_is)},
                       {"loss", promises.loss},
                       {"outage", promises.outage}};
+  if (keyspace.api == model::KeyspaceApi::etcd) {  // it has neither READONLY nor sessions
+    view["promises"]["read"] = "the latest write (linearizable); serializable reads may be stale";
+    view["promises"].erase("session");
+  }
   view["bytes"] = bytes;
   view["operations"] = operations;
   view["shards"] = std::move(shards);

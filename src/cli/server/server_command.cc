@@ -24,6 +24,7 @@ constexpr const char* kServerHelp =
     "directory failed, 6 the cluster rejected this data directory, 7 out of memory.\n"
     "Examples:\n"
     "  ostraka server\n"
+    "  ostraka server --etcd 127.0.0.1:2379\n"
     "  ostraka server --name n1 --data-dir d1 --redis 127.0.0.1:6401 --http 127.0.0.1:8401 \\\n"
     "    --cluster n1=127.0.0.1:7401,n2=127.0.0.1:7402,n3=127.0.0.1:7403\n"
     "  ostraka server --name n4 --data-dir d4 --peer 127.0.0.1:7404 --redis 127.0.0.1:6404 \\\n"
@@ -56,6 +57,7 @@ class ServerCommand final : public Command {
     app->add_option("--http", flags_.http,
                     "HOST:PORT for health checks, metrics, status and the admin API, or off if "
                     "--http-tls is set (default: 127.0.0.1:8379)");
+    declare_etcd(*app);
     declare_tls(*app);
     app->add_option("--reactors", flags_.reactors,
                     "Number of event loops; this release supports only 1");
@@ -144,6 +146,21 @@ class ServerCommand final : public Command {
         "fenced and the majority's time is used; 0 = unlimited (default: 500)");
   }
 
+  void declare_etcd(CLI::App& app) {
+    app.add_option("--etcd", flags_.etcd,
+                   "[KEYSPACE=]HOST:PORT,…: listen addresses for etcd clients, one per keyspace; "
+                   "repeatable. Without a name it serves the keyspace 'etcd', which the cluster "
+                   "creates once (default: none)")
+        ->join(',');
+    app.add_option("--advertise-etcd", flags_.advertise_etcd,
+                   "[KEYSPACE=]URL,…: URLs that etcd clients see in the member list, such as "
+                   "https://db1.example.com:2379; repeatable (default: from --etcd)")
+        ->join(',');
+    app.add_option("--etcd-progress-interval", flags_.etcd_progress_interval,
+                   "Interval of progress notifications to idle etcd watches that ask for them, "
+                   "such as 5s (default: 10m)");
+  }
+
   void declare_secrets(CLI::App& app) {
     app.add_option("--requirepass", flags_.requirepass,
                    "Client password; visible to other users in the process list");
@@ -156,7 +173,8 @@ class ServerCommand final : public Command {
                    "File with the secret that all nodes share (at least 16 characters)");
     app.add_flag_callback(
         "--insecure", [this] { flags_.insecure = true; },
-        "Allow listening on non-loopback addresses without a password and a peer secret");
+        "Allow listening on non-loopback addresses without a password and a peer secret, and for "
+        "etcd clients without client certificates");
   }
   void declare_tls(CLI::App& app) {
     app.add_option("--redis-tls", flags_.redis_tls, "HOST:PORT for Redis clients with TLS");
@@ -175,6 +193,9 @@ class ServerCommand final : public Command {
     app.add_option("--redis-cluster-tls", flags_.redis_cluster_tls,
                    "TLS on the --redis-cluster addresses: on, both (TLS and plaintext) or off "
                    "(default: follows --redis and --redis-tls)");
+    app.add_option("--etcd-tls", flags_.etcd_tls,
+                   "TLS on the --etcd addresses: on, both (TLS and plaintext) or off (default: "
+                   "follows --redis and --redis-tls)");
   }
 
   std::string config_;

@@ -6,13 +6,15 @@
 
 #include <algorithm>
 #include <optional>
+#include <ranges>
 #include <utility>
 
 namespace ostraka::node {
 
 void Components::destroy() {
   http.reset();
-  for (const std::unique_ptr<FrontEnd>& front_end : front_ends) {
+  // A front end may use the memory budget of an earlier front end.
+  for (const std::unique_ptr<FrontEnd>& front_end : std::views::reverse(front_ends)) {
     front_end->close();
   }
   checks.reset();
@@ -111,6 +113,16 @@ std::string NodeContext::advertised_address() const {
 std::string NodeContext::first_address() const {
   const std::string claimed = advertised_address();
   return claimed.empty() ? options.peer_listen : claimed;
+}
+
+std::string NodeContext::reached_at(const std::string& listens) const {
+  if (!cluster::is_wildcard(listens)) {
+    return listens;
+  }
+  const model::Member* const self = own_entry();
+  const std::string peer =
+      advertised_address().empty() && self != nullptr ? self->peer_address : first_address();
+  return peer.substr(0, peer.rfind(':')) + listens.substr(listens.rfind(':'));
 }
 
 const model::Configuration& NodeContext::members() const {

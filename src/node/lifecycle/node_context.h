@@ -80,6 +80,9 @@ struct NodeContext {
   [[nodiscard]] std::string advertised_address() const;
   // The same for a new member's first membership entry, which must have an address.
   [[nodiscard]] std::string first_address() const;
+  // The HOST:PORT to advertise to clients for a listen address. A wildcard is replaced by the host
+  // at which peers reach this node.
+  [[nodiscard]] std::string reached_at(const std::string& listens) const;
   // The newest membership that this node has. Until its log reaches its own admission, this is the
   // membership from its first start.
   [[nodiscard]] const model::Configuration& members() const;

@@ -7,6 +7,7 @@
 #include "cluster/membership/members.h"
 #include "cluster/membership/wildcard_address.h"
 #include "node/client_listeners.h"
+#include "node/etcd/etcd_front_end.h"
 #include "node/lifecycle/startup_reserve.h"
 #include "node/recovery/contribution.h"
 #include "node/redis/redis_front_end.h"
@@ -276,6 +277,11 @@ base::Status Node::Impl::listen() {
 void Node::Impl::build_parts() {
   Components& parts = context_.parts;
   parts.front_ends.push_back(std::make_unique<RedisFrontEnd>(context_));
+  parts.front_ends.push_back(std::make_unique<EtcdFrontEnd>(context_, [this] {
+    base::MetricsText metrics;
+    reporting_.append_metrics(metrics);
+    return metrics.take();
+  }));
   StoreHooks hooks;
   for (const std::unique_ptr<FrontEnd>& front_end : parts.front_ends) {
     front_end->attach_to_store(hooks);

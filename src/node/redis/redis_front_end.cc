@@ -1,10 +1,7 @@
 #include "node/redis/redis_front_end.h"
 
-#include "cluster/membership/wildcard_address.h"
 #include "gateway/resp/script/script_runner.h"
 #include "node/client_listeners.h"
-
-#include <fmt/format.h>
 
 #include <map>
 #include <optional>
@@ -89,19 +86,6 @@ base::Status RedisFrontEnd::open() {
   return open_cluster_addresses();
 }
 
-// The address that the directory advertises to clients. A wildcard listener is advertised with the
-// host at which peers reach this node.
-std::string RedisFrontEnd::reached_at(const std::string& listens) const {
-  if (!cluster::is_wildcard(listens)) {
-    return listens;
-  }
-  const model::Member* const self = node_.own_entry();
-  const std::string peer = node_.advertised_address().empty() && self != nullptr
-                               ? self->peer_address
-                               : node_.first_address();
-  return fmt::format("{}:{}", peer.substr(0, peer.rfind(':')), split_address(listens).port);
-}
-
 base::Status RedisFrontEnd::open_cluster_addresses() {
   const Environment& environment = node_.environment;
   Components& parts = node_.parts;
@@ -109,7 +93,7 @@ base::Status RedisFrontEnd::open_cluster_addresses() {
   for (const auto& [keyspace, listens] : node_.options.redis_cluster) {
     gateway::resp::Options redis = server_options();
     const std::map<std::string, std::string>& given = node_.options.advertise_redis_cluster;
-    reached[keyspace] = given.contains(keyspace) ? given.at(keyspace) : reached_at(listens);
+    reached[keyspace] = given.contains(keyspace) ? given.at(keyspace) : node_.reached_at(listens);
     ClusterAddress& opened = cluster_addresses_.emplace_back();
     opened.view = std::make_unique<SlotView>(SlotView::Parts{.router = parts.agent->router(),
                                                              .reports = parts.agent->reports(),

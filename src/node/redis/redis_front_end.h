@@ -53,7 +53,6 @@ class RedisFrontEnd final : public FrontEnd {
   void open_scripts();
   void watch_keys();
   [[nodiscard]] gateway::resp::Options server_options();
-  [[nodiscard]] std::string reached_at(const std::string& listens) const;
   [[nodiscard]] base::Status open_cluster_addresses();
 
   NodeContext& node_;

@@ -69,6 +69,9 @@ void Encryption::open(port::Network& plain, std::size_t client_bytes) {
     for_clients_ = network_for(TlsMode::on, client_verification);
   }
   for_redis_cluster_ = network_for(settings_.redis_cluster, client_verification);
+  tls::NetworkOptions with_http2 = client_verification;
+  with_http2.application_protocols = {"h2", "http/1.1"};  // gRPC clients insist on ALPN
+  for_etcd_ = network_for(settings_.etcd, with_http2);
   const tls::NetworkOptions of_nodes{.verify_clients = tls::PeerVerification::of_node,
                                      .verify_servers = tls::PeerVerification::of_node,
                                      .handshake_lane = kLaneOfNodes,

@@ -31,6 +31,8 @@ class Encryption {
   [[nodiscard]] port::Network* for_clients() { return for_clients_.get(); }
   // Null: the addresses for clients of Redis Cluster are plaintext.
   [[nodiscard]] port::Network* for_redis_cluster() { return for_redis_cluster_.get(); }
+  // Null: the addresses for etcd clients are plaintext.
+  [[nodiscard]] port::Network* for_etcd() { return for_etcd_.get(); }
   // Null: peer connections are plaintext.
   [[nodiscard]] port::Network* for_peers() { return for_peers_.get(); }
   void append_metrics(base::MetricsText& out) const;
@@ -44,6 +46,7 @@ class Encryption {
   tls::Credentials credentials_;
   std::unique_ptr<port::Network> for_clients_;
   std::unique_ptr<port::Network> for_redis_cluster_;
+  std::unique_ptr<port::Network> for_etcd_;
   std::unique_ptr<port::Network> for_peers_;
   std::unique_ptr<port::Timer> warning_;
 };

@@ -15,7 +15,7 @@ namespace {
 namespace auth = gateway::auth;
 namespace resp = gateway::resp;
 
-enum class Service : std::uint8_t { peers, redis, http };
+enum class Service : std::uint8_t { peers, redis, http, etcd };
 
 // An address that other machines can reach without a certificate.
 struct ExposedAddress {
@@ -49,6 +49,9 @@ std::vector<ExposedAddress> exposed_addresses(const Settings& settings) {
     add(Service::redis, "redis-cluster", address,
         checks_clients && tls.redis_cluster == TlsMode::on);
   }
+  for (const auto& [keyspace, address] : settings.etcd) {
+    add(Service::etcd, "etcd", address, checks_clients && tls.etcd == TlsMode::on);
+  }
   return exposed;
 }
 
@@ -76,6 +79,15 @@ bool is_open(const Settings& settings, const auth::User& user) {
 
 base::Status check_exposure(const Settings& settings) {
   for (const auto& [service, name] : exposed_addresses(settings)) {
+    // An etcd keyspace starts without users, and its first client could make itself the root user.
+    if (service == Service::etcd) {
+      return base::fail(
+          base::ErrorCode::invalid_argument,
+          fmt::format("{} can be reached from other machines, and the Redis password does not "
+                      "protect it: require client certificates with --etcd-tls on and "
+                      "--tls-ca-cert-file, or use --insecure",
+                      name));
+    }
     // The users of the ACL file do not apply to HTTP.
     const bool has_logins =
         has_password(settings) || (service != Service::http && !settings.aclfile.empty());

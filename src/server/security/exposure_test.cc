@@ -33,6 +33,25 @@ std::string verdict(Flags flags, const std::string& acl_text) {
 auto is_refused_as_open() { return AllOf(StartsWith("refused"), HasSubstr("nopass")); }
 auto is_warned_as_open() { return AllOf(StartsWith("warning"), HasSubstr("nopass")); }
 
+TEST(Exposure, OnlyClientCertificatesProtectAnEtcdAddress) {
+  Flags flags{.requirepass = "p", .etcd = "0.0.0.0:2379"};
+  const auto is_refused = AllOf(StartsWith("refused: --etcd"), HasSubstr("client certificates"));
+  EXPECT_THAT(verdict(flags, ""), is_refused);
+  flags.tls_cert_file = "n1.crt";
+  flags.tls_key_file = "n1.key";
+  flags.etcd_tls = "on";
+  EXPECT_THAT(verdict(flags, ""), is_refused);
+  flags.tls_ca_cert_file = "ca.crt";
+  EXPECT_EQ(verdict(flags, ""), "");
+  flags.tls_auth_clients = "optional";
+  EXPECT_THAT(verdict(flags, ""), is_refused);
+  flags.tls_auth_clients = "yes";
+  flags.etcd_tls = "both";
+  EXPECT_THAT(verdict(flags, ""), is_refused);
+  flags.insecure = true;
+  EXPECT_EQ(verdict(flags, ""), "");
+}
+
 TEST(Exposure, AUserWithoutAPasswordIsRefusedBeyondLoopback) {
   const Flags exposed{.redis = kEverywhere, .requirepass = "p"};
   EXPECT_THAT(verdict(exposed, kOpen), is_refused_as_open());
