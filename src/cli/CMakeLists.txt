@@ -17,6 +17,7 @@ ostraka_module(
     admin/resharding.cc
     demo/demo_cluster.cc
     demo/demo_data.cc
+    demo/demo_etcd.cc
     demo/demo_load.cc
     demo/demo_shards.cc
     admin/keyspace_alter.cc
@@ -54,6 +55,7 @@ ostraka_module(
     admin/resharding.h
     demo/demo_cluster.h
     demo/demo_data.h
+    demo/demo_etcd.h
     demo/demo_load.h
     demo/demo_shards.h
     admin/keyspace_alter.h

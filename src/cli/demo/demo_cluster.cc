@@ -31,6 +31,8 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
+constexpr std::size_t kPortsPerNode = 4;
+
 // Finds distinct free ports by binding all of them before releasing any.
 std::vector<std::uint16_t> free_ports(std::size_t count) {
   std::vector<int> sockets;
@@ -104,9 +106,9 @@ DemoCluster::DemoCluster(std::string executable, std::string folder, std::string
       folder_(std::move(folder)),
       engine_(std::move(engine)),
       keep_(keep) {
-  const std::vector<std::uint16_t> ports = free_ports(nodes * 3);
-  for (std::size_t i = 0; i < nodes && ports.size() == nodes * 3; ++i) {
-    nodes_.push_back(make_node(std::span(ports).subspan(3 * i, 3)));
+  const std::vector<std::uint16_t> ports = free_ports(nodes * kPortsPerNode);
+  for (std::size_t i = 0; i < nodes && ports.size() == nodes * kPortsPerNode; ++i) {
+    nodes_.push_back(make_node(std::span(ports).subspan(kPortsPerNode * i, kPortsPerNode)));
   }
 }
 
@@ -117,12 +119,13 @@ DemoNode DemoCluster::make_node(std::span<const std::uint16_t> ports) const {
   node.peer = fmt::format("127.0.0.1:{}", ports[0]);
   node.redis = fmt::format("127.0.0.1:{}", ports[1]);
   node.http = fmt::format("127.0.0.1:{}", ports[2]);
+  node.etcd = fmt::format("127.0.0.1:{}", ports[3]);
   return node;
 }
 
 base::Status DemoCluster::join() {
-  const std::vector<std::uint16_t> ports = free_ports(3);
-  if (ports.size() != 3) {
+  const std::vector<std::uint16_t> ports = free_ports(kPortsPerNode);
+  if (ports.size() != kPortsPerNode) {
     return base::fail(base::ErrorCode::io_error, "no free ports on 127.0.0.1");
   }
   nodes_.push_back(make_node(ports));
@@ -160,10 +163,10 @@ base::Status DemoCluster::start(std::size_t index) {
   if (::pipe2(output.data(), O_CLOEXEC) != 0) {
     return base::fail(base::ErrorCode::io_error, std::strerror(errno));
   }
-  std::vector<std::string> words{executable_,  "server",    "--name",       node.name,
-                                 "--data-dir", node.folder, "--redis",      node.redis,
-                                 "--http",     node.http,   "--engine",     engine_,
-                                 "--peer",     node.peer,   "--dead-after", "3"};
+  std::vector<std::string> words{executable_, "server",  "--name",   node.name, "--data-dir",
+                                 node.folder, "--redis", node.redis, "--http",  node.http,
+                                 "--engine",  engine_,   "--peer",   node.peer, "--dead-after",
+                                 "3",         "--etcd",  node.etcd};
   words.insert(words.end(), {node.joins ? "--join" : "--cluster",
                              node.joins ? nodes_.front().peer : member_list()});
   const std::vector<char*> arguments = pointers_of(words);

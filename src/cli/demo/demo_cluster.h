@@ -23,6 +23,7 @@ struct DemoNode {
   std::string peer;
   std::string redis;
   std::string http;
+  std::string etcd;
   pid_t process = -1;  // -1: not running
   bool joins = false;  // joins the running cluster instead of being an initial member
 };

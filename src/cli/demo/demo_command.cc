@@ -1,8 +1,10 @@
 // The subcommand `demo`. It starts a cluster, kills the leader while loading data, and verifies
-// that no write was lost. It then runs a sharded keyspace while one node joins and another fails.
+// that no write was lost. It then kills the leader of an etcd keyspace under a watch and a lock,
+// and runs a sharded keyspace while one node joins and another fails.
 #include "cli/commands.h"
 #include "cli/demo/demo_cluster.h"
 #include "cli/demo/demo_data.h"
+#include "cli/demo/demo_etcd.h"
 #include "cli/demo/demo_load.h"
 #include "cli/demo/demo_shards.h"
 #include "protocol/engines/engines.h"
@@ -176,7 +178,7 @@ int DemoCommand::run_demo(DemoCluster& cluster) {
     return code;
   }
   say("");
-  return run_shard_demo(cluster, say) ? kExitOk : kExitFailed;
+  return run_etcd_demo(cluster, say) && run_shard_demo(cluster, say) ? kExitOk : kExitFailed;
 }
 
 int DemoCommand::verify(const DemoCluster& cluster, const BulkLoader& loader, const Probe& probe,
@@ -220,6 +222,7 @@ void DemoCommand::print_kept(const DemoCluster& cluster, const std::string& fold
     if (node.process > 0) {
       say(fmt::format("  {} is running: redis-cli -p {}   ostraka status --endpoint {}", node.name,
                       node.redis.substr(node.redis.rfind(':') + 1), node.http));
+      say(fmt::format("    etcdctl --endpoints {} member list", node.etcd));
       processes += fmt::format(" {}", node.process);
     }
   }

@@ -96,7 +96,7 @@ bool is_healthy_without(const DemoNode& node, const std::string& lost) {
 
 bool run_shard_demo(DemoCluster& cluster, const Say& say) {
   const DemoNode first = cluster.nodes().front();
-  say("5. Creating a keyspace with 12 shards and 3 replicas each (# leader, - follower)");
+  say("6. Creating a keyspace with 12 shards and 3 replicas each (# leader, - follower)");
   const Json created = ask(first, {.method = "POST",
                                    .path = "/admin/keyspace/create",
                                    .body = R"({"name":"users","database":16,"partition":"slots",)"
@@ -108,7 +108,7 @@ bool run_shard_demo(DemoCluster& cluster, const Say& say) {
   }
   show(first, say);
 
-  say("6. Adding a node and rebalancing the shards");
+  say("7. Adding a node and rebalancing the shards");
   if (const base::Status joined = cluster.join(); !joined.has_value()) {
     say("  " + joined.error().context);
     return false;
@@ -121,7 +121,7 @@ bool run_shard_demo(DemoCluster& cluster, const Say& say) {
 
   const std::size_t lost = 1;
   const std::string name = cluster.nodes()[lost].name;
-  say(fmt::format("7. kill -9 {} permanently: after three seconds its shards are re-replicated",
+  say(fmt::format("8. kill -9 {} permanently: after three seconds its shards are re-replicated",
                   name));
   cluster.kill(lost);
   if (!wait_for([&] { return is_healthy_without(first, name); })) {

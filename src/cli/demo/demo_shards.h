@@ -1,4 +1,4 @@
-// The second half of the demo: a sharded keyspace, while one node joins and another fails
+// The last part of the demo: a sharded keyspace, while one node joins and another fails
 // permanently.
 //
 // Blocking; one thread. All output goes through `say`.
