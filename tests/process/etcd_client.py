@@ -16,15 +16,18 @@ import http.client
 import json
 import os
 import queue
+import re
 import shutil
 import socket
 import subprocess
 import threading
+import time
 
 from harness import die_with_parent, skip
 
 SECONDS = 60  # only bounds a hang; nothing waits for it to pass
 UNAVAILABLE = 14  # the gRPC code of errors after which a write may or may not take effect
+TRANSIENT = re.compile(r"Error: .*(no leader|leader changed|request timed out|Unavailable)")
 
 BYTES_FIELDS = {"key", "keys", "value", "range_end"}
 NUMBER_FIELDS = {"cluster_id", "member_id", "revision", "raft_term", "create_revision",
@@ -53,7 +56,7 @@ def decoded(value, field=""):
         return {name: decoded(item, name) for name, item in value.items()}
     if isinstance(value, list):
         return [decoded(item, field) for item in value]
-    if field in BYTES_FIELDS:
+    if field in BYTES_FIELDS and value is not None:
         return base64.b64decode(value)
     if field in NUMBER_FIELDS and isinstance(value, str) and value.lstrip("-").isdigit():
         return int(value)
@@ -245,8 +248,11 @@ class Etcdctl:
                               preexec_fn=die_with_parent)
 
     def __call__(self, *words, text=""):
-        """Returns the output. The command must succeed."""
+        """Returns the output. The command must succeed, but is repeated during an election."""
+        end = time.monotonic() + SECONDS
         done = self.run(*words, text=text)
+        while done.returncode != 0 and TRANSIENT.search(done.stderr) and time.monotonic() < end:
+            done = self.run(*words, text=text)
         assert done.returncode == 0, (words, done.stdout, done.stderr)
         return done.stdout
 

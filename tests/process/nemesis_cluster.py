@@ -8,7 +8,7 @@ import subprocess
 import threading
 import time
 
-from harness import Cluster
+from harness import Cluster, free_ports
 from namespaces import mount_tmpfs, run
 
 HOSTS = 8
@@ -38,9 +38,9 @@ def eventually(objection, seconds, what):
 
 
 class NemesisCluster(Cluster):
-    def __init__(self, network):
+    def __init__(self, network, serves_etcd):
         super().__init__(0)
-        self.network = network
+        self.network, self.serves_etcd = network, serves_etcd
         self.lock = threading.RLock()
         self.began = time.monotonic()
         self.commands = set()  # command-line tools that are running
@@ -84,7 +84,10 @@ class NemesisCluster(Cluster):
             node = self.add_node(f"n{len(self.nodes) + 1}")
             node.slot = min(set(range(HOSTS)) - used)
             node.host, node.prefix = self.network.hosts[node.slot], self.network.prefixes[node.slot]
+            node.etcd = free_ports(1)[0]
             node.flags = [*FLAGS, "--peer", f"{node.host}:{node.peer}"]
+            if self.serves_etcd:
+                node.flags += ["--etcd", f"{node.host}:{node.etcd}"]
             node.state, node.killed, node.draining = JOINING, True, False
             mount_tmpfs(node.folder, DISK_MB)
             return node

@@ -19,6 +19,7 @@ from nemesis_checks import Checks
 from nemesis_clients import Clients
 from nemesis_cluster import HOSTS, NemesisCluster, Violation
 from nemesis_disasters import DISASTERS, Disasters
+from nemesis_etcd import EtcdWorkload
 from nemesis_faults import FAULTS, Faults
 from nemesis_operator import OPERATIONS, Operator
 
@@ -70,6 +71,7 @@ class Run:
         self.faults = Faults(cluster, self.clients, self.ending)
         self.checks = Checks(cluster, self.clients, options.patience)
         self.disasters = Disasters(cluster, self.operator, self.checks)
+        self.etcd = EtcdWorkload(cluster, self.checks) if cluster.serves_etcd else None
         self.tasks = Tasks()
 
     def fork(self):
@@ -86,6 +88,8 @@ class Run:
             node = self.cluster.members()[0]
             self.checks.through(node, keyspace, lambda client, book=ledger, at=node: any(
                 book.write(client, at)[0] != "ok" for _ in range(26)), "takes its first keys")
+        if self.etcd:
+            self.etcd.set_up()
 
     def is_missing(self, keyspace):
         if any(each["name"] == keyspace.name for each in self.cluster.listed("keyspaces")):
@@ -102,6 +106,8 @@ class Run:
         self.ending.clear()
         for number in range(CLIENTS):
             self.tasks.start(f"client {number}", self.clients.run, self.fork(), self.ending)
+        for name, client in self.etcd.clients().items() if self.etcd else ():
+            self.tasks.start(name, client, self.fork(), self.ending)
         began = time.monotonic()
         for due, name in sorted(events):
             time.sleep(max(0, began + due - time.monotonic()))
@@ -134,6 +140,8 @@ class Run:
             self.storm()
             self.checks.settle()
             self.checks.check_data(self.fork())
+            if self.etcd:
+                self.etcd.check(self.fork())
             self.checks.check_replicas()
             self.check_temporary_keyspaces()
             if "lose" in chosen:
@@ -146,6 +154,8 @@ class Run:
         for name in ("recover", "rebuild"):
             if name in chosen:
                 getattr(self.disasters, name)(self.fork())
+        if self.etcd and "rebuild" in chosen:
+            self.etcd.check_restored(before=self.operator.backups[-1][1])
         self.cluster.check_nodes()
         done = {name: self.tasks.succeeded[name] for name in (*chosen, *self.options.faults)
                 if name not in DISASTERS}
@@ -180,13 +190,15 @@ def parse_options():
                         help=f"all, none, NAME or -NAME of: {', '.join(OPERATIONS + DISASTERS)}")
     parser.add_argument("--faults", type=subset_of(FAULTS), default="all",
                         help=f"the same of: {', '.join(FAULTS)}")
+    parser.add_argument("--no-etcd", action="store_true",
+                        help="without an etcd keyspace, as for a release that has none")
     return parser.parse_args()
 
 
 def passes(network, options, seed):
     print(f"seed {seed}", flush=True)
     try:
-        with NemesisCluster(network) as cluster:
+        with NemesisCluster(network, not options.no_etcd) as cluster:
             run = Run(cluster, options, seed)
             try:
                 run.play()
