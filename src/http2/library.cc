@@ -106,6 +106,9 @@ Session::Session(const port::Http2Options& options, port::Http2Handler& handler)
   expect_memory(nghttp2_option_new(&option));
   nghttp2_option_set_no_auto_window_update(option, 1);
   nghttp2_option_set_no_closed_streams(option, 1);
+  // etcd's Go client 3.4 sends a whole URL as :authority, and the library's checks of HTTP
+  // semantics would reset those streams.
+  nghttp2_option_set_no_http_messaging(option, options.is_server ? 1 : 0);
   // The library refills this allowance by the real clock. An endless allowance keeps the session
   // deterministic; the handler limits resets by its own clock.
   nghttp2_option_set_stream_reset_rate_limit(option, std::numeric_limits<std::uint64_t>::max(), 0);

@@ -41,9 +41,13 @@ class Grpc : public Rig {
            payload;
   }
   // HPACK literals without compression.
-  static std::string post(const std::string& path, const std::string& content_type) {
-    return std::string("\x83\x86\x01\x01h\x04") + static_cast<char>(path.size()) + path +
-           "\x0f\x10" + static_cast<char>(content_type.size()) + content_type;
+  static std::string post(const std::string& path, const std::string& content_type,
+                          const std::string& authority = "h") {
+    const auto literal = [](const std::string& text) {
+      return static_cast<char>(text.size()) + text;
+    };
+    return "\x83\x86\x01" + literal(authority) + "\x04" + literal(path) + "\x0f\x10" +
+           literal(content_type);
   }
 };
 
@@ -396,6 +400,18 @@ TEST_F(Grpc, StoppingDestroysEveryHandlerAtOnce) {
   run();
   EXPECT_EQ(client, nullptr);
   EXPECT_EQ(code_of(second), std::nullopt) << "no callback follows the client's destruction";
+}
+
+// `etcdctl endpoint status` 3.4 sends such a request.
+TEST_F(Grpc, TheAuthorityMayBeAUrl) {
+  serve();
+  const RawClient& raw = connect_frames();
+  raw.send(frame(1, 4, 1, post("/echo", "application/json", "http://h:1")) + frame(0, 1, 1, "{}"));
+  run();
+  EXPECT_THAT(raw.received, HasSubstr(frame(0, 1, 1, "{}")));
+  raw.send(frame(1, 5, 3, ""));  // no headers at all
+  run();
+  EXPECT_THAT(raw.received, HasSubstr("Not Found"));
 }
 
 // Over TLS, curl and Go's HTTP client select HTTP/2.
