@@ -161,6 +161,11 @@ base::Result<TxnResponse> Transaction::apply(const TxnRequest& request) {
 
 base::Result<RangeResponse> Transaction::apply(const RangeRequest& request) {
   std::optional<std::int64_t> past;
+  // Only in a transaction, etcd compares a negative revision with the compacted revision, which
+  // starts at -1.
+  if (request.revision < (context_.header.compacted == 0 ? -1 : 0)) {
+    return context_.refuse(Error::compacted);
+  }
   if (request.revision > 0) {
     OSTRAKA_TRY(check_readable(context_, request.revision));
     past = request.revision < writer_.revision() ? std::optional(request.revision) : std::nullopt;
