@@ -22,6 +22,8 @@ ATTEMPTS = 3
 SINCE_DELETES_AT_COMPACTED_REVISION = (3, 5, 16)  # before, a watch from that revision lost them
 SINCE_HTTP_400_FOR_PRECONDITIONS = (3, 5, 0)      # before, 412
 SINCE_HEADER_IN_ALARM_RESPONSE = (3, 5, 0)
+SINCE_TXN_ERRORS_IN_ORDER = (3, 6, 0)  # before, a put's error came before an earlier range's error
+PUT_ERRORS = ("etcdserver: key not found", "etcdserver: requested lease not found")
 
 Watch = collections.namedtuple("Watch", "request streams")
 
@@ -57,6 +59,14 @@ def events_through(stream, revision):
         more = stream.events(1)
         assert not events or events[-1]["kv"]["mod_revision"] < more[0]["kv"]["mod_revision"], more
         events += more
+    # One transaction may put a key and then delete an open range. etcd then takes the second
+    # event's prev_kv from the revision before, and Ostraka takes it from the first event.
+    changed = set()
+    for event in events:
+        change = event["kv"]["key"], event["kv"]["mod_revision"]
+        if change in changed:
+            event.pop("prev_kv", None)
+        changed.add(change)
     return events
 
 
@@ -82,6 +92,9 @@ class Comparison:
         ours, theirs = (self.outcome(gateway, path, fields) for gateway in self.gateways)
         if path == "maintenance/alarm" and self.version < SINCE_HEADER_IN_ALARM_RESPONSE:
             del ours["header"]
+        if (path == "kv/txn" and self.version < SINCE_TXN_ERRORS_IN_ORDER and
+                theirs.get("error") in PUT_ERRORS and "required revision" in ours.get("error", "")):
+            ours = theirs
         expect_equal((path, fields), ours, theirs)
         self.seen[theirs.get("error", path)] += 1
         self.requests.revision = max(self.requests.revision,

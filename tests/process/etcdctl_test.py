@@ -113,14 +113,14 @@ def check_failover(cluster):
 
 
 def check_auth(cluster):
-    ctl = cluster.etcdctl()
+    ctl, leader = cluster.etcdctl(), cluster.etcd_leader()
     for command in ("user add root:secret", "user add app:word", "role add own",
                     "role grant-permission own --prefix readwrite app/", "user grant-role app own",
                     "auth enable"):
         ctl(*command.split())
     ctl.refused("user name is empty", "get", "app/k")
     cluster.etcdctl("--user=app:wrong").refused("authentication failed", "get", "app/k")
-    cluster.etcd_leader().kill()
+    leader.kill()
     cluster.wait_until_served()
     app, root = (cluster.etcdctl(f"--user={user}", nodes=cluster.running())
                  for user in ("app:word", "root:secret"))
