@@ -208,6 +208,7 @@ ostraka_module(
     changes/awaited_keys_test.cc
     types/bitmap/bitmap_test.cc
     checksum_test.cc
+    etcd/etcd_shard_test.cc
     key_count_test.cc
     changes/key_changes_test.cc
     types/list/list_test.cc

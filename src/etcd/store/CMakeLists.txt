@@ -43,4 +43,13 @@ ostraka_module(
     internal/staged_rows.h
     internal/transaction.h
     internal/validation.h
-  DEPS base etcd/api)
+  DEPS base etcd/api
+  TESTS
+    auth/auth_test.cc
+    lease_load_test.cc
+    store_model_test.cc
+    store_test.cc
+    store_world_test.h
+  TEST_DEPS codec
+  FUZZ auth/auth_fuzz.cc store_fuzz.cc
+  TEST_DATA testdata)

@@ -114,7 +114,6 @@ base::Status Operations::read(const Operation& operation, Writer& out) {
 }
 
 base::Status Operations::perform(const Operation& operation, Writer& out) {
-  const auto absolute = [&](OpCode code) { return with_absolute_expiry(state_, operation, code); };
   switch (operation.code) {
     case OpCode::get:
     case OpCode::string_length:
@@ -163,11 +162,9 @@ base::Status Operations::perform(const Operation& operation, Writer& out) {
     case OpCode::remove_expired:
       return key_operations_.remove_expired(operation, index_, out);
     case OpCode::set_for:
-      return strings_.set(absolute(OpCode::set), index_, out);
     case OpCode::expire_in:
-      return key_operations_.expire_at(absolute(OpCode::expire_at), index_, out);
     case OpCode::get_expire_in:
-      return strings_.get_expire(absolute(OpCode::get_expire), index_, out);
+      return perform_relative(operation, out);
     case OpCode::set_fence:
     case OpCode::export_chunks:
     case OpCode::import_chunk:
@@ -185,6 +182,16 @@ base::Status Operations::perform(const Operation& operation, Writer& out) {
     default:
       return perform_other(operation, out);
   }
+}
+
+base::Status Operations::perform_relative(const Operation& operation, Writer& out) {
+  const auto absolute = [&](OpCode code) { return with_absolute_expiry(state_, operation, code); };
+  if (operation.code == OpCode::set_for) {
+    return strings_.set(absolute(OpCode::set), index_, out);
+  }
+  return operation.code == OpCode::expire_in
+             ? key_operations_.expire_at(absolute(OpCode::expire_at), index_, out)
+             : strings_.get_expire(absolute(OpCode::get_expire), index_, out);
 }
 
 base::Status Operations::perform_migration(const Operation& operation, Writer& out) {

@@ -106,6 +106,8 @@ class Operations {
   [[nodiscard]] base::Status perform_watched(std::span<const Operation> operations, Writer& out);
   // The dispatcher for all op codes, which codec defines.
   [[nodiscard]] base::Status perform(const Operation& operation, Writer& out);
+  // The operations whose expiry is relative to the log time.
+  [[nodiscard]] base::Status perform_relative(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status perform_migration(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status perform_other(const Operation& operation, Writer& out);
 

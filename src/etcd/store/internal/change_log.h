@@ -2,7 +2,7 @@
 //
 // The log does not interpret values. Revisions and sequences are dense, so a ChangePosition is a
 // resumable cursor, and following the log takes one get() per change and no scan. Two indexes by
-// key serve reads of the past: the changes that replaced a value, and each key's last deletion.
+// key serve historical reads: the changes that replaced a value, and each key's last deletion.
 //
 // Errors of all methods: io_error, corruption. Threads: that of the rows.
 #pragma once

@@ -55,7 +55,7 @@ base::Status KeyWriter::overwrite(const std::optional<Record>& record) {
     --header.key_count;
     header.live_bytes -= bytes;
     if (old_->lease != 0) {
-      OSTRAKA_TRY(leases_.detach(old_->lease, key_, bytes));
+      OSTRAKA_TRY(leases_.remove_key(old_->lease, key_, bytes));
     }
   }
   if (!record.has_value()) {
@@ -67,7 +67,7 @@ base::Status KeyWriter::overwrite(const std::optional<Record>& record) {
   header.live_bytes += bytes;
   new_row_ = encode_record(*record);
   context_.rows.put(row_key(RowKind::value, key_), new_row_);
-  return record->lease != 0 ? leases_.attach(record->lease, key_, bytes) : base::Status();
+  return record->lease != 0 ? leases_.add_key(record->lease, key_, bytes) : base::Status();
 }
 
 base::Status KeyWriter::revoke(std::int64_t id) {

@@ -131,7 +131,7 @@ void Leases::erase(const Lease& lease) {
   --context_.header.lease_count;
 }
 
-base::Status Leases::attach(std::int64_t id, base::ByteView key, std::uint64_t bytes) {
+base::Status Leases::add_key(std::int64_t id, base::ByteView key, std::uint64_t bytes) {
   OSTRAKA_ASSIGN(Lease lease, require(id));
   ++lease.key_count;
   lease.bytes += bytes;
@@ -147,7 +147,7 @@ base::Status Leases::attach(std::int64_t id, base::ByteView key, std::uint64_t b
   return {};
 }
 
-base::Status Leases::detach(std::int64_t id, base::ByteView key, std::uint64_t bytes) {
+base::Status Leases::remove_key(std::int64_t id, base::ByteView key, std::uint64_t bytes) {
   OSTRAKA_ASSIGN(std::optional<Lease> lease, find(id));
   if (!lease.has_value() || lease->key_count == 0 || lease->bytes < bytes) {
     return corrupt_row("the lease of a key");

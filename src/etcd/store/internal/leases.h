@@ -46,12 +46,13 @@ class Leases {
   [[nodiscard]] base::Result<Lease> require(std::int64_t id);
   // Creates the lease, or gives it a new TTL and deadline.
   [[nodiscard]] base::Status start(const LeaseRecord& record);
-  // Requires that its keys are detached.
+  // Requires that its keys are removed.
   void erase(const Lease& lease);
 
-  // `bytes`: of the key and its value. attach() refuses the command if the lease is absent or full.
-  [[nodiscard]] base::Status attach(std::int64_t id, base::ByteView key, std::uint64_t bytes);
-  [[nodiscard]] base::Status detach(std::int64_t id, base::ByteView key, std::uint64_t bytes);
+  // `bytes`: of the key and its value. add_key() refuses the command if the lease is absent or
+  // full.
+  [[nodiscard]] base::Status add_key(std::int64_t id, base::ByteView key, std::uint64_t bytes);
+  [[nodiscard]] base::Status remove_key(std::int64_t id, base::ByteView key, std::uint64_t bytes);
 
   // The leases whose deadline has passed, earliest first, as many as one tick may end. The caller
   // must erase them all. Starts no scan before Header::next_deadline_ms, and advances that bound.

@@ -5,7 +5,7 @@
 namespace ostraka::etcd {
 namespace {
 
-// A read of the past collects this much from each of its two scans before it resolves the keys,
+// A historical read collects this much from each of its two scans before it resolves the keys,
 // because resolving may need a scan, and scans cannot nest.
 constexpr Budget kCandidatesPerScan = {.rows = 512, .bytes = std::uint64_t{256} << 10};
 

@@ -1,7 +1,7 @@
 // Reads the keys of a range as they were at a revision, in key order and within a budget.
 //
 // The current rows hold no tombstones, so a read of the present costs nothing for deleted keys. A
-// read of the past adds the keys that were deleted since, and takes the value of each key that has
+// historical read adds the keys that were deleted since, and takes the value of each key that has
 // changed from the change log. Threads: that of the rows.
 #pragma once
 

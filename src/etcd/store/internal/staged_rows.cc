@@ -21,7 +21,7 @@ base::Status StagedRows::scan(base::ByteView lower, base::ByteView upper, Direct
   if (lower >= upper) {
     return {};
   }
-  // The staged writes that the scan has not passed.
+  // The writes that the scan has not passed.
   auto first = writes_.lower_bound(lower);
   auto end = writes_.lower_bound(upper);
   if (first == end) {

@@ -1,5 +1,5 @@
 // Holds a command's writes back until the command has succeeded, so that a command that fails
-// halfway has no effect. Reads see the staged writes. Threads: that of the rows.
+// halfway has no effect. Reads see those writes. Threads: that of the rows.
 #pragma once
 
 #include "etcd/store/rows.h"
