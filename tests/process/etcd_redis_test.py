@@ -86,13 +86,14 @@ def main():
         print("user ann on >secret ~* +@all", file=users, flush=True)
         with EtcdCluster(3, flags=["--aclfile", users.name]) as cluster:
             cluster.start_all()
-            with cluster.nodes[0].client() as redis, cluster.gateway(cluster.nodes[1]) as gateway:
-                select_etcd(cluster.nodes[0], redis)
+            first, second, _ = cluster.nodes
+            with first.client(SECONDS) as redis, cluster.gateway(second) as gateway:
+                select_etcd(first, redis)
                 check_keys(redis, gateway)
                 check_lock(redis, gateway, cluster.etcdctl())
                 check_users(cluster, redis, gateway)
-            cluster.nodes[0].kill()
-            check_log(cluster.nodes[0])
+            first.kill()
+            check_log(first)
     return 0
 
 
