@@ -7,6 +7,7 @@ ostraka_module(
     auth/password_hasher.cc
     call/keyspace_client.cc
     call/open_calls.cc
+    call/replica_catch_up.cc
     call/service.cc
     call/status_call.cc
     call/unary_call.cc
@@ -48,6 +49,7 @@ ostraka_module(
     auth/password_hasher.h
     call/context.h
     call/open_calls.h
+    call/replica_catch_up.h
     call/response_limit.h
     call/service.h
     call/status_call.h

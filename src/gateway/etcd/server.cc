@@ -1,6 +1,7 @@
 #include "gateway/etcd/server.h"
 
 #include "base/assert.h"
+#include "gateway/etcd/call/replica_catch_up.h"
 #include "gateway/etcd/services.h"
 
 #include <algorithm>
@@ -17,6 +18,7 @@ Server::Server(port::Executor& executor, port::Http2& http2, router::Router& rou
                const ServerOptions& options)
     : executor_(executor),
       services_(std::make_unique<Services>(executor, router, host, options.services)),
+      catch_up_(std::make_unique<ReplicaCatchUp>(executor, services_->context().client)),
       transport_(executor, http2, options.transport),
       drain_timer_(executor.make_timer([this] { check_drained(); })) {
   for (const grpc::Method& method : services_->methods()) {
@@ -37,6 +39,7 @@ void Server::drain(base::Instant deadline, port::Closure on_drained) {
   OSTRAKA_ASSERT(on_drained_ == nullptr, "already draining");
   drain_deadline_ = deadline;
   on_drained_ = std::move(on_drained);
+  catch_up_.reset();
   services_->drain();
   transport_.drain(std::string(etcd::text_of(etcd::Error::stopped)));
   drain_timer_->arm(executor_.now());

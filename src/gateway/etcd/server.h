@@ -20,6 +20,7 @@
 
 namespace ostraka::gateway::etcd_api {
 
+class ReplicaCatchUp;
 class Services;
 
 struct ServerOptions {
@@ -56,6 +57,7 @@ class Server {
 
   port::Executor& executor_;
   std::unique_ptr<Services> services_;
+  std::unique_ptr<ReplicaCatchUp> catch_up_;
   grpc::Server transport_;  // after the services, because its handlers use them
   base::Instant drain_deadline_;
   port::Closure on_drained_;

@@ -1,5 +1,6 @@
 #include "gateway/etcd/server.h"
 
+#include "etcd/api/internal_messages.h"
 #include "etcd/api/lock_messages.h"
 #include "gateway/etcd/testing/test_node.h"
 #include "gateway/grpc/client.h"
@@ -19,7 +20,9 @@ namespace {
 // A server on the simulated network. It shares the store with `node`.
 class ServerTest : public ::testing::Test {
  protected:
-  void SetUp() override {
+  void SetUp() override { connect(); }
+
+  void connect() {
     constexpr const char* kAddress = "server:2379";
     ASSERT_TRUE(server->listen(server_network, kAddress).has_value());
     client_network.connect(kAddress, base::Instant::never(), [&](auto stream) {
@@ -87,6 +90,44 @@ TEST_F(ServerTest, AWriteThatOutlastsTheDrainGetsNoDefiniteError) {
   EXPECT_TRUE(client->is_closed());
   EXPECT_EQ(write.value().code, grpc::Code::unavailable);
   EXPECT_FALSE(write->message.starts_with("etcdserver:"));
+}
+
+TEST_F(ServerTest, ARestartedReplicaAnswersNoReadUntilItHasCaughtUp) {
+  const std::int64_t revision = node.put("k", "v");
+  node.call<etcd::CompactionResponse>("/etcdserverpb.KV/Compact",
+                                      etcd::CompactionRequest{.revision = revision});
+  bool has_leader = false;
+  etcd::StoreStatus replica{.header = {.revision = revision - 1}, .compact_revision = revision};
+  int local_ranges = 0;
+  node.router.fault = [&](const etcd::Command& command) {
+    if (node.router.seen.back().consistency != router::ConsistencyKind::stale) {
+      return has_leader ? Fault{} : Fault{.error = base::ErrorCode::no_leader};
+    }
+    const bool is_status = command.kind == etcd::CommandKind::status;
+    local_ranges += is_status ? 0 : 1;
+    return is_status ? Fault{.body = etcd::encode(replica)} : Fault{};
+  };
+  client.reset();
+  server.emplace(node.executor, library, node.router, node.host,
+                 ServerOptions{.services = {.secrets = &node.secrets}});
+  connect();
+  const auto read = [&] {
+    settle();
+    std::optional<grpc::Status> status;
+    call("/etcdserverpb.KV/Range",
+         etcd::encode(etcd::RangeRequest{.key = "k", .serializable = true}), status);
+    return status.value().code;
+  };
+  EXPECT_EQ(read(), grpc::Code::unavailable);
+  has_leader = true;
+  EXPECT_EQ(read(), grpc::Code::ok);
+  replica = {.header = {.revision = revision}};
+  EXPECT_EQ(read(), grpc::Code::ok);
+  EXPECT_EQ(local_ranges, 0);
+  replica.compact_revision = revision;
+  has_leader = false;
+  EXPECT_EQ(read(), grpc::Code::ok);
+  EXPECT_EQ(local_ranges, 1);
 }
 
 }  // namespace

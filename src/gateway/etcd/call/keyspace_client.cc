@@ -95,7 +95,7 @@ class KeyspaceClient::Impl : public std::enable_shared_from_this<Impl> {
     request.command = base::Buffer::take(etcd::encode_shard_command(options_.keyspace, command));
     request.read_only = etcd::is_read(command.kind);
     request.deadline = executor_.now() + options_.request_timeout;
-    if (request.read_only && mode == ReadMode::serializable) {
+    if (request.read_only && mode == ReadMode::local) {
       request.consistency.kind = router::ConsistencyKind::stale;
     }
     // Other calls of this turn can then share the write's log entry.
@@ -214,6 +214,9 @@ KeyspaceClient::~KeyspaceClient() {
 }
 
 Pending KeyspaceClient::send(const etcd::Command& command, OnOutcome on_outcome, ReadMode mode) {
+  if (mode == ReadMode::serializable) {
+    mode = is_replica_caught_up_ ? ReadMode::local : ReadMode::linearizable;
+  }
   return impl_->send(command, std::move(on_outcome), mode);
 }
 

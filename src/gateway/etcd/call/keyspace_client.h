@@ -37,7 +37,8 @@ struct Outcome {
 
 enum class ReadMode : std::uint8_t {
   linearizable,
-  serializable,  // from the local replica if there is one
+  serializable,  // as `local`, but linearizable until the replica has caught up
+  local,         // from the local replica if there is one
 };
 
 class KeyspaceClient {
@@ -57,10 +58,13 @@ class KeyspaceClient {
                              ReadMode mode = ReadMode::linearizable);
   // The commands without an outcome, including those whose handle is destroyed.
   [[nodiscard]] std::size_t in_flight() const;
+  // True at first. See ReplicaCatchUp.
+  void set_replica_caught_up(bool is_caught_up) { is_replica_caught_up_ = is_caught_up; }
 
  private:
   class Impl;
   std::shared_ptr<Impl> impl_;
+  bool is_replica_caught_up_ = true;
 };
 
 }  // namespace ostraka::gateway::etcd_api

@@ -103,6 +103,8 @@ class StoreRouter::Impl {
     std::string results;
     if (injected.refusal != etcd::Error::none) {
       codec::ResultWriter(results).bytes(etcd::encode_reply({.error = injected.refusal}));
+    } else if (injected.body.has_value()) {
+      codec::ResultWriter(results).bytes(etcd::encode_reply({.body = *injected.body}));
     } else if (!injected.error.has_value() || injected.is_executed) {
       codec::ResultWriter(results).bytes(execute(command_in(call)));
     }

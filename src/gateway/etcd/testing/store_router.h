@@ -25,6 +25,7 @@ struct Fault {
   bool is_executed = false;  // the command takes effect before it fails with `error`
   bool is_held = false;      // it waits for release(), as do the later calls of its session
   etcd::Error refusal = etcd::Error::none;  // the reply, as from a replica in another state
+  std::optional<std::string> body = {};     // likewise, but a successful reply
 };
 
 class StoreRouter final : public router::Router {
