@@ -288,8 +288,6 @@ TEST(Services, RefusalsNameTheCommandToUse) {
     EXPECT_EQ(status.code, grpc::Code::unimplemented);
     EXPECT_NE(status.message.find("`ostraka "), std::string::npos) << name;
   }
-  EXPECT_EQ(node.status("/etcdserverpb.KV/RangeStream", etcd::Empty{}).code,
-            grpc::Code::unimplemented);
 }
 
 TEST(Services, HaveTheJsonPathsOfOlderClients) {

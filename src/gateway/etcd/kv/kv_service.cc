@@ -1,20 +1,41 @@
 #include "gateway/etcd/kv/kv_service.h"
 
+#include "base/bytes.h"
 #include "gateway/etcd/call/unary_call.h"
 #include "gateway/etcd/kv/count_cache.h"
 #include "gateway/etcd/kv/range_reader.h"
 
+#include <cstdint>
 #include <optional>
+#include <string>
 #include <utility>
 #include <variant>
+#include <vector>
 
 namespace ostraka::gateway::etcd_api {
 namespace {
 
+// Encodes a RangeStreamResponse, whose only field is a RangeResponse.
+std::string stream_message(base::ByteView range_response) {
+  constexpr std::uint8_t kFieldOneWithLength = 0x0a;
+  std::string message;
+  base::Writer writer(message);
+  writer.u8(kFieldOneWithLength);
+  writer.bytes(range_response);
+  return message;
+}
+
+// Range, or RangeStream, which sends the keys step by step and the other fields at the end.
 class RangeCall final : public UnaryCall {
  public:
-  RangeCall(Context& context, grpc::Call& call, CountCache* counts)
-      : UnaryCall(context, call), counts_(counts) {}
+  RangeCall(Context& context, grpc::Call& call, CountCache* counts, bool is_stream)
+      : UnaryCall(context, call), counts_(counts), is_stream_(is_stream) {}
+
+  void on_writable() override {
+    if (reader_.has_value()) {
+      reader_->resume();
+    }
+  }
 
  private:
   void run(base::ByteView message) override {
@@ -29,9 +50,22 @@ class RangeCall final : public UnaryCall {
                request.sort_target < etcd::SortTarget::key ||
                request.sort_target > etcd::SortTarget::value) {
       fail(etcd::Error::invalid_sort_option);
+    } else if (is_stream_ && is_sorted(request)) {
+      fail({.code = grpc::Code::unimplemented,
+            .message = "ostraka: RangeStream returns keys only in ascending order; use Range"});
     } else {
-      reader_.emplace(context(), caller(), std::move(request), counts_,
-                      [this](RangeResult result) { on_result(std::move(result)); });
+      read(std::move(request));
+    }
+  }
+
+  void read(etcd::RangeRequest request) {
+    reader_.emplace(context(), caller(), std::move(request), counts_,
+                    [this](RangeResult result) { on_result(std::move(result)); });
+    if (is_stream_) {
+      reader_->stream_to([this](std::vector<etcd::KeyValue> kvs) {
+        call().send(stream_message(etcd::encode(etcd::RangeResponse{.kvs = std::move(kvs)})));
+        return call().is_writable();
+      });
     }
   }
 
@@ -41,10 +75,14 @@ class RangeCall final : public UnaryCall {
       return;
     }
     etcd::encode_to(result.encoded_keys, std::exchange(result.response, {}));
+    if (is_stream_) {
+      result.encoded_keys = stream_message(result.encoded_keys);
+    }
     respond_encoded(result.encoded_keys);
   }
 
   CountCache* counts_;
+  bool is_stream_;
   std::optional<RangeReader> reader_;
 };
 
@@ -94,7 +132,8 @@ class KvService final : public Service {
 
   void add_methods(Methods& methods) override {
     methods.push_back(method<etcd::RangeRequest, etcd::RangeResponse>(
-        "/etcdserverpb.KV/Range", "/v3/kv/range", start<RangeCall>(context_, &counts_)));
+        "/etcdserverpb.KV/Range", "/v3/kv/range",
+        start<RangeCall>(context_, &counts_, /*is_stream=*/false)));
     methods.push_back(forwarded_method<etcd::PutRequest, etcd::PutResponse>(
         context_, "/etcdserverpb.KV/Put", "/v3/kv/put", etcd::CommandKind::put));
     methods.push_back(forwarded_method<etcd::DeleteRangeRequest, etcd::DeleteRangeResponse>(
@@ -104,10 +143,9 @@ class KvService final : public Service {
         "/etcdserverpb.KV/Txn", "/v3/kv/txn", start<TxnCall>(context_)));
     methods.push_back(forwarded_method<etcd::CompactionRequest, etcd::CompactionResponse>(
         context_, "/etcdserverpb.KV/Compact", "/v3/kv/compaction", etcd::CommandKind::compact));
-    // Kubernetes falls back to pages on this code.
     methods.push_back({.path = "/etcdserverpb.KV/RangeStream",
                        .streams_responses = true,
-                       .start = unimplemented("RangeStream is not supported; use Range")});
+                       .start = start<RangeCall>(context_, &counts_, /*is_stream=*/true)});
   }
 
  private:

@@ -1,4 +1,5 @@
 #include "base/budget.h"
+#include "base/bytes.h"
 #include "base/prng.h"
 #include "etcd/api/internal_messages.h"
 #include "gateway/etcd/kv/count_cache.h"
@@ -8,6 +9,7 @@
 
 #include <algorithm>
 #include <array>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -15,6 +17,7 @@ namespace ostraka::gateway::etcd_api::testing {
 namespace {
 
 constexpr const char* kRange = "/etcdserverpb.KV/Range";
+constexpr const char* kRangeStream = "/etcdserverpb.KV/RangeStream";
 constexpr const char* kTxn = "/etcdserverpb.KV/Txn";
 
 std::string numbered_key(int number) { return "k" + std::to_string(1000 + number); }
@@ -233,6 +236,69 @@ TEST(CountCache, FindsTheNearestEarlierKeyAndEvictsTheOldest) {
   cache.add({.revision = 7, .range_end = "z", .key = "b"}, 1);
   EXPECT_FALSE(cache.find({.revision = 5, .range_end = "z", .key = "c"}));
   EXPECT_TRUE(cache.find({.revision = 5, .range_end = "z", .key = "e"}));
+}
+
+// The RangeResponse in a RangeStreamResponse.
+std::string chunk_in(const std::string& message) {
+  base::Reader reader(message);
+  EXPECT_EQ(reader.u8(), 0x0a);
+  return std::string(reader.bytes());
+}
+
+// A stream whose client does not read.
+std::unique_ptr<FakeCall> stalled_stream(TestNode& node) {
+  std::unique_ptr<FakeCall> stream = node.open(kRangeStream);
+  stream->set_writable(false);
+  stream->write(etcd::encode(all_keys()));
+  node.run();
+  return stream;
+}
+
+TEST(RangeStream, MergesIntoTheResponseOfRange) {
+  TestNode node;
+  fill(node, 20, 3);
+  for (const std::int64_t limit : {0, 1, 3, 7, 20, 21}) {
+    etcd::RangeRequest request = all_keys();
+    request.limit = limit;
+    const std::unique_ptr<FakeCall> stream = node.begin(kRangeStream, etcd::encode(request));
+    EXPECT_EQ(stream->status.value().code, grpc::Code::ok);
+    std::string merged;
+    for (const std::string& message : stream->responses) {
+      EXPECT_EQ(etcd::decode<etcd::RangeResponse>(merged).value().header.revision, 0);
+      merged += chunk_in(message);
+    }
+    EXPECT_EQ(etcd::encode(etcd::decode<etcd::RangeResponse>(merged).value()),
+              etcd::encode(read(node, request)));
+  }
+  const etcd::RangeRequest sorted{.key = "k", .sort_order = etcd::SortOrder::descend};
+  EXPECT_EQ(node.status(kRangeStream, sorted).code, grpc::Code::unimplemented);
+}
+
+TEST(RangeStream, WaitsForItsClientAndKeepsItsRevision) {
+  TestNode node;
+  fill(node, 20, 3);
+  const std::unique_ptr<FakeCall> stream = stalled_stream(node);
+  EXPECT_EQ(stream->responses.size(), 1U);
+  EXPECT_EQ(node.router.seen.size(), 1U);
+  node.put(numbered_key(20), "later");
+  stream->set_writable(true);
+  node.run();
+  EXPECT_EQ(stream->status.value().code, grpc::Code::ok);
+  const auto last = etcd::decode<etcd::RangeResponse>(chunk_in(stream->responses.back())).value();
+  EXPECT_EQ(last.count, 20);
+  EXPECT_EQ(last.header.revision, 21);
+}
+
+TEST(RangeStream, FailsIfItsRevisionIsCompacted) {
+  TestNode node;
+  fill(node, 20, 3);
+  const std::unique_ptr<FakeCall> stream = stalled_stream(node);
+  node.call<etcd::CompactionResponse>("/etcdserverpb.KV/Compact",
+                                      etcd::CompactionRequest{.revision = node.put("x", "")});
+  stream->set_writable(true);
+  node.run();
+  EXPECT_EQ(stream->status.value().message, etcd::text_of(etcd::Error::compacted));
+  EXPECT_EQ(stream->responses.size(), 1U);
 }
 
 TEST(Kv, RefusesInvalidRequestsWithTheTextsOfEtcd) {

@@ -55,6 +55,12 @@ void RangeKeys::add(std::vector<etcd::KeyValue> kvs) {
   }
 }
 
+std::vector<etcd::KeyValue> RangeKeys::take() {
+  OSTRAKA_ASSERT(!is_sorted(*request_) && encoded_.empty(), "the keys are taken after each step");
+  kvs_bytes_ = 0;
+  return std::exchange(kvs_, {});
+}
+
 std::string RangeKeys::finish(etcd::RangeResponse& response) {
   if (is_sorted(*request_)) {
     drop_beyond_limit();

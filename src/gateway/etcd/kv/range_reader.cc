@@ -106,8 +106,9 @@ void RangeReader::send_step() {
 void RangeReader::on_refused(const Outcome& outcome) {
   if (progress_.is_first_step || outcome.error == etcd::Error::none) {
     report({.status = outcome.status});
-  } else if (outcome.error == etcd::Error::compacted && request_.revision <= 0) {
-    // The client asked for the current revision, so it does not expect this error.
+  } else if (outcome.error == etcd::Error::compacted && request_.revision <= 0 && !has_streamed_) {
+    // The client asked for the current revision, so it does not expect this error. A stream cannot
+    // start again, because it has sent keys of the compacted revision.
     if (++restarts_ > kRestartsMax) {
       report({.status = {.code = grpc::Code::unavailable,
                          .message = "ostraka: compactions keep overtaking this read; try again"}});
@@ -148,7 +149,24 @@ void RangeReader::on_step(etcd::RangeStepResponse step) {
   }
   if (is_finished) {
     finish();
-  } else {
+    return;
+  }
+  pass_on_keys();
+  if (!is_paused_) {
+    send_step();
+  }
+}
+
+void RangeReader::pass_on_keys() {
+  if (on_keys_ != nullptr && progress_.keys.bytes() > 0) {
+    has_streamed_ = true;
+    memory_.hold(0);
+    is_paused_ = !on_keys_(progress_.keys.take());
+  }
+}
+
+void RangeReader::resume() {
+  if (std::exchange(is_paused_, false)) {
     send_step();
   }
 }

@@ -21,6 +21,8 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 namespace ostraka::gateway::etcd_api {
 
@@ -33,6 +35,8 @@ struct RangeResult {
 class RangeReader {
  public:
   using OnResult = std::move_only_function<void(RangeResult)>;
+  // Returns false to pause the read until resume(). It must not destroy the reader.
+  using OnKeys = std::move_only_function<bool(std::vector<etcd::KeyValue>)>;
 
   // Starts the read; `on_result` is called in a later turn. The sort options must be valid.
   // `caller` and `counts` outlive the reader. `counts` may be null.
@@ -41,6 +45,12 @@ class RangeReader {
   RangeReader(const RangeReader&) = delete;
   RangeReader& operator=(const RangeReader&) = delete;
   ~RangeReader() = default;
+
+  // Passes on the keys of each step but the last, instead of collecting them for the result. Call
+  // it in the turn of the constructor, and only if the keys need no sorting.
+  void stream_to(OnKeys on_keys) { on_keys_ = std::move(on_keys); }
+  // Does nothing unless the read is paused.
+  void resume();
 
  private:
   // The state of one attempt.
@@ -64,6 +74,7 @@ class RangeReader {
   void on_refused(const Outcome& outcome);
   void on_step(etcd::RangeStepResponse step);
   [[nodiscard]] bool keep_keys(etcd::RangeStepResponse& step);
+  void pass_on_keys();
   void finish();
   void report(RangeResult result);
 
@@ -72,10 +83,13 @@ class RangeReader {
   const etcd::RangeRequest request_;
   CountCache* counts_;
   OnResult on_result_;
+  OnKeys on_keys_;
   std::optional<KnownCount> known_count_;
   Progress progress_;
   ReadMode mode_;  // of the next step
   bool is_replica_behind_ = false;
+  bool has_streamed_ = false;
+  bool is_paused_ = false;
   int restarts_ = 0;
   base::BudgetShare memory_;
   Pending step_;
