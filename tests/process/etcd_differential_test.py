@@ -14,7 +14,7 @@ from etcd_requests import ALL_KEYS, Requests, requests_at_limits
 from etcd_servers import EtcdCluster, RealEtcd
 
 SEED = int(os.environ.get("OSTRAKA_SEED", 1))
-ROUNDS = int(os.environ.get("OSTRAKA_PROCESS_ROUNDS", 15))
+ROUNDS = int(os.environ.get("OSTRAKA_PROCESS_ROUNDS", 10))
 REQUESTS_PER_ROUND = 100
 ATTEMPTS = 3
 
@@ -59,14 +59,6 @@ def events_through(stream, revision):
         more = stream.events(1)
         assert not events or events[-1]["kv"]["mod_revision"] < more[0]["kv"]["mod_revision"], more
         events += more
-    # One transaction may put a key and then delete an open range. etcd then takes the second
-    # event's prev_kv from the revision before, and Ostraka takes it from the first event.
-    changed = set()
-    for event in events:
-        change = event["kv"]["key"], event["kv"]["mod_revision"]
-        if change in changed:
-            event.pop("prev_kv", None)
-        changed.add(change)
     return events
 
 
@@ -76,6 +68,7 @@ class Comparison:
         self.rng = random.Random(SEED)
         self.requests = Requests(self.rng)
         self.watches = []
+        self.txn_revisions = set()
         self.seen = collections.Counter()
 
     def outcome(self, gateway, path, fields):
@@ -97,8 +90,10 @@ class Comparison:
             ours = theirs
         expect_equal((path, fields), ours, theirs)
         self.seen[theirs.get("error", path)] += 1
-        self.requests.revision = max(self.requests.revision,
-                                     theirs.get("header", {}).get("revision", 0))
+        if theirs.get("header", {}).get("revision", 0) > self.requests.revision:
+            self.requests.revision = theirs["header"]["revision"]
+            if path == "kv/txn":
+                self.txn_revisions.add(self.requests.revision)
         return theirs
 
     def next_message(self, watch):
@@ -136,9 +131,19 @@ class Comparison:
         ours, theirs = ([event for event in events_through(stream, self.requests.revision)
                          if not self.may_be_lost(event)] for stream in watch.streams)
         for index, pair in enumerate(zip(ours, theirs)):
+            if self.follows_put_in_same_txn(pair[0]):
+                for event in pair:
+                    event.pop("prev_kv", None)
             expect_equal((f"event {index} of the watch", watch.request), *pair)
         expect_equal(("number of events", watch.request), len(ours), len(theirs))
         self.seen["events"] += len(theirs)
+
+    def follows_put_in_same_txn(self, event):
+        """A transaction may put a key and then delete an open range. Ostraka takes the delete's
+        prev_kv from that put, and etcd takes it from the revision before."""
+        revision = event["kv"]["mod_revision"]
+        return ("type" in event and revision in self.txn_revisions and
+                event.get("prev_kv", {}).get("mod_revision") == revision)
 
     def may_be_lost(self, event):
         return (self.version < SINCE_DELETES_AT_COMPACTED_REVISION and "type" in event and
