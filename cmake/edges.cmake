@@ -113,12 +113,12 @@ ostraka_edges(server 5b base model port protocol/engines codec net tls file engi
 ostraka_edges(bench 5b base model port codec net tls)
 ostraka_edges(console 5b)
 ostraka_edges(client 5b base cluster console net tls)
-ostraka_edges(migrate 5b base client codec console rdb)
+ostraka_edges(migrate 5b base client codec console rdb etcd/api)
 ostraka_edges(lab/protocols 5b base model protocol/core protocol/clock protocol/ring protocol/swim
               protocol/raft protocol/multi_paxos protocol/zab protocol/primary_backup port codec
               engine_memory sim_ports peer router leaderless lab/core)
 ostraka_edges(lab/web 5b base gateway/http lab/core)
 ostraka_edges(cli 5c base model port protocol/engines codec rdb tls file kv backup gateway/resp
-              node server bench console client migrate)
+              node server bench console client migrate etcd/api etcd/store)
 ostraka_edges(cli/lab 5c base check model placement cli gateway/http lab/core lab/protocols lab/web
               net protocol/engines sim)

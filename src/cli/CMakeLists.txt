@@ -11,9 +11,12 @@ ostraka_module(
     demo/demo_command.cc
     data/export_command.cc
     data/import_command.cc
+    data/import_etcd.cc
+    data/omitted_keyspaces.cc
     admin/admin_client.cc
     backup/backup_client.cc
     backup/backup_report.cc
+    backup/etcd_loader.cc
     admin/resharding.cc
     demo/demo_cluster.cc
     demo/demo_data.cc
@@ -27,6 +30,7 @@ ostraka_module(
     flags/redis_flags.cc
     admin/replication_flags.cc
     backup/restore.cc
+    backup/restore_etcd.cc
     backup/restore_keyspaces.cc
     admin/shard_moves.cc
     admin/shard_recover.cc
@@ -52,6 +56,9 @@ ostraka_module(
     admin/admin_client.h
     backup/backup_client.h
     backup/backup_report.h
+    backup/etcd_loader.h
+    data/import_etcd.h
+    data/omitted_keyspaces.h
     admin/resharding.h
     demo/demo_cluster.h
     demo/demo_data.h
@@ -65,12 +72,13 @@ ostraka_module(
     flags/redis_flags.h
     admin/replication_flags.h
     backup/restore.h
+    backup/restore_etcd.h
     backup/restore_keyspaces.h
     admin/shard_moves.h
     admin/shard_recover.h
     admin/shard_verify.h
     flags/tls_flags.h
-  DEPS backup base bench client codec console file gateway/resp kv migrate model port protocol/engines rdb server tls
+  DEPS backup base bench client codec console etcd/api etcd/store file gateway/resp kv migrate model port protocol/engines rdb server tls
   TESTS
     flags/aliases_test.cc
     data/bench_command_test.cc

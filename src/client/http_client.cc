@@ -26,10 +26,12 @@ int status_of(std::string_view head) {
 base::Result<HttpAnswer> http_call(const std::string& endpoint, const HttpCall& call,
                                    base::Duration limit) {
   OSTRAKA_ASSIGN(Socket socket, Socket::connect(endpoint, limit, call.tls));
-  std::string request = fmt::format("{} {} HTTP/1.1\r\nHost: {}\r\nConnection: close\r\n",
-                                    call.method, call.path, endpoint);
+  std::string request = fmt::format("{} {} HTTP/1.{}\r\nHost: {}\r\nConnection: close\r\n",
+                                    call.method, call.path, call.is_http_1_0 ? 0 : 1, endpoint);
   if (!call.password.empty()) {
     request += fmt::format("Authorization: Bearer {}\r\n", call.password);
+  } else if (!call.token.empty()) {
+    request += fmt::format("Authorization: {}\r\n", call.token);
   }
   if (call.method != "GET") {
     request +=
@@ -43,6 +45,9 @@ base::Result<HttpAnswer> http_call(const std::string& endpoint, const HttpCall& 
     more = socket.read_some(answer);
     if (more.has_value() && !answer.starts_with(kHttp.substr(0, answer.size()))) {
       return base::fail(base::ErrorCode::malformed, "not an HTTP response");
+    }
+    if (answer.size() > call.answer_bytes_max) {
+      return base::fail(base::ErrorCode::too_large, "the HTTP response");
     }
   }
   const std::size_t end = answer.find("\r\n\r\n");

@@ -18,6 +18,7 @@ ostraka_module(
     load/key_loader.cc
     load/rejections.cc
     load/value_assembler.cc
+    source/etcd_source.cc
     source/file_source.cc
     source/redis_cluster.cc
     source/server_source.cc
@@ -36,6 +37,7 @@ ostraka_module(
     load/rejections.h
     load/target_databases.h
     load/value_assembler.h
+    source/etcd_source.h
     source/file_source.h
     source/redis_cluster.h
     source/server_source.h
@@ -48,7 +50,7 @@ ostraka_module(
     follow/command_translation.h
     follow/final_offset.h
     follow/stream_follower.h
-  DEPS base client codec console rdb
+  DEPS base client codec console etcd/api rdb
   TESTS
     follow/command_translation_test.cc
     source/redis_cluster_test.cc

@@ -3,6 +3,8 @@
 #include "backup/part_engine.h"
 #include "base/hash.h"
 #include "cli/backup/backup_report.h"
+#include "cli/backup/etcd_loader.h"
+#include "cli/backup/restore_etcd.h"
 #include "cli/backup/restore_keyspaces.h"
 #include "cli/commands.h"
 #include "codec/cluster/position.h"
@@ -18,6 +20,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <set>
 #include <utility>
@@ -29,6 +32,8 @@ namespace {
 // The data written between two progress markers. Each key adds a fixed overhead to its size.
 constexpr std::uint64_t kBytesBetweenNotes = std::uint64_t{8} << 20;
 constexpr std::uint64_t kBytesOfAnyKey = 400;
+// In a progress marker: all Redis databases are complete.
+constexpr std::uint32_t kAfterAllDatabases = UINT32_MAX;
 
 struct OpenPart {
   std::unique_ptr<port::Engine> engine;
@@ -67,6 +72,13 @@ class Restore {
       what += fmt::format(" {}", restored.database);
     }
     name_ = fmt::format("{:016x} ", base::hash64(what));
+    for (const backup::RestoredDatabase& restored : plan_) {
+      if (is_etcd(restored)) {
+        OSTRAKA_ASSIGN(const OpenPart part, open(restored.keyspace, timestamp_));
+        OSTRAKA_ASSIGN(etcd_has_auth_[restored.database],
+                       check_etcd_backup(*part.dump, *restored.keyspace));
+      }
+    }
     return {};
   }
 
@@ -79,15 +91,19 @@ class Restore {
     for (std::uint32_t database = 0; database < backup::kMetaShardDatabases; ++database) {
       databases.insert(database);
     }
-    for (const model::KeyspaceRecord& keyspace : there) {
-      databases.insert(keyspace.database);
-    }
     OSTRAKA_ASSIGN(const client::Reply note, client_.call({kBackupCommand, "RESTORING"}));
     has_note_ = !note.text.empty();
     const bool goes_on = read_note(note.text);
+    for (const model::KeyspaceRecord& keyspace : there) {
+      if (is_etcd(keyspace)) {
+        OSTRAKA_TRY(check_etcd_target(keyspace, goes_on));
+      } else {
+        databases.insert(keyspace.database);
+      }
+    }
     for (const std::uint32_t database : databases) {
-      if (!options_.request.is_for_all() &&
-          std::ranges::find(plan_, database, &backup::RestoredDatabase::database) == plan_.end()) {
+      const auto planned = std::ranges::find(plan_, database, &backup::RestoredDatabase::database);
+      if (!options_.request.is_for_all() && (planned == plan_.end() || is_etcd(*planned))) {
         continue;
       }
       OSTRAKA_ASSIGN(const bool is_used, has_keys(database));
@@ -135,7 +151,7 @@ class Restore {
   }
 
   base::Status write() {
-    if (!with_keys_.empty()) {
+    if (!with_keys_.empty() || !finished_etcd_.empty()) {
       print_error("resuming the interrupted restore");
     }
     // `status` shows the marker. This marker has no position, so it cannot make a later run skip
@@ -144,16 +160,15 @@ class Restore {
       OSTRAKA_TRY(client_.call({kBackupCommand, "RESTORING", "starting"}));
     }
     // Create all keyspaces first, so that a rejection does not come after hours of loading.
+    OSTRAKA_TRY(make_keyspaces());
     for (const backup::RestoredDatabase& restored : plan_) {
-      OSTRAKA_TRY(keyspaces_.make(restored));
-    }
-    for (const backup::RestoredDatabase& restored : plan_) {
-      OSTRAKA_TRY(load(restored));
+      OSTRAKA_TRY(is_etcd(restored) ? base::Status() : load(restored));
     }
     if (options_.request.is_for_all()) {
       OSTRAKA_TRY(load_code());
     }
-    OSTRAKA_TRY(keyspaces_.set_retention_and_commit_wait(plan_, meta_shard_history_ms()));
+    OSTRAKA_TRY(load_etcd_keyspaces());
+    OSTRAKA_TRY(keyspaces_.apply_late_settings(plan_, meta_shard_history_ms()));
     if (refusals_.count() > 0) {
       return base::fail(base::ErrorCode::invalid_argument,
                         fmt::format("the cluster rejected {} writes", refusals_.count()));
@@ -215,6 +230,77 @@ class Restore {
     if (refusals_.count() == 0) {
       OSTRAKA_TRY(client_.call(
           {kBackupCommand, "RESTORING", fmt::format("{}{} {}", name_, database, keys)}));
+    }
+    return {};
+  }
+
+  [[nodiscard]] std::uint64_t etcd_load_id(const std::string& keyspace) const {
+    return base::hash64(name_ + keyspace) | 1;
+  }
+
+  base::Status check_etcd_target(const model::KeyspaceRecord& keyspace, bool goes_on) {
+    const bool is_planned = std::ranges::any_of(plan_, [&keyspace](const auto& restored) {
+      return is_etcd(restored) && restored.keyspace->name == keyspace.name;
+    });
+    if (!is_planned && !options_.request.is_for_all()) {
+      return {};
+    }
+    OSTRAKA_ASSIGN(const etcd::StoreStatus status, etcd_status(client_, keyspace.id));
+    if (goes_on && !status.is_loading && status.load_id == etcd_load_id(keyspace.name)) {
+      finished_etcd_.insert(keyspace.name);
+    } else if (is_in_use(status)) {
+      return base::fail(
+          base::ErrorCode::already_exists,
+          fmt::format("the cluster is not empty: etcd keyspace '{}' has {} keys and {} leases",
+                      keyspace.name, status.key_count, status.lease_count));
+    }
+    return {};
+  }
+
+  // Closes an etcd keyspace to clients, if it exists. They would take it for complete and empty.
+  base::Status begin_etcd(const backup::RestoredDatabase& restored) {
+    if (!is_etcd(restored) || finished_etcd_.contains(restored.keyspace->name) ||
+        etcd_loaders_.contains(restored.database)) {
+      return {};
+    }
+    OSTRAKA_ASSIGN(const auto there, keyspaces_.find(restored));
+    if (!there.has_value()) {
+      return {};
+    }
+    return etcd_loaders_.try_emplace(restored.database, client_, *there, etcd_load_id(there->name))
+        .first->second.begin(etcd_has_auth_.at(restored.database));
+  }
+
+  // New etcd keyspaces come last: they may get any free database number.
+  base::Status make_keyspaces() {
+    for (const backup::RestoredDatabase& restored : plan_) {
+      OSTRAKA_TRY(begin_etcd(restored));
+    }
+    for (const bool of_etcd : {false, true}) {
+      for (const backup::RestoredDatabase& restored : plan_) {
+        if (is_etcd(restored) == of_etcd) {
+          OSTRAKA_TRY(keyspaces_.make(restored));
+          OSTRAKA_TRY(begin_etcd(restored));
+        }
+      }
+    }
+    return {};
+  }
+
+  base::Status load_etcd_keyspaces() {
+    for (const backup::RestoredDatabase& restored : plan_) {
+      if (!is_etcd(restored) || finished_etcd_.contains(restored.keyspace->name)) {
+        continue;
+      }
+      const auto loader = etcd_loaders_.find(restored.database);
+      if (loader == etcd_loaders_.end()) {
+        return base::fail(base::ErrorCode::not_found,
+                          backup::name_of(*restored.keyspace) + " was dropped during the restore");
+      }
+      OSTRAKA_TRY(write_note(kAfterAllDatabases, 0));
+      OSTRAKA_ASSIGN(const OpenPart part, open(restored.keyspace, timestamp_));
+      OSTRAKA_TRY(restore_etcd(*part.dump, *restored.keyspace, loader->second, progress_));
+      keys_ += loader->second.keys();
     }
     return {};
   }
@@ -377,6 +463,10 @@ class Restore {
   Reached done_;
   bool has_note_ = false;
   std::set<std::uint32_t> with_keys_;
+  std::set<std::string> finished_etcd_;  // the keyspaces that an earlier run has completed
+  // By database number in the backup.
+  std::map<std::uint32_t, bool> etcd_has_auth_;
+  std::map<std::uint32_t, EtcdLoader> etcd_loaders_;
   std::uint64_t keys_ = 0;
   std::uint64_t expired_ = 0;
   std::size_t libraries_ = 0;

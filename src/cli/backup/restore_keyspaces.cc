@@ -1,6 +1,7 @@
 #include "cli/backup/restore_keyspaces.h"
 
 #include "cli/admin/admin_client.h"
+#include "cli/backup/etcd_loader.h"
 #include "client/http_client.h"
 #include "model/replication_descriptor.h"
 #include "model/replication_names.h"
@@ -49,7 +50,11 @@ nlohmann::ordered_json definition_of(const backup::RestoredDatabase& restored) {
   nlohmann::ordered_json body{{"name", std::to_string(keyspace.database)},
                               {"replicas", keyspace.replicas},
                               {"spread", keyspace.spread}};
-  if (model::descriptor_of(keyspace.replication).has_shards) {
+  if (is_etcd(keyspace)) {
+    body["api"] = "etcd";
+    body["prefer_leader"] = keyspace.prefer_leader;
+    body["compact_after_ms"] = keyspace.compact_after_ms;
+  } else if (model::descriptor_of(keyspace.replication).has_shards) {
     add_shard_fields(restored, body);
   }
   if (keyspace.replication.kind != model::ReplicationKind::consensus) {
@@ -64,6 +69,41 @@ nlohmann::ordered_json definition_of(const backup::RestoredDatabase& restored) {
   }
   body["restored"] = true;  // allows a name that is no longer valid for new keyspaces
   return body;
+}
+
+// etcd clients reach a keyspace by its name, and its database number is usually assigned, so the
+// number may differ between clusters. Null if there is no such keyspace.
+const model::KeyspaceRecord* target_of(const backup::RestoredDatabase& restored,
+                                       std::span<const model::KeyspaceRecord> there) {
+  const auto at = std::ranges::find_if(there, [&restored](const model::KeyspaceRecord& keyspace) {
+    return is_etcd(restored) ? keyspace.name == restored.keyspace->name
+                             : keyspace.database == restored.database;
+  });
+  return at == there.end() ? nullptr : &*at;
+}
+
+base::Status check_can_hold(const model::KeyspaceRecord& target, const model::KeyspaceRecord& was) {
+  if (target.api != was.api) {
+    return base::fail(base::ErrorCode::invalid_argument,
+                      fmt::format("{} has the {} API and cannot hold the data of {} in the backup: "
+                                  "drop it",
+                                  backup::name_of(target), is_etcd(target) ? "etcd" : "Redis",
+                                  backup::name_of(was)));
+  }
+  if (backup::is_leaderless(target) && !backup::is_leaderless(was)) {
+    return base::fail(base::ErrorCode::invalid_argument,
+                      fmt::format("{} is leaderless and cannot hold the data that the backup has "
+                                  "for this database number: drop it",
+                                  backup::name_of(target)));
+  }
+  return {};
+}
+
+// `ostraka server --etcd` creates its keyspace with the default setting before a restore can.
+bool takes_compaction_setting(const model::KeyspaceRecord& target,
+                              const model::KeyspaceRecord& was) {
+  return is_etcd(target) && target.compact_after_ms == etcd::kCompactAfterMsDefault &&
+         was.compact_after_ms != target.compact_after_ms;
 }
 
 base::Status check_name_is_free(const model::KeyspaceRecord& keyspace,
@@ -157,28 +197,33 @@ base::Result<std::optional<model::KeyspaceRecord>> RestoredKeyspaces::find(std::
   return at == keyspaces.end() ? std::nullopt : std::optional(std::move(*at));
 }
 
+base::Result<std::optional<model::KeyspaceRecord>> RestoredKeyspaces::find(
+    const backup::RestoredDatabase& restored) {
+  OSTRAKA_ASSIGN(const auto keyspaces, client_.keyspaces(0));
+  const model::KeyspaceRecord* const target = target_of(restored, keyspaces);
+  return target == nullptr ? std::nullopt : std::optional(*target);
+}
+
 base::Status RestoredKeyspaces::check(std::span<const backup::RestoredDatabase> plan,
                                       std::uint64_t meta_shard_history_ms) {
   OSTRAKA_ASSIGN(const auto there, client_.keyspaces(0));
   bool needs_http = meta_shard_history_ms != 0;
   std::vector<model::KeyspaceRecord> missing;
   for (const backup::RestoredDatabase& restored : plan) {
-    const auto at = std::ranges::find(there, restored.database, &model::KeyspaceRecord::database);
-    const bool is_there = at != there.end();
+    const model::KeyspaceRecord* const at = target_of(restored, there);
+    const bool is_there = at != nullptr;
     const model::KeyspaceRecord was = restored.keyspace.value_or(model::KeyspaceRecord());
-    if (is_there && backup::is_leaderless(*at) && !backup::is_leaderless(was)) {
-      return base::fail(base::ErrorCode::invalid_argument,
-                        fmt::format("{} is leaderless and cannot hold the data that the backup has "
-                                    "for this database number: drop it",
-                                    backup::name_of(*at)));
+    if (is_there) {
+      OSTRAKA_TRY(check_can_hold(*at, was));
     }
     if (!is_there && restored.keyspace.has_value()) {
       OSTRAKA_TRY(check_name_is_free(was, there));
       missing.push_back(was);
     }
-    needs_http = needs_http || (restored.keyspace.has_value() &&
-                                (!is_there || restored.keyspace->history_ms != 0 ||
-                                 restored.keyspace->commit_wait_ms != 0));
+    needs_http = needs_http ||
+                 (restored.keyspace.has_value() &&
+                  (!is_there || restored.keyspace->history_ms != 0 ||
+                   restored.keyspace->commit_wait_ms != 0 || takes_compaction_setting(*at, was)));
   }
   if (!needs_http) {
     return {};
@@ -233,6 +278,12 @@ base::Status RestoredKeyspaces::check_node_count(const model::KeyspaceRecord& ke
 base::Result<nlohmann::ordered_json> RestoredKeyspaces::order(
     const std::string& what, const backup::RestoredDatabase& restored) {
   nlohmann::ordered_json body = definition_of(restored);
+  if (is_etcd(restored)) {
+    OSTRAKA_ASSIGN(const auto other, find(restored.database));
+    if (other.has_value()) {
+      body.erase("database");  // the cluster assigns a free number
+    }
+  }
   auto answer = ask(what, body);
   const auto drop_if_unknown = [&](const char* field) {
     if (!answer.has_value() &&
@@ -255,7 +306,7 @@ base::Status RestoredKeyspaces::make(const backup::RestoredDatabase& restored) {
   const bool is_sharded = restored.database < backup::kMetaShardDatabases;
   bool is_ordered = false;
   for (const auto since = std::chrono::steady_clock::now();;) {
-    OSTRAKA_ASSIGN(const auto there, find(restored.database));
+    OSTRAKA_ASSIGN(const auto there, find(restored));
     if (there.has_value() && backup::is_serving_keys(*there)) {
       return {};
     }
@@ -282,12 +333,12 @@ base::Status RestoredKeyspaces::make(const backup::RestoredDatabase& restored) {
   }
 }
 
-base::Status RestoredKeyspaces::set_retention_and_commit_wait(
-    std::span<const backup::RestoredDatabase> plan, std::uint64_t meta_shard_history_ms) {
+base::Status RestoredKeyspaces::apply_late_settings(std::span<const backup::RestoredDatabase> plan,
+                                                    std::uint64_t meta_shard_history_ms) {
   OSTRAKA_ASSIGN(const auto there, client_.keyspaces(0));
   for (const backup::RestoredDatabase& restored : plan) {
-    const auto at = std::ranges::find(there, restored.database, &model::KeyspaceRecord::database);
-    const bool is_whole = at == there.end();
+    const model::KeyspaceRecord* const at = target_of(restored, there);
+    const bool is_whole = at == nullptr;
     const std::uint64_t wanted = is_whole ? std::exchange(meta_shard_history_ms, 0)
                                  : restored.keyspace.has_value() && at->history_ms == 0
                                      ? restored.keyspace->history_ms
@@ -302,6 +353,11 @@ base::Status RestoredKeyspaces::set_retention_and_commit_wait(
       OSTRAKA_TRY(request_with_retries(
           "keyspace/alter",
           {{"name", at->name}, {"commit_wait_ms", restored.keyspace->commit_wait_ms}}));
+    }
+    if (!is_whole && is_etcd(restored) && takes_compaction_setting(*at, *restored.keyspace)) {
+      OSTRAKA_TRY(request_with_retries(
+          "keyspace/alter",
+          {{"name", at->name}, {"compact_after_ms", restored.keyspace->compact_after_ms}}));
     }
   }
   return {};

@@ -23,6 +23,10 @@ struct RestoreHttp {
   std::shared_ptr<const tls::Credentials> tls;  // null: plaintext
 };
 
+[[nodiscard]] inline bool is_etcd(const backup::RestoredDatabase& restored) {
+  return restored.keyspace.has_value() && restored.keyspace->api == model::KeyspaceApi::etcd;
+}
+
 class RestoredKeyspaces {
  public:
   RestoredKeyspaces(BackupClient& client, RestoreHttp http)
@@ -32,14 +36,18 @@ class RestoredKeyspaces {
   // setting unchanged.
   [[nodiscard]] base::Status check(std::span<const backup::RestoredDatabase> plan,
                                    std::uint64_t meta_shard_history_ms);
-  // An existing keyspace with the same database number is used unchanged.
+  // An existing keyspace is used unchanged. It is found by its database number, or by its name if
+  // it has the etcd API.
   [[nodiscard]] base::Status make(const backup::RestoredDatabase& restored);
-  // Call it after loading. Otherwise every write would leave an old MVCC version and pay the commit
-  // wait.
-  [[nodiscard]] base::Status set_retention_and_commit_wait(
-      std::span<const backup::RestoredDatabase> plan, std::uint64_t meta_shard_history_ms);
+  // Sets history retention, commit wait and etcd's compaction age. Call it after loading. Otherwise
+  // every write would leave an old MVCC version and pay the commit wait.
+  [[nodiscard]] base::Status apply_late_settings(std::span<const backup::RestoredDatabase> plan,
+                                                 std::uint64_t meta_shard_history_ms);
   // The cluster's current definition of the keyspace.
   [[nodiscard]] base::Result<std::optional<model::KeyspaceRecord>> find(std::uint32_t database);
+  // The keyspace that receives the data of `restored`.
+  [[nodiscard]] base::Result<std::optional<model::KeyspaceRecord>> find(
+      const backup::RestoredDatabase& restored);
 
  private:
   [[nodiscard]] base::Result<nlohmann::ordered_json> order(

@@ -1,5 +1,6 @@
 // The subcommand `export`: writes the keys of a cluster to an RDB file.
 #include "cli/commands.h"
+#include "cli/data/omitted_keyspaces.h"
 #include "cli/flags/redis_flags.h"
 #include "console/progress.h"
 #include "migrate/dump/dump_file.h"
@@ -58,6 +59,7 @@ class ExportCommand final : public Command {
       return kExitFailed;
     }
     fmt::print("{}: {} keys, function libraries: {}\n", path_, copied->keys, copied->libraries);
+    warn_of_etcd_keyspaces(server_.server(), "export");
     if (copied->timed_hashes != 0) {
       fmt::print("hashes with field TTLs: {}; this file requires Redis 7.4 or later\n",
                  copied->timed_hashes);

@@ -1,5 +1,7 @@
-// The subcommand `import`: copies keys into a cluster from Redis files or from a running Redis.
+// The subcommand `import`: copies keys into a cluster from Redis files, Redis or etcd.
 #include "cli/commands.h"
+#include "cli/data/import_etcd.h"
+#include "cli/data/omitted_keyspaces.h"
 #include "cli/flags/number_validators.h"
 #include "cli/flags/redis_flags.h"
 #include "cli/flags/tls_flags.h"
@@ -39,15 +41,18 @@ namespace {
 class ImportCommand final : public Command {
  public:
   CLI::App* declare(CLI::App& root) override {
-    CLI::App* app = root.add_subcommand("import", "Import keys from Redis");
+    CLI::App* app = root.add_subcommand("import", "Import keys from Redis or etcd");
     CLI::Option* source = app->add_option("source", source_,
-                                          "An RDB file, an append-only file or its directory, or "
-                                          "redis[s]://[[USER]:PASSWORD@]HOST:PORT");
+                                          "An RDB file, an append-only file or its directory, "
+                                          "redis[s]://[[USER]:PASSWORD@]HOST:PORT, or "
+                                          "etcd[s]://[USER[:PASSWORD]@]HOST:PORT");
     target_.declare(*app);
     source_tls_.declare(*app);
     app->add_option("--db", databases_.only,
                     "Import database 0 of the source into this database or keyspace number")
         ->check(non_negative_number());
+    app->add_option("--keyspace", etcd_keyspace_,
+                    "The empty etcd keyspace that receives an etcd source (default: etcd)");
     app->add_flag("--replace", replaces_,
                   "Allow non-empty target databases and overwrite keys with the same name");
     app->add_flag(
@@ -67,18 +72,28 @@ class ImportCommand final : public Command {
         "by one. The source password can also be set in OSTRAKA_SOURCE_PASSWORD.\n"
         "With --follow, only the source expires keys until the command ends. Keep the\n"
         "source running until then: its replication offset proves that no write is missing.\n"
+        "An etcd is copied at one revision, with its leases and without its users. The keyspace\n"
+        "refuses clients until the copy is complete.\n"
         "Exit codes: 0 success, 1 failed or incomplete, 2 invalid flags or input, 3 server "
         "unreachable.\n"
         "Examples:\n"
         "  ostraka import /var/lib/redis/dump.rdb\n"
         "  ostraka import /var/lib/redis/appendonlydir\n"
-        "  ostraka import redis://10.0.0.7:6379 --endpoint 10.0.0.1:6379 --follow");
+        "  ostraka import redis://10.0.0.7:6379 --endpoint 10.0.0.1:6379 --follow\n"
+        "  ostraka import etcd://10.0.0.7:2379 --endpoint 10.0.0.1:6379");
     return app;
   }
 
   int run() override {
     if (const int code = target_.load(); code != kExitOk) {
       return code;
+    }
+    if (is_etcd_url(source_)) {
+      return run_for_etcd();
+    }
+    if (!etcd_keyspace_.empty()) {
+      print_error("--keyspace requires an etcd://HOST:PORT source; for Redis, use --db");
+      return kExitUsage;
     }
     if (finishes_) {
       client::RedisClient client;
@@ -109,6 +124,17 @@ class ImportCommand final : public Command {
   }
 
  private:
+  int run_for_etcd() {
+    if (databases_.only.has_value() || replaces_ || follows_ || takes_one_node_ ||
+        !spool_.empty()) {
+      print_error(
+          "--db, --replace, --follow, --one-node and --spool do not apply to an etcd source");
+      return kExitUsage;
+    }
+    return import_etcd(source_, source_tls_, target_,
+                       etcd_keyspace_.empty() ? "etcd" : etcd_keyspace_);
+  }
+
   // A later command may renew a key that has expired in the snapshot, so such keys are loaded too.
   [[nodiscard]] bool applies_commands() const { return follows_ || survey_.commands > 0; }
 
@@ -217,6 +243,7 @@ class ImportCommand final : public Command {
       return fetched.error().code == base::ErrorCode::connection_refused ? kExitUnreachable
                                                                          : kExitFailed;
     }
+    warn_of_etcd_keyspaces(seed_, "import");
     return check_slots_stayed();
   }
 
@@ -363,6 +390,7 @@ class ImportCommand final : public Command {
   }
 
   std::string source_;
+  std::string etcd_keyspace_;
   SourceTlsFlags source_tls_;
   RedisFlags target_;
   migrate::TargetDatabases databases_;

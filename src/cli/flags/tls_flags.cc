@@ -43,7 +43,7 @@ base::Result<std::shared_ptr<const tls::Credentials>> TlsFlags::load(bool uses_t
 
 void SourceTlsFlags::declare(CLI::App& app) {
   app.add_option("--source-cacert", ca_certificates_,
-                 "CA certificate file for verifying a rediss:// source (default: as for --tls, "
+                 "CA certificate file for verifying a TLS source (default: as for --tls, "
                  "otherwise the system CAs)");
   CLI::Option* const certificate =
       app.add_option("--source-cert", certificate_, "Client certificate file for the source");

@@ -150,6 +150,11 @@ constinit const Schema DowngradeResponse::kSchema = {{
     text<&DowngradeResponse::version>(2, "version"),
 }};
 
+constinit const Schema RpcStatus::kSchema = {{
+    field<&RpcStatus::code>(1, "code"),
+    text<&RpcStatus::message>(2, "message"),
+}};
+
 constinit const Schema HealthCheckRequest::kSchema = {
     {text<&HealthCheckRequest::service>(1, "service")}};
 

@@ -1,4 +1,4 @@
-// The messages of the Cluster and Maintenance services, and of gRPC's health service.
+// The messages of the Cluster and Maintenance services, and those of gRPC itself.
 //
 // Names and meanings are those of etcd 3.6. Threads: values.
 #pragma once
@@ -193,6 +193,13 @@ struct DowngradeRequest {
 struct DowngradeResponse {
   ResponseHeader header = {};
   std::string version = {};
+  static const Schema kSchema;
+};
+
+// The body of an error response of the JSON gateway.
+struct RpcStatus {
+  std::int32_t code = 0;
+  std::string message = {};
   static const Schema kSchema;
 };
 

@@ -58,7 +58,8 @@ bool only_removes(const Command& command) {
 
 }  // namespace
 
-std::string encode_shard_command(model::KeyspaceId keyspace, const Command& command) {
+void add_command(codec::CommandBuilder& builder, model::KeyspaceId keyspace,
+                 const Command& command) {
   std::string value;
   value.reserve(kMaxFixedBytes + command.caller.user.size() + command.caller.token_proof.size() +
                 command.request.size());
@@ -71,11 +72,15 @@ std::string encode_shard_command(model::KeyspaceId keyspace, const Command& comm
   if (command.caller.login_revision != 0) out.bytes(command.caller.token_proof);
   out.raw(command.request);
 
-  codec::CommandBuilder builder;
   builder.add({.code = is_read(command.kind) ? codec::OpCode::etcd_read : codec::OpCode::etcd_write,
                .keyspace = keyspace,
                .flags = only_removes(command) ? codec::kEtcdOnlyRemoves : 0,
                .value = value});
+}
+
+std::string encode_shard_command(model::KeyspaceId keyspace, const Command& command) {
+  codec::CommandBuilder builder;
+  add_command(builder, keyspace, command);
   return builder.take();
 }
 

@@ -13,6 +13,10 @@
 #include <cstdint>
 #include <string>
 
+namespace ostraka::codec {
+class CommandBuilder;
+}  // namespace ostraka::codec
+
 namespace ostraka::etcd {
 
 // The numbers are stored in logs; never reuse one. Reads are below 100. Each comment names the
@@ -88,6 +92,9 @@ struct Reply {
 
 // A complete command for router::Call.
 [[nodiscard]] std::string encode_shard_command(model::KeyspaceId keyspace, const Command& command);
+// The same, for a caller that has an empty builder.
+void add_command(codec::CommandBuilder& builder, model::KeyspaceId keyspace,
+                 const Command& command);
 // Decodes the value of the operation. Errors: malformed, format_unknown.
 [[nodiscard]] base::Result<Command> decode_command(base::ByteView value);
 

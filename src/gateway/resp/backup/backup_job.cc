@@ -6,6 +6,8 @@
 #include "codec/resp/resp_number.h"
 #include "codec/txn/mvcc.h"
 #include "codec/txn/read_steps.h"
+#include "etcd/api/command.h"
+#include "etcd/api/internal_messages.h"
 #include "gateway/resp/backup/restore_note.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/job.h"
@@ -121,6 +123,9 @@ class BackupJob final : public Job {
     if (is("gather", 3, 4)) {
       return ask_gathered(context.call, arguments);
     }
+    if (is("etcd", 1, 2)) {
+      return ask_etcd(context.call, arguments);
+    }
     return is("rows", 5, 5) && ask_rows(context.call, arguments);
   }
 
@@ -220,6 +225,23 @@ class BackupJob final : public Job {
     return true;
   }
 
+  // Reads the status of an etcd keyspace, or loads a batch into it.
+  bool ask_etcd(codec::CommandBuilder& call, Arguments arguments) {
+    const std::optional<model::KeyspaceId> part = backup_part(arguments[0]);
+    const bool is_load = arguments.size() == 2;
+    const auto batch = etcd::decode<etcd::LoadRequest>(is_load ? arguments[1] : base::ByteView());
+    if (!part.has_value() || !model::is_partitioned(*part) || !batch.has_value()) {
+      return false;
+    }
+    // Encoded again, so that the log has no field that a later version would interpret.
+    etcd::add_command(call, *part,
+                      {.kind = is_load ? etcd::CommandKind::load : etcd::CommandKind::status,
+                       .caller = {.is_internal = true},
+                       .request = etcd::encode(*batch)});
+    answer_ = &BackupJob::answer_etcd;
+    return true;
+  }
+
   // Each answer_ function returns false, and writes nothing, if the results have another shape.
   bool answer_text(JobContext& context, base::ByteView results) {
     codec::ResultReader reader(results);
@@ -282,6 +304,20 @@ class BackupJob final : public Job {
 
   bool answer_rows(JobContext& context, base::ByteView results) {
     context.reply.bulk(results);
+    return true;
+  }
+
+  bool answer_etcd(JobContext& context, base::ByteView results) {
+    const base::Result<etcd::Reply> reply = etcd::decode_shard_results(results);
+    if (!reply.has_value()) {
+      return false;
+    }
+    if (reply->error == etcd::Error::none) {
+      context.reply.bulk(reply->body);
+    } else {
+      context.reply.error("ERR " + std::string(etcd::text_of(reply->error)) +
+                          (reply->body.empty() ? "" : ": ") + std::string(reply->body));
+    }
     return true;
   }
 

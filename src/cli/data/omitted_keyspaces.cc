@@ -1,0 +1,38 @@
+#include "cli/data/omitted_keyspaces.h"
+
+#include "backup/manifest.h"
+#include "cli/backup/backup_client.h"
+#include "cli/commands.h"
+#include "client/endpoint_errors.h"
+#include "console/printable.h"
+
+#include <fmt/format.h>
+
+namespace ostraka::cli {
+
+void warn_of_etcd_keyspaces(const client::RedisServer& server, std::string_view copy) {
+  auto client = server.connect(client::kResponseTimeout);
+  if (!client.has_value()) {
+    return;
+  }
+  const auto info = client->call({"INFO", "server"});
+  if (!info.has_value() || !info->text.contains("ostraka_version:")) {
+    return;
+  }
+  // An error reply has no items. The user may lack the permission, or the cluster may be too old.
+  const auto listed = client->call({kBackupCommand, "KEYSPACES", "0"});
+  if (!listed.has_value()) {
+    return;
+  }
+  for (const client::Reply& item : listed->items) {
+    const auto keyspace = backup::decode_keyspace(item.text);
+    if (keyspace.has_value() && keyspace->api == model::KeyspaceApi::etcd) {
+      print_error(
+          fmt::format("warning: the {} does not include the etcd keyspace '{}', which has "
+                      "no Redis form: use 'ostraka backup'",
+                      copy, console::printable(keyspace->name)));
+    }
+  }
+}
+
+}  // namespace ostraka::cli
