@@ -265,6 +265,7 @@ TEST(RangeStream, MergesIntoTheResponseOfRange) {
     std::string merged;
     for (const std::string& message : stream->responses) {
       EXPECT_EQ(etcd::decode<etcd::RangeResponse>(merged).value().header.revision, 0);
+      EXPECT_FALSE(etcd::decode<etcd::RangeResponse>(chunk_in(message)).value().kvs.empty());
       merged += chunk_in(message);
     }
     EXPECT_EQ(etcd::encode(etcd::decode<etcd::RangeResponse>(merged).value()),
@@ -272,6 +273,14 @@ TEST(RangeStream, MergesIntoTheResponseOfRange) {
   }
   const etcd::RangeRequest sorted{.key = "k", .sort_order = etcd::SortOrder::descend};
   EXPECT_EQ(node.status(kRangeStream, sorted).code, grpc::Code::unimplemented);
+}
+
+TEST(RangeStream, SendsMoreThanOneResponseMayHold) {
+  constexpr std::size_t kValueBytes = std::size_t{300} << 10;
+  TestNode node({.response_bytes_max = 3 * kValueBytes});
+  fill(node, 4, 1, std::string(kValueBytes, 'v'));
+  EXPECT_EQ(node.status(kRange, all_keys()).code, grpc::Code::resource_exhausted);
+  EXPECT_EQ(node.status(kRangeStream, all_keys()).code, grpc::Code::ok);
 }
 
 TEST(RangeStream, WaitsForItsClientAndKeepsItsRevision) {

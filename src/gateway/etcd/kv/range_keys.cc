@@ -40,7 +40,8 @@ bool is_sorted(const etcd::RangeRequest& request) {
 }
 
 void RangeKeys::add(std::vector<etcd::KeyValue> kvs) {
-  if (!is_sorted(*request_) && kvs_bytes_ > kUnencodedBytesMax) {
+  // A single key is never encoded here, because a stream holds it back.
+  if (!is_sorted(*request_) && kvs_.size() > 1 && kvs_bytes_ > kUnencodedBytesMax) {
     // Protobuf parsers merge concatenated messages, and append to their repeated fields.
     etcd::encode_to(encoded_, etcd::RangeResponse{.kvs = std::exchange(kvs_, {})});
     kvs_bytes_ = 0;
@@ -55,10 +56,15 @@ void RangeKeys::add(std::vector<etcd::KeyValue> kvs) {
   }
 }
 
-std::vector<etcd::KeyValue> RangeKeys::take() {
-  OSTRAKA_ASSERT(!is_sorted(*request_) && encoded_.empty(), "the keys are taken after each step");
-  kvs_bytes_ = 0;
-  return std::exchange(kvs_, {});
+std::vector<etcd::KeyValue> RangeKeys::take_all_but_last() {
+  OSTRAKA_ASSERT(!is_sorted(*request_) && encoded_.empty(), "a stream encodes no keys in advance");
+  std::vector<etcd::KeyValue> taken = std::exchange(kvs_, {});
+  if (!taken.empty()) {
+    kvs_bytes_ = memory_of(taken.back());
+    kvs_.push_back(std::move(taken.back()));
+    taken.pop_back();
+  }
+  return taken;
 }
 
 std::string RangeKeys::finish(etcd::RangeResponse& response) {

@@ -28,8 +28,8 @@ class RangeKeys {
   // The memory in use.
   [[nodiscard]] std::size_t bytes() const { return encoded_.size() + kvs_bytes_; }
 
-  // Removes the keys held so far, which must not need sorting. They still count as added.
-  [[nodiscard]] std::vector<etcd::KeyValue> take();
+  // The keys must not need sorting. The removed keys still count as added.
+  [[nodiscard]] std::vector<etcd::KeyValue> take_all_but_last();
 
   // Moves the keys into the response. The result is the encoding of earlier keys, to which the
   // encoded response must be appended. It is empty for a sorted range.

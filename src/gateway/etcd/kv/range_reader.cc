@@ -157,11 +157,16 @@ void RangeReader::on_step(etcd::RangeStepResponse step) {
   }
 }
 
+// The last key stays for the result. Kubernetes stops reading once it has `limit` keys, and would
+// then miss the header, `more` and `count`.
 void RangeReader::pass_on_keys() {
-  if (on_keys_ != nullptr && progress_.keys.bytes() > 0) {
+  if (on_keys_ == nullptr) {
+    return;
+  }
+  if (std::vector<etcd::KeyValue> kvs = progress_.keys.take_all_but_last(); !kvs.empty()) {
     has_streamed_ = true;
-    memory_.hold(0);
-    is_paused_ = !on_keys_(progress_.keys.take());
+    memory_.hold(progress_.keys.bytes());
+    is_paused_ = !on_keys_(std::move(kvs));
   }
 }
 

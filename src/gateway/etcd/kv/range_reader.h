@@ -46,7 +46,7 @@ class RangeReader {
   RangeReader& operator=(const RangeReader&) = delete;
   ~RangeReader() = default;
 
-  // Passes on the keys of each step but the last, instead of collecting them for the result. Call
+  // Passes on keys as they are read, so that the result has only the last ones, at least one. Call
   // it in the turn of the constructor, and only if the keys need no sorting.
   void stream_to(OnKeys on_keys) { on_keys_ = std::move(on_keys); }
   // Does nothing unless the read is paused.
