@@ -1,5 +1,6 @@
 // Tests etcd keyspaces on whole nodes: their creation, their addresses and their separation from
 // Redis clients.
+#include "etcd/api/cluster_messages.h"
 #include "etcd/api/command.h"
 #include "etcd/api/internal_messages.h"
 #include "etcd/api/messages.h"
@@ -70,10 +71,12 @@ class EtcdKeyspacesTest : public RedisWorldTest {
                                const Request& request) {
     const std::unique_ptr<grpc::Client> client = etcd_client(index);
     std::optional<Answer> answer;
-    client->call("/etcdserverpb." + method, etcd::encode(request),
-                 [&answer](const grpc::Status& status, base::ByteView body) {
-                   answer = {.status = status, .body = std::string(body)};
-                 });
+    client->call(
+        "/etcdserverpb." + method, etcd::encode(request),
+        [&answer](const grpc::Status& status, base::ByteView body) {
+          answer = {.status = status, .body = std::string(body)};
+        },
+        call_options_);
     EXPECT_TRUE(run_until([&answer] { return answer.has_value(); }));
     last_ = answer.has_value() ? answer->status : grpc::Status{.code = grpc::Code::unknown};
     if (last_.code != grpc::Code::ok) {
@@ -119,6 +122,7 @@ class EtcdKeyspacesTest : public RedisWorldTest {
   }
 
   grpc::Status last_;
+  grpc::CallOptions call_options_;
 };
 
 TEST_F(EtcdKeyspacesTest, TheDefaultKeyspaceGrowsWithItsCluster) {
@@ -174,7 +178,7 @@ TEST_F(EtcdKeyspacesTest, ADroppedKeyspaceReturnsOnlyOnRequestAndAsAnotherCluste
 TEST_F(EtcdKeyspacesTest, AnAddressSaysWhyItHasNoKeyspace) {
   Options older;
   older.version_known = model::ClusterVersion(3);
-  start_serving(0, older);
+  start_serving(0, std::move(older));
   start_serving(1, {}, "plain");
   pass(Duration::seconds(2));
   EXPECT_EQ(count(0, "a"), -1);
@@ -197,12 +201,13 @@ TEST_F(EtcdKeyspacesTest, RedisCommandsDoNotReachTheRows) {
   create(R"("name":"o","database":17,"partition":"range")");
   const std::size_t client = connect(1);
   const std::string rows = "SELECT 65535";
-  const std::string script = R"(EVAL "redis.call('select',65535) return redis.call('dbsize')" 0)";
+  const std::string script =
+      R"lua(EVAL "redis.call('select',65535) return redis.call('dbsize')" 0)lua";
   const std::vector<Lines> attempts{{rows, "HSET h f v"},
                                     {rows, "FLUSHDB"},
                                     {rows, "FLUSHALL"},
                                     {rows, "MULTI", "LPUSH l v", "EXEC"},
-                                    {rows, R"(EVAL "return redis.call('dbsize')" 0)"},
+                                    {rows, R"lua(EVAL "return redis.call('dbsize')" 0)lua"},
                                     {"SELECT 0", script},
                                     {"SELECT 17", script},
                                     {"SELECT 0", "MULTI", rows, "FLUSHDB", "EXEC"},
@@ -210,81 +215,130 @@ TEST_F(EtcdKeyspacesTest, RedisCommandsDoNotReachTheRows) {
                                     {"SELECT 17", "SET k v", "MOVE k 65535"},
                                     {"SELECT 0", "SWAPDB 0 65535"},
                                     {"SELECT 0", "SWAPDB 65535 17"}};
-    for (const Lines& lines : attempts) {
-      const Lines replies = pipeline(client, lines);
-      EXPECT_THAT(replies, ::testing::Contains(::testing::ContainsRegex("-ERR.*etcd")))
-          << lines.back();
+  for (const Lines& lines : attempts) {
+    const Lines replies = pipeline(client, lines);
+    EXPECT_THAT(replies, ::testing::Contains(::testing::ContainsRegex("-ERR.*etcd")))
+        << lines.back();
+  }
+  EXPECT_EQ(pipeline(client, {"SELECT 0", "GET k", "FLUSHALL"}), (Lines{"OK", "v", "OK"}));
+  EXPECT_EQ(count(2, "a"), 1);
+
+  EXPECT_FALSE(store_status(model::KeyspaceId(1)).has_value());
+  const auto status = store_status(map_of(0).named("o")->id);
+  ASSERT_FALSE(status.has_value());
+  EXPECT_EQ(status.error().code, base::ErrorCode::unsupported);
+}
+
+TEST_F(EtcdKeyspacesTest, TheShardIsNeverSplitAndFollowsItsSettings) {
+  start_three_serving();
+  const std::string shard = R"({"shard":)" + std::to_string(etcd_shard(0).value());
+  EXPECT_THAT(post(0, "shard/split", shard + R"(,"at":"m"})"), HasSubstr("always one shard"));
+  EXPECT_THAT(post(0, "shard/merge", shard + "}"), HasSubstr("always one shard"));
+  EXPECT_THAT(post(0, "keyspace/show", R"({"name":"etcd"})"), HasSubstr(R"("http://n1:2")"));
+
+  // The shard's leader dies before it can apply the change.
+  ASSERT_THAT(post(0, "keyspace/alter", R"({"name":"etcd","compact_after_ms":5000})"),
+              HasSubstr(R"("compact_after_ms":5000)"));
+  for (std::size_t i = 0; i < 3; ++i) {
+    if (led(i) == 1) {
+      machines_[i]->crash();
+      start_serving(i, member());
     }
-    EXPECT_EQ(pipeline(client, {"SELECT 0", "GET k", "FLUSHALL"}), (Lines{"OK", "v", "OK"}));
-    EXPECT_EQ(count(2, "a"), 1);
-
-    EXPECT_FALSE(store_status(model::KeyspaceId(1)).has_value());
-    const auto status = store_status(map_of(0).named("o")->id);
-    ASSERT_FALSE(status.has_value());
-    EXPECT_EQ(status.error().code, base::ErrorCode::unsupported);
   }
+  EXPECT_TRUE(run_until([this] {
+    const model::KeyspaceRecord* const keyspace = map_of(0).named("etcd");
+    return keyspace != nullptr &&
+           store_status(keyspace->id).value_or(etcd::StoreStatus()).settings.compact_after_ms ==
+               5000;
+  }));
+}
 
-  TEST_F(EtcdKeyspacesTest, TheShardIsNeverSplitAndFollowsItsSettings) {
-    start_three_serving();
-    const std::string shard = R"({"shard":)" + std::to_string(etcd_shard(0).value());
-    EXPECT_THAT(post(0, "shard/split", shard + R"(,"at":"m"})"), HasSubstr("always one shard"));
-    EXPECT_THAT(post(0, "shard/merge", shard + "}"), HasSubstr("always one shard"));
-    EXPECT_THAT(post(0, "keyspace/show", R"({"name":"etcd"})"), HasSubstr(R"("http://n1:2")"));
+TEST_F(EtcdKeyspacesTest, ADrainedNodeServesWithoutAReplicaUntilItIsRemoved) {
+  start_three_serving();
+  ASSERT_TRUE(put(2, "a").has_value()) << last_.message;
+  start_serving(3, joining("n1:7"));
+  ASSERT_THAT(post(0, "node/change", R"({"name":"n3","draining":true})"), HasSubstr(" 200 "));
+  ASSERT_TRUE(run_until([this] { return pieces(2).empty(); }, Duration::seconds(120)));
+  call_options_.metadata = {{"hasleader", "true"}};
+  pass(Duration::seconds(15));  // a quiescent shard still has a leader
+  EXPECT_TRUE(put(2, "b").has_value()) << last_.message;
+  const auto status = call<etcd::StatusResponse>(2, "Maintenance/Status", etcd::StatusRequest());
+  ASSERT_TRUE(status.has_value()) << last_.message;
+  EXPECT_NE(status->leader, 0U);
+  EXPECT_NE(status->leader, status->header.member_id);
 
-    // The shard's leader dies before it can apply the change.
-    ASSERT_THAT(post(0, "keyspace/alter", R"({"name":"etcd","compact_after_ms":5000})"),
-                HasSubstr(R"("compact_after_ms":5000)"));
-    for (std::size_t i = 0; i < 3; ++i) {
-      if (led(i) == 1) {
-        machines_[i]->crash();
-        start_serving(i, member());
-      }
+  remove(2);
+  EXPECT_TRUE(run_until([this] {
+    return count(2, "a") == -1 && last_.message.contains("removed");
+  })) << last_.message;
+  EXPECT_EQ(count(3, "b"), 1);
+  EXPECT_THAT(post(0, "keyspace/show", R"({"name":"etcd"})"),
+              HasSubstr(R"(["http://n1:2","http://n2:2","http://n4:2"])"));
+}
+
+// Such calls are refused before they reach the shard, so they cannot start an election.
+TEST_F(EtcdKeyspacesTest, CallsThatRequireALeaderSucceedAfterAnIdleClusterRestarts) {
+  start_three_serving();
+  pass(Duration::seconds(15));
+  for (std::size_t i = 0; i < 3; ++i) {
+    machines_[i]->crash();
+  }
+  call_options_.metadata = {{"hasleader", "true"}};
+  start_three_serving();
+  machines_[1]->crash();
+  machines_[2]->crash();
+  pass(Duration::seconds(5));
+  EXPECT_EQ(count(0, "a"), -1);
+  EXPECT_EQ(last_.message, "etcdserver: no leader");
+}
+
+TEST_F(EtcdKeyspacesTest, UnsafeRecoveryRaisesTheRevisionUnderTheSameClusterId) {
+  for (std::size_t i = 0; i < 5; ++i) {
+    Options options = member();
+    options.cluster.push_back({.name = "n4", .address = "n4:7"});
+    options.cluster.push_back({.name = "n5", .address = "n5:7"});
+    start_serving(i, std::move(options));
+  }
+  await_keyspace(0);
+  const auto before = put(0, "a");
+  ASSERT_TRUE(before.has_value()) << last_.message;
+  pass(Duration::seconds(1));
+  std::vector<std::size_t> holders;
+  for (std::size_t i = 0; i < 5; ++i) {
+    if (!pieces(i).empty()) {
+      holders.push_back(i);
     }
-    EXPECT_TRUE(run_until([this] {
-      const model::KeyspaceRecord* const keyspace = map_of(0).named("etcd");
-      return keyspace != nullptr &&
-             store_status(keyspace->id).value_or(etcd::StoreStatus()).settings.compact_after_ms ==
-                 5000;
-    }));
   }
+  ASSERT_EQ(holders.size(), 3U);
+  machines_[holders[1]]->crash();
+  machines_[holders[2]]->crash();
+  pass(Duration::seconds(15));
+  ASSERT_THAT(post(holders[0], "shard/recover", R"({"recover":true})"), HasSubstr(" 200 "));
+  await_keyspace(holders[0]);
+  const auto after = range(holders[0], "a");
+  ASSERT_TRUE(after.has_value()) << last_.message;
+  EXPECT_EQ(after->count, 1);
+  EXPECT_EQ(after->header.cluster_id, before->header.cluster_id);
+  EXPECT_GE(after->header.revision, before->header.revision + 1'000'000'000);
+  EXPECT_GT(after->header.raft_term, before->header.raft_term);
+}
 
-  TEST_F(EtcdKeyspacesTest, ADrainedNodeServesWithoutAReplicaUntilItIsRemoved) {
-    start_three_serving();
-    ASSERT_TRUE(put(2, "a").has_value()) << last_.message;
-    start_serving(3, joining("n1:7"));
-    ASSERT_THAT(post(0, "node/change", R"({"name":"n3","draining":true})"), HasSubstr(" 200 "));
-    ASSERT_TRUE(run_until([this] { return pieces(2).empty(); }, Duration::seconds(120)));
-    EXPECT_TRUE(put(2, "b").has_value()) << last_.message;
-    const auto status = call<etcd::StatusResponse>(2, "Maintenance/Status", etcd::StatusRequest());
-    ASSERT_TRUE(status.has_value()) << last_.message;
-    EXPECT_NE(status->leader, 0U);
-    EXPECT_NE(status->leader, status->header.member_id);
-
-    remove(2);
-    EXPECT_TRUE(run_until([this] {
-      return count(2, "a") == -1 && last_.message.contains("removed");
-    })) << last_.message;
-    EXPECT_EQ(count(3, "b"), 1);
-    EXPECT_THAT(post(0, "keyspace/show", R"({"name":"etcd"})"),
-                HasSubstr(R"(["http://n1:2","http://n2:2","http://n4:2"])"));
-  }
-
-  TEST_F(EtcdKeyspacesTest, AStoppingNodeSendsItsWatchersElsewhere) {
-    start_serving(0, {});
-    await_keyspace(0);
-    const std::unique_ptr<grpc::Client> client = etcd_client(0);
-    std::optional<grpc::Status> end;
-    client->open(
-        "/etcdserverpb.Watch/Watch", [](base::ByteView) {},
-        [&end](const grpc::Status& status) { end = status; });
-    pass(Duration::milliseconds(100));
-    ASSERT_FALSE(end.has_value());
-    bool is_stopped = false;
-    machines_[0]->node->stop([&is_stopped] { is_stopped = true; });
-    ASSERT_TRUE(run_until([&] { return is_stopped && end.has_value(); }, Duration::seconds(1)));
-    EXPECT_EQ(end->code, grpc::Code::unavailable);
-    EXPECT_EQ(end->message, "etcdserver: server stopped");
-  }
+TEST_F(EtcdKeyspacesTest, AStoppingNodeSendsItsWatchersElsewhere) {
+  start_serving(0, {});
+  await_keyspace(0);
+  const std::unique_ptr<grpc::Client> client = etcd_client(0);
+  std::optional<grpc::Status> end;
+  client->open(
+      "/etcdserverpb.Watch/Watch", [](base::ByteView) {},
+      [&end](const grpc::Status& status) { end = status; });
+  pass(Duration::milliseconds(100));
+  ASSERT_FALSE(end.has_value());
+  bool is_stopped = false;
+  machines_[0]->node->stop([&is_stopped] { is_stopped = true; });
+  ASSERT_TRUE(run_until([&] { return is_stopped && end.has_value(); }, Duration::seconds(1)));
+  EXPECT_EQ(end->code, grpc::Code::unavailable);
+  EXPECT_EQ(end->message, "etcdserver: server stopped");
+}
 
 }  // namespace
 }  // namespace ostraka::node::testing
