@@ -8,7 +8,6 @@ ostraka_module(
     etcd/keyspace_host.cc
     etcd/settings_reconciler.cc
     etcd/shared_listener.cc
-    etcd/unavailable_server.cc
     peers/address_change.cc
     redis/pubsub_frames.cc
     redis/invalidation_frames.cc
@@ -45,7 +44,6 @@ ostraka_module(
     etcd/keyspace_host.h
     etcd/settings_reconciler.h
     etcd/shared_listener.h
-    etcd/unavailable_server.h
     front_end.h
     peers/address_change.h
     redis/pubsub_frames.h

@@ -26,6 +26,7 @@ ostraka_module(
     maintenance/maintenance_service.cc
     server.cc
     services.cc
+    unavailable_server.cc
     watch/dispatcher.cc
     watch/encoding.cc
     watch/feed.cc
@@ -42,6 +43,7 @@ ostraka_module(
     host.h
     options.h
     server.h
+    unavailable_server.h
     watch/watch_hub.h
   INTERNAL_HEADERS
     auth/auth_service.h

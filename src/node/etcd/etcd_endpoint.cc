@@ -2,7 +2,7 @@
 
 #include "base/assert.h"
 #include "cluster/directory/etcd_definition.h"
-#include "node/etcd/unavailable_server.h"
+#include "gateway/etcd/unavailable_server.h"
 
 #include <fmt/format.h>
 
@@ -101,14 +101,19 @@ void EtcdEndpoint::follow_directory() {
     return;
   }
   dismiss_server();
+  parts_.options.services.keyspace = wanted;
   base::Result<std::string> listening;
   if (wanted.is_none()) {
     KeyspaceHost host(host_parts(), wanted);
-    unavailable_ = make_unavailable_server(node_, host, parts_.options.transport,
-                                           [this] { return why_unavailable(); });
+    unavailable_ =
+        gateway::etcd_api::make_unavailable_server({.executor = node_.environment.executor,
+                                                    .http2 = *node_.environment.http2,
+                                                    .router = *node_.parts.router(),
+                                                    .host = host,
+                                                    .options = parts_.options},
+                                                   [this] { return why_unavailable(); });
     listening = unavailable_->listen(listener_, address());
   } else {
-    parts_.options.services.keyspace = wanted;
     serving_ = std::make_unique<Serving>(node_, host_parts(), parts_.options);
     listening = serving_->server.listen(listener_, address());
     node_.log(LogLevel::info,
