@@ -234,6 +234,15 @@ TEST_F(EtcdStore, TheCompactedRevisionStaysReadableWithItsDeletes) {
   EXPECT_EQ(events(4).at(0).kv.key, "b");
 }
 
+TEST_F(EtcdStore, ANegativeRevisionInATransactionCountsAsCompacted) {
+  put("a");
+  EXPECT_EQ(range_in_txn(all_keys_at(-1)).count, 1);
+  EXPECT_EQ(refusal_of(txn_of({}, {{all_keys_at(-2)}})), Error::compacted);
+  EXPECT_EQ(compact(2), Error::none);
+  EXPECT_EQ(refusal_of(txn_of({}, {{all_keys_at(-1)}})), Error::compacted);
+  EXPECT_EQ(range(all_keys_at(-1)).count, 1);
+}
+
 TEST_F(EtcdStore, TicksDeleteCompactedRowsInLinearTimeAndThenStop) {
   fill(100);
   remove("k", "l");
