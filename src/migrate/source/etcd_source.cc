@@ -72,10 +72,11 @@ base::Result<std::string> EtcdSource::post_once(std::string_view path, const std
                                    .answer_bytes_max = kEtcdAnswerBytesMax},
                                   kEtcdAnswerMax);
   if (!answer.has_value()) {
-    return base::fail(answer.error().code == base::ErrorCode::too_large
-                          ? base::ErrorCode::too_large
-                          : base::ErrorCode::connection_refused,
-                      answer.error().to_string());
+    const base::ErrorCode code = answer.error().code;
+    const bool may_need_tls = code == base::ErrorCode::malformed && server_.tls == nullptr;
+    return base::fail(
+        code == base::ErrorCode::too_large ? code : base::ErrorCode::connection_refused,
+        answer.error().to_string() + (may_need_tls ? " (for a port with TLS, use etcds://)" : ""));
   }
   if (answer->status != 200) {
     return std::unexpected(error_of_answer(*answer));
