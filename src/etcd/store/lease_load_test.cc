@@ -189,6 +189,26 @@ TEST_F(EtcdLoad, DiscardRemovesOnlyWhatWasLoaded) {
   EXPECT_TRUE(rows.all().contains("an own row"));
 }
 
+TEST_F(EtcdLoad, OnlyTheLoadThatBeganLastContinues) {
+  const auto refuses = [this](const LoadRequest& request) {
+    return error_of(CommandKind::load, request) == Error::not_empty;
+  };
+  const std::vector<KeyValue> kvs{{"a", 1, 1, 1, "", 0}};
+  EXPECT_TRUE(refuses({.kvs = kvs, .load_id = 1}));
+  load({.kvs = kvs, .load_id = 1, .begin = true});
+  EXPECT_TRUE(refuses({.load_id = 2, .begin = true}));
+  EXPECT_EQ(load({.discard = true, .load_id = 2}).key_count, 0U);
+  EXPECT_TRUE(refuses({.finish = true, .load_id = 1}));
+  load({.kvs = kvs, .load_id = 2, .begin = true});
+  EXPECT_TRUE(refuses({.kvs = kvs, .load_id = 1}));
+
+  // Late copies of its own requests change nothing.
+  EXPECT_EQ(load({.discard = true, .load_id = 2}).key_count, 1U);
+  const std::int64_t revision = load({.finish = true, .load_id = 2}).header.revision;
+  EXPECT_EQ(load({.finish = true, .load_id = 2}).header.revision, revision);
+  EXPECT_TRUE(refuses({.kvs = kvs, .load_id = 2}));
+}
+
 TEST_F(EtcdLoad, RecoverySkipsRevisionsAndCompactsTheRest) {
   put("a", "1");
   put("a", "2");
