@@ -13,6 +13,15 @@ OPERATIONS_MAX = 128
 REQUEST_BYTES_MAX = 1536 << 10
 
 
+def nested(request, kind):
+    """The operations of one kind in all branches of a transaction."""
+    for operation in request["success"] + request["failure"]:
+        if "request_txn" in operation:
+            yield from nested(operation["request_txn"], kind)
+        elif f"request_{kind}" in operation:
+            yield operation[f"request_{kind}"]
+
+
 class Requests:
     """The caller keeps `revision` and `compacted` current, so that requests aim near them."""
 
@@ -81,6 +90,16 @@ class Requests:
         return {"compare": [self.compare() for _ in range(self.rng.choice([0, 1, 1, 1, 2]))],
                 "success": operations(), "failure": operations()}
 
+    def txn_that_etcd_survives(self):
+        """etcd 3.4 panics if a put needs the old value or lease of a key that the same transaction
+        has deleted with an open range."""
+        while True:
+            request = self.txn()
+            puts, deletes = (list(nested(request, kind)) for kind in ("put", "delete_range"))
+            if not (any(put.keys() & {"ignore_value", "ignore_lease"} for put in puts) and
+                    any(delete.get("range_end") == b"\0" for delete in deletes)):
+                return request
+
     def lease(self):
         lease = {"ID": self.rng.choice(LEASES)}
         grant = "lease/grant", {**lease, "TTL": LEASE_SECONDS + self.rng.randrange(3)}
@@ -91,7 +110,8 @@ class Requests:
     def any_request(self):
         return self.rng.choices(
             [lambda: ("kv/put", self.put()), lambda: ("kv/deleterange", self.delete_range()),
-             lambda: ("kv/range", self.range()), lambda: ("kv/txn", self.txn()), self.lease],
+             lambda: ("kv/range", self.range()),
+             lambda: ("kv/txn", self.txn_that_etcd_survives()), self.lease],
             weights=[5, 1, 6, 6, 2])[0]()
 
     def watch(self):
