@@ -89,7 +89,6 @@ class Contenders::Contender {
     state_ = State::waiting;
     mod_revision_ = put->header.revision;
     create_revision_ = put->prev_kv.has_value() ? put->prev_kv->create_revision : mod_revision_;
-    may_remove_ = !put->prev_kv.has_value();
     if (on_decided_ == nullptr) {
       remove_key();
     } else {
@@ -122,7 +121,6 @@ class Contenders::Contender {
                        .create_revision = create_revision_,
                        .lease = bid_.lease});
     } else {
-      may_remove_ = true;
       predecessor_deleted_ = await_deletion(keys[1].key, result.response.header.revision);
       own_key_deleted_ = await_deletion(key_, result.response.header.revision);
     }
@@ -157,21 +155,32 @@ class Contenders::Contender {
     on_decided(std::unexpected(status));
   }
 
+  [[nodiscard]] etcd::TxnRequest removal() const {
+    etcd::RequestOp deletion{.request = etcd::DeleteRangeRequest{.key = key_}};
+    if (create_revision_ != mod_revision_) {
+      // The call that created the key may hold the lock, unless the queue has an older key.
+      const etcd::RangeRequest queue = queue_range(bid_.name, etcd::SortOrder::none, /*limit=*/0);
+      const etcd::Compare is_oldest{.result = etcd::CompareResult::greater,
+                                    .target = etcd::CompareTarget::create,
+                                    .key = queue.key,
+                                    .create_revision = create_revision_ - 1,
+                                    .range_end = queue.range_end};
+      deletion = {.request = etcd::TxnRequest{
+                      .compare = {is_oldest}, .success = {}, .failure = {deletion}}};
+    }
+    return {.compare = {{.target = etcd::CompareTarget::mod,
+                         .key = key_,
+                         .mod_revision = mod_revision_}},
+            .success = {deletion},
+            .failure = {}};
+  }
+
   // As the node itself, because the caller's token may have expired during the wait.
   void remove_key() {
     stop_waiting();
-    if (!may_remove_) {
-      leave();
-      return;
-    }
     state_ = State::removing;
     ++removal_attempts_;
-    const etcd::TxnRequest removal{.compare = {{.target = etcd::CompareTarget::mod,
-                                                .key = key_,
-                                                .mod_revision = mod_revision_}},
-                                   .success = {{.request = etcd::DeleteRangeRequest{.key = key_}}},
-                                   .failure = {}};
-    send(etcd::CommandKind::txn, {.is_internal = true}, etcd::encode(removal),
+    send(etcd::CommandKind::txn, {.is_internal = true}, etcd::encode(removal()),
          &Contender::on_removed);
   }
 
@@ -202,8 +211,6 @@ class Contenders::Contender {
   std::string key_;
   std::int64_t create_revision_ = 0;
   std::int64_t mod_revision_ = 0;  // of this contender's put
-  // False while the key may be a lock that an earlier call with the same lease holds.
-  bool may_remove_ = false;
   int removal_attempts_ = 0;
   Pending command_;
   std::optional<RangeReader> reader_;

@@ -11,6 +11,8 @@
 // - The client tries again on another node before that removal: every attempt writes the key, and
 //   the removal applies only to the revision that its own attempt wrote. It therefore cannot take
 //   away a lock that the later attempt has acquired.
+// - The abandoned attempt writes the key last: an attempt that found the key removes it only while
+//   an older key exists, because until then no attempt can have acquired the lock.
 // - The lease expires: the key disappears, and the wait fails.
 // - The shard has no leader: the wait continues.
 // - This node crashes, the outcome of the put is unknown, or the response is lost: the key stays

@@ -104,6 +104,30 @@ TEST_F(LockTest, ALateRemovalSparesTheKeyOfALaterAttempt) {
   EXPECT_TRUE(has_key(second));
 }
 
+// The abandoned attempt was delayed, and wrote the key after the attempt that replaced it.
+TEST_F(LockTest, ALateRemovalSparesAKeyThatAnEarlierPutHasAcquired) {
+  const auto holder = lock(first);
+  const auto retried = lock(second);
+  const auto abandoned = lock(second);
+  const auto rival = lock(third);
+  on_commands(etcd::CommandKind::txn, {.error = base::ErrorCode::no_leader});
+  abandoned->cancel();
+  unlock(first);
+  ASSERT_TRUE(holds(retried));
+  node.router.fault = nullptr;
+  node.run(kLongerThanRetries);
+  EXPECT_TRUE(has_key(second));
+  EXPECT_FALSE(holds(rival));
+}
+
+TEST_F(LockTest, ACancelledRepetitionLeavesTheQueue) {
+  const auto holder = lock(first);
+  node.put(queue_key("m", second), "", second);
+  lock(second)->cancel();
+  node.run();
+  EXPECT_FALSE(has_key(second));
+}
+
 TEST_F(LockTest, ExpiryFailsAWaiterAndReleasesAHolder) {
   const auto holder = lock(node.grant(6));
   const auto expiring = lock(node.grant(2));
