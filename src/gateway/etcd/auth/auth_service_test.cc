@@ -1,5 +1,6 @@
 // Tests the Auth service with the other services and a real store.
 #include "etcd/api/auth_messages.h"
+#include "etcd/api/lock_messages.h"
 #include "gateway/etcd/auth/password_hasher.h"
 #include "gateway/etcd/testing/test_node.h"
 
@@ -180,6 +181,19 @@ TEST_F(AuthServiceTest, AWatchOutlivesItsTokenButNotTheEnablingOfAuthentication)
   EXPECT_EQ(auth("AuthEnable", etcd::Empty{}), "");
   EXPECT_EQ(put("a", log_in("ann", "ann's password")), "");
   EXPECT_EQ(heard(*anonymous), "[0 user name is empty]");
+}
+
+TEST_F(AuthServiceTest, AnObserverOutlivesItsToken) {
+  const std::unique_ptr<FakeCall> observer = node.begin(
+      "/v3electionpb.Election/Observe", etcd::encode(etcd::LeaderRequest{.name = "e"}), root);
+  node.run(base::Duration::seconds(3700));
+  root = log_in("root", "root's password");
+  for (int proclamation = 0; proclamation < 2; ++proclamation) {
+    EXPECT_EQ(put("e/1", root), "");
+    node.run(base::Duration::milliseconds(50));
+    EXPECT_EQ(observer->take<etcd::LeaderResponse>().size(), 1U);
+  }
+  EXPECT_FALSE(observer->status.has_value());
 }
 
 TEST(PasswordHasher, BoundsItsQueueAndSkipsCancelledRequests) {

@@ -8,22 +8,20 @@
 
 namespace ostraka::gateway::etcd_api {
 
-// A Watch stream within the node, with the credentials and the flow control of the Observe call.
+// A Watch stream within the node, with the flow control of the Observe call. It uses the caller of
+// that call, because the token may have expired by the time that a new leader is elected.
 class ObserveCall::KeyWatch final : public grpc::Call {
  public:
   KeyWatch(ObserveCall& observer, const etcd::WatchCreateRequest& request)
-      : observer_(observer), stream_(observer.context().watches->start_stream(*this)) {
+      : observer_(observer),
+        stream_(observer.context().watches->start_stream(*this, observer.caller())) {
     stream_->on_message(etcd::encode(etcd::WatchRequest{.request = request}));
   }
 
   void on_writable() { stream_->on_writable(); }
 
-  [[nodiscard]] std::string_view metadata(std::string_view name) const override {
-    return observer_.call().metadata(name);
-  }
-  [[nodiscard]] std::string_view common_name() const override {
-    return observer_.call().common_name();
-  }
+  [[nodiscard]] std::string_view metadata(std::string_view /*name*/) const override { return {}; }
+  [[nodiscard]] std::string_view common_name() const override { return {}; }
   [[nodiscard]] base::Instant deadline() const override { return observer_.call().deadline(); }
   [[nodiscard]] bool is_writable() const override { return observer_.call().is_writable(); }
   void send(base::ByteView message) override {

@@ -71,8 +71,9 @@ WatchHub::WatchHub(port::Executor& executor, router::Router& router, KeyspaceCli
 
 WatchHub::~WatchHub() = default;
 
-std::unique_ptr<grpc::CallHandler> WatchHub::start_stream(grpc::Call& call) {
-  return std::make_unique<watch::WatchStream>(*dispatcher_, call);
+std::unique_ptr<grpc::CallHandler> WatchHub::start_stream(grpc::Call& call,
+                                                          std::optional<etcd::Caller> caller) {
+  return std::make_unique<watch::WatchStream>(*dispatcher_, call, std::move(caller));
 }
 
 std::unique_ptr<ChangeWait> WatchHub::wait_for(AwaitedChange change, port::Closure done) {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "base/time.h"
+#include "etcd/api/command.h"
 #include "gateway/etcd/call/keyspace_client.h"
 #include "gateway/grpc/call.h"
 #include "model/ids.h"
@@ -14,8 +15,8 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 namespace ostraka::gateway::etcd_api {
@@ -28,13 +29,9 @@ struct WatchOptions {
   model::KeyspaceId keyspace;
   std::uint64_t cluster_id = 0;
   std::uint64_t member_id = 0;
-  // Whether this node knows a leader of the keyspace's shard. A quiescent shard has a leader.
-  std::function<bool()> has_leader = [] { return true; };
 
   // How often an idle watch with `progress_notify` is told the revision.
   base::Duration progress_interval = base::Duration::seconds(600);
-  // A stream with the metadata `hasleader` ends after this long without a leader.
-  base::Duration no_leader_max = base::Duration::seconds(3);
   std::size_t watchers_per_stream_max = 100'000;
   std::size_t watchers_max = 500'000;
   std::size_t watched_key_bytes_max = std::size_t{64} << 20;  // the keys of all watchers
@@ -77,8 +74,10 @@ class WatchHub {
   WatchHub& operator=(const WatchHub&) = delete;
   ~WatchHub();
 
-  // The handler of a call of /etcdserverpb.Watch/Watch. It checks permissions and `hasleader`.
-  [[nodiscard]] std::unique_ptr<grpc::CallHandler> start_stream(grpc::Call& call);
+  // The handler of a call of /etcdserverpb.Watch/Watch. It checks the permissions of `caller`, or
+  // without one, of the call's credentials at the time of each request.
+  [[nodiscard]] std::unique_ptr<grpc::CallHandler> start_stream(
+      grpc::Call& call, std::optional<etcd::Caller> caller = std::nullopt);
 
   // Calls `done` once, never from within this function: after the change, or if the hub cannot tell
   // because the history is compacted or the keyspace is gone. So read the keys again in `done`. The

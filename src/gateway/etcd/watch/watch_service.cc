@@ -12,9 +12,7 @@ class WatchService final : public Service {
              {.keyspace = context.options.keyspace,
               .cluster_id = context.host.cluster_id(),
               .member_id = context.host.member_id(),
-              .has_leader = [&context] { return context.host.has_leader(); },
-              .progress_interval = context.options.progress_interval,
-              .no_leader_max = context.options.no_leader_max}) {
+              .progress_interval = context.options.progress_interval}) {
     context.watches = &hub_;
   }
 

@@ -13,7 +13,6 @@ namespace ostraka::gateway::etcd_api::watch {
 namespace {
 
 constexpr std::int64_t kNoWatch = -1;
-constexpr base::Duration kLeaderCheckInterval = base::Duration::milliseconds(500);
 
 // Clients match these texts. One that is refused for its token logs in again.
 std::string reason_for(etcd::Error error) {
@@ -34,23 +33,15 @@ bool has_filter(const etcd::WatchCreateRequest& request, etcd::FilterType filter
 
 }  // namespace
 
-WatchStream::WatchStream(Dispatcher& dispatcher, grpc::Call& call)
+WatchStream::WatchStream(Dispatcher& dispatcher, grpc::Call& call,
+                         std::optional<etcd::Caller> fixed_caller)
     : dispatcher_(&dispatcher),
       call_(call),
+      fixed_caller_(std::move(fixed_caller)),
       create_read_(dispatcher.executor(), dispatcher.client()),
       recheck_(dispatcher.executor(), dispatcher.client()),
       progress_read_(dispatcher.executor(), dispatcher.client()) {
   dispatcher.subscribe(*this);
-  if (call.metadata("hasleader") != "true") {
-    return;
-  }
-  if (!dispatcher.options().has_leader()) {
-    on_end(status_of(etcd::Error::no_leader));
-    return;
-  }
-  leader_timer_ = dispatcher.executor().make_timer([this] { check_leader(); });
-  leader_seen_ = dispatcher.executor().now();
-  leader_timer_->arm(leader_seen_ + kLeaderCheckInterval);
 }
 
 void WatchStream::on_message(base::ByteView message) {
@@ -100,7 +91,9 @@ void WatchStream::check(etcd::WatchCreateRequest request) {
     request.key.assign(1, '\0');
   }
   std::string encoded = etcd::encode(request);
-  const etcd::Caller caller = caller_of(call_, dispatcher_->executor().wall_now());
+  const etcd::Caller caller = fixed_caller_.has_value()
+                                  ? *fixed_caller_
+                                  : caller_of(call_, dispatcher_->executor().wall_now());
   create_read_.start(etcd::CommandKind::check_watch, caller, std::move(encoded),
                      [this, caller, checked = std::move(request),
                       auth_changes = dispatcher_->auth_changes()](const Outcome& outcome) {
@@ -351,17 +344,6 @@ void WatchStream::send_periodic_progress() {
   progress_timer_->arm(dispatcher_->executor().now() + dispatcher_->options().progress_interval);
 }
 
-void WatchStream::check_leader() {
-  const base::Instant now = dispatcher_->executor().now();
-  if (dispatcher_->options().has_leader()) {
-    leader_seen_ = now;
-  } else if (now - leader_seen_ >= dispatcher_->options().no_leader_max) {
-    on_end(status_of(etcd::Error::no_leader));
-    return;
-  }
-  leader_timer_->arm(now + kLeaderCheckInterval);
-}
-
 std::optional<etcd::StoreStatus> WatchStream::status_or_end(const Outcome& outcome) {
   const std::expected<etcd::StoreStatus, grpc::Status> status = store_status_in(outcome);
   if (!status.has_value()) {
@@ -387,10 +369,8 @@ void WatchStream::close() {
   create_read_.cancel();
   recheck_.cancel();
   progress_read_.cancel();
-  for (port::Timer* timer : {progress_timer_.get(), leader_timer_.get()}) {
-    if (timer != nullptr) {
-      timer->disarm();
-    }
+  if (progress_timer_ != nullptr) {
+    progress_timer_->disarm();
   }
   while (!watches_.empty()) {
     erase(watches_.begin()->second);

@@ -25,7 +25,7 @@ namespace ostraka::gateway::etcd_api::watch {
 
 class WatchStream final : public grpc::CallHandler, private Subscriber {
  public:
-  WatchStream(Dispatcher& dispatcher, grpc::Call& call);
+  WatchStream(Dispatcher& dispatcher, grpc::Call& call, std::optional<etcd::Caller> fixed_caller);
   ~WatchStream() override { close(); }
 
   void on_message(base::ByteView message) override;
@@ -62,7 +62,6 @@ class WatchStream final : public grpc::CallHandler, private Subscriber {
 
   void request_progress();
   void send_periodic_progress();
-  void check_leader();
 
   // Ends the stream if the read has failed.
   [[nodiscard]] std::optional<etcd::StoreStatus> status_or_end(const Outcome& outcome);
@@ -73,6 +72,7 @@ class WatchStream final : public grpc::CallHandler, private Subscriber {
 
   Dispatcher* dispatcher_;  // null after close()
   grpc::Call& call_;
+  std::optional<etcd::Caller> fixed_caller_;  // replaces the call's credentials
   bool is_closing_ = false;
   bool is_paused_ = false;
   std::map<std::int64_t, Watch> watches_;
@@ -90,9 +90,6 @@ class WatchStream final : public grpc::CallHandler, private Subscriber {
   std::int64_t progress_due_ = 0;       // the lowest revision that answers a request; 0: none
   bool is_progress_repeated_ = false;   // a later request may need a higher revision
   std::unique_ptr<port::Timer> progress_timer_;
-
-  std::unique_ptr<port::Timer> leader_timer_;
-  base::Instant leader_seen_;
 };
 
 }  // namespace ostraka::gateway::etcd_api::watch
