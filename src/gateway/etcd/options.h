@@ -22,7 +22,8 @@ struct Options {
   base::Duration progress_interval = base::Duration::seconds(600);
   // etcd's default. A request is in one log entry, so a higher limit delays other clients' writes.
   std::size_t request_bytes_max = std::size_t{3} << 19;
-  // The keys and values in one response. A response is built in memory.
+  // The keys and values in one response, which is built in memory. It also limits the results of
+  // all reads that complete in one reactor turn.
   std::size_t response_bytes_max = std::size_t{256} << 20;
   // Limits all responses under construction on the node. Must outlive the server; null: no limit.
   base::Budget* response_budget = nullptr;

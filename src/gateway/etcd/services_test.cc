@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <array>
 #include <memory>
 #include <set>
 #include <string>
@@ -182,6 +183,7 @@ TEST(OpenCalls, HasLeaderEndsStreamsOnlyAfterALongOutage) {
   TestNode node;
   const Metadata has_leader = {{"hasleader", "true"}};
   const auto demanding = node.open(kKeepAlive, has_leader);
+  const auto watching = node.open("/etcdserverpb.Watch/Watch", has_leader);
   const auto patient = node.open(kKeepAlive);
   for (const std::uint64_t leader : {0U, 1U, 0U}) {
     node.host.shard_view.leader = leader;
@@ -193,7 +195,25 @@ TEST(OpenCalls, HasLeaderEndsStreamsOnlyAfterALongOutage) {
   EXPECT_EQ(node.status(kGetPath, get).code, grpc::Code::ok);
   node.run(base::Duration::seconds(2));
   EXPECT_EQ(demanding->status.value().message, "etcdserver: no leader");
+  EXPECT_EQ(watching->status.value().message, "etcdserver: no leader");
   EXPECT_FALSE(patient->status.has_value());
+}
+
+TEST(KeyspaceClient, BoundsTheResultsOfReadsThatCompleteTogether) {
+  TestNode node({.response_bytes_max = 2500});
+  node.put("k", std::string(1000, 'v'));
+  const std::string get = etcd::encode(etcd::RangeRequest{.key = "k"});
+  node.router.fault = [](const etcd::Command&) { return Fault{.is_held = true}; };
+  const std::array reads = {node.begin(kGetPath, get), node.begin(kGetPath, get),
+                            node.begin(kGetPath, get), node.begin(kGetPath, get)};
+  const auto write = node.begin(kPutPath, etcd::encode(etcd::PutRequest{.key = "k"}));
+  node.router.fault = nullptr;
+  node.router.release();
+  node.run();
+  EXPECT_EQ(reads[2]->status.value().message, "");
+  EXPECT_EQ(reads[3]->status.value().message, "etcdserver: too many requests");
+  EXPECT_EQ(write->status.value().message, "");
+  EXPECT_EQ(node.status(kGetPath, etcd::RangeRequest{.key = "k"}).message, "");
 }
 
 TEST(OpenCalls, DrainingEndsStreamsButAnswersWritesInFlight) {
@@ -237,8 +257,8 @@ TEST(Maintenance, ChecksTheCaller) {
     const bool needs_root = command.kind == etcd::CommandKind::check_admin;
     return Fault{.refusal = needs_root ? etcd::Error::permission_denied : etcd::Error::none};
   };
-  for (const char* path :
-       {"/etcdserverpb.Maintenance/HashKV", "/etcdserverpb.Maintenance/Defragment"}) {
+  for (const char* path : {"/etcdserverpb.Maintenance/Hash", "/etcdserverpb.Maintenance/HashKV",
+                           "/etcdserverpb.Maintenance/Defragment"}) {
     EXPECT_EQ(node.status(path, etcd::Empty{}).code, grpc::Code::permission_denied) << path;
   }
   // Only the leader knows the user so far.
@@ -277,12 +297,14 @@ TEST(Maintenance, HashKvDependsOnTheKeysButNotOnTheSteps) {
   node.put("e", "2");
   EXPECT_EQ(hash_at(6).hash, before.hash);
   EXPECT_NE(hash_at(0).hash, before.hash);
+  EXPECT_EQ(node.call<etcd::HashResponse>("/etcdserverpb.Maintenance/Hash", etcd::Empty{}).hash,
+            hash_at(0).hash);
 }
 
 TEST(Services, RefusalsNameTheCommandToUse) {
   TestNode node;
   for (const char* name : {"Cluster/MemberAdd", "Cluster/MemberRemove", "Cluster/MemberUpdate",
-                           "Cluster/MemberPromote", "Maintenance/Snapshot", "Maintenance/Hash",
+                           "Cluster/MemberPromote", "Maintenance/Snapshot",
                            "Maintenance/MoveLeader", "Maintenance/Downgrade"}) {
     const grpc::Status status = node.status(std::string("/etcdserverpb.") + name, etcd::Empty{});
     EXPECT_EQ(status.code, grpc::Code::unimplemented);

@@ -114,10 +114,13 @@ class KeyspaceClient::Impl : public std::enable_shared_from_this<Impl> {
   struct Request final : router::Call {
     explicit Request(Impl& client) : owner(client) {}
     void complete(const base::Result<base::ByteView>& answer) override {
-      if (answer.has_value()) {
-        results->assign(*answer);
-      } else {
+      if (!answer.has_value()) {
         results = std::unexpected(answer.error());
+      } else if (read_only && !owner.has_room_for_results()) {
+        results = base::fail(base::ErrorCode::busy);
+      } else {
+        results->assign(*answer);
+        owner.completed_bytes_ += answer->size();
       }
       owner.on_complete(*this);
     }
@@ -159,6 +162,11 @@ class KeyspaceClient::Impl : public std::enable_shared_from_this<Impl> {
     return *request.read_session;
   }
 
+  // Thousands of reads can complete in one turn, before any memory budget sees their results.
+  [[nodiscard]] bool has_room_for_results() const {
+    return completed_bytes_ < options_.response_bytes_max;
+  }
+
   // The callback runs later, so that neither the router nor the sender is re-entered, and so that a
   // read of many steps lets other work run between them.
   void on_complete(Request& request) {
@@ -173,6 +181,7 @@ class KeyspaceClient::Impl : public std::enable_shared_from_this<Impl> {
   }
 
   void deliver_completed() {
+    completed_bytes_ = 0;
     for (Request* request : std::exchange(completed_, {})) {
       deliver(*request);
       requests_.erase(request->position);
@@ -201,6 +210,7 @@ class KeyspaceClient::Impl : public std::enable_shared_from_this<Impl> {
   Stats& stats_;
   std::list<Request> requests_;
   std::vector<Request*> completed_;
+  std::size_t completed_bytes_ = 0;  // of their results
   std::unique_ptr<router::Session> write_session_;
   std::vector<std::unique_ptr<router::Session>> idle_read_sessions_;
 };

@@ -105,15 +105,16 @@ class DefragmentCall final : public StatusCall {
 };
 
 // Hashes the keys that exist at a revision. It reads the local replica, because its purpose is to
-// compare replicas.
-class HashKvCall final : public StatusCall {
+// compare replicas. Hash is the same at the current revision, with a shorter response.
+class HashCall final : public StatusCall {
  public:
-  using StatusCall::StatusCall;
+  HashCall(Context& context, grpc::Call& call, bool is_hash_kv)
+      : StatusCall(context, call), is_hash_kv_(is_hash_kv) {}
 
  private:
   void run(base::ByteView message) override {
     if (etcd::HashKVRequest request; parse(message, request)) {
-      response_.hash_revision = request.revision;
+      response_.hash_revision = is_hash_kv_ ? request.revision : 0;
       read_status(etcd::CommandKind::check_admin, ReadMode::serializable);
     }
   }
@@ -150,9 +151,15 @@ class HashKvCall final : public StatusCall {
       return;
     }
     response_.hash = static_cast<std::uint32_t>(hash_);
-    respond(response_);
+    if (is_hash_kv_) {
+      respond(response_);
+    } else {
+      etcd::HashResponse response{.header = response_.header, .hash = response_.hash};
+      respond(response);
+    }
   }
 
+  bool is_hash_kv_;
   etcd::HashKVResponse response_;
   std::uint64_t hash_ = 1;  // JSON would leave out the hash 0 of an empty keyspace
 };
@@ -171,10 +178,11 @@ class MaintenanceService final : public Service {
         "/etcdserverpb.Maintenance/Defragment", "/v3/maintenance/defragment",
         start<DefragmentCall>(context_)));
     methods.push_back(method<etcd::HashKVRequest, etcd::HashKVResponse>(
-        "/etcdserverpb.Maintenance/HashKV", "/v3/maintenance/hashkv", start<HashKvCall>(context_)));
+        "/etcdserverpb.Maintenance/HashKV", "/v3/maintenance/hashkv",
+        start<HashCall>(context_, /*is_hash_kv=*/true)));
     methods.push_back(method<etcd::HashRequest, etcd::HashResponse>(
         "/etcdserverpb.Maintenance/Hash", "/v3/maintenance/hash",
-        unimplemented("to compare replicas, use HashKV or `ostraka shard verify`")));
+        start<HashCall>(context_, /*is_hash_kv=*/false)));
     methods.push_back(method<etcd::MoveLeaderRequest, etcd::MoveLeaderResponse>(
         "/etcdserverpb.Maintenance/MoveLeader", "/v3/maintenance/transfer-leadership",
         unimplemented("to move the leader of this keyspace, use `ostraka shard transfer`")));
