@@ -6,7 +6,10 @@
 
 #include <gtest/gtest.h>
 
+#include <cstdint>
+#include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace ostraka::router::testing {
@@ -83,6 +86,23 @@ TEST_F(LockConflictTest, AWriteWaitsForAReadThatWasRefused) {
   register_at(2);
   EXPECT_EQ(read.text, text("before"));
   EXPECT_EQ(given(2), std::vector{set("a")});
+}
+
+// A backup locks the shard. An etcd keyspace has no key locks, for which a transaction would ask.
+TEST_F(LockConflictTest, AnEtcdCommandIsResentUntilTheLockEnds) {
+  model::Directory directory = map_of({{.shard = 2, .lower = ""}})->directory();
+  directory.keyspaces.front().api = model::KeyspaceApi::etcd;
+  router_->set_map(std::make_shared<const ShardMap>(std::move(directory)));
+  const TestCall& write =
+      submit(open(), command_of({{.code = codec::OpCode::etcd_write, .keyspace = kRange}}));
+  register_at(2);
+  for (std::uint64_t serial = 1; serial <= 10; ++serial) {
+    answer(2, serial, locked());
+    run(Duration::milliseconds(20));
+  }
+  ASSERT_EQ(given(2).size(), 11U);
+  answer(2, 11, nil());
+  EXPECT_EQ(write.text, nil());
 }
 
 TEST_F(LockConflictTest, AScriptOfAnotherShardDoesNotOvertake) {

@@ -62,6 +62,13 @@ bool has_passed_returned_call(const RoutedCall& read) {
   return false;
 }
 
+// An etcd keyspace refuses key locks (api_guard.h). Its commands meet only the shard lock of a
+// backup, and are resent until that lock ends.
+bool can_lock_keys(const Call& call) {
+  return !codec::is_only(call.command.view(), codec::OpCode::etcd_read) &&
+         !codec::is_only(call.command.view(), codec::OpCode::etcd_write);
+}
+
 void record_lock_conflict(ShardCall& part, const codec::LockConflict& refusal) {
   RoutedCall& routed = *part.of;
   ShardEntry& entry = *part.shard_channel->entry;
@@ -72,7 +79,7 @@ void record_lock_conflict(ShardCall& part, const codec::LockConflict& refusal) {
   ++routed.lock_conflicts;
   // A scan has no keys to lock. It waits only for write intents that existed when it arrived.
   if (!routed.scans) {
-    routed.runs_alone = routed.lock_conflicts > kPlainTries;
+    routed.runs_alone = routed.lock_conflicts > kPlainTries && can_lock_keys(*routed.call);
   } else if (routed.call->read_only && routed.scattered == nullptr &&
              (!routed.horizon.has_value() ||
               routed.horizon->map_generation != routed.map_generation)) {
