@@ -346,7 +346,7 @@ base::Status StateMachine::recover_as(model::ShardId successor,
   OSTRAKA_TRY(state.buffer.check_epoch());
   OSTRAKA_TRY(state.buffer.wait_for_write());
   if (state.is_etcd) {
-    OSTRAKA_TRY(skip_etcd_revisions(state));
+    OSTRAKA_TRY(note_etcd_recovery(state));
   }
   put_recovered_shard(state, successor, members);
   return state.engine.write(*state.buffer.batch);

@@ -172,18 +172,30 @@ TEST_F(EtcdLoad, NeedsAnEmptyStoreAndNeverLowersTheRevision) {
   EXPECT_EQ(load({.revision = 65, .finish = true}).header.revision, 70);
 }
 
+// Every later command would read such a row, and would stop all replicas.
+TEST_F(EtcdLoad, RefusesRowsOfUsersAndRolesThatItCannotRead) {
+  const std::vector<AuthRow> rejected{
+      {"as", ""},       {"as", "\2\1\1\1\1\1"}, {"as", std::string("\1\1\0\0\1\1", 6)},
+      {"auroot", "\1"}, {"arroot", "\1\1\5k"},  {"ax", "\1"}};
+  for (const AuthRow& row : rejected) {
+    EXPECT_EQ(error_of(CommandKind::load, LoadRequest{.auth_rows = {row}}), Error::malformed)
+        << row.key;
+  }
+  load({.auth_rows = {{"as", "\1\1\1\1\1\1"}, {"auroot", std::string("\1\1\0", 3)}}});
+}
+
 TEST_F(EtcdLoad, DiscardRemovesOnlyWhatWasLoaded) {
   limits.tick.rows = 1;
   load({.leases = {{1, 5, 5000}, {2, 5, 5000}},
         .kvs = {{"a", 1, 1, 1, "", 1}, {"b", 1, 1, 1, "", 0}},
-        .auth_rows = {{"a loaded", ""}}});
+        .auth_rows = {{"arloaded", "\1"}}});
   for (int i = 0; i < 4; ++i) {
     EXPECT_GT(rows.all().size(), 1U);
     load({.discard = true});
   }
   EXPECT_EQ(rows.all().size(), 1U);
   rows.put("an own row", "");
-  EXPECT_EQ(error_of(CommandKind::load, LoadRequest{.auth_rows = {{"a loaded", ""}}}),
+  EXPECT_EQ(error_of(CommandKind::load, LoadRequest{.auth_rows = {{"arloaded", "\1"}}}),
             Error::not_empty);
   EXPECT_TRUE(load({.discard = true}).is_loading);
   EXPECT_TRUE(rows.all().contains("an own row"));
@@ -212,7 +224,9 @@ TEST_F(EtcdLoad, OnlyTheLoadThatBeganLastContinues) {
 TEST_F(EtcdLoad, RecoverySkipsRevisionsAndCompactsTheRest) {
   put("a", "1");
   put("a", "2");
-  ASSERT_TRUE(Store(rows).skip_revisions(base::WallTime()).has_value());
+  ASSERT_TRUE(Store(rows).note_recovery().has_value());
+  EXPECT_EQ(error_of(CommandKind::status, Empty()), Error::no_leader);
+  ASSERT_TRUE(tick_if_due());
   constexpr std::int64_t kSkipped = 1'000'000'003;
   EXPECT_EQ(status().header, (ResponseHeader{.revision = kSkipped, .raft_term = 2}));
   EXPECT_TRUE(changes({.key = "a", .revision = 4}).is_compacted);

@@ -175,7 +175,20 @@ base::Status admit(Context& context, const Command& command) {
   return error == Error::none ? base::Status() : context.refuse(error);
 }
 
+base::Status finish_recovery(Context& context, const Command& command) {
+  Header& header = context.header;
+  if (is_read(command.kind)) {
+    return context.refuse(Error::no_leader);
+  }
+  restart_history(header, revision_after_loss(header.revision, context.now_ms));
+  header.is_recovered = false;
+  return {};
+}
+
 base::Result<std::string> admit_and_dispatch(Context& context, const Command& command) {
+  if (context.header.is_recovered) {
+    OSTRAKA_TRY(finish_recovery(context, command));
+  }
   OSTRAKA_TRY(admit(context, command));
   return dispatch(context, command);
 }
@@ -215,7 +228,7 @@ base::Result<std::optional<base::WallTime>> Store::next_tick() {
   OSTRAKA_ASSIGN(const Header header, read_header(rows_));
   std::optional<std::int64_t> due_ms = next_compaction_ms(header);
   const auto at_latest = [&due_ms](std::int64_t ms) { due_ms = std::min(due_ms.value_or(ms), ms); };
-  if (has_garbage(header)) {
+  if (has_garbage(header) || header.is_recovered) {
     at_latest(header.advanced_at_ms);
   }
   if (header.lease_count > 0 && !header.is_loading) {
@@ -226,9 +239,9 @@ base::Result<std::optional<base::WallTime>> Store::next_tick() {
   return due_ms.transform(base::WallTime::from_milliseconds);
 }
 
-base::Status Store::skip_revisions(base::WallTime now) {
+base::Status Store::note_recovery() {
   OSTRAKA_ASSIGN(Header header, read_header(rows_));
-  restart_history(header, revision_after_loss(header.revision, milliseconds_of(now)));
+  header.is_recovered = true;
   rows_.put(kHeaderRowKey, encode_header(header));
   return {};
 }

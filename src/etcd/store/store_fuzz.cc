@@ -69,7 +69,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                   .tick = {.rows = 10, .bytes = 100}};
   world.call<etcd::Empty>(CommandKind::tick, etcd::Empty());
   const std::string header_row = world.rows.all().begin()->second;
-  bool has_foreign_rows = false;  // a load stores auth rows without checking them
   while (in.remaining() > 0) {
     const CommandKind kind{in.u8()};
     world.now_ms += std::int64_t{10} * in.u8();
@@ -79,13 +78,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const base::Result<etcd::Outcome> outcome =
         etcd::Store(world.rows, world.limits)
             .execute({.kind = kind, .caller = world.caller, .request = request}, world.now());
-    OSTRAKA_ASSERT(outcome.has_value() || has_foreign_rows ||
-                       outcome.error().code == base::ErrorCode::format_unknown,
+    OSTRAKA_ASSERT(outcome.has_value() || outcome.error().code == base::ErrorCode::format_unknown,
                    "no command damages the rows");
     if (!outcome.has_value() || outcome->error != etcd::Error::none || is_read(kind)) {
       OSTRAKA_ASSERT(world.rows.all() == before, "it has no effect");
-    } else if (kind == CommandKind::load) {
-      has_foreign_rows |= !etcd::decode<etcd::LoadRequest>(request)->auth_rows.empty();
     }
     world.tick_if_due();
   }

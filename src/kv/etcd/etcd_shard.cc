@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "etcd/api/command.h"
 #include "etcd/store/store.h"
+#include "kv/apply/limits.h"
 #include "kv/etcd/shard_rows.h"
 #include "kv/state/cursor.h"
 #include "kv/state/meta_record.h"
@@ -33,6 +34,53 @@ base::Result<bool> may_become_etcd_shard(ShardState& state) {
   return !cursor.valid();
 }
 
+// An etcd shard is never split, so only an unsafe recovery has raised its epoch. The lost replicas
+// may have had writes although this one has none.
+bool was_recovered_empty(const ShardState& state) {
+  return !state.is_etcd && state.meta.extent.bounds()->epoch > model::Epoch(1);
+}
+
+// An entry holds thousands of commands. Each may return or copy many megabytes, which every replica
+// holds in memory, again after a restart. Commands with a small bound, such as renewals, still run.
+bool exceeds_entry(const ShardState& state, etcd::CommandKind kind) {
+  using etcd::CommandKind;
+  return state.buffer.pending.entry_bytes() > kResultBytesMax &&
+         (kind == CommandKind::put || kind == CommandKind::delete_range ||
+          kind == CommandKind::txn || kind == CommandKind::lease_revoke);
+}
+
+void mark_as_etcd_shard(ShardState& state) {
+  if (!state.is_etcd && !state.is_dry_run()) {
+    state.is_etcd = true;
+    put_etcd_mark(state, state.shard);
+  }
+}
+
+base::Result<etcd::Outcome> execute_write(ShardState& state, etcd::Store& store,
+                                          const etcd::Command& command) {
+  if (exceeds_entry(state, command.kind)) {
+    return etcd::Outcome{.error = etcd::Error::too_many_requests};
+  }
+  if (was_recovered_empty(state)) {
+    OSTRAKA_TRY(store.note_recovery());
+    mark_as_etcd_shard(state);
+  }
+  OSTRAKA_ASSIGN(etcd::Outcome outcome, store.execute(command, state.log_time_of_read()));
+  if (outcome.error == etcd::Error::none) {
+    mark_as_etcd_shard(state);
+  }
+  state.buffer.pending.add_entry_bytes(outcome.body.size());
+  return outcome;
+}
+
+base::Result<etcd::Outcome> execute_read(ShardState& state, etcd::Store& store,
+                                         const etcd::Command& command) {
+  if (was_recovered_empty(state)) {
+    return etcd::Outcome{.error = etcd::Error::no_leader};  // as after Store::note_recovery()
+  }
+  return store.execute(command, state.log_time_of_read());
+}
+
 }  // namespace
 
 base::Status perform_etcd_operation(LiveKeys& keys, const codec::Operation& operation,
@@ -49,12 +97,9 @@ base::Status perform_etcd_operation(LiveKeys& keys, const codec::Operation& oper
     return {};
   }
   ShardRows rows(keys, index);
-  OSTRAKA_ASSIGN(const etcd::Outcome outcome,
-                 etcd::Store(rows).execute(*command, state.log_time_of_read()));
-  if (!state.is_etcd && !is_read && outcome.error == etcd::Error::none && !state.is_dry_run()) {
-    state.is_etcd = true;
-    put_etcd_mark(state, state.shard);
-  }
+  etcd::Store store(rows);
+  OSTRAKA_ASSIGN(const etcd::Outcome outcome, is_read ? execute_read(state, store, *command)
+                                                      : execute_write(state, store, *command));
   out.bytes(etcd::encode_reply(outcome.reply()));
   return {};
 }
@@ -77,11 +122,11 @@ base::Result<std::string> due_etcd_tick(ShardState& state, base::WallTime now) {
       {.kind = etcd::CommandKind::tick, .caller = {.is_internal = true}});
 }
 
-base::Status skip_etcd_revisions(ShardState& state) {
+base::Status note_etcd_recovery(ShardState& state) {
   state.write_at(0);  // the successor retains no old versions
   LiveKeys keys(state);
   ShardRows rows(keys, state.meta.applied.index + state.meta.merge.version_offset);
-  return etcd::Store(rows).skip_revisions(state.meta.applied.log_time);
+  return etcd::Store(rows).note_recovery();
 }
 
 base::Status EtcdPart::load(ShardState& state, Sessions* /*sessions*/) const {
@@ -104,7 +149,7 @@ void EtcdPart::split(ShardState& state, const NewShard& /*child*/) const {
   OSTRAKA_ASSERT(!state.is_etcd, "an etcd shard is never split");
 }
 
-// StateMachine::recover_as() has called skip_etcd_revisions(), which may fail.
+// StateMachine::recover_as() has called note_etcd_recovery(), which may fail.
 void EtcdPart::recover(ShardState& state, const NewShard& successor) const {
   if (state.is_etcd) {
     put_etcd_mark(state, successor.id);

@@ -30,8 +30,8 @@ namespace ostraka::kv {
 [[nodiscard]] base::Result<std::optional<base::WallTime>> next_etcd_tick(ShardState& state);
 // The tick for the leader to propose at log time `now`; empty if none is due.
 [[nodiscard]] base::Result<std::string> due_etcd_tick(ShardState& state, base::WallTime now);
-// Before an unsafe recovery: buffers the write of etcd::Store::skip_revisions().
-[[nodiscard]] base::Status skip_etcd_revisions(ShardState& state);
+// Before an unsafe recovery: buffers the write of etcd::Store::note_recovery().
+[[nodiscard]] base::Status note_etcd_recovery(ShardState& state);
 
 // The mark of an etcd shard. The store's rows are keys, and belong to that part.
 class EtcdPart final : public ShardPart {

@@ -52,6 +52,12 @@ etcd::StoreStatus etcd_status(Replica& replica) {
   return etcd::decode<etcd::StoreStatus>(etcd::decode_shard_results(results).value().body).value();
 }
 
+etcd::Error etcd_status_error(Replica& replica) {
+  std::string results;
+  EXPECT_TRUE(replica.machine().read(etcd_command(CommandKind::status, etcd::Empty()), results));
+  return etcd::decode_shard_results(results).value().error;
+}
+
 class CountingKeyWatcher final : public KeyWatcher {
  public:
   Subscription subscription(model::ShardId) override { return {.changes = true, .events = 0xfff}; }
@@ -174,15 +180,84 @@ TEST_F(EtcdShard, ARetainedTimestampShowsTheRowsOfItsTime) {
   EXPECT_EQ(text_of(results), "ok " + rows);
 }
 
-TEST_F(EtcdShard, UnsafeRecoverySkipsRevisions) {
-  shard.now_ms = 5'000'000;
-  run(etcd_put("a"));
+// The survivor's log time says nothing about the revisions that it has missed: a restore or an
+// earlier recovery may have raised them to a later time.
+TEST_F(EtcdShard, UnsafeRecoverySkipsToThePresentTime) {
+  run(etcd_command(CommandKind::lease_grant, etcd::LeaseGrantRequest{.ttl = 2, .id = 1}));
+  run(etcd_put("a", 1));
   ASSERT_TRUE(shard.machine().recover_as(model::ShardId(9), nullptr).has_value());
   Replica successor(world, model::ShardId(9), {}, etcd_shard_options());
+  successor.now_ms = 5'000'000;
+  EXPECT_EQ(etcd_status_error(successor), etcd::Error::no_leader);
+  const std::string tick =
+      successor.machine().expired_command(base::WallTime::from_milliseconds(successor.now_ms), 16);
+  ASSERT_NE(tick, "");
+  successor.apply({}, {tick});
   const etcd::StoreStatus status = etcd_status(successor);
   EXPECT_EQ(status.header, (etcd::ResponseHeader{.revision = 5'000'000'000, .raft_term = 2}));
   EXPECT_EQ(status.compact_revision, status.header.revision);
-  EXPECT_EQ(status.key_count, 1U);
+  EXPECT_EQ(status.key_count, 1U);  // the time without a leader has not ended the lease
+}
+
+TEST_F(EtcdShard, UnsafeRecoverySkipsRevisionsIfTheSurvivorMissedEveryWrite) {
+  ASSERT_TRUE(shard.machine().recover_as(model::ShardId(9), nullptr).has_value());
+  Replica successor(world, model::ShardId(9), {}, etcd_shard_options());
+  successor.now_ms = 5'000'000;
+  EXPECT_EQ(etcd_status_error(successor), etcd::Error::no_leader);
+  successor.apply({}, {etcd_put("a", /*lease=*/7)});  // refused
+  EXPECT_EQ(etcd_status_error(successor), etcd::Error::no_leader);
+  successor.apply({}, {etcd_put("a"), etcd_put("b")});
+  EXPECT_EQ(etcd_status(successor).header,
+            (etcd::ResponseHeader{.revision = 5'000'000'002, .raft_term = 2}));
+}
+
+TEST_F(EtcdShard, ASnapshotMakesAnEmptyReplicaAnEtcdShard) {
+  run(etcd_command(CommandKind::lease_grant, etcd::LeaseGrantRequest{.ttl = 2, .id = 1}));
+  run(etcd_put("a", 1));
+  const std::uint64_t hash = shard.hash();
+  const std::vector<port::FamilyRange> ranges = shard.machine().ranges();
+  const auto tables = world.engine().export_ranges(*world.engine().snapshot(), ranges, "out");
+  ASSERT_TRUE(tables.has_value());
+  ASSERT_TRUE(shard.machine().erase().has_value());
+  Replica empty(world, kEtcdShard, {}, {.learns_bounds = true});
+  empty.define(whole_etcd_keyspace());
+  ASSERT_EQ(etcd_status(empty).header.revision, 1);
+
+  const auto extra = world.engine().new_batch();
+  ASSERT_TRUE(world.engine().ingest_replacing(ranges, *tables, *extra).has_value());
+  ASSERT_TRUE(empty.machine().reload().has_value());
+  EXPECT_EQ(empty.hash(), hash);
+  EXPECT_EQ(etcd_status(empty).header.revision, 2);
+  EXPECT_LE(empty.machine().idle_until().as_milliseconds(), shard.now_ms + 250);  // it ticks
+}
+
+class EtcdErrors final : public ApplyListener {
+ public:
+  void on_result(model::SessionId, model::Serial,
+                 const base::Result<base::ByteView>& results) override {
+    all.push_back(etcd::decode_shard_results(results.value()).value().error);
+  }
+  void on_state_hash(model::LogIndex, std::uint64_t) override {}
+
+  std::vector<etcd::Error> all;
+};
+
+// An entry holds thousands of small commands, and every replica keeps all their replies in memory.
+TEST_F(EtcdShard, TheRepliesOfOneEntryAreBounded) {
+  run(etcd_command(CommandKind::put,
+                   etcd::PutRequest{.key = "a", .value = std::string(std::size_t{1} << 20, 'v')}));
+  const etcd::TxnRequest reads =
+      etcd::testing::txn_of({}, std::vector(15, etcd::testing::get_op("a", "b")));
+  std::vector<std::string> commands(10, etcd_command(CommandKind::txn, reads));
+  commands.push_back(etcd_command(CommandKind::lease_keep_alive, etcd::Empty()));
+  EtcdErrors errors;
+  for (const std::vector<std::string>& entry : {commands, {etcd_put("b")}}) {
+    shard.append({}, entry);
+    ASSERT_TRUE(shard.machine().apply({&shard.log().back(), 1}, errors).has_value());
+  }
+  std::vector<etcd::Error> expected(12, etcd::Error::none);
+  expected[9] = etcd::Error::too_many_requests;
+  EXPECT_EQ(errors.all, expected);
 }
 
 TEST(EtcdCommands, AFullDiskAcceptsThoseThatAddNothing) {

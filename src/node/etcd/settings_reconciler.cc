@@ -17,16 +17,17 @@ std::string internal_command(model::KeyspaceId keyspace, etcd::CommandKind kind,
       keyspace, {.kind = kind, .caller = {.is_internal = true}, .request = request});
 }
 
-base::Result<etcd::StoreSettings> stored_settings(kv::StateMachine& state,
-                                                  model::KeyspaceId keyspace) {
+base::Result<bool> needs_configuration(kv::StateMachine& state,
+                                       const model::KeyspaceRecord& keyspace) {
   std::string results;
-  OSTRAKA_TRY(state.read(internal_command(keyspace, etcd::CommandKind::status, {}), results));
+  OSTRAKA_TRY(state.read(internal_command(keyspace.id, etcd::CommandKind::status, {}), results));
   OSTRAKA_ASSIGN(const etcd::Reply reply, etcd::decode_shard_results(results));
   if (reply.error != etcd::Error::none) {
-    return base::fail(base::ErrorCode::unsupported);
+    // A recovered shard refuses reads until its first write, and an empty one gets no ticks.
+    return reply.error == etcd::Error::no_leader;
   }
   OSTRAKA_ASSIGN(const etcd::StoreStatus status, etcd::decode<etcd::StoreStatus>(reply.body));
-  return status.settings;
+  return status.settings.compact_after_ms != keyspace.compact_after_ms;
 }
 
 }  // namespace
@@ -44,9 +45,7 @@ bool EtcdSettingsReconciler::needs_correction(const model::KeyspaceRecord& keysp
       replica->cluster_version() < model::kClusterVersionEtcd) {
     return false;
   }
-  const base::Result<etcd::StoreSettings> stored =
-      stored_settings(replica->state_machine(), keyspace.id);
-  return stored.has_value() && stored->compact_after_ms != keyspace.compact_after_ms;
+  return needs_configuration(replica->state_machine(), keyspace).value_or(false);
 }
 
 void EtcdSettingsReconciler::check() {

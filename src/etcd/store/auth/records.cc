@@ -128,6 +128,20 @@ bool write_role(Rows& rows, base::ByteView name, const Permissions& permissions)
   return true;
 }
 
+bool is_readable_row(Rows& rows, base::ByteView key) {
+  if (key == kStateRow) {
+    // No token can carry the revision 0, so the revision must neither be 0 nor wrap around.
+    constexpr std::uint64_t kRevisionMax = std::uint64_t{1} << 62;
+    const base::Result<State> state = read_state(rows);
+    return state.has_value() && state->revision != 0 && state->revision <= kRevisionMax;
+  }
+  if (const std::string prefix = row_of(Table::users, {}); key.starts_with(prefix)) {
+    return read_user(rows, key.substr(prefix.size())).has_value();
+  }
+  const std::string prefix = row_of(Table::roles, {});
+  return key.starts_with(prefix) && read_role(rows, key.substr(prefix.size())).has_value();
+}
+
 void remove_record(Rows& rows, Table table, base::ByteView name) {
   rows.remove(row_of(table, name));
 }

@@ -48,6 +48,9 @@ void write_user(Rows& rows, base::ByteView name, const UserRecord& user);
 // Returns false, and writes nothing, if the row would exceed kRoleBytesMax.
 [[nodiscard]] bool write_role(Rows& rows, base::ByteView name, const Permissions& permissions);
 
+// Whether the row, which `rows` has just stored, is one that the functions above can read.
+[[nodiscard]] bool is_readable_row(Rows& rows, base::ByteView key);
+
 void remove_record(Rows& rows, Table table, base::ByteView name);
 // In ascending order.
 [[nodiscard]] base::Result<std::vector<std::string>> list_names(Rows& rows, Table table);

@@ -33,6 +33,7 @@ void visit_fields(auto& header, auto visit) {
   visit(header.loaded_revision);
   visit(header.load_id);
   visit(header.may_have_users);
+  visit(header.is_recovered);
 }
 
 }  // namespace

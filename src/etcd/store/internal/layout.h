@@ -109,6 +109,8 @@ struct Header {
   bool has_loaded_auth = false;      // the auth rows are those of the unfinished load
   std::int64_t loaded_revision = 0;  // the highest revision of the unfinished load
   std::uint64_t load_id = 0;         // of the unfinished or the last load
+
+  bool is_recovered = false;  // the next write command skips revisions (Store::note_recovery())
 };
 
 [[nodiscard]] std::string encode_header(const Header& header);

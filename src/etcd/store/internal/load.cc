@@ -1,6 +1,7 @@
 #include "etcd/store/internal/load.h"
 
 #include "etcd/store/auth/auth.h"
+#include "etcd/store/auth/records.h"
 #include "etcd/store/internal/compaction.h"
 #include "etcd/store/internal/key_writer.h"
 #include "etcd/store/internal/leases.h"
@@ -105,10 +106,11 @@ base::Status load_auth_rows(Context& context, const LoadRequest& request) {
     context.header.has_loaded_auth = true;
   }
   for (const AuthRow& row : rows) {
-    if (!row.key.starts_with(auth::kRowPrefix)) {
-      return context.refuse(Error::malformed, "the key of an auth row");
-    }
+    // The permission check of every later command would fail on such a row, and stop the shard.
     context.rows.put(row.key, row.value);
+    if (!auth::is_readable_row(context.rows, row.key)) {
+      return context.refuse(Error::malformed, "a row of users and roles");
+    }
   }
   return {};
 }

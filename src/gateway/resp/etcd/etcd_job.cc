@@ -20,7 +20,7 @@ std::string_view reply_prefix_of(etcd::Error error) {
   if (error == etcd::Error::permission_denied) {
     return "NOPERM";
   }
-  return error == etcd::Error::loading ? "TRYAGAIN" : "ERR";
+  return error == etcd::Error::loading || error == etcd::Error::no_leader ? "TRYAGAIN" : "ERR";
 }
 
 }  // namespace

@@ -48,6 +48,32 @@ class EtcdKeyspacesTest : public RedisWorldTest {
     }
     await_keyspace(0);
   }
+  void start_five_serving() {
+    for (std::size_t i = 0; i < 5; ++i) {
+      Options options = member();
+      options.cluster.push_back({.name = "n4", .address = "n4:7"});
+      options.cluster.push_back({.name = "n5", .address = "n5:7"});
+      start_serving(i, std::move(options));
+    }
+    await_keyspace(0);
+  }
+  // Crashes two of the three replicas on five nodes, and returns the survivor.
+  std::size_t recover_from_one_replica() {
+    pass(Duration::seconds(1));
+    std::vector<std::size_t> holders;
+    for (std::size_t i = 0; i < 5; ++i) {
+      if (!pieces(i).empty()) {
+        holders.push_back(i);
+      }
+    }
+    EXPECT_EQ(holders.size(), 3U);
+    machines_[holders.at(1)]->crash();
+    machines_[holders.at(2)]->crash();
+    pass(Duration::seconds(15));
+    EXPECT_THAT(post(holders[0], "shard/recover", R"({"recover":true})"), HasSubstr(" 200 "));
+    await_keyspace(holders[0]);
+    return holders[0];
+  }
   void await_keyspace(std::size_t index) {
     ASSERT_TRUE(run_until([&] { return range(index, "any").has_value(); })) << last_.message;
   }
@@ -292,30 +318,18 @@ TEST_F(EtcdKeyspacesTest, CallsThatRequireALeaderSucceedAfterAnIdleClusterRestar
   EXPECT_EQ(last_.message, "etcdserver: no leader");
 }
 
+TEST_F(EtcdKeyspacesTest, AShardThatIsRecoveredWithoutAWriteServesAtARaisedRevision) {
+  start_five_serving();
+  const auto after = range(recover_from_one_replica(), "a");
+  ASSERT_TRUE(after.has_value()) << last_.message;
+  EXPECT_GT(after->header.revision, 1'000'000'000);
+}
+
 TEST_F(EtcdKeyspacesTest, UnsafeRecoveryRaisesTheRevisionUnderTheSameClusterId) {
-  for (std::size_t i = 0; i < 5; ++i) {
-    Options options = member();
-    options.cluster.push_back({.name = "n4", .address = "n4:7"});
-    options.cluster.push_back({.name = "n5", .address = "n5:7"});
-    start_serving(i, std::move(options));
-  }
-  await_keyspace(0);
+  start_five_serving();
   const auto before = put(0, "a");
   ASSERT_TRUE(before.has_value()) << last_.message;
-  pass(Duration::seconds(1));
-  std::vector<std::size_t> holders;
-  for (std::size_t i = 0; i < 5; ++i) {
-    if (!pieces(i).empty()) {
-      holders.push_back(i);
-    }
-  }
-  ASSERT_EQ(holders.size(), 3U);
-  machines_[holders[1]]->crash();
-  machines_[holders[2]]->crash();
-  pass(Duration::seconds(15));
-  ASSERT_THAT(post(holders[0], "shard/recover", R"({"recover":true})"), HasSubstr(" 200 "));
-  await_keyspace(holders[0]);
-  const auto after = range(holders[0], "a");
+  const auto after = range(recover_from_one_replica(), "a");
   ASSERT_TRUE(after.has_value()) << last_.message;
   EXPECT_EQ(after->count, 1);
   EXPECT_EQ(after->header.cluster_id, before->header.cluster_id);
