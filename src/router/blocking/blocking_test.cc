@@ -1,5 +1,7 @@
 // Tests blocking commands on three nodes, with forwarding, lost connections and leader changes.
+#include "etcd/api/messages.h"
 #include "router/blocking/blocking_world_test.h"
+#include "router/blocking/revision_wait.h"
 #include "router/cluster_world_test.h"
 #include "router/forward/frames.h"
 
@@ -43,7 +45,7 @@ class Nodes : public ::testing::Test {
     std::unique_ptr<NodeRouter> router;
   };
 
-  Nodes() {
+  explicit Nodes(bool is_etcd = false) : state_(is_etcd) {
     for (std::uint32_t i = 1; i <= kNodes; ++i) {
       Node& node = nodes_[i - 1];
       node.transport = std::make_unique<LinkedTransport>(*this, model::NodeId(i));
@@ -127,6 +129,50 @@ bool LinkedTransport::send_frame(model::NodeId to, peer::Channel, peer::FrameTyp
 }
 
 using Turns = std::vector<std::size_t>;
+
+class EtcdNodes : public Nodes {
+ protected:
+  EtcdNodes() : Nodes(/*is_etcd=*/true) {}
+
+  TestWaiter& wait_beyond(std::uint32_t node, std::int64_t revision) {
+    TestWaiter& waiter = *waiters_.emplace_back(std::make_unique<TestWaiter>());
+    waiter.wait_request = revision_wait(kEtcdKeyspace, revision);
+    router(node).wait(waiter);
+    run();
+    return waiter;
+  }
+  void write(etcd::CommandKind kind, const std::string& request) {
+    state_.write_etcd(kind, request);
+    router(leader_).on_awaited(kShard, state_.take_written());
+    run();
+  }
+  void put() { write(etcd::CommandKind::put, etcd::encode(etcd::PutRequest{.key = "k"})); }
+};
+
+TEST_F(EtcdNodes, ANewRevisionWakesEveryNodeThatHasNotSeenIt) {
+  const std::array<TestWaiter*, 3> waiters{&wait_beyond(1, 1), &wait_beyond(2, 1),
+                                           &wait_beyond(3, 1)};
+  TestWaiter& ahead = wait_beyond(2, 2);
+  write(etcd::CommandKind::lease_grant, etcd::encode(etcd::LeaseGrantRequest{.ttl = 9, .id = 1}));
+  EXPECT_EQ(waiters[1]->wakeups, Turns());
+  put();
+  for (const TestWaiter* waiter : waiters) {
+    EXPECT_EQ(waiter->wakeups, Turns{0});
+  }
+  EXPECT_EQ(ahead.wakeups, Turns());
+  EXPECT_EQ(wait_beyond(3, 1).wakeups, Turns{0});
+}
+
+TEST_F(EtcdNodes, ARevisionThatANodeMissedWakesItAfterALeaderChange) {
+  TestWaiter& waiter = wait_beyond(3, 1);
+  cut(3, true);
+  put();
+  lead(2);
+  EXPECT_EQ(waiter.wakeups, Turns());
+  cut(3, false);
+  run(Duration::milliseconds(100));
+  EXPECT_EQ(waiter.wakeups, Turns{0});
+}
 
 TEST_F(Nodes, WaitersOfAllNodesAreCalledInTheOrderOfTheirComing) {
   TestWaiter& second = wait(2, "k");

@@ -1,10 +1,12 @@
 // Fixture for the tests of blocking commands: a state machine with awaited keys, written directly.
 #pragma once
 
+#include "codec/cluster/directory.h"
 #include "codec/command/operation.h"
 #include "codec/log/entry.h"
 #include "codec/types/collection.h"
 #include "engine_memory/engine_memory.h"
+#include "etcd/api/command.h"
 #include "kv/state_machine.h"
 #include "sim_ports/sim_disk.h"
 #include "sim_ports/sim_executor.h"
@@ -22,6 +24,7 @@
 namespace ostraka::router::testing {
 
 inline constexpr model::KeyspaceId kWaitKeyspace{1};
+inline constexpr model::KeyspaceId kEtcdKeyspace = model::kPartitionedFirst;
 
 [[nodiscard]] inline std::string push_of(std::string_view key, std::uint32_t flags = 0) {
   std::string items;
@@ -37,7 +40,21 @@ inline constexpr model::KeyspaceId kWaitKeyspace{1};
 
 class WaitedState final : private kv::ApplyListener {
  public:
-  WaitedState() { EXPECT_TRUE(machine_.load().has_value()); }
+  // An etcd keyspace needs a shard of its own.
+  explicit WaitedState(bool is_etcd = false)
+      : machine_(model::ShardId(1), *engine_, kv::SessionLimits(),
+                 {.learns_bounds = is_etcd, .write_behind_bytes = 0}) {
+    EXPECT_TRUE(machine_.load().has_value());
+    if (is_etcd) {
+      std::string bounds;
+      codec::encode_bounds({.keyspace = kEtcdKeyspace,
+                            .partition = model::Partition::range,
+                            .lower = {},
+                            .upper = {}},
+                           bounds);
+      apply(codec::EntryType::define_shard, bounds);
+    }
+  }
 
   [[nodiscard]] kv::StateMachine& machine() { return machine_; }
   // Numbers of awaited keys that were written since the last call.
@@ -58,19 +75,26 @@ class WaitedState final : private kv::ApplyListener {
   void set(std::string_view key) {
     apply({.code = codec::OpCode::set, .keyspace = kWaitKeyspace, .key = key, .value = "v"});
   }
+  void write_etcd(etcd::CommandKind kind, base::ByteView request) {
+    apply(codec::EntryType::commands,
+          etcd::encode_shard_command(kEtcdKeyspace, {.kind = kind, .request = request}));
+  }
 
  private:
   void apply(const codec::Operation& operation) {
     codec::CommandBuilder command;
     command.add(operation);
+    apply(codec::EntryType::commands, command.take());
+  }
+  void apply(codec::EntryType type, base::ByteView body) {
     std::string payload;
     codec::EntryBuilder builder(payload);
-    builder.begin({.type = codec::EntryType::commands,
+    builder.begin({.type = type,
                    .session = {},
                    .first_serial = {},
                    .acknowledged = {},
                    .log_time = base::WallTime::from_milliseconds(1)});
-    builder.add_command(command.take());
+    builder.add_command(body);
     builder.finish();
     const port::LogEntry entry{.meta = {.index = machine_.applied().next(), .term = model::Term(1)},
                                .payload = base::Buffer::take(std::move(payload))};
@@ -91,8 +115,7 @@ class WaitedState final : private kv::ApplyListener {
   sim_ports::SimDisk disk_;
   std::unique_ptr<port::FileSystem> files_ = disk_.open_process();
   std::unique_ptr<port::Engine> engine_ = engine_memory::open(*files_, executor_, {}).value();
-  kv::StateMachine machine_{
-      model::ShardId(1), *engine_, kv::SessionLimits(), {.write_behind_bytes = 0}};
+  kv::StateMachine machine_;
   std::vector<std::uint64_t> written_;
 };
 
