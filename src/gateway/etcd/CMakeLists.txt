@@ -96,4 +96,7 @@ ostraka_module(
     testing/store_router.h
     testing/test_node.cc
     testing/test_node.h
+    watch/hub_world_test.h
+    watch/watch_model_test.cc
+    watch/watch_test.cc
   TEST_DEPS etcd/store http2 sim_ports)

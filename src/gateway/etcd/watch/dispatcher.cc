@@ -28,7 +28,7 @@ Dispatcher::Dispatcher(port::Executor& executor, router::Router& router, Keyspac
                        WatchOptions options)
     : executor_(executor),
       client_(client),
-      options_(std::move(options)),
+      options_(options),
       recent_(options_.recent_bytes_max),
       feed_(executor, router, client, options_.keyspace,
             [this](ChangeReader::Result batch) { on_feed(std::move(batch)); }),

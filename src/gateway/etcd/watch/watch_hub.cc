@@ -66,8 +66,7 @@ class DispatchedWait final : public ChangeWait, private watch::Subscriber {
 
 WatchHub::WatchHub(port::Executor& executor, router::Router& router, KeyspaceClient& client,
                    WatchOptions options)
-    : dispatcher_(
-          std::make_unique<watch::Dispatcher>(executor, router, client, std::move(options))) {}
+    : dispatcher_(std::make_unique<watch::Dispatcher>(executor, router, client, options)) {}
 
 WatchHub::~WatchHub() = default;
 

@@ -26,7 +26,7 @@ class Dispatcher;
 }
 
 struct WatchOptions {
-  model::KeyspaceId keyspace;
+  model::KeyspaceId keyspace = {};
   std::uint64_t cluster_id = 0;
   std::uint64_t member_id = 0;
 
