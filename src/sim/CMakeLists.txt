@@ -22,6 +22,9 @@ set(scenario_names
     election_prevote
     election_removed_node
     election_stale_leader
+    etcd_faults
+    etcd_leader_changes
+    etcd_recovery
     exactly_once_counters
     exactly_once_expired_retry
     exactly_once_leader_crashes
@@ -201,6 +204,10 @@ ostraka_module(
     faults/compound_faults.cc
     faults/resharding.cc
     workloads/list_set_workload.cc
+    workloads/etcd/etcd_client.cc
+    workloads/etcd/etcd_history.cc
+    workloads/etcd/etcd_watcher.cc
+    workloads/etcd/etcd_workload.cc
     workloads/expiry_workload.cc
     faults/fault_pairs.cc
     workloads/overload_workload.cc
@@ -280,6 +287,10 @@ ostraka_module(
     faults/compound_faults.h
     faults/resharding.h
     workloads/list_set_workload.h
+    workloads/etcd/etcd_client.h
+    workloads/etcd/etcd_history.h
+    workloads/etcd/etcd_watcher.h
+    workloads/etcd/etcd_workload.h
     workloads/expiry_workload.h
     faults/fault_pairs.h
     workloads/overload_workload.h
@@ -312,7 +323,7 @@ ostraka_module(
   DEPS base model protocol/core protocol/multi_paxos protocol/raft protocol/zab codec port check
        engine_memory sim_ports script wal peer store replica router node kv gateway/resp lab/core
        protocol/primary_backup
-       leaderless versioned cluster http2
+       leaderless versioned cluster etcd/api gateway/grpc http2
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TESTS
     schedule/message_control_test.cc
@@ -323,6 +334,7 @@ ostraka_module(
     invariants/shard_ownership_checker_test.cc
     schedule/step_test.cc
     lessons/transaction_lesson_test.cc
+    workloads/etcd/etcd_history_test.cc
   TEST_DEPS lab/testing
   FUZZ scenario_fuzz.cc)
 target_sources(ostraka_sim PRIVATE ${generated} ${generated_pages})

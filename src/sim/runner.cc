@@ -36,6 +36,10 @@ WorldOptions world_options(const Scenario& scenario, const RunOptions& run) {
       scenario.steps, [](const Step& step) { return step.kind == Step::Kind::plant; });
   options.small_knobs =
       scenario.knobs == Knobs::small || (scenario.knobs == Knobs::by_seed && run.seed % 2 == 0);
+  if (const auto etcd = std::ranges::find(scenario.keyspaces, "etcd", &KeyspaceSpec::partition);
+      etcd != scenario.keyspaces.end()) {
+    options.etcd_keyspace = etcd->name;
+  }
   Parameters more = scenario.options;
   options.session_expiry = Duration::milliseconds(take_number(more, "session_expiry_ms", 0));
   options.resend_after = Duration::milliseconds(take_number(more, "resend_after_ms", 0));

@@ -292,7 +292,7 @@ class Parser {
     }
     scenario_.keyspaces.push_back(
         {words[1], static_cast<std::uint32_t>(*database), words[3], *std::move(parameters)});
-    return words[3] == "range" || words[3] == "slots" || words[3] == "ring";
+    return words[3] == "range" || words[3] == "slots" || words[3] == "ring" || words[3] == "etcd";
   }
 
   bool take_parameters(const Words& words) {

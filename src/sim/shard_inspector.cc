@@ -302,6 +302,9 @@ std::string ShardInspector::configured_replica(std::uint32_t database, std::size
     if (record != nullptr && record->primary_config &&
         (newest == nullptr || record->primary_config->serial > newest->serial)) {
       newest = record->primary_config.get();
+    } else if (record != nullptr && !record->primary_config &&
+               place < record->replica_nodes.size()) {
+      return world_.machine(record->replica_nodes[place].node).name();
     }
   }
   if (newest == nullptr || place > newest->backups.size()) {

@@ -57,7 +57,8 @@ class ShardInspector {
   // Empty if the shard has no leader.
   [[nodiscard]] std::string leader(model::ShardId shard);
   // A replica of the database's first shard, by the newest primary-backup configuration on any
-  // node. Position 0 is the primary; the backups follow in order. Empty if there is none.
+  // node. Position 0 is the primary; the backups follow in order. The replicas of a consensus
+  // shard are in the order of the directory. Empty if there is none.
   [[nodiscard]] std::string configured_replica(std::uint32_t database, std::size_t place);
 
   // Sets the expected replication factor of the database's shards.

@@ -22,10 +22,15 @@ model::NodeId id_of_name(const std::vector<std::string>& names, const std::strin
 
 // The request body that creates the keyspace.
 std::string definition_of(const KeyspaceSpec& spec) {
-  std::string text = R"({"name":")" + spec.name + R"(","database":)" +
-                     std::to_string(spec.database) +
-                     (spec.partition == "ring" ? R"(,"replication":"leaderless")"
-                                               : R"(,"partition":")" + spec.partition + '"');
+  std::string text =
+      R"({"name":")" + spec.name + R"(","database":)" + std::to_string(spec.database);
+  if (spec.partition == "ring") {
+    text += R"(,"replication":"leaderless")";
+  } else if (spec.partition == "etcd") {
+    text += R"(,"api":"etcd")";
+  } else {
+    text += R"(,"partition":")" + spec.partition + '"';
+  }
   for (const auto& [key, value] : spec.parameters) {
     text += ",\"" + key + "\":";
     if (key != "split_at") {
@@ -216,6 +221,10 @@ node::Options World::node_options(const std::string& name) {
     options.join = (chosen == joins_through_.end() ? names_.front() : chosen->second) + ":7379";
   }
   options.advertise = name + ":7379";
+  if (!options_.etcd_keyspace.empty()) {
+    options.etcd.listen[options_.etcd_keyspace] = name + ":2379";
+    options.etcd.progress_interval = Duration::milliseconds(400);
+  }
   options.engine = engine_.name;
   options.store.protocol_factory = observer_.factory();
   options.store.protocol.trace = recording_ != nullptr;

@@ -32,7 +32,7 @@ class Operator;
 struct KeyspaceSpec {
   std::string name;
   std::uint32_t database = 0;
-  std::string partition;                          // range, slots, or ring (leaderless)
+  std::string partition;                          // range, slots, ring (leaderless) or etcd
   std::map<std::string, std::string> parameters;  // options of `ostraka keyspace create`
 };
 
@@ -70,6 +70,8 @@ struct WorldOptions {
   std::uint64_t compare_every = 0;
   // The interval of the nodes' own consistency checks; zero = never. A mismatch fails the run.
   base::Duration verify_every;
+  // The keyspace that every node serves to etcd clients, on port 2379; empty = none.
+  std::string etcd_keyspace;
 };
 
 class World {

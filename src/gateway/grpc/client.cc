@@ -14,8 +14,6 @@ namespace {
 
 using port::Http2StreamId;
 
-constexpr std::uint32_t kClientWindowBytes = 1U << 20;
-
 struct ClientCall {
   // A unary call has only on_response, and a streaming call has the other two.
   Client::OnResponse on_response = {};
@@ -54,12 +52,12 @@ class Client::Impl final : public port::StreamHandler,
                            public std::enable_shared_from_this<Impl> {
  public:
   Impl(port::Executor& executor, port::Http2& http2, std::unique_ptr<port::Stream> stream,
-       std::string authority)
+       std::string authority, std::uint32_t window_bytes)
       : executor_(executor),
         stream_(std::move(stream)),
         authority_(std::move(authority)),
-        session_(http2.make_session({.is_server = false, .stream_window_bytes = kClientWindowBytes},
-                                    *this)),
+        session_(
+            http2.make_session({.is_server = false, .stream_window_bytes = window_bytes}, *this)),
         timer_(executor.make_timer([this] { shared_from_this()->expire_calls(); })) {}
 
   void start() {
@@ -340,8 +338,9 @@ void Client::Impl::flush() {
 }
 
 Client::Client(port::Executor& executor, port::Http2& http2, std::unique_ptr<port::Stream> stream,
-               std::string authority)
-    : impl_(std::make_shared<Impl>(executor, http2, std::move(stream), std::move(authority))) {
+               std::string authority, std::uint32_t window_bytes)
+    : impl_(std::make_shared<Impl>(executor, http2, std::move(stream), std::move(authority),
+                                   window_bytes)) {
   impl_->start();
 }
 

@@ -39,8 +39,9 @@ class Client {
   using OnResponse = std::move_only_function<void(const Status& status, base::ByteView response)>;
 
   // `stream` comes from Network::connect and is not started yet. `authority` is HOST:PORT.
+  // `window_bytes` is the flow-control window of each call.
   Client(port::Executor& executor, port::Http2& http2, std::unique_ptr<port::Stream> stream,
-         std::string authority);
+         std::string authority, std::uint32_t window_bytes = 1U << 20);
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
   ~Client();

@@ -62,6 +62,15 @@ void hand(World& world, model::ShardId shard, const std::string& to) {
   }
 }
 
+// Unsafe recovery, which may discard acknowledged writes.
+void recover(World& world, model::ShardId shard) {
+  world.shard_inspector().allow_voter_changes();
+  world.admin_operator().insist(
+      "shard/recover",
+      R"({"shards":[)" + std::to_string(shard.value()) + R"(],"recover":true,"force":true})",
+      [&world](const Operator::Answer& answer) { world.note("recovery: " + answer.body); });
+}
+
 void drain(World& world, const std::string& name, bool drains) {
   world.mark(drains ? "drained" : "undrained");
   world.admin_operator().insist(
@@ -73,7 +82,7 @@ void drain(World& world, const std::string& name, bool drains) {
 
 bool is_shard_fault(const std::string& word) {
   return word == "split" || word == "merge" || word == "hand" || word == "drain" ||
-         word == "undrain";
+         word == "undrain" || word == "recover";
 }
 
 base::Status order(World& world, const std::vector<std::string>& words) {
@@ -99,6 +108,8 @@ base::Status order(World& world, const std::vector<std::string>& words) {
     hand(world, shard, words[3]);
   } else if (words[0] == "merge") {
     merge(world, shard);
+  } else if (words[0] == "recover") {
+    recover(world, shard);
   } else {
     const model::ShardBounds& bounds = world.shard_inspector().watch().held().at(shard);
     split(world, shard, words[2], bounds.partition == model::Partition::slots);

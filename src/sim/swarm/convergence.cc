@@ -202,7 +202,9 @@ void probe_all_keys(World& world) {
   const std::vector<std::string> nodes = world.present();
   std::map<std::uint32_t, bool> has_shards{{0, true}};  // by database
   for (const model::KeyspaceRecord& keyspace : directory_at(world, nodes.front()).keyspaces) {
-    has_shards[keyspace.database] = model::descriptor_of(keyspace.replication).has_shards;
+    if (keyspace.api == model::KeyspaceApi::redis) {
+      has_shards[keyspace.database] = model::descriptor_of(keyspace.replication).has_shards;
+    }
   }
   for (const std::string& node : nodes) {
     for (const auto& [database, is_sharded] : has_shards) {

@@ -33,6 +33,9 @@ class Draw {
     workloads();
     faults();
     admin_commands();
+    if (prng_.chance(1, 3)) {
+      etcd_keyspace(kFirstDatabase + static_cast<int>(keyspaces));
+    }
     line("run {}", kRunMs);
     return std::move(text_);
   }
@@ -76,6 +79,15 @@ class Draw {
       line("{} {} replicas={}", start, partition, one_of({loses_data_ ? most : 1, 3, 3, most}));
     }
     single_key_workload(database);
+  }
+
+  // Drifting clocks may shorten a lease, by their difference at a change of leader.
+  void etcd_keyspace(int database) {
+    const int most = nodes_ >= 5 ? 5 : 3;
+    line("keyspace k{0} {0} etcd replicas={1}", database,
+         one_of({loses_data_ ? most : 1, 3, most}));
+    line("workload etcd clients=2 watchers=2 leases={} think_ms=300 slack_ms=500",
+         one_of({0, 1, 2}));
   }
 
   void single_key_workload(int database) {

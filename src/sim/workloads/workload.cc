@@ -3,6 +3,7 @@
 #include "sim/workloads/bulk_workload.h"
 #include "sim/workloads/cart_workload.h"
 #include "sim/workloads/consumer_group_workload.h"
+#include "sim/workloads/etcd/etcd_workload.h"
 #include "sim/workloads/expiry_workload.h"
 #include "sim/workloads/last_writer_workload.h"
 #include "sim/workloads/list_set_workload.h"
@@ -321,7 +322,9 @@ std::unique_ptr<Workload> make_known(World& world, const std::string& name, Para
 base::Result<std::unique_ptr<Workload>> make_workload(World& world, const std::string& name,
                                                       const Parameters& parameters) {
   Parameters rest = parameters;
-  std::unique_ptr<Workload> workload = make_known(world, name, rest);
+  std::unique_ptr<Workload> workload = name == "etcd"
+                                           ? std::make_unique<internal::EtcdWorkload>(world, rest)
+                                           : make_known(world, name, rest);
   if (workload == nullptr) {
     return base::fail(base::ErrorCode::invalid_argument, "unknown workload '" + name + "'");
   }
