@@ -90,7 +90,9 @@ base::Result<Command> decode_command(base::ByteView value) {
   if (in.ok() && version != kCommandVersion) {
     return base::fail(base::ErrorCode::format_unknown, "the version of an etcd command");
   }
-  Command command{.kind = static_cast<CommandKind>(in.u8())};
+  const std::uint8_t kind = in.u8();
+  if (kind == 0) return base::fail(base::ErrorCode::malformed, "an etcd command without a kind");
+  Command command{.kind = static_cast<CommandKind>(kind)};
   const std::uint8_t flags = in.u8();
   command.caller.is_internal = (flags & kInternalCaller) != 0;
   command.caller.user = in.bytes();

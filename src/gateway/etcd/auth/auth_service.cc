@@ -128,13 +128,12 @@ class SetPasswordCall final : public PasswordCall {
       return;
     }
     const bool is_addition = kind_ == CommandKind::user_add;
-    if (is_addition && request_.options && request_.options->no_password) {
-      submit({});
-    } else if (request_.password.empty() && !request_.hashed_password.empty()) {
+    const bool wants_none = is_addition && request_.options && request_.options->no_password;
+    if (!wants_none && request_.password.empty() && !request_.hashed_password.empty()) {
       fail({.code = grpc::Code::invalid_argument,
             .message = "ostraka: hashedPassword is not supported; send the password"});
-    } else if (request_.password.empty() && !is_addition) {
-      submit({});  // as in etcd, the user can no longer log in
+    } else if (wants_none || (request_.password.empty() && !is_addition)) {
+      submit({});  // as in etcd, the user cannot log in with a password
     } else {
       hash_with_new_salt();
     }

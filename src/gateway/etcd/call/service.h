@@ -58,13 +58,10 @@ template <typename Handler, typename... Arguments>
 //       "/etcdserverpb.KV/Put", "/v3/kv/put", start<PutCall>(context)));
 template <typename Request, typename Response>
 [[nodiscard]] grpc::Method method(const char* path, const char* json_path, StartCall start_call) {
-  return {
-      .path = path,
-      .start = std::move(start_call),
-      .json_paths = {json_path},
-      .request_from_json = &etcd::json_to_protobuf<Request>,
-      .response_to_json = &etcd::protobuf_to_json<Response>,
-  };
+  grpc::Method made{.path = path, .start = std::move(start_call), .json_paths = {json_path}};
+  made.request_from_json = &etcd::json_to_protobuf<Request>;
+  made.response_to_json = &etcd::protobuf_to_json<Response>;
+  return made;
 }
 
 // A unary method that is exactly one command.

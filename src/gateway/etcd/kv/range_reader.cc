@@ -104,9 +104,9 @@ void RangeReader::send_step() {
 }
 
 void RangeReader::on_refused(const Outcome& outcome) {
-  if (progress_.is_first_step || outcome.error == etcd::Error::none) {
-    report({.status = outcome.status});
-  } else if (outcome.error == etcd::Error::compacted && request_.revision <= 0 && !has_streamed_) {
+  const bool is_later_step_refused = !progress_.is_first_step && outcome.error != etcd::Error::none;
+  if (is_later_step_refused && outcome.error == etcd::Error::compacted && request_.revision <= 0 &&
+      !has_streamed_) {
     // The client asked for the current revision, so it does not expect this error. A stream cannot
     // start again, because it has sent keys of the compacted revision.
     if (++restarts_ > kRestartsMax) {
@@ -117,7 +117,7 @@ void RangeReader::on_refused(const Outcome& outcome) {
     progress_ = {.keys = RangeKeys(request_)};
     mode_ = mode_of(request_);
     send_step();
-  } else if (mode_ == ReadMode::serializable) {
+  } else if (is_later_step_refused && mode_ == ReadMode::serializable) {
     // The local replica may lack the revision or the caller's permissions.
     is_replica_behind_ = true;
     mode_ = ReadMode::linearizable;
