@@ -8,8 +8,11 @@ ostraka_module(
     wire/codec_zookeeper.cc
     workload/command_pattern.cc
     wire/connection.cc
+    wire/etcd_messages.cc
     workload/key_chooser.cc
+    workload/option_check.cc
     workload/pacer.cc
+    workload/watchers.cc
     stats/read_staleness.cc
     stats/timeline.cc
     load.cc
@@ -20,8 +23,11 @@ ostraka_module(
     wire/codec.h
     workload/command_pattern.h
     wire/connection.h
+    wire/etcd_messages.h
     workload/key_chooser.h
+    workload/option_check.h
     workload/pacer.h
+    workload/watchers.h
     stats/read_staleness.h
     stats/timeline.h
   DEPS base port tls

@@ -31,17 +31,27 @@ std::unique_ptr<bench::internal::Codec> make(unsigned which) {
   }
 }
 
+bool is_of_watch(const bench::internal::Answer& answer) {
+  using bench::internal::AnswerKind;
+  return answer.kind == AnswerKind::watching || answer.kind == AnswerKind::event ||
+         answer.text.contains("watch");
+}
+
 std::string run(unsigned which, base::ByteView input, std::size_t step) {
   const auto codec = make(which);
   std::string out;
   codec->greet(out);
+  const bool is_etcd = which % 3 == 1;
   for (std::uint32_t slot = 0; slot < kRequests; ++slot) {
     if (slot % 2 == 0) {
       codec->encode_read(slot, "key", out);
+    } else if (is_etcd && slot > kRequests / 2) {
+      codec->encode_compare_and_put(slot, "key", "value", 1, out);
     } else {
       codec->encode_write(slot, "key", "value", out);
     }
   }
+  codec->encode_watch("key", {}, out);
   std::size_t count = 0;
   const auto take = [&](base::ByteView& in, std::string& story) {
     std::vector<bench::internal::Answer> answers;
@@ -50,8 +60,8 @@ std::string run(unsigned which, base::ByteView input, std::size_t step) {
       OSTRAKA_ASSERT(answer.slot < kRequests, "the answer to a request");
       story += std::to_string(answer.slot) + "/" +
                std::to_string(static_cast<unsigned>(answer.kind)) + "/" + answer.text + ";";
+      count += is_of_watch(answer) ? 0U : 1U;
     }
-    count += answers.size();
     OSTRAKA_ASSERT(count <= kRequests, "one answer for each request");
     if (used == SIZE_MAX) {
       story += "!";

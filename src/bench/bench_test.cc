@@ -262,6 +262,57 @@ TEST(EtcdCodec, ARangeWithoutAKeyIsAbsent) {
   EXPECT_EQ(answers[1].kind, AnswerKind::ok);
 }
 
+std::string field(int number, const std::string& bytes) {
+  return std::string{static_cast<char>((number << 3) | 2), static_cast<char>(bytes.size())} + bytes;
+}
+
+std::string message(const std::string& body) {
+  return std::string(4, '\0') + static_cast<char>(body.size()) + body;
+}
+
+TEST(EtcdCodec, ACompareAndPutLearnsTheRevisionFromEitherBranch) {
+  auto codec = internal::make_etcd_codec(etcd_options(2));
+  std::string out;
+  codec->encode_compare_and_put(0, "k", "v", 5, out);
+  const std::string compare = "\x10\x02" + field(3, "k") + "\x30\x05";
+  EXPECT_TRUE(out.ends_with(message(field(1, compare) +
+                                    field(2, field(2, field(1, "k") + field(2, "v"))) +
+                                    field(3, field(1, field(1, "k"))))));
+  codec->encode_compare_and_put(1, "k", "v", 5, out);
+  const std::string header = field(1, "\x18\x09");
+  const std::string read = field(3, field(1, header + field(2, field(1, "k") + "\x18\x07")));
+  const std::string replies = frame(0, 0, 1, message(header + "\x10\x01")) + frame(1, 5, 1, "t") +
+                              frame(0, 0, 3, message(header + read)) + frame(1, 5, 3, "t");
+  std::vector<Answer> answers;
+  EXPECT_EQ(codec->parse(replies, answers, out), replies.size());
+  ASSERT_EQ(answers.size(), 2U);
+  EXPECT_EQ(answers[0].kind, AnswerKind::ok);
+  EXPECT_EQ(answers[0].revision, 9U);
+  EXPECT_EQ(answers[1].kind, AnswerKind::conflict);
+  EXPECT_EQ(answers[1].revision, 7U);
+}
+
+TEST(EtcdCodec, WatchesShareAStreamWhoseMessagesMaySpanFrames) {
+  auto codec = internal::make_etcd_codec(etcd_options(1));
+  std::string out;
+  codec->encode_watch("a", {}, out);
+  out.clear();
+  codec->encode_watch("k", "l", out);
+  EXPECT_EQ(out, frame(0, 0, 1, message(field(1, field(1, "k") + field(2, "l")))));
+  const auto event = [](const std::string& value) { return field(11, field(2, field(5, value))); };
+  const std::string stream = message("\x18\x01") + message(event("one") + event("two"));
+  const std::string replies =
+      frame(0, 0, 1, stream.substr(0, 15)) + frame(0, 0, 1, stream.substr(15)) + frame(1, 5, 1, "");
+  std::vector<Answer> answers;
+  EXPECT_EQ(codec->parse(replies, answers, out), replies.size());
+  ASSERT_EQ(answers.size(), 4U);
+  EXPECT_EQ(answers[0].kind, AnswerKind::watching);
+  EXPECT_EQ(answers[1].kind, AnswerKind::event);
+  EXPECT_EQ(answers[1].text, "one");
+  EXPECT_EQ(answers[2].text, "two");
+  EXPECT_EQ(answers[3].kind, AnswerKind::error);
+}
+
 TEST(EtcdCodec, HeadersAreSentOnceAndThenByIndex) {
   auto codec = internal::make_etcd_codec(etcd_options(4));
   std::string out;

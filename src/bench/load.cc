@@ -7,7 +7,9 @@
 #include "bench/workload/command_pattern.h"
 #include "bench/workload/key_chooser.h"
 #include "bench/workload/load_balancer.h"
+#include "bench/workload/option_check.h"
 #include "bench/workload/pacer.h"
+#include "bench/workload/watchers.h"
 
 #include <sys/resource.h>
 
@@ -27,11 +29,6 @@ constexpr int kDueTogether = 16;
 constexpr std::uint64_t kDueGrain = 200'000;
 constexpr std::uint64_t kLongestSleep = 20'000'000;
 constexpr std::uint64_t kFullSleep = 1'000'000;
-// etcd's HTTP/2 limits: 16 KiB per frame and a 64 KiB window per connection. The server sends a
-// window update after a quarter of the window is used.
-constexpr std::uint64_t kEtcdValueMax = 16'000;
-constexpr std::uint64_t kEtcdBytesMax = 48U << 10;
-constexpr std::uint64_t kEtcdRequestHead = 100;
 
 std::uint64_t now_ns() {
   return static_cast<std::uint64_t>(std::chrono::steady_clock::now().time_since_epoch().count());
@@ -67,7 +64,9 @@ class Load final : public internal::ConnectionUser {
               options.seed),
         prng_(options.seed ^ 0x62656e6368),
         command_(options.command, options.seed ^ 0x776f726473),
-        value_(options.value_bytes, 'v') {
+        value_(options.value_bytes, 'v'),
+        revisions_(options.compares ? options.keys : 0),
+        watchers_(options, now_, report_) {
     for (char& c : value_) {
       c = static_cast<char>('a' + prng_.below(26));  // keeps the value from compressing well
     }
@@ -78,12 +77,14 @@ class Load final : public internal::ConnectionUser {
     for (const std::string& endpoint : options_.endpoints) {
       report_.endpoints.push_back({.endpoint = endpoint});
     }
+    OSTRAKA_TRY(watchers_.start(poll_));
     OSTRAKA_TRY(connect_all());
     start_ = now_ns();
     measure_from_ = start_ + seconds(options_.warmup_seconds);
     end_ = options_.load_keys ? UINT64_MAX : measure_from_ + seconds(options_.seconds);
     pacer_.emplace(options_.stages, start_, seconds(options_.backlog_seconds));
     last_write_ack_ = measure_from_;
+    watchers_.measure_from(measure_from_);
     if (options_.measures_age) {
       ages_.emplace(start_);
       report_.age.emplace();
@@ -118,6 +119,9 @@ class Load final : public internal::ConnectionUser {
     free_slot(client, answer.slot);
     if (options_.check_writes && check(slot, answer)) {
       return;
+    }
+    if (options_.compares) {
+      revisions_[slot.key] = std::max(revisions_[slot.key], answer.revision);
     }
     if (ages_.has_value() && slot.is_write && answer.kind == AnswerKind::ok) {
       ages_->acknowledged(slot.key, slot.stamp, now);
@@ -258,6 +262,10 @@ class Load final : public internal::ConnectionUser {
       timeline_.busy(at);
       return;
     }
+    if (answer.kind == AnswerKind::conflict) {
+      ++report_.conflicts;
+      return;
+    }
     if (answer.kind == AnswerKind::error) {
       ++report_.errors;
       timeline_.error(at);
@@ -362,7 +370,14 @@ class Load final : public internal::ConnectionUser {
       ++created_;
     } else if (record.is_write) {
       record.stamp = ages_.has_value() ? ages_->stamp(value_, now_) : 0;
-      codec.encode_write(slot, key_view, value_, out);
+      if (options_.watchers > 0) {
+        internal::write_stamp(value_, due);
+      }
+      if (options_.compares) {
+        codec.encode_compare_and_put(slot, key_view, value_, revisions_[record.key], out);
+      } else {
+        codec.encode_write(slot, key_view, value_, out);
+      }
     } else {
       codec.encode_read(slot, key_view, out);
     }
@@ -450,7 +465,7 @@ class Load final : public internal::ConnectionUser {
   // A closed-loop run that is shorter than the server's first reply would measure nothing and
   // report the server as silent.
   void extend_until_first_reply() {
-    const bool has_reply = report_.operations + report_.errors + report_.busy > 0;
+    const bool has_reply = report_.operations + report_.errors + report_.busy + report_.conflicts > 0;
     if (now_ >= end_ && !has_reply && options_.stages.empty() && !check_.reading &&
         now_ < measure_from_ + kFirstReplyLimit) {
       end_ = now_ + 1'000'000;
@@ -474,6 +489,7 @@ class Load final : public internal::ConnectionUser {
           link.connection->flush();
         }
       }
+      watchers_.flush();
       poll_.wait(longest_sleep(now_), [this] { now_ = now_ns(); });
     }
   }
@@ -483,6 +499,7 @@ class Load final : public internal::ConnectionUser {
   base::Prng prng_;
   internal::CommandPattern command_;
   std::string value_;
+  std::vector<std::uint64_t> revisions_;  // by key, if writes compare them
   internal::Poll poll_;
   Check check_;
   std::optional<internal::Pacer> pacer_;  // set during an open-loop run
@@ -494,6 +511,7 @@ class Load final : public internal::ConnectionUser {
   std::optional<base::Error> refusal_;
   LoadReport report_;
   std::uint64_t now_ = 0;
+  internal::Watchers watchers_;
   std::uint64_t start_ = 0;
   std::uint64_t measure_from_ = 0;
   std::uint64_t end_ = 0;
@@ -506,50 +524,7 @@ class Load final : public internal::ConnectionUser {
 }  // namespace
 
 base::Result<LoadReport> run_load(const LoadOptions& options) {
-  if (options.endpoints.empty() || options.clients == 0 || options.pipeline == 0 ||
-      options.keys == 0 || options.read_ratio < 0 || options.read_ratio > 1) {
-    return base::fail(base::ErrorCode::invalid_argument,
-                      "endpoints, clients, pipeline and keys must be above zero, and the read "
-                      "ratio between 0 and 1");
-  }
-  if (options.database != 0 && options.protocol != WireProtocol::redis) {
-    return base::fail(base::ErrorCode::invalid_argument, "--db is supported only for Redis");
-  }
-  if (!options.weights.empty() &&
-      (!options.balance.has_value() || options.weights.size() != options.endpoints.size() ||
-       std::ranges::count(options.weights, 0U) > 0)) {
-    return base::fail(base::ErrorCode::invalid_argument,
-                      "--weights requires --balance and one positive weight per endpoint");
-  }
-  if (std::ranges::any_of(options.stages, [](const RateStage& s) { return s.rate <= 0; }) ||
-      (!options.stages.empty() && options.load_keys)) {
-    return base::fail(base::ErrorCode::invalid_argument,
-                      "--rate must be above zero and cannot be combined with --load");
-  }
-  if (options.protocol == WireProtocol::etcd &&
-      (options.value_bytes > kEtcdValueMax ||
-       options.pipeline * (options.value_bytes + kEtcdRequestHead) > kEtcdBytesMax)) {
-    return base::fail(base::ErrorCode::invalid_argument,
-                      "etcd benchmarks support values of up to 16000 bytes and 48 KiB in flight "
-                      "per connection: use a smaller --pipeline and more --clients");
-  }
-  if (options.check_writes && (options.read_ratio > 0 || options.load_keys)) {
-    return base::fail(base::ErrorCode::invalid_argument,
-                      "--check-writes cannot be combined with reads or with --load");
-  }
-  if (!options.command.empty() &&
-      (options.protocol != WireProtocol::redis || options.check_writes)) {
-    return base::fail(base::ErrorCode::invalid_argument,
-                      "--command is supported only for Redis, and its writes cannot be read back");
-  }
-  if (options.measures_age &&
-      (options.protocol != WireProtocol::redis || !options.command.empty() || options.load_keys ||
-       options.read_ratio == 0 || options.read_ratio == 1 ||
-       options.value_bytes < internal::kStampBytes)) {
-    return base::fail(base::ErrorCode::invalid_argument,
-                      "--staleness requires Redis SET and GET, a read ratio above 0 and below 1, "
-                      "and values of at least 15 bytes");
-  }
+  OSTRAKA_TRY(internal::check_options(options));
   return Load(options).run();
 }
 

@@ -58,6 +58,11 @@ struct LoadOptions {
   // A write-only run in which every write uses a new key, numbered from `keys`. Each acknowledged
   // write is read back afterwards.
   bool check_writes = false;
+  // etcd: each write is a transaction that compares the key's last known revision.
+  bool compares = false;
+  // etcd: so many watches receive the writes. Each watches one key, or all keys by their prefix.
+  std::uint32_t watchers = 0;
+  bool watches_prefix = false;
   // Redis: sent in place of SET and GET, with __key__, __value__ and __random__ filled in.
   std::vector<std::string> command;
   std::string user;                             // Redis AUTH; empty: the default user
@@ -100,12 +105,15 @@ struct LoadReport {
   std::uint64_t busy = 0;    // rejected temporarily, without effect
   std::uint64_t unsent = 0;  // open loop: dropped, or still waiting at the end
   std::uint64_t absent = 0;  // reads that found nothing; part of `reads`
+  std::uint64_t conflicts = 0;  // writes whose comparison failed; not part of `operations`
+  std::uint64_t events = 0;     // received by all watches together
   std::uint64_t disconnects = 0;
   std::string first_error;
   base::Histogram latency;  // all successful operations
   base::Histogram read_latency;
   base::Histogram write_latency;
   base::Histogram busy_latency;         // operations rejected as busy
+  base::Histogram event_delay;  // from the start of a write to a watch's receipt of it
   std::uint64_t longest_write_gap = 0;  // nanoseconds between two acknowledged writes
   std::uint64_t client_cpu = 0;         // CPU time of this process, in nanoseconds
   std::uint64_t checked = 0;            // check_writes: acknowledged writes that were read back

@@ -12,12 +12,22 @@ constexpr int kStampBase = 16;
 
 }  // namespace
 
+void write_stamp(std::string& value, std::uint64_t stamp) {
+  for (std::size_t at = kStampBytes; at-- > 0; stamp /= kStampDigits.size()) {
+    value[at] = kStampDigits[stamp % kStampDigits.size()];
+  }
+}
+
+std::uint64_t read_stamp(base::ByteView value) {
+  std::uint64_t stamp = 0;
+  std::from_chars(value.data(), value.data() + std::min(value.size(), kStampBytes), stamp,
+                  kStampBase);
+  return stamp;
+}
+
 std::uint64_t ReadStaleness::stamp(std::string& value, std::uint64_t now) {
   last_stamp_ = std::max(now, last_stamp_ + 1);
-  std::uint64_t rest = last_stamp_;
-  for (std::size_t at = kStampBytes; at-- > 0; rest /= kStampDigits.size()) {
-    value[at] = kStampDigits[rest % kStampDigits.size()];
-  }
+  write_stamp(value, last_stamp_);
   return last_stamp_;
 }
 
@@ -36,9 +46,7 @@ std::uint64_t ReadStaleness::age_of(std::uint64_t key, base::ByteView value,
   if (of_key == writes_.end()) {
     return 0;
   }
-  std::uint64_t stamp = 0;
-  std::from_chars(value.data(), value.data() + std::min(value.size(), kStampBytes), stamp,
-                  kStampBase);
+  std::uint64_t stamp = read_stamp(value);
   stamp = stamp > last_stamp_ ? 0 : stamp;  // a value from another run
   const std::vector<Write>& writes = of_key->second;
   const auto first = std::ranges::lower_bound(writes, stamp, {}, &Write::acknowledged);

@@ -18,6 +18,11 @@ namespace ostraka::bench::internal {
 
 inline constexpr std::size_t kStampBytes = 15;
 
+// Overwrites the first kStampBytes bytes of the value, which it must have.
+void write_stamp(std::string& value, std::uint64_t stamp);
+// 0 if the value does not start with a stamp.
+[[nodiscard]] std::uint64_t read_stamp(base::ByteView value);
+
 class ReadStaleness {
  public:
   // After `writes_max` writes, the history is cleared and the measurement restarts.

@@ -13,13 +13,21 @@
 
 namespace ostraka::bench::internal {
 
-// `absent` is a successful read that found no value.
-enum class AnswerKind : std::uint8_t { ok, absent, busy, error };
+enum class AnswerKind : std::uint8_t {
+  ok,
+  absent,  // a successful read that found no value
+  busy,
+  error,
+  conflict,  // a compare-and-put that found another revision
+  watching,  // a watch was created
+  event,     // of a watch
+};
 
 struct Answer {
   std::uint32_t slot = 0;  // the slot that was passed to the encode call
   AnswerKind kind = AnswerKind::ok;
-  std::string text;  // the error, or the start of the value if staleness is measured
+  std::string text = {};       // the error, or the start of the value if its stamp is needed
+  std::uint64_t revision = 0;  // of the key after a compare-and-put
 };
 
 class Codec {
@@ -43,6 +51,13 @@ class Codec {
                              std::string& out) {
     encode_write(slot, key, value, out);
   }
+  // Writes only if the key was last written at `revision`, or is absent if that is 0. etcd only.
+  virtual void encode_compare_and_put(std::uint32_t /*slot*/, base::ByteView /*key*/,
+                                      base::ByteView /*value*/, std::uint64_t /*revision*/,
+                                      std::string& /*out*/) {}
+  // Adds a watch to the connection's watch stream. Its answers have no slot. etcd only.
+  virtual void encode_watch(base::ByteView /*key*/, base::ByteView /*range_end*/,
+                            std::string& /*out*/) {}
   // Registers a request that the caller encoded itself. Redis only.
   virtual void expect_answer(std::uint32_t /*slot*/) {}
   // Parses received bytes and returns the number consumed, or SIZE_MAX if the stream is broken.

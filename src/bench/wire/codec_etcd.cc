@@ -1,9 +1,12 @@
-// The etcd KV service over a minimal HTTP/2 (RFC 9113), with one stream per request and only the
-// protobuf fields that Put and Range need. As with etcd's own client, headers enter the server's
-// HPACK table once (RFC 7541 section 6.2.1) and then take one byte each, so they cost etcd little.
+// etcd's KV and Watch services over a minimal HTTP/2 (RFC 9113), with one stream per request and
+// one for all watches. As with etcd's own client, headers enter the server's HPACK table once
+// (RFC 7541 section 6.2.1) and then take one byte each, so they cost the server little.
 #include "bench/wire/codec.h"
+#include "bench/wire/etcd_messages.h"
 
 #include <algorithm>
+#include <array>
+#include <utility>
 
 namespace ostraka::bench::internal {
 namespace {
@@ -26,6 +29,12 @@ constexpr std::size_t kFrameMax = 16'384;   // SETTINGS_MAX_FRAME_SIZE unless an
 constexpr std::uint32_t kTableMin = 1'024;  // minimum server header table; this client needs less
 constexpr std::uint32_t kGrantEvery = 1U << 20;
 constexpr std::size_t kHeldMax = 256;
+constexpr std::size_t kMessageHead = 5;  // gRPC: whether the message is compressed, and its length
+constexpr std::size_t kMessageMax = std::size_t{64} << 20;
+
+enum class Method : std::uint8_t { put, range, txn, watch };
+constexpr std::array<base::ByteView, 4> kPaths{"/etcdserverpb.KV/Put", "/etcdserverpb.KV/Range",
+                                               "/etcdserverpb.KV/Txn", "/etcdserverpb.Watch/Watch"};
 
 void put_u32(std::string& out, std::uint32_t v) {
   for (int shift = 24; shift >= 0; shift -= 8) {
@@ -61,44 +70,26 @@ void put_frame(std::string& out, std::uint8_t type, std::uint8_t flags, std::uin
   out.append(body);
   end_frame(out, at);
 }
-void put_field(std::string& out, std::uint8_t number, base::ByteView bytes) {
-  base::Writer writer(out);
-  writer.u8(static_cast<std::uint8_t>((number << 3) | 2));
-  writer.bytes(bytes);
-}
 
-// Whether a RangeResponse contains a key: field 2 follows field 1, the response header, whose
-// length takes one byte. The first frame contains these bytes, because messages are split only at
-// 16 KiB.
-bool has_key(base::ByteView message) {
-  constexpr std::size_t kHead = 5;  // the gRPC message prefix
-  if (message.size() < kHead + 2 || message[kHead] != '\x0a') {
-    return false;
-  }
-  const std::size_t next = kHead + 2 + static_cast<std::uint8_t>(message[kHead + 1]);
-  return next < message.size() && message[next] == '\x12';
-}
-
-// Tracks the request headers in the server's HPACK dynamic table. It creates at most six short
+// Tracks the request headers in the server's HPACK dynamic table. It creates at most seven short
 // entries, far below the default table size of 4096 bytes.
 class HeaderTable {
  public:
   explicit HeaderTable(std::string authority) : authority_(std::move(authority)) {}
 
-  void put_put(std::string& out) { put_request(out, put_, "/etcdserverpb.KV/Put"); }
-  void put_range(std::string& out) { put_request(out, range_, "/etcdserverpb.KV/Range"); }
-
- private:
-  static constexpr int kFirstDynamic = 62;  // RFC 7541 section 2.3.3: after the static table
-
-  void put_request(std::string& out, int& path_entry, base::ByteView path) {
+  void put_request(std::string& out, Method method) {
+    const std::size_t path = std::to_underlying(method);
     out.push_back('\x83');  // :method POST, of the static table
     out.push_back('\x86');  // :scheme http
-    put_header(out, path_entry, ":path", path);
+    put_header(out, path_entries_.at(path), ":path", kPaths.at(path));
     put_header(out, authority_entry_, ":authority", authority_);
     put_header(out, type_entry_, "content-type", "application/grpc");
     put_header(out, te_entry_, "te", "trailers");
   }
+
+ private:
+  static constexpr int kFirstDynamic = 62;  // RFC 7541 section 2.3.3: after the static table
+
   // `entry` is the insertion number, or negative before insertion. The newest entry has the lowest
   // index.
   void put_header(std::string& out, int& entry, base::ByteView name, base::ByteView value) {
@@ -124,8 +115,7 @@ class HeaderTable {
 
   std::string authority_;
   int inserted_ = 0;
-  int put_ = -1;
-  int range_ = -1;
+  std::array<int, kPaths.size()> path_entries_{-1, -1, -1, -1};
   int authority_entry_ = -1;
   int type_entry_ = -1;
   int te_entry_ = -1;
@@ -145,23 +135,33 @@ class EtcdCodec final : public Codec {
     settings.push_back(static_cast<char>(kInitialWindowSize));
     put_u32(settings, kWindow);
     put_frame(out, kSettings, 0, 0, settings);
-    grant(out, kWindow - 65'535);
+    grant(out, 0, kWindow - 65'535);
   }
   bool is_ready() const override { return ready_; }
   void encode_read(std::uint32_t slot, base::ByteView key, std::string& out) override {
-    begin_call(slot, out, &HeaderTable::put_range);
-    put_field(out, 1, key);
-    if (serializable_) {
-      out += "\x38\x01";  // field 7, a varint: true
-    }
-    end_call(out);
+    begin_call(slot, Method::range, out);
+    append_range_request(out, key, serializable_);
+    end_message(out);
   }
   void encode_write(std::uint32_t slot, base::ByteView key, base::ByteView value,
                     std::string& out) override {
-    begin_call(slot, out, &HeaderTable::put_put);
-    put_field(out, 1, key);
-    put_field(out, 2, value);
-    end_call(out);
+    begin_call(slot, Method::put, out);
+    append_put_request(out, key, value);
+    end_message(out);
+  }
+  void encode_compare_and_put(std::uint32_t slot, base::ByteView key, base::ByteView value,
+                              std::uint64_t revision, std::string& out) override {
+    begin_call(slot, Method::txn, out);
+    append_txn_request(out, key, value, revision);
+    end_message(out);
+  }
+  void encode_watch(base::ByteView key, base::ByteView range_end, std::string& out) override {
+    if (watch_.stream == 0) {
+      watch_.stream = open_stream(Method::watch, out);
+    }
+    begin_message(watch_.stream, 0, out);
+    append_watch_request(out, key, range_end);
+    end_message(out);
   }
 
   std::size_t parse(base::ByteView in, std::vector<Answer>& answers, std::string& out) override {
@@ -196,31 +196,37 @@ class EtcdCodec final : public Codec {
   };
   struct Call {
     std::uint32_t stream = 0;  // 0: none
-    bool is_read = false;
-    bool has_data = false;
-    bool found = false;
+    Method method = Method::watch;
+    std::string body;  // received and not yet read
   };
 
-  static void grant(std::string& out, std::uint32_t bytes) {
-    const std::size_t at = begin_frame(out, kWindowUpdate, 0, 0);
+  static void grant(std::string& out, std::uint32_t stream, std::uint32_t bytes) {
+    const std::size_t at = begin_frame(out, kWindowUpdate, 0, stream);
     put_u32(out, bytes);
     end_frame(out, at);
   }
 
-  void begin_call(std::uint32_t slot, std::string& out,
-                  void (HeaderTable::*headers)(std::string&)) {
+  void begin_call(std::uint32_t slot, Method method, std::string& out) {
+    Call& call = calls_[slot];
+    call.stream = open_stream(method, out);
+    call.method = method;
+    call.body.clear();
+    begin_message(call.stream, kEndStream, out);
+  }
+  std::uint32_t open_stream(Method method, std::string& out) {
     out += held_;
     held_.clear();
     const std::size_t at = begin_frame(out, kHeaders, kEndHeaders, next_stream_);
-    (headers_.*headers)(out);
+    headers_.put_request(out, method);
     end_frame(out, at);
-    data_at_ = begin_frame(out, kData, kEndStream, next_stream_);
-    out.append(5, '\0');  // not compressed; the length of the message
-    calls_[slot] = Call{.stream = next_stream_, .is_read = headers == &HeaderTable::put_range};
-    next_stream_ += 2;
+    return std::exchange(next_stream_, next_stream_ + 2);
   }
-  void end_call(std::string& out) {
-    const std::size_t message = data_at_ + kFrameHead + 5;
+  void begin_message(std::uint32_t stream, std::uint8_t flags, std::string& out) {
+    data_at_ = begin_frame(out, kData, flags, stream);
+    out.append(kMessageHead, '\0');
+  }
+  void end_message(std::string& out) {
+    const std::size_t message = data_at_ + kFrameHead + kMessageHead;
     const std::size_t length = out.size() - message;
     for (std::size_t i = 0; i < 4; ++i) {
       out[message - 4 + i] = static_cast<char>(length >> (24 - 8 * i));
@@ -236,11 +242,7 @@ class EtcdCodec final : public Codec {
         take_ping(frame, out);
         return true;
       case kData:
-        received_ += static_cast<std::uint32_t>(frame.body.size());
-        if (received_ > kGrantEvery) {
-          grant(out, received_);
-          received_ = 0;
-        }
+        renew_window(0, frame.body.size(), received_, out);
         break;
       case kHeaders:
         break;
@@ -253,14 +255,38 @@ class EtcdCodec final : public Codec {
         return true;
     }
     if (Call* call = find(frame.stream); call != nullptr && frame.type == kData) {
-      call->found = call->found || (!call->has_data && has_key(frame.body));
-      call->has_data = true;
+      call->body.append(frame.body);
+      if (call->body.size() > kMessageMax) {
+        return false;
+      }
+      if (call == &watch_) {
+        renew_window(watch_.stream, frame.body.size(), watch_received_, out);
+        take_watch_responses(answers);
+      }
     }
     if ((frame.flags & kEndStream) != 0) {
       // A failed call has only headers; a successful call has a message and trailers.
       finish(frame.stream, true, answers);
     }
     return true;
+  }
+
+  static void renew_window(std::uint32_t stream, std::size_t bytes, std::uint32_t& received,
+                           std::string& out) {
+    received += static_cast<std::uint32_t>(bytes);
+    if (received > kGrantEvery) {
+      grant(out, stream, std::exchange(received, 0));
+    }
+  }
+
+  void take_watch_responses(std::vector<Answer>& answers) {
+    base::ByteView rest = watch_.body;
+    while (rest.size() >= kMessageHead && rest.size() - kMessageHead >= get_u32(rest.substr(1))) {
+      const std::size_t length = get_u32(rest.substr(1));
+      read_watch_response(rest.substr(kMessageHead, length), answers);
+      rest.remove_prefix(kMessageHead + length);
+    }
+    watch_.body.erase(0, watch_.body.size() - rest.size());
   }
 
   bool take_settings(const Frame& frame, std::string& out) {
@@ -283,11 +309,15 @@ class EtcdCodec final : public Codec {
   // the packet count and distort the measurement.
   void take_ping(const Frame& frame, std::string& out) {
     if ((frame.flags & kAck) == 0) {
-      put_frame(held_.size() < kHeldMax ? held_ : out, kPing, kAck, 0, frame.body);
+      const bool may_wait = held_.size() < kHeldMax && watch_.stream == 0;
+      put_frame(may_wait ? held_ : out, kPing, kAck, 0, frame.body);
     }
   }
 
   Call* find(std::uint32_t stream) {
+    if (stream != 0 && stream == watch_.stream) {
+      return &watch_;
+    }
     const auto found = std::ranges::find(calls_, stream, &Call::stream);
     return stream == 0 || found == calls_.end() ? nullptr : &*found;
   }
@@ -297,23 +327,33 @@ class EtcdCodec final : public Codec {
     if (call == nullptr) {
       return;
     }
+    call->stream = 0;
+    if (call == &watch_) {
+      answers.push_back({.kind = AnswerKind::error, .text = "etcd ended a watch stream"});
+      return;
+    }
     const auto slot = static_cast<std::uint32_t>(call - calls_.data());
-    if (!complete || !call->has_data) {
+    const base::ByteView message =
+        base::ByteView(call->body).substr(std::min(kMessageHead, call->body.size()));
+    if (!complete || call->body.empty()) {
       answers.push_back({slot, AnswerKind::error, "etcd call failed"});
+    } else if (call->method == Method::txn) {
+      answers.push_back(read_txn_response(slot, message));
     } else {
-      const bool absent = call->is_read && !call->found;
+      const bool absent = call->method == Method::range && !range_response_has_key(message);
       answers.push_back({slot, absent ? AnswerKind::absent : AnswerKind::ok, {}});
     }
-    *call = Call{};
   }
 
   HeaderTable headers_;
   bool serializable_;
   std::vector<Call> calls_;  // by slot; few enough that a search is cheaper than a map
+  Call watch_;
   std::string held_;         // deferred ping acknowledgements
   std::size_t data_at_ = 0;  // offset of the DATA frame being written
   std::uint32_t next_stream_ = 1;
-  std::uint32_t received_ = 0;
+  std::uint32_t received_ = 0;  // since the last window update
+  std::uint32_t watch_received_ = 0;
   bool ready_ = false;
 };
 

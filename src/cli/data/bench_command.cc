@@ -103,6 +103,10 @@ nlohmann::json to_json(const LoadReport& report) {
       {"busy_p99_ms", ms(report.busy_latency.quantile(0.99))},
       {"unsent", report.unsent},
       {"absent", report.absent},
+      {"conflicts", report.conflicts},
+      {"events", report.events},
+      {"event_p50_ms", ms(report.event_delay.quantile(0.5))},
+      {"event_p99_ms", ms(report.event_delay.quantile(0.99))},
       {"disconnects", report.disconnects},
       {"first_error", report.first_error},
       {"seconds", report.seconds},
@@ -169,6 +173,13 @@ void print_report(const LoadReport& report) {
                 static_cast<unsigned long long>(report.checked),
                 static_cast<unsigned long long>(report.lost),
                 static_cast<unsigned long long>(report.unchecked));
+  }
+  if (report.conflicts > 0) {
+    std::printf("conflicts    %llu\n", static_cast<unsigned long long>(report.conflicts));
+  }
+  if (report.events > 0) {
+    std::printf("events       %12.0f /s   delay ms   p50 %.3f   p99 %.3f\n",
+                number("events") / report.seconds, number("event_p50_ms"), number("event_p99_ms"));
   }
   if (report.age.has_value()) {
     print_ages(*report.age, report.reads);
@@ -465,12 +476,19 @@ class BenchCommand final : public Command {
     app.add_flag("--load", load.load_keys, "Write every key once, in order, and stop");
     app.add_flag("--check-writes", load.check_writes,
                  "Write only new keys and verify every acknowledged write at the end");
+    app.add_flag("--compare", load.compares,
+                 "With --etcd: write with a transaction that compares the key's revision, as "
+                 "Kubernetes does");
+    app.add_option("--watchers", load.watchers,
+                   "With --etcd: watch this many keys, and report the rate and delay of events")
+        ->check(non_negative_number());
+    app.add_flag("--watch-prefix", load.watches_prefix, "Each of the --watchers watches all keys");
   }
 
   void declare_endpoints(CLI::App& app) {
     app.add_option("--redis", arguments_.redis,
                    "Redis endpoints: HOST:PORT[,...] (default: 127.0.0.1:6379)");
-    app.add_option("--etcd", arguments_.etcd, "Benchmark etcd instead: HOST:PORT[,...]");
+    app.add_option("--etcd", arguments_.etcd, "Use the etcd API instead: HOST:PORT[,...]");
     app.add_option("--zookeeper", arguments_.zookeeper,
                    "Benchmark ZooKeeper instead: HOST:PORT[,...]");
     app.add_option("--db", arguments_.load.database, "Database number to SELECT")
