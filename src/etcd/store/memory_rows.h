@@ -8,6 +8,7 @@
 #include <functional>
 #include <iterator>
 #include <map>
+#include <set>
 #include <string>
 
 namespace ostraka::etcd {
@@ -38,7 +39,12 @@ class MemoryRows final : public Rows {
     for (bool goes_on = true; goes_on && first != end; ++rows_scanned_) {
       const auto row = direction == Direction::forward ? first++ : --end;
       goes_on = visit(row->first, row->second);
+      if (!goes_on) {
+        (direction == Direction::forward ? upper : lower) = row->first;
+      }
     }
+    tombstones_passed_ += static_cast<std::uint64_t>(
+        std::distance(removed_.lower_bound(lower), removed_.lower_bound(upper)));
     is_scanning_ = false;
     return {};
   }
@@ -51,15 +57,20 @@ class MemoryRows final : public Rows {
   void remove(base::ByteView key) override {
     OSTRAKA_ASSERT(!is_scanning_, "a write within a scan");
     rows_.erase(std::string(key));
+    removed_.emplace(key);
   }
 
   [[nodiscard]] const Map& all() const { return rows_; }
   // Totals since construction.
   [[nodiscard]] std::uint64_t scans() const { return scans_; }
   [[nodiscard]] std::uint64_t rows_scanned() const { return rows_scanned_; }
+  // The removed rows that scans would step over in a storage engine that has not compacted them.
+  [[nodiscard]] std::uint64_t tombstones_passed() const { return tombstones_passed_; }
 
  private:
   Map rows_;
+  std::set<std::string, std::less<>> removed_;
+  std::uint64_t tombstones_passed_ = 0;
   std::uint64_t scans_ = 0;
   std::uint64_t rows_scanned_ = 0;
   bool is_scanning_ = false;

@@ -177,6 +177,24 @@ TEST_F(EtcdStore, APastRangeTakesLinearWorkInBoundedSteps) {
   EXPECT_EQ(present.next_key, "");
 }
 
+// The large values end each batch after two keys.
+TEST_F(EtcdStore, APastRangeDoesNotPassTheSameTombstonesForEachBatch) {
+  constexpr std::uint64_t kDeleted = 50;
+  for (std::uint64_t i = 0; i < kDeleted; ++i) {
+    put("y" + std::to_string(i));
+  }
+  remove("y", "z");
+  fill(20, std::string(std::size_t{128} << 10, 'x'));
+  const std::int64_t past = put("z");
+  compact(past);
+  pass(100);
+  remove("z");
+  const std::uint64_t passed = rows.tombstones_passed();
+  EXPECT_EQ(range(all_keys_at(past)).count, 21);
+  // Their values, their deletions, and their deletions once more in the first batch.
+  EXPECT_LE(rows.tombstones_passed() - passed, (3 * kDeleted) + 1);
+}
+
 TEST_F(EtcdStore, ACommandAboveItsLimitsIsRefused) {
   fill(20, std::string(100, 'x'));
   limits.command.rows = 19;

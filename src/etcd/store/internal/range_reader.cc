@@ -95,47 +95,68 @@ base::Result<std::string> RangeReader::read_past(KeyRange range) {
   return next;
 }
 
+// The first scan bounds the second, so it must be the scan whose rows are denser here. The other
+// could pass the storage engine's tombstones to the end of the range, again for each batch. A batch
+// starts at a row of the scan that ended the previous batch, which shows the denser kind.
 base::Result<std::string> RangeReader::find_candidates(KeyRange range, Candidates& candidates,
                                                        std::uint64_t& rows_passed) {
+  if (context_.header.last_deletion <= *past_) {
+    return find_current(range, candidates, rows_passed);
+  }
+  std::string row;
+  OSTRAKA_ASSIGN(const bool starts_at_current,
+                 context_.rows.get(row_key(RowKind::value, range.key), row));
+  const auto find = [&](bool is_current) {
+    return is_current ? find_current(range, candidates, rows_passed)
+                      : find_deleted(range, candidates, rows_passed);
+  };
+  OSTRAKA_ASSIGN(const std::string first_end, find(starts_at_current));
+  if (!first_end.empty()) {
+    // A scan takes at least one key, so this is never the key "\0", which would mean an open range.
+    range.range_end = first_end;
+  }
+  OSTRAKA_ASSIGN(const std::string second_end, find(!starts_at_current));
+  if (second_end.empty()) {
+    return first_end;
+  }
+  candidates.erase(candidates.lower_bound(second_end), candidates.end());
+  return second_end;
+}
+
+base::Result<std::string> RangeReader::find_current(KeyRange range, Candidates& candidates,
+                                                    std::uint64_t& rows_passed) {
   std::string end;
   Budget left = kCandidatesPerScan;
-  const auto has_room = [&](base::ByteView key, std::size_t value_bytes) {
+  const auto visit = [&](base::ByteView key, base::ByteView row) -> base::Result<bool> {
     if (left.is_spent()) {
       end = key;
       return false;
     }
-    left.spend(1, key.size() + value_bytes);
+    left.spend(1, key.size() + row.size());
+    candidates.try_emplace(candidates.end(), std::string(key))->second.current_row = row;
     return true;
   };
-  if (context_.header.last_deletion > *past_) {
-    OSTRAKA_TRY(log_.scan_deletions(range, [&](base::ByteView key, ChangePosition position) {
-      if (!has_room(key, 0)) {
-        return false;
-      }
-      if (position.revision > *past_) {
-        candidates[std::string(key)].deletion = position;
-      }
-      return true;
-    }));
-    rows_passed += kRowsPerScan + (kCandidatesPerScan.rows - left.rows);
-  }
-  // A scan takes at least one key, so `end` is never the key "\0", which would mean an open range.
-  const std::string deletions_end = end;
-  left = kCandidatesPerScan;
-  OSTRAKA_TRY(
-      scan_keys(context_.rows, RowKind::value,
-                {.key = range.key, .range_end = end.empty() ? range.range_end : deletions_end},
-                [&](base::ByteView key, base::ByteView row) -> base::Result<bool> {
-                  if (!has_room(key, row.size())) {
-                    return false;
-                  }
-                  candidates[std::string(key)].current_row = row;
-                  return true;
-                }));
+  OSTRAKA_TRY(scan_keys(context_.rows, RowKind::value, range, visit));
   rows_passed += kRowsPerScan;
-  if (!end.empty()) {
-    candidates.erase(candidates.lower_bound(end), candidates.end());
-  }
+  return end;
+}
+
+base::Result<std::string> RangeReader::find_deleted(KeyRange range, Candidates& candidates,
+                                                    std::uint64_t& rows_passed) {
+  std::string end;
+  Budget left = kCandidatesPerScan;
+  OSTRAKA_TRY(log_.scan_deletions(range, [&](base::ByteView key, ChangePosition position) {
+    if (left.is_spent()) {
+      end = key;
+      return false;
+    }
+    left.spend(1, key.size());
+    if (position.revision > *past_) {
+      candidates[std::string(key)].deletion = position;
+    }
+    return true;
+  }));
+  rows_passed += kRowsPerScan + (kCandidatesPerScan.rows - left.rows);
   return end;
 }
 

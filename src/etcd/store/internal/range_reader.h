@@ -50,6 +50,11 @@ class RangeReader {
   // range if that key is empty. Adds the work that resolve() does not count to `rows_passed`.
   [[nodiscard]] base::Result<std::string> find_candidates(KeyRange range, Candidates& candidates,
                                                           std::uint64_t& rows_passed);
+  // As find_candidates(), for the keys that exist now and for those that were deleted.
+  [[nodiscard]] base::Result<std::string> find_current(KeyRange range, Candidates& candidates,
+                                                       std::uint64_t& rows_passed);
+  [[nodiscard]] base::Result<std::string> find_deleted(KeyRange range, Candidates& candidates,
+                                                       std::uint64_t& rows_passed);
   // Emits the key's record at the past revision, if it had one.
   [[nodiscard]] base::Status resolve(base::ByteView key, const Candidate& candidate);
   [[nodiscard]] base::Result<std::optional<Record>> record_before(ChangePosition position);
