@@ -275,9 +275,9 @@ TEST(EtcdCodec, ACompareAndPutLearnsTheRevisionFromEitherBranch) {
   std::string out;
   codec->encode_compare_and_put(0, "k", "v", 5, out);
   const std::string compare = "\x10\x02" + field(3, "k") + "\x30\x05";
-  EXPECT_TRUE(out.ends_with(message(field(1, compare) +
-                                    field(2, field(2, field(1, "k") + field(2, "v"))) +
-                                    field(3, field(1, field(1, "k"))))));
+  EXPECT_TRUE(
+      out.ends_with(message(field(1, compare) + field(2, field(2, field(1, "k") + field(2, "v"))) +
+                            field(3, field(1, field(1, "k"))))));
   codec->encode_compare_and_put(1, "k", "v", 5, out);
   const std::string header = field(1, "\x18\x09");
   const std::string read = field(3, field(1, header + field(2, field(1, "k") + "\x18\x07")));

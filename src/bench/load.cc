@@ -465,7 +465,8 @@ class Load final : public internal::ConnectionUser {
   // A closed-loop run that is shorter than the server's first reply would measure nothing and
   // report the server as silent.
   void extend_until_first_reply() {
-    const bool has_reply = report_.operations + report_.errors + report_.busy + report_.conflicts > 0;
+    const bool has_reply =
+        report_.operations + report_.errors + report_.busy + report_.conflicts > 0;
     if (now_ >= end_ && !has_reply && options_.stages.empty() && !check_.reading &&
         now_ < measure_from_ + kFirstReplyLimit) {
       end_ = now_ + 1'000'000;

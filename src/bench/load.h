@@ -101,10 +101,10 @@ struct LoadReport {
   std::uint64_t operations = 0;
   std::uint64_t reads = 0;
   std::uint64_t writes = 0;
-  std::uint64_t errors = 0;  // error replies other than busy
-  std::uint64_t busy = 0;    // rejected temporarily, without effect
-  std::uint64_t unsent = 0;  // open loop: dropped, or still waiting at the end
-  std::uint64_t absent = 0;  // reads that found nothing; part of `reads`
+  std::uint64_t errors = 0;     // error replies other than busy
+  std::uint64_t busy = 0;       // rejected temporarily, without effect
+  std::uint64_t unsent = 0;     // open loop: dropped, or still waiting at the end
+  std::uint64_t absent = 0;     // reads that found nothing; part of `reads`
   std::uint64_t conflicts = 0;  // writes whose comparison failed; not part of `operations`
   std::uint64_t events = 0;     // received by all watches together
   std::uint64_t disconnects = 0;
@@ -113,7 +113,7 @@ struct LoadReport {
   base::Histogram read_latency;
   base::Histogram write_latency;
   base::Histogram busy_latency;         // operations rejected as busy
-  base::Histogram event_delay;  // from the start of a write to a watch's receipt of it
+  base::Histogram event_delay;          // from the start of a write to a watch's receipt of it
   std::uint64_t longest_write_gap = 0;  // nanoseconds between two acknowledged writes
   std::uint64_t client_cpu = 0;         // CPU time of this process, in nanoseconds
   std::uint64_t checked = 0;            // check_writes: acknowledged writes that were read back

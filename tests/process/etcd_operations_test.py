@@ -127,6 +127,18 @@ def check_recovery(cluster):
         assert gateway.put(b"k2", b"new") == now["revision"] + 1
 
 
+def check_load_generator(cluster):
+    """`ostraka bench` compares revisions and receives events. On a loaded machine, a short run may
+    end before the first event."""
+    def succeeds():
+        code, out, _ = run("bench", "--etcd", f"127.0.0.1:{cluster.nodes[0].etcd}", "--clients",
+                           "1", "--keys", "1", "--compare", "--watchers", "2", "--duration", "0.3",
+                           "--json")
+        report = json.loads(out) if code == 0 else {}
+        return report.get("events") and report["writes"] > 1 >= report["conflicts"]
+    wait_until(succeeds, SECONDS, "the load generator writes and watches")
+
+
 def main():
     with EtcdCluster(3) as cluster:
         for node in cluster.nodes:
@@ -134,6 +146,7 @@ def main():
             node.flags[-1] += f",second=127.0.0.1:{node.second}"  # the list of --etcd
         cluster.start_all()
         lease = check_isolation(cluster, cluster.nodes[0].second)
+        check_load_generator(cluster)
         check_move(cluster)
         check_restart(cluster, lease)
         check_recovery(cluster)

@@ -30,8 +30,7 @@ base::Status check_etcd_options(const LoadOptions& options) {
                       "--load or --check-writes");
   }
   if (options.compares && options.keys > kComparedKeysMax) {
-    return base::fail(base::ErrorCode::invalid_argument,
-                      "--compare supports up to 100000000 keys");
+    return base::fail(base::ErrorCode::invalid_argument, "--compare supports up to 100000000 keys");
   }
   if (options.watchers > 0 ? options.value_bytes < kStampBytes : options.watches_prefix) {
     return base::fail(base::ErrorCode::invalid_argument,
@@ -75,8 +74,7 @@ base::Status check_options(const LoadOptions& options) {
   }
   if (options.measures_age &&
       (options.protocol != WireProtocol::redis || !options.command.empty() || options.load_keys ||
-       options.read_ratio == 0 || options.read_ratio == 1 ||
-       options.value_bytes < kStampBytes)) {
+       options.read_ratio == 0 || options.read_ratio == 1 || options.value_bytes < kStampBytes)) {
     return base::fail(base::ErrorCode::invalid_argument,
                       "--staleness requires Redis SET and GET, a read ratio above 0 and below 1, "
                       "and values of at least 15 bytes");
