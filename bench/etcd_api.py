@@ -139,8 +139,9 @@ def output_of(*command: object) -> str:
 def bench(system: Any, *flags: object, who: str = "leader") -> Report:
     report: Report = json.loads(output_of(systems.OSTRAKA, "bench", "--etcd", system.endpoints(who),
                                           "--json", *flags))
-    for problem in ("absent", "disconnects", "unsent"):
-        if report[problem]:
+    # The requests that are due when a run ends count as unsent too.
+    for problem, most in ("absent", 0), ("disconnects", 0), ("unsent", report["operations"] / 50):
+        if report[problem] > most:
             raise RowFailed(f"{problem}: {report[problem]}")
     return report
 
