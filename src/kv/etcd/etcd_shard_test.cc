@@ -111,6 +111,13 @@ TEST_F(EtcdShard, AWriteCannotTravelAsARead) {
   EXPECT_EQ(shard.read(disguised), "!bad_arguments");
 }
 
+TEST_F(EtcdShard, OffersNoRowAsARandomKey) {
+  const Operation draw{.code = OpCode::random_key, .keyspace = kEtcdKeyspace};
+  const std::string none = shard.read(draw);
+  run(etcd_put("a"));
+  EXPECT_EQ(shard.read(draw), none);
+}
+
 TEST_F(EtcdShard, IsNeverSplit) {
   run(etcd_put("a"));
   shard.split(model::ShardId(3), "V");

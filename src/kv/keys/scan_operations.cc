@@ -269,6 +269,12 @@ base::Result<bool> ScanOperations::first_live(model::KeyspaceId keyspace, std::s
 }
 
 base::Status ScanOperations::random_key(const Operation& operation, Writer& out) {
+  // Each second, the load report draws a key as a split point, but an etcd shard is never split.
+  // The draw would stall the reactor on the tombstones of compacted history.
+  if (state_.is_etcd) {
+    out.nil();
+    return {};
+  }
   const Scan iter(cursor_);
   std::string key;
   OSTRAKA_TRY(
