@@ -154,7 +154,7 @@ def shape(clients: int) -> tuple[object, ...]:
 def requests(clients: int, *flags: object) -> Row:
     def run(args: argparse.Namespace, system: Any) -> Report:
         # A new client must first learn the revision of each key, by a comparison that fails.
-        warmup = WARMUP_SECONDS * (2 if "--compare" in flags else 1)
+        warmup = WARMUP_SECONDS * (3 if "--compare" in flags else 1)
         with usage(system) as used:
             report = bench(system, *shape(clients), "--warmup", warmup, "--duration", args.seconds,
                            *flags)
