@@ -147,7 +147,7 @@ def bench(system: Any, *flags: object, who: str = "leader") -> Report:
 
 
 def shape(clients: int) -> tuple[object, ...]:
-    """Clients share two connections, as with etcd's client library."""
+    """Clients share two connections, which gives etcd its best rate."""
     return "--clients", 2, "--pipeline", clients // 2, "--keys", KEYS
 
 
@@ -219,7 +219,7 @@ def tool_events(watchers: int, keys: int, puts_per_second: int) -> Row:
 
 
 def load_list(system: Any, count: int) -> None:
-    """Every tenth key is under /list/0. Transactions load much faster than single puts."""
+    """The first tenth of the keys is under /list/0. Transactions load much faster than single puts."""
     port = system.ports[system.leader()]
     for first in range(0, count, TXN_OPERATIONS):
         keys = (f"/list/{i * 10 // count}/{i:08}" for i in
@@ -339,7 +339,8 @@ def cell(report: Report | None) -> str:
 
 
 def compare(args: argparse.Namespace, folder: str) -> bool:
-    makers = {"ostraka": ostraka, "etcd": lambda path: etcd(path, args.etcd)}
+    makers: dict[str, Callable[[str], Any]] = {
+        "ostraka": ostraka, "etcd": lambda path: etcd(path, args.etcd)}
     results = [measure(args, makers[name](os.path.join(folder, name)), name)
                for name in args.systems]
     print(f"| Row | {' | '.join(args.systems)} | Ratio of rates |\n" +
