@@ -87,9 +87,9 @@ def etcd(folder: str, program: str) -> Any:
     return system
 
 
-def replicas(system: Any) -> int:
+def etcd_shard(system: Any) -> Report:
     shards = json.loads(systems.fetch(system.http[0], "/admin/shards"))["shards"]
-    return sum(len(shard["copies"]) for shard in shards if shard["keyspace"] == "etcd")
+    return dict(next(shard for shard in shards if shard["keyspace"] == "etcd"))
 
 
 @contextlib.contextmanager
@@ -97,7 +97,7 @@ def running(system: Any) -> Iterator[Any]:
     system.start()
     try:
         deadline = time.monotonic() + systems.START_SECONDS
-        while hasattr(system, "http") and replicas(system) < len(system.ports):
+        while hasattr(system, "http") and len(etcd_shard(system)["copies"]) < len(system.ports):
             if time.monotonic() > deadline:
                 raise RowFailed("the keyspace does not get a replica on each node")
             time.sleep(0.2)
@@ -139,9 +139,8 @@ def output_of(*command: object) -> str:
 def bench(system: Any, *flags: object, who: str = "leader") -> Report:
     report: Report = json.loads(output_of(systems.OSTRAKA, "bench", "--etcd", system.endpoints(who),
                                           "--json", *flags))
-    # The requests that are due when a run ends count as unsent too.
-    for problem, most in ("absent", 0), ("disconnects", 0), ("unsent", report["operations"] / 50):
-        if report[problem] > most:
+    for problem in ("absent", "disconnects"):
+        if report[problem]:
             raise RowFailed(f"{problem}: {report[problem]}")
     return report
 
@@ -173,7 +172,8 @@ def events(watchers: tuple[object, ...], *flags: object) -> Row:
         with usage(system) as used:
             report = bench(system, "--clients", 3, "--keys", KEYS, "--duration", args.seconds,
                            *watchers, *flags, who="all")
-        expected = report["writes"] * (1000 if watchers == PREFIX_WATCHERS else 1)
+        puts = report["writes"] + report["unsent"]
+        expected = puts * (1000 if watchers == PREFIX_WATCHERS else 1)
         is_paced = "--rate" in flags
         if report["events"] == 0 or (is_paced and report["events"] < 0.9 * expected):
             raise RowFailed(f"{report['events']} of {expected} events arrived")
@@ -219,7 +219,7 @@ def tool_events(watchers: int, keys: int, puts_per_second: int) -> Row:
 
 
 def load_list(system: Any, count: int) -> None:
-    """The first tenth of the keys is under /list/0. Transactions load much faster than single puts."""
+    """A tenth of the keys is under /list/0. Transactions load much faster than single puts."""
     port = system.ports[system.leader()]
     for first in range(0, count, TXN_OPERATIONS):
         keys = (f"/list/{i * 10 // count}/{i:08}" for i in
@@ -257,6 +257,26 @@ def check_space(args: argparse.Namespace, folder: str) -> None:
         raise RowFailed(f"{needed:.0f} GB must be free, but only {free:.0f} GB are")
 
 
+def move_replica(system: Any, to: str) -> None:
+    """Starts to move a replica, if possible a follower's. A new node is refused at first."""
+    shard = etcd_shard(system)
+    source = min(shard["copies"], key=lambda name: bool(name == shard["leader"]))
+    for attempts_left in reversed(range(systems.START_SECONDS)):
+        try:
+            output_of(systems.OSTRAKA, "shard", "move", shard["id"], "--from", source, "--to", to,
+                      "--force", "--no-wait", "--endpoint", f"127.0.0.1:{system.http[0]}")
+            return
+        except RowFailed:
+            if attempts_left == 0:
+                raise
+            time.sleep(1)
+
+
+def has_moved(system: Any, to: str) -> bool:
+    copies = etcd_shard(system)["copies"]
+    return to in copies and len(copies) == len(system.ports)
+
+
 def large(args: argparse.Namespace, system: Any) -> None:
     check_space(args, system.folder)
     output_of(systems.OSTRAKA, "keyspace", "alter", "etcd", "--compact-after", "5s",
@@ -278,16 +298,18 @@ def large(args: argparse.Namespace, system: Any) -> None:
         reports = [bench(system, *data, "--load")]
     show(f"load {args.large_gb:g} GB", used, reports)
     with usage(system) as used:
-        reports = [bench(system, *mixed)]
+        reports = [bench(system, *mixed, who="all")]
     show("serve", used, reports)
     system.join()
+    new_node = f"n{args.large_nodes + 1}"
+    move_replica(system, new_node)
     deadline = time.monotonic() + PATIENCE_SECONDS
     with usage(system) as used:
-        reports = [bench(system, *mixed)]
-        while replicas(system) == args.large_nodes:
+        reports = []
+        while not reports or not has_moved(system, new_node):
             if time.monotonic() > deadline:
                 raise RowFailed("the new replica does not catch up")
-            reports.append(bench(system, *mixed, "--seed", len(reports) + 1))
+            reports.append(bench(system, *mixed, "--seed", len(reports) + 2, who="all"))
     show("serve while a new replica catches up", used, reports)
 
 
@@ -365,8 +387,8 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--seconds", type=float, default=10, help="of each load (10)")
     parser.add_argument("--list-keys", type=int, default=1_000_000, help="of list (1,000,000)")
     parser.add_argument("--large-gb", type=float, default=16, help="of values in large (16)")
-    parser.add_argument("--large-nodes", type=int, choices=(1, 2), default=2,
-                        help="that hold the keyspace before one more joins (2)")
+    parser.add_argument("--large-nodes", type=int, choices=(1, 3), default=3,
+                        help="with a replica in large; one replica then moves to a new node (3)")
     parser.add_argument("--large-rate", type=int, default=500,
                         help="gets and puts per second while large serves (500)")
     parser.add_argument("--keep-free-gb", type=float, default=15,

@@ -131,10 +131,9 @@ def check_load_generator(cluster):
     """`ostraka bench` compares revisions and receives events. On a loaded machine, a short run may
     end before the first event."""
     def succeeds():
-        code, out, _ = run("bench", "--etcd", f"127.0.0.1:{cluster.nodes[0].etcd}", "--clients",
-                           "1", "--keys", "1", "--compare", "--watchers", "2", "--duration", "0.3",
-                           "--json")
-        report = json.loads(out) if code == 0 else {}
+        done = run("bench", "--etcd", f"127.0.0.1:{cluster.nodes[0].etcd}", "--clients", 1,
+                   "--keys", 1, "--compare", "--watchers", 2, "--duration", 0.3, "--json")
+        report = json.loads(done.stdout) if done.returncode == 0 else {}
         return report.get("events") and report["writes"] > 1 >= report["conflicts"]
     wait_until(succeeds, SECONDS, "the load generator writes and watches")
 
