@@ -191,12 +191,34 @@ TEST(OpenCalls, HasLeaderEndsStreamsOnlyAfterALongOutage) {
   }
   EXPECT_FALSE(demanding->status.has_value());
   const etcd::RangeRequest get{.key = "k"};
+  node.run(base::Duration::seconds(2));
   EXPECT_EQ(node.status(kGetPath, get, has_leader).message, "etcdserver: no leader");
   EXPECT_EQ(node.status(kGetPath, get).code, grpc::Code::ok);
-  node.run(base::Duration::seconds(2));
   EXPECT_EQ(demanding->status.value().message, "etcdserver: no leader");
   EXPECT_EQ(watching->status.value().message, "etcdserver: no leader");
   EXPECT_FALSE(patient->status.has_value());
+}
+
+// The watches of a dead leader resume on other nodes during the election, and etcd's client gives
+// up a watch that is refused with "no leader".
+TEST(OpenCalls, HasLeaderAdmitsCallsDuringAnElection) {
+  TestNode node;
+  const Metadata has_leader = {{"hasleader", "true"}};
+  const etcd::RangeRequest get{.key = "k"};
+  for (int election = 0; election < 2; ++election) {
+    node.host.shard_view.leader = 0;
+    EXPECT_EQ(node.status(kGetPath, get, has_leader).code, grpc::Code::ok);
+    EXPECT_FALSE(node.open("/etcdserverpb.Watch/Watch", has_leader)->status.has_value());
+    node.run(base::Duration::seconds(1));
+    node.host.shard_view.leader = 1;
+    node.run(base::Duration::seconds(10));
+  }
+  node.host.shard_view.leader = 0;
+  EXPECT_EQ(node.status(kGetPath, get, has_leader).code, grpc::Code::ok);
+  node.run(base::Duration::seconds(4));
+  EXPECT_EQ(node.status(kGetPath, get, has_leader).message, "etcdserver: no leader");
+  node.host.shard_view.leader = 1;
+  EXPECT_EQ(node.status(kGetPath, get, has_leader).code, grpc::Code::ok);
 }
 
 TEST(KeyspaceClient, BoundsTheResultsOfReadsThatCompleteTogether) {

@@ -22,15 +22,12 @@ class OpenCalls::Registration final : public grpc::CallHandler {
         handler_(std::move(handler)) {
     owner_.waiting_.emplace(id_, waiting);
     if (needs_leader_ && ++owner_.needing_leader_ == 1) {
-      owner_.no_leader_since_.reset();
-      owner_.timer_->arm(owner_.context_.executor.now() + kLeaderCheckInterval);
+      owner_.check_leader_later();
     }
   }
   ~Registration() override {
     owner_.waiting_.erase(id_);
-    if (needs_leader_ && --owner_.needing_leader_ == 0) {
-      owner_.timer_->disarm();
-    }
+    owner_.needing_leader_ -= needs_leader_ ? 1 : 0;
   }
 
   void on_message(base::ByteView message) override { handler_->on_message(message); }
@@ -74,26 +71,41 @@ void OpenCalls::drain() {
   }
 }
 
-std::optional<grpc::Status> OpenCalls::refusal(bool needs_leader) const {
+std::optional<grpc::Status> OpenCalls::refusal(bool needs_leader) {
   if (is_draining_) {
     return status_of(etcd::Error::stopped);
   }
-  if (needs_leader && !context_.host.has_leader()) {
+  if (needs_leader && is_long_without_leader()) {
     return status_of(etcd::Error::no_leader);
   }
   return std::nullopt;
 }
 
-// An ordinary election is shorter than no_leader_max, and ends no call.
-void OpenCalls::check_leader() {
-  const base::Instant now = context_.executor.now();
-  timer_->arm(now + kLeaderCheckInterval);
+// An ordinary election is shorter than no_leader_max, and neither ends nor refuses a call: etcd's
+// client gives up a watch that gets "no leader" when it resumes after the leader's death.
+bool OpenCalls::is_long_without_leader() {
   if (context_.host.has_leader()) {
     no_leader_since_.reset();
-    return;
+    return false;
   }
+  const base::Instant now = context_.executor.now();
   no_leader_since_ = no_leader_since_.value_or(now);
-  if (now - *no_leader_since_ < context_.options.no_leader_max) {
+  check_leader_later();  // or the next outage would count from the start of this one
+  return now - *no_leader_since_ >= context_.options.no_leader_max;
+}
+
+void OpenCalls::check_leader_later() {
+  if (!std::exchange(is_check_due_, true)) {
+    timer_->arm(context_.executor.now() + kLeaderCheckInterval);
+  }
+}
+
+void OpenCalls::check_leader() {
+  is_check_due_ = false;
+  if (needing_leader_ > 0) {
+    check_leader_later();
+  }
+  if (!is_long_without_leader()) {
     return;
   }
   const grpc::Status no_leader = status_of(etcd::Error::no_leader);

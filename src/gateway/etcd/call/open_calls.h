@@ -34,7 +34,9 @@ class OpenCalls {
     bool needs_leader = false;
   };
 
-  [[nodiscard]] std::optional<grpc::Status> refusal(bool needs_leader) const;
+  [[nodiscard]] std::optional<grpc::Status> refusal(bool needs_leader);
+  [[nodiscard]] bool is_long_without_leader();
+  void check_leader_later();
   void check_leader();
 
   Context& context_;
@@ -43,7 +45,8 @@ class OpenCalls {
   std::map<std::uint64_t, Waiting> waiting_;
   std::size_t needing_leader_ = 0;  // among waiting_
   std::optional<base::Instant> no_leader_since_;
-  std::unique_ptr<port::Timer> timer_;  // armed while a waiting call needs a leader
+  bool is_check_due_ = false;
+  std::unique_ptr<port::Timer> timer_;  // armed while a call needs a leader, and during an outage
 };
 
 }  // namespace ostraka::gateway::etcd_api
