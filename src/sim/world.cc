@@ -51,11 +51,11 @@ std::string definition_of(const KeyspaceSpec& spec) {
 }  // namespace
 
 World::World(WorldOptions options)
-    : options_(options),
-      prng_(options.seed),
-      fabric_(scheduler_, prng_.next(), options.network),
-      engine_(options.engine == nullptr ? default_engine() : *options.engine),
-      observer_(engine_, internal::protocol_settings(options)) {
+    : options_(std::move(options)),
+      prng_(options_.seed),
+      fabric_(scheduler_, prng_.next(), options_.network),
+      engine_(options_.engine == nullptr ? default_engine() : *options_.engine),
+      observer_(engine_, internal::protocol_settings(options_)) {
   if (options_.bug == base::PlantedBug::sim_seed_by_address) {
     prng_ = base::Prng(reinterpret_cast<std::uintptr_t>(this));
   }

@@ -302,7 +302,7 @@ TEST_F(EtcdKeyspacesTest, ADrainedNodeServesWithoutAReplicaUntilItIsRemoved) {
               HasSubstr(R"(["http://n1:2","http://n2:2","http://n4:2"])"));
 }
 
-// Such calls are refused before they reach the shard, so they cannot start an election.
+// Refused calls do not reach the shard, so the election must not depend on them.
 TEST_F(EtcdKeyspacesTest, CallsThatRequireALeaderSucceedAfterAnIdleClusterRestarts) {
   start_three_serving();
   pass(Duration::seconds(15));
@@ -313,6 +313,8 @@ TEST_F(EtcdKeyspacesTest, CallsThatRequireALeaderSucceedAfterAnIdleClusterRestar
   start_three_serving();
   machines_[1]->crash();
   machines_[2]->crash();
+  pass(Duration::seconds(5));
+  EXPECT_EQ(count(0, "a"), -1);  // admitted, because the outage may be an election
   pass(Duration::seconds(5));
   EXPECT_EQ(count(0, "a"), -1);
   EXPECT_EQ(last_.message, "etcdserver: no leader");
