@@ -305,6 +305,7 @@ TEST_F(EtcdStore, RefusesWhatItDoesNotKnow) {
   const auto error = [&](CommandKind kind) {
     return Store(rows).execute({.kind = kind, .caller = {.is_internal = true}}, now()).error().code;
   };
+  // NOLINTNEXTLINE(clang-analyzer-optin.core.EnumCastOutOfRange): an unknown value on purpose
   EXPECT_EQ(error(CommandKind{255}), base::ErrorCode::format_unknown);
   rows.put(kHeaderRowKey, "\x02");
   EXPECT_EQ(error(CommandKind::status), base::ErrorCode::format_unknown);

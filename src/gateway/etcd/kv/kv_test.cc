@@ -313,6 +313,7 @@ TEST(RangeStream, FailsIfItsRevisionIsCompacted) {
 TEST(Kv, RefusesInvalidRequestsWithTheTextsOfEtcd) {
   TestNode node;
   EXPECT_EQ(node.status(kRange, etcd::RangeRequest{}).message, "etcdserver: key is not provided");
+  // NOLINTNEXTLINE(clang-analyzer-optin.core.EnumCastOutOfRange): an unknown value on purpose
   EXPECT_EQ(node.status(kRange, etcd::RangeRequest{.key = "k", .sort_target = etcd::SortTarget{9}})
                 .message,
             "etcdserver: invalid sort option");

@@ -36,7 +36,7 @@ class LockTest : public ::testing::Test {
   static bool holds(const std::unique_ptr<FakeCall>& call) {
     return call->status.has_value() && call->status->code == grpc::Code::ok;
   }
-  void on_commands(etcd::CommandKind kind, Fault fault) {
+  void on_commands(etcd::CommandKind kind, const Fault& fault) {
     node.router.fault = [kind, fault](const etcd::Command& command) {
       return command.kind == kind ? fault : Fault{};
     };

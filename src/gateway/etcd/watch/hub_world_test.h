@@ -52,7 +52,7 @@ class HubWorld {
     execute(CommandKind::compact, etcd::CompactionRequest{.revision = revision});
   }
   // Applies to commands of one kind.
-  void fail(CommandKind kind, Fault fault) {
+  void fail(CommandKind kind, const Fault& fault) {
     router.fault = [kind, fault](const etcd::Command& command) {
       return command.kind == kind ? fault : Fault();
     };
@@ -73,7 +73,7 @@ class HubWorld {
         {.path = {}, .start = [this](grpc::Call& call) { return hub->start_stream(call); }});
     return *calls_.back();
   }
-  void send(FakeCall& call, etcd::WatchRequest request) {
+  void send(FakeCall& call, const etcd::WatchRequest& request) {
     call.write(etcd::encode(request));
     run();
   }

@@ -38,7 +38,10 @@ TEST(RangeIndex, FindsExactlyTheRangesThatContainAKey) {
     index.find(key, found);
     auto next = found.begin();
     for (const KeyRange& each : model) {
-      ASSERT_TRUE(!each.contains(key) || (next != found.end() && (*next++)->range == each));
+      if (each.contains(key)) {
+        ASSERT_TRUE(next != found.end() && (*next)->range == each);
+        ++next;
+      }
     }
     ASSERT_EQ(next, found.end());
   }
