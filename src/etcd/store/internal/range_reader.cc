@@ -110,12 +110,12 @@ base::Result<std::string> RangeReader::find_candidates(KeyRange range, Candidate
     return is_current ? find_current(range, candidates, rows_passed)
                       : find_deleted(range, candidates, rows_passed);
   };
-  OSTRAKA_ASSIGN(const std::string first_end, find(starts_at_current));
+  OSTRAKA_ASSIGN(std::string first_end, find(starts_at_current));
   if (!first_end.empty()) {
     // A scan takes at least one key, so this is never the key "\0", which would mean an open range.
     range.range_end = first_end;
   }
-  OSTRAKA_ASSIGN(const std::string second_end, find(!starts_at_current));
+  OSTRAKA_ASSIGN(std::string second_end, find(!starts_at_current));
   if (second_end.empty()) {
     return first_end;
   }
