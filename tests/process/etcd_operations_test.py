@@ -53,8 +53,11 @@ def check_move(cluster):
     """The keyspace `second` has one replica, so two nodes serve it without a replica. Its replica
     then moves from one watcher's node to another's."""
     first = cluster.nodes[0]
-    shard = wait_until(lambda: (found := shard_of(first, "second")) and found["leader"] and found,
-                       SECONDS, "the shard is listed")
+
+    def led_shard():
+        found = shard_of(first, "second")
+        return found if found and found["leader"] else None
+    shard = wait_until(led_shard, SECONDS, "the shard is listed")
     source = cluster.node(shard["leader"])
     target = next(node for node in cluster.nodes if node is not source)
     gateways = [Gateway(node.second) for node in cluster.nodes]

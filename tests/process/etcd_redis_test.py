@@ -45,7 +45,7 @@ def check_lock(redis, gateway, etcdctl):
         wait_until(lambda: len(gateway.list(b"job/")) == 2, SECONDS, "etcdctl waits for the lock")
         assert redis.call("OSTRAKA.LOCK", "job", lease) == first_token and not contender.lines
         assert redis.call("OSTRAKA.UNLOCK", "job", lease) == 1
-        wait_until(lambda: contender.lines, SECONDS, "etcdctl has the lock")
+        wait_until(lambda: bool(contender.lines), SECONDS, "etcdctl has the lock")
         assert redis.call("OSTRAKA.LOCK", "job", lease, "QUEUE") is None
         assert redis.call("OSTRAKA.LEASE", "REVOKE", contender.lines[0].split("/")[1]) == 1
         assert redis.call("OSTRAKA.LOCK", "job", lease, "QUEUE") > first_token
