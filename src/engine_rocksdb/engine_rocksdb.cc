@@ -216,14 +216,14 @@ void RocksEngine::flush(OnFlushed on_flushed) {
   const bool compacts =
       location_.compactions && damage_->text().empty() && (!is_low_on_space_ || removed_);
   is_low_on_space_ = is_low_on_space_ && !removed_;
+  flushed_deletes_ = flushed_deletes_ || removed_;
   removed_ = false;
   executor_.run_blocking(
       options_.lane,
       [database = database_, outcome, compacts] {
         const Database::Use use(*database);
         *outcome = use ? flush_all(*database) : base::Status(ended());
-        if (outcome->has_value() && compacts &&
-            disk_space_at(database->location().root).is_short()) {
+        if (outcome->has_value() && compacts && database->location().space().is_short()) {
           database->compaction().compact_now();
         }
       },

@@ -15,6 +15,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstdarg>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -85,7 +86,12 @@ class ReopenTest : public testing::Test {
     return engine_rocksdb::open_at({.env = env_.get(),
                                     .root = "/data",
                                     .compactions = merges,
-                                    .info_log = std::move(log)},
+                                    .info_log = std::move(log),
+                                    .measure_space =
+                                        [this](const std::string&) {
+                                          return engine_rocksdb::DiskSpace{.free = free_percent_,
+                                                                           .total = 100};
+                                        }},
                                    executor_, options_)
         .value();
   }
@@ -98,6 +104,23 @@ class ReopenTest : public testing::Test {
     batch->put(port::Family::data, key, std::string(bytes, 'v'));
     return engine_->write(*batch);
   }
+  base::Status remove(const std::string& key) {
+    const auto batch = engine_->new_batch();
+    batch->remove(port::Family::data, key);
+    return engine_->write(*batch);
+  }
+  // Tables that do not overlap would only be moved by a compaction.
+  void flush_overlapping_tables(int count) {
+    for (int i = 0; i < count; ++i) {
+      ASSERT_TRUE(write("a", 4096).has_value());
+      ASSERT_TRUE(write("b", 4096).has_value());
+      ASSERT_TRUE(flush().has_value());
+    }
+  }
+  std::ptrdiff_t tables() {
+    return std::ranges::count_if(disk_.list("/data/engine"),
+                                 [](const std::string& name) { return name.ends_with(".sst"); });
+  }
   base::Status flush() {
     base::Status outcome = base::fail(base::ErrorCode::io_error, "no answer");
     engine_->flush([&](base::Status status) { outcome = std::move(status); });
@@ -105,6 +128,7 @@ class ReopenTest : public testing::Test {
     return outcome;
   }
 
+  std::uint64_t free_percent_ = 100;
   CrashDisk disk_;
   std::unique_ptr<rocksdb::Env> disk_env_ = make_rocks_env(disk_);
   StepExecutor executor_;
@@ -138,11 +162,7 @@ TEST_F(ReopenTest, AStallEndsWithItsDatabase) {
 // Compactions start before DB::Open returns.
 TEST_F(ReopenTest, AnErrorOfTheOpeningIsHeard) {
   engine_ = open(false, nullptr);
-  for (int i = 0; i < engine_rocksdb::kLevel0Files; ++i) {
-    ASSERT_TRUE(write("a", 4096).has_value());
-    ASSERT_TRUE(write("b", 4096).has_value());  // tables that do not overlap are only moved
-    ASSERT_TRUE(flush().has_value());
-  }
+  flush_overlapping_tables(engine_rocksdb::kLevel0Files);
   switch_tables(Switch::Tables::refused);
   engine_ = open(true, std::make_shared<SlowOpening>(executor_, *switch_));
   // The compaction fails at each open, and the engine reopens until it succeeds.
@@ -162,15 +182,7 @@ TEST_F(ReopenTest, AnErrorOfTheOpeningIsHeard) {
 // a loop, which would prevent checkpoints.
 TEST_F(ReopenTest, AMergeWithoutRoomWaitsForIt) {
   engine_ = open(false, nullptr);
-  for (int i = 0; i < engine_rocksdb::kLevel0Files; ++i) {
-    ASSERT_TRUE(write("a", 4096).has_value());
-    ASSERT_TRUE(write("b", 4096).has_value());
-    ASSERT_TRUE(flush().has_value());
-  }
-  const auto tables = [this] {
-    return std::ranges::count_if(disk_.list("/data/engine"),
-                                 [](const std::string& name) { return name.ends_with(".sst"); });
-  };
+  flush_overlapping_tables(engine_rocksdb::kLevel0Files);
   const auto before = tables();
   switch_tables(Switch::Tables::without_room);
   engine_ = open(true, nullptr);
@@ -184,6 +196,35 @@ TEST_F(ReopenTest, AMergeWithoutRoomWaitsForIt) {
   EXPECT_EQ(tables(), before + 1);
   executor_.advance(options_.compaction_retry_interval);
   EXPECT_TRUE(await_background_work([&] { return tables() <= 2; }));
+}
+
+// The failed compaction did not contain the deletes, so the next compaction may fit.
+TEST_F(ReopenTest, DeletesFlushedDuringAFailingCompactionShortenTheWait) {
+  engine_ = open(false, nullptr);
+  flush_overlapping_tables(engine_rocksdb::kLevel0Files);
+  switch_tables(Switch::Tables::without_room);
+  engine_ = open(true, nullptr);
+  // The failure is queued, but the engine handles it only after the flush has begun.
+  ASSERT_TRUE(await_background_work([&] { return !executor_.idle(); }));
+  switch_tables(Switch::Tables::written);
+  ASSERT_TRUE(remove("a").has_value());
+  ASSERT_TRUE(flush().has_value());
+  executor_.advance(options_.recovery_interval);
+  EXPECT_TRUE(await_background_work([&] { return tables() <= 2; }));
+}
+
+// A full disk accepts no writes, so no second table would ever start the compaction.
+TEST_F(ReopenTest, OneTableOfDeletesIsCompactedWhileSpaceIsShort) {
+  engine_ = open(true, nullptr);
+  flush_overlapping_tables(engine_rocksdb::kLevel0FilesIdle);
+  executor_.advance(options_.idle_interval);
+  ASSERT_TRUE(await_background_work([&] { return tables() == 1; }));
+  ASSERT_TRUE(remove("a").has_value());
+  ASSERT_TRUE(flush().has_value());
+  ASSERT_EQ(tables(), 2);
+  free_percent_ = 10;
+  executor_.advance(options_.idle_interval);
+  EXPECT_TRUE(await_background_work([&] { return tables() == 1; }));
 }
 
 }  // namespace

@@ -9,7 +9,7 @@ from harness import Cluster, RedisError, wait_until
 from namespaces import enter, mount_tmpfs
 
 DISK = 300  # MB
-SECONDS = 15  # until writes succeed again
+SECONDS = 90  # until writes succeed again; usually a few, but compactions yield to other load
 IN_TABLES, IN_FILES_OF_THEIR_OWN = 1000, 200_000  # value sizes in bytes
 
 

@@ -44,6 +44,9 @@ bool CompactionTuner::tune_level0(bool is_idle) {
   // In that case the write rate is low only because writes are held back.
   const bool held_back = waiting > database_.options().write_buffer_size;
   bool is_behind = held_back;
+  // A higher trigger would undo compact_now(). The deletes in a single table would then never be
+  // compacted, because a full disk accepts no writes that could add a second table.
+  const bool is_short = database_.location().space().is_short();
   for (const port::Family family : kLargeFamilies) {
     rocksdb::ColumnFamilyMetaData tables;
     database_.db().GetColumnFamilyMetaData(database_.handle(family), &tables);
@@ -51,8 +54,9 @@ bool CompactionTuner::tune_level0(bool is_idle) {
     if (family == port::Family::data && std::cmp_less(level.files.size(), kFilesOfAnIngest)) {
       ingested_files_.store(0);  // they were compacted
     }
-    const int wanted =
-        level0_files(is_idle && !held_back, level.files.size(), level.size, ingested_files_.load());
+    const int wanted = is_short ? 1
+                                : level0_files(is_idle && !held_back, level.files.size(),
+                                               level.size, ingested_files_.load());
     // RocksDB up to 9.10 may lose an option that is set during a flush, so read it back each time.
     if (wanted !=
         database_.db().GetOptions(database_.handle(family)).level0_file_num_compaction_trigger) {
@@ -118,7 +122,7 @@ void CompactionTuner::check_blob_garbage(port::Family family) {
   // Garbage from between two compactions mostly disappears without relocation. On a small disk the
   // threshold is lower, because relocation needs space of its own.
   std::uint64_t ignored = database_.options().write_buffer_size * std::uint64_t{kLevel0Files};
-  const DiskSpace room = disk_space_at(database_.location().root);
+  const DiskSpace room = database_.location().space();
   if (room.total > 0) {
     ignored = std::min(ignored, room.total / 8);
   }

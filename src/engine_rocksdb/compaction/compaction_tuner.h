@@ -27,8 +27,8 @@ class CompactionTuner {
   // To be installed in RocksDB's options. Marks the tables that cover large removed ranges.
   [[nodiscard]] const std::shared_ptr<RemovedRanges>& removed_ranges() const { return removed_; }
 
-  // Sets the level 0 compaction trigger from the files there and the write load. Returns whether
-  // flushes or compactions have fallen behind. Runs on Options::lane.
+  // Sets the level 0 compaction trigger from the files there, the write load and the free space.
+  // Returns whether flushes or compactions have fallen behind. Runs on Options::lane.
   [[nodiscard]] bool tune_level0(bool is_idle);
 
   // Call before an ingest, so that the files that it adds to level 0 trigger no compaction.

@@ -10,6 +10,7 @@
 #include "engine_rocksdb/compaction/rate_limit.h"
 #include "engine_rocksdb/engine_rocksdb.h"
 #include "engine_rocksdb/integrity/damage.h"
+#include "engine_rocksdb/internal/environment.h"
 #include "engine_rocksdb/internal/table_boundaries.h"
 #include "port/engine.h"
 
@@ -43,6 +44,10 @@ struct Location {
   // Open despite damaged or missing tables. Reads of those tables fail.
   bool tolerant = false;
   std::shared_ptr<rocksdb::Logger> info_log;  // null: `env` creates a logger
+  // Called on any thread. Tests replace it together with `env`.
+  std::function<DiskSpace(const std::string&)> measure_space = disk_space_at;
+
+  [[nodiscard]] DiskSpace space() const { return measure_space(root); }
 };
 
 // Receives one database's background errors and flush events from RocksDB's threads. They may

@@ -123,6 +123,7 @@ class RocksEngine final : public port::Engine {
   std::unique_ptr<port::Timer> compaction_retry_;  // after a compaction ran out of space
   bool is_low_on_space_ = false;                   // until that retry, or until data is removed
   bool removed_ = false;                           // since the last flush
+  bool flushed_deletes_ = false;                   // since a compaction last ran out of space
   WriteLoad load_;
   bool watching_ = false;  // the timer is armed
   std::uint64_t epoch_ = 1;

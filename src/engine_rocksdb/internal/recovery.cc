@@ -83,7 +83,10 @@ void RocksEngine::check_errors() {
     set_compacting(false);
     if (no_room) {
       is_low_on_space_ = true;
-      compaction_retry_->arm(executor_.now() + options_.compaction_retry_interval);
+      // The compaction may have begun before those deletes were flushed, so the next may fit.
+      const bool may_fit = std::exchange(flushed_deletes_, false);
+      compaction_retry_->arm(executor_.now() + (may_fit ? options_.recovery_interval
+                                                        : options_.compaction_retry_interval));
     }
   }
 }
