@@ -172,6 +172,19 @@ TEST(Json, NamesTheFieldWithAnInvalidValue) {
   EXPECT_EQ(normalized<AuthenticateRequest>(R"({"password":"secret)"), "invalid JSON at byte 20");
 }
 
+TEST(Json, RejectsAFieldThatIsGivenTwice) {
+  // A merge of the two objects would delete from b to z, which neither of them asks for.
+  EXPECT_EQ(normalized<RequestOp>(R"({"request_delete_range":{"key":"YQ==","range_end":"eg=="},
+      "request_delete_range":{"key":"Yg=="}})"),
+            "the field request_delete_range is given twice");
+  EXPECT_EQ(normalized<TxnRequest>(R"({"success":[{}],"failure":[],"success":[{}]})"),
+            "the field success is given twice");
+  EXPECT_EQ(normalized<RangeRequest>(R"({"range_end":"eg==","rangeEnd":null})"),
+            "the field range_end is given twice");
+  EXPECT_EQ(normalized<TxnRequest>(R"({"x":1,"x":2,"compare":[{"key":"YQ=="},{"key":"Yg=="}]})"),
+            R"({"compare":[{"key":"YQ=="},{"key":"Yg=="}]})");
+}
+
 TEST(Json, EscapesText) {
   EXPECT_EQ(to_json(Member{.name = "\"\n\xff"}), "{\"name\":\"\\\"\\n\xef\xbf\xbd\"}");
 }

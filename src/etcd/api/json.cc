@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <bitset>
 #include <charconv>
 #include <cmath>
 #include <optional>
@@ -169,13 +170,26 @@ class JsonReader final : public nlohmann::json_sax<nlohmann::json> {
   }
 
   bool key(std::string& name) override {
-    if (ignored_depth_ == 0) {
-      const std::initializer_list<Field> fields = open_.back().schema->fields;
-      const Field* field = std::ranges::find_if(fields, [&](const Field& candidate) {
-        return name == candidate.name || is_camel_case_of(name, candidate.name);
-      });
-      open_.back().field = field == fields.end() ? nullptr : field;
+    if (ignored_depth_ > 0) {
+      return true;
     }
+    OpenMessage& open = open_.back();
+    const std::initializer_list<Field> fields = open.schema->fields;
+    const Field* field = std::ranges::find_if(fields, [&](const Field& candidate) {
+      return name == candidate.name || is_camel_case_of(name, candidate.name);
+    });
+    open.field = field == fields.end() ? nullptr : field;
+    if (open.field == nullptr) {
+      return true;
+    }
+    // A second value would be merged into the first, and form a request that nobody has written.
+    const auto position = static_cast<std::size_t>(field - fields.begin());
+    OSTRAKA_ASSERT(position < open.given.size(), "a message has few fields");
+    if (open.given[position]) {
+      return stop(base::fail(base::ErrorCode::malformed,
+                             "the field " + std::string(field->name) + " is given twice"));
+    }
+    open.given[position] = true;
     return true;
   }
 
@@ -222,6 +236,7 @@ class JsonReader final : public nlohmann::json_sax<nlohmann::json> {
     void* message = nullptr;
     const Field* field = nullptr;  // of the last key; null if the key is unknown
     bool in_array = false;
+    std::bitset<64> given = {};  // by the position of the field in the schema
   };
 
   // Whether the next value is that of an unknown key, or a part of such a value.

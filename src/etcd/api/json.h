@@ -2,7 +2,8 @@
 //
 // Bytes are base64, 64-bit numbers are strings, enums are names, and default values are left out.
 // The reader also accepts camel-case names, numbers with or without quotes, enums by number, both
-// base64 alphabets, null and unknown fields. Threads: pure functions.
+// base64 alphabets, null and unknown fields. It rejects a field that is given twice. Threads: pure
+// functions.
 #pragma once
 
 #include "base/bytes.h"
