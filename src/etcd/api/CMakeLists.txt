@@ -19,6 +19,7 @@ ostraka_module(
     command.h
     credentials.h
     error.h
+    header_row.h
     internal_messages.h
     json.h
     lock_messages.h

@@ -12,6 +12,7 @@
 #include "base/time.h"
 #include "etcd/api/command.h"
 #include "etcd/api/error.h"
+#include "etcd/api/header_row.h"
 #include "etcd/store/limits.h"
 #include "etcd/store/rows.h"
 
@@ -21,10 +22,7 @@
 
 namespace ostraka::etcd {
 
-// The row that holds the revision. Every command that raises the revision writes it, and so do
-// some other commands. It is absent until the first write.
-inline constexpr base::ByteView kHeaderRowKey = "H";
-// The revision in the value of that row. Errors: corruption, format_unknown.
+// The revision in the value of the row kHeaderRowKey. Errors: corruption, format_unknown.
 [[nodiscard]] base::Result<std::int64_t> revision_in_header_row(base::ByteView value);
 
 // A Reply that owns its body.

@@ -1,6 +1,7 @@
 #include "router/blocking/revision_wait.h"
 
 #include "etcd/api/command.h"
+#include "etcd/api/header_row.h"
 #include "etcd/api/internal_messages.h"
 #include "kv/state_machine.h"
 
@@ -8,19 +9,13 @@
 #include <utility>
 
 namespace ostraka::router {
-namespace {
-
-// The store's header row (docs/formats/etcd.md). Every command that raises the revision writes it.
-constexpr const char* kRevisionRowKey = "H";
-
-}  // namespace
 
 WaitRequest revision_wait(model::KeyspaceId keyspace, std::int64_t revision) {
   std::string mark;
   base::Writer(mark).i64(revision);
   return {.keyspace = keyspace,
           .type = kWaitsForRevision,
-          .keys = {kRevisionRowKey},
+          .keys = {std::string(etcd::kHeaderRowKey)},
           .marks = {std::move(mark)},
           .since = {},
           .is_new = false};
