@@ -46,7 +46,9 @@ base::Result<RedisServer> parse_redis_url(const std::string& url) {
     return base::fail(base::ErrorCode::invalid_argument, what);
   };
   if (!asks_for_tls(url) && !url.starts_with("redis://")) {
-    return wrong("the source must be a file, redis://HOST:PORT or rediss://HOST:PORT");
+    return wrong(
+        "the source must be a file, redis://HOST:PORT or rediss://HOST:PORT; for etcd, write "
+        "etcd://HOST:PORT or etcds://HOST:PORT");
   }
   std::string_view rest = std::string_view(url).substr(url.find("//") + 2);
   RedisServer server;
