@@ -1,7 +1,8 @@
 // Fuzzes the store with sequences of commands. No command may damage the rows, a refused command
 // and a read must leave them unchanged, and the change log must lead to the current keys.
 //
-// The input is a list of: u8 kind, u8 elapsed time in units of 10 ms, bytes request.
+// The input is a list of: u8 kind, u8 elapsed time in units of 10 ms, bytes request. The user u
+// sends the commands with an odd time, so that permissions are checked; the node sends the others.
 #include "base/assert.h"
 #include "etcd/store/backup_rows.h"
 #include "etcd/store/store_world_test.h"
@@ -71,13 +72,15 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string header_row = world.rows.all().begin()->second;
   while (in.remaining() > 0) {
     const CommandKind kind{in.u8()};
-    world.now_ms += std::int64_t{10} * in.u8();
+    const std::uint8_t elapsed = in.u8();
+    world.now_ms += std::int64_t{10} * elapsed;
+    const etcd::Caller caller = elapsed % 2 == 1 ? etcd::Caller{.user = "u"} : world.caller;
     const base::ByteView request = in.bytes();
     decode_as_backup_rows(request, header_row);
     const etcd::MemoryRows::Map before = world.rows.all();
     const base::Result<etcd::Outcome> outcome =
         etcd::Store(world.rows, world.limits)
-            .execute({.kind = kind, .caller = world.caller, .request = request}, world.now());
+            .execute({.kind = kind, .caller = caller, .request = request}, world.now());
     OSTRAKA_ASSERT(outcome.has_value() || outcome.error().code == base::ErrorCode::format_unknown,
                    "no command damages the rows");
     if (!outcome.has_value() || outcome->error != etcd::Error::none || is_read(kind)) {

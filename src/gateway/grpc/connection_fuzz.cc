@@ -1,7 +1,8 @@
 // Fuzzes a whole connection, in either version of HTTP: no input may break an invariant, and no
 // call may remain once the client has gone.
 //
-// The first byte selects the size of the pieces, and whether the server drains halfway.
+// The first byte selects the size of the pieces, whether the server drains halfway, and whether the
+// client finally stays silent until the server's time limits have passed.
 #include "base/assert.h"
 #include "gateway/grpc/server.h"
 #include "http2/library.h"
@@ -21,6 +22,7 @@ using namespace ostraka;
 using namespace ostraka::gateway::grpc;
 
 constexpr std::size_t kRequestBytesMax = 64;
+constexpr base::Duration kTimeLimit = base::Duration::seconds(5);
 
 // Returns each message. A message that starts with 'p' pauses the call for good.
 class EchoHandler final : public CallHandler {
@@ -88,9 +90,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   sim_ports::SimNetwork network(fabric, executor, "h");
   const auto run = [&] { scheduler.run_until(scheduler.now() + base::Duration::milliseconds(5)); };
   http2::Library library;
-  Server server(
-      executor, library,
-      {.streams_max = 4, .message_bytes_max = kRequestBytesMax, .request_bytes_max = 512});
+  Server server(executor, library,
+                {.streams_max = 4,
+                 .message_bytes_max = kRequestBytesMax,
+                 .request_bytes_max = 512,
+                 .request_timeout = kTimeLimit,
+                 .idle_timeout = kTimeLimit});
   add_routes(server);
   OSTRAKA_ASSERT(server.listen(network, "h:1").has_value(), "the address is free");
   DiscardingReader reader;
@@ -99,14 +104,18 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   run();
   stream->start(reader);
   const std::string bytes(data + 1, data + size);
-  const std::size_t step = data[0] % 128U + 1U;
-  bool drains = data[0] >= 128U;
+  const std::size_t step = data[0] % 64U + 1U;
+  const bool stays_silent = (data[0] & 64U) != 0;
+  bool drains = (data[0] & 128U) != 0;
   for (std::size_t at = 0; at < bytes.size(); at += step) {
     if (at >= bytes.size() / 2 && std::exchange(drains, false)) {
       server.drain();
     }
     stream->write(base::ByteView(bytes).substr(at, step));
     run();
+  }
+  if (stays_silent) {
+    scheduler.run_until(scheduler.now() + kTimeLimit + kTimeLimit + base::Duration::seconds(3));
   }
   stream->abort();
   run();
