@@ -106,9 +106,16 @@ def running(system: Any) -> Iterator[Any]:
         system.stop()
 
 
+def client_seconds() -> float:
+    """The CPU time of the child processes that have ended, so not of the running servers."""
+    times = os.times()
+    return times.children_user + times.children_system
+
+
 @contextlib.contextmanager
 def usage(system: Any) -> Iterator[Report]:
-    """Fills in the CPU time of all servers, and the peak resident memory of the largest."""
+    """Fills in the CPU time of all servers and of the client, and the peak resident memory of the
+    largest server."""
     used = {"peak_mb": system.resident_mb()}
     ended = threading.Event()
 
@@ -117,7 +124,7 @@ def usage(system: Any) -> Iterator[Report]:
             used["peak_mb"] = max(used["peak_mb"], system.resident_mb())
 
     sampler = threading.Thread(target=sample)
-    before = sum(system.cpu_seconds())
+    before, client_before = sum(system.cpu_seconds()), client_seconds()
     sampler.start()
     try:
         yield used
@@ -125,6 +132,7 @@ def usage(system: Any) -> Iterator[Report]:
         ended.set()
         sampler.join()
     used["cpu_seconds"] = sum(system.cpu_seconds()) - before
+    used["client_seconds"] = client_seconds() - client_before
 
 
 def output_of(*command: object) -> str:
@@ -194,6 +202,12 @@ def tool(args: argparse.Namespace, system: Any, *words: object, who: str = "lead
     return {"rate": float(rate[1]), **({"p99_ms": float(p99[1]) * 1e3} if p99 else {})}
 
 
+def tool_costs(used: Report, count: float) -> Report:
+    """The tool shares the machine with the servers, so its CPU time also limits the rate."""
+    return {"cpu_us": used["cpu_seconds"] * 1e6 / count,
+            "tool_us": used["client_seconds"] * 1e6 / count}
+
+
 def tool_requests(clients: int, *words: object) -> Row:
     """The tool takes a count and no duration, so the warm-up's rate determines the count."""
     def run(args: argparse.Namespace, system: Any) -> Report:
@@ -201,7 +215,7 @@ def tool_requests(clients: int, *words: object) -> Row:
         total = int(tool(args, system, *command, 5000)["rate"] * args.seconds)
         with usage(system) as used:
             report = tool(args, system, *command, total)
-        return {**report, "cpu_us": used["cpu_seconds"] * 1e6 / total}
+        return {**report, **tool_costs(used, total)}
     return run
 
 
@@ -213,8 +227,7 @@ def tool_events(watchers: int, keys: int, puts_per_second: int) -> Row:
             report = tool(args, system, "watch", "--conns", 12, "--clients", 64, "--streams",
                           watchers // 100, "--watched-key-total", keys, "--key-space-size", keys,
                           "--sequential-keys", "--put-total", puts, who="all")
-        return {"rate": report["rate"],
-                "cpu_us": used["cpu_seconds"] * 1e6 / (puts * watchers / keys)}
+        return {"rate": report["rate"], **tool_costs(used, puts * watchers / keys)}
     return run
 
 
@@ -356,8 +369,9 @@ def cell(report: Report | None) -> str:
     if report is None:
         return "failed"
     p99 = f", p99 {report['p99_ms']:,.1f} ms" if "p99_ms" in report else ""
+    tool_cpu = f" (tool: {report['tool_us']:,.1f} µs)" if "tool_us" in report else ""
     return f"{report.get('note') or format(report['rate'], ',.0f') + '/s'}{p99}, " \
-           f"{report['cpu_us']:,.1f} µs"
+           f"{report['cpu_us']:,.1f} µs{tool_cpu}"
 
 
 def compare(args: argparse.Namespace, folder: str) -> bool:
