@@ -24,7 +24,7 @@ def create(node):
     """False while the directory is changing: each node writes its addresses into it."""
     status, body = node.post("/admin/keyspace/create", {
         "name": "sessions", "database": 18, "partition": "slots", "shards": 8})
-    assert status == 200 or "stale_epoch" in body, body
+    assert status == 200 or "busy" in body, body
     return status == 200
 
 

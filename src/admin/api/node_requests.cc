@@ -74,6 +74,14 @@ base::Status accept_etcd_urls(const RequestContext::Parts& parts, const model::N
                                                    : base::Status();
 }
 
+// Only nodes normally send "redis_cluster". An operator's request is written even if it changes
+// nothing, because the write invalidates an earlier change that timed out and could still commit.
+bool is_repeated_announcement(const Json& request, const model::NodeRecord& record,
+                              const model::Directory& directory) {
+  return request.contains("redis_cluster") &&
+         std::ranges::find(directory.nodes, record) != directory.nodes.end();
+}
+
 }  // namespace
 
 // {"name":NODE, "labels":{…}, "draining":BOOL}: each field present replaces the stored value.
@@ -114,6 +122,12 @@ void NodeRequests::change_node(const std::string& body, cluster::ReadDirectory n
     }
     record.draining = draining->get<bool>();
   }
+  const std::string answer = cluster::to_text(
+      Json{{"name", name}, {"labels", record.labels}, {"draining", record.draining}});
+  if (is_repeated_announcement(json, record, now.directory)) {
+    on_reply(answer);
+    return;
+  }
   cluster::DirectoryChange change;
   if (base::Status accepted = accept_etcd_urls(parts_, record, now.directory, change);
       !accepted.has_value()) {
@@ -121,8 +135,6 @@ void NodeRequests::change_node(const std::string& body, cluster::ReadDirectory n
     return;
   }
   change.put(record);
-  const std::string answer = cluster::to_text(
-      Json{{"name", name}, {"labels", record.labels}, {"draining", record.draining}});
   parts_.directory.change(now, change,
                           [answer, done = std::move(on_reply)](base::Status status) mutable {
                             done(status.has_value() ? base::Result<std::string>(answer)

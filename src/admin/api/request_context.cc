@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <cstddef>
 #include <utility>
 #include <vector>
 
@@ -19,6 +20,11 @@ using Json = nlohmann::ordered_json;
 // Including its write, a request must end before the client times out. Otherwise it could take
 // effect after a later command that was meant to undo it.
 constexpr base::Duration kAttemptsLimit = base::Duration::seconds(5);
+constexpr std::size_t kQueuedMax = 128;
+
+std::unexpected<base::Error> too_late_error() {
+  return base::fail(base::ErrorCode::busy, "the directory is slow or changes too often");
+}
 
 }  // namespace
 
@@ -33,37 +39,88 @@ std::unexpected<base::Error> not_found_error(const char* what, const std::string
   return base::fail(base::ErrorCode::not_found, fmt::format("no {} is named '{}'", what, name));
 }
 
-// The directory can change between the read and the write, because nodes register themselves in it
-// and the controller corrects it.
-void RequestContext::attempt(const Handler& handler, const std::string& body, OnReply on_reply) {
-  attempt_until(parts_.executor.now() + kAttemptsLimit, handler, body, std::move(on_reply));
-}
-
-void RequestContext::attempt_until(base::Instant deadline, const Handler& handler,
-                                   const std::string& body, OnReply on_reply) {
+void RequestContext::query(const Handler& handler, const std::string& body, OnReply on_reply) {
   // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks): the closure owns its std::function
-  auto done = [this, alive = std::weak_ptr<bool>(alive_), deadline, handler, body,
-               reply = std::move(on_reply)](base::Result<std::string> answer) mutable {
-    const bool stale = !answer.has_value() && answer.error().code == base::ErrorCode::stale_epoch;
-    if (stale && !alive.expired() && parts_.executor.now() < deadline) {
-      attempt_until(deadline, handler, body, std::move(reply));
+  auto on_read = [alive = std::weak_ptr<bool>(alive_), handler, body,
+                  reply = std::move(on_reply)](base::Result<cluster::ReadDirectory> now) mutable {
+    if (!now.has_value()) {
+      reply(std::unexpected(std::move(now).error()));
+    } else if (alive.expired()) {
+      reply(base::fail(base::ErrorCode::shutting_down));
     } else {
-      reply(std::move(answer));
+      handler(body, *std::move(now), std::move(reply));
     }
   };
-  parts_.directory.read(
-      [this, alive = std::weak_ptr<bool>(alive_), deadline, handler, body,
-       reply = std::move(done)](base::Result<cluster::ReadDirectory> now) mutable {
-        if (!now.has_value()) {
-          reply(std::unexpected(std::move(now).error()));
-        } else if (alive.expired()) {
-          reply(base::fail(base::ErrorCode::shutting_down));
-        } else if (parts_.executor.now() >= deadline) {
-          reply(base::fail(base::ErrorCode::busy, "the directory is slow or changes too often"));
-        } else {
-          handler(body, *std::move(now), std::move(reply));
-        }
-      });
+  parts_.directory.read(std::move(on_read));
+}
+
+void RequestContext::attempt(const Handler& handler, const std::string& body, OnReply on_reply) {
+  enqueue({.handler = handler,
+           .body = body,
+           .on_reply = std::move(on_reply),
+           .deadline = parts_.executor.now() + kAttemptsLimit});
+}
+
+void RequestContext::stop() {
+  for (auto& [deadline, request] : std::exchange(queue_, {})) {
+    request.on_reply(base::fail(base::ErrorCode::shutting_down));
+  }
+}
+
+void RequestContext::enqueue(Request request) {
+  if (queue_.size() >= kQueuedMax) {
+    request.on_reply(base::fail(base::ErrorCode::busy, "too many changes wait for the directory"));
+    return;
+  }
+  const base::Instant deadline = request.deadline;
+  queue_.emplace(deadline, std::move(request));
+  start_next();
+}
+
+// Every read ends within its time limit, so the queue needs no timer.
+void RequestContext::start_next() {
+  while (!is_attempting_ && !queue_.empty()) {
+    Request next = std::move(queue_.begin()->second);
+    queue_.erase(queue_.begin());
+    if (parts_.executor.now() >= next.deadline) {
+      next.on_reply(too_late_error());
+      continue;
+    }
+    is_attempting_ = true;
+    parts_.directory.read([this, alive = std::weak_ptr<bool>(alive_), request = std::move(next)](
+                              base::Result<cluster::ReadDirectory> now) mutable {
+      if (alive.expired()) {
+        request.on_reply(base::fail(base::ErrorCode::shutting_down));
+        return;
+      }
+      if (!now.has_value()) {
+        request.on_reply(std::unexpected(std::move(now).error()));
+      } else if (parts_.executor.now() >= request.deadline) {
+        request.on_reply(too_late_error());
+      } else {
+        run_handler(std::move(request), *std::move(now));
+      }
+      is_attempting_ = false;
+      start_next();
+    });
+  }
+}
+
+// The controller and the shard agents do not use the queue, so the directory can still change
+// between the read and the write.
+void RequestContext::run_handler(Request request, cluster::ReadDirectory now) {
+  const Handler handler = request.handler;
+  const std::string body = request.body;
+  handler(body, std::move(now),
+          [this, alive = std::weak_ptr<bool>(alive_),
+           again = std::move(request)](base::Result<std::string> answer) mutable {
+            if (!answer.has_value() && answer.error().code == base::ErrorCode::stale_epoch &&
+                !alive.expired()) {
+              enqueue(std::move(again));
+            } else {
+              again.on_reply(std::move(answer));
+            }
+          });
 }
 
 std::string RequestContext::name_of(model::NodeId node) const {

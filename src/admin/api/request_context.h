@@ -1,6 +1,11 @@
 // What the handlers of administrative requests share: the parts of the control plane, and access to
 // the directory with retries.
 //
+// Requests that change the directory wait in a bounded queue, because concurrent compare-and-sets
+// would defeat each other. The next request starts its read when the previous handler has returned,
+// and DirectoryAccess orders that read after the handler's write. A request that then waits for
+// other nodes therefore delays no other request.
+//
 // Threads: one reactor. Handlers run only on the leader of the meta shard.
 #pragma once
 
@@ -19,6 +24,7 @@
 #include "store/store.h"
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 
@@ -54,9 +60,13 @@ class RequestContext {
   explicit RequestContext(const Parts& parts) : parts_(parts) {}
 
   [[nodiscard]] const Parts& parts() const { return parts_; }
-  // Reads the directory and calls the handler. Repeats both, up to a time limit, while the handler
-  // fails with stale_epoch.
+  // Reads the directory and calls a handler that does not change it.
+  void query(const Handler& handler, const std::string& body, OnReply on_reply);
+  // Waits for the earlier attempts, reads the directory and calls the handler. Repeats this while
+  // the handler fails with stale_epoch. Error: busy, if the queue is full or the time limit passes.
   void attempt(const Handler& handler, const std::string& body, OnReply on_reply);
+  // Fails the queued requests.
+  void stop();
   // Commits the change, wakes the controller and replies with `answer`.
   void write(const cluster::DirectoryChange& change, const cluster::ReadDirectory& now,
              std::string answer, OnReply on_reply);
@@ -65,10 +75,21 @@ class RequestContext {
   [[nodiscard]] std::string name_of(model::NodeId node) const;
 
  private:
-  void attempt_until(base::Instant deadline, const Handler& handler, const std::string& body,
-                     OnReply on_reply);
+  struct Request {
+    Handler handler;
+    std::string body;
+    OnReply on_reply;
+    base::Instant deadline;  // the handler is not called after it
+  };
+
+  void enqueue(Request request);
+  void start_next();
+  void run_handler(Request request, cluster::ReadDirectory now);
 
   Parts parts_;
+  // By deadline, so that a request that is repeated goes before those that arrived after it.
+  std::multimap<base::Instant, Request> queue_;
+  bool is_attempting_ = false;  // a request has left the queue, and its handler has not returned
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

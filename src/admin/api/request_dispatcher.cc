@@ -10,13 +10,15 @@ RequestDispatcher::RequestDispatcher(const RequestContext::Parts& parts)
       keyspaces_(context_),
       shards_(context_),
       nodes_(context_),
-      handlers_{
+      queries_{
           {"keyspaces", std::bind_front(&KeyspaceRequests::list_keyspaces, &keyspaces_)},
           {"shards", std::bind_front(&ShardRequests::list_shards, &shards_)},
           {"nodes", std::bind_front(&NodeRequests::list_nodes, &nodes_)},
+          {"keyspace/show", std::bind_front(&KeyspaceRequests::show, &keyspaces_)},
+      },
+      changes_{
           {"keyspace/create", std::bind_front(&KeyspaceRequests::create, &keyspaces_)},
           {"keyspace/drop", std::bind_front(&KeyspaceRequests::drop, &keyspaces_)},
-          {"keyspace/show", std::bind_front(&KeyspaceRequests::show, &keyspaces_)},
           {"keyspace/alter", std::bind_front(&KeyspaceRequests::alter, &keyspaces_)},
           {"node/change", std::bind_front(&NodeRequests::change_node, &nodes_)},
           {"shard/split", std::bind_front(&ShardRequests::split, &shards_)},
@@ -28,12 +30,18 @@ RequestDispatcher::RequestDispatcher(const RequestContext::Parts& parts)
       } {}
 
 void RequestDispatcher::handle(const std::string& what, const std::string& body, OnReply on_reply) {
-  const auto handler = handlers_.find(what);
-  if (handler == handlers_.end()) {
+  if (const auto query = queries_.find(what); query != queries_.end()) {
+    context_.query(query->second, body, std::move(on_reply));
+  } else if (const auto change = changes_.find(what); change != changes_.end()) {
+    context_.attempt(change->second, body, std::move(on_reply));
+  } else {
     on_reply(base::fail(base::ErrorCode::unsupported, "'" + what + "' of a later version"));
-    return;
   }
-  context_.attempt(handler->second, body, std::move(on_reply));
+}
+
+void RequestDispatcher::stop() {
+  context_.stop();
+  keyspaces_.stop();
 }
 
 }  // namespace ostraka::admin

@@ -19,16 +19,17 @@ class RequestDispatcher {
   explicit RequestDispatcher(const RequestContext::Parts& parts);
 
   // `what` is the HTTP path after "/admin/". `body` and the reply are JSON. Requires that this node
-  // leads the meta shard. Every request gets a reply within the deadline of the directory access.
+  // leads the meta shard. Every request gets a reply within a bounded time.
   void handle(const std::string& what, const std::string& body, OnReply on_reply);
-  void stop() { keyspaces_.stop(); }
+  void stop();
 
  private:
   RequestContext context_;
   KeyspaceRequests keyspaces_;
   ShardRequests shards_;
   NodeRequests nodes_;
-  std::map<std::string_view, RequestContext::Handler> handlers_;
+  std::map<std::string_view, RequestContext::Handler> queries_;
+  std::map<std::string_view, RequestContext::Handler> changes_;  // may write to the directory
 };
 
 }  // namespace ostraka::admin

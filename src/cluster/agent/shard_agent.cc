@@ -213,7 +213,10 @@ void ShardAgent::announce_self(const model::Directory& directory, model::Cluster
   if ((!labels && !addresses && !urls) || now < announce_again_at_) {
     return;
   }
-  announce_again_at_ = now + (urls ? kAnnounceEtcdAgain : kAnnounceAgain);
+  // On slow links, announcements that did not wait for the reply would arrive faster than the
+  // leader commits them, and would crowd out the operator's requests.
+  announce_again_at_ = base::Instant::never();
+  const base::Duration pause = urls ? kAnnounceEtcdAgain : kAnnounceAgain;
   nlohmann::ordered_json change{{"name", parts_.name}, {"redis_cluster", cluster_addresses_}};
   if (labels) {
     change["labels"] = parts_.labels;
@@ -221,13 +224,17 @@ void ShardAgent::announce_self(const model::Directory& directory, model::Cluster
   if (urls) {
     change["etcd"] = etcd_urls_;
   }
-  admin_->execute(
-      {.op = AdminOp::keyspaces, .name = to_text(change), .address = "node/change"},
-      [this, labels, alive = std::weak_ptr<bool>(alive_)](const base::Result<std::string>& done) {
-        if (labels && done.has_value() && !alive.expired()) {
-          parts_.labels.clear();
-        }
-      });
+  admin_->execute({.op = AdminOp::keyspaces, .name = to_text(change), .address = "node/change"},
+                  [this, labels, pause,
+                   alive = std::weak_ptr<bool>(alive_)](const base::Result<std::string>& done) {
+                    if (alive.expired()) {
+                      return;
+                    }
+                    announce_again_at_ = parts_.executor.now() + pause;
+                    if (labels && done.has_value()) {
+                      parts_.labels.clear();
+                    }
+                  });
 }
 
 void ShardAgent::route() {

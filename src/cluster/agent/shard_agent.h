@@ -168,7 +168,7 @@ class ShardAgent {
   std::map<std::string, std::string> cluster_addresses_;
   std::map<std::string, std::string> etcd_urls_;
   AdminService* admin_ = nullptr;
-  base::Instant announce_again_at_;
+  base::Instant announce_again_at_;  // never() while an announcement is in flight
   base::Instant read_again_at_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

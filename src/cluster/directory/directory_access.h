@@ -3,8 +3,9 @@
 // read() is linearizable, as creating or deleting a replica requires. It fetches only the version
 // from the leader, provided that the local replica has that version. change() is an atomic
 // compare-and-set: it writes all its records, and only if the directory has not changed since it
-// was read, so a paused controller does no harm when it resumes. Every call ends within the
-// deadline for client commands.
+// was read, so a paused controller does no harm when it resumes. Calls keep their order, so a
+// read sees an earlier change that is still in flight. Every call ends within the deadline for
+// client commands.
 // Threads: one reactor.
 #pragma once
 
