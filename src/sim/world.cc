@@ -48,23 +48,6 @@ std::string definition_of(const KeyspaceSpec& spec) {
   return text + "}";
 }
 
-// Counts the answer in `answered`. Starting nodes publish their etcd URLs in the directory, and on
-// slow links a request may lose its compare-and-set to them several times.
-void create_keyspace(World& world, const KeyspaceSpec& spec, std::size_t& answered) {
-  const auto on_answer = [&world, spec, &answered](const Operator::Answer& answer) {
-    if (answer.body.contains(R"("error":"stale_epoch")")) {
-      create_keyspace(world, spec, answered);
-      return;
-    }
-    ++answered;
-    // 409: the reply to an earlier attempt may have been lost.
-    if (answer.status != 200 && answer.status != 409) {
-      world.fail("keyspace " + spec.name + " is refused: " + answer.body);
-    }
-  };
-  world.admin_operator().insist("keyspace/create", definition_of(spec), on_answer);
-}
-
 }  // namespace
 
 World::World(WorldOptions options)
@@ -128,7 +111,7 @@ void World::start_in_order() {
 }
 
 void World::create_keyspaces(const std::vector<KeyspaceSpec>& specs) {
-  constexpr Duration kLimit = Duration::seconds(60);
+  constexpr Duration kLimit = Duration::seconds(20);
   const base::Instant limit = now() + kLimit;
   std::size_t there = 0;
   for (const KeyspaceSpec& spec : specs) {
@@ -140,7 +123,14 @@ void World::create_keyspaces(const std::vector<KeyspaceSpec>& specs) {
       shard_inspector_.expect(spec.database,
                               std::min(replication_factor, options_.nodes + options_.spares));
     }
-    create_keyspace(*this, spec, there);
+    admin_operator().insist("keyspace/create", definition_of(spec),
+                            [this, &there, name = spec.name](const Operator::Answer& answer) {
+                              ++there;
+                              // 409: the reply to an earlier attempt may have been lost.
+                              if (answer.status != 200 && answer.status != 409) {
+                                fail("keyspace " + name + " is refused: " + answer.body);
+                              }
+                            });
   }
   while (!violation_ && there < specs.size()) {
     run_for(Duration::milliseconds(10));
