@@ -61,11 +61,6 @@ class TransportTest : public ::testing::Test {
     Recorder seen;
     std::unique_ptr<Transport> transport;
   };
-  // A port that is free now, so that both sides know both addresses.
-  std::string free_address() {
-    auto listener = network->listen("127.0.0.1:0", [](std::unique_ptr<port::Stream>) {});
-    return (*listener)->address();
-  }
   std::unique_ptr<Node> start(const TransportOptions& options) {
     auto node = std::make_unique<Node>(*this, options);
     const auto status = node->transport->start(addresses[options.self.value() - 1], node->seen);
@@ -77,8 +72,13 @@ class TransportTest : public ::testing::Test {
     return reactor.run_until(done, Duration::seconds(20));
   }
   void SetUp() override {
+    // Finds free ports, so that both sides know both addresses. All listeners stay open until the
+    // end of this function, or the system could pick one port twice.
+    std::vector<std::unique_ptr<port::Listener>> listeners;
     for (std::uint32_t id = 1; id <= 3; ++id) {
-      addresses.push_back(free_address());
+      listeners.push_back(
+          network->listen("127.0.0.1:0", [](std::unique_ptr<port::Stream>) {}).value());
+      addresses.push_back(listeners.back()->address());
     }
     for (std::uint32_t id = 1; id <= 2; ++id) {
       members.push_back({NodeId(id), model::Incarnation(std::uint64_t{id} * 100),
@@ -373,7 +373,7 @@ TEST_F(TransportTest, ACallIsAnsweredByWhoeverIsThere) {
   EXPECT_FALSE(a->transport->send_frame(NodeId(), Channel::control, FrameType::join_reply,
                                         a->seen.last_shard, "again"));
   answer.clear();
-  caller->call_address(free_address(), FrameType::join_request, "",
+  caller->call_address(addresses[2], FrameType::join_request, "",
                        reactor.now() + Duration::seconds(10),
                        [&](auto result) { answer = std::string(name_of(result.error().code)); });
   ASSERT_TRUE(run_until([&] { return !answer.empty(); }));

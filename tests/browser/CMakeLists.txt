@@ -4,7 +4,7 @@ if(BUILD_TESTING)
   foreach(part logic story modules)
     add_test(NAME viewer.${part} COMMAND sh run.sh ${part}_test.mjs
              WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-    set_tests_properties(viewer.${part} PROPERTIES LABELS unit SKIP_RETURN_CODE 77 TIMEOUT 60)
+    set_tests_properties(viewer.${part} PROPERTIES LABELS unit SKIP_RETURN_CODE 77)
   endforeach()
 endif()
 
@@ -23,6 +23,6 @@ foreach(name IN ITEMS
     browser.${name}
     PROPERTIES LABELS browser
                SKIP_RETURN_CODE 77
-               TIMEOUT 180
+               TIMEOUT 600
                ENVIRONMENT "OSTRAKA_BINARY=$<TARGET_FILE:ostraka>")
 endforeach()

@@ -399,7 +399,7 @@ const tests = {
       let count = 0;
       const frame = () => {
         count += 1;
-        if (performance.now() - begin < 1000) requestAnimationFrame(frame);
+        if (count < 3 || performance.now() - begin < 1000) requestAnimationFrame(frame);
         else resolve(count);
       };
       requestAnimationFrame(frame);

@@ -78,7 +78,7 @@ export class World {
     const context = await this.browser.newContext({
       viewport: {width: 1280, height: 720}, ...options});
     const page = await context.newPage();
-    page.setDefaultTimeout(20_000);
+    page.setDefaultTimeout(120_000);
     page.on("console", (message) => {
       if (["error", "warning"].includes(message.type())) this.complaints.push(message.text());
     });

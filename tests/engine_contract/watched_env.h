@@ -40,7 +40,7 @@ class WatchedEnv final : public rocksdb::EnvWrapper {
   // A job releases its inputs and schedules its successors before it returns, so the count has no
   // gap. The wait must not spin, because compactions run at low CPU priority.
   void settle() {
-    constexpr std::chrono::seconds kLimit(100);  // ctest stops a test at 120
+    constexpr std::chrono::seconds kLimit(100);
     std::unique_lock lock(mutex_);
     EXPECT_TRUE(ended_.wait_for(lock, kLimit, [this] { return jobs_ == 0; }))
         << jobs_ << " flushes or merges do not end";

@@ -1,5 +1,6 @@
 # Tests with real server processes (Python and Redis clients). A test that cannot run prints the
 # reason and counts as skipped. They use separate ports and mostly wait, so several run at once.
+# TIMEOUT only stops a hang, and leaves room for HANG_SECONDS (harness.py) to name the failed wait.
 find_package(Python3 3.9 COMPONENTS Interpreter)
 
 function(ostraka_process_test name)
@@ -14,7 +15,7 @@ function(ostraka_process_test name)
     process.${name}
     PROPERTIES LABELS process
                SKIP_RETURN_CODE 77
-               TIMEOUT 180
+               TIMEOUT 600
                ENVIRONMENT "OSTRAKA_BINARY=$<TARGET_FILE:ostraka>;PYTHONDONTWRITEBYTECODE=1")
 endfunction()
 
@@ -34,9 +35,6 @@ ostraka_process_test(wrong_input)
 ostraka_process_test(output)
 ostraka_process_test(lab_files)
 ostraka_process_test(manual_examples)
-if(TEST process.manual_examples)
-  set_tests_properties(process.manual_examples PROPERTIES TIMEOUT 400)  # it may repeat a page
-endif()
 ostraka_process_test(install)
 ostraka_process_test(many_connections)
 ostraka_process_test(membership)
@@ -108,47 +106,37 @@ ostraka_process_test(operator)
 
 if(TEST process.smoke)
   add_test(NAME process.demo COMMAND ostraka demo)
-  set_tests_properties(process.demo PROPERTIES LABELS process TIMEOUT 180)
+  set_tests_properties(process.demo PROPERTIES LABELS process TIMEOUT 600)
 endif()
 
 # Faults on real servers under load; each test checks its clients' recorded history.
 # OSTRAKA_PROCESS_SECONDS lengthens a run, and OSTRAKA_SEED repeats its random choices.
-function(ostraka_process_fault_test name)
-  ostraka_process_test(${name})
-  if(TEST process.${name})
-    set_tests_properties(process.${name} PROPERTIES TIMEOUT 120)
-  endif()
-endfunction()
-
-ostraka_process_fault_test(kill_storm)
-ostraka_process_fault_test(pause)
-ostraka_process_fault_test(disk_error)
-ostraka_process_fault_test(disk_full)
-ostraka_process_fault_test(small_disk)
-ostraka_process_fault_test(log_full)
-ostraka_process_fault_test(partition)
-ostraka_process_fault_test(corruption)
-ostraka_process_fault_test(repair)
+ostraka_process_test(kill_storm)
+ostraka_process_test(pause)
+ostraka_process_test(disk_error)
+ostraka_process_test(disk_full)
+ostraka_process_test(small_disk)
+ostraka_process_test(log_full)
+ostraka_process_test(partition)
+ostraka_process_test(corruption)
+ostraka_process_test(repair)
 ostraka_process_test(short_scan)
-ostraka_process_fault_test(lost_tail)
-ostraka_process_fault_test(unhealthy_leader)
-ostraka_process_fault_test(replace)
+ostraka_process_test(lost_tail)
+ostraka_process_test(unhealthy_leader)
+ostraka_process_test(replace)
 
 # Faults and concurrent admin commands: docs/testing.md. The timeout leaves room for the test's own
 # timeouts, which report what did not finish.
 ostraka_process_test(nemesis)
 if(TEST process.nemesis)
-  set_tests_properties(process.nemesis PROPERTIES TIMEOUT 500)
+  set_tests_properties(process.nemesis PROPERTIES TIMEOUT 900)
 endif()
 
 # Data directories and the program of a release: tests/released, OSTRAKA_RELEASED.
-ostraka_process_fault_test(released_data)
+ostraka_process_test(released_data)
 ostraka_process_test(released_keyspaces)
-ostraka_process_fault_test(upgrade)
-ostraka_process_fault_test(two_programs)
-if(TEST process.two_programs)
-  set_tests_properties(process.two_programs PROPERTIES TIMEOUT 300)  # it writes 2 GB
-endif()
+ostraka_process_test(upgrade)
+ostraka_process_test(two_programs)
 
 # The same under the other replication engines.
 function(ostraka_process_engine_test name)
@@ -160,7 +148,7 @@ function(ostraka_process_engine_test name)
         process.${name}.${engine}
         PROPERTIES LABELS process
                    SKIP_RETURN_CODE 77
-                   TIMEOUT 180
+                   TIMEOUT 600
                    ENVIRONMENT "OSTRAKA_BINARY=$<TARGET_FILE:ostraka>;PYTHONDONTWRITEBYTECODE=1;OSTRAKA_ENGINE=${engine}")
     endif()
   endforeach()
@@ -174,12 +162,6 @@ ostraka_process_engine_test(kill_storm)
 ostraka_process_engine_test(pause)
 ostraka_process_engine_test(partition)
 ostraka_process_engine_test(upgrade)
-
-foreach(name IN ITEMS upgrade upgrade.multi-paxos upgrade.zab)
-  if(TEST process.${name})
-    set_tests_properties(process.${name} PROPERTIES TIMEOUT 400)  # once for each release
-  endif()
-endforeach()
 
 # These fill disks and load the machine, so they run in a separate stage, one per CPU.
 foreach(name IN ITEMS

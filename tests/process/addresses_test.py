@@ -3,7 +3,7 @@
 import json
 import sys
 
-from harness import Cluster, free_ports, wait_until
+from harness import HANG_SECONDS, Cluster, free_ports, wait_until
 
 
 def addresses(node):
@@ -13,10 +13,11 @@ def addresses(node):
 
 def expect_value(node, value):
     with node.client() as client:
-        assert client.call("GET", "k") == value, node.name
+        assert client.insist("GET", "k") == value, node.name
 
 
 def restart(cluster):
+    cluster.wait_until_whole()  # every node has stored the newest addresses
     for node in cluster.nodes:
         assert node.stop() == 0, node.last_line()
     cluster.start_all()
@@ -43,7 +44,7 @@ def check_one_moved(cluster):
     wait_until(lambda: addresses(cluster.wait_for_leader()).get(moved.name) == here, 20,
                "the membership has the new address")
     with moved.client() as client:
-        assert client.call("SET", "k", "v2") == "OK"
+        assert client.insist("SET", "k", "v2") == "OK"
     moved.flags = []
     restart(cluster)
     for node in cluster.nodes:
@@ -74,7 +75,7 @@ def check_contradiction(cluster):
     assert node.stop() == 0
     node.flags = ["--cluster", f"n1=127.0.0.1:{node.peer},n9=127.0.0.1:1"]
     node.start(wait=False)
-    assert node.process.wait(20) == 1, node.last_line()
+    assert node.process.wait(HANG_SECONDS) == 1, node.last_line()
     line = node.last_line()
     assert "--cluster differs from the stored membership" in line and "n2=" in line, line
     assert "empty" not in line and "delete" not in line, line

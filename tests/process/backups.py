@@ -27,8 +27,8 @@ def ask(node, database, *commands):
             got = client.pipeline(commands)
         errors = [each for each in got if isinstance(each, RedisError)]
         assert not any(str(each).startswith(("ERR", "WRONG")) for each in errors), errors
-        return None if errors else got
-    return wait_until(replies, 30, f"database {database} answers")
+        return not errors and [got]
+    return wait_until(replies, 30, f"database {database} answers")[0]
 
 
 @contextlib.contextmanager

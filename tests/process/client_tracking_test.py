@@ -12,7 +12,7 @@ import time
 from collections import Counter
 from typing import Optional
 
-from harness import Cluster, Node, wait_until
+from harness import HANG_SECONDS, Cluster, Node, wait_until
 from redis_py import connect, redis
 
 KEYS = [f"key:{i}" for i in range(20)]
@@ -28,11 +28,11 @@ class Reader(threading.Thread):
         self.listener = connect(node.redis, decode_responses=True,
                                 client_name=f"reader-{database}").pubsub()
         self.listener.subscribe(STALE)
-        self.listener.get_message(timeout=10)
+        self.listener.get_message(timeout=HANG_SECONDS)
         redirect = next(c["id"] for c in connect(node.redis).client_list()
                         if c["name"] == f"reader-{database}")
         self.client = connect(node.redis, db=database, single_connection_client=True,
-                              socket_timeout=10)
+                              socket_timeout=HANG_SECONDS)
         self.client.execute_command("CLIENT", "TRACKING", "ON", "REDIRECT", redirect)
         self.copies: dict[str, Optional[int]] = {}
         self.newest: Counter[str] = Counter()
@@ -82,7 +82,7 @@ class Writer(threading.Thread):
 
     def __init__(self, node: Node, database: int) -> None:
         super().__init__(daemon=True)
-        self.client = connect(node.redis, db=database, socket_timeout=10)
+        self.client = connect(node.redis, db=database, socket_timeout=HANG_SECONDS)
         self.writes = 0
         self.ends = False
 
@@ -102,7 +102,7 @@ class Listener:
         self.events: Counter[str] = Counter()
         self.channel = connect(node.redis, decode_responses=True).pubsub()
         self.channel.subscribe("__keyevent@0__:incrby")
-        self.channel.get_message(timeout=10)
+        self.channel.get_message(timeout=HANG_SECONDS)
 
     def count(self) -> Counter[str]:
         while message := self.channel.get_message():
@@ -150,8 +150,8 @@ def check(cluster: Cluster, database: int) -> None:
     cluster.wait_for_leader(other_than=leader.name)
     goes_on()
     writer.ends = reader.ends = True
-    writer.join(30)
-    reader.join(30)
+    writer.join(HANG_SECONDS)
+    reader.join(HANG_SECONDS)
     assert reader.failure is None, reader.failure
     values = {key: int(writer.client.get(key) or 0) for key in KEYS}
     wait_until(lambda: {key: reader.get(key) for key in KEYS} == values, 30,
@@ -175,7 +175,7 @@ def check_script_is_seen(cluster: Cluster) -> None:
         wait_until(lambda: reader.get("own") >= 0 and "own" in reader.copies, 30, "a copy")
         reader.client.eval("redis.call('INCR', KEYS[1])", 1, "own")
         reader.listener.ping()
-        told = list(iter(lambda: reader.listener.get_message(timeout=10)["type"], "pong"))
+        told = list(iter(lambda: reader.listener.get_message(timeout=HANG_SECONDS)["type"], "pong"))
         assert "message" in told, f"its copy of {number - 1} is still good"
         reader.copies.clear()
     close(reader, redirect)

@@ -4,7 +4,7 @@ half-closed connections, stalled requests, unread replies, and the largest value
 import socket
 import sys
 
-from harness import Cluster, Redis, wait_until
+from harness import HANG_SECONDS, Cluster, Redis, wait_until
 
 MEGA = 1 << 20
 LIMIT_MB = 256
@@ -12,7 +12,7 @@ LIMIT_MB = 256
 
 def exchange(port, sent, host="127.0.0.1"):
     """Sends, half-closes the connection, and returns all replies."""
-    with socket.create_connection((host, port), 20) as client:
+    with socket.create_connection((host, port), HANG_SECONDS) as client:
         client.sendall(sent)
         client.shutdown(socket.SHUT_WR)
         received = b""
@@ -50,7 +50,7 @@ def check_web_page(node):
 def check_long_pipeline(node):
     """300,000 commands are written before the first reply is read."""
     count = 300_000
-    with node.client(60) as client:
+    with node.client() as client:
         client.call("SET", "big", "x" * 100)
         client.socket.sendall(Redis.encode("GET", "big") * count)
         reply = b"$100\r\n" + b"x" * 100 + b"\r\n"
@@ -59,8 +59,7 @@ def check_long_pipeline(node):
 
 
 def metric(node, name):
-    # A busy machine may be slow while it builds the 60 MB replies.
-    page = node.get("/metrics", timeout=60)[1]
+    page = node.get("/metrics")[1]
     return next(float(line.split()[-1]) for line in page.splitlines()
                 if line.startswith(name + " "))
 
@@ -71,7 +70,7 @@ def check_half_done(node):
     with node.client() as good:
         stalled = []
         for _ in range(12):
-            client = socket.create_connection(("127.0.0.1", node.redis), 20)
+            client = socket.create_connection(("127.0.0.1", node.redis), HANG_SECONDS)
             client.setblocking(False)
             stalled.append(client)
         head = b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$%d\r\n" % (60 * MEGA)
@@ -100,12 +99,20 @@ def check_half_done(node):
         wait_until(lambda: metric(node, "ostraka_client_memory_bytes") == 0, 20, "all given back")
 
 
+def set_large(client, key, value):
+    """A busy disk may take longer than the command's five seconds."""
+    reply = client.pipeline([("SET", key, value)])[0]
+    assert reply == "OK" or reply.unknown, reply
+    wait_until(lambda: client.insist("STRLEN", key) == len(value), HANG_SECONDS, f"{key} is set")
+
+
 def check_unread_replies(node):
     """Clients that never read their 60 MB replies."""
-    with node.client(60) as good:
-        good.call("SET", "large", b"x" * (60 * MEGA))
+    with node.client() as good:
+        set_large(good, "large", b"x" * (60 * MEGA))
         before = metric(node, "ostraka_client_memory_cut_total")
-        deaf = [socket.create_connection(("127.0.0.1", node.redis), 20) for _ in range(12)]
+        deaf = [socket.create_connection(("127.0.0.1", node.redis), HANG_SECONDS)
+                for _ in range(12)]
         for client in deaf:
             client.sendall(Redis.encode("GET", "large"))
         # Waits until all are answered: a later reply could evict a legitimate reader that is merely
@@ -121,9 +128,9 @@ def check_unread_replies(node):
 
 
 def check_largest(node):
-    with node.client(60) as client:
+    with node.client() as client:
         value = b"v" * (64 * MEGA)
-        assert client.call("SET", "exact", value) == "OK"
+        set_large(client, "exact", value)
         assert client.call("GET", "exact") == value
         assert client.call("DEL", "exact") == 1
 

@@ -7,7 +7,7 @@ with the same elements. Runs in database 0 and in a sharded keyspace.
 import sys
 import threading
 
-from harness import Cluster, wait_until
+from harness import HANG_SECONDS, Cluster, wait_until
 from redis_py import connect, redis
 
 WORKERS = 6
@@ -32,7 +32,7 @@ class Worker(threading.Thread):
     def connect(self):
         self.turn += 1
         node = self.cluster.nodes[self.turn % len(self.cluster.nodes)]
-        return connect(node.redis, db=self.database, socket_timeout=10)
+        return connect(node.redis, db=self.database, socket_timeout=HANG_SECONDS)
 
     def run(self):
         client = self.connect()
@@ -113,7 +113,7 @@ def main():
         for worker in workers:
             worker.ends = True
         for worker in workers:
-            worker.join(30)
+            worker.join(HANG_SECONDS)
             assert worker.failure is None, worker.failure
         cluster.wait_until_whole()
         for worker in workers:

@@ -10,7 +10,7 @@ import struct
 import sys
 import time
 
-from harness import Cluster, RedisError, wait_until
+from harness import HANG_SECONDS, Cluster, RedisError, wait_until
 from workload import Load, seeded
 
 SECTOR = 512
@@ -184,8 +184,9 @@ def start_with_damage(node, damage, required, expected):
             served = check_own_copy(node, expected)
         except OSError:
             wait_until(node.has_ended, 5, f"{node.name} closed a connection and ends")
+    if required == REFUSED:
+        wait_until(node.has_ended, HANG_SECONDS, f"{node.name} ends ({served} values right)")
     if not node.has_ended():
-        assert required != REFUSED, f"{node.name} serves on ({served} values right)"
         return f"started, {served} of {len(expected)} values right"
     line = node.last_line()
     assert required != REPAIRED, f"{node.name} does not start: {line}"
@@ -209,9 +210,8 @@ def write_values(cluster, prefix):
 def strike(cluster, load, victim, what, expected):
     name, make, way, required = what
     if cluster.wait_for_leader() is victim:  # a leader that goes on is the harder case
-        status, body = victim.post("/admin/leader/transfer", {"to": cluster.nodes[0].name})
-        assert status == 200, body
-        wait_until(lambda: cluster.leader() == cluster.nodes[0].name, 15, "another leads")
+        victim.admin("leader/transfer", {"to": cluster.nodes[0].name})
+        cluster.wait_for_leader(other_than=victim.name)
     cluster.wait_until_whole()
     if way == "kill":
         victim.kill()
@@ -251,7 +251,8 @@ def main(classes=tuple(CLASSES)):
                 problem = strike(cluster, load, victim, what, expected)
                 if problem is not None:
                     problems.append(problem)
-        assert check_own_copy(victim, expected) == len(expected)
+        wait_until(lambda: check_own_copy(victim, expected) == len(expected), HANG_SECONDS,
+                   f"{victim.name} serves every value")
         load.judge()
         assert not problems, "\n".join(problems)
     print("ok")

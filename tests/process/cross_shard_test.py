@@ -23,7 +23,7 @@ def shards(node):
 
 
 def connect(node, database=RANGES):
-    client = node.client(timeout=30)
+    client = node.client()
     wait_until(lambda: client.pipeline([("SELECT", database)]) == ["OK"], 20, "it has the database")
     return client
 

@@ -8,7 +8,7 @@ import sys
 import tempfile
 import time
 
-from harness import Cluster, skip, wait_until
+from harness import HANG_SECONDS, Cluster, skip, wait_until
 from workload import Load, seconds, seeded
 
 DISK_FAILED = 5  # exit code
@@ -45,12 +45,12 @@ def strike(cluster, load, victim, call, when):
     was_leader = cluster.wait_for_leader() is victim
     tracer = inject(victim, call, when, cluster.folder)
     try:
-        code = victim.process.wait(15)
+        code = victim.process.wait(HANG_SECONDS)
     except subprocess.TimeoutExpired:
         raise AssertionError(f"{victim.name} goes on although {call} fails") from None
     finally:
         tracer.terminate()
-        tracer.wait(10)
+        tracer.wait(HANG_SECONDS)
     line = victim.last_line()
     print(f"  {call} number {when} of the {'leader' if was_leader else 'follower'} {victim.name}: "
           f"code {code}: {line}", flush=True)

@@ -8,7 +8,7 @@ import random
 import sys
 import time
 
-from harness import Cluster, RedisError, wait_until
+from harness import HANG_SECONDS, Cluster, RedisError, wait_until
 from namespaces import enter, mount_tmpfs, resize_tmpfs
 from workload import Load, seeded
 
@@ -23,7 +23,7 @@ def value_of(name):
 def write_values(cluster, names, acknowledged, until):
     """Writes large values until `until(error)` says so; returns the error replies by first word."""
     errors = {}
-    end = time.monotonic() + 60
+    end = time.monotonic() + HANG_SECONDS
     while time.monotonic() < end:
         node = cluster.nodes[len(acknowledged) % len(cluster.nodes)]
         try:
@@ -35,6 +35,7 @@ def write_values(cluster, names, acknowledged, until):
                     try:
                         client.call("SET", name, value)
                         acknowledged[name] = hashlib.sha256(value).digest()
+                        end = time.monotonic() + HANG_SECONDS
                     except RedisError as reply:
                         error = str(reply)
                         errors[error] = errors.get(error, 0) + 1
@@ -45,14 +46,14 @@ def write_values(cluster, names, acknowledged, until):
             pass
         for node in cluster.nodes:
             assert not node.has_ended(), f"{node.name} ended: {node.last_line()}"
-    raise AssertionError(f"not within 60 s; {len(acknowledged)} values written; errors {errors}")
+    raise AssertionError(f"no progress; {len(acknowledged)} values written; errors {errors}")
 
 
 def check_values(cluster, acknowledged):
     for node in cluster.nodes:
         with node.client() as client:
             for name, digest in acknowledged.items():
-                got = client.call("GET", name)
+                got = client.insist("GET", name)
                 assert got is not None, f"{name} is lost (through {node.name})"
                 assert hashlib.sha256(got).digest() == digest, f"{name} through {node.name}"
 
@@ -87,7 +88,7 @@ def problems_while_full(cluster, acknowledged, must_tell=False):
             problems.append(f"a read through {node.name} is refused with: {read}")
     if must_tell:
         # What is freed in between makes a disk ok for a while, until it is filled again.
-        end = time.monotonic() + 60
+        end = time.monotonic() + HANG_SECONDS
         while "full" not in told or not any("DISKFULL" in wrote for wrote in refusals):
             if time.monotonic() > end:
                 problems.append(f"the full disk is not told: {told}, writes: {set(refusals)}")
@@ -103,7 +104,8 @@ def disks(node):
 
 
 def fill(cluster, names, acknowledged):
-    """Until 30 writes were refused for want of space, or none was done for three seconds."""
+    """Until 30 writes were refused for want of space, or a disk is full and none was done for
+    three seconds."""
     refused, last = [], [time.monotonic()]
 
     def full(error):
@@ -111,7 +113,8 @@ def fill(cluster, names, acknowledged):
             last[0] = time.monotonic()
         elif error.startswith("DISKFULL"):
             refused.append(error)
-        return len(refused) >= 30 or time.monotonic() - last[0] > 3
+        return len(refused) >= 30 or (time.monotonic() - last[0] > 3 and
+                                      "full" in disks(cluster.nodes[0]))
     errors = write_values(cluster, names, acknowledged, full)
     print(f"  {len(acknowledged)} values of {VALUE} bytes, then {errors}", flush=True)
 

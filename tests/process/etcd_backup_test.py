@@ -67,11 +67,10 @@ def intercepted(node, start, act, *outcome):
     OSTRAKA.BACKUP ETCD commands, which are numbered from 1."""
     def on_command(send):
         relay.act = on_command
-        tool = wait_until(lambda: tools or None, SECONDS, "the tool is known")[0]
-        with one_at_a_time:  # a tool that tires of waiting must not overtake act()
-            numbers.append(len(numbers) + 1)
-            return act(numbers[-1], send, tool)
-    tools, numbers, one_at_a_time = [], [], threading.Lock()
+        tool = wait_until(lambda: tools, SECONDS, "the tool is known")[0]
+        numbers.append(len(numbers) + 1)
+        return act(numbers[-1], send, tool)
+    tools, numbers = [], []
     with Relay(node, ["ETCD"], on_command) as relay:
         tools.append(start(relay))
         output = end(tools[0], *outcome)

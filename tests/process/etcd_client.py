@@ -23,7 +23,7 @@ import subprocess
 import threading
 import time
 
-from harness import die_with_parent, skip
+from harness import die_with_parent, skip, wait_until
 
 SECONDS = 60  # only bounds a hang; nothing waits for it to pass
 UNAVAILABLE = 14  # the gRPC code of errors after which a write may or may not take effect
@@ -247,12 +247,17 @@ class Etcdctl:
                               text=True, timeout=2 * SECONDS, check=False, env=self.environment,
                               preexec_fn=die_with_parent)
 
-    def __call__(self, *words, text=""):
-        """Returns the output. The command must succeed, but is repeated during an election."""
+    def insist(self, *words, text=""):
+        """Like run(), but repeats the command during an election."""
         end = time.monotonic() + SECONDS
         done = self.run(*words, text=text)
         while done.returncode != 0 and TRANSIENT.search(done.stderr) and time.monotonic() < end:
             done = self.run(*words, text=text)
+        return done
+
+    def __call__(self, *words, text=""):
+        """Returns the output. The command must succeed."""
+        done = self.insist(*words, text=text)
         assert done.returncode == 0, (words, done.stdout, done.stderr)
         return done.stdout
 
@@ -260,8 +265,15 @@ class Etcdctl:
         return decoded(json.loads(self("--write-out=json", *words, text=text)))
 
     def refused(self, reason, *words):
-        done = self.run(*words)
+        done = self.insist(*words)
         assert done.returncode != 0 and reason in done.stderr, (words, done.stdout, done.stderr)
+
+    def members(self):
+        """Waits until every member has published its address, which it does after it starts."""
+        def published():
+            members = self.json("member", "list")["members"]
+            return all("clientURLs" in member for member in members) and members
+        return wait_until(published, SECONDS, "every member has a client URL")
 
     def begin(self, *words):
         return Background([*self.words, *map(str, words)], self.environment)

@@ -1,7 +1,6 @@
 """Redis clients and etcd clients share the keys, locks and users of an etcd keyspace, through
 different nodes. A token works on every node, and no password is stored in clear."""
 
-import json
 import sys
 import tempfile
 
@@ -13,10 +12,8 @@ PASSWORD = "a password that no file contains"
 
 
 def select_etcd(node, redis):
-    keyspaces = json.loads(node.get("/admin/keyspaces")[1])["keyspaces"]
-    database = next(each["database"] for each in keyspaces if each["name"] == "etcd")
-    wait_until(lambda: redis.pipeline([("SELECT", database)]) == ["OK"], SECONDS,
-               f"{node.name} knows the keyspace")
+    keyspaces = node.listed("keyspaces")
+    redis.select(next(each["database"] for each in keyspaces if each["name"] == "etcd"))
 
 
 def refusal(action):
@@ -87,7 +84,7 @@ def main():
         with EtcdCluster(3, flags=["--aclfile", users.name]) as cluster:
             cluster.start_all()
             first, second, _ = cluster.nodes
-            with first.client(SECONDS) as redis, cluster.gateway(second) as gateway:
+            with first.client() as redis, cluster.gateway(second) as gateway:
                 select_etcd(first, redis)
                 check_keys(redis, gateway)
                 check_lock(redis, gateway, cluster.etcdctl())

@@ -44,7 +44,7 @@ def check_users(cluster, authority, app):
         return cluster.etcdctl("--cacert", authority.cert, "--cert", certificate.cert, "--key",
                                certificate.key)
     root, app = etcdctl(authority.issue("root")), etcdctl(app)
-    (member,) = root.json("member", "list")["members"]
+    (member,) = root.members()
     assert member["clientURLs"] == [f"https://127.0.0.1:{cluster.nodes[0].etcd}"], member
     for command in ("user add root --no-password", "user add app --no-password", "role add own",
                     "role grant-permission own --prefix readwrite app/", "user grant-role app own",

@@ -28,7 +28,7 @@ def check_keys(ctl, key):
 
 def check_maintenance(cluster):
     ctl = cluster.etcdctl()
-    members = {member["name"]: member for member in ctl.json("member", "list")["members"]}
+    members = {member["name"]: member for member in ctl.members()}
     assert {name: member["clientURLs"] for name, member in members.items()} == {
         node.name: [f"http://127.0.0.1:{node.etcd}"] for node in cluster.nodes}, members
     ids = [members[node.name]["ID"] for node in cluster.nodes]

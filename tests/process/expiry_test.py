@@ -63,6 +63,7 @@ def clock_put_back():
         clock = ClockShift(node)
         clock.set_wall(3600)
         node.start()
+        node.wait_until_serving()
         with node.client() as client:
             client.call("SET", "from", "the future")
             clock.set_wall(0)

@@ -27,6 +27,10 @@ import tempfile
 import time
 
 SKIPPED = 77  # ctest's SKIP_RETURN_CODE of these tests
+# The limit of every wait, which only stops a hang. On an overloaded machine any step may take many
+# times its usual time, so the simulator checks the time bounds.
+HANG_SECONDS = 120
+NOT_EXECUTED = ("NOLEADER", "NOQUORUM", "BUSY", "TOOSTALE", "TRYAGAIN")  # and worth a retry
 
 
 def skip(reason):
@@ -80,14 +84,14 @@ def die_with_parent():
 
 
 def wait_until(condition, seconds, what):
-    """Polls; returns the first true value of condition(), or fails."""
+    """Polls; returns the first true value of condition(). Fails after `seconds`, but never before
+    HANG_SECONDS."""
+    seconds = max(seconds, HANG_SECONDS)
     end = time.monotonic() + seconds
-    while time.monotonic() < end:
-        value = condition()
-        if value is not None and value is not False:
-            return value
+    while not (value := condition()):
+        assert time.monotonic() < end, f"not within {seconds} s: {what}"
         time.sleep(0.02)
-    raise AssertionError(f"not within {seconds} s: {what}")
+    return value
 
 
 class RedisError(Exception):
@@ -101,7 +105,7 @@ class RedisError(Exception):
 class Redis:
     """A minimal blocking client. A broken connection raises OSError: outcome unknown."""
 
-    def __init__(self, port, timeout=10.0, password=None, host="127.0.0.1"):
+    def __init__(self, port, timeout=HANG_SECONDS, password=None, host="127.0.0.1"):
         self.socket = socket.create_connection((host, port), timeout)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.stream = self.socket.makefile("rb")
@@ -132,6 +136,23 @@ class Redis:
         if isinstance(reply, RedisError):
             raise reply
         return reply
+
+    def insist(self, *words):
+        """Like call(), but repeats a command that was not executed, as during a slow election."""
+        def reply():
+            try:
+                return [self.call(*words)]
+            except RedisError as error:
+                if not str(error).startswith(NOT_EXECUTED):
+                    raise
+                print(f"  {words[0]}: {error}", flush=True)
+                return None
+        return wait_until(reply, HANG_SECONDS, f"{words[0]} is executed")[0]
+
+    def select(self, database):
+        """Waits until the node knows the database. It may lag behind a creation or a restart."""
+        wait_until(lambda: self.pipeline([("SELECT", database)]) == ["OK"], HANG_SECONDS,
+                   f"the node knows database {database}")
 
     def pipeline(self, commands):
         """Replies in order; errors are returned, not raised."""
@@ -180,7 +201,7 @@ class Node:
         self.log_start = 0  # where the output of the present run begins
         self.flags = []
 
-    def start(self, wait=True, seconds=30):
+    def start(self, wait=True, seconds=HANG_SECONDS):
         assert self.process is None or self.process.poll() is not None, f"{self.name} runs"
         arguments = [*self.prefix, self.program, "server", "--name", self.name,
                      "--data-dir", str(self.folder), "--redis", f"{self.host}:{self.redis}",
@@ -194,7 +215,7 @@ class Node:
         if wait:
             self.wait_until_ready(seconds)
 
-    def wait_until_ready(self, seconds=30):
+    def wait_until_ready(self, seconds=HANG_SECONDS):
         wait_until(lambda: b"ready to serve" in self.output(self.log_start) or self.has_ended(),
                    seconds, f"{self.name} says 'ready to serve'")
         assert not self.has_ended(), f"{self.name} ended: {self.last_line()}"
@@ -223,7 +244,7 @@ class Node:
     def resume(self):
         self.process.send_signal(signal.SIGCONT)
 
-    def stop(self, seconds=20):
+    def stop(self, seconds=HANG_SECONDS):
         """SIGTERM; returns the exit code."""
         self.process.terminate()
         return self.process.wait(seconds)
@@ -231,14 +252,14 @@ class Node:
     def wipe(self):
         shutil.rmtree(self.folder, ignore_errors=True)
 
-    def client(self, timeout=10.0):
+    def client(self, timeout=HANG_SECONDS):
         return Redis(self.redis, timeout, host=self.host)
 
-    def get(self, path, timeout=5.0):
+    def get(self, path, timeout=HANG_SECONDS):
         """Status and body of an HTTP GET; (0, '') when the node does not answer."""
         return self._http("GET", path, None, timeout)
 
-    def post(self, path, body, timeout=15.0):
+    def post(self, path, body, timeout=HANG_SECONDS):
         return self._http("POST", path, json.dumps(body), timeout)
 
     def _http(self, method, path, body, timeout):
@@ -255,6 +276,29 @@ class Node:
     def status(self):
         code, body = self.get("/status")
         return json.loads(body) if code == 200 else None
+
+    def admin(self, path, body=None):
+        """Repeats a GET, or a POST of `body`, under /admin/ until it succeeds. An election, a
+        lagging member or a pending membership change refuses it for a while. Returns the answer."""
+        refusals = set()
+
+        def answer():
+            url = f"/admin/{path}"
+            code, text = self.get(url) if body is None else self.post(url, body)
+            if code != 200 and text not in refusals:
+                refusals.add(text)
+                print(f"  {self.name} {url}: {code} {text.strip()}", flush=True)
+            return code == 200 and [json.loads(text)]
+        return wait_until(answer, HANG_SECONDS, f"{self.name} accepts {path}")[0]
+
+    def listed(self, what):
+        """A list of the admin API, such as "shards" or "members"."""
+        return self.admin(what)[what]
+
+    def wait_until_serving(self):
+        """A node listens before it has replayed its log, which may outlast a command's deadline."""
+        with self.client() as client:
+            client.insist("EXISTS", "")
 
 
 class Cluster:
@@ -312,13 +356,13 @@ class Cluster:
             names.add(status["leader"])
         return names.pop() if len(names) == 1 else None
 
-    def wait_for_leader(self, seconds=20, other_than=None):
+    def wait_for_leader(self, seconds=HANG_SECONDS, other_than=None):
         def found():
             name = self.leader()
             return name if name is not None and name != other_than else None
         return self.node(wait_until(found, seconds, "the running nodes follow one leader"))
 
-    def wait_until_whole(self, seconds=30):
+    def wait_until_whole(self, seconds=HANG_SECONDS):
         """Every node runs, is reachable, and has applied all that is committed."""
         def whole():
             status = self.nodes[0].status()

@@ -3,16 +3,16 @@ reported."""
 
 import contextlib
 import itertools
-import json
 import sys
 import threading
+import time
 
 from harness import Cluster, RedisError, wait_until
 from shards_test import ostraka, shards
 from workload import seeded
 
 SPLIT_OPS = 300
-AT_ONCE, PAUSE_SECONDS = 100, 0.05  # a few times SPLIT_OPS, without saturating the machine
+RATE, PAUSE_SECONDS = 1800, 0.05  # a few times SPLIT_OPS, without saturating the machine
 
 
 @contextlib.contextmanager
@@ -20,9 +20,13 @@ def load(node, database, next_command):
     ending, errors = threading.Event(), []
 
     def run():
+        last = time.monotonic()
         with node.client() as client:
             while not ending.wait(PAUSE_SECONDS):
-                commands = [("SELECT", database)] + [next_command() for _ in range(AT_ONCE)]
+                # Slow replies must not lower the rate, or no shard would be hot.
+                before, last = last, time.monotonic()
+                count = int(RATE * min(last - before, 1))
+                commands = [("SELECT", database)] + [next_command() for _ in range(count)]
                 errors.extend(r for r in client.pipeline(commands) if isinstance(r, RedisError))
 
     thread = threading.Thread(target=run, daemon=True)
@@ -37,7 +41,7 @@ def load(node, database, next_command):
 
 
 def loads(node, figure="operations"):
-    return [row.get(figure, 0) for row in json.loads(node.get("/admin/nodes")[1])["nodes"]]
+    return [row.get(figure, 0) for row in node.listed("nodes")]
 
 
 def check_spread(node, name, database, next_command, share_max=0.7):

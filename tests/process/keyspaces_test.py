@@ -7,7 +7,7 @@ import random
 import sys
 import threading
 
-from harness import Cluster, RedisError, wait_until
+from harness import HANG_SECONDS, Cluster, RedisError, wait_until
 from shards_test import ostraka
 from workload import seeded
 
@@ -34,8 +34,8 @@ class Writers:
     def __exit__(self, *_):
         self.ending.set()
         for thread in self.threads:
-            thread.join(30)
-            assert not thread.is_alive(), "a client waits for a reply for more than 30 s"
+            thread.join(HANG_SECONDS)
+            assert not thread.is_alive(), "a client gets no reply"
 
     def run(self, thread, rng):
         count = 0
@@ -113,7 +113,7 @@ def is_whole(node, without):
 def check_written(node, writers):
     for database, keys in writers.written.items():
         with node.client() as client:
-            client.call("SELECT", database)
+            client.select(database)
             names = list(keys)
             for start in range(0, len(names), 500):
                 part = names[start:start + 500]
@@ -130,6 +130,10 @@ def main():
         first = cluster.nodes[0]
         cluster.wait_for_leader()
         create(first)
+        for node in cluster.nodes:
+            with node.client() as client:
+                for database in KEYSPACES:
+                    client.select(database)
         print_balance(first, "three nodes")
         with Writers(cluster, seeded()) as writers:
             writers.wait_for_progress()

@@ -6,6 +6,7 @@ import sys
 from harness import Cluster, RedisError, wait_until
 
 MEGA = 1 << 20
+SECONDS = 400  # on a slow disk one attempt takes half a minute
 
 
 def insist(client, *words):
@@ -14,8 +15,8 @@ def insist(client, *words):
         reply = client.pipeline([words])[0]
         if isinstance(reply, RedisError) and not str(reply).startswith("ERR"):
             return None
-        return reply
-    return wait_until(attempt, 120, f"an answer to {words[0]}")
+        return [reply]
+    return wait_until(attempt, SECONDS, f"an answer to {words[0]}")[0]
 
 
 def write_largest(cluster, client, one, two):
@@ -26,16 +27,16 @@ def write_largest(cluster, client, one, two):
         if not isinstance(reply, RedisError):
             return reply == "OK"
         assert not str(reply).startswith("ERR"), reply
-        cluster.wait_until_whole(60)
+        cluster.wait_until_whole()
         return insist(client, "STRLEN", "b") == len(two)
-    wait_until(is_written, 120, "MSET is done")
+    wait_until(is_written, SECONDS, "MSET is done")
 
 
 def check_largest_of_all(cluster):
     """A command of 96 MB and answers of up to 256 MB, through each node."""
     value = b"v" * (48 * MEGA - 16)
     for number, node in enumerate(cluster.nodes):
-        with node.client(60) as client:
+        with node.client() as client:
             one, two = value[number:], value[number + 1:]
             write_largest(cluster, client, one, two)
             assert insist(client, "MGET", "a", "b", "a", "b", "a") == [one, two, one, two, one]

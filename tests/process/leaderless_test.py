@@ -8,7 +8,7 @@ import sys
 import threading
 
 from backups import wait_for_backups
-from harness import Cluster, RedisError, wait_until
+from harness import HANG_SECONDS, Cluster, RedisError, wait_until
 from recover_test import recover
 from shards_test import ostraka
 
@@ -19,8 +19,7 @@ KEYS = 2000
 @contextlib.contextmanager
 def carts(node, level="default"):
     with node.client() as client:
-        wait_until(lambda: client.pipeline([("SELECT", DATABASE)]) == ["OK"], 30,
-                   f"{node.name} knows the keyspace")
+        client.select(DATABASE)
         client.call("OSTRAKA.CONSISTENCY", level)
         yield client
 
@@ -66,7 +65,7 @@ def check_losses(cluster):
     counter.goes_on("beside a node that hangs")
     paused.resume()
     counter.ending.set()
-    counter.join(30)
+    counter.join(HANG_SECONDS)
     with carts(leader, "all") as client:
         seen = wait_until(lambda: next((reply for reply in client.pipeline([("GET", "visits")])
                                         if isinstance(reply, bytes)), None), 30, "all answer")

@@ -21,10 +21,11 @@ def check_line(node):
 def main():
     with Cluster(3) as cluster:
         cluster.start_all()
+        cluster.wait_for_leader()
+        expected = write_values(cluster, "value")
         leader = cluster.wait_for_leader()
         victim = next(node for node in cluster.nodes if node is not leader)
         other = next(node for node in cluster.nodes if node not in (leader, victim))
-        expected = write_values(cluster, "value")
         cluster.wait_until_whole()
         victim.kill()
         lose_tail(victim)
@@ -37,17 +38,15 @@ def main():
         assert victim.process.returncode == REFUSED_TO_START, victim.process.returncode
         check_line(victim)
 
-        status, body = other.post("/admin/member/remove", {"name": victim.name})
-        assert status == 200, body
+        other.admin("member/remove", {"name": victim.name})
         victim.wipe()
         victim.flags = ["--peer", f"127.0.0.1:{victim.peer}", "--join", f"127.0.0.1:{leader.peer}"]
         victim.start()
-        status, body = other.post("/admin/member/promote", {"name": victim.name})
-        assert status == 200, body
+        other.admin("member/promote", {"name": victim.name})
         cluster.wait_until_whole()
         with victim.client() as client:
             client.call("READONLY")
-            assert all(client.call("GET", key) == value for key, value in expected.items())
+            assert all(client.insist("GET", key) == value for key, value in expected.items())
         assert len(expected) == VALUES
     print("ok")
 

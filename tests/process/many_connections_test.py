@@ -7,7 +7,7 @@ import statistics
 import sys
 import time
 
-from harness import Cluster, skip, wait_until
+from harness import HANG_SECONDS, Cluster, skip, wait_until
 
 CONNECTIONS = 10_000
 SLOW = 500                        # of them have begun a command and do not go on
@@ -46,7 +46,7 @@ def median_of_reads(node):
 
 
 def open_silent(node, count):
-    return [socket.create_connection(("127.0.0.1", node.redis), 20) for _ in range(count)]
+    return [socket.create_connection(("127.0.0.1", node.redis), HANG_SECONDS) for _ in range(count)]
 
 
 def main():
@@ -78,7 +78,7 @@ def main():
         assert node.stop() == 0, node.last_line()
         print(f"stopped in {time.monotonic() - started:.2f} s; every connection has ended")
         for each in held:
-            each.settimeout(5)
+            each.settimeout(HANG_SECONDS)
             assert each.recv(1) == b"", "the server says goodbye"
             each.close()
     print("ok")

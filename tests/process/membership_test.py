@@ -12,23 +12,14 @@ def leader_is(cluster, name):
 
 
 def members(node):
-    status, body = node.get("/admin/members")
-    assert status == 200, body
-    import json
-    return {m["name"]: m for m in json.loads(body)["members"]}
+    return {m["name"]: m for m in node.listed("members")}
 
 
 def check_transfer(cluster):
     old = cluster.wait_for_leader()
     target = next(n for n in cluster.nodes if n is not old)
     asked = next(n for n in cluster.nodes if n not in (old, target))
-
-    def is_accepted():
-        status, body = asked.post("/admin/leader/transfer", {"to": target.name})
-        # New members announce themselves, each by a change that a transfer does not wait for.
-        assert status == 200 or "membership_pending" in body, body
-        return status == 200
-    wait_until(is_accepted, 15, "the transfer is accepted")
+    asked.admin("leader/transfer", {"to": target.name})
     leader_is(cluster, target.name)
 
 
@@ -45,15 +36,14 @@ def check_join(cluster):
     node.start()
     assert members(cluster.nodes[0])["n4"]["role"] == "learner"
     wait_until(lambda: cluster.leader() is not None, 20, "the learner follows the leader")
-    status, body = cluster.nodes[1].post("/admin/member/promote", {"name": "n4"})
-    assert status == 200, body
+    cluster.nodes[1].admin("member/promote", {"name": "n4"})
     assert members(cluster.nodes[2])["n4"]["role"] == "voter"
     with node.client() as client:
         assert client.call("SET", "through", "n4") == "OK"
     node.stop()
     node.start()
     with node.client() as client:
-        assert client.call("GET", "through") == b"n4"
+        assert client.insist("GET", "through") == b"n4"
 
 
 def check_refusals(cluster):
@@ -79,16 +69,14 @@ def check_wiped_voter(cluster):
     assert victim.process.returncode == REFUSED, victim.process.returncode
     assert "member remove" in victim.last_line(), victim.last_line()
     print(f"  {victim.last_line()}")
-    status, body = leader.post("/admin/member/remove", {"name": victim.name})
-    assert status == 200, body
+    leader.admin("member/remove", {"name": victim.name})
     assert victim.name not in members(leader)
     victim.wipe()
     victim.flags = ["--peer", f"127.0.0.1:{victim.peer}", "--join", f"127.0.0.1:{leader.peer}"]
     victim.start()
-    status, body = leader.post("/admin/member/promote", {"name": victim.name})
-    assert status == 200, body
+    leader.admin("member/promote", {"name": victim.name})
     with victim.client() as client:
-        assert client.call("GET", "through") == b"n4"
+        assert client.insist("GET", "through") == b"n4"
 
 
 def main():

@@ -1,13 +1,12 @@
 """Shards are merged manually on three nodes while clients write to all of them. Every acknowledged
 write survives, also a kill of all nodes. Prints the longest client latency."""
 
-import json
 import subprocess
 import sys
 import threading
 import time
 
-from harness import Cluster, RedisError, binary, wait_until
+from harness import HANG_SECONDS, Cluster, RedisError, binary, wait_until
 
 DATABASE = "17"
 
@@ -34,8 +33,8 @@ class Writer:
 
     def write(self):
         count = 0
-        with self.node.client(timeout=30) as client:
-            client.call("SELECT", DATABASE)
+        with self.node.client() as client:
+            client.select(DATABASE)
             while not self.ending.is_set():
                 count += 1
                 letter = "bhpx"[count % 4]
@@ -61,21 +60,20 @@ class Writer:
 
 
 def shards(node):
-    status, body = node.get("/admin/shards")
-    return json.loads(body)["shards"] if status == 200 else None
+    return node.listed("shards")
 
 
 def merge(node, shard):
     done = subprocess.run([binary(), "shard", "merge", str(shard), "--endpoint",
-                           f"127.0.0.1:{node.http}"], capture_output=True, text=True, timeout=30,
-                          check=False)
+                           f"127.0.0.1:{node.http}"], capture_output=True, text=True,
+                          timeout=HANG_SECONDS, check=False)
     print(f"  $ ostraka shard merge {shard}\n    {(done.stdout + done.stderr).strip()}", flush=True)
     return done.returncode
 
 
 def check(node, writers):
-    with node.client(timeout=30) as client:
-        client.call("SELECT", DATABASE)
+    with node.client() as client:
+        client.select(DATABASE)
         for writer in writers:
             keys = list(writer.written)
             for start in range(0, len(keys), 500):
@@ -105,7 +103,7 @@ def main():
                 writer.longest = 0.0
             begin = time.monotonic()
             assert merge(first, rows[0]["id"]) == 0
-            wait_until(lambda: len(shards(first) or rows) < len(rows), 30, "one shard less")
+            wait_until(lambda: len(shards(first)) < len(rows), 30, "one shard less")
             took = time.monotonic() - begin
             time.sleep(0.5)
             gap = max(writer.longest for writer in writers)
@@ -122,8 +120,8 @@ def main():
             node.kill()
         cluster.start_all()
         cluster.wait_for_leader()
-        with first.client(timeout=30) as client:
-            client.call("SELECT", DATABASE)
+        with first.client() as client:
+            client.select(DATABASE)
             wait_until(lambda: is_served(client), 30, "the shard has a leader")
         check(first, writers)
     return 0

@@ -101,8 +101,8 @@ class NemesisCluster(Cluster):
             node.state = MEMBER
             self.launch(node)
         for node in nodes:
-            node.wait_until_ready(60)
-        self.wait_for_leader(60)
+            node.wait_until_ready()
+        self.wait_for_leader()
 
     def join(self, through):
         """Returns whether a new node was admitted; under faults it may give up."""

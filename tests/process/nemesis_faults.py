@@ -4,6 +4,7 @@ import contextlib
 import os
 import subprocess
 
+from harness import HANG_SECONDS, wait_until
 from namespaces import resize_tmpfs
 from nemesis_cluster import DISK_MB, HOSTS
 
@@ -78,13 +79,12 @@ class Faults:
         """Fills the disk completely, or into the server's reserve. Shrinking the disk has the same
         effect as filling it and uses no CPU time."""
         left = rng.choice([0, 0, 1 << 20, 16 << 20])
-        for _ in range(20):  # refused when the server has written more meanwhile
+
+        def shrink():  # refused when the server has written more meanwhile
             space = os.statvfs(node.folder)
             size = (space.f_blocks - space.f_bfree) * space.f_frsize + left
-            if subprocess.run(["mount", "-o", f"remount,size={size}", node.folder],
-                              capture_output=True, check=False).returncode == 0:
-                break
-        else:
-            raise AssertionError(f"the disk of {node.name} cannot be shrunk")
+            return subprocess.run(["mount", "-o", f"remount,size={size}", node.folder],
+                                  capture_output=True, check=False).returncode == 0
+        wait_until(shrink, HANG_SECONDS, f"the disk of {node.name} is shrunk")
         yield
         resize_tmpfs(node.folder, DISK_MB)

@@ -184,7 +184,7 @@ def parse_options():
     parser.add_argument("--runs", type=int, default=1, help="with consecutive seeds")
     parser.add_argument("--rounds", type=int, default=1, help="of faults and checks in each run")
     parser.add_argument("--seconds", type=float, default=20, help="of faults in each round")
-    parser.add_argument("--patience", type=float, default=90,
+    parser.add_argument("--patience", type=float, default=240,
                         help="seconds for each step of the repair after the faults")
     parser.add_argument("--operations", type=subset_of(OPERATIONS + DISASTERS), default="all,-lose",
                         help=f"all, none, NAME or -NAME of: {', '.join(OPERATIONS + DISASTERS)}")

@@ -4,13 +4,13 @@ import re
 import subprocess
 import sys
 
-from harness import Cluster, binary, free_ports, wait_until
+from harness import HANG_SECONDS, Cluster, binary, free_ports, wait_until
 
 REFUSED = 6
 UNREACHABLE = 3
 
 
-def run(*arguments, seconds=20):
+def run(*arguments, seconds=HANG_SECONDS):
     done = subprocess.run([binary(), *arguments], capture_output=True, text=True, timeout=seconds,
                           stdin=subprocess.DEVNULL, check=False)
     return done.returncode, done.stdout, done.stderr
@@ -49,7 +49,7 @@ def check_removed(cluster):
     wait_until(is_removed, 20, "the member is removed")
     removed.flags = ["--peer", f"127.0.0.1:{removed.peer}", "--join", f"127.0.0.1:{leader.peer}"]
     removed.start(wait=False)
-    assert removed.process.wait(30) == REFUSED, removed.last_line()
+    assert removed.process.wait(HANG_SECONDS) == REFUSED, removed.last_line()
     text = removed.output(removed.log_start).decode()
     assert text.count("was removed from its cluster") == 1, text
     print(f"  {removed.last_line()}")
@@ -102,7 +102,7 @@ def check_silence(node):
                              ["put", "k", "v", "--endpoint", redis],
                              ["get", "k", "--endpoint", redis, "--password", "x"])]
     for each in running:
-        _, errors = each.communicate(timeout=7)  # 5 s, and room for a busy machine
+        _, errors = each.communicate(timeout=HANG_SECONDS)
         assert each.returncode == UNREACHABLE, (each.args, each.returncode, errors)
         assert "does not answer" in errors, errors
     node.resume()

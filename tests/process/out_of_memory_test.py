@@ -16,7 +16,7 @@ def main():
         node.prefix = LIMITED
         node.start()
         cluster.wait_for_leader()
-        with node.client(60) as client, contextlib.suppress(OSError):
+        with node.client() as client, contextlib.suppress(OSError):
             client.call("SET", "small", "kept")
             for number in range(10):
                 client.pipeline([("SET", f"large{number}", b"v" * 60_000_000)])
@@ -36,8 +36,8 @@ def main():
         node.prefix = []
         node.start()
         cluster.wait_for_leader()
-        with node.client(60) as client:
-            assert client.call("GET", "small") == b"kept"
+        with node.client() as client:
+            assert client.insist("GET", "small") == b"kept"
     print("ok")
 
 

@@ -8,7 +8,7 @@ import subprocess
 import sys
 import tempfile
 
-from harness import Cluster, binary, wait_until
+from harness import HANG_SECONDS, Cluster, binary, wait_until
 
 HISTORY = """{"process":0,"type":"invoke","f":"write","value":1}
 {"process":0,"type":"ok","f":"write","value":1}
@@ -71,7 +71,7 @@ def check_server(node):
     try:
         wait_until(lambda: server.poll() is not None or node.get("/ready")[0] == 200, 20, "ready")
         server.send_signal(signal.SIGTERM)
-        assert server.wait(20) == 0, f"exit code {server.returncode}"
+        assert server.wait(HANG_SECONDS) == 0, f"exit code {server.returncode}"
     finally:
         server.kill()
 

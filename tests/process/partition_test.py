@@ -9,11 +9,10 @@ import sys
 import threading
 import time
 
-from harness import Cluster
+from harness import HANG_SECONDS, Cluster, wait_until
 from namespaces import Network, enter
 from workload import Load, seconds, seeded
 
-RECOVERY = 8.0     # seconds to go on after healing: ten times the longest election timeout
 DESCRIPTORS = 16   # more than before, once the load is gone: a leak
 
 
@@ -62,16 +61,16 @@ def strike(cluster, network, load, how, reset, duration):
     for sender, receiver in TOPOLOGIES[how](number, others):
         network.cut(sender, receiver, reset)
     time.sleep(duration)
+    if how != "all apart":
+        wait_until(lambda: load.acknowledged > before, HANG_SECONDS, f"{how}: the majority serves")
     during = load.acknowledged - before
     network.heal()
-    recovered = load.wait_for_progress(30, within=RECOVERY)
+    recovered = load.wait_for_progress(30)
     whole = time.monotonic()
-    cluster.wait_until_whole(RECOVERY)
+    cluster.wait_until_whole()
     print(f"  {leader.name} leads; {how}, {'reset' if reset else 'drop'}: {during} acknowledged "
           f"during {duration:.1f} s; going on {recovered:.2f} s, whole "
           f"{recovered + time.monotonic() - whole:.2f} s after healing", flush=True)
-    if how != "all apart":
-        assert during > 0, f"nothing was done in {duration} s although a majority was connected"
 
 
 def make_cluster(network):

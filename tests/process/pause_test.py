@@ -5,7 +5,7 @@ elsewhere, must not give what it held when it fell asleep."""
 import sys
 import time
 
-from harness import Cluster, RedisError
+from harness import HANG_SECONDS, Cluster, RedisError
 from workload import Load, seconds, seeded
 
 LEASE = 0.250      # seconds; src/protocol/core/protocol.h
@@ -81,7 +81,9 @@ def main():
         with Load(cluster, rng, threads=4, elements=True) as load:
             end = time.monotonic() + seconds(14)
             number, meanwhile = 0, 0
-            while time.monotonic() < end or number < len(PAUSES):
+            # On a slow machine the others may need more than one long pause to elect a leader.
+            while time.monotonic() < end + (0 if meanwhile else HANG_SECONDS) or (
+                    number < len(PAUSES)):
                 meanwhile += nap(cluster, load, PAUSES[number % len(PAUSES)], number)
                 number += 1
         assert meanwhile > 0, "nothing was written while a leader slept: nothing was tested"

@@ -3,7 +3,6 @@ another CA, for another node, for clients, or matching only by wildcard or commo
 needs its own certificate to join, and a removed member's certificate does not readmit its data
 directory."""
 
-import json
 import pathlib
 import time
 
@@ -57,17 +56,19 @@ def check_refused(cluster: Cluster, certificate: Certificate, authority: Authori
     wait_until(is_told, 20, f"the others say '{reason}'")
     with others[0].client() as client:
         assert client.call("SET", "without", "n3") == "OK"
-    status = others[0].status()
-    assert status is not None
-    assert [n["reachable"] for n in status["nodes"]] == [True, True, False], status
+
+    def are_only_others_reachable() -> bool:
+        reachable = [n["reachable"] for n in others[0].status()["nodes"]]
+        assert not reachable[2], f"{refused.name} is reachable"
+        return all(reachable[:2])
+
+    wait_until(are_only_others_reachable, 20, "the others reach each other")
     restart(refused, good)
     cluster.wait_until_whole()
 
 
 def members(cluster: Cluster) -> list[str]:
-    status, body = cluster.nodes[0].get("/admin/members")
-    assert status == 200, body
-    return sorted(member["name"] for member in json.loads(body)["members"])
+    return sorted(member["name"] for member in cluster.nodes[0].listed("members"))
 
 
 def ask_to_join(node: Node, asked: Node, certificate: Certificate, authority: Authority) -> None:
@@ -108,12 +109,7 @@ def check_join(cluster: Cluster, authority: Authority, foreign: Authority) -> No
 def check_removed(cluster: Cluster, node: Node) -> None:
     """The node is down during its removal, so it returns as a member with a valid certificate."""
     assert node.stop() == 0, node.last_line()
-
-    def is_removed() -> bool:
-        status, body = cluster.nodes[0].post("/admin/member/remove", {"name": node.name})
-        assert status == 200 or "membership_pending" in body, body  # it was still announced
-        return bool(status == 200)
-    wait_until(is_removed, 20, f"{node.name} is removed")
+    cluster.nodes[0].admin("member/remove", {"name": node.name})
     cluster.wait_until_whole()
     node.start(wait=False)
     assert_gives_up(node, "'n4' was removed from its cluster")

@@ -9,7 +9,7 @@ from program import tool
 from shards_test import REFUSED, Writer, ostraka, shards
 
 # Keyspace -> its database, and the number of in-sync replicas when it is healthy.
-KEYSPACES = {"safe": (21, 2), "audit": (22, 2), "feed": (23, 3), "fast": (24, 2)}
+KEYSPACES = {"safe": (21, 2), "audit": (22, 2), "feed": (23, 3), "fast": (24, 2), "pair": (25, 2)}
 
 
 def create(node, name, *flags):
@@ -32,7 +32,7 @@ def wait_until_named(node, keyspace):
 
 def check_written(node, writer):
     with node.client() as client:
-        client.call("SELECT", writer.database)
+        client.select(writer.database)
         found = client.pipeline([("GET", key) for key in writer.written])
     assert found == [value.encode() for value in writer.written.values()], "a write is lost"
 
@@ -53,24 +53,23 @@ def kill_while_writing(cluster, keyspace, place, while_dead=lambda node, dead: N
 
 
 def check_alone(node, dead):
-    assert "alone: new writes are on" in ostraka(node, "keyspace", "show", "audit")
-    assert "alone" in ostraka(node, "shard", "list")
-    assert "with too few in-sync backups" in ostraka(node, "status")
+    for command, words in (("keyspace show audit", "alone: new writes are on"),
+                           ("shard list", "alone"), ("status", "with too few in-sync backups")):
+        wait_until(lambda: words in ostraka(node, *command.split()), 20, f"{command}: {words}")
     wait_until(lambda: "\nostraka_shards_short_of_backups 0" not in node.get("/metrics")[1], 20,
                f"the metrics miss {dead.name}")
 
 
 def check_no_service_without_backup(cluster):
-    ostraka(cluster.nodes[0], "keyspace", "create", "pair", "--db", "25", "--partition", "range",
-            "--replication", "primary-backup", "--replicas", "2")
-    primary, backup = (cluster.node(name) for name in named(cluster.nodes[0], "pair"))
+    create(cluster.nodes[0], "pair", "primary-backup", "--replicas", "2")
+    primary, backup = map(cluster.node, wait_until_named(cluster.nodes[0], "pair"))
     with Writer([primary], 25) as writer:
         writer.wait_for_progress(10)
     backup.kill()
     cluster.wait_for_leader(other_than=backup.name)
     wait_until(lambda: "no service until" in ostraka(primary, "keyspace", "show", "pair"), 60,
                "it says that it waits")
-    with primary.client(timeout=60) as client:
+    with primary.client() as client:
         client.call("SELECT", 25)
         try:
             client.call("SET", "alone", 1)

@@ -8,7 +8,7 @@ client of the killed node may be lost unless it was moved (docs/redis/blocking.m
 import sys
 import threading
 
-from harness import Cluster, wait_until
+from harness import HANG_SECONDS, Cluster, wait_until
 from redis_py import connect, redis
 
 KILLS = 3
@@ -21,7 +21,7 @@ class Consumer(threading.Thread):
 
     def __init__(self, node, moves):
         super().__init__(daemon=True)
-        self.client = connect(node.redis, socket_timeout=30)
+        self.client = connect(node.redis, socket_timeout=HANG_SECONDS)
         self.moves = moves
         self.taken, self.ends, self.failure = [], False, None
 
@@ -58,7 +58,7 @@ class GroupConsumer(threading.Thread):
 
     def run(self):
         while not self.ends and len(self.ports) > 1:  # of three nodes one is killed
-            client = connect(self.ports[0], socket_timeout=30)
+            client = connect(self.ports[0], socket_timeout=HANG_SECONDS)
             try:
                 while self.take(client, "0"):
                     pass
@@ -76,7 +76,7 @@ def check_group(cluster):
     """Every entry is delivered to one consumer and stays pending until acknowledged."""
     leader = cluster.wait_for_leader()
     stay = [node for node in cluster.nodes if node is not leader]
-    client = connect(stay[0].redis, socket_timeout=30)
+    client = connect(stay[0].redis, socket_timeout=HANG_SECONDS)
     client.xgroup_create("stream", "group", "$", mkstream=True)
     consumers = [GroupConsumer(cluster.nodes, i) for i in range(6)]
     for consumer in consumers:
@@ -90,7 +90,7 @@ def check_group(cluster):
     for consumer in consumers:
         consumer.ends = True
     for consumer in consumers:
-        consumer.join(30)
+        consumer.join(HANG_SECONDS)
         assert consumer.failure is None, consumer.failure
     jobs = [job for consumer in consumers for job in set(consumer.taken)]
     assert sorted(jobs) == list(range(ENTRIES)), set(range(ENTRIES)) ^ set(jobs)
@@ -108,7 +108,7 @@ def has_lists(node):
 
 
 def push_through(node, first, count):
-    client = connect(node.redis, socket_timeout=30)
+    client = connect(node.redis, socket_timeout=HANG_SECONDS)
     for number in range(first, first + count):
         client.lpush("urgent" if number % 5 == 0 else "jobs", number)
         client.rpush("moved", number)
@@ -132,7 +132,7 @@ def check_consumers(cluster):
         for consumer in consumers:
             consumer.ends = True
         for consumer in consumers:
-            consumer.join(30)
+            consumer.join(HANG_SECONDS)
             assert consumer.failure is None, consumer.failure
         expected = list(range(pushed, pushed + 400))
         for moves in (False, True):
@@ -151,7 +151,7 @@ def check_other_type(cluster):
     writer = connect(port)
     writer.rpush("typed", "first")
     assert writer.blpop(["typed"], 0)  # from now on the leader wakes waiters eagerly
-    waiter = redis.Connection(host="127.0.0.1", port=port, socket_timeout=30)
+    waiter = redis.Connection(host="127.0.0.1", port=port, socket_timeout=HANG_SECONDS)
     for words, served in ((["BLPOP", "typed", 0], [b"typed", b"x"]),
                           (["BLMOVE", "typed", "other", "LEFT", "LEFT", 0], b"x")):
         waiter.send_command(*words)

@@ -39,6 +39,7 @@ def check_refusals(survivor, folder):
 
 
 def check_values(node):
+    node.wait_until_serving()
     with node.client() as client:
         values = client.pipeline([("GET", f"key{i}") for i in range(KEYS)])
         assert values == [b"value%d" % i for i in range(KEYS)], "an acknowledged write is missing"

@@ -8,7 +8,7 @@ import shutil
 import subprocess
 import sys
 
-from harness import Cluster, Redis, free_ports, skip, wait_until
+from harness import HANG_SECONDS, Cluster, Redis, free_ports, skip, wait_until
 
 KEYS = 400
 SYSTEM_PYTHON = "/usr/bin/python3"  # sees the distribution's packages
@@ -16,7 +16,7 @@ SYSTEM_PYTHON = "/usr/bin/python3"  # sees the distribution's packages
 
 def cli(port, *words):
     run = subprocess.run(["redis-cli", "-c", "-p", str(port), *words], capture_output=True,
-                         text=True, timeout=30, check=True)
+                         text=True, timeout=HANG_SECONDS, check=True)
     return run.stdout.strip()
 
 

@@ -36,6 +36,7 @@ class Relay(socketserver.ThreadingTCPServer):
         self.redis, self.http = self.server_address[1], node.http
         self.words = {str(word).encode() for word in words}
         self.act = act
+        self.acting = threading.Lock()  # a tool that times out and reconnects must not overtake act
         self.faults = []
 
     def __enter__(self):
@@ -50,7 +51,7 @@ class Relay(socketserver.ThreadingTCPServer):
 
     def finish_request(self, request, _):
         request.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        with contextlib.suppress(OSError), Redis(self.node.redis, timeout=60) as onward:
+        with contextlib.suppress(OSError), Redis(self.node.redis) as onward:
             try:
                 self.pass_on(request, onward)
             except AssertionError as error:
@@ -63,8 +64,9 @@ class Relay(socketserver.ThreadingTCPServer):
         with request.makefile("rb") as stream:
             while True:
                 command, words = read_whole(stream)
-                if self.act is not None and self.words.issubset(words):
-                    act, self.act = self.act, None
-                    request.sendall(act(send))
-                else:
-                    request.sendall(send())
+                reply = None
+                with self.acting:
+                    if self.act is not None and self.words.issubset(words):
+                        act, self.act = self.act, None
+                        reply = act(send)
+                request.sendall(reply or send())

@@ -2,7 +2,6 @@
 removed. In each phase some node is killed and restarted. There are never fewer than three voters,
 every shard is re-replicated to three replicas, and no acknowledged write is lost."""
 
-import json
 import os
 import sys
 
@@ -16,17 +15,13 @@ GIVEN_UP_AFTER = "3"  # seconds
 
 
 def members(cluster):
-    """Each member's role and announcement, from any running node; None if no node answers."""
-    for node in cluster.nodes:
-        status, body = node.get("/admin/members") if node.is_running() else (0, "")
-        if status == 200:
-            return {each["name"]: each for each in json.loads(body)["members"]}
-    return None
+    """Each member's role and announcement, from the first running node."""
+    node = next(node for node in cluster.nodes if node.is_running())
+    return {each["name"]: each for each in node.listed("members")}
 
 
 def voters(cluster):
-    known = members(cluster)
-    return known and [name for name, member in known.items() if member["role"] == "voter"]
+    return [name for name, member in members(cluster).items() if member["role"] == "voter"]
 
 
 def insist(cluster, path, name):
@@ -60,7 +55,7 @@ def replace(cluster, rng, number):
                  "--dead-after", GIVEN_UP_AFTER]
     new.start(wait=False)
     kill_one(cluster, rng, "while one enters", besides={new.name})
-    new.wait_until_ready(60)
+    new.wait_until_ready()
     insist(cluster, "member/promote", new.name)
     # On a slow machine the leader may have replaced the wiped voter by itself meanwhile.
     assert new.name in voters(cluster), members(cluster)
@@ -68,7 +63,7 @@ def replace(cluster, rng, number):
     kill_one(cluster, rng, "before one is removed")
     insist(cluster, "member/remove", old.name)
     cluster.nodes.remove(old)
-    left = wait_until(lambda: voters(cluster), 20, "somebody tells the members")
+    left = voters(cluster)
     assert len(left) == VOTERS and old.name not in left, left
 
 

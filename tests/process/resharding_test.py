@@ -8,7 +8,7 @@ import time
 
 import redis_py
 import released_data_test as released
-from harness import Cluster, wait_until
+from harness import HANG_SECONDS, Cluster, wait_until
 from program import order, tool
 
 KEYS = 20_000
@@ -24,7 +24,7 @@ def shown(node):
 
 
 def fill(node):
-    with node.client(timeout=60) as client:
+    with node.client() as client:
         for first in range(0, KEYS, 1000):
             names = (f"k{i}" for i in range(first, first + 1000))
             client.call("MSET", *(word for name in names for word in (name, "v" * 99)))
@@ -33,7 +33,7 @@ def fill(node):
 
 
 def check_filled(node):
-    with node.client(timeout=60) as client:
+    with node.client() as client:
         assert len(client.call("KEYS", "k*")) == KEYS
         assert client.call("GET", f"k{KEYS - 1}") == b"v" * 99
         assert client.call("ZRANK", "ranks", f"m{MEMBERS - 1}") == MEMBERS - 1
@@ -45,7 +45,7 @@ class Load(threading.Thread):
 
     def __init__(self, node, bears_errors):
         super().__init__(daemon=True)
-        self.client = redis_py.connect(node.redis, socket_timeout=30)
+        self.client = redis_py.connect(node.redis, socket_timeout=HANG_SECONDS)
         self.name = f"{node.name}:{bears_errors}"
         self.bears_errors = bears_errors
         self.ending = threading.Event()
@@ -82,13 +82,20 @@ class Load(threading.Thread):
         assert self.fault is None, repr(self.fault)
 
 
+def export(node, folder):
+    """The output, or nothing if a read passed its deadline on a busy machine."""
+    done = tool(node, "export", f"{folder}/dump.rdb")
+    assert done.returncode == 0 or "the deadline passed" in done.stderr, done
+    return done.returncode == 0 and done.stdout
+
+
 def under_load(cluster):
     loads = [Load(node, bears_errors=False) for node in cluster.nodes]
     said = alter(cluster.nodes[0], "--partition", "range", "--split-at", "k3,k6")
     assert "SWAPDB" in said and "is sharded by range" in said, said
     assert len(shown(cluster.nodes[1])["shards"]) >= 3
     check_filled(cluster.nodes[2])
-    exported = order(cluster.nodes[0], "export", f"{cluster.folder}/dump.rdb")
+    exported = wait_until(lambda: export(cluster.nodes[0], cluster.folder), 30, "an export")
     assert int(exported.split()[1]) >= KEYS + 2, exported
     assert "is unsharded" in alter(cluster.nodes[1], "--partition", "whole")
     for load in loads:
@@ -103,7 +110,7 @@ def with_a_killed_controller(cluster):
         load = Load(others[0], bears_errors=True)
         assert "copying" in alter(leader, "--partition", partition, "--no-wait")
         leader.kill()
-        cluster.wait_for_leader(other_than=leader)
+        cluster.wait_for_leader(other_than=leader.name)
         leader.start()
         wait_until(lambda: shown(others[1]).get("partition") == partition
                    and "move" not in shown(others[1]), 90, f"database 0 is {partition}")

@@ -4,11 +4,13 @@ A lock has one holder at a time, writes under it are never lost, and a script ru
 successful reply. Every node knows the loaded scripts, also after restarts.
 """
 
+import concurrent.futures
+import contextlib
 import sys
 import threading
 import time
 
-from harness import Cluster, wait_until
+from harness import HANG_SECONDS, Cluster, wait_until
 from redis_py import connect, redis
 from redis.lock import Lock
 
@@ -45,7 +47,7 @@ class Worker(threading.Thread):
     def connect(self):
         self.turn += 1
         node = self.cluster.nodes[self.turn % len(self.cluster.nodes)]
-        return connect(node.redis, socket_timeout=10)
+        return connect(node.redis, socket_timeout=HANG_SECONDS)
 
     def insist(self, action):
         """Retries until there is a reply, so `action` may run more than once."""
@@ -134,29 +136,24 @@ def is_loaded(node, digest):
 
 def check_endless(cluster):
     """Reads continue, SCRIPT KILL through a follower stops the script, and it has no effect."""
-    answers = []
-
-    def run():
-        try:
-            connect(cluster.nodes[0].redis).eval(
-                "while true do redis.call('INCR', 'endless') end", 0)
-        except redis.RedisError as error:
-            answers.append(str(error))
-    endless = threading.Thread(target=run, daemon=True)
-    endless.start()
     leading = cluster.wait_for_leader()
     leader = connect(leading.redis)
     follower = connect(next(node for node in cluster.nodes if node is not leading).redis)
 
-    def kill():
-        assert leader.get("endless") is None
-        try:
-            return follower.script_kill()
-        except redis.RedisError:
-            return False  # it has not begun
-    wait_until(kill, 30, "the script is killed")
-    endless.join(30)
-    assert answers and "nothing of it was done: it was killed" in answers[0], answers
+    def is_killed():
+        """On a busy machine the script may reach its own limit first."""
+        killed = False
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            endless = pool.submit(connect(cluster.nodes[0].redis).eval,
+                                  "while true do redis.call('INCR', 'endless') end", 0)
+            while not killed and concurrent.futures.wait([endless], 0.02).not_done:
+                assert leader.get("endless") is None
+                with contextlib.suppress(redis.RedisError):  # it has not begun
+                    killed = follower.script_kill()
+        print(f"  {endless.exception()}", flush=True)
+        return killed and "nothing of it was done: it was killed" in str(endless.exception())
+
+    wait_until(is_killed, 30, "the script is killed")
     assert leader.get("endless") is None
     leader.set("endless", 1)
 

@@ -9,7 +9,7 @@ import socket
 import subprocess
 import sys
 
-from harness import Cluster, Redis, RedisError, wait_until
+from harness import HANG_SECONDS, Cluster, Redis, RedisError, wait_until
 
 
 class Manager:
@@ -18,7 +18,7 @@ class Manager:
     def __init__(self, path):
         self.socket = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         self.socket.bind(path)
-        self.socket.settimeout(30)
+        self.socket.settimeout(HANG_SECONDS)
 
     def wait_for(self, wanted):
         """Returns the first message with this assignment, skipping watchdog messages."""
@@ -40,7 +40,8 @@ def accepts(node, password):
 def ask_admin(node, method, path, password):
     """The status of the answer, and its challenge."""
     headers = {} if password is None else {"Authorization": f"Bearer {password}"}
-    with contextlib.closing(http.client.HTTPConnection(node.host, node.http, timeout=15)) as web:
+    web = http.client.HTTPConnection(node.host, node.http, timeout=HANG_SECONDS)
+    with contextlib.closing(web):
         web.request(method, path, headers=headers)
         answer = web.getresponse()
         return answer.status, answer.getheader("WWW-Authenticate")
@@ -65,7 +66,8 @@ def check_password_file(node, password):
         for file, passes in ((right, True), (wrong, False)):
             done = subprocess.run(
                 [node.program, *words, "--endpoint", f"{node.host}:{port}",
-                 "--password-file", file], capture_output=True, text=True, timeout=20, check=False)
+                 "--password-file", file], capture_output=True, text=True, timeout=HANG_SECONDS,
+                check=False)
             assert (done.returncode == 0) == passes, done
             assert passes or "password" in done.stderr, done
 
@@ -106,7 +108,7 @@ def check_life(cluster, address):
     assert accepts(node, "second")
     node.process.terminate()
     manager.wait_for("STOPPING=1")
-    assert node.process.wait(20) == 0, node.last_line()
+    assert node.process.wait(HANG_SECONDS) == 0, node.last_line()
 
 
 def check_environment(cluster):
@@ -123,7 +125,7 @@ def check_environment(cluster):
     node.prefix = ["env", "OSTRAKA_PASSWORD=of-another-cluster"]
     node.start()
     with node.client() as client:
-        assert client.call("SET", "open", "yes") == "OK"
+        assert client.insist("SET", "open", "yes") == "OK"
     assert node.stop() == 0
 
 

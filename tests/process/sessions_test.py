@@ -13,7 +13,7 @@ import subprocess
 import sys
 import threading
 
-from harness import Cluster, RedisError, binary, wait_until
+from harness import HANG_SECONDS, Cluster, RedisError, binary, wait_until
 from shards_test import REFUSED, ostraka, shards
 from workload import History, seeded
 
@@ -44,7 +44,7 @@ class Users:
     def __exit__(self, *_):
         self.ending.set()
         for thread in self.threads:
-            thread.join(30)
+            thread.join(HANG_SECONDS)
         assert not self.faults, self.faults[:3]
 
     def run(self, user, rng):

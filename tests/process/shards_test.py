@@ -3,13 +3,12 @@ replicas and leaders, adding replicas, and unsafe recovery of the shards that lo
 when two nodes die at once."""
 
 import itertools
-import json
 import subprocess
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import Cluster, RedisError, binary, wait_until
+from harness import HANG_SECONDS, Cluster, RedisError, binary, wait_until
 
 REFUSED = 1
 
@@ -30,8 +29,8 @@ class Writer:
 
     def __exit__(self, *_):
         self.ending.set()
-        self.thread.join(30)
-        assert not self.thread.is_alive(), "a client waits for a reply for more than 30 s"
+        self.thread.join(HANG_SECONDS)
+        assert not self.thread.is_alive(), "a client gets no reply"
 
     def run(self):
         while not self.ending.is_set():
@@ -68,9 +67,7 @@ def transfer(node, number, name):
 
 
 def shards(node, keyspace):
-    status, body = node.get("/admin/shards")
-    rows = json.loads(body)["shards"] if status == 200 else []
-    return [row for row in rows if row["keyspace"] == keyspace]
+    return [row for row in node.listed("shards") if row["keyspace"] == keyspace]
 
 
 def wait_until_whole(node, keyspace):
@@ -136,13 +133,15 @@ def check_recovery(cluster, sessions):
     sessions.nodes = [node for node in cluster.nodes if node not in gone]
     for node in gone:
         node.kill()
-    sessions.wait_for_progress(3)  # on the other shards; a write to a lost shard takes five seconds
+    written = len(sessions.written)
 
     def are_listed():
         asked = ostraka(home, "shard", "recover", "--dry-run")
         return all(f"shard {number} (sessions" in asked for number in lost)
     wait_until(are_listed, 20, "the shards that lost their majority are listed")
     assert "last seen" in ostraka(home, "shard", "recover", "--yes", code=REFUSED), "too early"
+    # Only now, because that refusal ends after 30 s and each write to a lost shard takes 5 s.
+    wait_until(lambda: len(sessions.written) > written + 3, 30, "the other shards take writes")
     assert "nothing was changed" in ostraka(home, "shard", "recover", "--force", code=REFUSED,
                                             typed="no\n")
     said = ostraka(home, "shard", "recover", "--force", typed="yes\n")
@@ -172,7 +171,7 @@ def check_recovery(cluster, sessions):
 
 def read_back(node, writer):
     with node.client() as client:
-        client.call("SELECT", writer.database)
+        client.select(writer.database)
         keys = list(writer.written)
         return [key for start in range(0, len(keys), 500)
                 for key, value in zip(keys[start:start + 500], client.pipeline(
@@ -192,7 +191,7 @@ def main():
             orders.wait_for_progress()
             sessions.wait_for_progress()
             orders.ending.set()
-            orders.thread.join(30)
+            orders.thread.join(HANG_SECONDS)
             before = set(sessions.written)
             check_recovery(cluster, sessions)
         assert not read_back(first, orders)

@@ -14,17 +14,20 @@ from program import begin, end
 KEYS = 48_000
 VALUE_BYTES = 4000
 LARGE_TABLE_BYTES = 8 << 20
+COMPACTION_SECONDS = 400  # compactions run at the lowest CPU priority
 FAILED = 1
 
 
 def load(node):
     order = list(range(KEYS))
     random.Random(1).shuffle(order)  # flushes overlap, so compaction writes a level of tables
-    with node.client(timeout=60) as client:
+    with node.client() as client:
         for first in range(0, KEYS, 200):
             commands = [("SET", f"key{i:05}", os.urandom(VALUE_BYTES))
                         for i in order[first:first + 200]]
-            assert set(client.pipeline(commands)) == {"OK"}
+            # Writes stall while other processes starve the compaction thread.
+            wait_until(lambda: set(client.pipeline(commands)) == {"OK"}, COMPACTION_SECONDS,
+                       "the keys are written")
 
 
 def large_tables(node):
@@ -37,7 +40,7 @@ def load_until_compacted(node):
     load(node)
     oldest = large_tables(node)[0]
     load(node)
-    wait_until(lambda: not oldest.exists(), 90, "the oldest table is compacted")
+    wait_until(lambda: not oldest.exists(), COMPACTION_SECONDS, "the oldest table is compacted")
     assert node.stop() == 0, node.last_line()
 
 
@@ -48,7 +51,7 @@ def main():
         tables = large_tables(node)
         flip(tables[1], 100)
         node.start()
-        with node.client(timeout=60) as client:
+        with node.client() as client:
             wait_until(lambda: client.pipeline([("EXISTS", "absent")]) == [0], 30, "it serves")
             (keys,) = client.pipeline([("KEYS", "*")])
         assert isinstance(keys, RedisError), f"KEYS returned {len(keys)} of {KEYS} keys"

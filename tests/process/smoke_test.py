@@ -6,7 +6,7 @@ import re
 import sys
 import time
 
-from harness import ENGINE, Cluster, RedisError
+from harness import ENGINE, Cluster, RedisError, wait_until
 from program import order, run
 
 METRICS_PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "reference" / "metrics.md"
@@ -46,12 +46,12 @@ def check_metrics(cluster):
     for node in cluster.nodes:
         shown.update(re.findall(r"^# TYPE (\w+) (\w+)$", node.get("/metrics")[1], re.MULTILINE))
     assert shown == documented_metrics(), sorted(shown.items() ^ documented_metrics().items())
-    figures = cluster.wait_for_leader().get("/metrics")[1]
+    leader = cluster.wait_for_leader()
     for pattern in (r'^ostraka_reactor_turns_total{reactor="0"} [1-9]',
                     r'^ostraka_reactor_busy_seconds_total{reactor="0"} 0?\.?\d*[1-9]',
                     r'^ostraka_peer_connected{peer="\d"} 1$',
                     r'^ostraka_peer_round_trip_seconds{peer="\d"} '):
-        assert re.search(pattern, figures, re.MULTILINE), pattern
+        wait_until(lambda: re.search(pattern, leader.get("/metrics")[1], re.MULTILINE), 20, pattern)
 
 
 def check_order_on_a_connection(cluster):
@@ -85,7 +85,7 @@ def check_all_present(cluster, acknowledged):
             continue
         with node.client() as client:
             for key, value in acknowledged.items():
-                assert client.call("GET", key) == value, f"{key} through {node.name}"
+                assert client.insist("GET", key) == value, f"{key} through {node.name}"
 
 
 def main():
@@ -120,7 +120,7 @@ def main():
         with leader.client() as client:
             assert client.call("READONLY") == "OK"
             for key, value in acknowledged.items():
-                assert client.call("GET", key) == value, f"{key} in the restarted node's copy"
+                assert client.insist("GET", key) == value, f"{key} in the restarted node's copy"
 
         for node in cluster.nodes:
             code = node.stop()

@@ -11,7 +11,7 @@ import sys
 import tempfile
 import threading
 
-from harness import Cluster, wait_until
+from harness import HANG_SECONDS, Cluster, wait_until
 from program import order, run, tool
 from redis_py import connect, redis
 
@@ -29,7 +29,8 @@ READS = [("GET", "a:text"), ("PEXPIRETIME", "a:text"), ("HGETALL", "a:hash"), ("
 
 def session(node, database=DATABASE):
     """A transaction is bound to one connection."""
-    return connect(node.redis, db=database, single_connection_client=True, socket_timeout=20)
+    return connect(node.redis, db=database, single_connection_client=True,
+                   socket_timeout=HANG_SECONDS)
 
 
 def eventually(act, what):
@@ -253,7 +254,7 @@ class Load:
     def go_on(self, what):
         before = list(self.done)
         wait_until(lambda: self.faults or all(now > then + 20 for now, then
-                                              in zip(self.done, before)) or None, 60, what)
+                                              in zip(self.done, before)), 60, what)
         assert not self.faults, self.faults[:3]
 
     def end_and_judge(self):

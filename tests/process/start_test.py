@@ -10,13 +10,13 @@ import subprocess
 import sys
 import tempfile
 
-from harness import Cluster, binary, free_ports, skip, wait_until
+from harness import HANG_SECONDS, Cluster, binary, free_ports, skip, wait_until
 
 
 NOBODY = 65534  # a user without rights
 
 
-def run(*arguments, seconds=20, **how):
+def run(*arguments, seconds=HANG_SECONDS, **how):
     done = subprocess.run([binary(), *arguments], capture_output=True, text=True, timeout=seconds,
                           stdin=subprocess.DEVNULL, check=False, **how)
     return done.returncode, done.stdout, done.stderr
@@ -115,7 +115,7 @@ def check_joining():
         taken.folder = taken.folder.with_name("another-n1")
         taken.log = taken.log.with_name("another-n1.log")
         taken.start(wait=False)
-        assert taken.process.wait(20) == 6, taken.last_line()
+        assert taken.process.wait(HANG_SECONDS) == 6, taken.last_line()
         assert taken.last_line().startswith("ostraka: --join "), taken.last_line()
         assert "named 'n1' already" in taken.last_line(), taken.last_line()
         print(f"  {taken.last_line()}")
@@ -139,13 +139,13 @@ def check_engines():
         other = joining(cluster, "n2", f"127.0.0.1:{first.peer}")
         other.flags += ["--engine", "multi-paxos"]
         other.start(wait=False)
-        assert other.process.wait(20) == 6, other.last_line()
+        assert other.process.wait(HANG_SECONDS) == 6, other.last_line()
         assert "cluster uses the replication engine raft" in other.last_line(), other.last_line()
         print(f"  {other.last_line()}")
         assert first.stop() == 0
         first.flags += ["--engine", "multi-paxos"]
         first.start(wait=False)
-        assert first.process.wait(20) == 1, first.last_line()
+        assert first.process.wait(HANG_SECONDS) == 1, first.last_line()
         assert "created with the replication engine raft" in first.last_line(), first.last_line()
         print(f"  {first.last_line()}")
     expect_refusal(["server", "--engine", "paxos"], 2, "--engine", "raft, multi-paxos, zab")
@@ -184,12 +184,12 @@ def check_signals():
             node.flags = ["--peer", f"127.0.0.1:{node.peer}"]
             node.start()
             with node.client() as client:
-                assert client.call("SET", "k", "v") == "OK"
+                assert client.insist("SET", "k", "v") == "OK"
             node.process.send_signal(number)
-            assert node.process.wait(20) == 0, node.last_line()
+            assert node.process.wait(HANG_SECONDS) == 0, node.last_line()
             node.start()
             with node.client() as client:
-                assert client.call("GET", "k") == b"v"
+                assert client.insist("GET", "k") == b"v"
             assert node.stop() == 0
 
 
@@ -241,6 +241,7 @@ def check_tools():
         node = cluster.nodes[0]
         node.flags = ["--peer", f"127.0.0.1:{node.peer}"]
         node.start()
+        node.wait_until_serving()
         redis, web = f"127.0.0.1:{node.redis}", f"127.0.0.1:{node.http}"
         assert run("put", "a", "1", "--endpoint", redis) == (0, "OK\n", "")
         assert run("get", "a", "--endpoint", redis)[:2] == (0, "1\n")

@@ -6,14 +6,18 @@ stock client (python3-redis) sees no connection break under a command. What was 
 there after a restart, and what was refused is not.
 """
 
+import itertools
 import signal
 import sys
 import threading
+import time
 
-from harness import Cluster, wait_until
+from harness import HANG_SECONDS, Cluster, wait_until
 from redis_py import connect, redis
 
 CLIENTS = 16
+IDLE_SECONDS = 0.2  # after the signal, the node closes the connections that are idle
+ROUNDS = itertools.count()
 
 
 class Writer(threading.Thread):
@@ -22,12 +26,16 @@ class Writer(threading.Thread):
     def __init__(self, port, number):
         super().__init__(daemon=True)
         self.key = f"counter:{number}"
-        self.client = connect(port, single_connection_client=True, socket_timeout=10)
+        self.client = connect(port, single_connection_client=True, socket_timeout=HANG_SECONDS)
         self.client.ping()
         self.done = 0
-        self.ended_by = None
+        self.ended_by = self.ended_at = None
 
     def run(self):
+        self.write()
+        self.ended_at = time.monotonic()
+
+    def write(self):
         try:
             while self.client.incr(self.key) == self.done + 1:
                 self.done += 1
@@ -39,7 +47,7 @@ class Writer(threading.Thread):
 class Pipeliner(Writer):
     """The same in batches: each command of a batch has its own answer."""
 
-    def run(self):
+    def write(self):
         try:
             while True:
                 batch = self.client.pipeline(transaction=False)
@@ -57,19 +65,25 @@ class Pipeliner(Writer):
             self.ended_by = f"{type(error).__name__}: {error}"
 
 
-def check_stop_under_load(cluster, node, number):
-    writers = [(Pipeliner if i % 4 == 0 else Writer)(node.redis, f"{node.name}:{i}")
+def stop_under_load(node, number):
+    """Returns the writers, or None if the machine held a writer up until it counted as idle."""
+    name = next(ROUNDS)
+    writers = [(Pipeliner if i % 4 == 0 else Writer)(node.redis, f"{name}:{i}")
                for i in range(CLIENTS)]
     idle = connect(node.redis, single_connection_client=True)
     idle.ping()
     for writer in writers:
         writer.start()
     wait_until(lambda: all(w.done > 20 for w in writers), 30, "every client writes")
+    idle_from = time.monotonic() + IDLE_SECONDS
     node.process.send_signal(number)
-    assert node.process.wait(20) == 0, node.last_line()
+    assert node.process.wait(HANG_SECONDS) == 0, node.last_line()
     for writer in writers:
-        writer.join(10)
-        assert writer.ended_by is not None, f"{writer.key} goes on"
+        writer.join(HANG_SECONDS)
+        assert writer.ended_at is not None, f"{writer.key} goes on"
+        if writer.ended_by.startswith("ConnectionError") and writer.ended_at >= idle_from:
+            print(f"  {writer.key} ended late by {writer.ended_by}")
+            return None
         assert "shutting down" in writer.ended_by, (
             f"{writer.key} ended by {writer.ended_by}")
     print(f"  {node.name}: {sum(w.done for w in writers)} commands answered, "
@@ -77,10 +91,19 @@ def check_stop_under_load(cluster, node, number):
     return writers
 
 
+def check_stop_under_load(cluster, node, number):
+    def attempt():
+        if node.has_ended():
+            node.start()
+            cluster.wait_for_leader()
+        return stop_under_load(node, number)
+    return wait_until(attempt, HANG_SECONDS, "every client is told that the node stops")
+
+
 def check_counters(node, writers):
     with node.client() as client:
         for writer in writers:
-            value = int(client.call("GET", writer.key))
+            value = int(client.insist("GET", writer.key))
             assert value == writer.done, f"{writer.key}: {value}, answered {writer.done}"
 
 

@@ -6,7 +6,7 @@ import subprocess
 import sys
 import tempfile
 
-from harness import Cluster, skip, wait_until
+from harness import HANG_SECONDS, Cluster, skip, wait_until
 
 HELD = "600s"
 
@@ -47,8 +47,8 @@ def main():
                        f"{node.name} gives up waiting")
         finally:
             tracer.kill()
-            tracer.wait(10)
-        assert node.process.wait(20) == 0, node.last_line()
+            tracer.wait(HANG_SECONDS)
+        assert node.process.wait(HANG_SECONDS) == 0, node.last_line()
         print(f"  {node.last_line()}", flush=True)
         node.start()
         cluster.wait_for_leader()

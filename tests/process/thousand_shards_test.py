@@ -1,6 +1,7 @@
 """A thousand shards on three nodes. Idle shards quiesce and use little memory, occasional reads
 leave them quiesced, and a scan returns each key once and in order while they split."""
 
+import itertools
 import pathlib
 import re
 import sys
@@ -26,13 +27,13 @@ def asleep(node):
 
 def check_reads(cluster):
     """The first reads wake their shards, until the nodes have exchanged lease promises."""
-    numbers = iter(range(SHARDS))
+    numbers = itertools.cycle(range(SHARDS))
 
     def read_asleep(client):
         assert client.call("GET", f"{next(numbers):04}") is None
         return all(metric(node, "ostraka_sleeping_reads_total") > 3 for node in cluster.nodes)
 
-    with cluster.nodes[0].client(timeout=30) as client:
+    with cluster.nodes[0].client() as client:
         client.call("SELECT", 17)
         wait_until(lambda: read_asleep(client), 60, "each node reads a shard that sleeps")
 
@@ -47,7 +48,7 @@ def split(node, at):
 
 def check_walk(node):
     keys = [f"{number:04}{letter}".encode() for number in range(SHARDS) for letter in "abc"]
-    with node.client(timeout=30) as client:
+    with node.client() as client:
         client.call("SELECT", 17)
         for at in range(0, len(keys), 100):
             assert set(client.pipeline([("SET", key, 1) for key in keys[at:at + 100]])) == {"OK"}

@@ -5,7 +5,7 @@ import signal
 import socket
 import ssl
 
-from harness import Redis, wait_until
+from harness import HANG_SECONDS, Redis, wait_until
 
 
 class Caller:
@@ -22,7 +22,7 @@ class Caller:
         self.server_name = server_name
 
     def connect(self, port, session=None):
-        raw = socket.create_connection(("127.0.0.1", port), 20)
+        raw = socket.create_connection(("127.0.0.1", port), HANG_SECONDS)
         return self.context.wrap_socket(raw, server_hostname=self.server_name, session=session)
 
     def is_served(self, port, session=None):

@@ -12,7 +12,7 @@ import ssl
 import subprocess
 
 from certificates import Authority, Certificate
-from harness import Cluster, Node, free_ports, wait_until
+from harness import HANG_SECONDS, Cluster, Node, free_ports, wait_until
 from redis_py import connect, redis
 from start_test import expect_refusal, flags, run
 
@@ -25,7 +25,7 @@ def shown(certificate: Certificate, authority: Authority) -> list[str]:
 def client(port: int, authority: Authority, certificate: Certificate | None = None) -> redis.Redis:
     own = {} if certificate is None else {"ssl_certfile": str(certificate.cert),
                                           "ssl_keyfile": str(certificate.key)}
-    return connect(port, ssl=True, ssl_ca_certs=str(authority.cert), socket_timeout=20,
+    return connect(port, ssl=True, ssl_ca_certs=str(authority.cert), socket_timeout=HANG_SECONDS,
                    **own)
 
 
@@ -54,7 +54,7 @@ def check_clients(cluster: Cluster, ports: list[int], authority: Authority,
         told = subprocess.run(
             ["redis-cli", "--tls", "--cacert", str(authority.cert), "--cert", str(app.cert),
              "--key", str(app.key), "-p", str(ports[2]), "GET", "greeting"],
-            capture_output=True, text=True, timeout=20, check=True)
+            capture_output=True, text=True, timeout=HANG_SECONDS, check=True)
         assert told.stdout == "hello\n", told
 
 
@@ -78,7 +78,8 @@ def check_foreigners(node: Node, port: int, authority: Authority, foreign: Autho
 def check_https(port: int, authority: Authority, app: Certificate) -> None:
     context = ssl.create_default_context(cafile=str(authority.cert))
     context.load_cert_chain(app.cert, app.key)
-    connection = http.client.HTTPSConnection("127.0.0.1", port, timeout=20, context=context)
+    connection = http.client.HTTPSConnection("127.0.0.1", port, timeout=HANG_SECONDS,
+                                             context=context)
     connection.request("GET", "/metrics")
     answer = connection.getresponse()
     page = answer.read().decode()
@@ -89,7 +90,7 @@ def check_https(port: int, authority: Authority, app: Certificate) -> None:
 def serial_shown(port: int, authority: Authority, app: Certificate) -> str:
     context = ssl.create_default_context(cafile=str(authority.cert))
     context.load_cert_chain(app.cert, app.key)
-    with socket.create_connection(("127.0.0.1", port), 20) as raw:
+    with socket.create_connection(("127.0.0.1", port), HANG_SECONDS) as raw:
         with context.wrap_socket(raw, server_hostname="127.0.0.1") as secure:
             return str(secure.getpeercert()["serialNumber"])
 

@@ -13,7 +13,7 @@ import threading
 import time
 
 from clock_shift import ClockShift
-from harness import Cluster, RedisError, binary, wait_until
+from harness import HANG_SECONDS, Cluster, RedisError, binary, wait_until
 from program import order
 
 DATABASE = 17
@@ -176,8 +176,8 @@ def reshape(node, verb, *flags):
     """Operates on the first shard."""
     before = wait_until(lambda: shards(node), 30, "the list of shards")
     done = subprocess.run([binary(), "shard", verb, str(before[0]["id"]), *flags, "--endpoint",
-                           f"127.0.0.1:{node.http}"], capture_output=True, text=True, timeout=30,
-                          check=False)
+                           f"127.0.0.1:{node.http}"], capture_output=True, text=True,
+                          timeout=HANG_SECONDS, check=False)
     assert done.returncode == 0, done.stderr
     wait_until(lambda: len(shards(node)) not in (0, len(before)), 30, f"the {verb}")
 
@@ -249,7 +249,7 @@ def main():
         clients.go_on("the first transactions")
         disturb(cluster, clients, clocks)
         clients.end()
-        with leader.client(timeout=30) as client:
+        with leader.client() as client:
             client.call("SELECT", DATABASE)
             clients.audit(client)
             clients.judge(client)

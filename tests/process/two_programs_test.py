@@ -51,10 +51,10 @@ def write_much(cluster, content):
 
 def check(cluster, node, content):
     """Checks this node's own data by making it the leader."""
-    cluster.wait_until_whole(60)
+    cluster.wait_until_whole()
     lead(cluster, node)
     names = list(content)
-    with node.client(timeout=30) as client:
+    with node.client() as client:
         for begin in range(0, len(names), AT_ONCE):
             some = names[begin:begin + AT_ONCE]
             for name, reply in zip(some, client.pipeline([("GET", name) for name in some])):
@@ -70,7 +70,7 @@ def snapshots_installed(node):
 
 def send_snapshot(cluster, sender, receiver, content):
     """Keeps the receiver down until the entries that it needs are truncated."""
-    cluster.wait_until_whole(60)
+    cluster.wait_until_whole()
     receiver.kill()
     write_much(cluster, content)
     lead(cluster, sender)

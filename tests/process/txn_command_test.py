@@ -4,7 +4,7 @@ import os
 import subprocess
 import sys
 
-from harness import Cluster, binary, wait_until
+from harness import HANG_SECONDS, Cluster, binary, wait_until
 
 FAILED, USAGE, UNREACHABLE, TRY_AGAIN = 1, 2, 3, 5
 
@@ -16,7 +16,7 @@ def start(node, *flags, stdin=subprocess.PIPE):
 
 def run(node, text, *flags):
     process = start(node, *flags)
-    out, errors = process.communicate(text, timeout=20)
+    out, errors = process.communicate(text, timeout=HANG_SECONDS)
     return process.returncode, out, errors
 
 
@@ -53,7 +53,7 @@ def check_what_is_not_done(node, client):
         assert got == code and word in out + errors, (line, flags, got, out, errors)
     process = begun(node)
     client.call("SET", "a", "changed")
-    _, errors = process.communicate("", timeout=20)
+    _, errors = process.communicate("", timeout=HANG_SECONDS)
     assert process.returncode == TRY_AGAIN and "TRYAGAIN" in errors, errors
     assert client.call("EXISTS", "b", "c") == 0
     assert "\nostraka_router_conflicts_total 1\n" in node.get("/metrics")[1]
@@ -64,7 +64,7 @@ def check_terminal(node, client):
     keyboard, terminal = os.openpty()
     process = start(node, stdin=terminal)
     os.write(keyboard, b"INCR a\nSET 'typed\nINCR typed\ncommit\n")
-    out, errors = process.communicate(timeout=20)
+    out, errors = process.communicate(timeout=HANG_SECONDS)
     os.close(keyboard)
     os.close(terminal)
     assert (process.returncode, out) == (0, "1\ncommitted\n") and "txn> " in errors, (out, errors)
@@ -82,7 +82,7 @@ def main():
             check_terminal(node, client)
         process = begun(node)
         node.kill()
-        process.communicate("GET a\n", timeout=20)
+        process.communicate("GET a\n", timeout=HANG_SECONDS)
         assert process.returncode == UNREACHABLE
     print("ok")
 

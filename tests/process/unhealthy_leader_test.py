@@ -11,7 +11,7 @@ import tempfile
 import threading
 import time
 
-from harness import Cluster, RedisError, skip, wait_until
+from harness import HANG_SECONDS, Cluster, RedisError, skip, wait_until
 
 DELAY_S = 6
 VALUES = 600
@@ -57,7 +57,7 @@ class Writers:
 
     def run(self, node):
         number = 0
-        with contextlib.suppress(OSError), node.client(timeout=60) as client:
+        with contextlib.suppress(OSError), node.client() as client:
             while not self.stopped:
                 number += 1
                 key, value, begin = f"{node.name}:{number}", str(number).encode(), time.monotonic()
@@ -83,12 +83,14 @@ def hang(cluster):
                   f"{leader.name} began to hang", flush=True)
             done = writers.done
             wait_until(lambda: writers.done > done + 100, 20, "writes go on")
-            words = {each["name"]: each["disk"] for each in other.status()["nodes"]}
-            assert words[leader.name] == "slow" and words[other.name] == "ok", words
+            expected = {(leader.name, "slow"), (other.name, "ok")}
+            wait_until(lambda: expected <= {(each["name"], each["disk"])
+                                            for each in other.status()["nodes"]}, 20,
+                       f"the disks are {expected}")
             assert cluster.leader() != leader.name
         finally:
             tracer.terminate()
-            tracer.wait(10)
+            tracer.wait(HANG_SECONDS)
     assert b"handing leadership to" in leader.output(leader.log_start)
     # The simulator checks the latency bound, because machine load cannot affect its clock.
     print(f"  longest answer: {writers.longest:.2f} s", flush=True)

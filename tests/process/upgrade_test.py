@@ -85,7 +85,7 @@ def replace(cluster, load, node, program):
     load.wait_for_progress()
     leader = cluster.wait_for_leader()
     leader.kill()
-    load.wait_for_progress(within=30)
+    load.wait_for_progress()
     leader.start()
     cluster.wait_for_leader()
     load.wait_for_progress()

@@ -72,7 +72,7 @@ def main():
                 pass
 
         file.write_text("user shop on >first +@nonsense\n")
-        leader = cluster.leader()
+        leader = cluster.wait_for_leader().name
         others = [node for node in cluster.nodes if node.name != leader]
         others[0].process.send_signal(signal.SIGHUP)
         wait_until(lambda: b"the users are unchanged" in others[0].output(), 10,

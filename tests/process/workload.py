@@ -15,7 +15,7 @@ import threading
 import time
 
 from elements import Elements
-from harness import Redis, RedisError
+from harness import HANG_SECONDS, Redis, RedisError
 
 ITEM = 12  # bytes of one appended item
 
@@ -103,24 +103,24 @@ class Load:
     def end(self):
         self.ending.set()
         for thread in self.threads:
-            thread.join(30)
-            assert not thread.is_alive(), "a client waits for a reply for more than 30 s"
+            thread.join(HANG_SECONDS)
+            assert not thread.is_alive(), "a client gets no reply"
 
     def number(self):
         """A process number that was never used."""
         with self.lock:
             return next(self.numbers)
 
-    def wait_for_progress(self, count=20, within=20):
-        """Waits until so many more operations were acknowledged."""
+    def wait_for_progress(self, count=20):
+        """Waits until so many more operations were acknowledged. Returns how long that took."""
         goal = self.acknowledged + count
-        end = time.monotonic() + within
+        began = time.monotonic()
         while self.acknowledged < goal:
             assert not self.broken, self.broken
-            assert time.monotonic() < end, (
-                f"not {count} operations acknowledged within {within} s; errors {self.errors}")
+            assert time.monotonic() < began + HANG_SECONDS, (
+                f"not {count} operations acknowledged in {HANG_SECONDS} s; errors {self.errors}")
             time.sleep(0.02)
-        return within - (end - time.monotonic())
+        return time.monotonic() - began
 
     def _guarded(self, rng):
         try:
@@ -249,6 +249,7 @@ class Load:
 
     def _check_final_state(self, node):
         process = self.number()
+        node.wait_until_serving()
         with node.client() as client:
             for history in (self.registers, self.counters):
                 for key in sorted({event["key"] for event in history.events}):
@@ -263,7 +264,7 @@ class Load:
 
     def _check_appends(self, node, client):
         for key in sorted({key for key, _ in self.appended}):
-            value = client.call("GET", key).decode()
+            value = client.insist("GET", key).decode()
             items = [value[i:i + ITEM] for i in range(0, len(value), ITEM)]
             assert len(set(items)) == len(items), f"{key} through {node.name}: an item twice"
             acknowledged = {place // ITEM - 1: item for (name, place), item in

@@ -45,7 +45,7 @@ if(TARGET ostraka)
   set_tests_properties(redis.differential redis.stream_differential redis.event_differential
                        redis.script_differential redis.field_differential redis.waiting redis.dumps
                        redis.command_table redis.channels redis.shard_differential
-                       PROPERTIES LABELS net SKIP_RETURN_CODE 77 TIMEOUT 300)
+                       PROPERTIES LABELS net SKIP_RETURN_CODE 77 TIMEOUT 900)
 endif()
 if(TARGET ostraka AND NOT OSTRAKA_SANITIZE)
   # These tests run clusters, with the harness of the process tests.
@@ -69,6 +69,6 @@ if(TARGET ostraka AND NOT OSTRAKA_SANITIZE)
     process.lost_contact_transfer
     PROPERTIES LABELS process
                SKIP_RETURN_CODE 77
-               TIMEOUT 180
+               TIMEOUT 600
                ENVIRONMENT "OSTRAKA_BINARY=$<TARGET_FILE:ostraka>;PYTHONDONTWRITEBYTECODE=1;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/process")
 endif()

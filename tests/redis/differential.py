@@ -28,6 +28,9 @@ from covered import Covered, command_name
 from resp_client import Connection
 from workload import Workload
 
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "process"))
+from harness import HANG_SECONDS, free_ports
+
 CONNECTIONS = 2
 COVERED = Covered()
 COVERED_TIMES = 3
@@ -42,6 +45,7 @@ class Pair:
         self.redis = [Connection(redis) for _ in range(CONNECTIONS)]
         self.queued = [None] * CONNECTIONS  # words of the commands between MULTI and EXEC
         self.history = set()
+        self.slowest = 0.0  # seconds of one step on both servers
         for connection in (self.ours[0], self.redis[0]):
             connection.ask("FLUSHALL")
 
@@ -52,14 +56,20 @@ class Pair:
     def step(self, index, words):
         """Returns (ours, redis, verdict); verdict is equal, different, stop."""
         name = command_name(words)
+        began = time.monotonic()
         ours = self.ours[index].ask(*words)
         redis = self.redis[index].ask(*words)
+        self.slowest = max(self.slowest, time.monotonic() - began)
         verdict = self.compare(index, words, name, ours, redis)
         popped = name == b"spop" and redis.kind != "-" and self.queued[index] is None
         if popped and verdict == "equal":
             self.take_the_same(index, words[1], ours, redis)
         self.note(index, words, name, redis)
         return ours, redis, verdict
+
+    def skew_ms(self):
+        """The servers run a command at different times: once to set a time, and once to read it."""
+        return int(2000 * self.slowest)
 
     def take_the_same(self, index, key, ours, redis):
         """Both have popped members at random: Redis gets its own back and loses ours."""
@@ -111,7 +121,8 @@ class Pair:
         if name == b"hello" and {ours.kind, redis.kind} == {"%"}:
             return "equal"
         if name in deviations.TOLERANCE and ours.kind == redis.kind == ":":
-            close = abs(ours.content - redis.content) <= deviations.TOLERANCE[name]
+            skew = self.skew_ms() // (1 if name.startswith(b"p") else 1000)
+            close = abs(ours.content - redis.content) <= deviations.TOLERANCE[name] + skew
             return "equal" if close and (ours.content < 0) == (redis.content < 0) else "different"
         if name in (b"object|encoding", b"object|refcount") and ours.kind == redis.kind:
             # A hash or a set that was larger once is kept as a large one.
@@ -230,9 +241,7 @@ def show(words):
 
 
 def free_endpoint():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return "127.0.0.1:%d" % probe.getsockname()[1]
+    return "127.0.0.1:%d" % free_ports(1)[0]
 
 
 class Started:
@@ -244,7 +253,7 @@ class Started:
         self.endpoint = endpoint
         self.process = subprocess.Popen(command, cwd=folder, stdout=subprocess.DEVNULL,
                                         stderr=subprocess.DEVNULL)
-        deadline = time.monotonic() + 30
+        deadline = time.monotonic() + HANG_SECONDS
         while not self.answers():
             if self.process.poll() is not None or time.monotonic() > deadline:
                 self.stop()

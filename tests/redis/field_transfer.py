@@ -12,7 +12,7 @@ import sys
 import tempfile
 
 from field_differential import start_newer_redis
-from harness import Cluster, wait_until
+from harness import HANG_SECONDS, Cluster, wait_until
 from resp_client import Connection
 from transfer import FAR, begin, run
 
@@ -41,7 +41,7 @@ def deadlines(server, sizes):
 
 def fetch(endpoint, file):
     subprocess.run(["redis-cli", "-u", f"redis://{endpoint}", "--rdb", file], check=True,
-                   capture_output=True, timeout=60)
+                   capture_output=True, timeout=HANG_SECONDS)
 
 
 def through_own_file(endpoint, folder):
@@ -72,7 +72,7 @@ def follow_and_return(endpoint, source, folder):
         redis.ask("SET", "last", 1)
         wait_until(lambda: ours.ask("EXISTS", "last").content == 1, 30, "all is applied")
         importing.send_signal(signal.SIGINT)
-        assert importing.wait(60) == 0
+        assert importing.wait(HANG_SECONDS) == 0
     expected = deadlines(redis, SIZES)
     assert deadlines(ours, SIZES) == expected
     redis.ask("FLUSHALL")

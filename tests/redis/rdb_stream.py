@@ -8,7 +8,7 @@ import tempfile
 
 import differential
 import transfer
-from harness import Cluster, skip, wait_until
+from harness import HANG_SECONDS, Cluster, skip, wait_until
 from resp_client import Connection
 
 ITEMS = 1_100_000  # more than one command may look at
@@ -16,7 +16,7 @@ ITEMS = 1_100_000  # more than one command may look at
 
 def fetch(node, file, flag="--rdb"):
     return subprocess.run(["redis-cli", "-h", "127.0.0.1", "-p", str(node.redis), flag, file],
-                          capture_output=True, text=True, timeout=60)
+                          capture_output=True, text=True, timeout=HANG_SECONDS)
 
 
 def load(redis):

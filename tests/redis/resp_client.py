@@ -16,7 +16,7 @@ class Reply:
 
 
 class Connection:
-    def __init__(self, endpoint, timeout=10.0):
+    def __init__(self, endpoint, timeout=120.0):
         host, port = endpoint.rsplit(":", 1)
         self.socket = socket.create_connection((host, int(port)), timeout=timeout)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)

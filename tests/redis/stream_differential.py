@@ -196,7 +196,8 @@ class StreamPair(Pair):
             return False
         if ours.kind == ":":
             is_time = is_idle or min(ours.content, redis.content) > 10 ** 12
-            return abs(ours.content - redis.content) <= (SECONDS_MS if is_time else 0)
+            tolerance = SECONDS_MS + self.skew_ms() if is_time else 0
+            return abs(ours.content - redis.content) <= tolerance
         if not isinstance(ours.content, list) or not isinstance(redis.content, list):
             return ours.raw == redis.raw
         if len(ours.content) != len(redis.content):

@@ -12,7 +12,7 @@ import threading
 
 import differential
 import dumps
-from harness import Cluster, binary, die_with_parent, skip, wait_until
+from harness import HANG_SECONDS, Cluster, binary, die_with_parent, skip, wait_until
 from resp_client import Connection
 
 FAR = 4102444800000  # 2100
@@ -116,7 +116,7 @@ def load(cluster, redis_server, redis, folder):
                env={**os.environ, "OSTRAKA_SOURCE_PASSWORD": "p@ss"}) as importing:
         wait_until(lambda: answer_of(endpoint, "DBSIZE") > 0, 30, "the first keys come")
         restart_leader(cluster)
-        assert importing.wait(60) == 0
+        assert importing.wait(HANG_SECONDS) == 0
     run("import", f"redis://:wrong@{redis_server.endpoint}", "--endpoint", endpoint, code=1)
     cluster.wait_until_whole()
     ours = Connection(endpoint)
@@ -186,7 +186,7 @@ def follow(cluster, redis_server, redis, endpoint):
         assert not ends_within(importing, 8), "a command is answered, or given up, within five"
         for node in cluster.nodes[1:]:
             node.start()
-        rest, _ = importing.communicate(timeout=60)
+        rest, _ = importing.communicate(timeout=HANG_SECONDS)
         assert importing.returncode == 0, rest
     print(" ", rest.strip(), flush=True)
     cluster.wait_until_whole()

@@ -18,7 +18,7 @@ from resp_client import Connection
 
 WAITERS = 5
 KEYS = [b"a", b"b", b"c"]
-PATIENCE = 10.0  # for an answer that the other server has given
+PATIENCE = 120.0  # for an answer that the other server has given
 
 
 class Side:

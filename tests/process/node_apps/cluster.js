@@ -5,7 +5,7 @@ import {connect, createServer} from "node:net";
 import {createInterface} from "node:readline";
 import {setTimeout} from "node:timers/promises";
 
-const PATIENCE_MS = 60_000;
+const PATIENCE_MS = 120_000;
 const answers = createInterface({input: process.stdin});
 answers.on("close", () => process.exit(1));  // the test has failed
 
