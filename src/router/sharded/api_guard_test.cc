@@ -64,6 +64,11 @@ TEST_F(ApiGuardTest, ABackupMayLockAndReadButNotFlush) {
   EXPECT_TRUE(is_refused(codec::LockShardStep{.keyspace = kEtcd, .flushes = true}.encode()));
 }
 
+TEST_F(ApiGuardTest, ABackupMayChooseATimestampForAnEtcdKeyspaceAlone) {
+  const codec::Operation choose{.code = OpCode::choose_snapshot_timestamp, .keyspace = kEtcd};
+  EXPECT_TRUE(finder_.find(map_, codec::command_of({&choose, 1})).has_value());
+}
+
 TEST_F(ApiGuardTest, EtcdCommandsNeedAnEtcdKeyspace) {
   for (const OpCode code : {OpCode::etcd_read, OpCode::etcd_write}) {
     EXPECT_FALSE(is_refused({.code = code, .keyspace = kEtcd}));

@@ -205,8 +205,9 @@ base::Result<CommandRoute> RouteFinder::find(const ShardMap& map, base::ByteView
   return whole;
 }
 
+// Every keyspace accepts this operation. An etcd keyspace would refuse a scan or a count.
 base::Result<CommandRoute> RouteFinder::any(const ShardMap& map, model::KeyspaceId keyspace) {
-  return find(map, {.code = OpCode::count, .keyspace = keyspace});
+  return find(map, {.code = OpCode::mvcc_status, .keyspace = keyspace});
 }
 
 base::Result<CommandRoute> RouteFinder::find(const ShardMap& map,
