@@ -36,6 +36,8 @@ class Driver {
   [[nodiscard]] virtual base::Instant trusted_from(const ClockSample& sample) = 0;
   // The log accepts only deletes, if anything.
   [[nodiscard]] virtual bool disk_full() const = 0;
+  // Whether this replica would accept the command from a client now.
+  [[nodiscard]] virtual bool accepts(base::ByteView command) const = 0;
   // The log time is confirmed under this leadership, so commands are accepted from now on.
   virtual void on_clock_ready() = 0;
   // The state machine read damaged data. Returns the error for the client: not_leader if another

@@ -1,6 +1,7 @@
 #include "replica/driver/leader_maintenance.h"
 
 #include "base/planted_bug.h"
+#include "codec/command/operation.h"
 #include "model/replication_descriptor.h"
 #include "replica/driver/timer_alignment.h"
 
@@ -97,6 +98,12 @@ void LeaderMaintenance::remove_expired() {
   const base::WallTime log_time = env_.clock.next(env_.driver.sample_clocks());
   const std::string command =
       env_.state_machine.expired_command(log_time, env_.options.expired_keys_max);
+  // An etcd tick advances the lease clock, so it must meet the same refusals as a renewal. Leases
+  // would otherwise expire on a full disk although their clients keep renewing them.
+  if (!command.empty() && codec::is_only(command, codec::OpCode::etcd_write) &&
+      !env_.driver.accepts(command)) {
+    return;
+  }
   // Client entries advance the log time too. Without any, idle sessions would never expire.
   const bool moves_time = command.empty();
   if (moves_time && !env_.state_machine.has_expired_sessions(log_time)) {

@@ -159,30 +159,38 @@ void Replica::Impl::stop() {
 
 // Deletes, and the sessions that they need, are accepted while this disk has reserve left. If the
 // followers have used up theirs, the entry waits.
+std::optional<base::ErrorCode> Replica::Impl::refusal(std::span<const base::ByteView> commands,
+                                                      bool into_reserve) const {
+  if (state_.stopped) {
+    return base::ErrorCode::shutting_down;
+  }
+  if (state_.error.has_value()) {
+    return state_.error->code;
+  }
+  if (!leads()) {
+    return leader().is_none() ? base::ErrorCode::no_leader : base::ErrorCode::not_leader;
+  }
+  if (!work_.is_ready() || apply_loop_.held()) {
+    return base::ErrorCode::no_leader;  // transient
+  }
+  if ((disk_full() || work_.is_quorum_full()) &&
+      !(into_reserve && health_.fits_reserve(commands))) {
+    return base::ErrorCode::disk_full;
+  }
+  return write_stalled_ ? std::optional(base::ErrorCode::busy) : std::nullopt;
+}
+
 base::Status Replica::Impl::check_writable(std::span<const base::ByteView> commands,
                                            bool into_reserve) {
-  base::ErrorCode code{};
   if (quiesced() && (leads() || leader().is_none())) {
     wake({});
   }
-  if (state_.stopped) {
-    code = base::ErrorCode::shutting_down;
-  } else if (state_.error.has_value()) {
-    code = state_.error->code;
-  } else if (!leads()) {
-    code = leader().is_none() ? base::ErrorCode::no_leader : base::ErrorCode::not_leader;
-  } else if (!work_.is_ready() || apply_loop_.held()) {
-    code = base::ErrorCode::no_leader;  // transient
-  } else if ((disk_full() || work_.is_quorum_full()) &&
-             !(into_reserve && health_.fits_reserve(commands))) {
-    code = base::ErrorCode::disk_full;
-  } else if (write_stalled_) {
-    code = base::ErrorCode::busy;
-  } else {
+  const std::optional<base::ErrorCode> code = refusal(commands, into_reserve);
+  if (!code.has_value()) {
     return {};
   }
   ++counters_.refused;
-  return base::fail(code, "write to the shard");
+  return base::fail(*code, "write to the shard");
 }
 
 void Replica::Impl::request(protocol::EventBody body, protocol::RequestId id, OnDone on_done) {

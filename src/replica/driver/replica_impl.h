@@ -89,6 +89,9 @@ class Replica::Impl final : public Driver,
   [[nodiscard]] ClockSample sample_clocks() override;
   [[nodiscard]] base::Instant trusted_from(const ClockSample& sample) override;
   [[nodiscard]] bool disk_full() const override { return health_.is_disk_full(); }
+  [[nodiscard]] bool accepts(base::ByteView command) const override {
+    return !refusal({&command, 1}, /*into_reserve=*/true).has_value();
+  }
   void on_clock_ready() override;
   [[nodiscard]] base::ErrorCode on_damage(const base::Error& error) override {
     return health_.on_damage(error);
@@ -150,6 +153,8 @@ class Replica::Impl final : public Driver,
     std::optional<base::ErrorCode> failed;
   };
 
+  [[nodiscard]] std::optional<base::ErrorCode> refusal(std::span<const base::ByteView> commands,
+                                                       bool into_reserve) const;
   // replica_impl.cc
   [[nodiscard]] bool must_wait() const;
   void drain();

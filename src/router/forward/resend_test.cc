@@ -226,6 +226,26 @@ TEST_F(ResendTest, ARemovalDoesNotWaitForWritesThatAFullDiskRefuses) {
   EXPECT_EQ(shard_.batches.back().commands, (std::vector<std::string>{touch(), removal}));
 }
 
+TEST_F(ResendTest, ARemovalDoesNotWaitForAResentWriteThatAFullDiskRefuses) {
+  register_node();
+  codec::CommandBuilder builder;
+  builder.add({.code = codec::OpCode::set, .key = "k", .value = "v"});
+  TestCall& unanswered = submit(open(), builder.take());
+  run(Duration::milliseconds(100));
+  shard_.refuse = ErrorCode::disk_full;
+  run(Duration::milliseconds(1500));
+  EXPECT_EQ(unanswered.completions, 0);
+  builder.add({.code = codec::OpCode::remove, .key = "k"});
+  const std::string removal = builder.take();
+  submit(open(), removal);
+  run(Duration::milliseconds(100));
+  ASSERT_EQ(unanswered.completions, 1);
+  EXPECT_EQ(unanswered.code, ErrorCode::unknown_outcome) << "its first attempt may be applied";
+  shard_.refuse.reset();
+  run(Duration::milliseconds(100));
+  EXPECT_EQ(shard_.batches.back().commands, (std::vector<std::string>{touch(), removal}));
+}
+
 TEST_F(ResendTest, ReadsOfANodeThatIsGoneAreCancelledAndItsRepliesNotSent) {
   shard_.answer_reads = false;
   std::string reads;

@@ -174,7 +174,8 @@ bool WritePath::send_batch(base::Instant now) {
   if (first == window_.base()) {
     heard_at_ = now;
   }
-  while (sent_ < window_.end() && views_.size() < batch_calls_max_ &&
+  const std::uint64_t limit = first < removals_end_ ? removals_end_ : window_.end();
+  while (sent_ < limit && views_.size() < batch_calls_max_ &&
          bytes < context_.options.frame_bytes_max) {
     Slot& slot = window_.at(sent_);
     bytes += slot.command.size();
@@ -349,26 +350,36 @@ void WritePath::restart() {
       retry_first_alone();
     }
   }
+  for (std::uint64_t n = window_.base(); n < sent_; ++n) {
+    window_.at(n).is_resent = true;
+  }
   sent_ = window_.base();
   retry_at_ = base::Instant();
   context_.request_flush();
 }
 
 // A full disk refuses writes but accepts deletes. Writes normally wait for space until their
-// deadline. If a delete is waiting, the writes that were certainly not applied fail now, because
-// serials allow no gaps and the delete could not pass them.
+// deadline. If a delete is waiting, the refused writes fail now, because serials allow no gaps and
+// the delete could not pass them. The renewal of an etcd lease counts as a delete, and its lease
+// would expire meanwhile.
 void WritePath::unblock_removals(base::ErrorCode refusal) {
   if (refusal != base::ErrorCode::disk_full || !has_removal()) {
     return;
   }
   for (std::uint64_t n = window_.base(); n < window_.end(); ++n) {
     Slot& slot = window_.at(n);
-    if (slot.call != nullptr && slot.open_attempts == 0 &&
+    const bool is_definite = slot.open_attempts == 0;
+    if (slot.call != nullptr && (is_definite || (slot.is_resent && n >= sent_)) &&
         !codec::only_removes(slot.command.view())) {
+      context_.counters.unknown_outcomes += is_definite ? 0 : 1;
       replace_by_touch(slot);
-      end_slot(slot, base::fail(refusal, "a removal waits behind it"));
+      end_slot(slot, base::fail(is_definite ? refusal : base::ErrorCode::unknown_outcome,
+                                "a removal waits behind it"));
     }
   }
+  // The leader refuses a batch as a whole, so a steady stream of new writes would keep the deletes
+  // out for ever if it joined their batch.
+  removals_end_ = window_.end();
 }
 
 bool WritePath::has_removal() {
@@ -421,6 +432,7 @@ void WritePath::clear_window() {
   window_.restart(1);
   window_bytes_ = 0;
   sent_ = 1;
+  removals_end_ = 0;
 }
 
 base::ErrorCode WritePath::definite_code() const {

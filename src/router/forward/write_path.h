@@ -84,6 +84,7 @@ class WritePath {
     std::uint32_t attempts = 0;       // times sent
     std::uint32_t open_attempts = 0;  // attempts that were not definitely refused
     bool done = false;
+    bool is_resent = false;  // the answer to an earlier attempt may never come
   };
 
   [[nodiscard]] std::size_t in_flight() const { return window_.size() + pending_.size(); }
@@ -121,6 +122,7 @@ class WritePath {
   WriteQueueTime queue_time_;
   std::optional<base::Instant> turn_;  // the time cached for this reactor turn
   std::uint64_t sent_ = 1;             // the next serial to send to the current leader
+  std::uint64_t removals_end_ = 0;     // no batch continues from the serial before it
   std::uint32_t batch_calls_max_;
   std::optional<base::ErrorCode> last_refusal_;
   base::Instant retry_at_;  // nothing is sent before this time

@@ -8,6 +8,7 @@
 #include "gateway/grpc/client.h"
 #include "node/tests/fixtures/redis_world_test.h"
 #include "router/callback_client.h"
+#include "store/options.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -337,6 +338,80 @@ TEST_F(EtcdKeyspacesTest, UnsafeRecoveryRaisesTheRevisionUnderTheSameClusterId) 
   EXPECT_EQ(after->header.cluster_id, before->header.cluster_id);
   EXPECT_GE(after->header.revision, before->header.revision + 1'000'000'000);
   EXPECT_GT(after->header.raft_term, before->header.raft_term);
+}
+
+// Three nodes with two leases of 2 s. Each lease has one key, which is named by the lease's ID.
+class EtcdFullDiskTest : public EtcdKeyspacesTest {
+ protected:
+  static constexpr std::int64_t kRenewed = 1;
+  static constexpr std::int64_t kAbandoned = 2;
+
+  void SetUp() override {
+    start_three_serving();
+    for (const std::int64_t id : {kRenewed, kAbandoned}) {
+      ASSERT_TRUE(call<etcd::LeaseGrantResponse>(0, "Lease/LeaseGrant",
+                                                 etcd::LeaseGrantRequest{.ttl = 2, .id = id}));
+      ASSERT_TRUE(call<etcd::PutResponse>(
+          0, "KV/Put", etcd::PutRequest{.key = std::to_string(id), .lease = id}));
+    }
+  }
+  void TearDown() override { client_.reset(); }
+
+  void leave_free(std::uint64_t bytes) {
+    for (std::size_t i = 0; i < 3; ++i) {
+      machines_[i]->disk->set_capacity(machines_[i]->disk->used_bytes() + bytes);
+    }
+  }
+  void renew_for(Duration span) {
+    for (const base::Instant end = scheduler_.now() + span; scheduler_.now() < end;) {
+      client_->call("/etcdserverpb.Lease/LeaseKeepAlive",
+                    etcd::encode(etcd::LeaseKeepAliveRequest{.id = kRenewed}),
+                    [](const grpc::Status&, base::ByteView) {});
+      pass(Duration::milliseconds(500));
+    }
+  }
+  // Repeats a put as soon as the full disk has refused it.
+  void keep_putting() {
+    client_->call("/etcdserverpb.KV/Put", etcd::encode(etcd::PutRequest{.key = "k"}),
+                  [this](const grpc::Status& status, base::ByteView) {
+                    if (status.code == grpc::Code::resource_exhausted) {
+                      ++refused_puts_;
+                      keep_putting();
+                    }
+                  });
+  }
+  bool is_alive(std::int64_t id) {
+    const std::int64_t keys = count(0, std::to_string(id));
+    EXPECT_NE(keys, -1) << last_.message;
+    return keys == 1;
+  }
+
+  const std::uint64_t reserve_ = store::Options().disk_reserve_bytes;
+  std::unique_ptr<grpc::Client> client_;
+  int refused_puts_ = 0;
+};
+
+TEST_F(EtcdFullDiskTest, LeasesStandStillWhileRenewalsAreRefused) {
+  client_ = etcd_client(0);
+  leave_free(reserve_ / 4);
+  renew_for(Duration::seconds(10));
+  leave_free(reserve_ * 100);
+  renew_for(Duration::seconds(5));
+  EXPECT_TRUE(is_alive(kRenewed));
+  EXPECT_FALSE(is_alive(kAbandoned));
+}
+
+TEST_F(EtcdFullDiskTest, RefusedPutsDoNotKeepRenewalsOutOfTheReserve) {
+  leave_free(reserve_ * 3 / 4);
+  for (std::size_t node = 0; node < 3; ++node) {  // the leader, and nodes that forward to it
+    client_ = etcd_client(node);
+    renew_for(Duration::seconds(1));
+    keep_putting();
+    renew_for(Duration::seconds(4));
+    EXPECT_GT(std::exchange(refused_puts_, 0), 0);
+    EXPECT_TRUE(is_alive(kRenewed));
+  }
+  EXPECT_FALSE(is_alive(kAbandoned));
 }
 
 TEST_F(EtcdKeyspacesTest, AStoppingNodeSendsItsWatchersElsewhere) {
