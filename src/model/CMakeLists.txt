@@ -1,7 +1,7 @@
 ostraka_module(
   NAME model
   LAYER 0
-  HEADERS primary_config.h cluster_version.h directory.h ids.h membership.h replication.h
-          replication_descriptor.h replication_names.h shard.h
+  HEADERS primary_config.h cluster_version.h directory.h etcd_keyspace_id.h ids.h membership.h
+          replication.h replication_descriptor.h replication_names.h shard.h
   DEPS base
   TESTS replication_descriptor_test.cc)

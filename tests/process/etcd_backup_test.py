@@ -141,6 +141,21 @@ def check_redis_tools(node, folder):
         "imported: 1 keys", "does not include the etcd keyspace 'etcd'")
 
 
+def check_new_keyspace_is_closed(node, folder):
+    """Kills the restore after it has created the keyspace and before its first request there."""
+    intercepted(node, lambda relay: restore(folder, relay, "--keyspace", "k8s"), kill_at(1), -9)
+    with Gateway(node.second) as second, tempfile.TemporaryDirectory() as other:
+        wait_until(lambda: "has not finished" in refusal(second.get, b"secret"), SECONDS,
+                   "the address knows its keyspace")
+        assert "has not finished" in refusal(second.put, b"k", b"v")
+        end(create(other, node))
+        end(restore(other, node, "--keyspace", "k8s"), USAGE, "keyspace 'k8s' in the backup")
+        said = end(restore(folder, node, "--keyspace", "k8s"), 0, "1 keys")
+        assert "discarding" not in said, said
+        assert "user name is empty" in refusal(second.get, b"secret")
+    order(node, "keyspace", "drop", "k8s", "--yes")
+
+
 def check_full_restore(cluster, folder, latest, old_header):
     node = cluster.nodes[0]
     with cluster.gateway() as gateway, Gateway(node.second) as second:
@@ -311,7 +326,7 @@ def main():
             with cluster.gateway() as gateway:
                 header = gateway.header()
         with EtcdCluster(1) as cluster:
-            start_with_second_keyspace(cluster)
+            check_new_keyspace_is_closed(start_with_second_keyspace(cluster), folder)
             check_full_restore(cluster, folder, latest, header)
             check_earlier_restores(cluster, folder, first, between, moment)
     with EtcdCluster(1) as cluster, RealEtcd("--bcrypt-cost=4") as etcd:

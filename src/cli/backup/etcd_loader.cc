@@ -41,7 +41,9 @@ base::Result<etcd::StoreStatus> EtcdLoader::send(etcd::LoadRequest request) {
 
 base::Status EtcdLoader::begin(bool has_auth) {
   OSTRAKA_ASSIGN(etcd::StoreStatus status, etcd_status(client_, keyspace_.id));
-  if (status.is_loading && status.load_id != load_id_) {
+  // A keyspace that was created for a restore is closed before any load has begun.
+  const bool has_load = status.load_id != 0 || status.key_count > 0 || status.lease_count > 0;
+  if (status.is_loading && has_load && status.load_id != load_id_) {
     print_error(
         fmt::format("keyspace '{}': discarding an unfinished restore or import", keyspace_.name));
     do {

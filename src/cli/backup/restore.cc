@@ -257,7 +257,8 @@ class Restore {
     return {};
   }
 
-  // Closes an etcd keyspace to clients, if it exists. They would take it for complete and empty.
+  // Begins the load of an etcd keyspace, if it exists. That closes a keyspace that the restore has
+  // not created: its clients would take it for complete and empty.
   base::Status begin_etcd(const backup::RestoredDatabase& restored) {
     if (!is_etcd(restored) || finished_etcd_.contains(restored.keyspace->name) ||
         etcd_loaders_.contains(restored.database)) {

@@ -1,7 +1,9 @@
 #include "cli/backup/restore_etcd.h"
 
+#include "etcd/api/header_row.h"
 #include "etcd/store/auth/auth.h"
 #include "etcd/store/backup_rows.h"
+#include "model/etcd_keyspace_id.h"
 #include "rdb/encoding.h"
 #include "rdb/file.h"
 
@@ -62,6 +64,13 @@ class EtcdRowSink final : public rdb::KeySink {
 
 base::Result<bool> check_etcd_backup(kv::Dump& dump, const model::KeyspaceRecord& keyspace) {
   OSTRAKA_TRY(EtcdRowSink(keyspace).read_more(dump));
+  OSTRAKA_ASSIGN(const auto header_rows, dump.strings(keyspace.id, etcd::kHeaderRowKey));
+  // Restoring it would open an empty keyspace without users.
+  if (header_rows.empty() && model::starts_closed(keyspace.id)) {
+    return base::fail(
+        base::ErrorCode::invalid_argument,
+        fmt::format("keyspace '{}' in the backup: it was waiting for a restore", keyspace.name));
+  }
   OSTRAKA_ASSIGN(const auto auth_rows, dump.strings(keyspace.id, {&etcd::auth::kRowPrefix, 1}));
   return !auth_rows.empty();
 }

@@ -67,7 +67,8 @@ nlohmann::ordered_json definition_of(const backup::RestoredDatabase& restored) {
   } else {
     body["new_name"] = keyspace.name;
   }
-  body["restored"] = true;  // allows a name that is no longer valid for new keyspaces
+  // Allows a name that is no longer valid for new keyspaces, and creates an etcd keyspace closed.
+  body["restored"] = true;
   return body;
 }
 

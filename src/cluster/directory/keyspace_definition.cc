@@ -9,6 +9,7 @@
 #include "cluster/membership/members.h"
 #include "codec/cluster/position.h"
 #include "codec/txn/mvcc.h"
+#include "model/etcd_keyspace_id.h"
 #include "model/replication_descriptor.h"
 #include "placement/placement.h"
 #include "router/router.h"
@@ -219,8 +220,9 @@ base::Result<KeyspaceDefinition> parse_keyspace(base::ByteView text, std::size_t
   if (!is_valid_name(record.name)) {
     return invalid_field("'name' must be 1 to 64 letters, digits, '.', '_' or '-'");
   }
+  definition.is_for_restore = json.value("restored", Json()) == true;
   // Earlier releases allowed such names, and their backups must still be restored.
-  if (is_number_of_first_database(record.name) && json.value("restored", Json()) != true) {
+  if (is_number_of_first_database(record.name) && !definition.is_for_restore) {
     return invalid_field(
         "'name' must not be a number from 0 to 15: those name the databases 0 to 15");
   }
@@ -331,8 +333,11 @@ NewKeyspace add_keyspace(model::Directory& directory, const KeyspaceDefinition& 
   OSTRAKA_ASSERT(initial_members.size() == definition.split_points.size() + 1,
                  "each shard has initial members");
   NewKeyspace added{.record = definition.record, .shards = {}};
-  added.record.id = directory.next_keyspace;
-  directory.next_keyspace = model::KeyspaceId(directory.next_keyspace.value() + 1);
+  added.record.id =
+      added.record.api == model::KeyspaceApi::etcd
+          ? model::etcd_keyspace_id(directory.next_keyspace, definition.is_for_restore)
+          : directory.next_keyspace;
+  directory.next_keyspace = model::KeyspaceId(added.record.id.value() + 1);
   for (std::size_t i = 0; i < initial_members.size(); ++i) {
     model::ShardRecord shard;
     shard.id = directory.next_shard;

@@ -23,6 +23,7 @@ struct KeyspaceDefinition {
   model::KeyspaceRecord record;  // without an identifier
   // The initial split points. The keyspace starts with one more shard than split points.
   std::vector<std::string> split_points;
+  bool is_for_restore = false;  // an etcd keyspace then refuses clients until it is loaded
 };
 
 // {"name":…,"database":…} with the optional fields "partition":"slots"|"range", "replicas",

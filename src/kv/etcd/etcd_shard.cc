@@ -2,6 +2,8 @@
 
 #include "base/assert.h"
 #include "etcd/api/command.h"
+#include "etcd/api/internal_messages.h"
+#include "etcd/api/protobuf.h"
 #include "etcd/store/store.h"
 #include "kv/apply/limits.h"
 #include "kv/etcd/shard_rows.h"
@@ -9,6 +11,7 @@
 #include "kv/state/meta_record.h"
 #include "kv/state/state_hash.h"
 #include "kv/state/stored_keys.h"
+#include "model/etcd_keyspace_id.h"
 
 namespace ostraka::kv {
 namespace {
@@ -40,6 +43,20 @@ bool was_recovered_empty(const ShardState& state) {
   return !state.is_etcd && state.meta.extent.bounds()->epoch > model::Epoch(1);
 }
 
+// The keyspace was created for a restore, and its store has no header row yet that says so.
+bool awaits_load(const ShardState& state) {
+  return !state.is_etcd && model::starts_closed(state.meta.extent.bounds()->keyspace);
+}
+
+// Begins a load without an ID and without data, which any restore or import may take over.
+base::Status close_for_load(ShardState& state, etcd::Store& store) {
+  OSTRAKA_ASSIGN(const etcd::Outcome outcome,
+                 store.execute({.kind = etcd::CommandKind::load, .caller = {.is_internal = true}},
+                               state.log_time_of_read()));
+  OSTRAKA_ASSERT(outcome.error == etcd::Error::none, "an empty store accepts a load");
+  return {};
+}
+
 // An entry holds thousands of commands. Each may return or copy many megabytes, which every replica
 // holds in memory, again after a restart. Commands with a small bound, such as renewals, still run.
 bool exceeds_entry(const ShardState& state, etcd::CommandKind kind) {
@@ -61,8 +78,13 @@ base::Result<etcd::Outcome> execute_write(ShardState& state, etcd::Store& store,
   if (exceeds_entry(state, command.kind)) {
     return etcd::Outcome{.error = etcd::Error::too_many_requests};
   }
+  const bool must_close = awaits_load(state);
   if (was_recovered_empty(state)) {
     OSTRAKA_TRY(store.note_recovery());
+    mark_as_etcd_shard(state);
+  }
+  if (must_close) {
+    OSTRAKA_TRY(close_for_load(state, store));
     mark_as_etcd_shard(state);
   }
   OSTRAKA_ASSIGN(etcd::Outcome outcome, store.execute(command, state.log_time_of_read()));
@@ -78,7 +100,17 @@ base::Result<etcd::Outcome> execute_read(ShardState& state, etcd::Store& store,
   if (was_recovered_empty(state)) {
     return etcd::Outcome{.error = etcd::Error::no_leader};  // as after Store::note_recovery()
   }
-  return store.execute(command, state.log_time_of_read());
+  if (!awaits_load(state)) {
+    return store.execute(command, state.log_time_of_read());
+  }
+  // A read cannot call close_for_load(), so it answers as the closed store would.
+  if (command.kind != etcd::CommandKind::status) {
+    return etcd::Outcome{.error = etcd::Error::loading};
+  }
+  OSTRAKA_ASSIGN(const etcd::Outcome empty, store.execute(command, state.log_time_of_read()));
+  OSTRAKA_ASSIGN(etcd::StoreStatus status, etcd::decode<etcd::StoreStatus>(empty.body));
+  status.is_loading = true;
+  return etcd::Outcome{.body = etcd::encode(status)};
 }
 
 }  // namespace

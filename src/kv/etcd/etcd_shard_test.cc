@@ -7,6 +7,7 @@
 #include "etcd/store/store_world_test.h"
 #include "kv/key_watcher.h"
 #include "kv/test_world.h"
+#include "model/etcd_keyspace_id.h"
 
 #include <gtest/gtest.h>
 
@@ -216,6 +217,44 @@ TEST_F(EtcdShard, UnsafeRecoverySkipsRevisionsIfTheSurvivorMissedEveryWrite) {
   successor.apply({}, {etcd_put("a"), etcd_put("b")});
   EXPECT_EQ(etcd_status(successor).header,
             (etcd::ResponseHeader{.revision = 5'000'000'002, .raft_term = 2}));
+}
+
+TEST_F(EtcdShard, AKeyspaceForARestoreIsClosedUntilALoadFinishes) {
+  model::ShardBounds bounds = whole_etcd_keyspace();
+  bounds.keyspace = model::etcd_keyspace_id(kEtcdKeyspace, /*is_for_restore=*/true);
+  for (const std::uint64_t epoch : {1U, 2U}) {  // 2: after an unsafe recovery without rows
+    World own;
+    Replica closed(own, kEtcdShard, {}, etcd_shard_options());
+    bounds.epoch = model::Epoch(epoch);
+    closed.define(bounds);
+    const auto write = [&](CommandKind kind, const auto& request) {
+      closed.apply(
+          {}, {etcd::encode_shard_command(bounds.keyspace, {.kind = kind,
+                                                            .caller = {.is_internal = true},
+                                                            .request = etcd::encode(request)})});
+    };
+    const auto keys = [&] {
+      const std::string range =
+          etcd::encode(etcd::RangeStepRequest{.range = {.key = "a", .range_end = "z"}});
+      std::string results;
+      EXPECT_TRUE(closed.machine().read(
+          etcd::encode_shard_command(bounds.keyspace,
+                                     {.kind = CommandKind::range_step, .request = range}),
+          results));
+      const etcd::Reply reply = etcd::decode_shard_results(results).value();
+      return reply.error != etcd::Error::none
+                 ? -1
+                 : etcd::decode<etcd::RangeStepResponse>(reply.body).value().count;
+    };
+    EXPECT_EQ(keys(), -1);
+    write(CommandKind::put, etcd::PutRequest{.key = "a"});
+    write(CommandKind::configure, etcd::StoreSettings());
+    EXPECT_EQ(keys(), -1);
+    write(CommandKind::load, etcd::LoadRequest{.finish = true, .load_id = 5, .begin = true});
+    EXPECT_EQ(keys(), 0);
+    write(CommandKind::put, etcd::PutRequest{.key = "b"});
+    EXPECT_EQ(keys(), 1);
+  }
 }
 
 TEST_F(EtcdShard, ASnapshotMakesAnEmptyReplicaAnEtcdShard) {

@@ -340,6 +340,24 @@ TEST_F(EtcdKeyspacesTest, UnsafeRecoveryRaisesTheRevisionUnderTheSameClusterId) 
   EXPECT_GT(after->header.raft_term, before->header.raft_term);
 }
 
+TEST_F(EtcdKeyspacesTest, AKeyspaceForARestoreRefusesClientsFromItsCreation) {
+  start_serving(0, {}, "k8s");
+  ASSERT_THAT(post(0, "keyspace/create", R"({"name":"k8s","api":"etcd","restored":true})"),
+              HasSubstr(" 200 "));
+  for (const bool is_restarted : {false, true}) {
+    if (is_restarted) {
+      machines_[0]->crash();
+      start_serving(0, {}, "k8s");
+    }
+    pass(Duration::seconds(3));
+    EXPECT_EQ(count(0, "a"), -1);
+    EXPECT_THAT(last_.message, HasSubstr("has not finished"));
+    EXPECT_FALSE(put(0, "a").has_value());
+    EXPECT_THAT(last_.message, HasSubstr("has not finished"));
+  }
+  EXPECT_THAT(pipeline(connect(0), {"SELECT 65535", "SET a v"})[1], HasSubstr("has not finished"));
+}
+
 // Three nodes with two leases of 2 s. Each lease has one key, which is named by the lease's ID.
 class EtcdFullDiskTest : public EtcdKeyspacesTest {
  protected:
