@@ -107,7 +107,7 @@ ostraka_edges(lab/testing 5b base)
 ostraka_edges(sim 5b base model protocol/core protocol/quorum port protocol/raft
               protocol/multi_paxos protocol/zab codec check engine_memory sim_ports script wal peer
               versioned kv replica store router gateway/resp gateway/http node lab/core
-              protocol/primary_backup leaderless cluster etcd/api gateway/grpc http2)
+              protocol/primary_backup leaderless cluster etcd/api etcd/store gateway/grpc http2)
 ostraka_edges(server 5b base model port protocol/engines codec net tls file engine_memory
               engine_rocksdb script gateway/auth gateway/resp cluster node http2)
 ostraka_edges(bench 5b base model port codec net tls)
