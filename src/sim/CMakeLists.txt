@@ -204,6 +204,7 @@ ostraka_module(
     faults/compound_faults.cc
     faults/resharding.cc
     workloads/list_set_workload.cc
+    workloads/etcd/etcd_backup_client.cc
     workloads/etcd/etcd_client.cc
     workloads/etcd/etcd_history.cc
     workloads/etcd/etcd_watcher.cc
@@ -287,6 +288,7 @@ ostraka_module(
     faults/compound_faults.h
     faults/resharding.h
     workloads/list_set_workload.h
+    workloads/etcd/etcd_backup_client.h
     workloads/etcd/etcd_client.h
     workloads/etcd/etcd_history.h
     workloads/etcd/etcd_watcher.h
@@ -323,7 +325,7 @@ ostraka_module(
   DEPS base model protocol/core protocol/multi_paxos protocol/raft protocol/zab codec port check
        engine_memory sim_ports script wal peer store replica router node kv gateway/resp lab/core
        protocol/primary_backup
-       leaderless versioned cluster etcd/api gateway/grpc http2
+       leaderless versioned cluster etcd/api etcd/store gateway/grpc http2
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TESTS
     schedule/message_control_test.cc

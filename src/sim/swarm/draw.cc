@@ -86,8 +86,11 @@ class Draw {
     const int most = nodes_ >= 5 ? 5 : 3;
     line("keyspace k{0} {0} etcd replicas={1}", database,
          one_of({loses_data_ ? most : 1, 3, most}));
-    line("workload etcd clients=2 watchers=2 leases={} think_ms=300 slack_ms=500",
-         one_of({0, 1, 2}));
+    // The other workloads allow for shards with history only if `backs_up_` is set.
+    line(
+        "workload etcd clients=2 watchers=2 leases={} think_ms=300 slack_ms=500 database={} "
+        "backup_ms=3000 backup_meta={:d}",
+        one_of({0, 1, 2}), database, backs_up_);
   }
 
   void single_key_workload(int database) {
@@ -105,8 +108,8 @@ class Draw {
     }
     // After an outage of more than 15 s, shards that keep history may refuse the first transaction
     // with TRYAGAIN, because the times of their last entries are too far apart.
-    const bool backs_up = !databases_.empty() && latency_ms_ <= 40 && prng_.chance(1, 2);
-    if (backs_up) {
+    backs_up_ = !databases_.empty() && latency_ms_ <= 40 && prng_.chance(1, 2);
+    if (backs_up_) {
       line("workload backups clients=2 keys=7 think_ms=400 clocks_differ=1 databases={}",
            fmt::join(databases_, ","));
     }
@@ -115,7 +118,7 @@ class Draw {
     // workloads' demand of progress.
     if (latency_ms_ <= 40 && prng_.chance(2, 3)) {
       line("workload {} clients=2 keys=8 think_ms=400 clocks_differ={:d} databases={}",
-           one_of<std::string_view>({"bank", "appends"}), backs_up, fmt::join(databases_, ","));
+           one_of<std::string_view>({"bank", "appends"}), backs_up_, fmt::join(databases_, ","));
     }
   }
 
@@ -172,6 +175,7 @@ class Draw {
   int nodes_ = 0;  // at the start
   int latency_ms_ = 0;
   bool loses_data_ = false;     // nodes are lost permanently or their files are corrupted
+  bool backs_up_ = false;       // the workload `backups` runs
   std::vector<int> databases_;  // databases used in transactions
 };
 

@@ -20,6 +20,62 @@ std::string text_of_event(const etcd::Event& event) {
                      event.kv.mod_revision);
 }
 
+std::string name_of_backup(const EtcdBackupRecord& backup) {
+  return fmt::format("I-E4: the backup at revision {}", backup.content.revision);
+}
+
+// The snapshot must lie between the request for its timestamp and the reply.
+std::string check_backup_revision(const EtcdHistory& history, const EtcdBackupRecord& backup) {
+  const std::int64_t revision = backup.content.revision;
+  if (revision < backup.floor) {
+    return fmt::format("began after a client had seen revision {}", backup.floor);
+  }
+  if (history.log.empty() || revision > history.log.back().last()) {
+    return "is beyond the change log";
+  }
+  for (std::size_t i = backup.operations_begun; i < history.operations.size(); ++i) {
+    const EtcdOperation& later = history.operations[i];
+    if (later.has_written && later.header_revision <= revision) {
+      return fmt::format("has the later write of revision {}", later.header_revision);
+    }
+  }
+  return {};
+}
+
+// A lease whose grant, renewal or end overlaps the choice of the timestamp may be in either state.
+std::string check_backup_leases(const EtcdHistory& history, const EtcdBackupRecord& backup,
+                                base::Duration slack) {
+  std::map<std::int64_t, base::Duration> remaining;
+  for (const etcd::LeaseRecord& lease : backup.content.leases) {
+    const auto ttl = base::Duration::seconds(lease.granted_ttl);
+    remaining[lease.id] = base::Duration::milliseconds(lease.remaining_ms);
+    const auto granted = history.leases.find(lease.id);
+    if (lease.id > backup.last_lease ||
+        (granted != history.leases.end() && granted->second.seen_gone < backup.sent)) {
+      return fmt::format("has lease {}, which did not exist", lease.id);
+    }
+    if (remaining[lease.id] > ttl ||
+        (granted != history.leases.end() && granted->second.ttl != ttl)) {
+      return fmt::format("has a wrong TTL for lease {}", lease.id);
+    }
+  }
+  for (const etcd::KeyValue& kv : backup.content.kvs) {
+    if (kv.lease != 0 && !remaining.contains(kv.lease)) {
+      return fmt::format("lacks lease {} of the key {}", kv.lease, kv.key);
+    }
+  }
+  for (const auto& [id, lease] : backup.known_leases) {
+    const base::Duration due = lease.renewed + lease.ttl - slack - backup.returned;
+    const bool is_renewed_later = history.leases.at(id).renewed > backup.returned;
+    const auto found = remaining.find(id);
+    if (found == remaining.end() ? due > base::Duration() || is_renewed_later
+                                 : found->second < due) {
+      return fmt::format("lacks lease {} or a part of its time", id);
+    }
+  }
+  return {};
+}
+
 // Checks the observations that fall into one segment of the log.
 class SegmentChecker {
  public:
@@ -52,6 +108,13 @@ class SegmentChecker {
     for (const EtcdWatchRecord& watch : history_.watches) {
       if (found.empty() && watch.first > segment_.base_revision && watch.first <= segment_.last()) {
         found = check_watch(watch);
+      }
+    }
+    for (const EtcdBackupRecord& backup : history_.backups) {
+      const std::int64_t revision = backup.content.revision;
+      if (found.empty() && revision >= segment_.base_revision && revision <= segment_.last() &&
+          backup.content.kvs != range_at({}, "\xff", revision)) {
+        found = name_of_backup(backup) + " has other keys than the change log gives";
       }
     }
     return found;
@@ -237,6 +300,15 @@ std::string check_etcd_history(const EtcdHistory& history, const EtcdTolerances&
       return fmt::format("I-E3: lease {} with a TTL of {} ms was gone {} ms after a renewal", id,
                          lease.ttl.as_milliseconds(),
                          (lease.seen_gone - lease.renewed).as_milliseconds());
+    }
+  }
+  for (const EtcdBackupRecord& backup : history.backups) {
+    for (const std::string& found :
+         {check_backup_revision(history, backup),
+          check_backup_leases(history, backup, tolerances.lease_slack)}) {
+      if (!found.empty()) {
+        return name_of_backup(backup) + " " + found;
+      }
     }
   }
   return {};

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "base/time.h"
+#include "etcd/api/internal_messages.h"
 #include "etcd/api/messages.h"
 #include "sim/client.h"
 
@@ -58,6 +59,18 @@ struct EtcdLeaseRecord {
   base::Instant seen_gone = base::Instant::never();
 };
 
+// A complete backup. The times are those of the request that chose its snapshot timestamp.
+struct EtcdBackupRecord {
+  std::int64_t floor = 0;  // the highest revision that any client had seen before the request
+  base::Instant sent = {};
+  std::map<std::int64_t, EtcdLeaseRecord> known_leases = {};  // when it was sent
+  base::Instant returned = {};
+  std::size_t operations_begun = 0;  // when it returned
+  std::int64_t last_lease = 0;       // likewise
+  // What a restore would load. A store that was never written has no rows and is at revision 1.
+  etcd::LoadRequest content = {.revision = 1};
+};
+
 // Consecutive revisions of the audit. Unsafe recovery starts another segment.
 struct EtcdLogSegment {
   std::int64_t base_revision = 0;
@@ -74,7 +87,9 @@ struct EtcdHistory {
   std::vector<EtcdLogSegment> log;
   std::vector<EtcdOperation> operations;
   std::vector<EtcdWatchRecord> watches;
+  std::vector<EtcdBackupRecord> backups;
   std::map<std::int64_t, EtcdLeaseRecord> leases;  // by ID; only acknowledged grants
+  std::int64_t last_lease = 0;                     // the highest ID that a client has asked for
   std::int64_t highest_seen = 0;                   // by any client
   std::int64_t compaction_asked = 0;               // the highest; it may not have taken effect
   std::int64_t compacted = 0;                      // the highest acknowledged

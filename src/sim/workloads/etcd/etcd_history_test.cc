@@ -48,6 +48,15 @@ class EtcdHistoryTest : public ::testing::Test {
                          .events = events,
                          .claims = {{.revision = 3, .events = 2}, {.revision = 4, .events = 3}}}};
     history_.leases[1] = {.ttl = base::Duration::seconds(2), .renewed = at(1), .seen_gone = at(3)};
+    history_.backups = {{.floor = 2,
+                         .sent = at(2),
+                         .known_leases = history_.leases,
+                         .returned = at(2),
+                         .operations_begun = 3,
+                         .last_lease = 1,
+                         .content = {.leases = {{.id = 1, .granted_ttl = 2, .remaining_ms = 1000}},
+                                     .kvs = {b},
+                                     .revision = 3}}};
   }
 
   static base::Instant at(int seconds) {
@@ -58,6 +67,12 @@ class EtcdHistoryTest : public ::testing::Test {
     EtcdHistory changed = history_;
     change(changed);
     return check_etcd_history(changed, tolerances).substr(0, 4);
+  }
+
+  std::string verdict_on_backup(void (*change)(EtcdBackupRecord&)) {
+    EtcdHistory changed = history_;
+    change(changed.backups[0]);
+    return check_etcd_history(changed, {}).substr(0, 4);
   }
 
   EtcdHistory history_;
@@ -91,6 +106,25 @@ TEST_F(EtcdHistoryTest, RejectsAnEarlyExpiryBeyondTheSlack) {
   const auto renew = [](EtcdHistory& h) { h.leases[1].renewed = at(2); };
   EXPECT_EQ(verdict(renew), "I-E3");
   EXPECT_EQ(verdict(renew, {.lease_slack = base::Duration::seconds(1)}), "");
+}
+
+TEST_F(EtcdHistoryTest, RejectsABackupWithOtherKeysOrOfAnotherTime) {
+  EXPECT_EQ(verdict_on_backup([](auto& b) { b.content.kvs.clear(); }), "I-E4");
+  EXPECT_EQ(verdict_on_backup([](auto& b) { b.content.kvs[0].value = "a"; }), "I-E4");
+  EXPECT_EQ(verdict_on_backup([](auto& b) { b.content.kvs[0].create_revision = 3; }), "I-E4");
+  EXPECT_EQ(verdict_on_backup([](auto& b) { b.content.revision = 2; }), "I-E4");
+  EXPECT_EQ(verdict_on_backup([](auto& b) { b.content.revision = 5; }), "I-E4");
+  EXPECT_EQ(verdict_on_backup([](auto& b) { b.floor = 4; }), "I-E4");
+  EXPECT_EQ(verdict_on_backup([](auto& b) { b.operations_begun = 0; }), "I-E4");
+}
+
+TEST_F(EtcdHistoryTest, RejectsABackupWithOtherLeases) {
+  EXPECT_EQ(verdict_on_backup([](auto& b) { b.content.leases.clear(); }), "I-E4");
+  EXPECT_EQ(verdict_on_backup([](auto& b) { b.content.leases[0].granted_ttl = 3; }), "I-E4");
+  EXPECT_EQ(verdict_on_backup([](auto& b) { b.content.leases[0].remaining_ms = 999; }), "I-E4");
+  EXPECT_EQ(verdict_on_backup([](auto& b) { b.content.leases[0].remaining_ms = 2001; }), "I-E4");
+  EXPECT_EQ(verdict_on_backup([](auto& b) { b.last_lease = 0; }), "I-E4");
+  EXPECT_EQ(verdict_on_backup([](auto& b) { b.sent = b.returned = at(4); }), "I-E4");
 }
 
 }  // namespace

@@ -101,6 +101,13 @@ EtcdWorkload::EtcdWorkload(World& world, Parameters& parameters)
                                                       "watcher" + std::to_string(i),
                                                       /*is_auditor=*/i == 0));
   }
+  const EtcdBackupClient::Options backups{
+      .database = static_cast<std::uint32_t>(take_number(parameters, "database", 17)),
+      .pause_ms = take_number(parameters, "backup_ms", 0),
+      .includes_meta_shard = take_number(parameters, "backup_meta", 0) != 0};
+  if (backups.pause_ms > 0) {
+    backups_ = std::make_unique<EtcdBackupClient>(world, history_, backups);
+  }
 }
 
 void EtcdWorkload::start() {
@@ -116,12 +123,18 @@ void EtcdWorkload::start() {
   if (compact_ms_ != 0) {
     compact(compactor_);
   }
+  if (backups_ != nullptr) {
+    backups_->start();
+  }
 }
 
 void EtcdWorkload::stop() {
   ClientWorkload::stop();
   for (const auto& watcher : watchers_) {
     watcher->calm_down();
+  }
+  if (backups_ != nullptr) {
+    backups_->stop();
   }
 }
 
@@ -249,7 +262,7 @@ void EtcdWorkload::compact(EtcdClient& client) {
 
 void EtcdWorkload::grant(EtcdClient& client) {
   after(client, 500, [this, &client] {
-    const etcd::LeaseGrantRequest request{.ttl = prng_.between(2, 3), .id = ++last_lease_};
+    const etcd::LeaseGrantRequest request{.ttl = prng_.between(2, 3), .id = ++history_.last_lease};
     call(client, "/etcdserverpb.Lease/LeaseGrant", etcd::encode(request),
          [this, &client, request, sent = world_.now()](const gateway::grpc::Status& status,
                                                        base::ByteView) {
@@ -319,6 +332,9 @@ void EtcdWorkload::read_last(int attempts) {
 std::string EtcdWorkload::judge() {
   if (std::string found = check_etcd_history(history_, tolerances_); !found.empty()) {
     return found;
+  }
+  if (backups_ != nullptr && !backups_->is_finished()) {
+    return "I-E4: at the quiet end a backup is not complete";
   }
   const bool are_complete =
       std::ranges::all_of(watchers_, [](const auto& watcher) { return watcher->is_finished(); });

@@ -1,10 +1,11 @@
-// Clients of an etcd keyspace: they read and write keys, watch them, compact the history, and renew
-// leases until they abandon them. etcd_history.h has the checks.
+// Clients of an etcd keyspace: they read and write keys, watch them, compact the history, renew
+// leases until they abandon them, and take backups. etcd_history.h has the checks.
 //
 // Threads: one. Ownership: the world outlives it.
 #pragma once
 
 #include "sim/workloads/client_workload.h"
+#include "sim/workloads/etcd/etcd_backup_client.h"
 #include "sim/workloads/etcd/etcd_client.h"
 #include "sim/workloads/etcd/etcd_history.h"
 #include "sim/workloads/etcd/etcd_watcher.h"
@@ -53,10 +54,10 @@ class EtcdWorkload final : public ClientWorkload {
   std::vector<std::unique_ptr<EtcdClient>> key_clients_;
   std::vector<std::unique_ptr<EtcdClient>> lease_clients_;
   EtcdClient compactor_;
+  std::unique_ptr<EtcdBackupClient> backups_;           // null: none
   std::vector<std::unique_ptr<EtcdWatcher>> watchers_;  // the first is the auditor
   std::map<std::string, std::int64_t> mod_revisions_;   // as last seen, for compares
   std::uint64_t values_ = 0;
-  std::int64_t last_lease_ = 0;
   std::uint64_t writes_ok_ = 0;
 };
 
