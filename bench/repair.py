@@ -57,7 +57,7 @@ class Rig:
             asked_at = time.monotonic()
             return max(self.metrics("unrepaired_seconds")) < asked_at - began
 
-        harness.wait_until(is_through, PATIENCE_SECONDS, "each node has compared itself")
+        harness.wait_until(is_through, "each node has compared itself", PATIENCE_SECONDS)
         return time.monotonic() - began
 
     def client(self, node: int) -> Any:
@@ -81,7 +81,7 @@ def filled(keys: int) -> Iterator[Rig]:
                   f"{first.host}:{first.http}"]
         harness.wait_until(  # refused while the members enter themselves
             lambda: subprocess.run(create, capture_output=True, check=False).returncode == 0,
-            PATIENCE_SECONDS, "the keyspace is made")
+            "the keyspace is made", PATIENCE_SECONDS)
         time.sleep(3)  # until each node has heard of it
         print(f"loading {keys:,} keys", flush=True)
         namespaces.run(systems.OSTRAKA, "bench", "--db", str(DATABASE), "--keys", str(keys),

@@ -41,7 +41,7 @@ def check_one_moved(cluster):
     here = f"127.0.0.1:{moved.peer}"
     moved.flags = ["--peer", here]
     moved.start()
-    wait_until(lambda: addresses(cluster.wait_for_leader()).get(moved.name) == here, 20,
+    wait_until(lambda: addresses(cluster.wait_for_leader()).get(moved.name) == here,
                "the membership has the new address")
     with moved.client() as client:
         assert client.insist("SET", "k", "v2") == "OK"
@@ -61,7 +61,7 @@ def check_all_moved(cluster):
         node.flags = ["--cluster", ",".join(f"{name}={at}" for name, at in there.items())]
     cluster.start_all()
     leader = cluster.wait_for_leader()
-    wait_until(lambda: addresses(leader) == there, 20, "the membership has the new addresses")
+    wait_until(lambda: addresses(leader) == there, "the membership has the new addresses")
     for node in cluster.nodes:
         expect_value(node, b"v2")
         node.flags = []

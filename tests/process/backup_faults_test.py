@@ -59,7 +59,7 @@ def check_busy_cluster(top, source, target):
 def break_restore(folder, target, word, *flags):
     """Kills the tool at its first command that contains the word, before that command runs."""
     def kill(_):
-        wait_until(lambda: tools, 30, "the tool is known")[0].kill()
+        wait_until(lambda: tools, "the tool is known")[0].kill()
         raise OSError
     tools = None
     with Relay(target, [word], kill) as relay:
@@ -143,7 +143,7 @@ class Shuttle:
         self.raise_count()
         with Relay(self.node, words, move) as relay:
             said = end(create(folder, relay))
-        wait_until(self.is_at_rest, 60, "the move has ended")
+        wait_until(self.is_at_rest, "the move has ended")
         return said
 
     def check_restored(self, folder, target, count):
@@ -185,7 +185,7 @@ def check_clock_far_ahead(folder, target):
         # Expiry is computed from log time, which follows the clock after a short delay.
         wait_until(lambda: ask(node, SHOP, ("SET", "key", "later", "EX", HOUR),
                                ("EXPIRETIME", "key"))[1] > time.time() + 1.5 * HOUR,
-                   30, "the shard is ahead")
+                   "the shard is ahead")
         end(create(folder, node), FAILED, "'lone' is 3", "ahead of the home shard",
             "--allow-clock-skew")
         end(create(folder, node, "--any-clocks"), 0, "point 1")

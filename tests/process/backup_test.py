@@ -118,7 +118,7 @@ class Tellers:
 
     def go_on(self):
         wanted = self.transfers + 20
-        wait_until(lambda: self.transfers >= wanted, 30, "money is moved")
+        wait_until(lambda: self.transfers >= wanted, "money is moved")
 
 
 def balances(node):
@@ -126,7 +126,7 @@ def balances(node):
 
 
 def wait_for_files(folder, point, count):
-    wait_until(lambda: len(list(folder.glob(f"point-{point:06}/*.rows"))) >= count, 30,
+    wait_until(lambda: len(list(folder.glob(f"point-{point:06}/*.rows"))) >= count,
                f"point {point} has {count} files")
 
 
@@ -149,14 +149,14 @@ def make_points_under_load(cluster, folder):
 
         tellers.go_on()
         tool = create(folder, third, "--rate-mb", 1)
-        wait_until((folder / "point-000002/unfinished").exists, 30, "point 2 is begun")
+        wait_until((folder / "point-000002/unfinished").exists, "point 2 is begun")
         third.kill()
         third.start()
         assert "restarting the backup" not in end(tool, 0, "incremental since point 1")
 
         tellers.go_on()
         tool = create(folder, first, *SLOWLY, "--patience", 0)
-        wait_until((folder / "point-000003/unfinished").exists, 30, "point 3 is begun")
+        wait_until((folder / "point-000003/unfinished").exists, "point 3 is begun")
         first.kill()
         end(tool, UNREACHABLE, "against any node")
         end(create(folder, second), 0, "resuming point 3")
@@ -176,10 +176,10 @@ def check_old_member(cluster, old):
     third.folder = old
     third.start(wait=False)
     wait_until(lambda: b"another cluster" in first.output(first.log_start) or first.has_ended() or
-               third.has_ended(), 30, "they have met")
+               third.has_ended(), "they have met")
     assert first.is_running() and third.is_running(), (first.last_line(), third.last_line())
     second.start()
-    wait_until(third.has_ended, 30, "the old member gives up")
+    wait_until(third.has_ended, "the old member gives up")
     assert "another cluster" in third.last_line(), third.last_line()
     assert balances(first) == balances(second) == before
 
@@ -233,7 +233,7 @@ def passed_time(node):
                    ("DEL", "clock"))[1] - FAR
 
     def later_than(ms):
-        return wait_until(lambda: (now := log_time()) > ms + 50 and now, 30, "time passes")
+        return wait_until(lambda: (now := log_time()) > ms + 50 and now, "time passes")
     moment = later_than(log_time())
     later_than(moment)
     return moment
@@ -310,7 +310,7 @@ def check_broken_restore(folder, source, target):
             note = client.call("OSTRAKA.BACKUP", "RESTORING").split()
             client.call("CLIENT", "PAUSE", 60_000, "WRITE")
             return len(note) == 3 and int(note[2]) > 0  # the first note is just "starting"
-        wait_until(is_held, 30, "some keys are restored")
+        wait_until(is_held, "some keys are restored")
         tool.kill()
         tool.wait()
         client.call("CLIENT", "UNPAUSE")

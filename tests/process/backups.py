@@ -28,7 +28,7 @@ def ask(node, database, *commands):
         errors = [each for each in got if isinstance(each, RedisError)]
         assert not any(str(each).startswith(("ERR", "WRONG")) for each in errors), errors
         return not errors and [got]
-    return wait_until(replies, 30, f"database {database} answers")[0]
+    return wait_until(replies, f"database {database} answers")[0]
 
 
 @contextlib.contextmanager
@@ -43,7 +43,7 @@ def wait_for_backups(cluster):
     def knows(node):
         with node.client() as client:
             return client.pipeline([("OSTRAKA.BACKUP", "HISTORY")]) == [0]
-    wait_until(lambda: all(map(knows, cluster.nodes)), 30, "the cluster version has backups")
+    wait_until(lambda: all(map(knows, cluster.nodes)), "the cluster version has backups")
 
 
 def empty(node, *databases):

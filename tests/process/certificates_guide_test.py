@@ -68,7 +68,7 @@ class Guide:
             attempts.append(self.shell(step, node))
             return attempts[-1].returncode == 0 and attempts[-1].stdout.endswith("hello\n")
         try:
-            wait_until(greets, SECONDS, f"'{step}' succeeds at {node.name}")
+            wait_until(greets, f"'{step}' succeeds at {node.name}")
         except AssertionError:
             print(attempts[-1:])
             raise
@@ -98,7 +98,7 @@ class Guide:
             node.process = subprocess.Popen(
                 [node.program, "server", "--config", configuration, "--data-dir", node.folder],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, preexec_fn=die_with_parent)
-        node.wait_until_ready(SECONDS)
+        node.wait_until_ready()
 
     def reload(self, nodes):
         for node in nodes:
@@ -116,12 +116,12 @@ class Guide:
     def expect_current_certificates(self, client):
         for node in self.nodes:
             issued = ssl.PEM_cert_to_DER_cert((self.folder / f"{node.name}.crt").read_text())
-            wait_until(lambda: served_certificate(node, client) == issued, SECONDS,
+            wait_until(lambda: served_certificate(node, client) == issued,
                        f"{node.name} accepts the client and presents its newest certificate")
 
     def expect_rejected(self, client):
         for node in self.nodes:
-            wait_until(lambda: served_certificate(node, client) is None, SECONDS,
+            wait_until(lambda: served_certificate(node, client) is None,
                        f"{node.name} rejects the client")
 
 
@@ -168,7 +168,7 @@ def check_ca_rotation(guide):
     guide.run("reissue")
     new_client = guide.client("app")
     for node in guide.nodes:
-        wait_until(lambda: served_certificate(node, new_client), SECONDS,
+        wait_until(lambda: served_certificate(node, new_client),
                    f"{node.name} trusts the new CA")
     guide.reload(guide.nodes)
     guide.expect_current_certificates(new_client)

@@ -123,12 +123,12 @@ def can_write(node: Node) -> bool:
 
 
 def create_keyspace(cluster: Cluster) -> None:
-    wait_until(lambda: (cluster.nodes[0].status() or {}).get("cluster_version", 0) >= 3, 30,
+    wait_until(lambda: (cluster.nodes[0].status() or {}).get("cluster_version", 0) >= 3,
                "cluster version 3 or later")
     body = {"name": "cut", "partition": "slots", "database": CUT, "shards": 3}
     status, answer = cluster.nodes[0].post("/admin/keyspace/create", body)
     assert status == 200, answer
-    wait_until(lambda: all(can_write(node) for node in cluster.nodes), 30, "the keyspace")
+    wait_until(lambda: all(can_write(node) for node in cluster.nodes), "the keyspace")
 
 
 def check(cluster: Cluster, database: int) -> None:
@@ -143,7 +143,7 @@ def check(cluster: Cluster, database: int) -> None:
         hits, told, writes = reader.hits, reader.told, writer.writes
         wait_until(lambda: reader.failure or (reader.hits > hits + 50 and reader.told > told + 50
                                               and writer.writes > writes + 50),
-                   60, "copies are used and called stale")
+                   "copies are used and called stale")
 
     goes_on()
     leader.kill()
@@ -154,10 +154,10 @@ def check(cluster: Cluster, database: int) -> None:
     reader.join(HANG_SECONDS)
     assert reader.failure is None, reader.failure
     values = {key: int(writer.client.get(key) or 0) for key in KEYS}
-    wait_until(lambda: {key: reader.get(key) for key in KEYS} == values, 30,
+    wait_until(lambda: {key: reader.get(key) for key in KEYS} == values,
                "no old copy is left")
     for listener in listeners:
-        wait_until(lambda heard=listener: heard.count() == Counter(values), 30,
+        wait_until(lambda heard=listener: heard.count() == Counter(values),
                    "each write has its event")
     leader.start()
     cluster.wait_until_whole()
@@ -172,7 +172,7 @@ def check_script_is_seen(cluster: Cluster) -> None:
     redirect = reader.client.execute_command("CLIENT", "GETREDIR")
     for number in range(1, 21):
         # The previous script may be applied only now and invalidate the new cache entry.
-        wait_until(lambda: reader.get("own") >= 0 and "own" in reader.copies, 30, "a copy")
+        wait_until(lambda: reader.get("own") >= 0 and "own" in reader.copies, "a copy")
         reader.client.eval("redis.call('INCR', KEYS[1])", 1, "own")
         reader.listener.ping()
         told = list(iter(lambda: reader.listener.get_message(timeout=HANG_SECONDS)["type"], "pong"))
@@ -184,7 +184,7 @@ def check_script_is_seen(cluster: Cluster) -> None:
 def close(reader: Reader, redirect: int) -> None:
     """Waits for the disconnect, because the next reader is looked up by the same name."""
     reader.listener.close()
-    wait_until(lambda: all(c["id"] != redirect for c in reader.client.client_list()), 30, "closed")
+    wait_until(lambda: all(c["id"] != redirect for c in reader.client.client_list()), "closed")
 
 
 def check_own_script(cluster: Cluster) -> None:
@@ -198,10 +198,10 @@ def check_own_script(cluster: Cluster) -> None:
     holder.get("later")
     holder.client.eval("redis.call('SET', KEYS[1], 1) return redis.call('GET', KEYS[1])", 1, "lock")
     other.set("later", 1)
-    wait_until(lambda: holder.get("later") == 1, 30, "the holder's node has applied the script")
+    wait_until(lambda: holder.get("later") == 1, "the holder's node has applied the script")
     assert holder.told == 1, "it was told of its own script"
     other.delete("lock")
-    wait_until(lambda: holder.hear() or holder.told == 2, 30, "it hears that its lock is gone")
+    wait_until(lambda: holder.hear() or holder.told == 2, "it hears that its lock is gone")
     close(holder, redirect)
 
 
@@ -212,7 +212,7 @@ def main() -> None:
         create_keyspace(cluster)
         connect(leader.redis).config_set("notify-keyspace-events", "E$")
         for node in cluster.nodes:
-            wait_until(lambda n=node: has_setting(n), 30, f"{node.name} knows the setting")
+            wait_until(lambda n=node: has_setting(n), f"{node.name} knows the setting")
         check_script_is_seen(cluster)
         check_own_script(cluster)
         check(cluster, WHOLE)

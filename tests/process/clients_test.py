@@ -91,19 +91,19 @@ def check_half_done(node):
             used = metric(node, "ostraka_client_memory_bytes")
             assert used <= LIMIT_MB * MEGA, used
             return not sent
-        wait_until(push, 120, "each client has sent its part, or was cut to make room")
+        wait_until(push, "each client has sent its part, or was cut to make room")
         assert metric(node, "ostraka_client_memory_limit_bytes") == LIMIT_MB * MEGA
         assert metric(node, "ostraka_client_memory_cut_total") > 0
         for client in stalled:
             client.close()
-        wait_until(lambda: metric(node, "ostraka_client_memory_bytes") == 0, 20, "all given back")
+        wait_until(lambda: metric(node, "ostraka_client_memory_bytes") == 0, "all given back")
 
 
 def set_large(client, key, value):
     """A busy disk may take longer than the command's five seconds."""
     reply = client.pipeline([("SET", key, value)])[0]
     assert reply == "OK" or reply.unknown, reply
-    wait_until(lambda: client.insist("STRLEN", key) == len(value), HANG_SECONDS, f"{key} is set")
+    wait_until(lambda: client.insist("STRLEN", key) == len(value), f"{key} is set")
 
 
 def check_unread_replies(node):
@@ -118,7 +118,7 @@ def check_unread_replies(node):
         # Waits until all are answered: a later reply could evict a legitimate reader that is merely
         # slow.
         cuts = len(deaf) - LIMIT_MB // 55  # the kernel buffers a few MB of each reply
-        wait_until(lambda: metric(node, "ostraka_client_memory_cut_total") >= before + cuts, 60,
+        wait_until(lambda: metric(node, "ostraka_client_memory_cut_total") >= before + cuts,
                    "cuts")
         assert metric(node, "ostraka_client_memory_bytes") <= LIMIT_MB * MEGA
         assert len(good.call("GET", "large")) == 60 * MEGA, "who reads gets its answer"

@@ -34,7 +34,7 @@ def clock_of(node):
 
 
 def wait_for_clock(node, word):
-    wait_until(lambda: clock_of(node) == word, 30, f"the clock is {word}")
+    wait_until(lambda: clock_of(node) == word, f"the clock is {word}")
 
 
 def main():
@@ -55,7 +55,7 @@ def main():
         write_keys(wrong)
         check_keys_live(right)
         wait_for_clock(wrong, "fenced")
-        wait_until(lambda: b"clock is fenced: it is 3600.0 s ahead" in wrong.output(), 30, "a line")
+        wait_until(lambda: b"clock is fenced: it is 3600.0 s ahead" in wrong.output(), "a line")
         assert "\nostraka_clock_fenced 1\n" in wrong.get("/metrics")[1]
         assert clock_of(right) == "ok"
         # A snapshot can still span this node's shards and the others' shards.

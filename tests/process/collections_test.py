@@ -71,12 +71,12 @@ class Worker(threading.Thread):
 
 
 def create_keyspace(cluster):
-    wait_until(lambda: (cluster.nodes[0].status() or {}).get("cluster_version", 0) >= 3, 30,
+    wait_until(lambda: (cluster.nodes[0].status() or {}).get("cluster_version", 0) >= 3,
                "cluster version 3 or later")
     body = {"name": "cut", "partition": "slots", "database": CUT, "shards": 3}
     status, answer = cluster.nodes[0].post("/admin/keyspace/create", body)
     assert status == 200, answer
-    wait_until(lambda: all(can_write(node) for node in cluster.nodes), 30, "the keyspace")
+    wait_until(lambda: all(can_write(node) for node in cluster.nodes), "the keyspace")
 
 
 def can_write(node):
@@ -105,7 +105,7 @@ def main():
         for _ in range(KILLS):
             before = [len(w.done) for w in workers]
             wait_until(lambda b=before: all(len(w.done) > n + 100 or w.failure
-                                            for w, n in zip(workers, b)), 60, "every client writes")
+                                            for w, n in zip(workers, b)), "every client writes")
             leader = cluster.wait_for_leader()
             leader.kill()
             cluster.wait_for_leader(other_than=leader.name)
@@ -120,7 +120,7 @@ def main():
             client = worker.connect()
             found = worker.judge(client)
             for node in cluster.nodes:
-                wait_until(lambda n=node, w=worker, f=found: stored_here(n, w) == f, 30,
+                wait_until(lambda n=node, w=worker, f=found: stored_here(n, w) == f,
                            f"{node.name} has what the others have")
         done = sum(len(w.done) for w in workers)
         print(f"  {done} members and fields, {KILLS} leaders killed", flush=True)

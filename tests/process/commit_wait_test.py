@@ -26,7 +26,7 @@ def states_of_a_talk(node):
     for key in keys:
         ask(node, DATABASE, ("SET", key, 1))
     ended = now_ms(node) + AHEAD_MS + 2 * STEP_MS
-    wait_until(lambda: now_ms(node) > ended, 10, "the clock goes on")
+    wait_until(lambda: now_ms(node) > ended, "the clock goes on")
     return {tuple(map(bool, ask(node, DATABASE, ("OSTRAKA.BEGIN", "AT", time), ("MGET", *keys),
                                 ("OSTRAKA.COMMIT",))[1]))
             for time in range(began, ended, STEP_MS)}
@@ -49,11 +49,11 @@ def main():
         for shard, leader in zip(shards, (fast, slow)):
             order(node, "shard", "transfer", shard["id"], "--to", leader.name, "--pin")
         clocks[fast].set_wall(AHEAD_MS / 1000)
-        wait_until(lambda: (False, True) in states_of_a_talk(node), 60, "an answer alone")
+        wait_until(lambda: (False, True) in states_of_a_talk(node), "an answer alone")
 
         assert "commit wait: 250ms" in order(node, "keyspace", "alter", "talk",
                                              "--commit-wait", "250ms")
-        wait_until(lambda: (False, True) not in states_of_a_talk(node), 60, "the node has heard")
+        wait_until(lambda: (False, True) not in states_of_a_talk(node), "the node has heard")
         check_order(node)
         slow.kill()
         ask(node, DATABASE, ("MSET", "a", 1, "z", 1))

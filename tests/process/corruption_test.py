@@ -10,7 +10,7 @@ import struct
 import sys
 import time
 
-from harness import HANG_SECONDS, Cluster, RedisError, wait_until
+from harness import Cluster, RedisError, wait_until
 from workload import Load, seeded
 
 SECTOR = 512
@@ -175,7 +175,7 @@ def start_with_damage(node, damage, required, expected):
     """Whether it started and stays; checks what it says or serves."""
     begin = time.monotonic()
     node.start(wait=False)
-    wait_until(lambda: node.has_ended() or b"ready to serve" in node.output(node.log_start), 30,
+    wait_until(lambda: node.has_ended() or b"ready to serve" in node.output(node.log_start),
                f"{node.name} starts or ends")
     served = 0
     if not node.has_ended():
@@ -183,9 +183,9 @@ def start_with_damage(node, damage, required, expected):
         try:
             served = check_own_copy(node, expected)
         except OSError:
-            wait_until(node.has_ended, 5, f"{node.name} closed a connection and ends")
+            wait_until(node.has_ended, f"{node.name} closed a connection and ends")
     if required == REFUSED:
-        wait_until(node.has_ended, HANG_SECONDS, f"{node.name} ends ({served} values right)")
+        wait_until(node.has_ended, f"{node.name} ends ({served} values right)")
     if not node.has_ended():
         return f"started, {served} of {len(expected)} values right"
     line = node.last_line()
@@ -251,7 +251,7 @@ def main(classes=tuple(CLASSES)):
                 problem = strike(cluster, load, victim, what, expected)
                 if problem is not None:
                     problems.append(problem)
-        wait_until(lambda: check_own_copy(victim, expected) == len(expected), HANG_SECONDS,
+        wait_until(lambda: check_own_copy(victim, expected) == len(expected),
                    f"{victim.name} serves every value")
         load.judge()
         assert not problems, "\n".join(problems)

@@ -24,7 +24,7 @@ def shards(node):
 
 def connect(node, database=RANGES):
     client = node.client()
-    wait_until(lambda: client.pipeline([("SELECT", database)]) == ["OK"], 20, "it has the database")
+    wait_until(lambda: client.pipeline([("SELECT", database)]) == ["OK"], "it has the database")
     return client
 
 
@@ -34,7 +34,7 @@ def waiting(node, *words):
     with connect(node) as waiter, connect(node) as other:
         number = waiter.call("CLIENT", "ID")
         waiter.socket.sendall(waiter.encode(*words))
-        wait_until(lambda: b" flags=b " in other.call("CLIENT", "LIST", "ID", number), 20,
+        wait_until(lambda: b" flags=b " in other.call("CLIENT", "LIST", "ID", number),
                    "it waits")
         for probe in ("a-probe", "m-probe", "z-probe"):  # a node registers its waiters in order
             other.call("RPUSH", probe, 1)
@@ -90,7 +90,7 @@ def a_split_parts_the_keys(nodes, client):
     with waiting(nodes[1], "BLPOP", "u", "y", 0) as together, \
             waiting(nodes[2], "BLPOP", "a", "v", "z", 0) as apart:
         command(nodes[0], "shard", "split", last, "--at", "x")
-        wait_until(lambda: len(shards(nodes[0])) > len(before), 20, "it is split")
+        wait_until(lambda: len(shards(nodes[0])) > len(before), "it is split")
         for waiter, key in ((together, b"y"), (apart, b"z")):
             client.call("RPUSH", key, "item")
             assert waiter.read() == [key, b"item"]
@@ -166,7 +166,7 @@ def main():
         cluster.start_all()
         nodes = cluster.nodes
         with nodes[0].client() as client:
-            wait_until(lambda: client.pipeline([("SCARD", "a")]) == [0], 20, "it knows its version")
+            wait_until(lambda: client.pipeline([("SCARD", "a")]) == [0], "it knows its version")
         fixed = ("--split-ops", 0, "--split-bytes", 0)
         command(nodes[0], "keyspace", "create", "ranges", "--db", RANGES, "--partition", "range",
                 "--split-at", "g,t", *fixed)

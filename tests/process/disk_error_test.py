@@ -37,7 +37,7 @@ def inject(node, call, when, folder):
         if tracer.poll() is not None and "attached" not in text:
             skip(f"strace cannot attach: {text.strip()}")
         return "attached" in text
-    wait_until(attached, 10, "strace is attached")
+    wait_until(attached, "strace is attached")
     return tracer
 
 

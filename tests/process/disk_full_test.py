@@ -157,7 +157,7 @@ def main():
             write_values(cluster, names, acknowledged, lambda _: len(acknowledged) >= room)
             print(f"  60 more values {time.monotonic() - begin:.2f} s after the growth", flush=True)
             load.wait_for_progress(50)
-        wait_until(lambda: all(n["disk"] == "ok" for n in cluster.nodes[0].status()["nodes"]), 20,
+        wait_until(lambda: all(n["disk"] == "ok" for n in cluster.nodes[0].status()["nodes"]),
                    "every node says that its disk is ok")
         check_over_restart(cluster, acknowledged)
         load.judge()

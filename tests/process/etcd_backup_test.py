@@ -9,7 +9,7 @@ import threading
 import time
 
 from backups import ask, at, create, restore
-from etcd_client import SECONDS, EtcdError, Gateway, to_json
+from etcd_client import EtcdError, Gateway, to_json
 from etcd_servers import EtcdCluster, RealEtcd, wait_until_served
 from harness import free_ports, wait_until
 from program import FAILED, UNREACHABLE, USAGE, begin, end, order
@@ -67,7 +67,7 @@ def intercepted(node, start, act, *outcome):
     OSTRAKA.BACKUP ETCD commands, which are numbered from 1."""
     def on_command(send):
         relay.act = on_command
-        tool = wait_until(lambda: tools, SECONDS, "the tool is known")[0]
+        tool = wait_until(lambda: tools, "the tool is known")[0]
         numbers.append(len(numbers) + 1)
         return act(numbers[-1], send, tool)
     tools, numbers = [], []
@@ -119,7 +119,7 @@ def make_points(cluster, folder):
         second.call("auth/enable")
     with cluster.gateway() as gateway:
         fill(gateway)
-        wait_until(lambda: gateway.call("lease/timetolive", ID=LEASE)["TTL"] <= 998, SECONDS,
+        wait_until(lambda: gateway.call("lease/timetolive", ID=LEASE)["TTL"] <= 998,
                    "the lease has less than its full time")
         first = contents(gateway)
         end(create(folder, node), 0, "full")
@@ -127,7 +127,7 @@ def make_points(cluster, folder):
         between = contents(gateway)
         # Log time may be ahead of this clock by the rounding of both to milliseconds.
         moment = time.time_ns() // 1_000_000 + 2
-        wait_until(lambda: time.time() * 1000 > moment + 20, SECONDS, "that time has passed")
+        wait_until(lambda: time.time() * 1000 > moment + 20, "that time has passed")
         gateway.call("kv/deleterange", key=b"/k/4", range_end=b"/k/5")
         end(create(folder, node), 0, "incremental")
         end(begin("backup", "verify", folder), 0, "point 2 is intact")
@@ -145,7 +145,7 @@ def check_new_keyspace_is_closed(node, folder):
     """Kills the restore after it has created the keyspace and before its first request there."""
     intercepted(node, lambda relay: restore(folder, relay, "--keyspace", "k8s"), kill_at(1), -9)
     with Gateway(node.second) as second, tempfile.TemporaryDirectory() as other:
-        wait_until(lambda: "has not finished" in refusal(second.get, b"secret"), SECONDS,
+        wait_until(lambda: "has not finished" in refusal(second.get, b"secret"),
                    "the address knows its keyspace")
         assert "has not finished" in refusal(second.put, b"k", b"v")
         end(create(other, node))
@@ -314,7 +314,7 @@ def check_import_of_an_ended_lease(node, gateway):
         server.count = 1
         end(import_from(server.server_port, node), 0, "1 keys and 1 leases")
         server.shutdown()
-    wait_until(lambda: gateway.get(b"k") is None, SECONDS, "the key expires")
+    wait_until(lambda: gateway.get(b"k") is None, "the key expires")
 
 
 def main():

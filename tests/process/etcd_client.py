@@ -273,7 +273,7 @@ class Etcdctl:
         def published():
             members = self.json("member", "list")["members"]
             return all("clientURLs" in member for member in members) and members
-        return wait_until(published, SECONDS, "every member has a client URL")
+        return wait_until(published, "every member has a client URL")
 
     def begin(self, *words):
         return Background([*self.words, *map(str, words)], self.environment)

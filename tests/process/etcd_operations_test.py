@@ -5,7 +5,7 @@ raises the revision and marks the history as compacted."""
 import json
 import sys
 
-from etcd_client import SECONDS, EtcdError, Gateway
+from etcd_client import EtcdError, Gateway
 from etcd_servers import EtcdCluster, wait_until_served
 from harness import free_ports, wait_until
 from program import order, run, tool
@@ -23,7 +23,7 @@ def insist(action):
         except (OSError, EtcdError) as error:
             print(error)
         return bool(results)
-    wait_until(succeeds, SECONDS, "a request succeeds")
+    wait_until(succeeds, "a request succeeds")
     return results[0]
 
 
@@ -57,7 +57,7 @@ def check_move(cluster):
     def led_shard():
         found = shard_of(first, "second")
         return found if found and found["leader"] else None
-    shard = wait_until(led_shard, SECONDS, "the shard is listed")
+    shard = wait_until(led_shard, "the shard is listed")
     source = cluster.node(shard["leader"])
     target = next(node for node in cluster.nodes if node is not source)
     gateways = [Gateway(node.second) for node in cluster.nodes]
@@ -74,8 +74,8 @@ def check_move(cluster):
         return (shard_of(first, "second") or {}).get("copies") == [target.name]
     write_through_each()
     wait_until(lambda: tool(first, "shard", "move", shard["id"], "--from", source.name, "--to",
-                            target.name, "--no-wait").returncode == 0, SECONDS, "the move starts")
-    wait_until(has_moved, SECONDS, "the replica has moved")
+                            target.name, "--no-wait").returncode == 0, "the move starts")
+    wait_until(has_moved, "the replica has moved")
     last = write_through_each()
     for gateway, watch in zip(gateways, watches):
         with gateway, watch:
@@ -109,7 +109,7 @@ def check_recovery(cluster):
     survivor, *lost = cluster.nodes
     with cluster.gateway(survivor) as gateway:
         wait_until(lambda: insist(lambda: gateway.get(b"k2", serializable=True)) == b"last",
-                   SECONDS, "the survivor has the last write")
+                   "the survivor has the last write")
     assert survivor.stop() == 0, survivor.last_line()
     with cluster.gateway(lost[0]) as gateway:
         seen = insist(lambda: gateway.call("kv/put", key=b"k2", value=b"lost"))["header"]
@@ -138,7 +138,7 @@ def check_load_generator(cluster):
                    "--keys", 1, "--compare", "--watchers", 2, "--duration", 0.3, "--json")
         report = json.loads(done.stdout) if done.returncode == 0 else {}
         return report.get("events") and report["writes"] > 1 >= report["conflicts"]
-    wait_until(succeeds, SECONDS, "the load generator writes and watches")
+    wait_until(succeeds, "the load generator writes and watches")
 
 
 def main():

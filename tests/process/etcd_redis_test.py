@@ -4,7 +4,7 @@ different nodes. A token works on every node, and no password is stored in clear
 import sys
 import tempfile
 
-from etcd_client import SECONDS, EtcdError
+from etcd_client import EtcdError
 from etcd_servers import EtcdCluster
 from harness import RedisError, wait_until
 
@@ -39,10 +39,10 @@ def check_lock(redis, gateway, etcdctl):
     lease = redis.call("OSTRAKA.LEASE", "GRANT", 600)
     first_token = redis.call("OSTRAKA.LOCK", "job", lease)
     with etcdctl.begin("lock", "job", "--ttl=600") as contender:
-        wait_until(lambda: len(gateway.list(b"job/")) == 2, SECONDS, "etcdctl waits for the lock")
+        wait_until(lambda: len(gateway.list(b"job/")) == 2, "etcdctl waits for the lock")
         assert redis.call("OSTRAKA.LOCK", "job", lease) == first_token and not contender.lines
         assert redis.call("OSTRAKA.UNLOCK", "job", lease) == 1
-        wait_until(lambda: bool(contender.lines), SECONDS, "etcdctl has the lock")
+        wait_until(lambda: bool(contender.lines), "etcdctl has the lock")
         assert redis.call("OSTRAKA.LOCK", "job", lease, "QUEUE") is None
         assert redis.call("OSTRAKA.LEASE", "REVOKE", contender.lines[0].split("/")[1]) == 1
         assert redis.call("OSTRAKA.LOCK", "job", lease, "QUEUE") > first_token

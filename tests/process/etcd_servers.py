@@ -19,7 +19,7 @@ from harness import Cluster, die_with_parent, free_ports, skip, wait_until
 
 def wait_until_served(port, tls=None):
     with Gateway(port, timeout=10, tls=tls) as gateway:
-        wait_until(gateway.serves, SECONDS, f"port {port} serves the etcd API")
+        wait_until(gateway.serves, f"port {port} serves the etcd API")
 
 
 class EtcdCluster(Cluster):
@@ -40,7 +40,7 @@ class EtcdCluster(Cluster):
         node.etcd = free_ports(1)[0]
         node.flags = ["--peer", f"127.0.0.1:{node.peer}", "--join", f"127.0.0.1:{through.peer}",
                       "--etcd", f"127.0.0.1:{node.etcd}"]
-        node.start(seconds=SECONDS)
+        node.start()
         return node
 
     def running(self):
@@ -74,7 +74,7 @@ class EtcdCluster(Cluster):
                 if status.get("leader") == status["header"]["member_id"]:
                     return node
             return None
-        return wait_until(found, SECONDS, "the etcd keyspace has a leader")
+        return wait_until(found, "the etcd keyspace has a leader")
 
 
 class RealEtcd:

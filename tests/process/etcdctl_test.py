@@ -51,7 +51,7 @@ def check_maintenance(cluster):
 
 
 def await_lines(command, count, what):
-    wait_until(lambda: len(command.lines) >= count, SECONDS, what)
+    wait_until(lambda: len(command.lines) >= count, what)
     return command.lines
 
 
@@ -63,7 +63,7 @@ def kill_leader(cluster):
 
     def remaining():
         return ctl.json("lease", "timetolive", lease)["ttl"]
-    wait_until(lambda: remaining() <= LEASE_SECONDS - 3, SECONDS, "the lease's time passes")
+    wait_until(lambda: remaining() <= LEASE_SECONDS - 3, "the lease's time passes")
     leader, began = cluster.etcd_leader(), time.monotonic()
     before = remaining()
     leader.kill()
@@ -91,7 +91,7 @@ def check_failover(cluster):
         await_lines(elected, 2, "the first candidate is elected")
         waiter, candidate = begin("lock", "--ttl", SECONDS, "lock"), begin("elect", "office", "b")
         wait_until(lambda: gateway.serves() and len(gateway.list(b"lock/")) == 2 and
-                   len(gateway.list(b"office/")) == 2, SECONDS, "two more clients wait")
+                   len(gateway.list(b"office/")) == 2, "two more clients wait")
 
         leader = kill_leader(cluster)
         for node in [leader] + [node for node in cluster.nodes if node is not leader]:

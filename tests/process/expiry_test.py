@@ -51,7 +51,7 @@ def short_locks():
         cluster.start_all()
         with cluster.wait_for_leader().client() as client:
             looks = sum(watch(client, number) for number in range(KEYS))
-            wait_until(lambda: client.pipeline([("HLEN", "none")]) == [0], 30, "it has hashes")
+            wait_until(lambda: client.pipeline([("HLEN", "none")]) == [0], "it has hashes")
             for number in range(KEYS):
                 watch_field(client, number)
         print(f"  {KEYS} keys were gone when their time was over, in {looks} looks", flush=True)
@@ -68,10 +68,10 @@ def clock_put_back():
             client.call("SET", "from", "the future")
             clock.set_wall(0)
             client.call("SET", "short", "v", "PX", 500)
-            wait_until(lambda: client.call("GET", "short") is None, 10,
+            wait_until(lambda: client.call("GET", "short") is None,
                        "a key with PX 500 is gone although the clock was put back by an hour")
             assert client.call("GET", "from") == b"the future"
-        wait_until(lambda: b"behind log time" in node.output(), 10, "the node says so")
+        wait_until(lambda: b"behind log time" in node.output(), "the node says so")
         code, metrics = node.get("/metrics")
         ahead = next(line for line in metrics.splitlines()
                      if line.startswith("ostraka_log_time_ahead_seconds "))

@@ -83,10 +83,8 @@ def die_with_parent():
         ctypes.CDLL(None).prctl(1, signal.SIGKILL)  # PR_SET_PDEATHSIG
 
 
-def wait_until(condition, seconds, what):
-    """Polls; returns the first true value of condition(). Fails after `seconds`, but never before
-    HANG_SECONDS."""
-    seconds = max(seconds, HANG_SECONDS)
+def wait_until(condition, what, seconds=HANG_SECONDS):
+    """Polls; returns the first true value of condition(), or fails after `seconds`."""
     end = time.monotonic() + seconds
     while not (value := condition()):
         assert time.monotonic() < end, f"not within {seconds} s: {what}"
@@ -147,11 +145,11 @@ class Redis:
                     raise
                 print(f"  {words[0]}: {error}", flush=True)
                 return None
-        return wait_until(reply, HANG_SECONDS, f"{words[0]} is executed")[0]
+        return wait_until(reply, f"{words[0]} is executed")[0]
 
     def select(self, database):
         """Waits until the node knows the database. It may lag behind a creation or a restart."""
-        wait_until(lambda: self.pipeline([("SELECT", database)]) == ["OK"], HANG_SECONDS,
+        wait_until(lambda: self.pipeline([("SELECT", database)]) == ["OK"],
                    f"the node knows database {database}")
 
     def pipeline(self, commands):
@@ -217,7 +215,7 @@ class Node:
 
     def wait_until_ready(self, seconds=HANG_SECONDS):
         wait_until(lambda: b"ready to serve" in self.output(self.log_start) or self.has_ended(),
-                   seconds, f"{self.name} says 'ready to serve'")
+                   f"{self.name} says 'ready to serve'", seconds)
         assert not self.has_ended(), f"{self.name} ended: {self.last_line()}"
 
     def output(self, start=0):
@@ -289,7 +287,7 @@ class Node:
                 refusals.add(text)
                 print(f"  {self.name} {url}: {code} {text.strip()}", flush=True)
             return code == 200 and [json.loads(text)]
-        return wait_until(answer, HANG_SECONDS, f"{self.name} accepts {path}")[0]
+        return wait_until(answer, f"{self.name} accepts {path}")[0]
 
     def listed(self, what):
         """A list of the admin API, such as "shards" or "members"."""
@@ -360,7 +358,7 @@ class Cluster:
         def found():
             name = self.leader()
             return name if name is not None and name != other_than else None
-        return self.node(wait_until(found, seconds, "the running nodes follow one leader"))
+        return self.node(wait_until(found, "the running nodes follow one leader", seconds))
 
     def wait_until_whole(self, seconds=HANG_SECONDS):
         """Every node runs, is reachable, and has applied all that is committed."""
@@ -368,4 +366,4 @@ class Cluster:
             status = self.nodes[0].status()
             return status is not None and all(
                 n["reachable"] and n["lag"] == 0 for n in status["nodes"])
-        wait_until(whole, seconds, "every node is reachable and has caught up")
+        wait_until(whole, "every node is reachable and has caught up", seconds)

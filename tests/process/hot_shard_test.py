@@ -51,11 +51,11 @@ def check_spread(node, name, database, next_command, share_max=0.7):
     kind = "writes" if next_command()[0] == "SET" else "reads"
     with load(node, database, next_command):
         wait_until(lambda: len({shard["leader"] for shard in shards(node, name)} - {None}) == 3,
-                   60, f"{name} is led by all nodes")
-        wait_until(lambda: 0 < max(now := loads(node)) <= share_max * sum(now), 60,
+                   f"{name} is led by all nodes")
+        wait_until(lambda: 0 < max(now := loads(node)) <= share_max * sum(now),
                    f"the load of {name} is spread")
         wait_until(lambda: max(loads(node, kind)) > 0 and max(loads(node, "processor_percent")) > 0,
-                   60, f"the nodes tell of {kind} and their processors")
+                   f"the nodes tell of {kind} and their processors")
         print(f"{name}: commands a second by node: {loads(node)}")
     listed = ostraka(node, "shard", "list", "--keyspace", name)
     ostraka(node, "keyspace", "drop", name, "--yes")
@@ -71,9 +71,9 @@ def check_hot_key(node, rng):
     ostraka(node, "keyspace", "create", "one", "--db", "20", "--partition", "slots", "--shards",
             "1", "--split-ops", str(SPLIT_OPS))
     with load(node, 20, lambda: ("GET", "famous\n" if rng.random() < 0.98 else rng.random())):
-        wait_until(lambda: any(shard["hot_key"] for shard in shards(node, "one")), 60, "a hot key")
+        wait_until(lambda: any(shard["hot_key"] for shard in shards(node, "one")), "a hot key")
         assert "famous\\x0a" in ostraka(node, "shard", "list")
-        wait_until(lambda: do_all_report(node), 60, "each node tells what it uses")
+        wait_until(lambda: do_all_report(node), "each node tells what it uses")
         assert "cpu_percent" in ostraka(node, "node", "list", "--load")
         assert len(shards(node, "one")) == 1
     assert "no other node can take" in ostraka(node, "node", "remove", "n3", code=1)

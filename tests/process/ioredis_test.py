@@ -24,13 +24,13 @@ def main():
             server.flags += ["--redis-cluster", f"sessions=127.0.0.1:{port}"]
         cluster.start_all()
         cluster.wait_for_leader()
-        wait_until(lambda: create(cluster.nodes[0]), 20, "the keyspace is made")
-        wait_until(lambda: agree(ports), 30, "every node tells who leads which slots")
+        wait_until(lambda: create(cluster.nodes[0]), "the keyspace is made")
+        wait_until(lambda: agree(ports), "every node tells who leads which slots")
         with subprocess.Popen([node, FOLDER / "cluster.js", str(ports[0])], text=True,
                               stdin=subprocess.PIPE, stdout=subprocess.PIPE) as client:
             assert client.stdout.readline() == "ready\n"
             cluster.nodes[2].kill()
-            wait_until(lambda: set(slots_led(ports[0])) == set(ports[:2]), 20,
+            wait_until(lambda: set(slots_led(ports[0])) == set(ports[:2]),
                        "the others lead its slots")
             told, _ = client.communicate("enough\n", timeout=60)
             print(told, end="", flush=True)

@@ -14,7 +14,7 @@ def square(journal, number):
 
 def square_when_told(journal, number, sign):
     result = square(journal, number)
-    wait_until(pathlib.Path(sign).exists, 120, "the job may end")
+    wait_until(pathlib.Path(sign).exists, "the job may end")
     return result
 
 

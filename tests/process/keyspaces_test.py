@@ -62,7 +62,7 @@ class Writers:
 
     def wait_for_progress(self):
         before = self.count()
-        wait_until(lambda: self.count() > before + 100, 20, "writes go on")
+        wait_until(lambda: self.count() > before + 100, "writes go on")
 
 
 def rows(node, what):
@@ -139,14 +139,14 @@ def main():
             writers.wait_for_progress()
             join(cluster, "n4")
             join(cluster, "n5")
-            wait_until(lambda: is_even(first, 5), 60, "the new nodes take their share")
+            wait_until(lambda: is_even(first, 5), "the new nodes take their share")
             print_balance(first, "two nodes more")
             writers.wait_for_progress()
 
             assert all("has just started" in error for error in list(writers.refused)), (
                 f"while nodes entered: {writers.refused}")
             cluster.nodes[1].kill()
-            wait_until(lambda: is_whole(first, {"n2"}), 90, "the lost copies are made good")
+            wait_until(lambda: is_whole(first, {"n2"}), "the lost copies are made good")
             print_balance(first, "n2 lost for good")
             writers.wait_for_progress()
 
@@ -160,7 +160,7 @@ def main():
 
             # The node's replicas are stale: it deletes them and rejoins.
             cluster.nodes[1].start()
-            wait_until(lambda: copies(first).get("n2", 0) >= 6, 60, "n2 takes its share again")
+            wait_until(lambda: copies(first).get("n2", 0) >= 6, "n2 takes its share again")
             print_balance(first, "n2 came back")
             writers.wait_for_progress()
             assert "shards: 12" in ostraka(first, "status")

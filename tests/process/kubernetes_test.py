@@ -83,7 +83,7 @@ class ControlPlane:
                 assert process.poll() is None, f"{name} has ended"
             time.sleep(0.2)
             return condition()
-        wait_until(checked, SECONDS, what)
+        wait_until(checked, what, SECONDS)
         print(what, flush=True)
 
     def request(self, method, path, body=None):

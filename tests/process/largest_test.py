@@ -16,7 +16,7 @@ def insist(client, *words):
         if isinstance(reply, RedisError) and not str(reply).startswith("ERR"):
             return None
         return [reply]
-    return wait_until(attempt, SECONDS, f"an answer to {words[0]}")[0]
+    return wait_until(attempt, f"an answer to {words[0]}", SECONDS)[0]
 
 
 def write_largest(cluster, client, one, two):
@@ -29,7 +29,7 @@ def write_largest(cluster, client, one, two):
         assert not str(reply).startswith("ERR"), reply
         cluster.wait_until_whole()
         return insist(client, "STRLEN", "b") == len(two)
-    wait_until(is_written, SECONDS, "MSET is done")
+    wait_until(is_written, "MSET is done", SECONDS)
 
 
 def check_largest_of_all(cluster):
@@ -48,7 +48,7 @@ def main():
     with Cluster(3) as cluster:
         cluster.start_all()
         cluster.wait_for_leader()
-        wait_until(lambda: cluster.nodes[0].status()["cluster_version"] >= 2, 20, "version 2")
+        wait_until(lambda: cluster.nodes[0].status()["cluster_version"] >= 2, "version 2")
         check_largest_of_all(cluster)
     print("ok")
 

@@ -23,7 +23,7 @@ def make_keyspace(node, *flags):
 
 def write(node, level, *commands):
     with carts(node, level) as client:
-        wait_until(lambda: client.pipeline([("EXISTS", "x")]) == [0], 30, f"{level} answer")
+        wait_until(lambda: client.pipeline([("EXISTS", "x")]) == [0], f"{level} answer")
         replies = client.pipeline(commands)
     assert not any(isinstance(reply, Exception) for reply in replies), replies
 
@@ -60,7 +60,7 @@ def make_points(cluster, folder):
         done = run("backup", "create", folder, *at(first), "--patience", 0)
         assert done.returncode != 0, done.stdout
         return done.returncode == FAILED and f"away: {third.name}. " in done.stderr
-    wait_until(is_refused, 30, "the member that is away is named")
+    wait_until(is_refused, "the member that is away is named")
     third.start()
     end(create(folder, second), 0, "resuming point 3", "incremental since point 2")
     full, without, whole = points(folder)

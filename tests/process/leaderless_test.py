@@ -46,7 +46,7 @@ class Counter(threading.Thread):
 
     def goes_on(self, when):
         target = self.done + 100
-        wait_until(lambda: self.done >= target, 30, f"writes are acknowledged {when}")
+        wait_until(lambda: self.done >= target, f"writes are acknowledged {when}")
 
 
 def check_losses(cluster):
@@ -57,10 +57,10 @@ def check_losses(cluster):
     counter.goes_on("at first")
     leader.kill()
     counter.goes_on("without the leader")
-    wait_until(lambda: metric(staying, 'members{state="dead"}') == 1, 30, "gossip finds it dead")
+    wait_until(lambda: metric(staying, 'members{state="dead"}') == 1, "gossip finds it dead")
     leader.start()
     counter.goes_on("when it is back")
-    wait_until(lambda: metric(staying, 'members{state="alive"}') == 3, 30, "it is alive again")
+    wait_until(lambda: metric(staying, 'members{state="alive"}') == 3, "it is alive again")
     paused.pause()
     counter.goes_on("beside a node that hangs")
     paused.resume()
@@ -68,7 +68,7 @@ def check_losses(cluster):
     counter.join(HANG_SECONDS)
     with carts(leader, "all") as client:
         seen = wait_until(lambda: next((reply for reply in client.pipeline([("GET", "visits")])
-                                        if isinstance(reply, bytes)), None), 30, "all answer")
+                                        if isinstance(reply, bytes)), None), "all answer")
     assert counter.done <= int(seen) <= counter.done + counter.unknown, (seen, counter.done)
 
 
@@ -98,7 +98,7 @@ def check_two_sides(cluster):
         with carts(node, "one") as client:
             reads = [("GET", f"count{i}") for i in range(KEYS)]
             wait_until(lambda c=client, r=reads: c.pipeline(r) == [b"2"] * KEYS and
-                       len(c.call("OSTRAKA.GET", "cart")) == 3, 60, f"{node.name} has both sides")
+                       len(c.call("OSTRAKA.GET", "cart")) == 3, f"{node.name} has both sides")
     assert metric(third, "repair_records_total") >= KEYS
     with carts(third) as client:
         context, *values = client.call("OSTRAKA.GET", "cart")
@@ -111,7 +111,7 @@ def check_two_sides(cluster):
 def check_survivor(cluster):
     survivor = cluster.nodes[0]
     with carts(survivor, "all") as client:
-        wait_until(lambda: client.pipeline([("SET", "last", "word")]) == ["OK"], 30, "all have it")
+        wait_until(lambda: client.pipeline([("SET", "last", "word")]) == ["OK"], "all have it")
     for node in cluster.nodes:
         node.kill()
     done = recover(survivor, "--yes")

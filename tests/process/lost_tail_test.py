@@ -30,11 +30,11 @@ def main():
         victim.kill()
         lose_tail(victim)
         victim.start(wait=False)
-        wait_until(victim.has_ended, 30, "it is noticed")
+        wait_until(victim.has_ended, "it is noticed")
         assert victim.process.returncode == ENDED, victim.process.returncode
         check_line(victim)
         victim.start(wait=False)
-        wait_until(victim.has_ended, 30, "it does not start again")
+        wait_until(victim.has_ended, "it does not start again")
         assert victim.process.returncode == REFUSED_TO_START, victim.process.returncode
         check_line(victim)
 

@@ -139,7 +139,7 @@ class Shell:
     def wait_for_servers(self):
         """Replaces the time that a reader takes between two commands."""
         servers = [job for job in self.jobs if job and job.redis]
-        wait_until(lambda: all(is_ready(job, self.databases) for job in servers), SECONDS,
+        wait_until(lambda: all(is_ready(job, self.databases) for job in servers),
                    "every server serves every database")
 
     def attempt(self, example):
@@ -181,7 +181,7 @@ class Shell:
         elif command == "kill $(jobs -p)":
             self.end_jobs(signal.SIGTERM)
         else:
-            wait_until(lambda: self.attempt(example), SECONDS, f"{example.place} succeeds")
+            wait_until(lambda: self.attempt(example), f"{example.place} succeeds")
             if created := re.search(r"keyspace create .*--db (\d+)", command):
                 self.databases.append(created[1])
 

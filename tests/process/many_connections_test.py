@@ -63,11 +63,11 @@ def main():
         before_ms = median_of_reads(node)
         before = resident_bytes(node)
         held = open_silent(node, CONNECTIONS)
-        wait_until(lambda: connected(node) > CONNECTIONS, 30, "every connection is accepted")
+        wait_until(lambda: connected(node) > CONNECTIONS, "every connection is accepted")
         silent = (resident_bytes(node) - before) / CONNECTIONS
         for each in held[:SLOW]:
             each.sendall(b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$100\r\nhalf")
-        wait_until(lambda: connected(node) > CONNECTIONS, 30, "slow clients are still there")
+        wait_until(lambda: connected(node) > CONNECTIONS, "slow clients are still there")
         slow = (resident_bytes(node) - before - silent * CONNECTIONS) / SLOW
         during_ms = median_of_reads(node)
         print(f"{CONNECTIONS} connections: {silent:.0f} bytes each when silent, {slow:.0f} more "

@@ -8,7 +8,7 @@ REFUSED = 6  # exit code of a server that its cluster refuses
 
 
 def leader_is(cluster, name):
-    wait_until(lambda: cluster.leader() == name, 15, f"{name} leads")
+    wait_until(lambda: cluster.leader() == name, f"{name} leads")
 
 
 def members(node):
@@ -25,7 +25,7 @@ def check_transfer(cluster):
 
 def wait_for_announcements(cluster):
     """The disks of all members are known to the membership: from now on a wiped one is refused."""
-    wait_until(lambda: all(m["announced"] for m in members(cluster.nodes[0]).values()), 20,
+    wait_until(lambda: all(m["announced"] for m in members(cluster.nodes[0]).values()),
                "every member is announced")
 
 
@@ -35,7 +35,7 @@ def check_join(cluster):
                   f"127.0.0.1:{cluster.nodes[0].peer}"]
     node.start()
     assert members(cluster.nodes[0])["n4"]["role"] == "learner"
-    wait_until(lambda: cluster.leader() is not None, 20, "the learner follows the leader")
+    wait_until(lambda: cluster.leader() is not None, "the learner follows the leader")
     cluster.nodes[1].admin("member/promote", {"name": "n4"})
     assert members(cluster.nodes[2])["n4"]["role"] == "voter"
     with node.client() as client:
@@ -65,7 +65,7 @@ def check_wiped_voter(cluster):
     victim.kill()
     victim.wipe()
     victim.start(wait=False)
-    wait_until(victim.has_ended, 30, "the wiped voter gives up")
+    wait_until(victim.has_ended, "the wiped voter gives up")
     assert victim.process.returncode == REFUSED, victim.process.returncode
     assert "member remove" in victim.last_line(), victim.last_line()
     print(f"  {victim.last_line()}")

@@ -96,14 +96,14 @@ def main():
             "split_ops": 0, "split_bytes": 0})
         assert status == 200, body
         writers = [Writer(node, number) for number, node in enumerate(cluster.nodes * 2)]
-        wait_until(lambda: all(len(writer.written) > 100 for writer in writers), 30, "writes")
+        wait_until(lambda: all(len(writer.written) > 100 for writer in writers), "writes")
         while len(shards(first)) > 1:
             rows = shards(first)
             for writer in writers:
                 writer.longest = 0.0
             begin = time.monotonic()
             assert merge(first, rows[0]["id"]) == 0
-            wait_until(lambda: len(shards(first)) < len(rows), 30, "one shard less")
+            wait_until(lambda: len(shards(first)) < len(rows), "one shard less")
             took = time.monotonic() - begin
             time.sleep(0.5)
             gap = max(writer.longest for writer in writers)
@@ -122,7 +122,7 @@ def main():
         cluster.wait_for_leader()
         with first.client() as client:
             client.select(DATABASE)
-            wait_until(lambda: is_served(client), 30, "the shard has a leader")
+            wait_until(lambda: is_served(client), "the shard has a leader")
         check(first, writers)
     return 0
 

@@ -4,7 +4,7 @@ import contextlib
 import os
 import subprocess
 
-from harness import HANG_SECONDS, wait_until
+from harness import wait_until
 from namespaces import resize_tmpfs
 from nemesis_cluster import DISK_MB, HOSTS
 
@@ -85,6 +85,6 @@ class Faults:
             size = (space.f_blocks - space.f_bfree) * space.f_frsize + left
             return subprocess.run(["mount", "-o", f"remount,size={size}", node.folder],
                                   capture_output=True, check=False).returncode == 0
-        wait_until(shrink, HANG_SECONDS, f"the disk of {node.name} is shrunk")
+        wait_until(shrink, f"the disk of {node.name} is shrunk")
         yield
         resize_tmpfs(node.folder, DISK_MB)

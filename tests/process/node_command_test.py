@@ -53,7 +53,7 @@ def check_removal(cluster):
             "--replicas", "2", "--read", "1", "--write", "1")
     silent.pause()
     wait_until(lambda: row_of(leader, silent.name).get("copies") == 0 or
-               "may_hold_only_copy" in row_of(leader, silent.name), 30, "it is found silent")
+               "may_hold_only_copy" in row_of(leader, silent.name), "it is found silent")
     refusal = ostraka(leader, "node", "remove", silent.name, code=1)
     assert "only replica" in refusal and "(carts)" in refusal and "--force" in refusal, refusal
     code, shown = decline_member_removal(leader, silent.name)
@@ -68,7 +68,7 @@ def check_removal(cluster):
                 return "was removed" in str(client.pipeline([("SELECT", 23)])[0])
         except OSError:  # its connections are closed when it learns of its removal
             return False
-    wait_until(is_refused, 30, "the removed node refuses clients")
+    wait_until(is_refused, "the removed node refuses clients")
     assert silent.get("/ready")[0] == 503
     assert silent.stop() == 0
 

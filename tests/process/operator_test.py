@@ -28,7 +28,7 @@ def check_return(cluster):
 
     def wait_for_line(words, start):
         line = f"{words} {away.name} at 127.0.0.1:{away.peer}"
-        wait_until(lambda: line.encode() in leader.output(start), 20, f"the log says '{line}'")
+        wait_until(lambda: line.encode() in leader.output(start), f"the log says '{line}'")
         return len(leader.output())
 
     seen = wait_for_line("connected to", 0)
@@ -46,7 +46,7 @@ def check_removed(cluster):
 
     def is_removed():
         return leader.post("/admin/member/remove", {"name": removed.name})[0] == 200
-    wait_until(is_removed, 20, "the member is removed")
+    wait_until(is_removed, "the member is removed")
     removed.flags = ["--peer", f"127.0.0.1:{removed.peer}", "--join", f"127.0.0.1:{leader.peer}"]
     removed.start(wait=False)
     assert removed.process.wait(HANG_SECONDS) == REFUSED, removed.last_line()
@@ -62,12 +62,12 @@ def check_unreachable_joiner(cluster):
     node.flags = ["--peer", f"127.0.0.1:{node.peer}", "--advertise", nowhere,
                   "--join", f"127.0.0.1:{cluster.nodes[0].peer}"]
     node.start()
-    wait_until(lambda: f"cannot reach this node at {nowhere}" in node.output().decode(), 15,
+    wait_until(lambda: f"cannot reach this node at {nowhere}" in node.output().decode(),
                "the joining node learns that nobody reaches it")
     node.kill()
     node.flags[3] = f"127.0.0.1:{node.peer}"
     node.start()
-    wait_until(lambda: node.get("/ready")[0] == 200, 20, "it is reached at its right address")
+    wait_until(lambda: node.get("/ready")[0] == 200, "it is reached at its right address")
     assert b"removed" not in node.output(), "it never was a member that left"
     node.kill()
 
@@ -84,7 +84,7 @@ def check_no_leader(cluster):
         return next((x for x in survivor.output().decode().splitlines()
                      if "no leader: " in x and why in x), None)
 
-    wait_until(reason, 15, "the survivor says why")
+    wait_until(reason, "the survivor says why")
     print(f"  {reason()}")
     code, out, _ = run("status", "--endpoint", f"127.0.0.1:{survivor.http}")
     assert code == 0 and "no leader: " in out and absent.name in out, out

@@ -20,14 +20,14 @@ def main():
             client.call("SET", "small", "kept")
             for number in range(10):
                 client.pipeline([("SET", f"large{number}", b"v" * 60_000_000)])
-        wait_until(node.has_ended, 20, "the node ends")
+        wait_until(node.has_ended, "the node ends")
         assert node.process.returncode == OUT_OF_MEMORY, node.process.returncode
         assert "out of memory" in node.last_line() and "ulimit -v" in node.last_line()
         assert b"--cache-mb 38, --client-memory-mb 256; below the minimum" in node.output()
 
         # The log may hold a large value, so a restart under the same limit may fail, too.
         node.start(wait=False)
-        wait_until(lambda: node.has_ended() or cluster.leader(), 60, "the node leads or ends")
+        wait_until(lambda: node.has_ended() or cluster.leader(), "the node leads or ends")
         if node.is_running():
             node.kill()
         assert node.process.returncode in (OUT_OF_MEMORY, -signal.SIGKILL), node.last_line()

@@ -69,7 +69,7 @@ def check_server(node):
         stdout=writer, stderr=writer, stdin=subprocess.DEVNULL)
     os.close(writer)
     try:
-        wait_until(lambda: server.poll() is not None or node.get("/ready")[0] == 200, 20, "ready")
+        wait_until(lambda: server.poll() is not None or node.get("/ready")[0] == 200, "ready")
         server.send_signal(signal.SIGTERM)
         assert server.wait(HANG_SECONDS) == 0, f"exit code {server.returncode}"
     finally:

@@ -9,7 +9,7 @@ import sys
 import threading
 import time
 
-from harness import HANG_SECONDS, Cluster, wait_until
+from harness import Cluster, wait_until
 from namespaces import Network, enter
 from workload import Load, seconds, seeded
 
@@ -62,7 +62,7 @@ def strike(cluster, network, load, how, reset, duration):
         network.cut(sender, receiver, reset)
     time.sleep(duration)
     if how != "all apart":
-        wait_until(lambda: load.acknowledged > before, HANG_SECONDS, f"{how}: the majority serves")
+        wait_until(lambda: load.acknowledged > before, f"{how}: the majority serves")
     during = load.acknowledged - before
     network.heal()
     recovered = load.wait_for_progress(30)

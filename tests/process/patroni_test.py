@@ -86,7 +86,7 @@ class Member:
         return False
 
     def await_role(self, role):
-        wait_until(lambda: self.has_role(role), SECONDS, f"{self.name} is the {role}")
+        wait_until(lambda: self.has_role(role), f"{self.name} is the {role}", SECONDS)
 
     def sql(self, statement):
         """The output, or None after an error."""
@@ -105,8 +105,8 @@ def check_lock_survives(cluster, primary):
     before = lock()[0]
     cluster.etcd_leader().kill()
     remaining = [lock()[1]]
-    wait_until(lambda: remaining.append(lock()[1]) or remaining[-1] > min(remaining), SECONDS,
-               "the primary renews its lease")
+    wait_until(lambda: remaining.append(lock()[1]) or remaining[-1] > min(remaining),
+               "the primary renews its lease", SECONDS)
     assert lock()[0]["create_revision"] == before["create_revision"], "the lock was lost"
     primary.await_role("primary")
 
@@ -125,12 +125,12 @@ def main():
                 second.await_role("replica")
                 check_lock_survives(cluster, first)
                 assert first.sql("INSERT INTO t VALUES ('between')")
-                wait_until(lambda: second.sql("SELECT count(*) FROM t") == "2", SECONDS,
-                           "the replica has both rows")
+                wait_until(lambda: second.sql("SELECT count(*) FROM t") == "2",
+                           "the replica has both rows", SECONDS)
                 first.kill()
                 second.await_role("primary")
-                wait_until(lambda: second.sql("INSERT INTO t VALUES ('after')"), SECONDS,
-                           "the new primary takes writes")
+                wait_until(lambda: second.sql("INSERT INTO t VALUES ('after')"),
+                           "the new primary takes writes", SECONDS)
                 assert second.sql("SELECT word FROM t").split() == ["before", "between", "after"]
                 with cluster.gateway() as gateway:
                     assert gateway.get(LEADER_KEY) == b"second"

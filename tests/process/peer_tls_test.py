@@ -53,7 +53,7 @@ def check_refused(cluster: Cluster, certificate: Certificate, authority: Authori
     def is_told() -> bool:
         return any(reason in node.output(starts[node.name]).decode(errors="replace")
                    for node in others)
-    wait_until(is_told, 20, f"the others say '{reason}'")
+    wait_until(is_told, f"the others say '{reason}'")
     with others[0].client() as client:
         assert client.call("SET", "without", "n3") == "OK"
 
@@ -62,7 +62,7 @@ def check_refused(cluster: Cluster, certificate: Certificate, authority: Authori
         assert not reachable[2], f"{refused.name} is reachable"
         return all(reachable[:2])
 
-    wait_until(are_only_others_reachable, 20, "the others reach each other")
+    wait_until(are_only_others_reachable, "the others reach each other")
     restart(refused, good)
     cluster.wait_until_whole()
 
@@ -79,7 +79,7 @@ def ask_to_join(node: Node, asked: Node, certificate: Certificate, authority: Au
 
 
 def assert_gives_up(node: Node, reason: str) -> None:
-    wait_until(node.has_ended, 30, f"{node.name} gives up")
+    wait_until(node.has_ended, f"{node.name} gives up")
     assert node.process.returncode == REFUSED and reason in node.last_line(), node.last_line()
 
 
@@ -90,7 +90,7 @@ def check_join(cluster: Cluster, authority: Authority, foreign: Authority) -> No
     node = cluster.add_node("n4")
     start = len(asked.output())
     ask_to_join(node, asked, foreign.issue("n4-foreign", "DNS:n4"), authority)
-    wait_until(lambda: b"is not trusted" in asked.output(start), 20, "it is not trusted")
+    wait_until(lambda: b"is not trusted" in asked.output(start), "it is not trusted")
     node.kill()  # it would retry forever
     for names, reason in ((["DNS:n2", "IP:127.0.0.1"], "that of n2, not of n4"),
                           (["DNS:n5"], "neither n4 nor 127.0.0.1")):

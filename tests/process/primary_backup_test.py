@@ -27,7 +27,7 @@ def wait_until_named(node, keyspace):
     def whole():
         names = named(node, keyspace)
         return names if len(names) == KEYSPACES[keyspace][1] else None
-    return wait_until(whole, 60, f"{keyspace} has its backups")
+    return wait_until(whole, f"{keyspace} has its backups")
 
 
 def check_written(node, writer):
@@ -43,7 +43,7 @@ def kill_while_writing(cluster, keyspace, place, while_dead=lambda node, dead: N
     with Writer(others, KEYSPACES[keyspace][0]) as writer:
         writer.wait_for_progress(10)
         victim.kill()
-        wait_until(lambda: victim.name not in (named(others[0], keyspace) or [victim.name]), 60,
+        wait_until(lambda: victim.name not in (named(others[0], keyspace) or [victim.name]),
                    f"{keyspace} goes on without {victim.name}")
         writer.wait_for_progress(10)
         while_dead(others[0], victim)
@@ -55,8 +55,8 @@ def kill_while_writing(cluster, keyspace, place, while_dead=lambda node, dead: N
 def check_alone(node, dead):
     for command, words in (("keyspace show audit", "alone: new writes are on"),
                            ("shard list", "alone"), ("status", "with too few in-sync backups")):
-        wait_until(lambda: words in ostraka(node, *command.split()), 20, f"{command}: {words}")
-    wait_until(lambda: "\nostraka_shards_short_of_backups 0" not in node.get("/metrics")[1], 20,
+        wait_until(lambda: words in ostraka(node, *command.split()), f"{command}: {words}")
+    wait_until(lambda: "\nostraka_shards_short_of_backups 0" not in node.get("/metrics")[1],
                f"the metrics miss {dead.name}")
 
 
@@ -67,7 +67,7 @@ def check_no_service_without_backup(cluster):
         writer.wait_for_progress(10)
     backup.kill()
     cluster.wait_for_leader(other_than=backup.name)
-    wait_until(lambda: "no service until" in ostraka(primary, "keyspace", "show", "pair"), 60,
+    wait_until(lambda: "no service until" in ostraka(primary, "keyspace", "show", "pair"),
                "it says that it waits")
     with primary.client() as client:
         client.call("SELECT", 25)
@@ -94,7 +94,7 @@ def check_recovery(cluster):
     primary.kill()
     backup.start()
     wait_until(lambda: f"recover from the replica on {backup.name}" in
-               tool(backup, "shard", "recover", "--dry-run").stdout, 60, "it can be recovered")
+               tool(backup, "shard", "recover", "--dry-run").stdout, "it can be recovered")
     ostraka(backup, "shard", "recover", str(shards(backup, "audit")[0]["id"]), "--yes", "--force")
     assert ask(backup, 22, ("EXISTS", "alone")) == [0]
     check_written(backup, kept)
@@ -106,7 +106,7 @@ def main():
         first = cluster.nodes[0]
         cluster.wait_for_leader()
         create(first, "safe", "primary-backup", "--replicas", "3", "--sync", "1")
-        create(first, "audit", "primary-backup", "--mode", "availability", "--alone-after", "300ms")
+        create(first, "audit", "primary-backup", "--mode", "availability", "--alone-after", "2s")
         create(first, "feed", "chain")
         create(first, "fast", "primary-backup", "--mode", "performance")
         number = str(shards(first, "feed")[0]["id"])

@@ -61,7 +61,7 @@ def submit_through_a_kill(submit, count, journal, kill):
     """Returns the result of `submit`. The kill happens while jobs are in flight."""
     journal.touch()
     sent = [submit(str(journal), number) for number in range(count // 2)]
-    wait_until(lambda: len(jobs.done(journal)) > 0, PATIENCE, "the first job is done")
+    wait_until(lambda: len(jobs.done(journal)) > 0, "the first job is done")
     killer = threading.Thread(target=kill)
     killer.start()
     sent += [submit(str(journal), number) for number in range(count // 2, count - 10)]
@@ -77,11 +77,11 @@ def check_celery(urls, kill, folder):
                  "worker", "--hostname", f"w{i}", "--concurrency", "2"]
                 for i, url in enumerate(urls)]
     with workers(folder, commands):
-        wait_until(lambda: len(app.control.ping(limit=2)) == 2, PATIENCE, "both workers answer")
+        wait_until(lambda: len(app.control.ping(limit=2)) == 2, "both workers answer")
         results = submit_through_a_kill(celery_app.square.delay, count, journal, kill)
         assert [result.get(PATIENCE) for result in results] == [n * n for n in range(count)]
         client = redis.from_url(urls[1])
-        wait_until(lambda: client.exists("celery", "unacked") == 0, PATIENCE,
+        wait_until(lambda: client.exists("celery", "unacked") == 0,
                    "nothing is left that would be done again")
     assert jobs.done(journal) == list(range(count)), jobs.done(journal)
     return f"Celery: {count} tasks done once, with their results"
@@ -91,10 +91,10 @@ def check_rq(urls, kill, folder):
     count, journal = 60, folder / "rq"
     queue = rq.Queue(connection=redis.from_url(urls[0]))
     with workers(folder, [[*RQ_WORKER, url] for url in urls]):
-        wait_until(lambda: rq.Worker.count(queue=queue) == 2, PATIENCE, "both workers are there")
+        wait_until(lambda: rq.Worker.count(queue=queue) == 2, "both workers are there")
         sent = submit_through_a_kill(lambda *given: queue.enqueue(jobs.square, *given), count,
                                      journal, kill)
-        wait_until(lambda: queue.finished_job_registry.count == count, PATIENCE, "every job")
+        wait_until(lambda: queue.finished_job_registry.count == count, "every job")
         assert [job.return_value() for job in sent] == [n * n for n in range(count)]
         assert queue.count == queue.failed_job_registry.count == 0
     assert jobs.done(journal) == list(range(count)), jobs.done(journal)
@@ -112,12 +112,12 @@ def check_rq_at_the_leader(cluster, folder):
             for number in range(count)]
     with balancer(ports) as front, workers(folder, [
             [*RQ_WORKER, f"redis://127.0.0.1:{front.server_address[1]}", queue.name]]):
-        wait_until(lambda: jobs.done(journal) == [0], PATIENCE, "it holds the first job")
+        wait_until(lambda: jobs.done(journal) == [0], "it holds the first job")
         assert set(front.standing) == {leader.redis}
         leader.kill()
-        wait_until(lambda: leader.redis not in front.standing, PATIENCE, "its connections break")
+        wait_until(lambda: leader.redis not in front.standing, "its connections break")
         sign.touch()
-        wait_until(lambda: queue.finished_job_registry.count == count, PATIENCE, "every job")
+        wait_until(lambda: queue.finished_job_registry.count == count, "every job")
         assert [job.return_value() for job in sent] == [n * n for n in range(count)]
         assert queue.count == queue.failed_job_registry.count == 0
     assert jobs.done(journal) == list(range(count)), jobs.done(journal)

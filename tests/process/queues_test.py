@@ -86,7 +86,7 @@ def check_group(cluster):
             leader.kill()
         client.xadd("stream", {"job": number})
     wait_until(lambda: client.xinfo_groups("stream")[0]["lag"] == 0 and
-               client.xpending("stream", "group")["pending"] == 0, 30, "everything acknowledged")
+               client.xpending("stream", "group")["pending"] == 0, "everything acknowledged")
     for consumer in consumers:
         consumer.ends = True
     for consumer in consumers:
@@ -128,7 +128,7 @@ def check_consumers(cluster):
         leader.kill()
         pusher.join()
         client = connect(stay[0].redis)
-        wait_until(lambda c=client: c.exists("urgent", "jobs", "moved") == 0, 30, "nothing is left")
+        wait_until(lambda c=client: c.exists("urgent", "jobs", "moved") == 0, "nothing is left")
         for consumer in consumers:
             consumer.ends = True
         for consumer in consumers:
@@ -155,7 +155,7 @@ def check_other_type(cluster):
     for words, served in ((["BLPOP", "typed", 0], [b"typed", b"x"]),
                           (["BLMOVE", "typed", "other", "LEFT", "LEFT", 0], b"x")):
         waiter.send_command(*words)
-        wait_until(lambda: writer.info("clients")["blocked_clients"] == 1, 30, "it waits")
+        wait_until(lambda: writer.info("clients")["blocked_clients"] == 1, "it waits")
         both = writer.pipeline(transaction=False).set("typed", "string").rpush("typed", "fails")
         assert "WRONGTYPE" in str(both.execute(raise_on_error=False)[1])
         writer.delete("typed")
@@ -168,7 +168,7 @@ def main():
     with Cluster(3) as cluster:
         cluster.start_all()
         cluster.wait_for_leader()
-        wait_until(lambda: all(has_lists(node) for node in cluster.nodes), 30, "lists everywhere")
+        wait_until(lambda: all(has_lists(node) for node in cluster.nodes), "lists everywhere")
         check_other_type(cluster)
         check_group(cluster)
         check_consumers(cluster)

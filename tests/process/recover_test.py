@@ -51,13 +51,13 @@ def fill_keyspaces(cluster):
         status, answer = first.post("/admin/keyspace/create", body)
         assert status == 200, answer
         with first.client() as client:
-            wait_until(lambda: client.pipeline([("SELECT", body["database"])]) == ["OK"], 20,
+            wait_until(lambda: client.pipeline([("SELECT", body["database"])]) == ["OK"],
                        "the keyspace is known")
             replies = client.pipeline([("SET", f"key{i}", i) for i in range(KEYS)])
             assert replies == ["OK"] * KEYS, replies
     with first.client() as client:  # waits until the replicas of this node have every write
         client.pipeline([("SELECT", REPLICATED), ("READONLY",)])
-        wait_until(lambda: has_keys(client), 20, "the first node has every write")
+        wait_until(lambda: has_keys(client), "the first node has every write")
 
 
 def has_keys(client):
@@ -68,7 +68,7 @@ def has_keys(client):
 def check_keyspace(node, database):
     with node.client() as client:
         wait_until(lambda: client.pipeline([("SELECT", database)]) == ["OK"] and has_keys(client),
-                   30, f"database {database} has all its keys")
+                   f"database {database} has all its keys")
 
 
 def contribute(node, survivor):
@@ -82,13 +82,13 @@ def check_old_member(old):
     """An old member returns with its data. It is rejected, and its operator is told what to do."""
     old.start()
     wait_until(lambda: b"start with --join and an empty directory" in old.output(old.log_start),
-               30, "the old member is told what to do")
+               "the old member is told what to do")
     old.kill()
 
 
 def check_new_member(node, survivor):
     contribute(node, survivor)
-    wait_until(lambda: survivor.post("/admin/member/promote", {"name": node.name})[0] == 200, 20,
+    wait_until(lambda: survivor.post("/admin/member/promote", {"name": node.name})[0] == 200,
                "the new node is promoted")
     check_values(node)
 

@@ -71,8 +71,8 @@ def check_redis_py(port):
     client = RedisCluster(host="127.0.0.1", port=port, decode_responses=True)
     assert all(client.set(f"key:{i}", i) for i in range(KEYS))
     assert all(client.get(f"key:{i}") == str(i) for i in range(KEYS))
-    wait_until(lambda: len(list(client.scan_iter(count=50))) == KEYS, 20, "SCAN gives every key")
-    wait_until(lambda: client.dbsize(target_nodes=RedisCluster.PRIMARIES) == KEYS, 20,
+    wait_until(lambda: len(list(client.scan_iter(count=50))) == KEYS, "SCAN gives every key")
+    wait_until(lambda: client.dbsize(target_nodes=RedisCluster.PRIMARIES) == KEYS,
                "DBSIZE counts every key")
     pipe = client.pipeline()
     for i in range(KEYS):
@@ -92,20 +92,20 @@ def main():
             node.flags += ["--redis-cluster", f"sessions=127.0.0.1:{port}"]
         cluster.start_all()
         cluster.wait_for_leader()
-        wait_until(lambda: create(cluster.nodes[0]), 20, "the keyspace is made")
-        wait_until(lambda: agree(ports), 30, "every node tells who leads which slots")
+        wait_until(lambda: create(cluster.nodes[0]), "the keyspace is made")
+        wait_until(lambda: agree(ports), "every node tells who leads which slots")
         print(f"slots by port: {slots_led(ports[0])}", flush=True)
         check_redis_cli(ports)
         if not has_redis_py:
             print("redis-py is not installed: only redis-cli was tried")
             return
         check_redis_py(ports[1])
-        wait_until(lambda: have_once(ports, [b"key:%d" % i for i in range(KEYS)]), 20,
+        wait_until(lambda: have_once(ports, [b"key:%d" % i for i in range(KEYS)]),
                    "SCAN of all nodes gives every key once")
         # A new client is not sent to a failed node, even before other nodes lead its slots.
         # (redis-py 4.3 itself cannot continue when a node that it knows fails.)
         cluster.nodes[2].kill()
-        wait_until(lambda: ports[2] not in slots_led(ports[0]), 5, "clients are not sent there")
+        wait_until(lambda: ports[2] not in slots_led(ports[0]), "clients are not sent there")
         check_redis_py(ports[0])
 
 

@@ -75,7 +75,7 @@ def check_archive(archive):
         assert version(cluster) == 1, "the way back is open"
         restart(cluster, "--raise-version-after", "0")
         check(cluster, content)
-        wait_until(lambda: version(cluster) > 1, 20, "the cluster version is raised")
+        wait_until(lambda: version(cluster) > 1, "the cluster version is raised")
         write(cluster, content, "raised")
         restart(cluster)
         check(cluster, content)

@@ -32,7 +32,7 @@ def listed(node, what):
     def answer():
         code, body = node.get(f"/admin/{what}")
         return json.loads(body)[what] if code == 200 else None
-    return wait_until(answer, 30, f"the {what} are listed")
+    return wait_until(answer, f"the {what} are listed")
 
 
 def shards_of(node, keyspace):
@@ -47,7 +47,7 @@ def merge_first_shards(node, keyspace):
         if len(now) == len(before) and not now[1]["doing"]:
             tool(node, "shard", "merge", now[0]["id"])  # refused while a shard has no leader
         return len(now) < len(before)
-    wait_until(is_merged, 60, f"two shards of {keyspace} are merged")
+    wait_until(is_merged, f"two shards of {keyspace} are merged")
 
 
 def check(node, content):
@@ -83,7 +83,7 @@ def check_directories(archive):
 
         restart(cluster, "--raise-version-after", "0")
         newest = first.status()["nodes"][0]["cluster_version_known"]
-        wait_until(lambda: version(cluster) == newest, 30, "the cluster version is raised")
+        wait_until(lambda: version(cluster) == newest, "the cluster version is raised")
         check(second, content)
         overwrite(third, content, "raised")
         merge_first_shards(first, "ranges")  # refused until both shards have the new version

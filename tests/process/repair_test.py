@@ -44,7 +44,7 @@ def main():
             read_own_replicas()  # hits the corruption
             return b"damaged data was replaced" in victim.output(victim.log_start)
 
-        wait_until(is_repaired, 60, f"{victim.name} replaces its damaged data")
+        wait_until(is_repaired, f"{victim.name} replaces its damaged data")
         cluster.wait_until_whole()
         verify_all(first)
         assert read_own_replicas() == list(values.values())[::100]

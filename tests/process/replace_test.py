@@ -31,7 +31,7 @@ def insist(cluster, path, name):
         status, body = node.post(f"/admin/{path}", {"name": name})
         # A retry after a lost reply reports that the change was already made.
         return status == 200 or "already" in body or (path.endswith("remove") and status == 404)
-    wait_until(is_done, 60, f"{path} {name}")
+    wait_until(is_done, f"{path} {name}")
 
 
 def kill_one(cluster, rng, phase, besides=()):
@@ -85,13 +85,13 @@ def main():
             status, answer = cluster.nodes[0].post("/admin/keyspace/create", body)
             assert status == 200, answer
         # The membership must know a disk before it is wiped, or the loss goes unnoticed.
-        wait_until(lambda: all(m["announced"] for m in members(cluster).values()), 20,
+        wait_until(lambda: all(m["announced"] for m in members(cluster).values()),
                    "every member is announced")
         with Load(cluster, rng, threads=3) as load, Writers(cluster, rng, threads=2) as writers:
             for number in range(1, ROUNDS + 1):
                 load.wait_for_progress()
                 replace(cluster, rng, number)
-                wait_until(lambda: is_whole(cluster), 90, "every shard has its copies again")
+                wait_until(lambda: is_whole(cluster), "every shard has its copies again")
                 writers.wait_for_progress()
         cluster.wait_until_whole()
         load.judge()

@@ -76,7 +76,7 @@ class Load(threading.Thread):
 
     def end(self):
         seen = self.count
-        wait_until(lambda: self.count > seen or self.fault, 30, f"{self.name} goes on")
+        wait_until(lambda: self.count > seen or self.fault, f"{self.name} goes on")
         self.ending.set()
         self.join()
         assert self.fault is None, repr(self.fault)
@@ -95,7 +95,7 @@ def under_load(cluster):
     assert "SWAPDB" in said and "is sharded by range" in said, said
     assert len(shown(cluster.nodes[1])["shards"]) >= 3
     check_filled(cluster.nodes[2])
-    exported = wait_until(lambda: export(cluster.nodes[0], cluster.folder), 30, "an export")
+    exported = wait_until(lambda: export(cluster.nodes[0], cluster.folder), "an export")
     assert int(exported.split()[1]) >= KEYS + 2, exported
     assert "is unsharded" in alter(cluster.nodes[1], "--partition", "whole")
     for load in loads:
@@ -113,7 +113,7 @@ def with_a_killed_controller(cluster):
         cluster.wait_for_leader(other_than=leader.name)
         leader.start()
         wait_until(lambda: shown(others[1]).get("partition") == partition
-                   and "move" not in shown(others[1]), 90, f"database 0 is {partition}")
+                   and "move" not in shown(others[1]), f"database 0 is {partition}")
         load.end()
         cluster.wait_until_whole()
         check_filled(leader)
@@ -139,7 +139,7 @@ def after_an_upgrade():
         early = tool(cluster.nodes[0], "keyspace", "alter", "0", "--partition", "range")
         assert early.returncode == 1 and "--raise-version-after" in early.stderr, early.stderr
         released.restart(cluster, "--raise-version-after", "0")
-        wait_until(lambda: (released.version(cluster) or 0) >= 3, 30, "the version is raised")
+        wait_until(lambda: (released.version(cluster) or 0) >= 3, "the version is raised")
         alter(cluster.nodes[0], "--partition", "slots")
         released.write(cluster, content, "cut")
         released.restart(cluster)
@@ -152,7 +152,7 @@ def main():
     with Cluster(3) as cluster:
         cluster.start_all()
         cluster.wait_for_leader()
-        wait_until(lambda: (released.version(cluster) or 0) >= 3, 30, "the version is raised")
+        wait_until(lambda: (released.version(cluster) or 0) >= 3, "the version is raised")
         fill(cluster.nodes[0])
         wrong_inputs(cluster.nodes[0])
         under_load(cluster)

@@ -40,7 +40,7 @@ def main():
         assert is_shown_unfinished(target)
         target.kill()
         target.start()
-        wait_until(lambda: "unfinished_restore" in target.status(), 30, "the log is replayed")
+        wait_until(lambda: "unfinished_restore" in target.status(), "the log is replayed")
         end(restore(folder, target))
         assert not is_shown_unfinished(target)
         assert ask(target, PAIR, ("GET", "third")) == [b"3"]

@@ -115,7 +115,7 @@ def check_counted(cluster):
         info = connect(node.redis).info("memory")
         return [info[f"number_of_{name}"] for name in ("cached_scripts", "functions", "libraries")]
     for node in cluster.nodes:
-        wait_until(lambda n=node: counts(n) == [1, 2, 1], 30, f"INFO of {node.name} counts them")
+        wait_until(lambda n=node: counts(n) == [1, 2, 1], f"INFO of {node.name} counts them")
 
 
 def runs_scripts(node):
@@ -153,7 +153,7 @@ def check_endless(cluster):
         print(f"  {endless.exception()}", flush=True)
         return killed and "nothing of it was done: it was killed" in str(endless.exception())
 
-    wait_until(is_killed, 30, "the script is killed")
+    wait_until(is_killed, "the script is killed")
     assert leader.get("endless") is None
     leader.set("endless", 1)
 
@@ -163,7 +163,7 @@ def main():
         cluster.start_all()
         cluster.wait_for_leader()
         for node in cluster.nodes:
-            wait_until(lambda n=node: runs_scripts(n), 30, f"{node.name} knows the cluster version")
+            wait_until(lambda n=node: runs_scripts(n), f"{node.name} knows the cluster version")
         digest = check_loaded(cluster)
         check_counted(cluster)
         check_endless(cluster)
@@ -173,12 +173,12 @@ def main():
         for _ in range(KILLS):
             before = sum(w.sections for w in workers)
             wait_until(lambda b=before: sum(w.sections for w in workers) > b + 50 or
-                       any(w.failure for w in workers), 60, "the lock goes round")
+                       any(w.failure for w in workers), "the lock goes round")
             leader = cluster.wait_for_leader()
             leader.kill()
             cluster.wait_for_leader(other_than=leader.name)
             leader.start()
-            wait_until(lambda n=leader: is_loaded(n, digest), 30, "a restarted node has the script")
+            wait_until(lambda n=leader: is_loaded(n, digest), "a restarted node has the script")
         for worker in workers:
             worker.ends = True
         for worker in workers:

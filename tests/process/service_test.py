@@ -99,7 +99,7 @@ def check_life(cluster, address):
     node.process.send_signal(signal.SIGHUP)
     manager.wait_for("RELOADING=1")
     manager.wait_for("READY=1")
-    wait_until(lambda: b"are unchanged" in node.output(), 10, "the empty file is named")
+    wait_until(lambda: b"are unchanged" in node.output(), "the empty file is named")
     assert accepts(node, "second"), "a wrong file changes nothing"
 
     for number in (signal.SIGUSR1, signal.SIGUSR2):

@@ -91,13 +91,13 @@ class Users:
     def go_on(self):
         at_copies, on_ring = self.at_copies + 60, self.on_ring + 20
         wait_until(lambda: self.faults or (self.at_copies >= at_copies and self.on_ring >= on_ring),
-                   60, "copies answer sessions")
+                   "copies answer sessions")
 
     def read_final_values(self):
         """A write whose client timed out may still take effect between two of these reads, so they
         are repeated until all nodes agree. Only the last round counts as final."""
         for database, key in KEYS:
-            reads = wait_until(functools.partial(self.agreeing_reads, database, key), 30,
+            reads = wait_until(functools.partial(self.agreeing_reads, database, key),
                                f"all nodes read the same value of {database}/{key}")
             for invocation in reads:
                 invocation["final"] = True
@@ -123,7 +123,7 @@ def answered(client, *command):
         replies = client.pipeline([command])
         return not isinstance(replies[0], RedisError) and replies
 
-    return wait_until(attempt, 30, "all copies answer")[0]
+    return wait_until(attempt, "all copies answer")[0]
 
 
 def judged(events, folder, level, code, *flags):
@@ -165,7 +165,7 @@ def check_what_a_ring_shows(node):
         shown = ostraka(node, "keyspace", "show", "ring")
         return "no recent clock measurement" not in shown and shown
 
-    shown = wait_until(shown_with_all_clocks, 30, "all clocks are read")
+    shown = wait_until(shown_with_all_clocks, "all clocks are read")
     assert "its reads wait for 2 and its writes for 2 of 3 copies" in shown, shown
     assert re.search(r"^loss window: [1-9]\d* ms; ", shown, re.M), shown
     metrics = dict(re.findall(r'^ostraka_leaderless_(\w+)\{keyspace="ring"\} (\S+)$',

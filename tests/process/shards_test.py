@@ -46,7 +46,7 @@ class Writer:
 
     def wait_for_progress(self, keys=50):
         before = len(self.written)
-        wait_until(lambda: len(self.written) > before + keys, 30, "writes go on")
+        wait_until(lambda: len(self.written) > before + keys, "writes go on")
 
 
 def ostraka(node, *arguments, code=0, typed=None, harmless=None):
@@ -71,7 +71,7 @@ def shards(node, keyspace):
 
 
 def wait_until_whole(node, keyspace):
-    wait_until(lambda: "no problems found" in ostraka(node, "keyspace", "show", keyspace), 60,
+    wait_until(lambda: "no problems found" in ostraka(node, "keyspace", "show", keyspace),
                f"no problems found with {keyspace}")
 
 
@@ -92,7 +92,7 @@ def check_moves(cluster):
     said = ostraka(first, "shard", "move", number, "--from", heir, "--to", others[0], "--pin")
     assert f"is now on {others[0]}" in said, said
     wait_until(lambda: set(shards(first, "orders")[0]["copies"]) ==
-               set(shard["copies"]) - {heir} | {others[0]}, 10, "the list says where it is")
+               set(shard["copies"]) - {heir} | {others[0]}, "the list says where it is")
     assert "unpinned" in ostraka(first, "shard", "unpin", number)
     assert "already" in ostraka(first, "shard", "move", number, "--from", leader, "--to",
                                 others[0], code=REFUSED)
@@ -104,10 +104,10 @@ def check_alter(cluster):
     first = cluster.nodes[0]
     wait_until_whole(first, "sessions")
     ostraka(first, "keyspace", "alter", "sessions", "--replicas", "5", "--split-ops", "0")
-    wait_until(lambda: all(len(shard["copies"]) == 5 for shard in shards(first, "sessions")), 90,
+    wait_until(lambda: all(len(shard["copies"]) == 5 for shard in shards(first, "sessions")),
                "five copies of each")
     ostraka(first, "keyspace", "alter", "sessions", "--replicas", "3")
-    wait_until(lambda: all(len(shard["copies"]) == 3 for shard in shards(first, "sessions")), 90,
+    wait_until(lambda: all(len(shard["copies"]) == 3 for shard in shards(first, "sessions")),
                "three again")
     assert "'partition'" in ostraka(first, "keyspace", "alter", "sessions", "--partition", "range",
                                     code=REFUSED)
@@ -138,10 +138,10 @@ def check_recovery(cluster, sessions):
     def are_listed():
         asked = ostraka(home, "shard", "recover", "--dry-run")
         return all(f"shard {number} (sessions" in asked for number in lost)
-    wait_until(are_listed, 20, "the shards that lost their majority are listed")
+    wait_until(are_listed, "the shards that lost their majority are listed")
     assert "last seen" in ostraka(home, "shard", "recover", "--yes", code=REFUSED), "too early"
     # Only now, because that refusal ends after 30 s and each write to a lost shard takes 5 s.
-    wait_until(lambda: len(sessions.written) > written + 3, 30, "the other shards take writes")
+    wait_until(lambda: len(sessions.written) > written + 3, "the other shards take writes")
     assert "nothing was changed" in ostraka(home, "shard", "recover", "--force", code=REFUSED,
                                             typed="no\n")
     said = ostraka(home, "shard", "recover", "--force", typed="yes\n")
@@ -157,10 +157,10 @@ def check_recovery(cluster, sessions):
         if "recover from the" in ostraka(home, "shard", "recover", "--dry-run"):
             ostraka(home, "shard", "recover", "--force", typed="yes\n")
         return False
-    wait_until(is_each_led, 60, "each shard has a leader again")
+    wait_until(is_each_led, "each shard has a leader again")
     # A replica that was moving to one of the dead nodes is still listed.
     wait_until(lambda: all(row["leader"] and len(row["copies"]) >= 3
-                           for row in shards(home, "sessions")), 90, "each has three copies again")
+                           for row in shards(home, "sessions")), "each has three copies again")
     sessions.wait_for_progress()
     # The returning nodes no longer have any authority over those shards.
     for node in gone:

@@ -26,8 +26,8 @@ def load(node):
             commands = [("SET", f"key{i:05}", os.urandom(VALUE_BYTES))
                         for i in order[first:first + 200]]
             # Writes stall while other processes starve the compaction thread.
-            wait_until(lambda: set(client.pipeline(commands)) == {"OK"}, COMPACTION_SECONDS,
-                       "the keys are written")
+            wait_until(lambda: set(client.pipeline(commands)) == {"OK"},
+                       "the keys are written", COMPACTION_SECONDS)
 
 
 def large_tables(node):
@@ -40,7 +40,7 @@ def load_until_compacted(node):
     load(node)
     oldest = large_tables(node)[0]
     load(node)
-    wait_until(lambda: not oldest.exists(), COMPACTION_SECONDS, "the oldest table is compacted")
+    wait_until(lambda: not oldest.exists(), "the oldest table is compacted", COMPACTION_SECONDS)
     assert node.stop() == 0, node.last_line()
 
 
@@ -52,7 +52,7 @@ def main():
         flip(tables[1], 100)
         node.start()
         with node.client() as client:
-            wait_until(lambda: client.pipeline([("EXISTS", "absent")]) == [0], 30, "it serves")
+            wait_until(lambda: client.pipeline([("EXISTS", "absent")]) == [0], "it serves")
             (keys,) = client.pipeline([("KEYS", "*")])
         assert isinstance(keys, RedisError), f"KEYS returned {len(keys)} of {KEYS} keys"
         assert "damaged" in str(keys), keys

@@ -9,7 +9,6 @@ from harness import Cluster, RedisError, wait_until
 from namespaces import enter, mount_tmpfs
 
 DISK = 300  # MB
-SECONDS = 90  # until writes succeed again; usually a few, but compactions yield to other load
 IN_TABLES, IN_FILES_OF_THEIR_OWN = 1000, 200_000  # value sizes in bytes
 
 
@@ -43,7 +42,7 @@ def delete_each(cluster, prefix, count):
                 return False
         for begin in range(0, count, 500):
             keys = [f"{prefix}:{i}" for i in range(begin, min(begin + 500, count))]
-            wait_until(lambda: is_deleted(keys), 60, "DEL is taken on a full disk")
+            wait_until(lambda: is_deleted(keys), "DEL is taken on a full disk")
 
 
 def writes_are_back(cluster):
@@ -62,7 +61,7 @@ def check(cluster, name, value_bytes, delete):
     begin = time.monotonic()
     delete(count)
     deleted = time.monotonic()
-    wait_until(lambda: writes_are_back(cluster), SECONDS, f"{name}: writes are back")
+    wait_until(lambda: writes_are_back(cluster), f"{name}: writes are back")
     print(f"  {name}: {count} keys of {value_bytes} bytes, deleted in {deleted - begin:.1f} s, "
           f"writes back {time.monotonic() - deleted:.1f} s later", flush=True)
 

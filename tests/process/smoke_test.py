@@ -51,7 +51,7 @@ def check_metrics(cluster):
                     r'^ostraka_reactor_busy_seconds_total{reactor="0"} 0?\.?\d*[1-9]',
                     r'^ostraka_peer_connected{peer="\d"} 1$',
                     r'^ostraka_peer_round_trip_seconds{peer="\d"} '):
-        wait_until(lambda: re.search(pattern, leader.get("/metrics")[1], re.MULTILINE), 20, pattern)
+        wait_until(lambda: re.search(pattern, leader.get("/metrics")[1], re.MULTILINE), pattern)
 
 
 def check_order_on_a_connection(cluster):

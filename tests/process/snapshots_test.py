@@ -41,7 +41,7 @@ def eventually(act, what):
         except redis.RedisError as error:
             assert is_passing(error), error
             return None
-    return wait_until(attempt, 60, what)[0]
+    return wait_until(attempt, what)[0]
 
 
 def is_passing(error):
@@ -65,7 +65,7 @@ def a_time_between(client):
         seconds, microseconds = client.time()
         return seconds * 1000 + microseconds // 1000
     time_ms = now_ms() + 2
-    wait_until(lambda: now_ms() > time_ms + 2, 10, "the clock goes on")
+    wait_until(lambda: now_ms() > time_ms + 2, "the clock goes on")
     return time_ms
 
 
@@ -254,7 +254,7 @@ class Load:
     def go_on(self, what):
         before = list(self.done)
         wait_until(lambda: self.faults or all(now > then + 20 for now, then
-                                              in zip(self.done, before)), 60, what)
+                                              in zip(self.done, before)), what)
         assert not self.faults, self.faults[:3]
 
     def end_and_judge(self):
@@ -278,11 +278,11 @@ def main():
     with Cluster(3) as cluster:
         cluster.start_all()
         node = cluster.wait_for_leader()
-        wait_until(lambda: tool(node, "txn").returncode == 0, 30, "the cluster has transactions")
+        wait_until(lambda: tool(node, "txn").returncode == 0, "the cluster has transactions")
         order(node, "keyspace", "create", "shop", "--db", DATABASE, "--partition", "range",
               "--split-at", "e,m,t", "--split-ops", 0, "--split-bytes", 0)
         for each in cluster.nodes:
-            wait_until(lambda each=each: tool(each, "txn", "--db", DATABASE).returncode == 0, 30,
+            wait_until(lambda each=each: tool(each, "txn", "--db", DATABASE).returncode == 0,
                        "each node knows the keyspace")
         check_anomalies(cluster.nodes)
         check_policy(node)

@@ -102,7 +102,7 @@ def check_joining():
         cluster.wait_for_leader()
         dead = joining(cluster, "n2", f"127.0.0.1:{free_ports(1)[0]}")
         dead.start(wait=False)
-        wait_until(lambda: b"not admitted yet" in dead.output(), 20, "the joining node says why")
+        wait_until(lambda: b"not admitted yet" in dead.output(), "the joining node says why")
         text = dead.output().decode()
         assert "refused" in text and dead.flags[-1] in text and "tries left" in text, text
         dead.kill()
@@ -165,11 +165,11 @@ def check_peer_secrets(folder):
         assert odd.stop() == 0, odd.last_line()
         odd.flags[-1] = str(folder / "wrong")
         odd.start()
-        wait_until(lambda: cluster.nodes[0].status()["leader"], 20, "two of three elect")
+        wait_until(lambda: cluster.nodes[0].status()["leader"], "two of three elect")
         for node in cluster.nodes:
             if node is cluster.nodes[1]:
                 continue  # it may have nothing to say to the odd one
-            wait_until(lambda n=node: b"--peer-secret" in n.output(), 20, f"{node.name} says it")
+            wait_until(lambda n=node: b"--peer-secret" in n.output(), f"{node.name} says it")
             count = node.output().count(b"--peer-secret")
             print(f"  {node.name} ({count} lines): "
                   + next(x for x in node.output().decode().splitlines() if "--peer-secret" in x))
@@ -205,7 +205,7 @@ def check_lease():
     """A leader reads by its lease; with --lease off every read asks a quorum."""
     with Cluster(3) as cluster:
         cluster.start_all()
-        wait_until(lambda: read_and_count(cluster.wait_for_leader())["lease"] > 0, 20,
+        wait_until(lambda: read_and_count(cluster.wait_for_leader())["lease"] > 0,
                    "a read is served by the lease")
     with Cluster(3, flags=["--lease", "off"]) as cluster:
         cluster.start_all()
@@ -214,7 +214,7 @@ def check_lease():
             counts = read_and_count(cluster.wait_for_leader())
             assert counts["lease"] == 0, counts
             return counts["barrier"] >= 10
-        wait_until(has_asked_often, 20, "reads are served behind a barrier")
+        wait_until(has_asked_often, "reads are served behind a barrier")
 
 
 def check_parent_is_synced():

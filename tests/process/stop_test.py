@@ -74,7 +74,7 @@ def stop_under_load(node, number):
     idle.ping()
     for writer in writers:
         writer.start()
-    wait_until(lambda: all(w.done > 20 for w in writers), 30, "every client writes")
+    wait_until(lambda: all(w.done > 20 for w in writers), "every client writes")
     idle_from = time.monotonic() + IDLE_SECONDS
     node.process.send_signal(number)
     assert node.process.wait(HANG_SECONDS) == 0, node.last_line()
@@ -97,7 +97,7 @@ def check_stop_under_load(cluster, node, number):
             node.start()
             cluster.wait_for_leader()
         return stop_under_load(node, number)
-    return wait_until(attempt, HANG_SECONDS, "every client is told that the node stops")
+    return wait_until(attempt, "every client is told that the node stops")
 
 
 def check_counters(node, writers):

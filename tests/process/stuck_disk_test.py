@@ -27,7 +27,7 @@ def hold_syncs(node, folder):
         if tracer.poll() is not None and "attached" not in text:
             skip(f"strace cannot attach: {text.strip()}")
         return "attached" in text
-    wait_until(attached, 10, "strace is attached")
+    wait_until(attached, "strace is attached")
     return tracer
 
 
@@ -43,7 +43,7 @@ def main():
         try:
             node.process.terminate()
             # A thread held by strace cannot exit before strace does.
-            wait_until(lambda: b"the disk did not respond in time" in node.output(), 20,
+            wait_until(lambda: b"the disk did not respond in time" in node.output(),
                        f"{node.name} gives up waiting")
         finally:
             tracer.kill()

@@ -35,7 +35,7 @@ def check_reads(cluster):
 
     with cluster.nodes[0].client() as client:
         client.call("SELECT", 17)
-        wait_until(lambda: read_asleep(client), 60, "each node reads a shard that sleeps")
+        wait_until(lambda: read_asleep(client), "each node reads a shard that sleeps")
 
 
 def split(node, at):
@@ -43,7 +43,7 @@ def split(node, at):
     shard = next(each for each in before if each["range"].startswith(f"[{at[:4]},"))
     status, answer = node.post("/admin/shard/split", {"shard": shard["id"], "at": at})
     assert status == 200, answer
-    wait_until(lambda: len(shards(node, "many")) > len(before), 30, "the shard is split")
+    wait_until(lambda: len(shards(node, "many")) > len(before), "the shard is split")
 
 
 def check_walk(node):
@@ -73,7 +73,7 @@ def main():
             "split_at": [f"{number:04}" for number in range(1, SHARDS)]})
         assert status == 200, answer
         for node, alone in zip(cluster.nodes, before):
-            wait_until(lambda: asleep(node) == SHARDS, 90, f"all copies of {node.name} sleep")
+            wait_until(lambda: asleep(node) == SHARDS, f"all copies of {node.name} sleep")
             print(f"{node.name}: {resident_mb(node) - alone:.0f} MB more")
             assert resident_mb(node) - alone <= MEMORY_MB_MAX
         check_reads(cluster)

@@ -39,7 +39,7 @@ def writes(connection):
 
 
 def expect_line(node, start, text):
-    wait_until(lambda: text.encode() in node.output(start), 20, f"{node.name} says '{text}'")
+    wait_until(lambda: text.encode() in node.output(start), f"{node.name} says '{text}'")
 
 
 def read_files_again(node, told="is valid until"):

@@ -33,7 +33,7 @@ def wait_for_line(node: Node, *words: str) -> None:
     def found() -> bool:
         lines = node.output().decode(errors="replace").splitlines()
         return any(all(word in line for word in words) for line in lines)
-    wait_until(found, 20, f"{node.name} says {words}")
+    wait_until(found, f"{node.name} says {words}")
 
 
 def check_clients(cluster: Cluster, ports: list[int], authority: Authority,
@@ -104,7 +104,7 @@ def check_reload(node: Node, port: int, authority: Authority, app: Certificate) 
     own = authority.issue(node.name, "IP:127.0.0.1", days=10)
     node.process.send_signal(signal.SIGHUP)
     wait_for_line(node, "TLS", "expires in 9 days")
-    new = wait_until(lambda: (now := serial_shown(port, authority, app)) != old and now, 20,
+    new = wait_until(lambda: (now := serial_shown(port, authority, app)) != old and now,
                      "new connections get the new certificate")
     assert connected.client_id() == before, "the connection was not kept"
     own.cert.write_bytes(own.cert.read_bytes()[:200])

@@ -143,7 +143,7 @@ class Clients:
         before = dict(self.done)
         try:
             wait_until(lambda: self.faults or all(self.done[seed] > count + 10
-                                                  for seed, count in before.items()), 60, what)
+                                                  for seed, count in before.items()), what)
         except AssertionError:
             print(f"  done {before}, then {self.done}; last errors: {self.errors}", flush=True)
             raise
@@ -174,12 +174,12 @@ def shards(node):
 
 def reshape(node, verb, *flags):
     """Operates on the first shard."""
-    before = wait_until(lambda: shards(node), 30, "the list of shards")
+    before = wait_until(lambda: shards(node), "the list of shards")
     done = subprocess.run([binary(), "shard", verb, str(before[0]["id"]), *flags, "--endpoint",
                            f"127.0.0.1:{node.http}"], capture_output=True, text=True,
                           timeout=HANG_SECONDS, check=False)
     assert done.returncode == 0, done.stderr
-    wait_until(lambda: len(shards(node)) not in (0, len(before)), 30, f"the {verb}")
+    wait_until(lambda: len(shards(node)) not in (0, len(before)), f"the {verb}")
 
 
 def served(node, *words):
@@ -194,7 +194,7 @@ def served(node, *words):
 
 def move_and_hand_over(cluster, clients):
     first = cluster.nodes[0]
-    shard = wait_until(lambda: shards(first), 30, "the list of shards")[0]
+    shard = wait_until(lambda: shards(first), "the list of shards")[0]
     spare = next(node.name for node in cluster.nodes if node.name not in shard["copies"])
     order(first, "shard", "move", shard["id"], "--from", shard["copies"][0], "--to", spare)
     clients.go_on("transactions after a move")
@@ -217,14 +217,14 @@ def disturb(cluster, clients, clocks):
     for node in cluster.nodes[1:]:
         node.kill()
         began = time.monotonic()
-        wait_until(lambda: served(first, "MGET", *ACCOUNTS), 30, "all accounts are free again")
+        wait_until(lambda: served(first, "MGET", *ACCOUNTS), "all accounts are free again")
         print(f"  {node.name} killed: all accounts read after {time.monotonic() - began:.2f} s")
         clients.go_on("transactions without a node")
         node.start()
         clients.go_on("transactions with it again")
     # The node resumes with commits in progress that the others have aborted meanwhile.
     first.pause()
-    wait_until(lambda: served(cluster.nodes[1], "MGET", *ACCOUNTS), 30, "accounts in a pause")
+    wait_until(lambda: served(cluster.nodes[1], "MGET", *ACCOUNTS), "accounts in a pause")
     first.resume()
     clients.go_on("transactions after a pause")
     for node in cluster.nodes:
@@ -244,7 +244,7 @@ def main():
         assert status == 200, body
         opening = [word for account in ACCOUNTS for word in (account, 100)]
         for node in cluster.nodes:
-            wait_until(lambda node=node: served(node, "MSET", *opening), 30, "the accounts")
+            wait_until(lambda node=node: served(node, "MSET", *opening), "the accounts")
         clients = Clients(cluster)
         clients.go_on("the first transactions")
         disturb(cluster, clients, clocks)

@@ -23,7 +23,7 @@ def lead(cluster, node):
         # Refused while it lags, and while members announce themselves.
         cluster.wait_for_leader().post("/admin/leader/transfer", {"to": node.name})
         return False
-    wait_until(leads, 30, f"{node.name} leads")
+    wait_until(leads, f"{node.name} leads")
 
 
 def write_much(cluster, content):
@@ -44,7 +44,7 @@ def write_much(cluster, content):
             except OSError:
                 return False
             return not any(isinstance(reply, RedisError) for reply in replies)
-        wait_until(is_written, 60, f"{AT_ONCE} keys are written")
+        wait_until(is_written, f"{AT_ONCE} keys are written")
         content.update(new)
         content[gone] = None
 
@@ -75,7 +75,7 @@ def send_snapshot(cluster, sender, receiver, content):
     write_much(cluster, content)
     lead(cluster, sender)
     receiver.start()
-    wait_until(lambda: snapshots_installed(receiver) > 0, 120, "a snapshot is installed")
+    wait_until(lambda: snapshots_installed(receiver) > 0, "a snapshot is installed")
     check(cluster, receiver, content)
     print(f"  {receiver.name} went on with a snapshot of {sender.name}", flush=True)
 

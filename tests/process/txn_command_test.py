@@ -75,7 +75,7 @@ def main():
     with Cluster(1) as cluster:
         cluster.start_all()
         node = cluster.nodes[0]
-        wait_until(lambda: run(node, "")[0] == 0, 20, "the cluster has transactions")
+        wait_until(lambda: run(node, "")[0] == 0, "the cluster has transactions")
         with node.client() as client:
             check_commits(node, client)
             check_what_is_not_done(node, client)

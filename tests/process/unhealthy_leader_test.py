@@ -33,7 +33,7 @@ def delay_writes(node, folder):
         if tracer.poll() is not None and "attached" not in text:
             skip(f"strace cannot attach: {text.strip()}")
         return "attached" in text
-    wait_until(attached, 10, "strace is attached")
+    wait_until(attached, "strace is attached")
     return tracer
 
 
@@ -74,7 +74,7 @@ class Writers:
 def hang(cluster):
     leader = cluster.wait_for_leader()
     with Writers(cluster.nodes) as writers:
-        wait_until(lambda: writers.done > 30, 20, "writes are acknowledged")
+        wait_until(lambda: writers.done > 30, "writes are acknowledged")
         tracer = delay_writes(leader, cluster.folder)
         try:
             begin = time.monotonic()
@@ -82,10 +82,10 @@ def hang(cluster):
             print(f"  {other.name} leads {time.monotonic() - begin:.2f} s after the disk of "
                   f"{leader.name} began to hang", flush=True)
             done = writers.done
-            wait_until(lambda: writers.done > done + 100, 20, "writes go on")
+            wait_until(lambda: writers.done > done + 100, "writes go on")
             expected = {(leader.name, "slow"), (other.name, "ok")}
             wait_until(lambda: expected <= {(each["name"], each["disk"])
-                                            for each in other.status()["nodes"]}, 20,
+                                            for each in other.status()["nodes"]},
                        f"the disks are {expected}")
             assert cluster.leader() != leader.name
         finally:
@@ -95,7 +95,7 @@ def hang(cluster):
     # The simulator checks the latency bound, because machine load cannot affect its clock.
     print(f"  longest answer: {writers.longest:.2f} s", flush=True)
     check(cluster.nodes[0], writers.acknowledged)
-    wait_until(lambda: all(each["disk"] == "ok" for each in leader.status()["nodes"]), 30,
+    wait_until(lambda: all(each["disk"] == "ok" for each in leader.status()["nodes"]),
                "the disk is known to be quick again")
 
 
@@ -129,7 +129,7 @@ def rot(cluster):
     cluster.wait_until_whole()
     cluster.nodes[0].post("/admin/leader/transfer", {"to": victim.name})
     check(victim, expected)
-    wait_until(lambda: "ostraka_data_replaced_total 1" in victim.get("/metrics")[1], 30,
+    wait_until(lambda: "ostraka_data_replaced_total 1" in victim.get("/metrics")[1],
                "the damaged data is replaced")
     output = victim.output(victim.log_start).decode()
     assert path.name in output and "is damaged" in output, output[-2000:]

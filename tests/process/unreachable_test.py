@@ -14,13 +14,13 @@ def start_joining(cluster, name, address, prefix=()):
 
 
 def expect_log(node, words):
-    wait_until(lambda: words.encode() in node.output(), 40, f"{node.name} logs '{words}'")
+    wait_until(lambda: words.encode() in node.output(), f"{node.name} logs '{words}'")
 
 
 def check_no_quorum(survivor, others):
     for node in others:
         node.kill()
-    wait_until(lambda: survivor.status()["leader"] is None, 30, "the survivor has no leader")
+    wait_until(lambda: survivor.status()["leader"] is None, "the survivor has no leader")
     for words in ("member list", "keyspace list", "keyspace create k --db 17", "node list"):
         done = tool(survivor, *words.split())
         assert done.returncode == UNREACHABLE, done

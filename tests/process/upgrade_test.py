@@ -55,7 +55,7 @@ class KeyspaceWriters:
     def wait_for_progress(self):
         for ledger in self.ledgers:
             before = len(ledger.acknowledged)
-            wait_until(lambda: len(ledger.acknowledged) > before, 30,
+            wait_until(lambda: len(ledger.acknowledged) > before,
                        f"{ledger.keyspace.name} takes writes")
 
     def judge(self):
@@ -73,7 +73,7 @@ class KeyspaceWriters:
                     # A leaderless keyspace may still have hints to hand off.
                     assert not wrong or not ledger.keyspace.linearizable, wrong
                     return not wrong
-            wait_until(is_read, 60, f"{ledger.keyspace.name} has every acknowledged write")
+            wait_until(is_read, f"{ledger.keyspace.name} has every acknowledged write")
             print(f"  {ledger.keyspace.name}: {len(ledger.acknowledged)} keys", flush=True)
 
 
@@ -119,7 +119,7 @@ def end_the_way_back(cluster, load):
         nodes = (cluster.nodes[0].status() or {}).get("nodes")
         return bool(nodes) and all(node["reachable"] and node["cluster_version"] ==
                                    node["cluster_version_known"] for node in nodes)
-    wait_until(is_raised, 30, "the cluster version is raised")
+    wait_until(is_raised, "the cluster version is raised")
 
 
 def check_refusal(cluster, load, old, new):
@@ -128,7 +128,7 @@ def check_refusal(cluster, load, old, new):
     assert node.stop() == 0, node.last_line()
     flags, node.program, node.flags = node.flags, old, node.flags[:2]
     node.start(wait=False)
-    wait_until(node.has_ended, 30, "the released program gives up")
+    wait_until(node.has_ended, "the released program gives up")
     print(f"  {node.last_line()}", flush=True)
     assert "a format that this version does not know" in node.last_line(), node.last_line()
     node.program, node.flags = new, flags
@@ -137,7 +137,7 @@ def check_refusal(cluster, load, old, new):
     stranger.program = old
     stranger.flags = ["--peer", f"127.0.0.1:{stranger.peer}", "--join", f"127.0.0.1:{node.peer}"]
     stranger.start(wait=False)
-    wait_until(stranger.has_ended, 30, "the released program is not admitted")
+    wait_until(stranger.has_ended, "the released program is not admitted")
     print(f"  {stranger.last_line()}", flush=True)
     assert "the cluster is at version" in stranger.last_line(), stranger.last_line()
     assert b"the cluster is at version" in node.output(node.log_start)

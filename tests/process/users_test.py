@@ -64,7 +64,7 @@ def main():
             node.process.send_signal(signal.SIGHUP)
         for node, report in zip(cluster.nodes, reports):
             wait_until(lambda node=node: "report" not in connect(
-                node.redis, decode_responses=True).acl_users(), 10, "the new file is read")
+                node.redis, decode_responses=True).acl_users(), "the new file is read")
             assert "'del' command" in refused(login(node, "shop"), "DEL", "shop:a")
             try:
                 raise AssertionError(f"a removed user reads {report.get('shop:a')}")
@@ -75,7 +75,7 @@ def main():
         leader = cluster.wait_for_leader().name
         others = [node for node in cluster.nodes if node.name != leader]
         others[0].process.send_signal(signal.SIGHUP)
-        wait_until(lambda: b"the users are unchanged" in others[0].output(), 10,
+        wait_until(lambda: b"the users are unchanged" in others[0].output(),
                    "the wrong file is named")
         cluster.node(leader).kill()
         cluster.wait_for_leader(other_than=leader)

@@ -31,7 +31,7 @@ def verify_all(node):
         done = run(node.http, "shard", "verify", "--json")
         assert done.returncode != MISMATCH, done.stdout + done.stderr
         return json.loads(done.stdout) if done.returncode == 0 else None
-    return wait_until(complete, 60, "every replica is compared")
+    return wait_until(complete, "every replica is compared")
 
 
 def write(node, database, prefix):
@@ -54,7 +54,7 @@ def real_cluster():
         assert [each["shard"] for each in verify_all(leader)["shards"]] == [1, 2]
 
         ostraka(port, "shard", "split", "2", "--at", "m")
-        wait_until(lambda: len(verify_all(leader)["shards"]) >= 3, 60, "the new shard is checked")
+        wait_until(lambda: len(verify_all(leader)["shards"]) >= 3, "the new shard is checked")
         for shard in verify_all(cluster.nodes[2])["shards"]:
             assert len(shard["replicas"]) == 3, shard
             assert all(each["keys"] >= 301 for each in shard["replicas"]), shard

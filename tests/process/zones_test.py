@@ -17,7 +17,7 @@ def is_placed(node, count):
 
 
 def wait_for_status(node, words):
-    wait_until(lambda: words in ostraka(node, "status"), 60, f"status says '{words}'")
+    wait_until(lambda: words in ostraka(node, "status"), f"status says '{words}'")
 
 
 def check_pin(node, number):
@@ -26,14 +26,14 @@ def check_pin(node, number):
     assert " yes " in ostraka(node, "shard", "list")
     ostraka(node, "shard", "unpin", number)
     assert "not pinned" in ostraka(node, "shard", "unpin", number, code=REFUSED)
-    wait_until(lambda: is_placed(node, 2), 60, "it is led from a again")
+    wait_until(lambda: is_placed(node, 2), "it is led from a again")
 
 
 def check_expiry_is_counted(node):
     with node.client() as client:
         client.call("SELECT", 17)
         client.call("SET", "brief", 1, "PX", 1)
-        wait_until(lambda: b"expired_keys:1\r" in client.call("INFO", "stats"), 20,
+        wait_until(lambda: b"expired_keys:1\r" in client.call("INFO", "stats"),
                    "INFO counts what expires in a keyspace")
 
 
@@ -50,11 +50,11 @@ def main():
         assert "orders" in ostraka(first, "keyspace", "list")
         shown = ostraka(first, "keyspace", "show", "orders")
         assert "zone=a" in shown and "latency" in shown
-        wait_until(lambda: is_placed(first, 1), 60, "one copy in each zone, led from a")
+        wait_until(lambda: is_placed(first, 1), "one copy in each zone, led from a")
 
         number = str(shards(first, "orders")[0]["id"])
         ostraka(first, "shard", "split", number, "--at", "m")
-        wait_until(lambda: is_placed(first, 2), 60, "so are both parts")
+        wait_until(lambda: is_placed(first, 2), "so are both parts")
         ostraka(first, "shard", "split", number, "--at", "x", code=REFUSED)
         check_expiry_is_counted(first)
         check_pin(first, number)
@@ -64,7 +64,7 @@ def main():
         wait_for_status(first, "2 under-replicated")
         wait_for_status(first, "some replicas of a shard share a zone")
         wait_until(lambda: [sorted(row["copies"]) for row in shards(first, "orders")] ==
-                   [["n1", "n3", "n4"]] * 2, 60, "two in one zone are better than one too few")
+                   [["n1", "n3", "n4"]] * 2, "two in one zone are better than one too few")
         wait_for_status(first, "shards 2 and 3 have two replicas with the same zone")
         ostraka(first, "keyspace", "alter", "orders", "--replicas", "5")
         wait_for_status(first, "5 replicas are wanted, there are 3 nodes")

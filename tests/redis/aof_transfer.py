@@ -83,7 +83,7 @@ def folder_of_redis_7(ours, endpoint):
             folder = pathlib.Path(top) / "appendonlydir"
             redis.ask("MSET", "kept", 1, "changed", 1, "deleted", 1)
             redis.ask("BGREWRITEAOF")
-            wait_until(lambda: b"aof_rewrite_in_progress:0" in redis.ask("INFO").content, 30,
+            wait_until(lambda: b"aof_rewrite_in_progress:0" in redis.ask("INFO").content,
                        "the file is rewritten")
             redis.ask("INCR", "changed")
             redis.ask("DEL", "deleted")

@@ -31,7 +31,7 @@ def cluster_node(port, bus):
              "--repl-diskless-sync-delay", "0"],
             stdout=subprocess.DEVNULL, preexec_fn=die_with_parent) as process:
         try:
-            yield server, wait_until(connect, 30, "redis-server listens")
+            yield server, wait_until(connect, "redis-server listens")
         finally:
             process.kill()
 
@@ -48,7 +48,7 @@ class RedisCluster:
             for server, bus in zip(self.servers[:i], buses):
                 self.masters[i].ask("CLUSTER", "MEET", *server.endpoint.split(":"), bus)
         wait_until(lambda: all(b"cluster_state:ok" in master.ask("CLUSTER", "INFO").content
-                               for master in self.masters), 30, "the Redis Cluster is formed")
+                               for master in self.masters), "the Redis Cluster is formed")
 
     def write(self, *words):
         replies = [master.ask(*words) for master in self.masters]

@@ -70,7 +70,7 @@ def follow_and_return(endpoint, source, folder):
             redis.ask("HEXPIRE", key, 0, "FIELDS", 1, 4)
             redis.ask("HEXPIRE", key, 5000, "NX", "FIELDS", 2, 0, 5)
         redis.ask("SET", "last", 1)
-        wait_until(lambda: ours.ask("EXISTS", "last").content == 1, 30, "all is applied")
+        wait_until(lambda: ours.ask("EXISTS", "last").content == 1, "all is applied")
         importing.send_signal(signal.SIGINT)
         assert importing.wait(HANG_SECONDS) == 0
     expected = deadlines(redis, SIZES)
@@ -101,7 +101,7 @@ def main():
         cluster.start_all()
         endpoint = f"127.0.0.1:{cluster.wait_for_leader().redis}"
         probe = Connection(endpoint)
-        wait_until(lambda: probe.ask("HLEN", "none").kind == ":", 30, "it has hashes")
+        wait_until(lambda: probe.ask("HLEN", "none").kind == ":", "it has hashes")
         return way(endpoint, folder)
 
 

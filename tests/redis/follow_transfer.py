@@ -78,15 +78,15 @@ class Source:
     def write(self, ours, *lines):
         commands = b"".join(encode(line.split()) for line in (*lines, "SET last 1"))
         self.offset += len(commands)
-        wait_until(lambda: self.replica, 30, "the dump is sent").sendall(commands)
+        wait_until(lambda: self.replica, "the dump is sent").sendall(commands)
         wait_for_last(ours)
 
     def forget(self):
-        wait_until(lambda: self.replica, 30, "the dump is sent").close()
+        wait_until(lambda: self.replica, "the dump is sent").close()
 
 
 def wait_for_last(ours):
-    wait_until(lambda: ours.ask("DEL", "last").content == 1, 30, "all is applied")
+    wait_until(lambda: ours.ask("DEL", "last").content == 1, "all is applied")
 
 
 @contextlib.contextmanager
@@ -297,12 +297,12 @@ def progress_on_a_terminal(ours, endpoint):
     source = Source(dump, first_bytes=sent)
     with begin("import", f"redis://{source.endpoint}", "--endpoint", endpoint,
                stdout=subprocess.PIPE, stderr=terminal) as importing:
-        replica = wait_until(lambda: source.replica, 30, "the first half is sent")
-        wait_until(shows_after_a_byte, 30, "it shows how much has come")
+        replica = wait_until(lambda: source.replica, "the first half is sent")
+        wait_until(shows_after_a_byte, "it shows how much has come")
         replica.sendall(dump[sent:])
         assert importing.wait(60) == 0
         assert b"received" not in importing.stdout.read()
-    wait_until(lambda: shows(line + clear), 30, "the line is wiped")
+    wait_until(lambda: shows(line + clear), "the line is wiped")
     os.close(screen)
     os.close(terminal)
     assert ours.ask("GET", "k").content == value
@@ -327,7 +327,7 @@ def run_cases(cases, names):
         cluster.start_all()
         endpoint = f"127.0.0.1:{cluster.wait_for_leader().redis}"
         ours = Connection(endpoint)
-        wait_until(lambda: ours.ask("HLEN", "none").kind == ":", 30, "it has hashes")
+        wait_until(lambda: ours.ask("HLEN", "none").kind == ":", "it has hashes")
         for case in cases:
             if case.__name__ in names or not names:
                 ours.ask("FLUSHALL")

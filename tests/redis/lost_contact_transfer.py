@@ -101,7 +101,7 @@ def dropped_bytes(ours, endpoint):
         with following(proxy := Proxy(server.endpoint), endpoint) as importing:
             proxy.drops = True
             write_keys(redis)
-            wait_until(lambda: b"key:99\r\n$2\r\n99\r\n" in proxy.dropped, 30, "all is dropped")
+            wait_until(lambda: b"key:99\r\n$2\r\n99\r\n" in proxy.dropped, "all is dropped")
             proxy.drops = False
             redis.ask("SET", "last", 1)
             wait_for_last(ours)

@@ -73,7 +73,7 @@ def when_nodes_go(leader, followers, file):
         assert subprocess.run(["redis-check-rdb", file], capture_output=True).returncode != 0
     os.remove(file)
     # On a busy machine this node may have become the leader and still hold its lease.
-    wait_until(lambda: followers[1].get("/ready")[0] != 200, 30, "the last node has no leader")
+    wait_until(lambda: followers[1].get("/ready")[0] != 200, "the last node has no leader")
     done = fetch(followers[1], file)  # it cannot know whether its replica is current
     assert done.returncode != 0 and "failed: -" in done.stderr, done.stderr
     assert not os.path.exists(file)
@@ -91,7 +91,7 @@ def main():
                 leader = cluster.wait_for_leader()
                 followers = [node for node in cluster.nodes if node is not leader]
                 ours, redis = Connection(f"127.0.0.1:{leader.redis}"), Connection(server.endpoint)
-                wait_until(lambda: ours.ask("SCARD", "none").kind == ":", 30, "there are sets")
+                wait_until(lambda: ours.ask("SCARD", "none").kind == ":", "there are sets")
                 transfer.fill(ours)
                 file = f"{folder}/dump.rdb"
                 from_each_node(cluster, ours, redis, file)

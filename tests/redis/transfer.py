@@ -114,7 +114,7 @@ def load(cluster, redis_server, redis, folder):
     redis.ask("CONFIG", "SET", "requirepass", "p@ss")
     with begin("import", f"redis://{redis_server.endpoint}", "--endpoint", endpoint, "--replace",
                env={**os.environ, "OSTRAKA_SOURCE_PASSWORD": "p@ss"}) as importing:
-        wait_until(lambda: answer_of(endpoint, "DBSIZE") > 0, 30, "the first keys come")
+        wait_until(lambda: answer_of(endpoint, "DBSIZE") > 0, "the first keys come")
         restart_leader(cluster)
         assert importing.wait(HANG_SECONDS) == 0
     run("import", f"redis://:wrong@{redis_server.endpoint}", "--endpoint", endpoint, code=1)
@@ -172,10 +172,10 @@ def follow(cluster, redis_server, redis, endpoint):
         for _ in range(2):
             before = writer.count
             restart_leader(cluster)
-            wait_until(lambda seen=before: writer.count > seen + 200, 30, "the writer goes on")
+            wait_until(lambda seen=before: writer.count > seen + 200, "the writer goes on")
         writer.ends.set()
         writer.join()
-        wait_until(lambda: answer_of(endpoint, "GET", "counter") == b"%d" % writer.count, 30,
+        wait_until(lambda: answer_of(endpoint, "GET", "counter") == b"%d" % writer.count,
                    "all is applied")
         # Stops the import while the cluster is unavailable. It must still apply what it has
         # received.

@@ -99,7 +99,7 @@ def reshape(node: harness.Node) -> None:
     """Leaves the records of a merge, a split and a pin."""
     merge_first_shards(node, "ranges")
     order(node, "shard", "split", shards_of(node, "slots")[0]["id"], "--at", 4000)
-    harness.wait_until(lambda: len(shards_of(node, "slots")) == 3, 30, "the shard is split")
+    harness.wait_until(lambda: len(shards_of(node, "slots")) == 3, "the shard is split")
     shard = shards_of(node, "ranges")[-1]
     order(node, "shard", "transfer", shard["id"], "--to", shard["leader"], "--pin")
 
