@@ -13,7 +13,7 @@ import shutil
 import subprocess
 import tempfile
 
-from etcd_client import SECONDS, EtcdError, Etcdctl, Gateway
+from etcd_client import EtcdError, Etcdctl, Gateway
 from harness import Cluster, die_with_parent, free_ports, skip, wait_until
 
 
