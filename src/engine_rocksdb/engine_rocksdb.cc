@@ -136,6 +136,7 @@ void RocksEngine::check_write_load() {
           CompactionTuner& tuner = database->compaction();
           const bool behind = tuner.tune_level0(is_idle);
           database->pace().SetBytesPerSecond(behind ? kBackgroundRateMax : wanted);
+          tuner.limit_trash();
           tuner.check_blob_garbage(port::Family::data);
           tuner.check_blob_garbage(port::Family::history);
           if (!database->damage().text().empty()) {

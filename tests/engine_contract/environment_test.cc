@@ -43,6 +43,16 @@ TEST(EnvironmentTest, OnlyLargeValuesBypassThePageCache) {
   std::filesystem::remove_all(folder);
 }
 
+// While space is short, every flush starts a compaction, which multiplies the disk writes.
+TEST(EnvironmentTest, ManyFreeGigabytesAreNotShortOnAnyDisk) {
+  constexpr std::uint64_t kGiB = std::uint64_t{1} << 30;
+  using engine_rocksdb::DiskSpace;
+  EXPECT_FALSE((DiskSpace{.free = 60 * kGiB, .total = 1000 * kGiB}.is_short()));
+  EXPECT_TRUE((DiskSpace{.free = 3 * kGiB, .total = 1000 * kGiB}.is_short()));
+  EXPECT_FALSE((DiskSpace{.free = 3 * kGiB, .total = 10 * kGiB}.is_short()));
+  EXPECT_TRUE((DiskSpace{.free = 2 * kGiB, .total = 10 * kGiB}.is_short()));
+}
+
 // RocksDB 7.8.3 aborts if the disk fills up between the creation of an empty table and its write.
 TEST(EnvironmentTest, TheOutputOfACompactionHasSpaceForAnEmptyTable) {
   std::string folder = testing::TempDir() + "environment_XXXXXX";

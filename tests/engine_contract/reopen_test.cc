@@ -48,7 +48,17 @@ class Switch final : public rocksdb::FileSystemWrapper {
     return target()->NewWritableFile(path, options, file, debug);
   }
 
+  // RocksDB renames an obsolete table to *.trash, and a thread of its own deletes it later.
+  rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
+                               rocksdb::IODebugContext* debug) override {
+    if (path.ends_with(".trash")) {
+      holds_trash.wait(true);
+    }
+    return target()->DeleteFile(path, options, debug);
+  }
+
   std::atomic<Tables> tables = Tables::written;
+  std::atomic<bool> holds_trash = false;
 };
 
 // DB::Open logs a message shortly before it returns. This logger then blocks until an expected
@@ -79,7 +89,11 @@ class ReopenTest : public testing::Test {
     options_.write_buffer_bytes = std::uint64_t{1} << 20;
     engine_ = open_rocks(*env_, executor_, options_);
   }
-  ~ReopenTest() override { switch_tables(Switch::Tables::written); }
+  ~ReopenTest() override {
+    switch_tables(Switch::Tables::written);
+    switch_->holds_trash.store(false);
+    switch_->holds_trash.notify_all();
+  }
 
   std::unique_ptr<port::Engine> open(bool merges, std::shared_ptr<rocksdb::Logger> log) {
     engine_.reset();
@@ -117,9 +131,16 @@ class ReopenTest : public testing::Test {
       ASSERT_TRUE(flush().has_value());
     }
   }
-  std::ptrdiff_t tables() {
+  std::ptrdiff_t files(std::string_view suffix) {
     return std::ranges::count_if(disk_.list("/data/engine"),
-                                 [](const std::string& name) { return name.ends_with(".sst"); });
+                                 [&](const std::string& name) { return name.ends_with(suffix); });
+  }
+  std::ptrdiff_t tables() { return files(".sst"); }
+  // Leaves one table, and makes at least two obsolete.
+  void overwrite_and_compact() {
+    flush_overlapping_tables(engine_rocksdb::kLevel0FilesIdle);
+    executor_.advance(options_.idle_interval);
+    ASSERT_TRUE(await_background_work([&] { return tables() == 1; }));
   }
   base::Status flush() {
     base::Status outcome = base::fail(base::ErrorCode::io_error, "no answer");
@@ -216,15 +237,24 @@ TEST_F(ReopenTest, DeletesFlushedDuringAFailingCompactionShortenTheWait) {
 // A full disk accepts no writes, so no second table would ever start the compaction.
 TEST_F(ReopenTest, OneTableOfDeletesIsCompactedWhileSpaceIsShort) {
   engine_ = open(true, nullptr);
-  flush_overlapping_tables(engine_rocksdb::kLevel0FilesIdle);
-  executor_.advance(options_.idle_interval);
-  ASSERT_TRUE(await_background_work([&] { return tables() == 1; }));
+  overwrite_and_compact();
   ASSERT_TRUE(remove("a").has_value());
   ASSERT_TRUE(flush().has_value());
   ASSERT_EQ(tables(), 2);
   free_percent_ = 10;
   executor_.advance(options_.idle_interval);
   EXPECT_TRUE(await_background_work([&] { return tables() == 1; }));
+}
+
+// Compactions can make tables obsolete faster than a busy disk deletes them in steps.
+TEST_F(ReopenTest, ObsoleteTablesDoNotPileUp) {
+  engine_ = open(true, nullptr);
+  switch_->holds_trash.store(true);
+  for (int i = 0; i < 5; ++i) {
+    overwrite_and_compact();
+  }
+  EXPECT_GE(files(".trash"), 1);
+  EXPECT_LE(files(".trash"), 6);  // of 14; at most four tables are live at a time
 }
 
 }  // namespace

@@ -5,6 +5,8 @@
 #include "engine_rocksdb/internal/environment.h"
 #include "engine_rocksdb/internal/tables.h"
 
+#include <rocksdb/sst_file_manager.h>
+
 #include <algorithm>
 #include <array>
 #include <cstdint>
@@ -22,6 +24,8 @@ constexpr int kFilesOfAnIngest = 3;
 // The first compaction rewrites a whole level, so it must free at least this fraction of a level.
 constexpr std::uint64_t kLevelParts = 8;
 constexpr std::uint64_t kRemovedBytesMin = std::uint64_t{4} << 20;
+// Obsolete tables beyond this size are deleted at once instead of in steps.
+constexpr std::uint64_t kTrashBytesMax = std::uint64_t{1} << 30;
 // The other families hold little data.
 constexpr std::array kLargeFamilies = {port::Family::data, port::Family::history};
 
@@ -67,6 +71,14 @@ bool CompactionTuner::tune_level0(bool is_idle) {
     is_behind = is_behind || std::cmp_greater_equal(level.files.size(), wanted + kLevel0Files);
   }
   return is_behind;
+}
+
+// RocksDB takes the limit only as a share of all its files, which grow with the database.
+void CompactionTuner::limit_trash() {
+  rocksdb::SstFileManager& files = *database_.options().sst_file_manager;
+  const std::uint64_t total = std::max(files.GetTotalSize(), kTrashBytesMax);
+  files.SetMaxTrashDBRatio(
+      std::min(kTrashShareMax, static_cast<double>(kTrashBytesMax) / static_cast<double>(total)));
 }
 
 void CompactionTuner::expect_ingest() {
@@ -127,7 +139,7 @@ void CompactionTuner::check_blob_garbage(port::Family family) {
     ignored = std::min(ignored, room.total / 8);
   }
   const bool collect =
-      garbage > std::max(alive, ignored) && (!room.is_short() || room.free > alive);
+      garbage > std::max(alive, ignored) && (!room.is_mostly_used() || room.free > alive);
   if (collect != database_.db().GetOptions(values).enable_blob_garbage_collection) {
     std::ignore = database_.db().SetOptions(
         values, {{"enable_blob_garbage_collection", collect ? "true" : "false"}});

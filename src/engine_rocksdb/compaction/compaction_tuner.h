@@ -31,6 +31,9 @@ class CompactionTuner {
   // Returns whether flushes or compactions have fallen behind. Runs on Options::lane.
   [[nodiscard]] bool tune_level0(bool is_idle);
 
+  // Bounds the obsolete tables that wait for their deletion. Runs on Options::lane.
+  void limit_trash();
+
   // Call before an ingest, so that the files that it adds to level 0 trigger no compaction.
   void expect_ingest();
 

@@ -72,10 +72,9 @@ void set_io_limits(rocksdb::Options& to) {
   // compaction deletes eight files. Files are therefore deleted in steps.
   constexpr std::int64_t kRemovedBytesPerSecond = std::int64_t{256} << 20;
   constexpr std::uint64_t kRemovedAtOnce = std::uint64_t{1} << 20;
-  constexpr double kWaitingShareMax = 1;  // of the database; any more is deleted at once
   to.sst_file_manager.reset(rocksdb::NewSstFileManager(to.env, to.info_log, "",
                                                        kRemovedBytesPerSecond, true, nullptr,
-                                                       kWaitingShareMax, kRemovedAtOnce));
+                                                       kTrashShareMax, kRemovedAtOnce));
   // Compactions can wait; clients cannot. This affects the whole process's thread pool, and a
   // failure changes nothing.
   std::ignore = to.env->LowerThreadPoolCPUPriority(rocksdb::Env::LOW, rocksdb::CpuPriority::kLow);

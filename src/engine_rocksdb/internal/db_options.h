@@ -24,6 +24,10 @@ inline constexpr std::uint64_t kBlobBytesMin = std::uint64_t{64} << 10;
   return family == port::Family::data || family == port::Family::history;
 }
 
+// Obsolete tables wait for their deletion while they are at most this share of all tables. RocksDB
+// counts the obsolete tables in that total, so a share of 1 would be no limit.
+inline constexpr double kTrashShareMax = 0.5;
+
 // The combined rate of flushes and compactions, in bytes per second.
 inline constexpr std::int64_t kBackgroundRateMin = std::int64_t{32} << 20;
 inline constexpr std::int64_t kBackgroundRateMax = std::int64_t{4} << 30;

@@ -30,8 +30,13 @@ namespace ostraka::engine_rocksdb {
 struct DiskSpace {
   std::uint64_t free = UINT64_MAX;
   std::uint64_t total = 0;
-  // When space is short, no garbage that a compaction could reclaim is left on disk.
-  [[nodiscard]] bool is_short() const { return free < total / 4; }
+  [[nodiscard]] bool is_mostly_used() const { return free < total / 4; }
+  // When space is short, every flush starts a compaction to reclaim garbage. That multiplies the
+  // disk writes, so it is not done while more is free than level 0 can hold.
+  [[nodiscard]] bool is_short() const {
+    constexpr std::uint64_t kLevel0BytesMax = std::uint64_t{4} << 30;
+    return is_mostly_used() && free < kLevel0BytesMax;
+  }
 };
 [[nodiscard]] DiskSpace disk_space_at(const std::string& path);
 
