@@ -5,7 +5,7 @@ ostraka_module(
           repair/engine_replacement.cc recovery/log_tail_replay.cc
           repair/quarantine.cc recovery/recovery.cc repair/repair.cc recovery/rollback.cc
           repair/scrubber.cc quiescence/silent_nodes.cc
-          snapshot/snapshot_bounds.cc snapshot/staged_snapshot.cc
+          snapshot/catch_up_tracker.cc snapshot/snapshot_bounds.cc snapshot/staged_snapshot.cc
           snapshot/snapshot_frame.cc snapshot/snapshot_receiver.cc snapshot/snapshot_sender.cc
           internal/store_impl.cc recovery/unsafe_recoveries.cc quiescence/wake_queue.cc recovery/salvage.cc store.cc
           recovery/keyspace_shard_salvage.cc
@@ -15,7 +15,7 @@ ostraka_module(
                    internal/context.h repair/engine_replacement.h repair/quarantine.h recovery/salvage_entries.h
                    internal/deletions.h recovery/log_tail_replay.h internal/peer_link.h recovery/recovery.h repair/repair.h
                    repair/scrubber.h internal/shard_scan.h quiescence/silent_nodes.h snapshot/snapshot_frame.h
-                   snapshot/snapshot_bounds.h snapshot/snapshot_receiver.h
+                   snapshot/catch_up_tracker.h snapshot/snapshot_bounds.h snapshot/snapshot_receiver.h
                    recovery/rollback.h snapshot/staged_snapshot.h
                    snapshot/snapshot_sender.h internal/store_impl.h
                    recovery/unsafe_recoveries.h quiescence/wake_queue.h

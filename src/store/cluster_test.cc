@@ -154,6 +154,46 @@ TEST(StoreCluster, ASnapshotArrivesWhoseExportTakesLongerThanAReceiverMayBeSilen
   EXPECT_EQ(cluster.machine(follower).process->store->status().snapshots_installed, 1U);
 }
 
+// A follower that is `shard_kb` behind receives a snapshot whose export takes ten seconds, while
+// clients write `written_kb`. Returns the number of snapshots that it needs to catch up.
+std::uint64_t snapshots_under_load(int shard_kb, int written_kb) {
+  constexpr std::size_t kValueBytes = 10U << 10;
+  ClusterOptions options = small_log();
+  const auto is_slow = std::make_shared<bool>(false);
+  options.job_latency = [is_slow, lane = options.store.blocking_lane](unsigned asked) {
+    return asked == lane && std::exchange(*is_slow, false) ? base::Duration::seconds(10)
+                                                           : base::Duration::microseconds(100);
+  };
+  // Slow enough that the leader compacts its log several times while the follower catches up.
+  options.delay_min = options.delay_max = base::Duration::milliseconds(10);
+  Cluster cluster(std::move(options));
+  EXPECT_TRUE(cluster.elect());
+  const model::NodeId follower = follower_of(cluster);
+  cluster.isolate(follower);
+  cluster.run(base::Duration::seconds(1));
+  put_many(cluster, "k", shard_kb / 10, kValueBytes);
+  cluster.run(base::Duration::seconds(1));
+  *is_slow = true;
+  cluster.heal();
+  EXPECT_TRUE(cluster.run_until([&] { return !*is_slow; }));
+  for (int i = 0; i < written_kb / 10; ++i) {
+    put_many(cluster, "k", 1, kValueBytes);
+  }
+  EXPECT_EQ(cluster.frames(peer::FrameType::snapshot_chunk), 0U);
+  EXPECT_TRUE(cluster.run_until([&] { return cluster.converged(); }, base::Duration::seconds(60)));
+  return cluster.machine(follower).process->store->status().snapshots_installed;
+}
+
+// Under a steady load, a second snapshot would be outdated in the same way, and so would all
+// others.
+TEST(StoreCluster, TheLogWrittenDuringALongSnapshotIsRetainedForItsReceiver) {
+  EXPECT_EQ(snapshots_under_load(1500, 700), 1U);
+}
+
+TEST(StoreCluster, NoLogLargerThanANewSnapshotIsRetained) {
+  EXPECT_EQ(snapshots_under_load(300, 700), 2U);
+}
+
 // Engine writes in flight belong to the old state that the snapshot replaces.
 TEST(StoreCluster, ASnapshotIsInstalledAfterTheWritesInFlight) {
   ClusterOptions options = small_log();

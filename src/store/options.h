@@ -52,8 +52,9 @@ struct Options {
   //   few seconds catches up from any leader's log without a snapshot;
   // - the entries that a live follower still needs.
   // The last two apply while the shard's log pins at most log_keep_bytes and stays within its share
-  // of SharedBytes::kept_log (four times that while a snapshot is being sent). The history is at
-  // most 1/log_history_share of the space available to the node at its start.
+  // of SharedBytes::kept_log. Until the receiver of a snapshot has caught up, the limit is four
+  // times that, or the shard's size up to 32 times log_keep_bytes. The history is at most
+  // 1/log_history_share of the space available to the node at its start.
   std::uint64_t log_keep_entries = 1024;
   std::uint64_t log_history_bytes = 128U << 20;
   std::uint64_t log_history_share = 16;

@@ -10,8 +10,10 @@
 namespace ostraka::store {
 namespace {
 
-// While a snapshot is being sent, the log may pin this multiple of Options::log_keep_bytes.
+// For the receiver of a snapshot, the log may pin this multiple of Options::log_keep_bytes.
 constexpr std::uint64_t kSnapshotKeepFactor = 4;
+// The same for a large shard. It bounds the memory of the log's index, and the time of a restart.
+constexpr std::uint64_t kLargeSnapshotKeepFactor = 32;
 // Free space below this multiple of the required reserve is checked more often.
 constexpr std::uint64_t kNearFactor = 4;
 // The check interval while space is short or the engine is stalled.
@@ -337,6 +339,37 @@ model::LogIndex Checkpointer::history_end(Shard& shard) const {
   return far ? shard.marks.front().index : model::LogIndex(0);
 }
 
+void Checkpointer::track_catch_up(model::ShardId id, Shard& shard,
+                                  replica::Replica& replica) const {
+  if (!replica.leads() || renewing_) {
+    shard.catching_up.clear();
+  } else if (!shard.catching_up.empty()) {
+    const base::Instant now = context_.environment().executor.now();
+    shard.catching_up.update(replica.protocol().status(), shard.flushed, now,
+                             now - context_.options().snapshot_timeout);
+  }
+  // Last, because a transfer in flight counts whatever the protocol knows of its receiver.
+  sender_.report_in_flight(id, shard.catching_up);
+}
+
+// The snapshot of a large shard takes many minutes, in which clients write more than any small
+// limit. A log that is smaller than the shard is also cheaper to send than a second snapshot.
+bool Checkpointer::may_pin_for_snapshot(replica::Replica& replica, std::uint64_t pinned,
+                                        std::uint64_t pinned_max) const {
+  if (pinned <= kSnapshotKeepFactor * pinned_max) {
+    return true;
+  }
+  if (space_.near || space_.full ||
+      pinned > kLargeSnapshotKeepFactor * context_.options().log_keep_bytes) {
+    return false;
+  }
+  std::uint64_t shard_bytes = 0;
+  for (const port::FamilyRange& range : replica.state_machine().ranges()) {
+    shard_bytes += context_.environment().engine.approximate_bytes(range);
+  }
+  return pinned <= shard_bytes;
+}
+
 // Retains the entries after the checkpoint, a margin and some history before it, and whatever a
 // live follower or a snapshot receiver needs next, within the shard's and the node's byte limits.
 WorkMicroseconds Checkpointer::compact(model::ShardId id, Shard& shard) {
@@ -347,6 +380,7 @@ WorkMicroseconds Checkpointer::compact(model::ShardId id, Shard& shard) {
   const Options& options = context_.options();
   const std::uint64_t pinned = context_.environment().log.pinned_bytes(id);
   shard.kept.hold(pinned);
+  track_catch_up(id, shard, *replica);
   const bool keeps = !space_.full && !renewing_;
   const std::uint64_t keep = keeps ? options.log_keep_entries : 0;
   model::LogIndex upto(shard.flushed.value() > keep ? shard.flushed.value() - keep : 0);
@@ -376,10 +410,9 @@ WorkMicroseconds Checkpointer::compact(model::ShardId id, Shard& shard) {
       }
     }
   }
-  // Otherwise the receiver would need another snapshot right after this one.
-  const std::optional<model::LogIndex> sending = sender_.lowest(id);
-  if (sending.has_value() && pinned <= kSnapshotKeepFactor * pinned_max) {
-    upto = std::min(upto, *sending);
+  const std::optional<model::LogIndex> needed = shard.catching_up.lowest();
+  if (needed.has_value() && may_pin_for_snapshot(*replica, pinned, pinned_max)) {
+    upto = std::min(upto, *needed);
   }
   if (upto <= shard.compacted) {
     return kCheckCost;

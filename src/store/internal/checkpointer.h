@@ -15,6 +15,7 @@
 #include "replica/replica.h"
 #include "store/internal/context.h"
 #include "store/internal/shard_scan.h"
+#include "store/snapshot/catch_up_tracker.h"
 #include "store/snapshot/snapshot_sender.h"
 
 #include <cstdint>
@@ -84,6 +85,7 @@ class Checkpointer {
     model::LogIndex compacted;  // dropped from the log
     std::vector<Mark> marks;    // taken at checkpoints; a few, oldest first
     base::BudgetShare kept;     // retained log bytes at the last check
+    CatchUpTracker catching_up;
   };
 
   void tick();
@@ -104,6 +106,10 @@ class Checkpointer {
   void mark(Shard& shard) const;
   WorkMicroseconds compact(model::ShardId id, Shard& shard);
   void compact_unquiesced();
+  void track_catch_up(model::ShardId id, Shard& shard, replica::Replica& replica) const;
+  // Whether the log may pin `pinned` bytes for the receiver of a snapshot.
+  [[nodiscard]] bool may_pin_for_snapshot(replica::Replica& replica, std::uint64_t pinned,
+                                          std::uint64_t pinned_max) const;
   // The last index after which the log still holds Options::log_history_bytes.
   [[nodiscard]] model::LogIndex history_end(Shard& shard) const;
 

@@ -195,14 +195,13 @@ void SnapshotSender::forget(model::ShardId shard) {
   }
 }
 
-std::optional<model::LogIndex> SnapshotSender::lowest(model::ShardId shard) const {
-  std::optional<model::LogIndex> lowest;
+void SnapshotSender::report_in_flight(model::ShardId shard, CatchUpTracker& tracker) const {
   for (const auto& [id, transfer] : active_) {
-    if (transfer->shard == shard && (!lowest.has_value() || transfer->meta.index < *lowest)) {
-      lowest = transfer->meta.index;
+    if (transfer->shard == shard) {
+      tracker.on_snapshot(transfer->to, transfer->meta.index,
+                          context_.environment().executor.now());
     }
   }
-  return lowest;
 }
 
 void SnapshotSender::start_next() {

@@ -16,6 +16,7 @@
 #include "port/executor.h"
 #include "protocol/core/effects.h"
 #include "store/internal/context.h"
+#include "store/snapshot/catch_up_tracker.h"
 #include "store/snapshot/snapshot_frame.h"
 
 #include <cstdint>
@@ -39,8 +40,8 @@ class SnapshotSender {
   void on_disconnected(model::NodeId peer);
   // The shard was closed.
   void forget(model::ShardId shard);
-  // The lowest index among this shard's snapshots in flight. The entries after it are needed next.
-  [[nodiscard]] std::optional<model::LogIndex> lowest(model::ShardId shard) const;
+  // Reports this shard's snapshots in flight to the tracker.
+  void report_in_flight(model::ShardId shard, CatchUpTracker& tracker) const;
   [[nodiscard]] std::uint32_t active() const { return static_cast<std::uint32_t>(active_.size()); }
   [[nodiscard]] std::uint64_t sent() const { return sent_; }
 

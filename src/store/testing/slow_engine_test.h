@@ -102,6 +102,9 @@ class SlowEngine final : public port::Engine {
     }
     return engine_->verify(from, bytes_max);
   }
+  std::uint64_t approximate_bytes(const port::FamilyRange& range) override {
+    return engine_->approximate_bytes(range);
+  }
   port::EngineStats stats() override {
     port::EngineStats stats = engine_->stats();
     stats.write_stalled = stats.write_stalled || stalls_;
