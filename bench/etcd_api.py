@@ -263,8 +263,9 @@ def disk_gb(folder: str) -> float:
 
 
 def check_space(args: argparse.Namespace, folder: str) -> None:
-    """A fifth more than the data, for history, logs and the storage engine's compactions."""
-    needed = args.large_gb * (args.large_nodes + 1) * 1.2 + args.keep_free_gb
+    """The replicas, the new replica and the leader's exported snapshot, plus a fifth for history,
+    logs and the storage engine's compactions."""
+    needed = args.large_gb * (args.large_nodes + 2) * 1.2 + args.keep_free_gb
     free = shutil.disk_usage(folder).free / 1e9
     if free < needed:
         raise RowFailed(f"{needed:.0f} GB must be free, but only {free:.0f} GB are")
