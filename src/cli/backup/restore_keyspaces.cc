@@ -67,7 +67,7 @@ nlohmann::ordered_json definition_of(const backup::RestoredDatabase& restored) {
   } else {
     body["new_name"] = keyspace.name;
   }
-  // Allows a name that is no longer valid for new keyspaces, and creates an etcd keyspace closed.
+  // Permits the keyspace names 0 to 15, and keeps an etcd keyspace closed until it is loaded.
   body["restored"] = true;
   return body;
 }
