@@ -29,6 +29,7 @@
   X(past_is_gone, 22, definite, final, "the values of that time are not kept")                   \
   X(clocks_differ, 23, definite, retry, "the clocks of two shards are too far apart")            \
   X(database_moves, 24, definite, retry, "the database is being moved, try again")               \
+  X(cursor_too_old, 25, definite, final, "the changes after this cursor are no longer retained") \
   X(io_error, 30, indefinite, final, "an input or output operation failed")                      \
   X(disk_full, 31, definite, retry, "the disk is full")                                          \
   X(corruption, 32, definite, final, "stored data is damaged")                                   \

@@ -90,6 +90,8 @@
   X(kv, change_unmarked, "a key that is removed during resharding comes back")                     \
   X(kv, gate_lets_in, "the source of a migration accepts writes after the fence closes")           \
   X(kv, follower_overtakes, "executes commands that follow a command with a lock conflict")        \
+  X(kv, frontier_past_intent, "a change stream advances past a pending transaction")               \
+  X(kv, changes_lost_in_merge, "a merged shard serves only the changes of its left part")          \
   X(etcd, early_progress, "reports progress past events that a watch has not been sent")           \
   X(etcd, lost_delete, "compaction drops the deletions of the compaction revision")                \
   X(etcd, stale_expiry, "a lease expires by a deadline that a renewal has replaced")               \

@@ -3,6 +3,8 @@ ostraka_module(
   LAYER 1b
   SOURCES
     types/bitmap.cc
+    changes/change.cc
+    changes/change_log.cc
     log/configuration.cc
     cluster/directory.cc
     cluster/directory_changes.cc
@@ -27,6 +29,8 @@ ostraka_module(
     txn/mvcc.cc
   HEADERS
     types/bitmap.h
+    changes/change.h
+    changes/change_log.h
     types/collection.h
     log/configuration.h
     cluster/directory.h

@@ -208,6 +208,8 @@ class StateMachine {
   // The MVCC retention set by policy (codec::kRetainByPolicy); 0: none.
   [[nodiscard]] std::int64_t history_ms() const;
   [[nodiscard]] bool has_mvcc_history() const;  // by policy or for a reader
+  // The retention of the keyspace's change stream in this shard; 0: no stream.
+  [[nodiscard]] std::int64_t changes_ms(model::KeyspaceId keyspace) const;
   // An upper bound on the versions of the shard's keys.
   [[nodiscard]] std::uint64_t newest_version() const;
   [[nodiscard]] const CacheStatus& cache() const;

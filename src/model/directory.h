@@ -84,6 +84,7 @@ struct KeyspaceRecord {
   PipelineOrder pipeline_order = PipelineOrder::implied;
   KeyspaceApi api = KeyspaceApi::redis;
   std::uint64_t compact_after_ms = 0;  // etcd only: the age at which history is compacted; 0: never
+  std::uint64_t changes_ms = 0;        // retention of the change stream; 0: no stream
   friend bool operator==(const KeyspaceRecord&, const KeyspaceRecord&) = default;
 };
 

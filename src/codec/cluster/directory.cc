@@ -25,6 +25,8 @@ constexpr std::uint8_t kKeyspaceWithCommitWait = 5;
 constexpr std::uint8_t kKeyspaceWithPipelineOrder = 6;
 // Since cluster version 4: adds the API and its settings.
 constexpr std::uint8_t kKeyspaceWithApi = 7;
+// Since cluster version 5: adds the retention of the change stream.
+constexpr std::uint8_t kKeyspaceWithChanges = 8;
 // Since cluster version 4, and only for a node that serves etcd clients.
 constexpr std::uint8_t kNodeWithEtcdUrls = 2;
 // For a shard with primary-backup replication.
@@ -135,6 +137,9 @@ void write_replication(const model::Replication& replication, base::Writer& writ
 // The lowest format that can express the record, so that older members can read as much as
 // possible.
 std::uint8_t format_of_keyspace(const model::KeyspaceRecord& record) {
+  if (record.changes_ms != 0) {
+    return kKeyspaceWithChanges;
+  }
   if (record.api != model::KeyspaceApi::redis) {
     return kKeyspaceWithApi;
   }
@@ -197,7 +202,13 @@ void read_keyspace(base::Reader& in, std::uint8_t version, model::KeyspaceRecord
   if (version >= kKeyspaceWithApi) {
     record.api = read_choice_up_to(in, model::KeyspaceApi::etcd);
     record.compact_after_ms = in.varint();
-    if (record.api == model::KeyspaceApi::redis) {
+    if (record.api == model::KeyspaceApi::redis && version < kKeyspaceWithChanges) {
+      in.mark_bad();
+    }
+  }
+  if (version >= kKeyspaceWithChanges) {
+    record.changes_ms = in.varint();
+    if (record.changes_ms == 0) {
       in.mark_bad();
     }
   }
@@ -389,6 +400,9 @@ std::string encode(const model::KeyspaceRecord& record) {
       writer.u8(static_cast<std::uint8_t>(record.api));
       writer.varint(record.compact_after_ms);
     }
+    if (version >= kKeyspaceWithChanges) {
+      writer.varint(record.changes_ms);
+    }
     writer.u8(has_replication ? 1 : 0);
   }
   if (has_replication) {
@@ -480,7 +494,9 @@ base::Status decode_directory_record(base::ByteView key, base::ByteView value,
       (version == kKeyspaceWithReplication && is_keyspace) ||
       (version == kKeyspaceWithCommitWait && is_keyspace) ||
       (version == kKeyspaceWithPipelineOrder && is_keyspace) ||
-      (version == kKeyspaceWithApi && is_keyspace) || (version == kNodeWithEtcdUrls && is_node) ||
+      (version == kKeyspaceWithApi && is_keyspace) ||
+      (version == kKeyspaceWithChanges && is_keyspace) ||
+      (version == kNodeWithEtcdUrls && is_node) ||
       (version == kShardWithPrimaryConfig && is_shard) ||
       (version == kHeadWithSteps && key == kDirectoryHead);
   if (in.ok() && !is_known) {

@@ -122,6 +122,11 @@ enum class OpCode : std::uint8_t {
   // Alone in its command; key = empty, value = an etcd::Command that reads (etcd/api/command.h) ->
   // bytes: an etcd::Reply
   etcd_read = 87,
+  // Change streams (codec/changes/change_log.h). `key` is a position.
+  change_log_status = 88,  // -> ChangeLogStatus
+  // key2 = end position, value = the row to continue after, number = the last timestamp, number2 =
+  // page size in bytes -> ChangePage
+  read_changes = 89,
   // Writes
   // key, value, expiry_ms (0 = none), flags -> ok | nil | bytes (kSetGet: old value)
   set = 100,
@@ -229,6 +234,9 @@ enum class OpCode : std::uint8_t {
   set_fence = 207,     // resharding (codec/cluster/migration_fence.h); key = a position
   import_chunk = 208,  // the same; for one key
   etcd_write = 209,    // like etcd_read, for a command that writes
+  // Change streams; key = a position -> ChangeLogStatus
+  close_timestamp = 210,  // number = the timestamp
+  retain_changes = 211,   // number = retention in ms; 0: no stream
   // Alone in its command, and never in a log. key = one of the script's keys, or empty; value = the
   // script for a port::ScriptRunner; key2 = its declared keys (append_qualified_key) in sharded
   // keyspaces; kScriptFollows: number2 as in `follows` -> bytes: its reply

@@ -38,6 +38,8 @@ bool is_known_failure(std::uint8_t failure) {
     case Failure::not_closed:
     case Failure::clocks_differ:
     case Failure::fence_closed:
+    case Failure::cursor_too_old:
+    case Failure::no_change_stream:
       return true;
   }
   return false;

@@ -56,6 +56,8 @@ enum class Failure : std::uint8_t {
   not_closed = 27,      // writes may still get that timestamp; retain_history closes it
   clocks_differ = 28,   // a timestamp is too far from the shard's clock
   fence_closed = 29,    // the database is migrating or has migrated
+  cursor_too_old = 30,  // the change log lacks changes after the cursor
+  no_change_stream = 31,
 };
 
 class ResultWriter {

@@ -108,11 +108,15 @@ void write_lock_conflict(const LockConflict& refusal, ResultWriter& out);
   return code == OpCode::log_time || code == OpCode::touch || code == OpCode::follows ||
          code == OpCode::scan_horizon || code == OpCode::prepare || code == OpCode::as_of;
 }
+[[nodiscard]] constexpr bool is_change_log_operation(OpCode code) {
+  return code == OpCode::change_log_status || code == OpCode::read_changes ||
+         code == OpCode::close_timestamp || code == OpCode::retain_changes;
+}
 // Whether the operation concerns a whole shard, which it addresses by a position.
 [[nodiscard]] constexpr bool is_shard_operation(OpCode code) {
   return (code >= OpCode::mvcc_status && code <= OpCode::export_chunks) ||
          (code >= OpCode::retain_history && code <= OpCode::set_fence) ||
-         code == OpCode::shard_lock;
+         code == OpCode::shard_lock || is_change_log_operation(code);
 }
 // Whether the operation covers keys that it does not name.
 [[nodiscard]] constexpr bool is_range_operation(OpCode code) {

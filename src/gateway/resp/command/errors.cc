@@ -107,6 +107,10 @@ std::string_view failure_reply(codec::Failure failure) {
       return "TRYAGAIN the clocks of two shards are too far apart";
     case codec::Failure::fence_closed:
       return "TRYAGAIN the database is being moved";
+    case codec::Failure::cursor_too_old:
+      return "ERR the changes after this cursor are no longer retained";
+    case codec::Failure::no_change_stream:
+      return "ERR the keyspace has no change stream";
     case codec::Failure::refused:
       break;  // carries its own error text
   }
