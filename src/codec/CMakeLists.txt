@@ -71,6 +71,7 @@ ostraka_module(
   DEPS base model protocol/core
   TESTS
     types/bitmap_test.cc
+    changes/change_test.cc
     command/command_test.cc
     log/configuration_test.cc
     cluster/directory_test.cc
@@ -85,6 +86,7 @@ ostraka_module(
     txn/steps_test.cc
     txn/read_steps_test.cc
   FUZZ
+    changes/change_fuzz.cc
     command/command_fuzz.cc
     cluster/directory_fuzz.cc
     http/http_fuzz.cc

@@ -3,6 +3,14 @@ ostraka_module(
   LAYER 3a
   SOURCES
     apply/applier.cc
+    change_log/change_log.cc
+    change_log/change_log_operations.cc
+    change_log/change_log_part.cc
+    change_log/page_reader.cc
+    change_log/recorder.cc
+    change_log/row_key.cc
+    change_log/stream_state.cc
+    change_log/whole_value.cc
     changes/awaited_keys.cc
     types/bitmap/bitmap_operations.cc
     types/bitmap/bitmap.cc
@@ -99,6 +107,7 @@ ostraka_module(
     deleted_replicas.cc
     state_machine.cc
   HEADERS
+    change_log_range.h
     checksum.h
     key_count.h
     dump.h
@@ -109,6 +118,14 @@ ostraka_module(
     unresolved_txns.h
   INTERNAL_HEADERS
     apply/applier.h
+    change_log/change_log.h
+    change_log/change_log_operations.h
+    change_log/change_log_part.h
+    change_log/page_reader.h
+    change_log/recorder.h
+    change_log/row_key.h
+    change_log/stream_state.h
+    change_log/whole_value.h
     state/checksum_scan.h
     changes/awaited_keys.h
     types/bitmap/bitmap_operations.h
@@ -205,6 +222,11 @@ ostraka_module(
   DEPS base model port protocol/core codec rdb versioned etcd/api etcd/store
   TESTS
     allocation_test.cc
+    change_log/change_log_model_test.cc
+    change_log/change_log_test.cc
+    change_log/change_log_world_test.h
+    change_log/consumer_test.h
+    change_log/random_writes_test.h
     changes/awaited_keys_test.cc
     types/bitmap/bitmap_test.cc
     checksum_test.cc

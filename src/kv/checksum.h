@@ -23,7 +23,7 @@ struct Checksum {
   std::uint64_t metadata = 0;  // configuration, bounds, clocks, write intents, fences
   std::uint64_t sessions = 0;
   std::uint64_t keys = 0;     // live keys and the elements of their collections
-  std::uint64_t history = 0;  // old versions that can still be read
+  std::uint64_t history = 0;  // old versions that can still be read, and the change log
   std::uint64_t key_count = 0;
   // The shard is being merged. Its keys are left out: on some nodes the neighbour owns them.
   bool frozen = false;

@@ -95,6 +95,19 @@ void make_garbage(Checked& node) {
   }
 }
 
+TEST(Checksum, CoversTheChangeLog) {
+  Checked healthy;
+  Checked damaged;
+  for (Checked* const each : {&healthy, &damaged}) {
+    each->replica.run({.code = OpCode::retain_changes, .keyspace = kSpace, .number = 60'000});
+    each->replica.run(op(OpCode::set, "k", "v"));
+  }
+  EXPECT_EQ(healthy.check(), damaged.check());
+  damaged.lose_last_row(port::Family::history);
+  EXPECT_NE(healthy.check().history, damaged.check().history);
+  EXPECT_NE(healthy.replica.hash(), damaged.replica.hash());
+}
+
 TEST(Checksum, DoesNotDependOnGarbageCollectionOrRestarts) {
   Checked untidy;
   Checked tidy;

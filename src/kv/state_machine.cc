@@ -7,6 +7,8 @@
 #include "kv/apply/dry_run_layer.h"
 #include "kv/apply/operations.h"
 #include "kv/apply/sessions.h"
+#include "kv/change_log/change_log_operations.h"
+#include "kv/change_log_range.h"
 #include "kv/etcd/etcd_shard.h"
 #include "kv/mvcc/mvcc_reads.h"
 #include "kv/reshard/split.h"
@@ -236,6 +238,11 @@ std::int64_t StateMachine::history_ms() const { return impl_->state.mvcc.retenti
 
 bool StateMachine::has_mvcc_history() const { return impl_->state.mvcc.is_retained(); }
 
+std::int64_t StateMachine::changes_ms(model::KeyspaceId keyspace) const {
+  const ChangeStreamState* const stream = impl_->state.change_log.find(keyspace);
+  return stream != nullptr ? stream->retention_ms : 0;
+}
+
 std::uint64_t StateMachine::newest_version() const {
   return impl_->state.meta.applied.index.value() + impl_->state.meta.merge.version_offset;
 }
@@ -253,9 +260,10 @@ void StateMachine::forget(std::uint64_t awaited) { impl_->state.awaited.remove(a
 
 // An engine error is dropped here: the next apply reports it, and expiry can wait until then.
 std::string StateMachine::expired_command(base::WallTime now, std::size_t max) {
-  return (impl_->state.is_etcd ? due_etcd_tick(impl_->state, now)
-                               : impl_->maintenance.expired_command(now, max))
-      .value_or(std::string());
+  std::string command = (impl_->state.is_etcd ? due_etcd_tick(impl_->state, now)
+                                              : impl_->maintenance.expired_command(now, max))
+                            .value_or(std::string());
+  return command.empty() ? due_change_log_command(impl_->state, now) : std::move(command);
 }
 
 UnresolvedTxns StateMachine::unresolved_txns(base::WallTime now, std::size_t max) const {
@@ -275,7 +283,8 @@ base::WallTime StateMachine::idle_until() const {
     due =
         next_etcd_tick(impl_->state).value_or(base::WallTime()).value_or(kNever).as_milliseconds();
   }
-  const std::int64_t first = std::min(due, impl_->sessions.first_expiry());
+  const std::int64_t first =
+      std::min({due, impl_->sessions.first_expiry(), impl_->state.change_log.due_ms()});
   return base::WallTime::from_milliseconds(std::max<std::int64_t>(first, 0));
 }
 
@@ -402,7 +411,8 @@ std::vector<port::FamilyRange> ranges_of(model::ShardId shard, const model::Shar
                           .keys = {stored_interval(bounds)},
                           .elements = {element_interval(bounds)},
                           .old_versions = {old_version_interval(OldVersionKind::record, bounds),
-                                           old_version_interval(OldVersionKind::element, bounds)}});
+                                           old_version_interval(OldVersionKind::element, bounds)},
+                          .change_rows = change_log_range(bounds)});
 }
 
 }  // namespace ostraka::kv

@@ -76,7 +76,9 @@ constexpr std::array kFailureNames = {"",
                                       "past_is_gone",
                                       "not_closed",
                                       "clocks_differ",
-                                      "gate_closed"};
+                                      "gate_closed",
+                                      "cursor_too_old",
+                                      "no_change_stream"};
 
 std::string next_text(codec::ResultReader& reader) {
   codec::ResultValue value;

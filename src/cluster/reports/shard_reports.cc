@@ -4,6 +4,7 @@
 #include "cluster/membership/members.h"
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
+#include "kv/change_log_range.h"
 
 #include <algorithm>
 #include <utility>
@@ -165,9 +166,11 @@ bool ShardReports::measure(model::ShardId shard, ShardReport& report, bool draws
   LoadSample& sample = parts_.samples[shard];
   report.epoch = bounds->epoch;
   report.upper = bounds->upper;
+  // A split leaves the change log with the lower half, which would then be split again and again.
+  const std::string change_rows = kv::change_log_range(*bounds).lower;
   for (const port::FamilyRange& range : kv::ranges_of(shard, *bounds)) {
-    const bool has_values =
-        range.family == port::Family::data || range.family == port::Family::history;
+    const bool has_values = range.family == port::Family::data ||
+                            (range.family == port::Family::history && range.lower != change_rows);
     report.bytes += has_values ? parts_.engine.approximate_bytes(range) : 0;
   }
   if (draws && report.bytes >= kDrawnFrom) {

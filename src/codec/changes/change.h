@@ -27,13 +27,14 @@
 
 namespace ostraka::codec {
 
-// A longer old value is left out of its change (Change::is_old_value_omitted).
+// A longer old value is left out of its change (Change::is_old_value_omitted). So are old values
+// beyond the limit of one log entry, which is eight times as much.
 inline constexpr std::size_t kChangeOldValueBytesMax = std::size_t{8} << 20;
 // A longer string is written as a `put` of this many bytes, and a `patch` for each further piece.
 inline constexpr std::size_t kChangeStringBytesMax = std::size_t{64} << 20;
-// APPEND, SETRANGE, SETBIT and BITFIELD yield `patch` for a string that was longer than this, and
-// otherwise `put`.
-inline constexpr std::size_t kChangePatchAboveBytes = std::size_t{16} << 10;
+// A command that edits a string in place, such as APPEND, SETBIT or PFADD, yields `put` if the
+// result is at most this long, and otherwise usually `patch`.
+inline constexpr std::size_t kChangePatchAboveBytes = 1024;
 
 // Each comment lists the members of Change that the kind uses besides `key` and `type`. The numbers
 // are stored and are never reused.
@@ -47,8 +48,8 @@ enum class ChangeKind : std::uint8_t {
   remove = 3,
   // The key's expiry changed from old_expiry_ms to expiry_ms.
   key_expiry = 4,
-  // A large collection moved from `key` to the absent key `name`, with its expiry (expiry_ms).
-  // Renaming any other value, and every copy, yields the changes that build the destination.
+  // A large value moved from `key` to the absent key `name`, with its expiry (expiry_ms). Renaming
+  // a small value, and every copy, yields the changes that build the destination.
   rename = 5,
   // An element was added (no old value), replaced, or removed (no new_value; is_expired).
   //   hash        name = the field. Its expiry stays when it is replaced, and goes with its removal

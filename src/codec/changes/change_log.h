@@ -40,7 +40,7 @@ namespace ostraka::codec {
 
 // A row ends with the change that reaches this size, so only a single change makes it much larger.
 inline constexpr std::size_t kChangeRowBytes = std::size_t{32} << 10;
-// The largest page that a reader can ask for. A page ends with the row that reaches its size.
+// The largest page that a reader can ask for. A row above the page size is alone in its page.
 inline constexpr std::size_t kChangePageBytesMax = std::size_t{1} << 20;
 
 // The place of a row in its keyspace's stream. The order keeps the changes of each key in order
@@ -69,11 +69,12 @@ struct ChangeLogStatus {
   Timestamp now = 0;       // the shard's clock: only pending transactions can write before it
   // The earliest timestamp at which a write intent or a shard lock may still commit; 0: none.
   Timestamp oldest_pending = 0;
-  // No row of the shard is later; 0: it has no rows. After a split this is an upper bound.
+  // No row of the shard is later; 0: it never had one. After a split this is an upper bound.
   Timestamp latest_change = 0;
-  // The log has every change after this timestamp. Enabling the stream, unsafe recovery and
-  // resharding set it to the clock. Retention never raises it above `latest_change`, so the cursor
-  // of a consumer that has read everything does not expire.
+  // The log has every change after this timestamp. Enabling the stream and resharding set it to
+  // the clock, and unsafe recovery ahead of the clock. A reader must check it even if the shard has
+  // no new rows. Retention never raises it above `latest_change`, so the cursor of a consumer that
+  // has read everything does not expire.
   Timestamp complete_after = 0;
   std::int64_t retention_ms = 0;  // 0: the shard records no changes (yet)
 
@@ -130,6 +131,21 @@ struct RetainChangesStep {
   }
   [[nodiscard]] static RetainChangesStep decode(const Operation& step) {
     return {.keyspace = step.keyspace, .position = step.key, .retention_ms = step.number};
+  }
+};
+
+// Tells the meta shard that unsafe recovery has lost writes, which invalidates the cursors of all
+// its streams. A shard with bounds learns that from its recovery. Reply: a ChangeLogStatus.
+struct NoteLostChangesStep {
+  static constexpr std::uint32_t kFlag = 1;
+  model::KeyspaceId keyspace = {};  // any keyspace of the shard
+
+  // It shares its op code with RetainChangesStep.
+  [[nodiscard]] static bool matches(const Operation& step) {
+    return step.code == OpCode::retain_changes && (step.flags & kFlag) != 0;
+  }
+  [[nodiscard]] Operation encode() const {
+    return {.code = OpCode::retain_changes, .keyspace = keyspace, .flags = kFlag};
   }
 };
 

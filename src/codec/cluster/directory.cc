@@ -488,17 +488,17 @@ base::Status decode_directory_record(base::ByteView key, base::ByteView value,
   const bool is_keyspace = key.starts_with(static_cast<char>(Kind::keyspace));
   const bool is_shard = key.starts_with(static_cast<char>(Kind::shard));
   const bool is_node = key.starts_with(static_cast<char>(Kind::node));
-  const bool is_known =
-      version == kDirectoryFormat || (version == kKeyspaceWithReads && is_keyspace) ||
-      (version == kKeyspaceWithHistory && is_keyspace) ||
-      (version == kKeyspaceWithReplication && is_keyspace) ||
-      (version == kKeyspaceWithCommitWait && is_keyspace) ||
-      (version == kKeyspaceWithPipelineOrder && is_keyspace) ||
-      (version == kKeyspaceWithApi && is_keyspace) ||
-      (version == kKeyspaceWithChanges && is_keyspace) ||
-      (version == kNodeWithEtcdUrls && is_node) ||
-      (version == kShardWithPrimaryConfig && is_shard) ||
-      (version == kHeadWithSteps && key == kDirectoryHead);
+  const bool is_known = version == kDirectoryFormat ||
+                        (version == kKeyspaceWithReads && is_keyspace) ||
+                        (version == kKeyspaceWithHistory && is_keyspace) ||
+                        (version == kKeyspaceWithReplication && is_keyspace) ||
+                        (version == kKeyspaceWithCommitWait && is_keyspace) ||
+                        (version == kKeyspaceWithPipelineOrder && is_keyspace) ||
+                        (version == kKeyspaceWithApi && is_keyspace) ||
+                        (version == kKeyspaceWithChanges && is_keyspace) ||
+                        (version == kNodeWithEtcdUrls && is_node) ||
+                        (version == kShardWithPrimaryConfig && is_shard) ||
+                        (version == kHeadWithSteps && key == kDirectoryHead);
   if (in.ok() && !is_known) {
     return base::fail(base::ErrorCode::format_unknown, "record of the directory");
   }

@@ -146,6 +146,20 @@ TEST(Directory, AnEtcdKeyspaceHasItsOwnFormat) {
   }
 }
 
+TEST(Directory, AKeyspaceWithAChangeStreamHasItsOwnFormat) {
+  model::KeyspaceRecord record = sample().keyspaces[0];
+  record.changes_ms = 100;
+  const std::string key = directory_key(record.id);
+  std::string value = encode(record);
+  EXPECT_EQ(value[0], 8);
+  EXPECT_TRUE(value.ends_with(std::string("\0\0\0\x64\0", 5)));
+  model::Directory read;
+  ASSERT_TRUE(decode_directory_record(key, value, read).has_value());
+  EXPECT_EQ(read.keyspaces.front(), record);
+  value[value.size() - 2] = 0;
+  EXPECT_FALSE(decode_directory_record(key, value, read).has_value());
+}
+
 TEST(Directory, OnlyANodeWithEtcdUrlsHasTheNewerFormat) {
   model::NodeRecord record;
   record.id = model::NodeId(3);

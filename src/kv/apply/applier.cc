@@ -74,6 +74,19 @@ base::Status Applier::apply_one(const port::LogEntry& entry, ApplyListener& list
   return {};
 }
 
+base::Status Applier::begin_entry(base::WallTime log_time) {
+  state_.meta.applied.log_time = std::max(state_.meta.applied.log_time, log_time);
+  state_.begin_timestamp();
+  sessions_.expire();
+  state_.begin_entry();
+  return state_.change_log.begin_entry();
+}
+
+base::Status Applier::end_commands() {
+  OSTRAKA_TRY(state_.buffer.old_versions.status());
+  return state_.change_log.end_entry();
+}
+
 void Applier::note_applied(const port::LogEntry& entry) {
   state_.meta.applied.index = entry.meta.index;
   state_.meta.applied.term = entry.meta.term;
@@ -109,14 +122,11 @@ base::Status Applier::apply_data(const port::LogEntry& entry, ApplyListener& lis
       header.type == codec::EntryType::commands) [[unlikely]] {
     OSTRAKA_TRY(prepare_flush(reader, entry.meta.index, listener));
   }
-  state_.meta.applied.log_time = std::max(state_.meta.applied.log_time, header.log_time);
-  state_.begin_timestamp();
-  sessions_.expire();
-  state_.begin_entry();
+  OSTRAKA_TRY(begin_entry(header.log_time));
   switch (header.type) {
     case codec::EntryType::commands:
       OSTRAKA_TRY(apply_commands(header, reader, entry.meta.index));
-      OSTRAKA_TRY(state_.buffer.old_versions.status());
+      OSTRAKA_TRY(end_commands());
       break;
     case codec::EntryType::register_session:
       if (!header.session.is_none()) {

@@ -46,6 +46,9 @@ class Applier {
 
   [[nodiscard]] base::Status apply_one(const port::LogEntry& entry, ApplyListener& listener);
   [[nodiscard]] base::Status apply_data(const port::LogEntry& entry, ApplyListener& listener);
+  [[nodiscard]] base::Status begin_entry(base::WallTime log_time);
+  // Returns the errors that the entry's writes could not return themselves.
+  [[nodiscard]] base::Status end_commands();
   void note_applied(const port::LogEntry& entry);
   [[nodiscard]] base::Status apply_configuration(const port::LogEntry& entry);
   [[nodiscard]] base::Status apply_commands(const codec::EntryHeader& header,

@@ -4,6 +4,7 @@
 #include "base/planted_bug.h"
 #include "codec/txn/transaction.h"
 #include "codec/types/collection.h"
+#include "kv/change_log/change_log_operations.h"
 #include "kv/etcd/etcd_shard.h"
 #include "kv/mvcc/mvcc_operations.h"
 #include "kv/mvcc/mvcc_reads.h"
@@ -217,6 +218,9 @@ base::Status Operations::perform_other(const Operation& operation, Writer& out) 
   if (is_mvcc_operation(operation.code)) {
     perform_mvcc_operation(state_, operation, out);
     return {};
+  }
+  if (codec::is_change_log_operation(operation.code)) {
+    return perform_change_log_operation(state_, operation, out);
   }
   if (operation.code == OpCode::value_of) {
     return answer_value_of(keys_, operation, out);

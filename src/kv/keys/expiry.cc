@@ -1,5 +1,7 @@
 #include "kv/keys/expiry.h"
 
+#include "kv/change_log/recorder.h"
+
 #include <limits>
 
 namespace ostraka::kv {
@@ -30,6 +32,7 @@ void set_key_expiry(LiveKeys& keys, Slot& slot, std::int64_t expiry_ms, model::L
   if (expiry_ms == 0 || keys.state().expired(expiry_ms)) {
     keys.remove(slot);
   } else {
+    KeyRecorder(keys.state(), slot).set_expiry(expiry_ms);
     keys.written(slot, index, expiry_ms);
   }
 }

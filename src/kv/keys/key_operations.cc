@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "codec/types/collection.h"
+#include "kv/change_log/recorder.h"
 #include "kv/keys/expiry.h"
 #include "kv/state/lifetime.h"
 #include "kv/types/collection/collection.h"
@@ -112,6 +113,7 @@ base::Status KeyOperations::persist(const Operation& operation, model::LogIndex 
   OSTRAKA_ASSIGN(Slot* const slot, keys_.edit(operation.keyspace, operation.key));
   const bool changes = keys_.is_live(*slot) && slot->expiry_ms != 0;
   if (changes) {
+    KeyRecorder(state_, *slot).set_expiry(0);
     keys_.written(*slot, index, 0);
   }
   out.integer(changes ? 1 : 0);
@@ -119,6 +121,7 @@ base::Status KeyOperations::persist(const Operation& operation, model::LogIndex 
 }
 
 void KeyOperations::flush_keyspace(const Operation& operation, Writer& out) {
+  record_flush(state_, operation.keyspace);
   if (state_.meta.extent.bounds().has_value()) {
     state_.remove_all_keys();
     state_.fences.note_emptied(operation.keyspace);
@@ -134,6 +137,7 @@ void KeyOperations::flush_keyspace(const Operation& operation, Writer& out) {
 
 void KeyOperations::swap_keyspaces(const Operation& operation, model::LogIndex index, Writer& out) {
   if (operation.keyspace != operation.keyspace2) {
+    record_swap(state_, operation.keyspace, operation.keyspace2);
     state_.save_old_keyspaces();
     state_.keyspaces.swap(state_.shard, {operation.keyspace, operation.keyspace2}, index.value(),
                           *state_.buffer.batch);

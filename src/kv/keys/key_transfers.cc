@@ -2,6 +2,8 @@
 
 #include "codec/cluster/position.h"
 #include "kv/apply/limits.h"
+#include "kv/change_log/recorder.h"
+#include "kv/change_log/whole_value.h"
 #include "kv/types/collection/collection.h"
 #include "versioned/key.h"
 
@@ -16,6 +18,12 @@ namespace {
 
 base::ByteView position_of(const Slot& slot) {
   return base::ByteView(slot.key).substr(versioned::kKeyPrefixBytes);
+}
+
+// Recording such a value under its new key would make a rename as expensive as a copy.
+bool is_large(const Slot& slot) {
+  return slot.type == 0 ? slot.value.size() > codec::kChangePatchAboveBytes
+                        : is_row_encoded(slot.value);
 }
 
 }  // namespace
@@ -40,19 +48,31 @@ base::Status KeyTransfers::rename(const Operation& operation, model::LogIndex in
     out.integer(0);
     return {};
   }
+  KeyRecorder source(state_, *from);
+  const bool is_rebuilt = source.is_on() && !is_large(*from);
+  if (is_rebuilt) {
+    source.remove();  // moving a small value cannot fail, and takes the value out of the slot
+  }
   std::string value;
   OSTRAKA_ASSIGN(const bool moved, move_value(operation, *from, *to, value));
   if (!moved) {
     out.failure(Failure::too_many_elements);
     return {};
   }
+  KeyRecorder(state_, *to).remove();
+  if (source.is_on() && !is_rebuilt) {
+    source.record({.kind = codec::ChangeKind::rename,
+                   .type = static_cast<codec::DataType>(from->type),
+                   .name = operation.key2,
+                   .expiry_ms = from->expiry_ms});
+  }
   keys_.release(*to);
   to->type = std::exchange(from->type, 0);  // the moved value must not be released
   to->value = std::move(value);
   keys_.written(*to, index, from->expiry_ms);
-  keys_.remove(*from);
+  keys_.remove_recorded(*from);
   if_absent ? out.integer(1) : out.ok();
-  return {};
+  return is_rebuilt ? record_whole_value(keys_, operation.keyspace, *to) : base::Status();
 }
 
 base::Status KeyTransfers::copy(const Operation& operation, model::LogIndex index, Writer& out) {
@@ -82,10 +102,12 @@ base::Status KeyTransfers::copy(const Operation& operation, model::LogIndex inde
     out.failure(Failure::too_many_elements);
     return {};
   }
+  KeyRecorder(state_, *to).remove();
   keys_.release(*to);
   to->type = from->type;
   to->value = std::move(value);
   keys_.written(*to, index, from->expiry_ms);
+  OSTRAKA_TRY(record_whole_value(keys_, target, *to));
   if ((operation.flags & codec::kCopyMove) != 0) {
     keys_.remove(*from);
   }

@@ -1,5 +1,6 @@
 #include "kv/mvcc/mvcc_garbage.h"
 
+#include "kv/change_log/row_key.h"
 #include "kv/mvcc/version_key.h"
 #include "versioned/key.h"
 
@@ -64,6 +65,8 @@ base::Result<bool> MvccGarbageCollector::collect(port::WriteBatch& batch) {
       if (const std::string first = prefix + static_cast<char>(OldVersionKind::record);
           it->key() < first) {
         it->seek(first);  // skips the elements of an unsharded keyspace
+      } else if (is_change_row(it->key())) {
+        it->seek(change_rows_end(it->key()));
       } else if (state_.mvcc.is_retained()) {
         OSTRAKA_TRY(remove_old(*it, batch));
       } else {

@@ -52,7 +52,7 @@ void begin_round(ShardState& state, model::KeyspaceId keyspace, const MigrationF
   }
 }
 
-void open_filled(ShardState& state, const codec::FenceRequest& order) {
+void open_filled(ShardState& state, model::KeyspaceId keyspace, const codec::FenceRequest& order) {
   // Keys that had expired in the source must not reappear.
   state.meta.applied.log_time =
       std::max(state.meta.applied.log_time, base::WallTime::from_milliseconds(order.log_time_ms));
@@ -61,6 +61,7 @@ void open_filled(ShardState& state, const codec::FenceRequest& order) {
                    1);  // after the transactions that the keyspace contains
   state.write_at(state.mvcc.now());
   state.mvcc.reset_history();  // imported chunks leave no old versions
+  state.change_log.restart(keyspace);
   state.note_removals();
   state.awaited.note_all();
 }
@@ -100,7 +101,7 @@ base::Status FenceOperations::set_fence(const Operation& operation, bool in_scri
                                    dropped);
   }
   if (fence.state == FenceState::open && before.state == FenceState::filling) {
-    open_filled(state_, *order);
+    open_filled(state_, keyspace, *order);
   }
   state_.fences.set(keyspace, fence);
   const std::int64_t log_time_ms = state_.meta.applied.log_time.as_milliseconds();

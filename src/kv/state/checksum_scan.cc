@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "kv/change_log/row_key.h"
 #include "kv/mvcc/version_key.h"
 #include "kv/state/lifetime.h"
 #include "kv/state/shard_part.h"
@@ -51,6 +52,7 @@ class SnapshotChecksum final : public ChecksumScan {
     enqueue(Rows::sessions, plan.sessions);
     enqueue(Rows::keys, plan.keys);
     enqueue(Rows::history, plan.old_versions);
+    enqueue(Rows::changes, plan.change_rows);
   }
 
   base::Result<std::size_t> step() override {
@@ -71,7 +73,7 @@ class SnapshotChecksum final : public ChecksumScan {
   }
 
  private:
-  enum class Rows : std::uint8_t { metadata, sessions, keys, elements, history };
+  enum class Rows : std::uint8_t { metadata, sessions, keys, elements, history, changes };
   struct Range {
     Rows rows;
     port::FamilyRange rest;
@@ -152,6 +154,10 @@ class SnapshotChecksum final : public ChecksumScan {
       case Rows::history:
         add_old_version(key, value);
         break;
+      case Rows::changes:
+        fold(sum_.history, key);
+        fold(sum_.history, value);
+        break;
     }
     return std::nullopt;
   }
@@ -208,10 +214,10 @@ class SnapshotChecksum final : public ChecksumScan {
   }
 
   // Versions up to the start of the retained history are garbage. In the meta shard the range also
-  // holds element rows.
+  // holds element rows and change rows.
   void add_old_version(base::ByteView key, base::ByteView value) {
     if (key.size() <= versioned::kKeyPrefixBytes ||
-        key[versioned::kKeyPrefixBytes] == kElementRow) {
+        key[versioned::kKeyPrefixBytes] == kElementRow || is_change_row(key)) {
       return;
     }
     const base::Result<OldVersionKey> old_versions = decode_old_version_key(key);

@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "base/planted_bug.h"
 #include "codec/types/collection.h"
+#include "kv/change_log/recorder.h"
 #include "kv/state/lifetime.h"
 #include "kv/types/collection/collection.h"
 #include "versioned/record.h"
@@ -110,6 +111,12 @@ Slot& LiveKeys::overwrite(model::KeyspaceId keyspace, base::ByteView key) {
       return **slot;
     }
     state_.buffer.old_versions.fail(slot.error());
+  } else if (state_.records_changes() && state_.change_log.find(keyspace) != nullptr) {
+    const base::Result<Slot*> slot = slot_of(keyspace, key);
+    if (slot.has_value()) {
+      return **slot;
+    }
+    state_.change_log.fail(slot.error());
   }
   select(keyspace, key);
   if (Slot* slot = state_.buffer.pending.find(key_, hash_); slot != nullptr) {
@@ -126,7 +133,10 @@ void LiveKeys::written(Slot& slot, model::LogIndex index, std::int64_t expiry_ms
   const Lifetime lifetime =
       lifetime_of(LiveRecord{.value = slot.value, .expiry_ms = expiry_ms, .type = slot.type});
   if (state_.expired(lifetime.end_ms)) {
-    remove(slot);
+    if (KeyRecorder recorder(state_, slot); recorder.is_on()) {
+      recorder.record_removal(expiry_ms, /*is_expired=*/true);
+    }
+    remove_recorded(slot);
     return;
   }
   if (state_.changes.is_on()) [[unlikely]] {
@@ -172,6 +182,11 @@ void LiveKeys::note_change(const Slot& before, bool is_there) {
 }
 
 void LiveKeys::remove(Slot& slot) {
+  KeyRecorder(state_, slot).remove();
+  remove_recorded(slot);
+}
+
+void LiveKeys::remove_recorded(Slot& slot) {
   if (state_.changes.is_on()) [[unlikely]] {
     note_change(slot, false);
   }

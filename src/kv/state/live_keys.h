@@ -35,16 +35,20 @@ class LiveKeys {
     return state_.buffer.old_versions.is_on() ? edit_saving_old_version(keyspace, key)
                                               : slot_of(keyspace, key);
   }
-  // Returns the slot for a blind write or removal. Reads nothing unless the shard retains history.
+  // Returns the slot for a blind write or removal. Reads nothing unless the shard retains history
+  // or the keyspace has a change stream.
   [[nodiscard]] Slot& overwrite(model::KeyspaceId keyspace, base::ByteView key);
 
   [[nodiscard]] bool is_live(const Slot& slot) const {
     return slot.present && !state_.expired(slot.end_ms);
   }
   // Records the slot's new value as a write of this entry. The key is removed at once if its expiry
-  // has passed, or if all fields of a hash have expired.
+  // has passed, or if all fields of a hash have expired. The caller describes the write to the
+  // change log first (change_log/recorder.h).
   void written(Slot& slot, model::LogIndex index, std::int64_t expiry_ms);
   void remove(Slot& slot);
+  // As remove(), if the caller has recorded the change for the change log.
+  void remove_recorded(Slot& slot);
   // Prepares the slot for a string, whatever type it holds.
   void begin_string(Slot& slot) {
     if (slot.type != 0) {

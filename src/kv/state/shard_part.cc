@@ -5,6 +5,7 @@
 #include "codec/cluster/directory.h"
 #include "codec/log/configuration.h"
 #include "kv/apply/sessions.h"
+#include "kv/change_log/change_log_part.h"
 #include "kv/etcd/etcd_shard.h"
 #include "kv/mvcc/version_key.h"
 #include "kv/reshard/merge.h"
@@ -477,11 +478,12 @@ constexpr LocksPart kLocksPart;
 constexpr FencesPart kFencesPart;
 constexpr SessionsPart kSessionsPart;
 constexpr EtcdPart kEtcdPart;
+constexpr ChangeLogPart kChangeLogPart;
 
 // The list of all parts. Append a new part at the end.
 constexpr auto kAllParts = std::to_array<const ShardPart*>(
     {&kMetadataPart, &kMergeStatePart, &kExpiryIndexPart, &kFencesPart, &kLocksPart, &kMvccPart,
-     &kKeyspacesPart, &kKeysPart, &kSessionsPart, &kEtcdPart});
+     &kKeyspacesPart, &kKeysPart, &kSessionsPart, &kEtcdPart, &kChangeLogPart});
 
 // All parts: those in `first`, then the others in the order of the list. An order can therefore not
 // omit a part.
@@ -504,7 +506,8 @@ constexpr auto kSplitOrder = starting_with({&kMetadataPart, &kExpiryIndexPart, &
                                             &kMvccPart, &kKeysPart, &kFencesPart, &kLocksPart});
 constexpr auto kRecoverOrder = starting_with(
     {&kMetadataPart, &kExpiryIndexPart, &kMergeStatePart, &kLocksPart, &kMvccPart, &kFencesPart});
-// KeysPart needs the new version offset, and MvccPart needs the log time that KeysPart sets.
+// KeysPart needs the new version offset, MvccPart needs the log time that KeysPart sets, and
+// ChangeLogPart needs the clock that MvccPart sets.
 constexpr auto kMergeOrder =
     starting_with({&kMergeStatePart, &kLocksPart, &kKeysPart, &kExpiryIndexPart, &kMvccPart});
 // These two are visible to other nodes, which may run another release.

@@ -18,6 +18,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -48,7 +49,8 @@ struct SnapshotScope {
   model::ShardId shard;
   KeyIntervals keys = {};
   KeyIntervals elements = {};
-  KeyIntervals old_versions = {};  // empty if they lie within `elements`
+  KeyIntervals old_versions = {};                     // empty if they lie within `elements`
+  std::optional<port::FamilyRange> change_rows = {};  // none if they lie within `elements`
 };
 
 // What the incremental checksum (kv/checksum.h) covers.
@@ -58,6 +60,7 @@ struct ChecksumPlan {
   std::vector<port::FamilyRange> sessions;
   std::vector<port::FamilyRange> keys;
   std::vector<port::FamilyRange> old_versions;
+  std::vector<port::FamilyRange> change_rows;
 };
 
 class ShardPart {

@@ -110,6 +110,7 @@ void ShardState::emit_pending() {
   buffer.emit();
   locks.emit(*buffer.batch);
   mvcc.emit(*buffer.batch, shard);
+  change_log.emit();
   meta.emit_applied(*buffer.batch);
 }
 
@@ -132,6 +133,7 @@ void ShardState::begin_write() {
 void ShardState::release_memory() {
   if (write().has_value()) {  // after an error the writes stay buffered
     buffer.release_memory();
+    change_log.drop_written_rows();
   }
 }
 

@@ -7,6 +7,7 @@
 
 #include "base/planted_bug.h"
 #include "base/result.h"
+#include "kv/change_log/change_log.h"
 #include "kv/changes/awaited_keys.h"
 #include "kv/changes/key_changes.h"
 #include "kv/mvcc/mvcc_state.h"
@@ -69,8 +70,9 @@ class ShardState {
     }
     write_at(mvcc.now());
   }
-  // Sets the MVCC timestamp of the entry's subsequent writes.
+  // Sets the timestamp of the entry's subsequent writes.
   void write_at(codec::Timestamp timestamp) {
+    change_log.write_at(timestamp);
     if (mvcc.is_retained() || buffer.old_versions.is_on()) [[unlikely]] {
       buffer.old_versions.write_at(mvcc.is_retained() ? timestamp : 0,
                                    meta.applied.index.next().value() + meta.merge.version_offset);
@@ -123,6 +125,12 @@ class ShardState {
   [[nodiscard]] Observers enter_dry_run();
   void leave_dry_run(const Observers& observers);
   [[nodiscard]] bool is_dry_run() const { return is_dry_run_; }
+  // Whether writes may belong to a change stream (change_log/recorder.h).
+  [[nodiscard]] bool records_changes() const { return change_log.has_streams() && !is_dry_run_; }
+  // Whether readers rely on the timestamps of writes, so that every transaction must have one.
+  [[nodiscard]] bool needs_timestamps() const {
+    return mvcc.is_retained() || change_log.has_streams();
+  }
   // An upper bound on the version at which the key with this hash was last removed. Not replicated.
   // It lets a reader verify that an absent key did not exist between two reads.
   [[nodiscard]] std::uint64_t last_removal(std::uint64_t hash) const {
@@ -152,6 +160,7 @@ class ShardState {
   MvccState mvcc;
   model::LogIndex flush_copied_for;  // the entry whose flush has its old versions (mvcc_flush.h)
   MigrationFences fences{*this};
+  ChangeLog change_log{*this};
   Orphans orphans;
   bool is_etcd = false;             // the keys are the rows of an etcd store (etcd/etcd_shard.h)
   bool is_memory_released = false;  // reads do not fill the caches

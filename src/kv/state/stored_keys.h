@@ -32,6 +32,7 @@ enum class MetaKind : std::uint8_t {
   fence = 13,             // a migration fence
   mark = 14,              // a dirty mark of a migration
   etcd = 15,              // the keys are the rows of an etcd store
+  change_streams = 16,    // the state of the change log
 };
 
 inline void append_u32(std::string& out, std::uint32_t value) {

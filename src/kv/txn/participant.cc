@@ -389,7 +389,7 @@ void TxnParticipant::write_too_late(Writer& out) const {
 
 codec::PrepareTimestamp TxnParticipant::prepare_timestamp() const {
   return {.timestamp = reply_timestamp(state_.mvcc.now()),
-          .retains_versions = state_.mvcc.is_retained()};
+          .retains_versions = state_.needs_timestamps()};
 }
 
 std::optional<codec::Timestamp> TxnParticipant::take_timestamp(const codec::CommitStep& step) {
@@ -399,7 +399,7 @@ std::optional<codec::Timestamp> TxnParticipant::take_timestamp(const codec::Comm
       step.earliest_prepare <= 0 ? mvcc.now() : std::min(step.earliest_prepare, mvcc.now());
   if (latest - earliest > codec::kTimestampSkewMax &&
       !planted(base::PlantedBug::kv_merges_any_moment)) {
-    const bool needs_one = mvcc.is_retained() || step.needs_timestamp;
+    const bool needs_one = state_.needs_timestamps() || step.needs_timestamp;
     return needs_one ? std::nullopt : std::optional(codec::kUnorderedTimestamp);
   }
   mvcc.reach(latest);
@@ -407,11 +407,12 @@ std::optional<codec::Timestamp> TxnParticipant::take_timestamp(const codec::Comm
   return std::max(latest, codec::kUnorderedTimestamp);
 }
 
-// A transaction without a timestamp was prepared before this shard retained history. The history is
-// reset so that no reader sees the transaction partially.
+// A transaction without a timestamp was prepared before this shard retained history or changes.
+// Both are reset so that no reader sees the transaction partially.
 void TxnParticipant::write_at(codec::Timestamp timestamp) {
   if (timestamp <= codec::kUnorderedTimestamp) {
     state_.mvcc.reset_history();
+    state_.change_log.interrupt_all();
   } else if (!planted(base::PlantedBug::kv_release_at_own_moment)) {
     state_.mvcc.reach(timestamp);
     state_.write_at(MvccState::bounded(timestamp));

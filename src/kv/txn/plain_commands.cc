@@ -48,7 +48,8 @@ std::optional<base::ByteView> PlainCommands::conflicting_key(const Operation& op
   const OpCode code = operation.code;
   // random_key may return a slightly stale answer.
   if (!state_.locks.has_locks() || codec::has_no_key(code) || code == OpCode::random_key ||
-      code == OpCode::script_done || code == OpCode::is_lock_granted || is_mvcc_operation(code)) {
+      code == OpCode::script_done || code == OpCode::is_lock_granted || is_mvcc_operation(code) ||
+      codec::is_change_log_operation(code)) {
     return std::nullopt;
   }
   if (code == OpCode::set_fence || code == OpCode::export_chunks) {

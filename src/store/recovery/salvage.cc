@@ -1,5 +1,6 @@
 #include "store/recovery/salvage.h"
 
+#include "codec/changes/change_log.h"
 #include "codec/log/entry.h"
 #include "protocol/core/membership.h"
 #include "replica/membership_target.h"
@@ -119,11 +120,19 @@ base::Status Salvage::add_last_entries() {
     OSTRAKA_ASSIGN(command, last_command_(*state_));
   }
   model::LogIndex index = report_.last.next();
-  if (!command.empty()) {
+  const bool may_have_streams = state_->cluster_version() >= model::kClusterVersionChangeStreams;
+  if (!command.empty() || may_have_streams) {
     std::string payload;
     codec::EntryBuilder builder(payload);
     builder.begin({.log_time = state_->log_time()});
-    builder.add_command(command);
+    if (!command.empty()) {
+      builder.add_command(command);
+    }
+    if (may_have_streams) {  // a consumer may have read writes that this member lacks
+      codec::CommandBuilder lost;
+      lost.add(codec::NoteLostChangesStep{.keyspace = model::KeyspaceId(1)}.encode());
+      builder.add_command(lost.take());
+    }
     builder.finish();
     entries_.push_back(entry_of(protocol::EntryKind::data, std::move(payload), index, term));
     index = index.next();

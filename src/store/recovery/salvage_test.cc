@@ -1,6 +1,7 @@
 // Tests of recovering a shard from the data of a single member.
 #include "store/recovery/salvage.h"
 
+#include "codec/changes/change_log.h"
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
 #include "codec/log/configuration.h"
@@ -101,6 +102,37 @@ class SalvageTest : public ::testing::Test {
   std::unique_ptr<port::FileSystem> files_ = disk_.open_process();
   replica::testing::TestLog::Disk disk_log_;
 };
+
+TEST_F(SalvageTest, TheCursorsOfAChangeStreamBecomeTooOld) {
+  const auto payload_of = [](codec::EntryType type, std::int64_t ms, const std::string& body) {
+    std::string payload;
+    codec::EntryBuilder entry(payload);
+    entry.begin({.type = type, .log_time = base::WallTime::from_milliseconds(ms)});
+    entry.add_command(body);
+    entry.finish();
+    return payload;
+  };
+  const auto command_of = [](const codec::Operation& operation) {
+    codec::CommandBuilder command;
+    command.add(operation);
+    return command.take();
+  };
+  const codec::RetainChangesStep retain{.keyspace = kSpace, .retention_ms = 60'000};
+  add(2, protocol::EntryKind::data, payload_of(codec::EntryType::raise_cluster_version, 1, "\5"));
+  add(3, protocol::EntryKind::data,
+      payload_of(codec::EntryType::commands, 1'000, command_of(retain.encode())));
+  add(4, protocol::EntryKind::data,
+      payload_of(codec::EntryType::commands, 2'000, command_of({.keyspace = kSpace})));
+  const auto opened = engine();
+  salvage(*opened, false);
+  kv::StateMachine state(kShard, *opened, {});
+  ASSERT_TRUE(state.load().has_value());
+  std::string results;
+  const codec::ChangeLogStatusStep status{.keyspace = kSpace};
+  ASSERT_TRUE(state.read(command_of(status.encode()), results).has_value());
+  EXPECT_EQ(codec::read_change_log_status(results).value().complete_after, 2'000'000);
+  EXPECT_NE(state.expired_command(state.log_time(), 1), "") << "the next entry raises it further";
+}
 
 TEST_F(SalvageTest, TheWholeLogIsAppliedAndOneMemberIsLeft) {
   add(2, protocol::EntryKind::data, [] {

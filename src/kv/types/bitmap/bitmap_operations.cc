@@ -162,7 +162,8 @@ base::Status BitOperations::read(const Operation& operation, Writer& out) {
 }
 
 base::Result<Slot*> BitOperations::edit(const Operation& operation, std::uint64_t bytes,
-                                        bool& grown, Writer& out) {
+                                        bool& grown, std::optional<StringEdit>& change,
+                                        Writer& out) {
   OSTRAKA_ASSIGN(Slot* const slot, keys_.edit(operation.keyspace, operation.key));
   const bool live = keys_.is_live(*slot);
   if (live && slot->type != 0) {
@@ -174,6 +175,7 @@ base::Result<Slot*> BitOperations::edit(const Operation& operation, std::uint64_
     out.failure(Failure::too_long);
     return nullptr;
   }
+  change.emplace(keys_.state(), *slot, size);
   if (!live) {
     keys_.begin_string(*slot);
     slot->value.clear();
@@ -192,14 +194,16 @@ base::Status BitOperations::set(const Operation& operation, Writer& out) {
   const auto offset = static_cast<std::uint64_t>(operation.number);
   const bool one = has_flag(operation, codec::kBitOne);
   bool grown = false;
-  OSTRAKA_ASSIGN(Slot* const slot, edit(operation, offset / kByteBits + 1, grown, out));
+  std::optional<StringEdit> change;
+  OSTRAKA_ASSIGN(Slot* const slot, edit(operation, offset / kByteBits + 1, grown, change, out));
   if (slot == nullptr) {
     return {};
   }
   const bool was_one = bit_at(slot->value, offset);
   if (grown || was_one != one) {
+    change->will_write(offset / kByteBits, 1);
     write_bit(slot->value, offset, one);
-    written(*slot);
+    written(*slot, *change);
   }
   out.integer(was_one ? 1 : 0);
   return {};
@@ -246,6 +250,7 @@ base::Status BitOperations::combine(const Operation& operation, Writer& out) {
     return {};
   }
   Slot& slot = keys_.overwrite(operation.keyspace, operation.key);
+  KeyRecorder(keys_.state(), slot).put(combined, 0);
   keys_.begin_string(slot);
   slot.value = std::move(combined);
   keys_.written(slot, index_, 0);
@@ -259,7 +264,8 @@ base::Status BitOperations::write_fields(const Operation& operation, Writer& out
     return {};
   }
   bool differs = false;
-  OSTRAKA_ASSIGN(Slot* const slot, edit(operation, bytes, differs, out));
+  std::optional<StringEdit> change;
+  OSTRAKA_ASSIGN(Slot* const slot, edit(operation, bytes, differs, change, out));
   if (slot == nullptr) {
     return {};
   }
@@ -279,11 +285,13 @@ base::Status BitOperations::write_fields(const Operation& operation, Writer& out
       continue;
     }
     items.integer(field.change == BitField::Change::set ? before : *after);
+    change->will_write(field.offset / kByteBits,
+                       (field.offset % kByteBits + field.width + kByteBits - 1) / kByteBits);
     write_field(slot->value, field, *after);
     differs = differs || *after != before;
   }
   if (differs) {
-    written(*slot);
+    written(*slot, *change);
   }
   out.array(fields);
   out.raw(items_);

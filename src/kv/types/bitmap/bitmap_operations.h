@@ -6,11 +6,13 @@
 #include "base/result.h"
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
+#include "kv/change_log/recorder.h"
 #include "kv/state/live_keys.h"
 #include "model/ids.h"
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 namespace ostraka::kv {
@@ -34,10 +36,14 @@ class BitOperations {
   [[nodiscard]] base::Status write_fields(const Operation& operation, Writer& out);
   // Returns a slot whose string has at least `bytes` bytes. Returns null and writes the failure if
   // the key has another type or would become too long. `grown`: the string must be written even if
-  // no bit changes.
+  // no bit changes. Begins `change`.
   [[nodiscard]] base::Result<Slot*> edit(const Operation& operation, std::uint64_t bytes,
-                                         bool& grown, Writer& out);
-  void written(Slot& slot) { keys_.written(slot, index_, slot.expiry_ms); }
+                                         bool& grown, std::optional<StringEdit>& change,
+                                         Writer& out);
+  void written(Slot& slot, StringEdit& change) {
+    change.finish();
+    keys_.written(slot, index_, slot.expiry_ms);
+  }
 
   LiveKeys& keys_;
   model::LogIndex index_;

@@ -112,6 +112,7 @@ base::Result<Collection::Found> Collection::take(base::ByteView record) {
 
 base::Result<Collection::Found> Collection::edit(model::KeyspaceId keyspace, base::ByteView key) {
   OSTRAKA_ASSIGN(edited_, keys_.edit(keyspace, key));
+  recorder_ = KeyRecorder(keys_.state(), *edited_);
   if (!keys_.is_live(*edited_)) {
     begin();
     return Found::absent;
@@ -127,6 +128,7 @@ base::Result<Collection::Found> Collection::edit(model::KeyspaceId keyspace, bas
 
 base::Status Collection::replace(model::KeyspaceId keyspace, base::ByteView key) {
   OSTRAKA_ASSIGN(edited_, keys_.edit(keyspace, key));
+  recorder_ = KeyRecorder(keys_.state(), *edited_);
   changed_ = keys_.is_live(*edited_);
   begin();
   return {};
@@ -149,6 +151,9 @@ void Collection::commit(model::LogIndex index) {
     return;
   }
   changed_ = false;
+  if (is_recorded()) [[unlikely]] {
+    record_commit();
+  }
   if (size() == 0 && type_ != codec::DataType::stream) {
     keys_.remove(*edited_);
     return;
@@ -167,6 +172,45 @@ void Collection::commit(model::LogIndex index) {
     edited_->value.swap(own_);
   }
   keys_.written(*edited_, index, expiry_ms_);
+}
+
+// If the collection ends up empty, LiveKeys::remove() records the removal of the old value.
+void Collection::record_commit() {
+  if (!is_replaced_) {
+    recorder_.flush();
+  } else if (size() == 0 && type_ != codec::DataType::stream) {
+    recorder_.drop_deferred();
+  } else {
+    recorder_.remove();
+    if (expiry_ms_ != 0) {
+      record({.kind = codec::ChangeKind::key_expiry, .expiry_ms = expiry_ms_});
+    }
+    recorder_.flush();
+  }
+}
+
+void Collection::record(codec::Change change) {
+  change.type = type_;
+  recorder_.defer(change);
+}
+
+void Collection::record_element(Part part, base::ByteView key, std::optional<base::ByteView> value,
+                                bool may_exist, bool is_expired) {
+  if (!is_counted(part)) {
+    return;
+  }
+  const auto old = may_exist ? find(part, key) : std::optional<base::ByteView>();
+  if (!old.has_value()) {
+    keys_.state().change_log.fail(old.error());
+  } else if (old->has_value() || value.has_value()) {
+    const bool is_list = type_ == codec::DataType::list;
+    record({.kind = codec::ChangeKind::element,
+            .name = is_list ? base::ByteView() : key,
+            .offset = is_list ? list_index_ : 0,
+            .old_value = *old,
+            .new_value = value,
+            .is_expired = is_expired});
+  }
 }
 
 std::uint64_t Collection::size() const { return spread_ ? size_ : packed::members(body()); }
@@ -204,6 +248,9 @@ base::Result<std::optional<base::ByteView>> Collection::find(Part part, base::By
 }
 
 base::Result<bool> Collection::put(Part part, base::ByteView key, base::ByteView value) {
+  if (is_recorded()) [[unlikely]] {
+    record_element(part, key, value, /*may_exist=*/true);
+  }
   changed_ = true;
   if (!spread_) {
     return put_packed(part, key, value);
@@ -220,6 +267,9 @@ base::Result<bool> Collection::put(Part part, base::ByteView key, base::ByteView
 }
 
 void Collection::put_known(Part part, base::ByteView key, base::ByteView value, bool is_new) {
+  if (is_recorded()) [[unlikely]] {
+    record_element(part, key, value, /*may_exist=*/!is_new);
+  }
   changed_ = true;
   if (!spread_) {
     put_packed(part, key, value);
@@ -247,6 +297,9 @@ base::Result<bool> Collection::add(Part part, base::ByteView key, base::ByteView
   if (!spread_) {
     return put(part, key, value);
   }
+  if (is_recorded()) [[unlikely]] {
+    record_element(part, key, value, /*may_exist=*/false);
+  }
   changed_ = true;
   ++size_;
   keys_.state().buffer.elements.put(row_, value, true);  // find() has set row_
@@ -254,6 +307,9 @@ base::Result<bool> Collection::add(Part part, base::ByteView key, base::ByteView
 }
 
 base::Result<bool> Collection::remove(Part part, base::ByteView key) {
+  if (is_recorded()) [[unlikely]] {
+    record_element(part, key, std::nullopt, /*may_exist=*/true);
+  }
   if (!spread_) {
     packed_key(key_, part, key);
     const bool was_there = packed::remove(body(), key_, is_counted(part));
@@ -273,7 +329,10 @@ base::Result<bool> Collection::remove(Part part, base::ByteView key) {
   return true;
 }
 
-void Collection::remove_known(Part part, base::ByteView key) {
+void Collection::remove_known(Part part, base::ByteView key, bool is_expired) {
+  if (is_recorded()) [[unlikely]] {
+    record_element(part, key, std::nullopt, /*may_exist=*/true, is_expired);
+  }
   changed_ = true;
   if (spread_) {
     make_row(part, key);

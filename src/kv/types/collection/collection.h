@@ -14,6 +14,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "codec/types/collection.h"
+#include "kv/change_log/recorder.h"
 #include "kv/state/live_keys.h"
 #include "kv/state/pending.h"
 #include "kv/types/collection/elements.h"
@@ -106,7 +107,14 @@ class Collection {
   // Returns whether the element existed; as in put(), meaningless for uncounted parts.
   [[nodiscard]] base::Result<bool> remove(Part part, base::ByteView key);
   // Removes an existing element of a counted part without reading its possibly large value.
-  void remove_known(Part part, base::ByteView key);
+  void remove_known(Part part, base::ByteView key, bool is_expired = false);
+
+  // For the change log. Changes of the counted parts are recorded automatically; a type describes
+  // its other changes with record(), which requires is_recorded(). commit() passes them on.
+  [[nodiscard]] bool is_recorded() const { return recorder_.is_on(); }
+  void record(codec::Change change);
+  // The index of the list item that is written or removed next.
+  void set_list_index(std::uint64_t index) { list_index_ = index; }
 
  private:
   friend class ElementIterator;
@@ -119,6 +127,10 @@ class Collection {
   void spread();
   // Builds the key of an element's row in row_.
   void make_row(Part part, base::ByteView key);
+  // Call before the element changes; without `value` it is removed. `may_exist` costs a read.
+  void record_element(Part part, base::ByteView key, std::optional<base::ByteView> value,
+                      bool may_exist, bool is_expired = false);
+  void record_commit();
 
   LiveKeys& keys_;
   codec::DataType type_;
@@ -131,6 +143,8 @@ class Collection {
   bool had_attributes_ = false;
   bool is_replaced_ = false;  // the key's old value is being replaced
   std::int64_t expiry_ms_ = 0;
+  KeyRecorder recorder_;
+  std::uint64_t list_index_ = 0;
   // Row-encoded collections only:
   std::uint64_t size_ = 0;
   versioned::Version serial_;

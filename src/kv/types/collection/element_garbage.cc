@@ -25,7 +25,7 @@ constexpr char kPartsEnd = '\xff';
 // A pseudo-part whose row holds a timestamp by which the collection was orphaned.
 constexpr char kOrphanedBy = '\xfe';
 
-// True for old versions, which follow the elements in an unsharded keyspace.
+// True for old versions and change rows, which follow the elements in an unsharded keyspace.
 bool is_after_elements(base::ByteView row) {
   return row.size() > versioned::kKeyPrefixBytes && row[versioned::kKeyPrefixBytes] > kElementRow;
 }

@@ -38,12 +38,23 @@ base::Result<std::uint64_t> LiveMembers::count_live() const {
 base::Status LiveMembers::update_expiry(base::ByteView name, ExpiryUpdate deadline) {
   OSTRAKA_ASSIGN(const std::int64_t old, expiries_->find(name));
   if (state_.expired(old)) {
-    stored_.remove_known(Part::members, name);
+    stored_.remove_known(Part::members, name, /*is_expired=*/true);
     state_.changes.note_expired_fields();
   } else if (deadline == ExpiryUpdate::kept) {
     return {};
+  } else {
+    record_expiry(name, old, 0);
   }
   return expiries_->change(name, old, 0);
+}
+
+void LiveMembers::record_expiry(base::ByteView name, std::int64_t old_ms, std::int64_t new_ms) {
+  if (stored_.is_recorded() && old_ms != new_ms) {
+    stored_.record({.kind = codec::ChangeKind::field_expiry,
+                    .name = name,
+                    .old_expiry_ms = old_ms,
+                    .expiry_ms = new_ms});
+  }
 }
 
 base::Status LiveMembers::set_expiry(base::ByteView name, std::int64_t old_ms,
@@ -52,10 +63,11 @@ base::Status LiveMembers::set_expiry(base::ByteView name, std::int64_t old_ms,
     expiries_.emplace(stored_, FieldExpirySummary());
   }
   if (state_.expired(new_ms)) {
-    stored_.remove_known(Part::members, name);
+    stored_.remove_known(Part::members, name, /*is_expired=*/true);
     state_.changes.note_elapsed_expiry();
     return expiries_->change(name, old_ms, 0);
   }
+  record_expiry(name, old_ms, new_ms);
   given_ += old_ms == 0 && new_ms != 0 ? 1 : 0;
   return expiries_->change(name, old_ms, new_ms);
 }
@@ -67,7 +79,7 @@ base::Status LiveMembers::remove_expired(std::uint64_t count) {
   OSTRAKA_ASSIGN(const std::vector<std::string> names,
                  expiries_->take_until(state_.meta.applied.log_time.as_milliseconds(), count));
   for (const std::string& name : names) {
-    stored_.remove_known(Part::members, name);
+    stored_.remove_known(Part::members, name, /*is_expired=*/true);
     state_.changes.note_expired_fields();
   }
   return {};

@@ -107,6 +107,7 @@ class LiveMembers {
   [[nodiscard]] base::Result<bool> is_over(base::ByteView name);
   [[nodiscard]] base::Result<std::uint64_t> count_live() const;
   [[nodiscard]] base::Status finish_expiries();
+  void record_expiry(base::ByteView name, std::int64_t old_ms, std::int64_t new_ms);
 
   ShardState& state_;
   Collection stored_;

@@ -2,6 +2,7 @@
 // would build it.
 #include "codec/types/score.h"
 #include "kv/apply/operations.h"
+#include "kv/change_log/recorder.h"
 #include "kv/types/collection/live_members.h"
 #include "kv/types/dump/serialized_value.h"
 #include "kv/types/dump/value_operations.h"
@@ -141,10 +142,14 @@ base::Status put_value(LiveKeys& keys, const codec::Operation& operation, model:
   const base::WallTime present = std::exchange(log_time, base::WallTime());
   base::Status status;
   if (whole->type == codec::DataType::string) {
+    KeyRecorder(keys.state(), *slot).put(whole->elements.front().value, whole->expiry_ms);
     keys.begin_string(*slot);
     slot->value.assign(whole->elements.front().value);
   } else {
     status = CollectionBuilder(keys, operation, index, *whole).build();
+    if (keys.is_live(*slot)) {
+      KeyRecorder(keys.state(), *slot).set_expiry(whole->expiry_ms);
+    }
   }
   if (whole->type == codec::DataType::string || (whole->expiry_ms != 0 && keys.is_live(*slot))) {
     keys.written(*slot, index, whole->expiry_ms);

@@ -3,6 +3,7 @@
 #include "codec/types/collection.h"
 #include "codec/types/hyperloglog.h"
 #include "kv/apply/operations.h"
+#include "kv/change_log/recorder.h"
 
 #include <array>
 #include <cstdint>
@@ -103,7 +104,9 @@ base::Status HyperLogLogOperations::raise(const Operation& operation, Writer& ou
       out.failure(*refusal);
       return {};
     }
-  } else {
+  }
+  StringEdit edit(keys_.state(), *slot, 0);
+  if (!live) {
     keys_.begin_string(*slot);
     slot->value.clear();
     write_hll_registers({}, false, slot->value);
@@ -115,6 +118,7 @@ base::Status HyperLogLogOperations::raise(const Operation& operation, Writer& ou
   }
   const bool changes = *raised || !live;
   if (changes) {
+    edit.finish();
     keys_.written(*slot, index_, live ? slot->expiry_ms : 0);
   }
   out.integer(changes ? 1 : 0);
@@ -134,11 +138,13 @@ base::Status HyperLogLogOperations::merge(const Operation& operation, Writer& ou
   }
   OSTRAKA_ASSIGN(Slot* const slot, keys_.edit(operation.keyspace, operation.key));
   const bool live = keys_.is_live(*slot);
+  StringEdit edit(keys_.state(), *slot, 0);
   if (!live) {
     keys_.begin_string(*slot);
     slot->value.clear();
   }
   write_hll_registers(ranks, dense, slot->value);
+  edit.finish();
   keys_.written(*slot, index_, live ? slot->expiry_ms : 0);
   out.ok();
   return {};

@@ -88,16 +88,18 @@ base::Result<base::ByteView> List::value_at(base::ByteView place) {
 base::Status List::push(Side side, base::ByteView value) {
   ends_changed_ = true;
   const std::uint64_t number = side == Side::left ? --first_ : end_++;
+  items_.set_list_index(side == Side::left ? 0 : size());
   OSTRAKA_TRY(items_.put(Part::items, list_positions::at(number), value));
   return {};
 }
 
-base::Status List::set(base::ByteView place, base::ByteView value) {
-  OSTRAKA_TRY(items_.put(Part::items, place, value));
+base::Status List::set(const Item& item, base::ByteView value) {
+  items_.set_list_index(item.index);
+  OSTRAKA_TRY(items_.put(Part::items, item.place, value));
   return {};
 }
 
-base::Result<bool> List::insert(base::ByteView before, base::ByteView behind,
+base::Result<bool> List::insert(base::ByteView before, base::ByteView behind, std::uint64_t index,
                                 base::ByteView value) {
   const auto place = list_positions::between(before, behind);
   if (!place.has_value()) {
@@ -105,13 +107,15 @@ base::Result<bool> List::insert(base::ByteView before, base::ByteView behind,
   }
   ends_changed_ = true;
   inserted_ += list_positions::is_inserted(*place) ? 1 : 0;
+  items_.set_list_index(index);
   OSTRAKA_TRY(items_.put(Part::items, *place, value));
   return true;
 }
 
-base::Status List::remove(const std::vector<std::string>& places) {
+base::Status List::remove(const std::vector<Item>& items) {
   bool lost_ends = false;
-  for (const std::string& place : places) {
+  for (const auto& [place, index] : items) {
+    items_.set_list_index(index);
     const bool was_dense = is_dense();
     OSTRAKA_ASSIGN(const bool was_there, items_.remove(Part::items, place));
     if (!was_there) {

@@ -24,6 +24,11 @@ class List {
   using Found = Collection::Found;
   using Direction = ElementIterator::Direction;
   enum class Side : std::uint8_t { left, right };
+  // An item's position, and its index for the change log.
+  struct Item {
+    std::string place;
+    std::uint64_t index = 0;
+  };
 
   explicit List(LiveKeys& keys) : items_(keys, codec::DataType::list) {}
 
@@ -43,12 +48,13 @@ class List {
   [[nodiscard]] ElementIterator iter(Direction direction) const;
 
   [[nodiscard]] base::Status push(Side side, base::ByteView value);
-  [[nodiscard]] base::Status set(base::ByteView place, base::ByteView value);
-  // Inserts between two adjacent items. Returns false if no position is free; the list must then be
-  // renumbered.
+  [[nodiscard]] base::Status set(const Item& item, base::ByteView value);
+  // Inserts at `index`, between two adjacent items. Returns false if no position is free; the list
+  // must then be renumbered.
   [[nodiscard]] base::Result<bool> insert(base::ByteView before, base::ByteView behind,
-                                          base::ByteView value);
-  [[nodiscard]] base::Status remove(const std::vector<std::string>& places);
+                                          std::uint64_t index, base::ByteView value);
+  // Each index is the item's index after the removal of those before it in `items`.
+  [[nodiscard]] base::Status remove(const std::vector<Item>& items);
   // Replaces all items and keeps the key's expiry.
   [[nodiscard]] base::Status assign(const std::vector<std::string>& values);
   // The key counts as written even if nothing changes.

@@ -18,13 +18,18 @@ using Direction = List::Direction;
 
 namespace {
 
-// The positions of the `count` items at one end.
-base::Result<std::vector<std::string>> outermost(const List& list, Direction direction,
-                                                 std::uint64_t count) {
-  std::vector<std::string> places;
+// The index of the item at one end, once `removed` items have been taken from there.
+std::uint64_t index_at_end(const List& list, Direction direction, std::uint64_t removed) {
+  return direction == Direction::forward ? 0 : list.size() - 1 - removed;
+}
+
+// The `count` items at one end.
+base::Result<std::vector<List::Item>> outermost(const List& list, Direction direction,
+                                                std::uint64_t count) {
+  std::vector<List::Item> places;
   ElementIterator iter = list.iter(direction);
   for (; places.size() < count && iter.valid(); iter.next()) {
-    places.emplace_back(iter.key());
+    places.push_back({std::string(iter.key()), index_at_end(list, direction, places.size())});
   }
   OSTRAKA_TRY(iter.status());
   return places;
@@ -156,17 +161,19 @@ base::Result<std::optional<std::uint32_t>> ListOperations::take(List& list, Side
     return std::optional<std::uint32_t>();
   }
   Writer items(items_);
-  std::vector<std::string> places;
+  std::vector<List::Item> places;
+  const Direction direction = side == Side::left ? Direction::forward : Direction::reverse;
   if (count == 1) {  // the position is known, so no scan is needed
-    OSTRAKA_ASSIGN(auto place, list.position_at(side == Side::left ? 0 : list.size() - 1));
+    const std::uint64_t index = index_at_end(list, direction, 0);
+    OSTRAKA_ASSIGN(auto place, list.position_at(index));
     OSTRAKA_ASSERT(place.has_value(), "an end of the list is reached in zero steps");
     OSTRAKA_ASSIGN(const base::ByteView value, list.value_at(*place));
     items.bytes(value);
-    places.push_back(*std::move(place));
+    places.push_back({*std::move(place), index});
   } else {
-    ElementIterator iter = list.iter(side == Side::left ? Direction::forward : Direction::reverse);
+    ElementIterator iter = list.iter(direction);
     for (; places.size() < count && iter.valid(); iter.next()) {
-      places.emplace_back(iter.key());
+      places.push_back({std::string(iter.key()), index_at_end(list, direction, places.size())});
       items.bytes(iter.value());
       if (items_.size() > kResultBytesMax) {
         return std::optional<std::uint32_t>();
@@ -290,7 +297,10 @@ base::Status ListOperations::trim(const Operation& operation, Writer& out) {
   } else {
     const std::uint64_t right = removed - kept.first;
     OSTRAKA_ASSIGN(const auto first, outermost(list, Direction::forward, kept.first));
-    OSTRAKA_ASSIGN(const auto last, outermost(list, Direction::reverse, right));
+    OSTRAKA_ASSIGN(auto last, outermost(list, Direction::reverse, right));
+    for (List::Item& item : last) {
+      item.index -= first.size();
+    }
     OSTRAKA_TRY(list.remove(first));
     OSTRAKA_TRY(list.remove(last));
     list.touch();
@@ -316,7 +326,7 @@ base::Status ListOperations::set(const Operation& operation, Writer& out) {
     out.failure(Failure::too_many_elements);
     return {};
   }
-  OSTRAKA_TRY(list.set(*place, operation.value));
+  OSTRAKA_TRY(list.set({*place, *index}, operation.value));
   OSTRAKA_TRY(list.commit(index_));
   out.ok();
   return {};

@@ -23,7 +23,7 @@ base::Status ListOperations::remove(const Operation& operation, Writer& out) {
   }
   const std::uint64_t wanted = operation.number == 0 ? std::numeric_limits<std::uint64_t>::max()
                                                      : magnitude(operation.number);
-  std::vector<std::string> places;
+  std::vector<List::Item> places;
   std::uint64_t looks = 0;
   ElementIterator iter = list.iter(direction_of(operation.number));
   for (; iter.valid() && places.size() < wanted; iter.next()) {
@@ -32,7 +32,9 @@ base::Status ListOperations::remove(const Operation& operation, Writer& out) {
       return {};
     }
     if (iter.value() == operation.value) {
-      places.emplace_back(iter.key());
+      const std::uint64_t index =
+          operation.number < 0 ? list.size() - looks : looks - 1 - places.size();
+      places.push_back({std::string(iter.key()), index});
     }
   }
   OSTRAKA_TRY(iter.status());
@@ -95,7 +97,8 @@ base::Status ListOperations::insert(const Operation& operation, Writer& out) {
   if (before.empty() || behind.empty()) {
     OSTRAKA_TRY(list.push(before.empty() ? Side::left : Side::right, operation.value));
   } else {
-    OSTRAKA_ASSIGN(bool done, list.insert(before, behind, operation.value));
+    OSTRAKA_ASSIGN(bool done,
+                   list.insert(before, behind, in_front ? looks : looks + 1, operation.value));
     if (!done) {
       OSTRAKA_ASSIGN(done, insert_renumbering(list, behind, operation.value));
     }

@@ -49,7 +49,20 @@ base::Result<Stream::Found> Stream::read_head(Found found) {
   if (!in.finished()) {
     return base::fail(base::ErrorCode::corruption, "head of a stream");
   }
+  recorded_ = head_.state();
   return found;
+}
+
+void Stream::record_state() {
+  if (!collection_.is_recorded() || recorded_ == head_.state()) {
+    return;
+  }
+  const std::string old = codec::encode_state(recorded_.value_or(codec::StreamState()));
+  collection_.record(
+      {.kind = codec::ChangeKind::stream_state,
+       .old_value = recorded_.has_value() ? std::optional<base::ByteView>(old) : std::nullopt,
+       .new_value = codec::encode_state(head_.state())});
+  recorded_ = head_.state();
 }
 
 base::Status Stream::commit(model::LogIndex index) {
@@ -57,6 +70,7 @@ base::Status Stream::commit(model::LogIndex index) {
     OSTRAKA_TRY(find_first());
   }
   if (head_changed_) {
+    record_state();
     std::string attributes;
     base::Writer out(attributes);
     write_id(out, head_.last);
@@ -95,6 +109,9 @@ base::Status Stream::append(StreamId id, base::ByteView fields) {
   }
   head.last = id;
   ++head.added;
+  recorded_ = recorded_.value_or(codec::StreamState());
+  recorded_->last = id;
+  ++recorded_->added;
   OSTRAKA_TRY(collection_.put(Part::items, codec::encode_stream_id(id), fields));
   return {};
 }

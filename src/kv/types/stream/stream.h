@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "codec/changes/change.h"
 #include "codec/types/stream.h"
 #include "kv/state/live_keys.h"
 #include "kv/types/collection/collection.h"
@@ -25,6 +26,10 @@ struct StreamHead {
   std::uint64_t groups = 0;
   std::uint64_t last_group = 0;       // the highest group number assigned
   std::uint64_t orphaned_groups = 0;  // destroyed groups that still have rows
+
+  [[nodiscard]] codec::StreamState state() const {
+    return {.last = last, .max_removed = max_removed, .added = added};
+  }
 };
 
 class Stream {
@@ -44,6 +49,8 @@ class Stream {
     head_changed_ = true;
     return head_;
   }
+  // Records the head for the change log, unless the recorded changes imply it.
+  void record_state();
   // For the rows of consumer groups.
   [[nodiscard]] Collection& collection() { return collection_; }
   [[nodiscard]] const Collection& collection() const { return collection_; }
@@ -73,6 +80,7 @@ class Stream {
   Collection collection_;
   bool is_cleared_ = false;  // opened, but absent
   StreamHead head_;
+  std::optional<codec::StreamState> recorded_;  // none: the stream is new to the change log
   bool head_changed_ = false;
   bool lost_first_ = false;
 };

@@ -110,6 +110,23 @@ std::string encode_pending(const PendingEntry& entry) {
   return value;
 }
 
+template <typename State>
+void record_change(Stream& stream, codec::Change change, const std::optional<State>& before,
+                   const std::optional<State>& after) {
+  if (!stream.collection().is_recorded() || before == after) {
+    return;
+  }
+  const std::string old_value = codec::encode_state(before.value_or(State()));
+  const std::string new_value = codec::encode_state(after.value_or(State()));
+  if (before.has_value()) {
+    change.old_value = old_value;
+  }
+  if (after.has_value()) {
+    change.new_value = new_value;
+  }
+  stream.collection().record(change);
+}
+
 }  // namespace
 
 base::Result<PendingEntry> StreamGroup::Scan::entry() const {
@@ -123,6 +140,43 @@ base::Status StreamGroup::put(const std::string& key, base::ByteView value) {
 
 base::Status StreamGroup::erase(const std::string& key) {
   OSTRAKA_TRY(stream_.collection().remove(Part::others, key));
+  return {};
+}
+
+void StreamGroup::record_group(const std::optional<codec::StreamGroupState>& state) {
+  record_change(stream_, {.kind = codec::ChangeKind::stream_group, .group = name_}, recorded_,
+                state);
+  recorded_ = state;
+}
+
+void StreamGroup::record_consumer(base::ByteView name, std::optional<std::int64_t> old_seen_ms,
+                                  std::optional<std::int64_t> seen_ms) {
+  if (!recorded_.has_value()) {
+    record_group(head_.state());  // a new group precedes its consumers
+  }
+  const auto state = [](std::int64_t ms) { return codec::StreamConsumerState{.seen_ms = ms}; };
+  record_change(stream_, {.kind = codec::ChangeKind::stream_consumer, .group = name_, .name = name},
+                old_seen_ms.transform(state), seen_ms.transform(state));
+}
+
+base::Status StreamGroup::record_pending(StreamId id, const std::optional<PendingEntry>& entry) {
+  if (!stream_.collection().is_recorded()) {
+    return {};
+  }
+  using State = std::optional<codec::StreamPendingState>;
+  const auto state_of = [this](const std::optional<PendingEntry>& each) -> base::Result<State> {
+    if (!each.has_value()) {
+      return State();
+    }
+    OSTRAKA_ASSIGN(const GroupConsumer* const owner, consumer(each->consumer));
+    return State(each->state(owner->name));
+  };
+  OSTRAKA_ASSIGN(const std::optional<PendingEntry> old, find_pending(id));
+  OSTRAKA_ASSIGN(const State before, state_of(old));
+  OSTRAKA_ASSIGN(const State after, state_of(entry));
+  const std::string name = codec::encode_stream_id(id);
+  record_change(stream_, {.kind = codec::ChangeKind::stream_pending, .group = name_, .name = name},
+                before, after);
   return {};
 }
 
@@ -144,10 +198,12 @@ base::Result<bool> StreamGroup::load() {
   if (!in.finished()) {
     return base::fail(base::ErrorCode::corruption, "group of a stream");
   }
+  recorded_ = head_.state();
   return true;
 }
 
 void StreamGroup::create() {
+  stream_.record_state();  // a new stream precedes its groups
   StreamHead& stream = stream_.change_head();
   ++stream.groups;
   change_head().number = ++stream.last_group;
@@ -167,6 +223,7 @@ base::Status StreamGroup::save() {
   if (!std::exchange(changed_, false)) {
     return {};
   }
+  record_group(head_.state());
   std::string value;
   base::Writer out(value);
   out.varint(head_.number);
@@ -182,6 +239,7 @@ base::Status StreamGroup::save() {
 }
 
 base::Status StreamGroup::remove() {
+  record_group(std::nullopt);
   StreamHead& stream = stream_.change_head();
   --stream.groups;
   OSTRAKA_TRY(erase(group_key(name_)));
@@ -303,10 +361,12 @@ base::Result<std::uint64_t> StreamGroup::touch_consumer(base::ByteView name, std
   OSTRAKA_ASSIGN(const auto found, find_consumer(name));
   if (found.has_value()) {
     OSTRAKA_ASSIGN(Loaded* const loaded, load_consumer(*found));
+    record_consumer(name, loaded->consumer.seen_ms, now_ms);
     loaded->consumer.seen_ms = now_ms;
     loaded->changed = true;
     return *found;
   }
+  record_consumer(name, std::nullopt, now_ms);
   Head& head = change_head();
   ++head.consumers;
   const std::uint64_t number = ++head.last_consumer;
@@ -332,6 +392,7 @@ base::Result<bool> StreamGroup::remove_consumer(std::uint64_t number) {
   for (const StreamId id : ids) {
     OSTRAKA_TRY(release(id, {.consumer = number, .delivered_ms = 0, .times = 0}));
   }
+  record_consumer(loaded->consumer.name, loaded->consumer.seen_ms, std::nullopt);
   OSTRAKA_TRY(erase(name_key(head_.number, loaded->consumer.name)));
   OSTRAKA_TRY(erase(consumer_key(head_.number, number)));
   consumers_.erase(number);
@@ -361,6 +422,7 @@ base::Status StreamGroup::change_pending(std::uint64_t consumer, bool gets_one) 
 
 base::Status StreamGroup::assign(StreamId id, const std::optional<PendingEntry>& old,
                                  const PendingEntry& entry) {
+  OSTRAKA_TRY(record_pending(id, entry));
   if (!old.has_value()) {
     Head& head = change_head();
     head.oldest = head.pending == 0 ? id : std::min(head.oldest, id);
@@ -379,6 +441,7 @@ base::Status StreamGroup::assign(StreamId id, const std::optional<PendingEntry>&
 }
 
 base::Status StreamGroup::release(StreamId id, const PendingEntry& entry) {
+  OSTRAKA_TRY(record_pending(id, std::nullopt));
   OSTRAKA_TRY(erase(pending_key(head_.number, id)));
   OSTRAKA_TRY(erase(owned_key(head_.number, entry.consumer, id)));
   OSTRAKA_TRY(change_pending(entry.consumer, false));

@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "codec/changes/change.h"
 #include "codec/types/stream.h"
 #include "kv/types/stream/stream.h"
 
@@ -27,6 +28,10 @@ struct PendingEntry {
   std::uint64_t consumer = 0;
   std::int64_t delivered_ms = 0;
   std::uint64_t times = 0;  // delivery count
+
+  [[nodiscard]] codec::StreamPendingState state(base::ByteView consumer_name) const {
+    return {.consumer = consumer_name, .delivered_ms = delivered_ms, .deliveries = times};
+  }
 };
 
 struct GroupConsumer {
@@ -49,6 +54,8 @@ class StreamGroup {
     codec::StreamId oldest;
     codec::StreamId newest;
     std::uint64_t acknowledged = 0;  // since `oldest` was last updated
+
+    [[nodiscard]] codec::StreamGroupState state() const { return {.last = last, .read = read}; }
   };
 
   StreamGroup(Stream& stream, base::ByteView name) : stream_(stream), name_(name) {}
@@ -120,10 +127,18 @@ class StreamGroup {
   [[nodiscard]] base::Status change_pending(std::uint64_t consumer, bool gets_one);
   [[nodiscard]] base::Status put(const std::string& key, base::ByteView value);
   [[nodiscard]] base::Status erase(const std::string& key);
+  // For the change log. An absent state means that there was none, or that there is none now.
+  void record_group(const std::optional<codec::StreamGroupState>& state);
+  void record_consumer(base::ByteView name, std::optional<std::int64_t> old_seen_ms,
+                       std::optional<std::int64_t> seen_ms);
+  // Call before the pending entry changes.
+  [[nodiscard]] base::Status record_pending(codec::StreamId id,
+                                            const std::optional<PendingEntry>& entry);
 
   Stream& stream_;
   std::string name_;
   Head head_;
+  std::optional<codec::StreamGroupState> recorded_;  // none: the group is new to the change log
   bool changed_ = false;
   std::map<std::uint64_t, Loaded> consumers_;  // the consumers accessed so far
 };

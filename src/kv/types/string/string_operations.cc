@@ -1,6 +1,7 @@
 #include "kv/types/string/string_operations.h"
 
 #include "kv/apply/limits.h"
+#include "kv/change_log/recorder.h"
 #include "kv/keys/expiry.h"
 #include "kv/types/string/number.h"
 
@@ -73,6 +74,7 @@ base::Status StringOperations::set(const Operation& operation, model::LogIndex i
     return set_conditional(operation, index, out);
   }
   Slot& slot = keys_.overwrite(operation.keyspace, operation.key);
+  KeyRecorder(state_, slot).put(operation.value, operation.expiry_ms);
   keys_.begin_string(slot);
   slot.value.assign(operation.value);
   keys_.written(slot, index, operation.expiry_ms);
@@ -99,6 +101,7 @@ base::Status StringOperations::set_conditional(const Operation& operation, model
   }
   const bool keep = (operation.flags & codec::kSetKeepTtl) != 0;
   const std::int64_t kept = live ? slot->expiry_ms : 0;
+  KeyRecorder(state_, *slot).put(operation.value, keep ? kept : operation.expiry_ms);
   keys_.begin_string(*slot);
   slot->value.assign(operation.value);
   keys_.written(*slot, index, keep ? kept : operation.expiry_ms);
@@ -122,8 +125,10 @@ base::Status StringOperations::increment(const Operation& operation, model::LogI
     out.failure(Failure::overflow);
     return {};
   }
+  StringEdit edit(state_, *slot, 0);
   keys_.begin_string(*slot);
   write_integer(*sum, slot->value);
+  edit.finish();
   keys_.written(*slot, index, live ? slot->expiry_ms : 0);
   out.integer(*sum);
   return {};
@@ -143,11 +148,14 @@ base::Status StringOperations::append(const Operation& operation, model::LogInde
     out.failure(Failure::too_long);
     return {};
   }
+  StringEdit edit(state_, *slot, size + operation.value.size());
   if (!live) {
     keys_.begin_string(*slot);
     slot->value.clear();
   }
+  edit.will_write(size, operation.value.size());
   slot->value.append(operation.value);
+  edit.finish();
   keys_.written(*slot, index, live ? slot->expiry_ms : 0);
   out.integer(static_cast<std::int64_t>(slot->value.size()));
   return {};
@@ -175,14 +183,17 @@ base::Status StringOperations::set_range(const Operation& operation, model::LogI
     out.failure(Failure::too_long);
     return {};
   }
+  StringEdit edit(state_, *slot, std::max(size, offset + length));
   if (!live) {
     keys_.begin_string(*slot);
     slot->value.clear();
   }
+  edit.will_write(offset, length);
   if (slot->value.size() < offset + length) {
     slot->value.resize(offset + length, '\0');
   }
   std::memcpy(slot->value.data() + offset, operation.value.data(), length);
+  edit.finish();
   keys_.written(*slot, index, live ? slot->expiry_ms : 0);
   out.integer(static_cast<std::int64_t>(slot->value.size()));
   return {};
@@ -218,6 +229,7 @@ base::Status StringOperations::get_expire(const Operation& operation, model::Log
   if ((operation.flags & codec::kGetExpireSet) != 0) {
     set_key_expiry(keys_, *slot, operation.expiry_ms, index);
   } else if ((operation.flags & codec::kGetExpirePersist) != 0 && slot->expiry_ms != 0) {
+    KeyRecorder(state_, *slot).set_expiry(0);
     keys_.written(*slot, index, 0);
   }
   return {};

@@ -1,0 +1,255 @@
+#include "kv/change_log/change_log.h"
+
+#include "base/assert.h"
+#include "codec/changes/change.h"
+#include "codec/changes/change_log.h"
+#include "kv/change_log/row_key.h"
+#include "kv/state/shard_state.h"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+#include <vector>
+
+namespace ostraka::kv {
+namespace {
+
+constexpr std::uint8_t kRowFormat = 1;
+constexpr std::size_t kRowHeaderBytes = 1 + 4;
+// Scores and counters fit, and cost less than their change's other fields.
+constexpr std::size_t kShortValueBytes = 32;
+
+// An unsharded keyspace has one anchor, and no epoch.
+const model::ShardBounds& bounds_of(const ShardState& state) {
+  static const model::ShardBounds kUnsharded{
+      .keyspace = {}, .lower = {}, .upper = {}, .epoch = model::Epoch(0)};
+  return state.meta.extent.bounds().has_value() ? *state.meta.extent.bounds() : kUnsharded;
+}
+
+void remove_rows(ShardState& state, const port::FamilyRange& rows) {
+  state.buffer.batch->remove_range(rows.family, rows.lower, rows.upper);
+}
+
+}  // namespace
+
+base::Status decode_change_row(base::ByteView value, codec::ChangeRow& row) {
+  base::Reader in(value);
+  if (in.u8() != kRowFormat && in.ok()) {
+    return base::fail(base::ErrorCode::format_unknown, "change log row");
+  }
+  row.count = in.u32();
+  row.changes = in.rest();
+  if (row.count == 0 || row.count > row.changes.size()) {
+    return base::fail(base::ErrorCode::corruption, "change log row");
+  }
+  return {};
+}
+
+const ChangeStreamState* ChangeLog::find(model::KeyspaceId keyspace) const {
+  const auto found = streams_.find(keyspace);
+  return found == streams_.end() ? nullptr : &found->second;
+}
+
+void ChangeLog::set_retention(model::KeyspaceId keyspace, std::int64_t retention_ms) {
+  if (retention_ms <= 0) {
+    if (streams_.erase(keyspace) > 0) {
+      is_dirty_ = true;
+      open_rows_.erase(keyspace);
+      const model::ShardBounds& bounds = bounds_of(state_);
+      remove_rows(state_, change_rows_between(keyspace, bounds.lower, bounds.upper));
+    }
+    return;
+  }
+  const auto [stream, is_new] = streams_.try_emplace(keyspace);
+  stream->second.retention_ms = std::min(retention_ms, codec::kRetentionMsMax);
+  is_dirty_ = true;
+  if (is_new) {
+    restart(keyspace);
+  }
+}
+
+// Unrecorded writes may have the current timestamp, so recorded writes need a later one.
+void ChangeLog::restart(model::KeyspaceId keyspace) {
+  if (find(keyspace) != nullptr) {
+    interrupt(keyspace);
+    state_.mvcc.reach(state_.mvcc.now() + 1);
+    state_.write_at(state_.mvcc.now());
+  }
+}
+
+void ChangeLog::interrupt(model::KeyspaceId keyspace) {
+  if (const auto found = streams_.find(keyspace); found != streams_.end()) {
+    found->second.complete_after = std::max(found->second.complete_after, state_.mvcc.now());
+    is_dirty_ = true;
+  }
+}
+
+void ChangeLog::interrupt_all() {
+  for (const auto& [keyspace, stream] : streams_) {
+    interrupt(keyspace);
+  }
+}
+
+void ChangeLog::note_lost_writes() {
+  for (auto& [keyspace, stream] : streams_) {
+    stream.note_lost_writes(state_.mvcc.now());
+    is_dirty_ = true;
+  }
+}
+
+base::Status ChangeLog::begin_entry() {
+  if (state_.meta.extent.frozen()) {
+    return {};  // the neighbour reads this state from the engine, or already owns the rows
+  }
+  for (auto& [keyspace, stream] : streams_) {
+    if (std::exchange(stream.is_recovered, false)) {
+      // A consumer may have read lost writes, up to any timestamp that the lost replicas could have
+      // closed. The survivor's clock may be far behind that, so the bound uses this entry's time.
+      stream.complete_after = std::max(
+          stream.complete_after, MvccState::bounded(state_.mvcc.now() + codec::kTimestampSkewMax));
+      is_dirty_ = true;
+    }
+    if (stream.trim_due_ms() <= state_.meta.applied.log_time.as_milliseconds()) {
+      OSTRAKA_TRY(trim(keyspace, stream));
+    }
+  }
+  return {};
+}
+
+// Unwritten rows have the shard's own anchor, and a merge writes everything out first. Every
+// replica therefore finds all anchors that have rows, whatever its engine has received.
+base::Status ChangeLog::trim(model::KeyspaceId keyspace, ChangeStreamState& stream) {
+  stream.trim(MvccState::timestamp_of(state_.meta.applied.log_time));
+  is_dirty_ = true;
+  const model::ShardBounds& bounds = bounds_of(state_);
+  OSTRAKA_ASSIGN(const std::vector<std::string> anchors,
+                 find_anchors(state_.engine, keyspace, bounds.lower, bounds.upper));
+  for (const std::string& anchor : anchors) {
+    remove_rows(state_, change_rows_until(keyspace, anchor, stream.complete_after));
+  }
+  return {};
+}
+
+void ChangeLog::limit_old_value(codec::Change& change) {
+  const std::size_t bytes = change.old_value.has_value() ? change.old_value->size() : 0;
+  if (bytes <= kShortValueBytes) {
+    return;
+  }
+  if (bytes > codec::kChangeOldValueBytesMax || old_value_bytes_ >= kEntryOldValueBytesMax) {
+    change.old_value.reset();
+    change.is_old_value_omitted = true;
+  } else {
+    old_value_bytes_ += bytes;
+  }
+}
+
+void ChangeLog::append(model::KeyspaceId keyspace, const codec::Change& change, bool repeats_key) {
+  if (row_bytes_ > kEntryChangeBytesMax) [[unlikely]] {
+    return;  // end_entry() interrupts the streams
+  }
+  OpenRow& row = open_rows_[keyspace];
+  if (row.timestamp != timestamp_) {
+    close_row(keyspace, row);
+    row.timestamp = timestamp_;
+  }
+  if (row.count == 0) {
+    row.value.assign(kRowHeaderBytes, '\0');
+  }
+  codec::append_change(row.value, change, repeats_key && row.count > 0);
+  ++row.count;
+  if (row.value.size() >= codec::kChangeRowBytes) {
+    close_row(keyspace, row);
+  }
+}
+
+void ChangeLog::close_row(model::KeyspaceId keyspace, OpenRow& row) {
+  const std::uint32_t count = std::exchange(row.count, 0);
+  if (count == 0) {
+    return;
+  }
+  const auto found = streams_.find(keyspace);
+  OSTRAKA_ASSERT(found != streams_.end(), "only a keyspace with a stream records changes");
+  ChangeStreamState& stream = found->second;
+  // A large buffer is handed over; the usual small one is copied and reused.
+  std::string value =
+      row.value.size() > 2 * codec::kChangeRowBytes ? std::exchange(row.value, {}) : row.value;
+  if (row.timestamp <= stream.complete_after) {
+    return;  // no reader may ask for it
+  }
+  std::string header;
+  base::Writer out(header);
+  out.u8(kRowFormat);
+  out.u32(count);
+  value.replace(0, kRowHeaderBytes, header);
+  const model::ShardBounds& bounds = bounds_of(state_);
+  std::string key = change_row_key(keyspace, {.timestamp = row.timestamp,
+                                              .epoch = bounds.epoch.value(),
+                                              .anchor = bounds.lower,
+                                              .sequence = ++stream.rows_written});
+  stream.note_row(row.timestamp);
+  is_dirty_ = true;
+  row_bytes_ += key.size() + value.size();
+  state_.buffer.batch->put(kChangeFamily, key, value);
+  unwritten_.push_back({.index = state_.meta.applied.index.next(),
+                        .key = std::move(key),
+                        .value = std::move(value)});
+}
+
+base::Status ChangeLog::end_entry() {
+  for (auto& [keyspace, row] : open_rows_) {
+    close_row(keyspace, row);
+  }
+  if (std::exchange(row_bytes_, 0) > kEntryChangeBytesMax) {
+    interrupt_all();
+  }
+  old_value_bytes_ = 0;
+  drop_written_rows();
+  return failure_.has_value() ? std::unexpected(*failure_) : base::Status();
+}
+
+std::int64_t ChangeLog::due_ms() const {
+  std::int64_t due = std::numeric_limits<std::int64_t>::max();
+  for (const auto& [keyspace, stream] : streams_) {
+    due = std::min(due, stream.is_recovered ? 0 : stream.trim_due_ms());
+  }
+  return state_.meta.extent.frozen() ? std::numeric_limits<std::int64_t>::max() : due;
+}
+
+void ChangeLog::drop_written_rows() {
+  while (!unwritten_.empty() && unwritten_.front().index <= state_.buffer.stored_index) {
+    unwritten_.pop_front();
+  }
+}
+
+base::Status ChangeLog::load() {
+  streams_.clear();
+  is_dirty_ = false;
+  open_rows_.clear();
+  unwritten_.clear();
+  row_bytes_ = 0;
+  old_value_bytes_ = 0;
+  failure_.reset();
+  OSTRAKA_ASSIGN(streams_, load_change_streams(state_.engine, state_.shard));
+  return {};
+}
+
+void ChangeLog::emit() {
+  if (std::exchange(is_dirty_, false)) {
+    put_change_streams(*state_.buffer.batch, state_.shard, streams_);
+  }
+}
+
+base::Status ChangeLog::absorb(model::ShardId right) {
+  OSTRAKA_ASSIGN(const ChangeStreamStates others, load_change_streams(state_.engine, right));
+  const bool had_both = has_streams() && !others.empty();
+  for (const auto& [keyspace, other] : others) {
+    streams_[keyspace].absorb(other);
+    is_dirty_ = true;
+  }
+  if (!had_both) {
+    interrupt_all();
+  }
+  return {};
+}
+
+}  // namespace ostraka::kv

@@ -1,0 +1,122 @@
+#include "kv/change_log/change_log_operations.h"
+
+#include "base/planted_bug.h"
+#include "codec/changes/change_log.h"
+#include "kv/change_log/page_reader.h"
+
+#include <algorithm>
+#include <optional>
+
+namespace ostraka::kv {
+namespace {
+
+using codec::Failure;
+using codec::OpCode;
+
+// A commit timestamp is never below a prepare timestamp. A shard lock counts even if it has no
+// flush yet, because a later step may add one and keeps the lock's timestamp.
+codec::Timestamp oldest_pending(const LockTable& locks) {
+  codec::Timestamp oldest = 0;
+  const auto add = [&oldest](const KeyLock& lock) {
+    const codec::Timestamp timestamp = std::max<codec::Timestamp>(lock.timestamp, 1);
+    oldest = oldest == 0 ? timestamp : std::min(oldest, timestamp);
+  };
+  if (locks.shard_lock().has_value()) {
+    add(*locks.shard_lock());
+  }
+  for (const auto& row : locks.queues().all()) {
+    if (!row->value.front().writes.empty()) {
+      add(row->value.front());
+    }
+  }
+  return planted(base::PlantedBug::kv_frontier_past_intent) ? 0 : oldest;
+}
+
+codec::ChangeLogStatus status_of(const ShardState& state, model::KeyspaceId keyspace) {
+  const std::optional<model::ShardBounds>& bounds = state.meta.extent.bounds();
+  const ChangeStreamState* const found = state.change_log.find(keyspace);
+  const ChangeStreamState stream = found != nullptr ? *found : ChangeStreamState();
+  return {.upper = bounds.has_value() ? bounds->upper : std::string(),
+          .now = state.mvcc.now(),
+          .oldest_pending = oldest_pending(state.locks),
+          .latest_change = stream.latest_change,
+          .complete_after = stream.complete_after,
+          .retention_ms = stream.retention_ms};
+}
+
+base::Status read_changes(const ShardState& state, const codec::Operation& operation,
+                          codec::ResultWriter& out) {
+  const std::optional<codec::ReadChangesStep> step = codec::ReadChangesStep::decode(operation);
+  const codec::ChangeLogStatus status = status_of(state, operation.keyspace);
+  if (!step.has_value() || !state.is_reading()) {  // a page in a log entry would fill its session
+    out.failure(Failure::bad_arguments);
+  } else if (status.retention_ms == 0) {
+    out.failure(Failure::no_change_stream);
+  } else if (step->after < codec::ChangeRowId::end_of(status.complete_after)) {
+    out.failure(Failure::cursor_too_old);
+  } else if (step->until > status.resolved()) {
+    out.failure(Failure::not_closed);
+  } else {
+    std::string rows;
+    OSTRAKA_ASSIGN(const bool has_more, read_change_rows(state, *step, rows));
+    codec::write_change_page(status, rows, has_more, out);
+  }
+  return {};
+}
+
+void write_change_log(ShardState& state, const codec::Operation& operation,
+                      codec::ResultWriter& out) {
+  if (state.is_dry_run() || state.is_etcd) {  // neither the clock nor the log has an overlay
+    out.failure(Failure::bad_arguments);
+    return;
+  }
+  if (codec::NoteLostChangesStep::matches(operation)) {
+    state.change_log.note_lost_writes();
+  } else if (operation.code == OpCode::retain_changes) {
+    const auto step = codec::RetainChangesStep::decode(operation);
+    state.change_log.set_retention(step.keyspace, step.retention_ms);
+  } else {
+    const codec::Timestamp closed =
+        MvccState::bounded(codec::CloseTimestampStep::decode(operation).timestamp);
+    if (!state.mvcc.is_within_skew(closed)) {
+      out.failure(Failure::clocks_differ);
+      return;
+    }
+    state.mvcc.reach(closed + 1);
+  }
+  state.write_at(state.mvcc.now());
+  codec::write_change_log_status(status_of(state, operation.keyspace), out);
+}
+
+}  // namespace
+
+base::Status perform_change_log_operation(ShardState& state, const codec::Operation& operation,
+                                          codec::ResultWriter& out) {
+  // The target of a migration opens at the clock that the source had when it closed. A reader that
+  // advanced beyond it in the source would not notice that the target's stream starts there.
+  if (operation.code != OpCode::retain_changes && state.meta.extent.is_fenced(operation.keyspace)) {
+    out.failure(Failure::fence_closed);
+  } else if (operation.code == OpCode::read_changes) {
+    return read_changes(state, operation, out);
+  } else if (operation.code == OpCode::change_log_status) {
+    codec::write_change_log_status(status_of(state, operation.keyspace), out);
+  } else {
+    write_change_log(state, operation, out);
+  }
+  return {};
+}
+
+std::string due_change_log_command(const ShardState& state, base::WallTime now) {
+  if (!state.change_log.has_streams() || now.as_milliseconds() < state.change_log.due_ms()) {
+    return {};
+  }
+  const std::optional<model::ShardBounds>& bounds = state.meta.extent.bounds();
+  const codec::CloseTimestampStep step{
+      .keyspace = state.change_log.streams().begin()->first,
+      .position = bounds.has_value() ? base::ByteView(bounds->lower) : base::ByteView()};
+  codec::CommandBuilder command;
+  command.add(step.encode());
+  return command.take();
+}
+
+}  // namespace ostraka::kv
