@@ -4,6 +4,7 @@ ostraka_module(
   SOURCES
     api/admin_api.cc
     api/database_requests.cc
+    api/change_stream_requests.cc
     api/history_requests.cc
     api/keyspace_requests.cc
     api/node_requests.cc
@@ -21,6 +22,7 @@ ostraka_module(
   HEADERS
     api/admin_api.h
     api/database_requests.h
+    api/change_stream_requests.h
     api/history_requests.h
     api/keyspace_requests.h
     api/node_requests.h

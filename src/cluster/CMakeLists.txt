@@ -30,6 +30,7 @@ ostraka_module(
     directory/directory_access.cc
     directory/directory_checkpoints.cc
     directory/key_text.cc
+    directory/change_stream_definition.cc
     directory/keyspace_definition.cc
     directory/etcd_definition.cc
     directory/primary_backup_shards.cc
@@ -91,6 +92,7 @@ ostraka_module(
     directory/directory_access.h
     directory/directory_checkpoints.h
     directory/key_text.h
+    directory/change_stream_definition.h
     directory/keyspace_definition.h
     directory/etcd_definition.h
     directory/primary_backup_shards.h

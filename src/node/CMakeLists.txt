@@ -88,6 +88,7 @@ ostraka_module(
     tests/replication/follower_reads_test.cc
     tests/resharding/unavailability_test.cc
     tests/admin/concurrent_changes_test.cc
+    tests/admin/change_stream_settings_test.cc
     tests/admin/health_report_test.cc
     tests/txn/mvcc_retention_test.cc
     tests/admin/keyspace_changes_test.cc

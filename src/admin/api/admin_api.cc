@@ -25,11 +25,13 @@ AdminApi::AdminApi(port::Executor& executor, store::Store& store, cluster::Shard
                  .controller = control.controller(),
                  .recovery = control.recovery(),
                  .rings = control.rings()}),
-      history_requests_({executor, store, agent.router(), agent.directory(), requests_}) {}
+      history_requests_({executor, store, agent.router(), agent.directory(), requests_}),
+      change_stream_requests_(
+          {executor, store, agent.router(), agent.directory(), history_requests_}) {}
 
 void AdminApi::handle(const std::string& what, const std::string& body, OnReply on_reply) {
   if (store_.find(model::kMetaShard)->cluster_version() >= cluster::kKeyspacesVersion) {
-    history_requests_.handle(what, body, std::move(on_reply));
+    change_stream_requests_.handle(what, body, std::move(on_reply));
   } else {
     deferred_.push_back({what, body, std::move(on_reply), executor_.now() + kDeferLimit});
   }
@@ -44,7 +46,7 @@ void AdminApi::run_deferred(bool supports_keyspaces) {
     Deferred request = std::move(deferred_[i]);
     deferred_.erase(deferred_.begin() + static_cast<std::ptrdiff_t>(i));
     if (supports_keyspaces) {
-      history_requests_.handle(request.what, request.body, std::move(request.on_reply));
+      change_stream_requests_.handle(request.what, request.body, std::move(request.on_reply));
     } else {
       request.on_reply(base::fail(
           base::ErrorCode::unsupported,

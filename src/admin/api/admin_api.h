@@ -4,6 +4,7 @@
 // Threads: one reactor. Ownership: the parts that it is given outlive it.
 #pragma once
 
+#include "admin/api/change_stream_requests.h"
 #include "admin/api/history_requests.h"
 #include "admin/api/request_dispatcher.h"
 #include "base/time.h"
@@ -22,7 +23,7 @@ class AdminApi {
   AdminApi(port::Executor& executor, store::Store& store, cluster::ShardAgent& agent,
            cluster::ControlPlane& control);
 
-  // As HistoryRequests::handle().
+  // As ChangeStreamRequests::handle().
   void handle(const std::string& what, const std::string& body, OnReply on_reply);
   // Runs the deferred requests if the cluster version allows keyspaces. Otherwise fails those whose
   // deadline has passed.
@@ -41,6 +42,7 @@ class AdminApi {
   store::Store& store_;
   RequestDispatcher requests_;
   HistoryRequests history_requests_;
+  ChangeStreamRequests change_stream_requests_;
   std::vector<Deferred> deferred_;
 };
 

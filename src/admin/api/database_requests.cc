@@ -1,6 +1,7 @@
 #include "admin/api/database_requests.h"
 
 #include "admin/views/keyspace_view.h"
+#include "cluster/directory/change_stream_definition.h"
 #include "cluster/directory/keyspace_definition.h"
 #include "cluster/json_text.h"
 #include "cluster/migration/migration_run.h"
@@ -142,6 +143,10 @@ base::Result<std::string> DatabaseRequests::request_resharding(
   if (definition.record.history_ms == 0) {
     definition.record.history_ms =
         static_cast<std::uint64_t>(meta_shard.state_machine().history_ms());
+  }
+  if (!Json::parse(body, nullptr, /*allow_exceptions=*/false).contains("changes_ms")) {
+    definition.record.changes_ms = static_cast<std::uint64_t>(
+        meta_shard.state_machine().changes_ms(cluster::unsharded_keyspace_of(database)));
   }
   const std::string& name = definition.record.name;
   if (std::ranges::find(directory.keyspaces, name, &model::KeyspaceRecord::name) !=

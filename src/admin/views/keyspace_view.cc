@@ -134,6 +134,9 @@ Json definition_of(const model::KeyspaceRecord& keyspace) {
   model::for_each_field(keyspace.replication, [&definition](const char* field, const auto& value) {
     definition[field] = value;
   });
+  if (keyspace.changes_ms != 0) {
+    definition["changes_ms"] = keyspace.changes_ms;
+  }
   if (keyspace.api == model::KeyspaceApi::etcd) {
     definition["api"] = "etcd";
     definition["compact_after_ms"] = keyspace.compact_after_ms;

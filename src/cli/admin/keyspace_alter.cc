@@ -82,6 +82,7 @@ void print_definition(const Json& keyspace) {
   }
   if (cell(keyspace, "partition") != "ring") {
     print_history(keyspace);
+    print_change_stream(keyspace);
     print_commit_wait(keyspace);
   }
   if (cell(keyspace, "partition") == "whole") {
@@ -177,6 +178,7 @@ void KeyspaceChanges::declare_alter() {
   alter_->add_option("--split-ops", split_ops_,
                      "Split a shard above this many operations per second; 0 = never");
   declare_history(*alter_, history_ms_);
+  declare_changes(*alter_, changes_ms_);
   declare_commit_wait(*alter_, commit_wait_ms_);
   declare_compact_after(*alter_, compact_after_ms_);
   alter_->add_option("--read-policy,--reads", reads_, kReadsHelp);
@@ -205,6 +207,7 @@ void KeyspaceChanges::declare_alter() {
       "Exit codes: 0 success, 1 rejected, 3 no server or leader, 4 outcome unknown.\n"
       "Examples:\n"
       "  ostraka keyspace alter sessions --replicas 5 --spread zone\n"
+      "  ostraka keyspace alter orders --changes 24h\n"
       "  ostraka keyspace alter 0 --partition range\n"
       "  ostraka keyspace alter 0 --partition whole");
 }
@@ -228,6 +231,7 @@ int KeyspaceChanges::run() {
   if (cell(answer, "partition") == "whole") {
     fmt::print("{}\n", database_line(answer));
     print_history(answer);
+    print_change_stream(answer);
     return code;
   }
   print_definition(answer);
@@ -267,6 +271,7 @@ int KeyspaceChanges::alter() {
   put("split_bytes", split_bytes_);
   put("split_ops", split_ops_);
   put("history_ms", history_ms_);
+  put("changes_ms", changes_ms_);
   put("commit_wait_ms", commit_wait_ms_);
   put("compact_after_ms", compact_after_ms_);
   put("reads", reads_);

@@ -42,6 +42,7 @@ class KeyspaceChanges {
   std::optional<std::uint64_t> split_bytes_;
   std::optional<std::uint64_t> split_ops_;
   std::optional<std::uint64_t> history_ms_;
+  std::optional<std::uint64_t> changes_ms_;
   std::optional<std::uint64_t> commit_wait_ms_;
   std::optional<std::uint64_t> compact_after_ms_;
   std::optional<std::string> reads_;

@@ -143,6 +143,7 @@ class KeyspaceCommand final : public Command {
                         "Prefer leaders on nodes with this LABEL=VALUE");
     create_->add_option("--read-policy,--reads", reads_, kReadsHelp);
     declare_history(*create_, history_ms_);
+    declare_changes(*create_, changes_ms_);
     declare_commit_wait(*create_, commit_wait_ms_);
     declare_compact_after(*create_, compact_after_ms_);
     declare_pipeline_order(*create_, pipeline_order_);
@@ -186,6 +187,9 @@ class KeyspaceCommand final : public Command {
     }
     if (history_ms_.value_or(0) != 0) {
       body["history_ms"] = history_ms_.value_or(0);
+    }
+    if (changes_ms_.value_or(0) != 0) {
+      body["changes_ms"] = changes_ms_.value_or(0);
     }
     if (commit_wait_ms_.value_or(0) != 0) {
       body["commit_wait_ms"] = commit_wait_ms_.value_or(0);
@@ -237,6 +241,7 @@ class KeyspaceCommand final : public Command {
       if (body.contains("history_ms")) {
         print_history(answer);
       }
+      print_change_stream(answer);
       print_commit_wait(body);
     }
     return code;
@@ -274,6 +279,7 @@ class KeyspaceCommand final : public Command {
   std::optional<std::uint64_t> split_bytes_;
   std::optional<std::uint64_t> split_ops_;
   std::optional<std::uint64_t> history_ms_;
+  std::optional<std::uint64_t> changes_ms_;
   std::optional<std::uint64_t> commit_wait_ms_;
   std::optional<std::uint64_t> compact_after_ms_;
   std::vector<std::string> spread_;

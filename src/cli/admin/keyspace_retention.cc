@@ -43,6 +43,14 @@ void declare_history(CLI::App& app, std::optional<std::uint64_t>& history_ms) {
       ->transform(span_or_off(codec::kRetentionMsMax, "90s, 10m, 1h or 7d"));
 }
 
+void declare_changes(CLI::App& app, std::optional<std::uint64_t>& changes_ms) {
+  app.add_option("--changes", changes_ms,
+                 "Record a change stream and retain it for this period: 1h, 24h, 7d, or off, which "
+                 "deletes the recorded changes")
+      ->type_name("TIME")
+      ->transform(span_or_off(codec::kRetentionMsMax, "1h, 24h or 7d"));
+}
+
 void declare_commit_wait(CLI::App& app, std::optional<std::uint64_t>& wait_ms) {
   app.add_option("--commit-wait", wait_ms,
                  "Delay commits by this duration so that snapshots reflect real-time order: the "
@@ -78,6 +86,23 @@ void print_history(const nlohmann::ordered_json& keyspace) {
                         cell(keyspace, "name"));
   }
   fmt::print("history: {}\n", text);
+}
+
+void print_change_stream(const nlohmann::ordered_json& keyspace) {
+  const std::optional<std::int64_t> ms = ms_in(keyspace, "changes_ms");
+  if (!ms.has_value()) {
+    return;
+  }
+  std::string text = *ms <= 0 || *ms > codec::kRetentionMsMax
+                         ? "off"
+                         : "retained for " + codec::span_text(base::Duration::milliseconds(*ms));
+  if (const auto since = ms_in(keyspace, "changes_since_ms")) {
+    text += "; complete after " + codec::time_text(base::WallTime::from_milliseconds(*since));
+  } else if (keyspace.value("changes_in_force", nlohmann::ordered_json()) == false) {
+    text += fmt::format("; not yet active on all shards, see 'ostraka keyspace show {}'",
+                        cell(keyspace, "name"));
+  }
+  fmt::print("change stream: {}\n", text);
 }
 
 void print_commit_wait(const nlohmann::ordered_json& keyspace) {

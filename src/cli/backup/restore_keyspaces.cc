@@ -223,7 +223,7 @@ base::Status RestoredKeyspaces::check(std::span<const backup::RestoredDatabase> 
     }
     needs_http = needs_http ||
                  (restored.keyspace.has_value() &&
-                  (!is_there || restored.keyspace->history_ms != 0 ||
+                  (!is_there || restored.keyspace->history_ms != 0 || was.changes_ms != 0 ||
                    restored.keyspace->commit_wait_ms != 0 || takes_compaction_setting(*at, was)));
   }
   if (!needs_http) {
@@ -354,6 +354,11 @@ base::Status RestoredKeyspaces::apply_late_settings(std::span<const backup::Rest
       OSTRAKA_TRY(request_with_retries(
           "keyspace/alter",
           {{"name", at->name}, {"commit_wait_ms", restored.keyspace->commit_wait_ms}}));
+    }
+    if (!is_whole && at->changes_ms == 0 && restored.keyspace.has_value() &&
+        restored.keyspace->changes_ms != 0) {
+      OSTRAKA_TRY(request_with_retries(
+          "keyspace/alter", {{"name", at->name}, {"changes_ms", restored.keyspace->changes_ms}}));
     }
     if (!is_whole && is_etcd(restored) && takes_compaction_setting(*at, *restored.keyspace)) {
       OSTRAKA_TRY(request_with_retries(

@@ -1,5 +1,7 @@
 #include "cluster/agent/retention_reconciler.h"
 
+#include "cluster/directory/change_stream_definition.h"
+#include "codec/changes/change_log.h"
 #include "codec/command/operation.h"
 #include "codec/txn/mvcc.h"
 #include "codec/txn/read_steps.h"
@@ -20,18 +22,20 @@ constexpr base::Duration kFullCheckInterval = base::Duration::seconds(5);
 }  // namespace
 
 void RetentionReconciler::on_directory(const model::Directory& directory) {
-  std::map<model::KeyspaceId, std::int64_t> wanted_ms;
+  std::map<model::KeyspaceId, Retention> wanted;
   for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
-    wanted_ms[keyspace.id] = static_cast<std::int64_t>(keyspace.history_ms);
+    wanted[keyspace.id] = {.history_ms = static_cast<std::int64_t>(keyspace.history_ms),
+                           .changes_ms = static_cast<std::int64_t>(keyspace.changes_ms),
+                           .database = keyspace.database};
   }
-  if (wanted_ms != wanted_ms_) {
-    wanted_ms_ = std::move(wanted_ms);
+  if (wanted != wanted_) {
+    wanted_ = std::move(wanted);
     next_full_check_ = {};
   }
 }
 
 void RetentionReconciler::on_role(model::ShardId shard) {
-  if (shard != model::kMetaShard && judge(shard) != Verdict::right) {
+  if (judge(shard) != Verdict::right) {
     suspects_.insert(shard);
   }
 }
@@ -43,17 +47,46 @@ RetentionReconciler::Verdict RetentionReconciler::judge(model::ShardId shard) co
     return Verdict::right;
   }
   const kv::StateMachine& state = piece->state_machine();
-  const std::optional<model::ShardBounds>& bounds = state.bounds();
-  if (!bounds.has_value()) {
+  if (shard != model::kMetaShard && !state.bounds().has_value()) {
     return Verdict::too_early;
   }
-  const auto wanted = wanted_ms_.find(bounds->keyspace);
-  if (wanted == wanted_ms_.end() || wanted->second == state.history_ms()) {
+  const std::optional<codec::Operation> correction = correction_of(shard, state);
+  if (!correction.has_value()) {
     return Verdict::right;
   }
-  return piece->cluster_version() < model::kClusterVersionMvcc || state.freeze().has_value()
-             ? Verdict::too_early
-             : Verdict::wrong;
+  const model::ClusterVersion needed = correction->code == codec::OpCode::retain_changes
+                                           ? model::kClusterVersionChangeStreams
+                                           : model::kClusterVersionMvcc;
+  return piece->cluster_version() < needed || state.freeze().has_value() ? Verdict::too_early
+                                                                         : Verdict::wrong;
+}
+
+std::optional<codec::Operation> RetentionReconciler::correction_of(
+    model::ShardId shard, const kv::StateMachine& state) const {
+  if (shard == model::kMetaShard) {
+    for (const auto& [id, wanted] : wanted_) {
+      const model::KeyspaceId keyspace = unsharded_keyspace_of(wanted.database);
+      if (wanted.database < router::kDefaultDatabases &&
+          wanted.changes_ms != state.changes_ms(keyspace)) {
+        return codec::RetainChangesStep{.keyspace = keyspace, .retention_ms = wanted.changes_ms}
+            .encode();
+      }
+    }
+    return std::nullopt;
+  }
+  const model::ShardBounds& bounds = *state.bounds();
+  const auto found = wanted_.find(bounds.keyspace);
+  if (found == wanted_.end()) {
+    return std::nullopt;
+  }
+  const Retention& wanted = found->second;
+  if (wanted.history_ms != state.history_ms()) {
+    return codec::SetRetentionStep{bounds.keyspace, bounds.lower, wanted.history_ms}.encode();
+  }
+  if (wanted.changes_ms != state.changes_ms(bounds.keyspace)) {
+    return codec::RetainChangesStep{bounds.keyspace, bounds.lower, wanted.changes_ms}.encode();
+  }
+  return std::nullopt;
 }
 
 void RetentionReconciler::tick() {
@@ -70,7 +103,7 @@ void RetentionReconciler::tick() {
   if (!is_due || std::exchange(is_reading_, true)) {
     return;
   }
-  // The local directory may be stale, and old versions that a shard drops cannot be restored.
+  // The local directory may be stale, and what a shard drops cannot be restored.
   parts_.directory.read(
       [this, alive = std::weak_ptr<bool>(alive_)](const base::Result<ReadDirectory>& now) {
         if (alive.expired()) {
@@ -95,13 +128,8 @@ void RetentionReconciler::correct_next_batch() {
 
 // The shard is rechecked until its setting is correct, so the result is ignored.
 void RetentionReconciler::correct(model::ShardId shard) {
-  const model::ShardBounds bounds =
-      parts_.store.find(shard)->state_machine().bounds().value_or(model::ShardBounds());
   codec::CommandBuilder command;
-  const codec::SetRetentionStep step{.keyspace = bounds.keyspace,
-                                     .position = bounds.lower,
-                                     .retention_ms = wanted_ms_.at(bounds.keyspace)};
-  command.add(step.encode());
+  command.add(*correction_of(shard, parts_.store.find(shard)->state_machine()));
   caller_.ask(std::move(command), parts_.executor.now() + kCorrectionLimit,
               [this, shard](const base::Result<std::string>&) { in_flight_.erase(shard); });
 }

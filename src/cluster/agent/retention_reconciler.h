@@ -1,5 +1,8 @@
-// Applies each keyspace's MVCC retention, as stored in the directory, to the shards that this node
-// leads.
+// Applies each keyspace's retention of old versions and of changes, as stored in the directory, to
+// the shards that this node leads.
+//
+// While one of the databases 0 to 15 has a keyspace, the meta shard gets that keyspace's change
+// retention too. The stream then continues if the database is in the meta shard, or returns there.
 //
 // It writes only to shards whose setting differs, so the others stay quiesced.
 // Threads: the node's reactor.
@@ -7,6 +10,7 @@
 
 #include "base/time.h"
 #include "cluster/directory/directory_access.h"
+#include "codec/command/operation.h"
 #include "model/directory.h"
 #include "model/ids.h"
 #include "port/executor.h"
@@ -18,6 +22,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 
 namespace ostraka::cluster {
@@ -42,14 +47,23 @@ class RetentionReconciler {
 
  private:
   enum class Verdict : std::uint8_t { right, wrong, too_early };
+  struct Retention {
+    std::int64_t history_ms = 0;
+    std::int64_t changes_ms = 0;
+    std::uint32_t database = 0;
+    friend bool operator==(const Retention&, const Retention&) = default;
+  };
 
   [[nodiscard]] Verdict judge(model::ShardId shard) const;
+  // The next write that the shard needs, if any. It points into the shard's bounds.
+  [[nodiscard]] std::optional<codec::Operation> correction_of(model::ShardId shard,
+                                                              const kv::StateMachine& state) const;
   void correct_next_batch();
   void correct(model::ShardId shard);
 
   Parts parts_;
   router::CallbackClient caller_;
-  std::map<model::KeyspaceId, std::int64_t> wanted_ms_;
+  std::map<model::KeyspaceId, Retention> wanted_;
   std::set<model::ShardId> suspects_;
   std::set<model::ShardId> in_flight_;
   base::Instant next_full_check_;

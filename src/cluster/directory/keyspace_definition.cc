@@ -1,6 +1,7 @@
 #include "cluster/directory/keyspace_definition.h"
 
 #include "base/assert.h"
+#include "cluster/directory/change_stream_definition.h"
 #include "cluster/directory/definition_fields.h"
 #include "cluster/directory/etcd_definition.h"
 #include "cluster/directory/primary_backup_shards.h"
@@ -41,11 +42,11 @@ constexpr std::array kReadSpreads{
 
 // An unknown field is probably a typing error, so it is rejected instead of ignored.
 base::Status check_fields(const Json& json) {
-  constexpr std::array<std::string_view, 17> kKnown{
-      "name",          "database",        "partition",      "replicas",       "spread",
-      "prefer_leader", "split_bytes",     "split_ops",      "shards",         "split_at",
-      "reads",         "history_ms",      "commit_wait_ms", "pipeline_order", "restored",
-      "api",           "compact_after_ms"};
+  constexpr std::array<std::string_view, 18> kKnown{
+      "name",          "database",         "partition",      "replicas",       "spread",
+      "prefer_leader", "split_bytes",      "split_ops",      "shards",         "split_at",
+      "reads",         "history_ms",       "commit_wait_ms", "pipeline_order", "restored",
+      "api",           "compact_after_ms", "changes_ms"};
   for (const auto& [key, value] : json.items()) {
     if (std::ranges::find(kKnown, key) == kKnown.end() && !is_replication_field(key)) {
       return invalid_field(fmt::format("'{}' is no field of a keyspace", key));
@@ -140,6 +141,7 @@ base::Status read_policy(const Json& json, model::KeyspaceRecord& record) {
   }
   OSTRAKA_TRY(read_pipeline_order(json, record));
   OSTRAKA_ASSIGN(record.history_ms, history_of(json, record.history_ms));
+  OSTRAKA_TRY(read_changes_setting(json, record));
   OSTRAKA_ASSIGN(record.commit_wait_ms, number_field(json, "commit_wait_ms", record.commit_wait_ms,
                                                      0, model::kCommitWaitMsMax));
   constexpr std::uint64_t kAny = std::uint64_t{1} << 50;

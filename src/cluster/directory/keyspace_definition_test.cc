@@ -43,6 +43,22 @@ TEST(KeyspaceDefinition, AnEtcdKeyspaceIsOneShardWithAFreeDatabaseNumber) {
   }
 }
 
+TEST(KeyspaceDefinition, AChangeStreamNeedsALogThatLosesNoWrite) {
+  const auto parse = [](const std::string& fields) {
+    return parse_keyspace(R"({"name":"k","database":18,"changes_ms":5,)" + fields + "}", 3);
+  };
+  for (const std::string fields : {R"("replication":"consensus")", R"("replication":"chain")",
+                                   R"("replication":"primary-backup","mode":"availability")"}) {
+    EXPECT_EQ(parse(fields).value().record.changes_ms, 5U) << fields;
+  }
+  for (const std::string fields : {R"("replication":"leaderless")", R"("api":"etcd")",
+                                   R"("replication":"primary-backup","mode":"performance")"}) {
+    const auto refused = parse(fields);
+    ASSERT_FALSE(refused.has_value()) << fields;
+    EXPECT_TRUE(refused.error().context.starts_with("'changes_ms' does not apply")) << fields;
+  }
+}
+
 TEST(KeyspaceDefinition, SettingsOfTheOtherApiAreRefusedByName) {
   for (const std::string field :
        {R"("replication":"chain")", R"("replication":"leaderless")", R"("partition":"slots")",

@@ -41,9 +41,9 @@ constexpr std::array kFieldsOfKinds{
 };
 
 // These fields apply only to keyspaces with shards, leaders and logs.
-constexpr std::array kFieldsOfShards{"partition",      "shards",        "split_at", "split_bytes",
-                                     "split_ops",      "prefer_leader", "reads",    "history_ms",
-                                     "commit_wait_ms", "pipeline_order"};
+constexpr std::array kFieldsOfShards{"partition",      "shards",         "split_at",  "split_bytes",
+                                     "split_ops",      "prefer_leader",  "reads",     "history_ms",
+                                     "commit_wait_ms", "pipeline_order", "changes_ms"};
 
 template <typename Choice>
 base::Status read_choice(const Json& json, const char* key, std::span<const std::string_view> names,

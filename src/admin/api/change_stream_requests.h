@@ -1,0 +1,57 @@
+// Administrative requests about change streams (`changes_ms`). This class wraps HistoryRequests. It
+// delays a reply until all shards record changes, so that a client can rely on the stream at once.
+// It also sets the stream of an unsharded database, which the meta shard stores in its own state.
+//
+// Threads: one reactor. It adds at most three seconds to a request.
+#pragma once
+
+#include "admin/api/history_requests.h"
+#include "base/result.h"
+#include "cluster/directory/directory_access.h"
+#include "port/executor.h"
+#include "router/callback_client.h"
+#include "router/router.h"
+#include "store/store.h"
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace ostraka::admin {
+
+class ChangeStreamRequests {
+ public:
+  struct Parts {
+    port::Executor& executor;
+    store::Store& store;
+    router::Router& router;
+    cluster::DirectoryAccess& directory;
+    HistoryRequests& others;
+  };
+  explicit ChangeStreamRequests(const Parts& parts);
+
+  // As HistoryRequests::handle(). If the keyspace has a stream, or the request sets it, the reply
+  // has "changes_ms", "changes_in_force" and "changes_since_ms" (null unless in force).
+  void handle(const std::string& what, const std::string& body, OnReply on_reply);
+
+ private:
+  struct Request;
+  using Shared = std::shared_ptr<Request>;
+
+  void alter_database(const Shared& request, const model::Directory& directory);
+  void forward(const Shared& request, const std::string& what, const std::string& body);
+  void on_answer(const Shared& request, base::Result<std::string> text);
+  void set_in_meta_shard(const Shared& request);
+  // Polls the shards one at a time, each until it has the setting.
+  void ask_next_shard(const Shared& request);
+  void on_status(const Shared& request, const base::Result<std::string>& results);
+
+  Parts parts_;
+  router::CallbackClient caller_;
+  std::vector<Shared> pausing_;
+  std::unique_ptr<port::Timer> timer_;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace ostraka::admin
