@@ -88,7 +88,7 @@ void write_change_log_status(const ChangeLogStatus& status, ResultWriter& out);
 // nullopt if the result has another shape.
 [[nodiscard]] std::optional<ChangeLogStatus> read_change_log_status(base::ByteView result);
 
-// A read, which does not wake a quiesced shard. Reply: a ChangeLogStatus, also without a stream.
+// A read, which a quiesced shard can serve. Reply: a ChangeLogStatus, also without a stream.
 struct ChangeLogStatusStep {
   model::KeyspaceId keyspace = {};
   base::ByteView position = {};

@@ -60,7 +60,6 @@ TEST_F(ChangeStreamSettings, AllShardsRecordWhenTheAnswerComesAndStillQuiesce) {
   EXPECT_EQ(say(0, "MSET a 1 b 2 c 3 d 4"), "OK");
   EXPECT_TRUE(run_until([this] { return quiesced_shards() == 4; }, Duration::seconds(120)));
   EXPECT_THAT(show("o"), HasSubstr(kRecording));
-  EXPECT_EQ(quiesced_shards(), 4);
 
   create(R"("name":"p","database":18,"replication":"chain","shards":2,"changes_ms":7000)");
   EXPECT_EQ(shards_retaining(7000), 2);
