@@ -83,6 +83,7 @@ ostraka_edges(store 3c base model port codec protocol/core protocol/quorum
 # Layer 4: routing and gateways
 ostraka_edges(router 4a base model port codec protocol/core replica store peer kv etcd/api)
 ostraka_edges(txn 4a base model port codec kv router)
+ostraka_edges(changes 4a base model port codec router)
 ostraka_edges(leaderless 4a base model port codec protocol/core protocol/ring protocol/swim peer
               router)
 ostraka_edges(gateway/auth 4a base)
@@ -90,18 +91,18 @@ ostraka_edges(gateway/memory 4a base port)
 ostraka_edges(gateway/grpc 4a base port codec gateway/memory)
 ostraka_edges(gateway/etcd 4b base model port codec etcd/api router gateway/grpc gateway/memory)
 ostraka_edges(gateway/resp 4b base model port codec rdb etcd/api router kv gateway/auth
-              gateway/memory)
+              gateway/memory changes)
 ostraka_edges(gateway/http 4b base model port codec router gateway/memory)
 
 # Layer 5: cluster management, administration, composition
 ostraka_edges(cluster 5a base codec kv leaderless model peer placement port protocol/core
               protocol/engines replica router store txn)
 ostraka_edges(admin 5a base cluster codec gateway/http gateway/memory gateway/resp leaderless model
-              peer placement port replica router store)
+              peer placement port replica router store changes)
 ostraka_edges(node 5a base model protocol/core protocol/quorum port protocol/engines codec check
               placement wal peer versioned kv replica store router gateway/memory
               gateway/resp gateway/http leaderless txn cluster admin etcd/api gateway/grpc
-              gateway/etcd)
+              gateway/etcd changes)
 ostraka_edges(lab/core 5b base)
 ostraka_edges(lab/testing 5b base)
 ostraka_edges(sim 5b base model protocol/core protocol/quorum port protocol/raft
