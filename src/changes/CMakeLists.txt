@@ -1,0 +1,24 @@
+ostraka_module(
+  NAME changes
+  LAYER 4a
+  SOURCES
+    internal/requests.cc
+    internal/row_merge.cc
+    internal/tracker.cc
+    reader.cc
+    routed_shards.cc
+    streams.cc
+  HEADERS
+    change_id.h
+    reader.h
+    routed_shards.h
+    shards.h
+    stream_status.h
+    streams.h
+  INTERNAL_HEADERS
+    internal/requests.h
+    internal/row_merge.h
+    internal/tracker.h
+  DEPS base model port codec router
+  TESTS change_id_test.cc reader_test.cc testing/fake_shards_test.h
+  TEST_DEPS sim_ports)

@@ -1,0 +1,62 @@
+// The ID of a change: its place in the stream of a keyspace.
+//
+// An ID names no shard and no node. It is the change's timestamp and its rank among the changes of
+// that timestamp, so every reader computes the same ID. Format: docs/formats/changes.md. Threads:
+// values.
+#pragma once
+
+#include "codec/txn/mvcc.h"
+#include "codec/types/stream.h"
+
+#include <algorithm>
+#include <compare>
+#include <cstdint>
+
+namespace ostraka::changes {
+
+// Ranks count from 1, but the last change of a timestamp always has this rank. A consumer that
+// resumes after that change therefore needs no row of its timestamp, which may have expired.
+inline constexpr std::uint32_t kLastRank = 999'999'999;
+
+struct ChangeId {
+  codec::Timestamp timestamp = 0;
+  std::uint32_t rank = 0;
+
+  // At or after every change of the timestamp, and before all later changes.
+  [[nodiscard]] static constexpr ChangeId end_of(codec::Timestamp timestamp) {
+    return {.timestamp = timestamp, .rank = kLastRank};
+  }
+  // The state after such a change contains no partial transaction.
+  [[nodiscard]] constexpr bool ends_timestamp() const { return rank == kLastRank; }
+  // The latest timestamp that has no change after this ID.
+  [[nodiscard]] constexpr codec::Timestamp finished_timestamp() const {
+    return ends_timestamp() ? timestamp : timestamp - 1;
+  }
+  friend constexpr auto operator<=>(const ChangeId&, const ChangeId&) = default;
+};
+
+inline constexpr std::int64_t kChangeIdMsMax = std::int64_t{1} << 52;
+// After every change.
+inline constexpr ChangeId kChangeIdMax = ChangeId::end_of(codec::last_timestamp_of(kChangeIdMsMax));
+
+// The form that clients see: the millisecond, and the microseconds times 10^9 plus the rank.
+[[nodiscard]] constexpr codec::StreamId to_stream_id(ChangeId id) {
+  const auto microseconds = static_cast<std::uint64_t>(id.timestamp % codec::kTimestampsPerMs);
+  return {.ms = static_cast<std::uint64_t>(id.timestamp / codec::kTimestampsPerMs),
+          .number = (microseconds * (kLastRank + std::uint64_t{1})) + id.rank};
+}
+
+// The greatest ID that is not after `id`. Clients may send any pair of numbers.
+[[nodiscard]] constexpr ChangeId from_stream_id(codec::StreamId id) {
+  constexpr std::uint64_t kRanks = kLastRank + std::uint64_t{1};
+  if (id.ms > static_cast<std::uint64_t>(kChangeIdMsMax)) {
+    return kChangeIdMax;
+  }
+  const std::uint64_t number =
+      std::min(id.number, (kRanks * static_cast<std::uint64_t>(codec::kTimestampsPerMs)) - 1);
+  return {.timestamp = (static_cast<std::int64_t>(id.ms) * codec::kTimestampsPerMs) +
+                       static_cast<std::int64_t>(number / kRanks),
+          .rank = static_cast<std::uint32_t>(number % kRanks)};
+}
+
+}  // namespace ostraka::changes

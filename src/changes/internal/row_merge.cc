@@ -1,0 +1,125 @@
+#include "changes/internal/row_merge.h"
+
+#include "base/assert.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::changes {
+namespace {
+
+constexpr std::size_t kPagesInFlightMax = 16;
+constexpr std::size_t kPageBytesMax = std::size_t{256} << 10;
+
+std::size_t bytes_of(const Row& row) {
+  return sizeof(row) + row.id.anchor.size() + row.changes->size();
+}
+
+}  // namespace
+
+RowMerge::RowMerge(const Tracker& tracker, codec::Timestamp after, std::size_t budget_bytes,
+                   std::function<void()> on_ready)
+    : keyspace_(tracker.keyspace()),
+      until_(tracker.view()->frontier),
+      budget_bytes_(budget_bytes),
+      on_ready_(std::move(on_ready)),
+      after_(codec::ChangeRowId::end_of(after)),
+      requests_(tracker.executor(), tracker.shards(), keyspace_) {
+  for (const AnchorRange& range : tracker.view()->ranges) {
+    if (range.latest_change > after) {
+      unread_.push_back(&sources_.emplace_back(Source{.lower = range.lower, .upper = range.upper}));
+    }
+  }
+  read_pages();
+}
+
+const codec::ChangeRowId* RowMerge::peek() const {
+  OSTRAKA_ASSERT(is_ready(), "an unread range may have an earlier row");
+  return heads_.empty() ? nullptr : &heads_.begin()->first;
+}
+
+std::optional<Row> RowMerge::pop() {
+  OSTRAKA_ASSERT(peek() != nullptr, "no row is left");
+  Source& source = *heads_.begin()->second;
+  heads_.erase(heads_.begin());
+  source.is_due = source.rows.empty();
+  std::optional<Row> row;
+  if (!source.is_due) {
+    row = std::move(source.rows.front());
+    source.rows.pop_front();
+    held_bytes_ -= bytes_of(*row);
+    after_ = row->id;
+  }
+  if (!source.rows.empty()) {
+    heads_.emplace(source.rows.front().id, &source);
+  } else if (source.has_more) {
+    unread_.push_back(&source);
+    read_pages();
+  }
+  return row;
+}
+
+void RowMerge::read_pages() {
+  while (!unread_.empty() && requests_.unanswered() < kPagesInFlightMax) {
+    Source& source = *unread_.front();
+    unread_.pop_front();
+    // Half of the share leaves room for the row by which a page exceeds its size.
+    const std::size_t share = std::min(budget_bytes_ / sources_.size() / 2, kPageBytesMax);
+    const codec::ReadChangesStep step{
+        .keyspace = keyspace_,
+        .position = source.lower,
+        .end = source.upper,
+        .after = after_,
+        .until = until_,
+        .page_bytes = held_bytes_ < budget_bytes_ ? std::max<std::size_t>(share, 1) : 1};
+    std::string storage;
+    requests_.send(step.encode(storage), [this, &source](const base::Result<std::string>& results) {
+      if (error_.has_value()) {
+        return;
+      }
+      if (const base::Status status = take_page(source, results); status.has_value()) {
+        read_pages();
+      } else {
+        error_ = status.error();
+      }
+      if (is_ready() || error_.has_value()) {
+        const std::function<void()> on_ready = on_ready_;  // it may destroy this object
+        on_ready();
+      }
+    });
+  }
+}
+
+base::Status RowMerge::take_page(Source& source, const base::Result<std::string>& results) {
+  OSTRAKA_TRY(results.has_value() ? base::Status() : std::unexpected(results.error()));
+  const std::optional<codec::ChangePage> page = codec::read_change_page(*results);
+  if (!page.has_value() || (!page->status.upper.empty() && page->status.upper <= source.lower)) {
+    return base::fail(base::ErrorCode::malformed, "a page of a shard's change log");
+  }
+  const std::string& upper = page->status.upper;
+  if (!upper.empty() && (source.upper.empty() || upper < source.upper)) {
+    unread_.push_back(&sources_.emplace_back(Source{.lower = upper, .upper = source.upper}));
+    source.upper = upper;
+  }
+  if (page->rows.empty()) {
+    source.has_more = false;
+    return {};
+  }
+  if (page->rows.front().id <= after_ || page->rows.back().id.timestamp > until_ ||
+      !heads_.emplace(page->rows.front().id, &source).second) {
+    return base::fail(base::ErrorCode::malformed, "a shard sent changes that were not requested");
+  }
+  if (held_bytes_ >= budget_bytes_ && !source.is_due) {
+    return {};
+  }
+  source.has_more = page->has_more;
+  for (const codec::ChangeRow& row : page->rows) {
+    source.rows.push_back({.id = row.id,
+                           .count = row.count,
+                           .changes = std::make_shared<const std::string>(row.changes)});
+    held_bytes_ += bytes_of(source.rows.back());
+  }
+  return {};
+}
+
+}  // namespace ostraka::changes

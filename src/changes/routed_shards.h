@@ -1,0 +1,41 @@
+// Shards over a node's router.
+//
+// Threads: one reactor. The executor and the router must outlive this object.
+#pragma once
+
+#include "changes/shards.h"
+#include "model/cluster_version.h"
+#include "port/executor.h"
+#include "router/callback_client.h"
+#include "router/cluster_router.h"
+
+#include <functional>
+#include <utility>
+
+namespace ostraka::changes {
+
+class RoutedShards final : public Shards {
+ public:
+  RoutedShards(port::Executor& executor, router::ClusterRouter& router,
+               std::function<model::ClusterVersion()> cluster_version)
+      : executor_(executor),
+        router_(router),
+        cluster_version_(std::move(cluster_version)),
+        client_(executor, router) {}
+
+  [[nodiscard]] base::Result<Keyspace> named(std::string_view name) override;
+  [[nodiscard]] base::Result<Keyspace> keyspace(model::KeyspaceId id) override;
+  [[nodiscard]] std::vector<std::string> lower_bounds(model::KeyspaceId keyspace) override;
+  [[nodiscard]] model::ShardId shard_at(model::KeyspaceId keyspace,
+                                        base::ByteView position) override;
+  [[nodiscard]] base::WallTime log_time() override { return router_.log_time_now(); }
+  void ask(codec::CommandBuilder request, OnResults done) override;
+
+ private:
+  port::Executor& executor_;
+  router::ClusterRouter& router_;
+  std::function<model::ClusterVersion()> cluster_version_;
+  router::CallbackClient client_;
+};
+
+}  // namespace ostraka::changes

@@ -1,0 +1,60 @@
+// What the readers of change streams need from the cluster. RoutedShards implements it over a
+// node's router.
+//
+// Threads: one reactor. Destruction runs no callbacks.
+#pragma once
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "base/time.h"
+#include "codec/command/operation.h"
+#include "model/ids.h"
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ostraka::changes {
+
+// A keyspace as this node's copy of the directory describes it.
+struct Keyspace {
+  model::KeyspaceId id;
+  std::uint32_t database = 0;  // the number for SELECT
+  std::string name = {};       // the number, for an unsharded database
+  // False for an unsharded database, because only the meta shard knows its setting.
+  bool declares_stream = false;
+  bool has_commit_wait = false;
+};
+
+class Shards {
+ public:
+  using OnResults = std::move_only_function<void(const base::Result<std::string>&)>;
+
+  Shards() = default;
+  Shards(const Shards&) = delete;
+  Shards& operator=(const Shards&) = delete;
+  virtual ~Shards() = default;
+
+  // `name` is a keyspace's name, or a number from 0 to 15. Errors: not_found; stale_epoch (the node
+  // does not know the keyspaces yet); unsupported (the keyspace or the cluster version cannot have
+  // a stream).
+  [[nodiscard]] virtual base::Result<Keyspace> named(std::string_view name) = 0;
+  // Errors: not_found (it was dropped); cursor_too_old (its database was resharded, and continues
+  // as another keyspace).
+  [[nodiscard]] virtual base::Result<Keyspace> keyspace(model::KeyspaceId id) = 0;
+  // The lower bounds of the keyspace's shards. They may be stale or missing.
+  [[nodiscard]] virtual std::vector<std::string> lower_bounds(model::KeyspaceId keyspace) = 0;
+  // Only for messages; none if unknown.
+  [[nodiscard]] virtual model::ShardId shard_at(model::KeyspaceId keyspace,
+                                                base::ByteView position) = 0;
+  // This node's estimate of the shards' log time. An error in it can delay changes, but cannot lose
+  // or reorder them.
+  [[nodiscard]] virtual base::WallTime log_time() = 0;
+  // Executes a request of codec/changes/change_log.h at the shard's leader. `done` is called once,
+  // in a later turn.
+  virtual void ask(codec::CommandBuilder request, OnResults done) = 0;
+};
+
+}  // namespace ostraka::changes
