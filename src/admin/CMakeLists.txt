@@ -12,6 +12,7 @@ ostraka_module(
     api/request_dispatcher.cc
     api/shard_requests.cc
     http_routes.cc
+    status/change_streams.cc
     status/leaderless_metrics.cc
     status/node_status.cc
     status/replica_counters.cc
@@ -30,6 +31,7 @@ ostraka_module(
     api/request_dispatcher.h
     api/shard_requests.h
     http_routes.h
+    status/change_streams.h
     status/leaderless_metrics.h
     status/node_status.h
     status/replica_counters.h
@@ -42,6 +44,6 @@ ostraka_module(
     status/node_status_test.cc
     views/replication_guarantees_test.cc
   DEPS base cluster codec gateway/http gateway/memory gateway/resp leaderless model peer placement
-       port replica router store
+       port replica router store changes
   EXTERNAL fmt::fmt
   PUBLIC_EXTERNAL nlohmann_json::nlohmann_json)

@@ -89,6 +89,7 @@ ostraka_module(
     tests/resharding/unavailability_test.cc
     tests/admin/concurrent_changes_test.cc
     tests/admin/change_stream_settings_test.cc
+    tests/redis/change_streams_test.cc
     tests/admin/health_report_test.cc
     tests/txn/mvcc_retention_test.cc
     tests/admin/keyspace_changes_test.cc
@@ -141,7 +142,7 @@ ostraka_module(
     tests/membership/voters_test.cc
   DEPS base model port protocol/core protocol/engines codec placement wal peer kv replica store router
        gateway/memory gateway/resp gateway/http leaderless txn cluster admin
-       etcd/api gateway/grpc gateway/etcd
+       etcd/api gateway/grpc gateway/etcd changes
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TEST_DEPS sim_ports engine_memory script http2
   FUZZ node_input_fuzz.cc)

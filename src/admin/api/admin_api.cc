@@ -17,6 +17,7 @@ AdminApi::AdminApi(port::Executor& executor, store::Store& store, cluster::Shard
       store_(store),
       requests_({.executor = executor,
                  .store = store,
+                 .router = agent.router(),
                  .reports = agent.reports(),
                  .nodes = agent.node_reports(),
                  .directory = agent.directory(),

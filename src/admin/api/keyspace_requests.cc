@@ -5,6 +5,7 @@
 #include "cluster/directory/primary_backup_shards.h"
 #include "cluster/directory/replication_definition.h"
 #include "cluster/json_text.h"
+#include "gateway/resp/changes/group_state.h"
 #include "model/replication_descriptor.h"
 
 #include <fmt/format.h>
@@ -198,6 +199,7 @@ void KeyspaceRequests::drop(const std::string& body, cluster::ReadDirectory now,
     return;
   }
   cluster::DirectoryChange change;
+  const changes::Keyspace dropped{.id = keyspace->id, .database = keyspace->database};
   change.remove(keyspace->id);
   std::size_t shards = 0;
   for (const model::ShardRecord& shard : now.directory.shards) {
@@ -207,11 +209,26 @@ void KeyspaceRequests::drop(const std::string& body, cluster::ReadDirectory now,
     }
   }
   parts_.directory.change(
-      now, change, [name, shards, done = std::move(on_reply)](base::Status status) mutable {
+      now, change,
+      [this, alive = std::weak_ptr<bool>(alive_), dropped, name, shards,
+       done = std::move(on_reply)](base::Status status) mutable {
+        if (status.has_value() && !alive.expired()) {
+          remove_change_groups(dropped);
+        }
         done(status.has_value() ? base::Result<std::string>(
                                       cluster::to_text(Json{{"dropped", name}, {"shards", shards}}))
                                 : std::unexpected(std::move(status).error()));
       });
+}
+
+// A failure only leaves unused rows in the meta shard, because keyspace IDs are never reused.
+void KeyspaceRequests::remove_change_groups(const changes::Keyspace& dropped) {
+  constexpr base::Duration kLimit = base::Duration::seconds(5);
+  if (parts_.store.find(model::kMetaShard)->cluster_version() >=
+      model::kClusterVersionChangeStreams) {
+    caller_.ask(gateway::resp::GroupState(dropped).remove(), parts_.executor.now() + kLimit,
+                [](const base::Result<std::string>& /*results*/) {});
+  }
 }
 
 void KeyspaceRequests::show(const std::string& body, cluster::ReadDirectory now, OnReply on_reply) {

@@ -6,8 +6,10 @@
 #include "admin/api/database_requests.h"
 #include "admin/api/request_context.h"
 #include "base/time.h"
+#include "changes/shards.h"
 #include "model/directory.h"
 #include "port/executor.h"
+#include "router/callback_client.h"
 
 #include <memory>
 #include <string>
@@ -42,10 +44,12 @@ class KeyspaceRequests {
   void write_and_await(const cluster::DirectoryChange& change, const cluster::ReadDirectory& now,
                        PendingCreation beginning);
   void await_leaders();
+  void remove_change_groups(const changes::Keyspace& dropped);
 
   RequestContext& context_;
   const RequestContext::Parts& parts_;
   DatabaseRequests databases_;
+  router::CallbackClient caller_{parts_.executor, parts_.router};
   std::vector<PendingCreation> pending_creations_;
   std::unique_ptr<port::Timer> timer_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

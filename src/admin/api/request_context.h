@@ -21,6 +21,7 @@
 #include "cluster/reports/shard_reports.h"
 #include "model/directory.h"
 #include "port/executor.h"
+#include "router/router.h"
 #include "store/store.h"
 
 #include <functional>
@@ -47,6 +48,7 @@ class RequestContext {
   struct Parts {
     port::Executor& executor;
     store::Store& store;
+    router::Router& router;
     const cluster::ShardReports& reports;
     const cluster::NodeReports& nodes;
     cluster::DirectoryAccess& directory;

@@ -1,5 +1,6 @@
 #include "admin/status/node_status.h"
 
+#include "admin/status/change_streams.h"
 #include "base/metrics_text.h"
 #include "cluster/json_text.h"
 #include "cluster/membership/voter_plan.h"
@@ -298,8 +299,10 @@ Json warnings_about(const Json& nodes) {
     const bool votes = node["voter"] == true;
     voters += votes ? 1 : 0;
     reachable += votes && node.value("reachable", Json()) == true ? 1 : 0;
-    if (const Json warning = node.value("kept_warning", Json()); warning.is_string()) {
-      warnings.push_back(warning);
+    for (const char* const field : {"kept_warning", "changes_warning"}) {
+      if (const Json warning = node.value(field, Json()); warning.is_string()) {
+        warnings.push_back(warning);
+      }
     }
   }
   if (std::string warning = cluster::voter_warning(nodes.size(), voters, reachable);
@@ -368,6 +371,7 @@ std::string local_status_json(const NodeFacts& facts) {
         shard.value(), reason,
         facts.kept.size() == 1 ? "" : fmt::format(" ({} more in its log)", facts.kept.size() - 1));
   }
+  add_change_stream_status(facts.name, facts.change_streams, out);
   out["version"] = facts.version;
   out["cluster_version"] = facts.cluster_version.value();
   out["cluster_version_known"] = facts.version_known.value();
@@ -463,6 +467,7 @@ void add_metrics(const NodeFacts& facts, base::MetricsText& out) {
   per_replica_metrics(facts, out);
   storage_metrics(facts, out);
   router_metrics(facts, out);
+  add_change_stream_metrics(facts.change_streams, out);
   if (facts.redis != nullptr) {
     command_metrics(*facts.redis, out);
     memory_metrics(facts.client_memory, out);

@@ -4,6 +4,7 @@
 
 #include "admin/status/replica_counters.h"
 #include "base/metrics_text.h"
+#include "changes/stream_status.h"
 #include "cluster/consistency/check_types.h"
 #include "cluster/log.h"
 #include "cluster/process_info.h"
@@ -48,6 +49,7 @@ struct NodeFacts {
   std::optional<router::RouterStatus> router;
   const gateway::resp::Statistics* redis = nullptr;
   gateway::ClientMemory::Status client_memory;
+  std::vector<changes::StreamStatus> change_streams;  // those that this node is reading
   // The shards of keyspaces, excluding the meta shard.
   struct Shards {
     std::uint64_t replicas = 0;
@@ -76,8 +78,8 @@ struct NodeAnswer {
 };
 // {"leader":…,"engine":…,"nodes":[…],"cluster_version":…}. Lag is relative to the highest commit
 // index reported. The version is the highest reported; a node that reports none counts as 1.
-// "warnings", if present, lists a shortage of voters and retained replicas. `waiting_for`: the
-// queried node's view; empty while there is a leader.
+// "warnings", if present, lists a shortage of voters, retained replicas and lagging change streams.
+// `waiting_for`: the queried node's view; empty while there is a leader.
 [[nodiscard]] std::string cluster_status_json(const std::string& leader,
                                               const std::vector<NodeAnswer>& answers,
                                               const std::string& waiting_for = {});

@@ -24,6 +24,12 @@ ostraka_module(
     command/argument_docs.cc
     blocking/blocked_command.cc
     blocking/blocked_streams.cc
+    changes/change_command.cc
+    changes/change_entry.cc
+    changes/collector.cc
+    changes/group_state.cc
+    changes/group_tasks.cc
+    changes/tasks.cc
     types/hyperloglog/cardinality.cc
     types/key/cursor_cache.cc
     database/database_migrations.cc
@@ -132,6 +138,7 @@ ostraka_module(
     types/hash/encode_hash.cc
   HEADERS
     pubsub/channels.h
+    changes/group_state.h
     cluster/cluster_view.h
     command_table.h
     pubsub/keyspace_notifications.h
@@ -165,6 +172,11 @@ ostraka_module(
     command/argument_docs.h
     blocking/blocked_command.h
     blocking/blocking_arguments.h
+    changes/change_command.h
+    changes/change_entry.h
+    changes/collector.h
+    changes/stream_names.h
+    changes/tasks.h
     types/hyperloglog/cardinality.h
     connection/client_state.h
     tracking/tracked_client.h
@@ -220,7 +232,7 @@ ostraka_module(
     txn/transaction_plan.h
     command/version_gates.h
     types/key/scan_range.h
-  DEPS base model port codec rdb etcd/api router kv gateway/auth gateway/memory
+  DEPS base model port codec rdb etcd/api router kv gateway/auth gateway/memory changes
   EXTERNAL fmt::fmt
   TESTS
     backup/backup_test.cc

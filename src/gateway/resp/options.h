@@ -14,6 +14,10 @@
 #include <memory>
 #include <string>
 
+namespace ostraka::changes {
+class Streams;
+}  // namespace ostraka::changes
+
 namespace ostraka::gateway::resp {
 
 class ClusterView;  // cluster_view.h
@@ -88,6 +92,8 @@ struct Options {
   Channels* channels = nullptr;
   // Likewise, for client-side caching. Null: the server has a private table, which sees no writes.
   Tracking* tracking = nullptr;
+  // The change streams that the node reads. Must outlive the server. Null: there are none.
+  changes::Streams* changes = nullptr;
   // Size of the tracking table (tracking-table-max-keys); 0: limited only by memory.
   std::size_t tracked_keys_max = 1'000'000;
   std::string password;  // of the default user; empty: no password is required

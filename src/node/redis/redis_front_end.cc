@@ -65,6 +65,9 @@ void RedisFrontEnd::attach_to_cluster() {
   pubsub_frames_ = std::make_unique<PubSubFrames>(executor, transport, channels_, has_collections);
   invalidation_frames_ = std::make_unique<InvalidationFrames>(executor, transport, tracking_,
                                                               has_collections, node_.prng.next());
+  change_shards_ = std::make_unique<changes::RoutedShards>(
+      executor, *node_.parts.router(), [this] { return info_.cluster_version(); });
+  change_streams_ = std::make_unique<changes::Streams>(executor, *change_shards_);
   info_.start_counting();
 }
 
@@ -73,6 +76,7 @@ gateway::resp::Options RedisFrontEnd::server_options() {
   options.seed = node_.prng.next();
   options.channels = &channels_;
   options.tracking = &tracking_;
+  options.changes = change_streams_.get();
   return options;
 }
 
@@ -125,6 +129,8 @@ void RedisFrontEnd::drain(base::Instant deadline, std::move_only_function<void()
 void RedisFrontEnd::close() {
   cluster_addresses_.clear();
   server_.reset();
+  change_streams_.reset();
+  change_shards_.reset();
   invalidation_frames_.reset();
   pubsub_frames_.reset();
   info_.stop_counting();
@@ -187,6 +193,7 @@ void RedisFrontEnd::add_facts(admin::NodeFacts& facts) const {
   if (server_ != nullptr) {
     facts.redis = &server_->statistics();
     facts.client_memory = server_->memory().status();
+    facts.change_streams = change_streams_->status();
   }
 }
 

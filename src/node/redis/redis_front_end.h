@@ -4,6 +4,8 @@
 // Threads: one reactor.
 #pragma once
 
+#include "changes/routed_shards.h"
+#include "changes/streams.h"
 #include "gateway/resp/pubsub/keyspace_notifier.h"
 #include "gateway/resp/server.h"
 #include "node/front_end.h"
@@ -64,6 +66,8 @@ class RedisFrontEnd final : public FrontEnd {
   std::unique_ptr<gateway::resp::KeyspaceNotifier> keyspace_notifier_;
   std::unique_ptr<PubSubFrames> pubsub_frames_;
   std::unique_ptr<InvalidationFrames> invalidation_frames_;
+  std::unique_ptr<changes::RoutedShards> change_shards_;
+  std::unique_ptr<changes::Streams> change_streams_;
   std::unique_ptr<gateway::resp::Server> server_;  // null before open()
   std::vector<ClusterAddress> cluster_addresses_;
   std::string tls_address_;  // empty: no TLS listener

@@ -5,6 +5,7 @@
 #include "gateway/resp/command/local.h"
 
 #include <algorithm>
+#include <array>
 
 namespace ostraka::gateway::resp {
 namespace {
@@ -78,6 +79,23 @@ std::string key_permission_error(ServerContext& server, const ClientState& clien
     return {};
   }
   return deny(server, client, {.any = true, .right = auth::Permission::key, .object = key});
+}
+
+std::string database_permission_error(ServerContext& server, const ClientState& client,
+                                      std::uint32_t database, base::ByteView key) {
+  const auth::User& user = *client.user;
+  if (user.is_removed ||
+      (!user.has_all_keys && std::ranges::count(user.read_only_keys, "*") == 0)) {
+    static_cast<void>(  // the reply below also says what is missing
+        deny(server, client, {.any = true, .right = auth::Permission::key, .object = key}));
+    return "NOPERM this user needs permission to read all keys (%R~*) to use a change stream";
+  }
+  // A rule such as +select|17 confines a user to some databases.
+  const std::string number = std::to_string(database);
+  const std::array<base::ByteView, 2> select{"select", number};
+  return database == client.database.number
+             ? std::string()
+             : permission_error(server, client, spec_of(CommandId::select), select);
 }
 
 bool may_stay_connected(const ServerContext& server, ClientState& client) {

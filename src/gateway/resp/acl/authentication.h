@@ -5,6 +5,7 @@
 #include "gateway/resp/connection/client_state.h"
 #include "gateway/resp/server/server_context.h"
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -27,6 +28,10 @@ void become_default_user(const ServerContext& server, ClientState& client);
 // Like permission_error(), for a key that the command uses although it is not an argument.
 [[nodiscard]] std::string key_permission_error(ServerContext& server, const ClientState& client,
                                                base::ByteView key, bool reads, bool writes);
+// Like permission_error(), for a command on `key` that reveals all keys of a database.
+[[nodiscard]] std::string database_permission_error(ServerContext& server,
+                                                    const ClientState& client,
+                                                    std::uint32_t database, base::ByteView key);
 // False if the client's user was removed, or has lost access to a subscribed channel.
 [[nodiscard]] bool may_stay_connected(const ServerContext& server, ClientState& client);
 

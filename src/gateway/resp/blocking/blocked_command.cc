@@ -366,11 +366,16 @@ bool BlockedCommands::unblock(std::uint64_t client, Unblock how) {
   const auto found = std::ranges::find_if(all_, [client](const auto& entry) {
     return entry.second->has_client() && entry.second->client_id() == client;
   });
-  if (found == all_.end()) {
-    return false;
+  WaitingCommand* command = found == all_.end() ? nullptr : found->second.get();
+  if (command == nullptr) {
+    server_.visit_clients([&command, client](const ClientState& each) {
+      command = each.id == client && each.blocked ? each.change_command : command;
+    });
   }
-  found->second->unblock(how);
-  return true;
+  if (command != nullptr) {
+    command->unblock(how);
+  }
+  return command != nullptr;
 }
 
 // The command is on the call stack, so it is destroyed in a later turn.

@@ -58,6 +58,26 @@ class BlockedClient {
 
 enum class Unblock : std::uint8_t { as_timeout, as_error };
 
+// A command during which its connection parses no later request.
+class WaitingCommand {
+ public:
+  WaitingCommand() = default;
+  WaitingCommand(const WaitingCommand&) = delete;
+  WaitingCommand& operator=(const WaitingCommand&) = delete;
+  virtual ~WaitingCommand() = default;
+
+  // Call when all earlier commands of the connection have been answered.
+  virtual void start() = 0;
+  // The client has disconnected. The command finishes alone and may be destroyed at any time.
+  virtual void abandon() = 0;
+  virtual void unblock(Unblock how) = 0;
+  // Whether it may be waiting for data, in which case a half-close counts as a disconnect.
+  [[nodiscard]] virtual bool has_begun() const = 0;
+  // False if nothing has been taken for the client and nothing is about to be.
+  [[nodiscard]] virtual bool is_being_served() const = 0;
+  [[nodiscard]] virtual std::size_t held_bytes() const = 0;
+};
+
 class BlockedCommands;
 
 // Requires arguments that `encode` accepts.
@@ -67,24 +87,21 @@ struct BlockingArguments {
   Arguments args;
 };
 
-class BlockedCommand final : public router::Waiter, public router::Call {
+class BlockedCommand final : public WaitingCommand, public router::Waiter, public router::Call {
  public:
   BlockedCommand(BlockedCommands& all, BlockedClient& client, const ClientState& state,
                  const BlockingArguments& command);
 
-  // Call when all earlier commands of the connection have been answered.
-  void start();
-  // The client has disconnected. The command finishes alone and may be destroyed at any time.
-  void abandon();
-  void unblock(Unblock how);
-  [[nodiscard]] bool has_begun() const { return state_ != State::idle; }
-  // False if nothing has been popped and no pop is in flight.
-  [[nodiscard]] bool is_being_served() const {
+  void start() override;
+  void abandon() override;
+  void unblock(Unblock how) override;
+  [[nodiscard]] bool has_begun() const override { return state_ != State::idle; }
+  [[nodiscard]] bool is_being_served() const override {
     return state_ == State::taking || state_ == State::peeking;
   }
   [[nodiscard]] std::uint64_t client_id() const { return client_id_; }
   [[nodiscard]] bool has_client() const { return client_ != nullptr; }
-  [[nodiscard]] std::size_t held_bytes() const { return held_bytes_; }
+  [[nodiscard]] std::size_t held_bytes() const override { return held_bytes_; }
 
   void on_wakeup(std::size_t key) override;
   void complete(const base::Result<base::ByteView>& results) override;

@@ -1,6 +1,7 @@
 #include "gateway/resp/connection/blocking_state.h"
 
 #include "gateway/memory/client_memory.h"
+#include "gateway/resp/changes/change_command.h"
 #include "gateway/resp/txn/transaction_plan.h"
 
 #include <utility>
@@ -22,14 +23,8 @@ void BlockingState::execute(const CommandSpec& spec, EncodeFunction encode, Argu
     pipeline_.answer_error(spec, plan.error());
     return;
   }
-  Slot& slot = pipeline_.begin_slot(spec.id);
-  slot.request.keep(request_.bytes, args);
-  slot.started = server_.executor.now();
+  Slot& slot = begin_slot(spec, args);
   slot.operations = plan.operations();
-  slot.read_only = false;
-  slot.consistency = {};
-  client_.note_last(spec.id, slot);
-  client_.last.read_only = !may_write(spec.id);
   if (may_write(spec.id)) {
     client_.note_write(trial.take());
   }
@@ -38,6 +33,44 @@ void BlockingState::execute(const CommandSpec& spec, EncodeFunction encode, Argu
   blocked_slot_ = &slot;
   client_.blocked = true;
   start_if_first();
+}
+
+void BlockingState::execute_on_changes(const CommandSpec& spec, Arguments args,
+                                       port::Closure run_ordinary) {
+  blocked_slot_ = &begin_slot(spec, args);
+  blocked_slot_->operations = 1;
+  auto on_ordinary_key = [this, run = std::move(run_ordinary)]() mutable {
+    const std::shared_ptr<ConnectionHost> kept = host_.shared_from_this();
+    forget_command();
+    std::exchange(blocked_slot_, nullptr)->done = true;
+    pipeline_.take_finished();
+    run();
+    if (!is_blocked() && socket_.is_open() && socket_.unparsed_bytes() > 0) {
+      socket_.stop_reading();  // as in end_blocked()
+    }
+    host_.flush();
+    host_.close_if_requested();
+    host_.resume_reading_if_possible();
+  };
+  change_command_ = std::make_shared<ChangeCommand>(
+      server_,
+      ChangeCommand::Client{
+          .state = client_, .replies = *this, .on_ordinary_key = std::move(on_ordinary_key)},
+      spec, args);
+  blocked_ = change_command_.get();
+  client_.change_command = blocked_;
+  start_if_first();
+}
+
+Slot& BlockingState::begin_slot(const CommandSpec& spec, Arguments args) {
+  Slot& slot = pipeline_.begin_slot(spec.id);
+  slot.request.keep(request_.bytes, args);
+  slot.started = server_.executor.now();
+  slot.read_only = false;
+  slot.consistency = {};
+  client_.note_last(spec.id, slot);
+  client_.last.read_only = !may_write(spec.id);
+  return slot;
 }
 
 // The command starts only after all earlier commands, so that it sees their effects.
@@ -51,8 +84,14 @@ bool BlockingState::keeps_reading(std::size_t unparsed) const {
   return blocked_ != nullptr && unparsed <= MemoryShare::kUncountedBytes;
 }
 
-Slot& BlockingState::end_blocked() {
+void BlockingState::forget_command() {
   blocked_ = nullptr;
+  client_.change_command = nullptr;
+  change_command_.reset();
+}
+
+Slot& BlockingState::end_blocked() {
+  forget_command();
   client_.blocked = false;
   if (socket_.unparsed_bytes() > 0) {
     socket_.stop_reading();  // buffered input is delivered again when reading resumes
@@ -63,6 +102,7 @@ Slot& BlockingState::end_blocked() {
 void BlockingState::abandon() {
   if (blocked_ != nullptr) {
     std::exchange(blocked_, nullptr)->abandon();
+    forget_command();
   }
 }
 

@@ -9,6 +9,7 @@
 #include "gateway/resp/connection/connection_context.h"
 
 #include <cstddef>
+#include <memory>
 #include <string_view>
 
 namespace ostraka::gateway::resp {
@@ -19,9 +20,12 @@ class BlockingState final : public BlockedClient {
 
   [[nodiscard]] bool is_blocked() const { return blocked_ != nullptr; }
   // Requires is_blocked().
-  [[nodiscard]] BlockedCommand& command() const { return *blocked_; }
+  [[nodiscard]] WaitingCommand& command() const { return *blocked_; }
 
   void execute(const CommandSpec& spec, EncodeFunction encode, Arguments args);
+  // For a key with the name of a change stream. If it turns out to be an ordinary key, the command
+  // leaves no reply and `run_ordinary` is called.
+  void execute_on_changes(const CommandSpec& spec, Arguments args, port::Closure run_ordinary);
   // Requires is_blocked().
   void start_if_first();
   // Whether the connection keeps reading although `unparsed` bytes cannot be parsed yet.
@@ -36,6 +40,8 @@ class BlockingState final : public BlockedClient {
   void on_unblocked(std::string_view error) override;
 
  private:
+  [[nodiscard]] Slot& begin_slot(const CommandSpec& spec, Arguments args);
+  void forget_command();
   [[nodiscard]] Slot& end_blocked();
 
   ServerContext& server_;
@@ -44,7 +50,8 @@ class BlockingState final : public BlockedClient {
   const CurrentRequest& request_;
   ConnectionHost& host_;
   CommandPipeline& pipeline_;
-  BlockedCommand* blocked_ = nullptr;
+  WaitingCommand* blocked_ = nullptr;
+  std::shared_ptr<WaitingCommand> change_command_;  // blocked_, if it is on a change stream
   Slot* blocked_slot_ = nullptr;
 };
 

@@ -65,6 +65,7 @@ struct TransactionState {
 
 class MonitorClient;         // monitors.h
 class InvalidationListener;  // tracking.h
+class WaitingCommand;        // blocked_command.h
 
 // Whether commands are answered (CLIENT REPLY).
 enum class Replies : std::uint8_t {
@@ -119,6 +120,7 @@ struct ClientState {
   SyncOptions sync;
   MonitorClient* watcher = nullptr;            // the connection
   InvalidationListener* subscriber = nullptr;  // the connection
+  WaitingCommand* change_command = nullptr;    // its running command on a change stream
   std::unique_ptr<TrackedClient> tracking;     // null: CLIENT TRACKING is off
 
   [[nodiscard]] bool has_session() const { return consistency.mark != nullptr; }

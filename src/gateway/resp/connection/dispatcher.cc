@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "codec/resp/resp_number.h"
 #include "gateway/resp/acl/authentication.h"
+#include "gateway/resp/changes/stream_names.h"
 #include "gateway/resp/cluster/redirect.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
@@ -120,13 +121,39 @@ void Dispatcher::dispatch(Arguments args) {
   }
   client_.last_command = spec->id;
   pipeline_.note_accepted(spec->id);
-  if (client_.transaction.active && !is_immediate(spec->id)) {
-    multi_.queue(*spec, args);
-  } else if (client_.tracking == nullptr) [[likely]] {
-    execute(*spec, args);
+  if (names_change_stream(*spec, args) && server_.options.changes != nullptr) [[unlikely]] {
+    divert_to_changes(*spec, args);
   } else {
-    execute_tracked(*spec, args);
+    queue_or_execute(*spec, args);
   }
+}
+
+void Dispatcher::queue_or_execute(const CommandSpec& spec, Arguments args) {
+  if (client_.transaction.active && !is_immediate(spec.id)) {
+    multi_.queue(spec, args);
+  } else if (client_.tracking == nullptr) [[likely]] {
+    execute(spec, args);
+  } else {
+    execute_tracked(spec, args);
+  }
+}
+
+// Only a read can tell whether the key is an ordinary one. No request is parsed meanwhile, so this
+// request can become the current one again.
+void Dispatcher::divert_to_changes(const CommandSpec& spec, Arguments args) {
+  if (!client_.transaction.active && server_.monitors.any() && !feed_monitors(spec, args)) {
+    return;
+  }
+  blocking_.execute_on_changes(spec, args, [this, &spec, bytes = std::string(request_.bytes)] {
+    static_cast<void>(request_.parser.parse(bytes));  // parsed successfully before
+    request_.bytes = bytes;
+    request_.has_more_input = false;
+    client_.last_active = server_.executor.now();
+    is_replaying_ = true;
+    queue_or_execute(spec, request_.parser.arguments());
+    is_replaying_ = false;
+    request_.parser.next();
+  });
 }
 
 // Returns null after rejecting the request.
@@ -289,7 +316,7 @@ bool Dispatcher::feed_monitors(const CommandSpec& spec, Arguments args) {
 }
 
 void Dispatcher::execute(const CommandSpec& spec, Arguments args) {
-  if (server_.monitors.any() && !feed_monitors(spec, args)) {
+  if (server_.monitors.any() && !is_replaying_ && !feed_monitors(spec, args)) {
     return;
   }
   const Handler& handler = handler_of(spec.id);

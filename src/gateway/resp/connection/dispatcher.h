@@ -32,6 +32,8 @@ class Dispatcher {
   [[nodiscard]] bool accepts(const CommandSpec& spec, Arguments args);
   [[nodiscard]] bool divert_to_etcd(const CommandSpec& spec, Arguments args);
   [[nodiscard]] std::string routing_error(const CommandSpec& spec, Arguments args, bool asking);
+  void divert_to_changes(const CommandSpec& spec, Arguments args);
+  void queue_or_execute(const CommandSpec& spec, Arguments args);
   [[nodiscard]] bool feed_monitors(const CommandSpec& spec, Arguments args);
   void execute(const CommandSpec& spec, Arguments args);
   void execute_tracked(const CommandSpec& spec, Arguments args);
@@ -49,6 +51,7 @@ class Dispatcher {
   KeyTracker& tracker_;
   MultiExec multi_;
   bool refused_ = false;
+  bool is_replaying_ = false;  // the request has returned from divert_to_changes()
 };
 
 }  // namespace ostraka::gateway::resp
