@@ -12,7 +12,7 @@ _ostraka() {
     --log-level) COMPREPLY=($(compgen -W 'debug info warning error off' -- "$current")); return ;;
   esac
   case $path in
-    '') words='--help --version backup bench check completion del demo export get import keyspace lab leader manual member node put recover scan server shard sim status txn version' ;;
+    '') words='--help --version backup bench changes check completion del demo export get import keyspace lab leader manual member node put recover scan server shard sim status txn version' ;;
     'server') words='--aclfile --advertise --advertise-etcd --advertise-redis-cluster --cache-mb --client-memory-mb --clock-offset-ms --cluster --config --copy-mb --data-dir --dead-after --engine --etcd --etcd-progress-interval --etcd-tls --help --http --http-tls --insecure --join --label --lease --lease-reads --log-io --log-level --max-clock-offset-ms --name --peer --peer-secret --peer-tls --raise-version-after --reactors --redis --redis-cluster --redis-cluster-tls --redis-tls --requirepass --requirepass-file --scrub-mb --snapshot-rate-mb --tls-auth-clients --tls-ca-cert-file --tls-cert-file --tls-key-file --verify-hours' ;;
     'demo') words='--engine --help --keep --nodes' ;;
     'status') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
@@ -50,6 +50,7 @@ _ostraka() {
     'del') words='--cacert --cert --db --endpoint --help --key --password --password-file --tls --user' ;;
     'scan') words='--any --cacert --cert --consistency --db --endpoint --help --key --limit --password --password-file --raw --tls --user --values' ;;
     'txn') words='--at --cacert --cert --db --endpoint --help --key --locking --password --password-file --readonly --snapshot --tls --user' ;;
+    'changes') words='--cacert --cert --endpoint --format --from --help --key --password --password-file --tls --until-now --user --wait-timeout' ;;
     'backup') words='--help create list restore verify' ;;
     'backup create') words='--allow-clock-skew --any-clocks --cacert --cert --endpoint --file-mb --full --help --key --lease --password --password-file --patience --rate-mb --resume-window --retry-timeout --skip-absent --tls --user' ;;
     'backup list') words='--help --json' ;;

@@ -3,6 +3,8 @@ ostraka_module(
   LAYER 5c
   SOURCES
     backup/backup_command.cc
+    changes/change_lines.cc
+    changes/changes_command.cc
     data/bench_command.cc
     admin/cluster_commands.cc
     commands.cc
@@ -57,6 +59,7 @@ ostraka_module(
     backup/backup_client.h
     backup/backup_report.h
     backup/etcd_loader.h
+    changes/change_lines.h
     data/import_etcd.h
     data/omitted_keyspaces.h
     admin/resharding.h
@@ -80,6 +83,7 @@ ostraka_module(
     flags/tls_flags.h
   DEPS backup base bench client codec console etcd/api etcd/store file gateway/resp kv migrate model port protocol/engines rdb server tls
   TESTS
+    changes/change_lines_test.cc
     flags/aliases_test.cc
     data/bench_command_test.cc
     admin/placement_summary_test.cc

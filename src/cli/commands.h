@@ -62,6 +62,7 @@ std::unique_ptr<Command> make_put_command();
 std::unique_ptr<Command> make_del_command();
 std::unique_ptr<Command> make_scan_command();
 std::unique_ptr<Command> make_txn_command();
+std::unique_ptr<Command> make_changes_command();
 std::unique_ptr<Command> make_import_command();
 std::unique_ptr<Command> make_export_command();
 std::unique_ptr<Command> make_backup_command();

@@ -1,0 +1,147 @@
+#include "cli/changes/change_lines.h"
+
+#include "codec/resp/resp_number.h"
+#include "etcd/api/base64.h"
+
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <utility>
+
+namespace ostraka::cli {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+constexpr std::array<std::string_view, 7> kNumberFields{
+    "offset", "index", "expires_at_ms", "old_expires_at_ms", "from_slot", "to_slot", "database"};
+constexpr std::array<std::string_view, 3> kFlagFields{"last", "expired", "old_omitted"};
+
+bool is_listed(std::span<const std::string_view> names, std::string_view name) {
+  return std::ranges::find(names, name) != names.end();
+}
+
+// The library drops or replaces what is not UTF-8, so the results differ exactly for such text.
+bool is_json_text(const std::string& bytes) {
+  if (std::ranges::all_of(bytes,
+                          [](char each) { return static_cast<unsigned char>(each) < 128; })) {
+    return true;
+  }
+  const Json text(bytes);
+  return text.dump(-1, ' ', false, Json::error_handler_t::ignore) ==
+         text.dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
+void add_change_field(const std::string& name, const std::string& value, Json& change) {
+  const std::optional<std::int64_t> number =
+      is_listed(kNumberFields, name) ? codec::parse_resp_integer(value) : std::nullopt;
+  if (number.has_value()) {
+    change[name] = *number;
+  } else if (is_listed(kFlagFields, name)) {
+    change[name] = true;
+  } else if (is_json_text(value)) {
+    change[name] = value;
+  } else {
+    std::string encoded;
+    etcd::append_base64(value, encoded);
+    change[name] = std::move(encoded);
+    change[name + "_encoding"] = "base64";
+  }
+}
+
+// The field's name in the row before or after the change; nothing if that row lacks the field.
+std::optional<std::string> name_in_row(const std::string& field, bool is_after) {
+  const auto is_value = [&field](std::string_view side) {
+    return field == side || field.starts_with(std::string(side) + ".") ||
+           field == std::string(side) + "_encoding";
+  };
+  if (is_value("old") || is_value("new")) {
+    return is_value("new") == is_after ? std::optional("value" + field.substr(3)) : std::nullopt;
+  }
+  if (field == "old_expires_at_ms" || field == "expires_at_ms") {
+    return (field == "expires_at_ms") == is_after ? std::optional<std::string>("expires_at_ms")
+                                                  : std::nullopt;
+  }
+  if (field == "id" || field == "op" || is_listed(kFlagFields, field)) {
+    return std::nullopt;
+  }
+  return field;
+}
+
+Json row_of(const Json& change, bool is_after) {
+  Json row = Json::object();
+  for (const auto& [field, value] : change.items()) {
+    if (const std::optional<std::string> name = name_in_row(field, is_after)) {
+      row[*name] = value;
+    }
+  }
+  return row;
+}
+
+// Debezium's operations: create, update, delete and truncate.
+char debezium_operation(const Json& change) {
+  const std::string op = change.value("op", "");
+  if (op == "flush" || op == "swap") {
+    return 't';
+  }
+  if (op == "patch" || op == "rename" || op == "key_expiry" || op == "field_expiry") {
+    return 'u';
+  }
+  if (!change.contains("new")) {
+    return 'd';
+  }
+  return change.contains("old") || change.contains("old_omitted") ? 'u' : 'c';
+}
+
+Json debezium_envelope(const Json& change, const std::string& keyspace) {
+  const char op = debezium_operation(change);
+  const std::string id = change.value("id", "");
+  const std::int64_t ms = codec::parse_resp_integer(id.substr(0, id.find('-'))).value_or(0);
+  Json source{{"connector", "ostraka"},
+              {"db", keyspace},
+              {"ts_ms", ms},
+              {"id", id},
+              {"change", change["op"]},
+              {"last", change.contains("last")}};
+  for (const char* flag : {"expired", "old_omitted"}) {
+    if (change.contains(flag)) {
+      source[flag] = true;
+    }
+  }
+  if (op == 't') {
+    source.update(row_of(change, true));
+  }
+  return {{"before", op == 'u' || op == 'd' ? row_of(change, false) : Json()},
+          {"after", op == 'u' || op == 'c' ? row_of(change, true) : Json()},
+          {"source", std::move(source)},
+          {"op", std::string(1, op)},
+          {"ts_ms", ms}};
+}
+
+}  // namespace
+
+base::Result<std::string> change_line(const client::Reply& entry, ChangeFormat format,
+                                      const std::string& keyspace) {
+  const auto malformed = base::fail(base::ErrorCode::malformed, "an entry is not a change");
+  if (entry.items.size() != 2 || entry.items[1].items.size() % 2 != 0) {
+    return malformed;
+  }
+  Json change = Json::object();
+  add_change_field("id", entry.items[0].text, change);
+  const std::vector<client::Reply>& fields = entry.items[1].items;
+  for (std::size_t i = 0; i < fields.size(); i += 2) {
+    add_change_field(fields[i].text, fields[i + 1].text, change);
+  }
+  if (!change.contains("op")) {
+    return malformed;
+  }
+  const Json line =
+      format == ChangeFormat::jsonl ? std::move(change) : debezium_envelope(change, keyspace);
+  return line.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
+}
+
+}  // namespace ostraka::cli

@@ -1,0 +1,210 @@
+// `ostraka changes`: prints the change stream of a keyspace. A cursor is valid on every node, so
+// after a transient error the command continues on the next endpoint, and prints no change twice.
+#include "cli/changes/change_lines.h"
+#include "cli/commands.h"
+#include "cli/flags/number_validators.h"
+#include "cli/flags/redis_flags.h"
+#include "codec/resp/resp_number.h"
+#include "codec/types/stream.h"
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
+
+#include <chrono>
+#include <cstdio>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <thread>
+#include <utility>
+#include <vector>
+
+namespace ostraka::cli {
+namespace {
+
+// Longer than a blocked read plus the five seconds for which a node waits for shards.
+constexpr base::Duration kChangesReplyTimeout = base::Duration::seconds(15);
+constexpr std::chrono::milliseconds kChangesRetryPause{100};
+
+std::optional<codec::StreamId> parse_change_id(std::string_view text) {
+  const std::size_t dash = text.find('-');
+  const auto ms = codec::parse_resp_unsigned(text.substr(0, dash));
+  const auto number = dash == std::string_view::npos
+                          ? std::optional<std::uint64_t>(0)
+                          : codec::parse_resp_unsigned(text.substr(dash + 1));
+  return ms && number ? std::optional(codec::StreamId{.ms = *ms, .number = *number}) : std::nullopt;
+}
+
+class ChangesCommand final : public Command {
+ public:
+  CLI::App* declare(CLI::App& root) override {
+    CLI::App* app = root.add_subcommand("changes", "Print the changes of a keyspace as JSON lines");
+    app->add_option("keyspace", keyspace_, "Name of the keyspace, or a database from 0 to 15")
+        ->required();
+    CLI::Option* from = app->add_option(
+        "--from", from_,
+        "Start after this ID, or at this Unix time in ms; 0: the oldest retained change (default: "
+        "now)");
+    app->add_flag("--until-now", stops_now_,
+                  "Exit after the changes that were made before the start")
+        ->needs(from);
+    app->add_option("--format", format_, "Format of the lines (default: jsonl)")
+        ->check(CLI::IsMember({"jsonl", "debezium"}));
+    app->add_option("--wait-timeout", wait_seconds_,
+                    "Seconds for which to retry while the stream is unavailable (default: 60)")
+        ->check(non_negative_number());
+    redis_.declare(*app);
+    app->footer(
+        "The keyspace needs a change stream: ostraka keyspace alter KEYSPACE --changes 24h. With "
+        "several endpoints, the command continues when a node fails. To resume later, pass the id "
+        "of the last processed line to --from.\n"
+        "Exit codes: 0 --until-now is complete, 1 refused or the ID has expired, 2 usage, 3 "
+        "unavailable.\n"
+        "Examples:\n"
+        "  ostraka changes orders\n"
+        "  ostraka changes 0 --from 0 --until-now\n"
+        "  ostraka changes orders --from 1767225600000-999999999 --format debezium");
+    return app;
+  }
+
+  int run() override {
+    if (!from_.empty() && !parse_change_id(from_).has_value()) {
+      print_error("--from: expected an ID such as 1767225600000-2, a Unix time in ms, or 0");
+      return kExitUsage;
+    }
+    if (const int code = redis_.load(); code != kExitOk) {
+      return code;
+    }
+    // A wrong address is reported at once. Only a connection that has worked is retried.
+    if (const int code = redis_.connect(connection_.emplace()); code != kExitOk) {
+      return code;
+    }
+    connection_->set_limit(kChangesReplyTimeout);
+    stream_ = "ostraka:changes:" + keyspace_;
+    const base::Status status = follow();
+    if (status.has_value()) {
+      return kExitOk;
+    }
+    const bool is_unavailable = status.error().code == base::ErrorCode::connection_refused;
+    print_error(fmt::format(
+        "{}: {}{}", keyspace_, status.error().context,
+        is_unavailable && !from_.empty() ? fmt::format("; resume with --from {}", from_) : ""));
+    return is_unavailable ? kExitUnreachable : kExitFailed;
+  }
+
+ private:
+  // `$` would skip the changes between two requests, so the start is fixed as an ID.
+  base::Result<std::string> current_id() {
+    OSTRAKA_ASSIGN(const client::Reply info, call({"XINFO", "STREAM", stream_}));
+    std::string id;
+    bool is_stored = true;
+    for (std::size_t i = 0; i + 1 < info.items.size(); i += 2) {
+      id = info.items[i].text == "last-generated-id" ? info.items[i + 1].text : id;
+      is_stored = info.items[i].text == "length" ? info.items[i + 1].integer >= 0 : is_stored;
+    }
+    if (is_stored) {
+      return base::fail(base::ErrorCode::already_exists,
+                        fmt::format("the key {} in database 0 hides the change stream", stream_));
+    }
+    return id;
+  }
+
+  base::Status follow() {
+    OSTRAKA_ASSIGN(const std::string now, current_id());
+    from_ = from_.empty() ? now : from_;
+    const codec::StreamId end =
+        stops_now_ ? parse_change_id(now).value_or(codec::StreamId()) : codec::kStreamIdMax;
+    const ChangeFormat format = format_ == "jsonl" ? ChangeFormat::jsonl : ChangeFormat::debezium;
+    for (bool has_ended = false; !has_ended;) {
+      OSTRAKA_ASSIGN(const std::vector<client::Reply> entries, read_entries());
+      has_ended = stops_now_ && entries.empty();
+      for (const client::Reply& entry : entries) {
+        OSTRAKA_ASSIGN(const std::string line, change_line(entry, format, keyspace_));
+        has_ended = parse_change_id(entry.items[0].text) > end;
+        if (has_ended) {
+          break;
+        }
+        fmt::print("{}", line);
+        from_ = entry.items[0].text;
+      }
+      if (std::fflush(stdout) != 0) {
+        return base::fail(base::ErrorCode::io_error, "cannot write to standard output");
+      }
+    }
+    return {};
+  }
+
+  // After an empty blocked read, the next read does not block. Only that form fails when the stream
+  // is held back, for instance on a node that is cut off, and so leads to the next endpoint.
+  base::Result<std::vector<client::Reply>> read_entries() {
+    std::vector<std::string_view> words{"XREAD", "STREAMS", stream_, from_};
+    const bool blocks = !stops_now_ && !std::exchange(has_timed_out_, false);
+    if (blocks) {
+      words.insert(words.begin() + 1, {"BLOCK", "2000"});
+    }
+    OSTRAKA_ASSIGN(client::Reply reply, call(words));
+    if (reply.items.empty()) {
+      has_timed_out_ = blocks;
+      return std::vector<client::Reply>();
+    }
+    if (reply.items.front().items.size() != 2) {
+      return base::fail(base::ErrorCode::malformed, "malformed reply to XREAD");
+    }
+    return std::move(reply.items.front().items.back().items);
+  }
+
+  base::Result<client::Reply> call_once(const std::vector<std::string_view>& words) {
+    if (!connection_.has_value()) {
+      server_ = (server_ + 1) % redis_.servers().size();
+      OSTRAKA_ASSIGN(connection_, redis_.servers()[server_].connect(kChangesReplyTimeout));
+    }
+    return connection_->call(words);
+  }
+
+  base::Result<client::Reply> call(const std::vector<std::string_view>& words) {
+    const auto began = std::chrono::steady_clock::now();
+    for (std::size_t attempts = 1;; ++attempts) {
+      base::Result<client::Reply> reply = call_once(words);
+      if (reply.has_value() ? !reply->is_error()
+                            : reply.error().code == base::ErrorCode::unauthenticated) {
+        return reply;
+      }
+      if (reply.has_value() && !client::is_retryable(reply->text) &&
+          !reply->is_connection_limit()) {
+        return base::fail(base::ErrorCode::invalid_argument,
+                          reply->text == "ERR no such key"
+                              ? "this server is not an Ostraka release that has change streams"
+                              : reply->text);
+      }
+      connection_.reset();
+      const std::string problem = reply.has_value() ? reply->text : reply.error().to_string();
+      const std::chrono::duration<double> waited = std::chrono::steady_clock::now() - began;
+      if (attempts > redis_.servers().size() && waited.count() >= wait_seconds_) {
+        return base::fail(base::ErrorCode::connection_refused,
+                          fmt::format("unavailable for {:.0f} s: {}", waited.count(), problem));
+      }
+      if (attempts == 1) {
+        print_error(fmt::format("{}: {}; retrying", keyspace_, problem));
+      }
+      std::this_thread::sleep_for(kChangesRetryPause);
+    }
+  }
+
+  RedisFlags redis_;
+  std::string keyspace_;
+  std::string from_;  // then the ID of the last printed change
+  std::string format_ = "jsonl";
+  bool stops_now_ = false;
+  double wait_seconds_ = 60;
+
+  std::string stream_;
+  std::optional<client::RedisClient> connection_;
+  std::size_t server_ = 0;
+  bool has_timed_out_ = false;
+};
+
+}  // namespace
+
+std::unique_ptr<Command> make_changes_command() { return std::make_unique<ChangesCommand>(); }
+
+}  // namespace ostraka::cli
