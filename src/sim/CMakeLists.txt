@@ -3,6 +3,7 @@ set(scenario_names
     ack_power_loss
     chain_repair
     chain_transactions
+    change_stream
     clock_fence
     clock_fence_leaderless
     clocks
@@ -200,6 +201,7 @@ ostraka_module(
     workloads/txn/bank_workload.cc
     workloads/bulk_workload.cc
     workloads/cart_workload.cc
+    workloads/change_stream_workload.cc
     workloads/txn/sequential_write_workload.cc
     faults/compound_faults.cc
     faults/resharding.cc
@@ -283,6 +285,7 @@ ostraka_module(
     workloads/txn/bank_workload.h
     workloads/bulk_workload.h
     workloads/cart_workload.h
+    workloads/change_stream_workload.h
     workloads/txn/sequential_write_workload.h
     workloads/client_workload.h
     faults/compound_faults.h

@@ -26,6 +26,7 @@ class Draw {
         prng_.chance(1, 2) ? &default_engine() : engines()[prng_.below(engines().size())].probe;
     line("engine {}", (demanded != nullptr ? demanded : drawn)->name);
     cluster();
+    has_streams_ = latency_ms_ <= 40 && prng_.chance(1, 3);
     const std::int64_t keyspaces = prng_.between(1, 3);
     for (int i = 0; i < keyspaces; ++i) {
       keyspace(kFirstDatabase + i);
@@ -68,6 +69,7 @@ class Draw {
     std::string partition(one_of<std::string_view>(
         {"range split_at=register3,register6", "range", "slots shards=3"}));
     partition += prng_.chance(1, 3) ? " pipeline_order=per-key" : "";
+    partition += has_streams_ ? " changes_ms=3600000" : "";
     if (kind == 4) {
       line("{} {} replication=chain replicas=3", start, partition);
     } else if (kind == 3) {
@@ -79,6 +81,9 @@ class Draw {
       line("{} {} replicas={}", start, partition, one_of({loses_data_ ? most : 1, 3, 3, most}));
     }
     single_key_workload(database);
+    if (has_streams_) {
+      line("workload changes database={} think_ms=300", database);
+    }
   }
 
   // Drifting clocks may shorten a lease, by their difference at a change of leader.
@@ -106,8 +111,8 @@ class Draw {
     if (!databases_.empty() && prng_.chance(1, 3)) {
       line("workload selects database={}", databases_.front());
     }
-    // After an outage of more than 15 s, shards that keep history may refuse the first transaction
-    // with TRYAGAIN, because the times of their last entries are too far apart.
+    // After an outage of more than 15 s, shards with history or changes may refuse the first
+    // transaction with TRYAGAIN, because the times of their last entries are too far apart.
     backs_up_ = !databases_.empty() && latency_ms_ <= 40 && prng_.chance(1, 2);
     if (backs_up_) {
       line("workload backups clients=2 keys=7 think_ms=400 clocks_differ=1 databases={}",
@@ -118,7 +123,8 @@ class Draw {
     // workloads' demand of progress.
     if (latency_ms_ <= 40 && prng_.chance(2, 3)) {
       line("workload {} clients=2 keys=8 think_ms=400 clocks_differ={:d} databases={}",
-           one_of<std::string_view>({"bank", "appends"}), backs_up_, fmt::join(databases_, ","));
+           one_of<std::string_view>({"bank", "appends"}), backs_up_ || has_streams_,
+           fmt::join(databases_, ","));
     }
   }
 
@@ -174,6 +180,7 @@ class Draw {
   std::string text_;
   int nodes_ = 0;  // at the start
   int latency_ms_ = 0;
+  bool has_streams_ = false;    // each sharded keyspace has a change stream and a consumer
   bool loses_data_ = false;     // nodes are lost permanently or their files are corrupted
   bool backs_up_ = false;       // the workload `backups` runs
   std::vector<int> databases_;  // databases used in transactions

@@ -2,6 +2,7 @@
 
 #include "sim/workloads/bulk_workload.h"
 #include "sim/workloads/cart_workload.h"
+#include "sim/workloads/change_stream_workload.h"
 #include "sim/workloads/consumer_group_workload.h"
 #include "sim/workloads/etcd/etcd_workload.h"
 #include "sim/workloads/expiry_workload.h"
@@ -192,6 +193,12 @@ internal::SessionOptions session_options(Parameters& rest) {
 
 std::unique_ptr<Workload> make_mvcc_workload(World& world, const std::string& name,
                                              Parameters& rest) {
+  if (name == "changes") {
+    return std::make_unique<internal::ChangeStreamWorkload>(
+        world, internal::ChangeStreamOptions{.database = take_count(rest, "database", 17),
+                                             .think_ms_max = take_number(rest, "think_ms", 50),
+                                             .total = take_number(rest, "total", 0)});
+  }
   if (name == "pasts") {
     const internal::MvccOptions past{.retention_ms = take_number(rest, "kept_ms", 3'600'000),
                                      .flush_one_in = take_count(rest, "flush_one_in", 0)};
