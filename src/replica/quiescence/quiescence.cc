@@ -46,7 +46,7 @@ void Quiescence::offer_if_idle() {
   // on waking would otherwise be quiesced again by then, and reject the client forever.
   const std::uint64_t asked = env_.counters.commands + env_.counters.refused +
                               env_.counters.lease_reads + env_.counters.barrier_reads +
-                              read_index_requests_;
+                              read_index_requests_ - polls_;
   const std::uint64_t uses = asked + env_.counters.entries_applied;
   if (uses != std::exchange(uses_, uses)) {
     used_at_ = now;

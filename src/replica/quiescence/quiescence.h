@@ -116,6 +116,8 @@ class Quiescence {
   [[nodiscard]] bool admit_quiesced_read();
   // A follower's request for the commit index counts as a use of the shard.
   void count_read_index_request() { ++read_index_requests_; }
+  // The next read is a change stream's poll, which does not count as use of the shard.
+  void count_poll() { ++polls_; }
 
  private:
   [[nodiscard]] bool is_idle(const protocol::ProtocolStatus& now) const;
@@ -140,6 +142,7 @@ class Quiescence {
   std::uint64_t uses_ = 0;      // requests and applied entries
   std::uint64_t requests_ = 0;  // of clients and followers
   std::uint64_t read_index_requests_ = 0;
+  std::uint64_t polls_ = 0;
   base::Instant used_at_;
   bool in_use_ = false;     // there has been a request since the last offer
   base::Duration backoff_;  // until the next offer, while not in use

@@ -25,6 +25,10 @@ void ReadDispatcher::read(Read& read) const {
         base::fail(knows_other ? base::ErrorCode::not_leader : base::ErrorCode::no_leader));
     return;
   }
+  if (codec::is_only(read.command.view(), codec::OpCode::change_log_status) && env_.state.leads())
+      [[unlikely]] {
+    env_.quiescence.count_poll();
+  }
   if (env_.quiescence.is_quiesced() && read.kind != ReadKind::stale) {
     if (codec::is_script_stop(read.command.view()) || !env_.quiescence.admit_quiesced_read()) {
       env_.quiescence.wake({});

@@ -170,6 +170,21 @@ TEST_F(ChangeStreamTest, ABlockedReadEndsWithALaterChangeATimeoutOrAnUnblock) {
   EXPECT_THAT(status_of(*machines_[0], scheduler_), Not(HasSubstr("changes_keyspace")));
 }
 
+TEST_F(ChangeStreamTest, ShardsQuiesceWhileAConsumerWaits) {
+  set_keys("a");
+  block(1, "XREAD BLOCK 0 STREAMS @ $");
+  const auto are_quiesced = [this] {
+    return std::ranges::all_of(pieces(0), [this](model::ShardId shard) {
+      return machines_[0]->node->store()->find(shard)->quiesced();
+    });
+  };
+  ASSERT_TRUE(run_until(are_quiesced));
+  wait(Duration::seconds(5));  // a node's first read of a quiesced shard wakes it once more
+  EXPECT_FALSE(run_until([&] { return !are_quiesced(); }, Duration::seconds(5)));
+  set_keys("c");
+  EXPECT_THAT(answers(1, 1).front(), HasSubstr("key c"));
+}
+
 TEST_F(ChangeStreamTest, TheTotalOfABankHoldsThroughSplitsMergesAndAFailover) {
   const std::string accounts = "abcd";
   ASSERT_EQ(say(0, "MSET a1 50 a5 50 b1 50 b5 50 c1 50 c5 50 d1 50 d5 50"), "OK");
