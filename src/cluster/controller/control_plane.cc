@@ -54,6 +54,7 @@ ControlPlane::ControlPlane(const Parts& parts)
 void ControlPlane::start_controller(AdminService& admin) {
   admin.set_dependency_check(
       [this](const model::Member& member, const std::set<model::NodeId>& silent) {
+        parts_.agent.refresh_routes();  // the directory may list a new replica by now
         const model::Directory& now = directory();
         const std::string need =
             removal_rejection_reason(member, now, controller_.cluster_info_of(now), silent,

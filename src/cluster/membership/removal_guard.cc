@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 #include <utility>
+#include <vector>
 
 namespace ostraka::cluster {
 namespace {
@@ -14,6 +15,27 @@ struct Removal {
   bool is_silent = false;
   std::set<model::NodeId> staying = {};  // other members that answer
 };
+
+// A shard's record, followed by those of its expected children.
+using Records = std::vector<const model::ShardRecord*>;
+
+bool has_replica(const placement::ShardInfo& shard, model::NodeId node) {
+  return std::ranges::count(shard.replicas, node, &placement::ReplicaInfo::node) > 0;
+}
+
+// Adds, as learners, the replicas that only the directory lists. The directory lists a replica
+// before its group admits it, and the group may have admitted and promoted it since the last report
+// that reached this node. An expected child has no entry in ClusterInfo, but may exist already.
+placement::ShardInfo with_listed_replicas(placement::ShardInfo shard, const Records& records) {
+  for (const model::ShardRecord* record : records) {
+    for (const model::ReplicaNode& listed : record->replica_nodes) {
+      if (!has_replica(shard, listed.node)) {
+        shard.replicas.push_back({.node = listed.node, .voter = false});
+      }
+    }
+  }
+  return shard;
+}
 
 bool votes(const placement::ShardInfo& shard, model::NodeId node) {
   return std::ranges::any_of(shard.replicas, [node](const placement::ReplicaInfo& replica) {
@@ -62,7 +84,7 @@ std::string need_of_consensus(const Removal& removal, const placement::ShardInfo
     return fmt::format("the voters of shard {} are changing, and it needs '{}' for a majority",
                        shard.id.value(), removal.member.name);
   }
-  // ClusterInfo is up to a second old, and a voter change may be in progress.
+  // ClusterInfo can be seconds old, and a voter change may be in progress.
   if (voters == 1 || replicas_wanted == 1) {
     return fmt::format("'{}' may be about to hold the only replica of shard {}",
                        removal.member.name, shard.id.value());
@@ -94,23 +116,23 @@ std::string removal_rejection_reason(const model::Member& member, const model::D
       removal.staying.insert(node.id);
     }
   }
-  // The directory lists a replica before its group admits it.
-  std::map<model::ShardId, const model::ShardRecord*> held;
+  // The directory lists the expected children of a split right after their parent.
+  std::map<model::ShardId, Records> records;
+  model::ShardId parent;
   for (const model::ShardRecord& record : directory.shards) {
-    if (std::ranges::find(record.replica_nodes, member.id, &model::ReplicaNode::node) !=
-        record.replica_nodes.end()) {
-      held[record.id] = &record;
-    }
+    parent = record.expected ? parent : record.id;
+    records[parent].push_back(&record);
   }
-  for (const placement::ShardInfo& shard : cluster_info.shards) {
-    const auto record = held.find(shard.id);
+  for (const placement::ShardInfo& reported : cluster_info.shards) {
+    const Records& listed = records[reported.id];
+    const placement::ShardInfo shard = with_listed_replicas(reported, listed);
     const auto keyspace =
         std::ranges::find(directory.keyspaces, shard.keyspace, &model::KeyspaceRecord::id);
-    if (record == held.end() || keyspace == directory.keyspaces.end()) {
+    if (listed.empty() || !has_replica(shard, member.id) || keyspace == directory.keyspaces.end()) {
       continue;
     }
-    const std::string need = record->second->primary_config
-                                 ? need_of_primary_backup(removal, *record->second)
+    const std::string need = listed.front()->primary_config
+                                 ? need_of_primary_backup(removal, *listed.front())
                                  : need_of_consensus(removal, shard, keyspace->replicas);
     if (need.empty()) {
       continue;

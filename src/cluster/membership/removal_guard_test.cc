@@ -21,11 +21,15 @@ class RemovalGuard : public ::testing::Test {
     cluster_info_.shards.emplace_back().leader = model::NodeId(*voters.begin());
     for (std::uint32_t id = 1; id <= 5; ++id) {
       cluster_info_.nodes.push_back({.id = model::NodeId(id)});
-      directory_.shards[0].replica_nodes.emplace_back().node = model::NodeId(id);
     }
     for (const std::uint32_t id : voters) {
+      list(id);
       cluster_info_.shards[0].replicas.push_back({.node = model::NodeId(id)});
     }
+  }
+  // Assigns the directory's last shard to the node.
+  void list(std::uint32_t id) {
+    directory_.shards.back().replica_nodes.emplace_back().node = model::NodeId(id);
   }
   [[nodiscard]] std::string objection() const {
     model::Member member;
@@ -54,6 +58,29 @@ TEST_F(RemovalGuard, CountsALostLearnerAsAVoterSinceItMayHaveBeenPromoted) {
   EXPECT_THAT(objection(), ::testing::HasSubstr("may be changing"));
 }
 
+// A whole replica move fits between two reports that reach the controller.
+TEST_F(RemovalGuard, CountsAReplicaThatOnlyTheDirectoryLists) {
+  describe(3, {1, 2, 4});
+  ASSERT_EQ(objection(), "");
+  list(3);
+  EXPECT_THAT(objection(), ::testing::HasSubstr("may be changing"));
+}
+
+TEST_F(RemovalGuard, CountsAReplicaThatOnlyTheLeaderReports) {
+  describe(3, {1, 3, 4});
+  directory_.shards[0].replica_nodes.clear();
+  EXPECT_THAT(objection(), ::testing::HasSubstr("not a majority"));
+}
+
+// The child keeps the voters that its parent had at the split.
+TEST_F(RemovalGuard, CountsTheReplicasOfAnUnconfirmedSplit) {
+  describe(3, {1, 2, 4});
+  directory_.shards.emplace_back().expected = true;
+  directory_.shards.back().id = model::ShardId(9);
+  list(3);
+  EXPECT_THAT(objection(), ::testing::HasSubstr("may be changing"));
+}
+
 TEST_F(RemovalGuard, DoesNotGuessTheVotersOfAShardWithoutALeader) {
   describe(5, {1, 2, 3, 4, 5});
   cluster_info_.shards[0].leader = {};
@@ -62,6 +89,7 @@ TEST_F(RemovalGuard, DoesNotGuessTheVotersOfAShardWithoutALeader) {
 
 TEST_F(RemovalGuard, KeepsAReplicaThatMayBecomeTheOnlyVoter) {
   describe(1, {1});
+  list(3);
   EXPECT_THAT(objection(), ::testing::HasSubstr("about to hold the only replica"));
 }
 
