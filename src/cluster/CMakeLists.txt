@@ -2,6 +2,7 @@ ostraka_module(
   NAME cluster
   LAYER 5a
   SOURCES
+    agent/apply_confirmations.cc
     agent/diverged_replicas.cc
     agent/frozen_shards.cc
     agent/lost_write_report.cc
@@ -59,6 +60,7 @@ ostraka_module(
     rpc/admin_service.cc
     rpc/log_progress.cc
   HEADERS
+    agent/apply_confirmations.h
     agent/diverged_replicas.h
     agent/frozen_shards.h
     agent/leaderless_host.h

@@ -5,6 +5,7 @@
 #include "cluster/agent/step_observer.h"
 #include "cluster/reports/shard_report.h"
 #include "model/replication_descriptor.h"
+#include "protocol/core/membership.h"
 #include "replica/membership_target.h"
 
 #include <algorithm>
@@ -129,6 +130,19 @@ OnDone watched(const store::Store& store, const ShardStep& step, const model::Co
   };
 }
 
+// An index that follows every merge entry; none if nothing was ever merged into the shard.
+model::LogIndex index_after_merges(model::ShardId shard, replica::Replica& replica) {
+  const kv::StateMachine& state = replica.state_machine();
+  if (!model::descriptor_of(shard).can_split_and_merge || !state.bounds().has_value() ||
+      state.bounds()->epoch <= model::Epoch(1)) {
+    return {};
+  }
+  // A shard with learners is never merged, so every merge entry precedes their admission.
+  const bool is_applied = state.configuration() != nullptr &&
+                          *state.configuration() == replica.protocol().configuration();
+  return is_applied ? state.configuration_index() : replica.protocol().status().last_index;
+}
+
 }  // namespace
 
 model::Term meta_shard_term(store::Store& store) {
@@ -220,26 +234,27 @@ base::Result<ShardStep> decode_shard_step(base::ByteView encoded) {
 std::vector<ShardStep> confirmations_for(store::Store& store, const ShardStep& step) {
   std::vector<ShardStep> all;
   replica::Replica* replica = store.find(step.shard);
-  if (step.kind != ShardStepKind::change_voters || replica == nullptr || !replica->leads() ||
-      replica->cluster_version() < model::kClusterVersionMerges ||
-      !model::descriptor_of(step.shard).can_split_and_merge) {
+  const bool transfers = step.kind == ShardStepKind::transfer;
+  if ((!transfers && step.kind != ShardStepKind::change_voters) || replica == nullptr ||
+      !replica->leads() || replica->cluster_version() < model::kClusterVersionMerges) {
     return all;
   }
-  const kv::StateMachine& state = replica->state_machine();
-  if (!state.bounds().has_value() || state.bounds()->epoch <= model::Epoch(1)) {
-    return all;  // nothing was ever merged into it
+  const bool leader_stays =
+      std::ranges::count(step.nodes, replica->leader(), &model::ReplicaNode::node) > 0;
+  model::LogIndex needed = leader_stays ? model::LogIndex() : replica->applied();
+  if (!transfers) {
+    needed = std::max(needed, index_after_merges(step.shard, *replica));
   }
-  // A shard with learners is never merged, so every merge entry precedes their admission.
+  if (needed.is_none()) {
+    return all;
+  }
   const model::Configuration& now = replica->protocol().configuration();
-  const bool is_applied = state.configuration() != nullptr && *state.configuration() == now;
-  const model::LogIndex admitted =
-      is_applied ? state.configuration_index() : replica->protocol().status().last_index;
-  for (const model::ReplicaNode& voter : step.nodes) {
-    if (std::ranges::find(now.learners, voter.node, &model::Member::id) != now.learners.end()) {
+  for (const model::ReplicaNode& node : step.nodes) {
+    if (protocol::find_member(transfers ? now.voters : now.learners, node.node) != nullptr) {
       all.push_back({.kind = ShardStepKind::confirm_replica,
                      .shard = step.shard,
-                     .nodes = {voter},
-                     .applied = admitted});
+                     .nodes = {node},
+                     .applied = needed});
     }
   }
   return all;

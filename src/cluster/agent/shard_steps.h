@@ -55,9 +55,11 @@ struct ShardStep {
 [[nodiscard]] std::string encode(const ShardStep& step);
 [[nodiscard]] base::Result<ShardStep> decode_shard_step(base::ByteView encoded);
 
-// The confirm_replica steps that must succeed before `step` promotes learners. Having the log is
-// not enough: a readmitted old replica may reach a merge entry whose other shard it lacks. It then
-// needs a snapshot, which it could never get as the only voter.
+// The confirm_replica steps that must succeed before `step`. Having stored the log is not enough:
+// - A replica that takes over the leadership serves nothing until it has applied the log, which
+//   can take minutes after a large snapshot.
+// - A readmitted old replica may reach a merge entry whose other shard it lacks. It then needs a
+//   snapshot, which it could never get as the only voter.
 [[nodiscard]] std::vector<ShardStep> confirmations_for(store::Store& store, const ShardStep& step);
 
 // Executes any step except `merge`. Errors: not_leader, stale_epoch (the configuration or the

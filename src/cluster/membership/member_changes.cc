@@ -108,11 +108,15 @@ struct MemberChanges::Pending {
   base::Instant deadline;
   std::set<model::NodeId> silent;
   std::size_t waiting = 0;
+  bool has_applied = false;  // the new voter or leader has confirmed `upto`
   bool is_pinned = false;
 };
 
-MemberChanges::MemberChanges(Parts parts, Ask ask)
-    : parts_(parts), ask_(std::move(ask)), recheck_timer_(parts.executor.make_timer([this] {
+MemberChanges::MemberChanges(Parts parts, Ask ask, ApplyConfirmations::Send confirm)
+    : parts_(parts),
+      ask_(std::move(ask)),
+      confirm_(std::move(confirm)),
+      recheck_timer_(parts.executor.make_timer([this] {
         for (const std::shared_ptr<Pending>& each : std::exchange(delayed_, {})) {
           ask_all(each);
         }
@@ -189,7 +193,7 @@ void MemberChanges::ask_all(const std::shared_ptr<Pending>& pending) {
         pending->silent.insert(id);
       }
       if (--pending->waiting == 0 && !alive.expired()) {
-        judge(pending);
+        confirm_applied(pending);
       }
     };
     if (member.id == parts_.self) {
@@ -198,6 +202,35 @@ void MemberChanges::ask_all(const std::shared_ptr<Pending>& pending) {
       ask_(member.id, heard);
     }
   }
+}
+
+void MemberChanges::confirm_applied(const std::shared_ptr<Pending>& pending) {
+  const replica::Replica* replica = leading();
+  const model::Member* member =
+      replica == nullptr ? nullptr
+                         : find_name(replica->protocol().configuration(), pending->request.name);
+  if (member == nullptr || pending->has_applied || pending->silent.contains(member->id)) {
+    judge(pending);
+    return;
+  }
+  // Members below cluster version 3 cannot confirm.
+  if (pending->request.op == AdminOp::member_remove || member->id == parts_.self ||
+      replica->cluster_version() < model::kClusterVersionMerges) {
+    pending->has_applied = true;
+    judge(pending);
+    return;
+  }
+  confirm_(
+      {.kind = ShardStepKind::confirm_replica,
+       .shard = parts_.shard,
+       .nodes = {{.node = member->id, .incarnation = member->incarnation}},
+       .applied = pending->upto},
+      [this, alive = std::weak_ptr<bool>(alive_), pending](const base::Result<std::string>& reply) {
+        pending->has_applied = reply.has_value();
+        if (!alive.expired()) {
+          judge(pending);
+        }
+      });
 }
 
 // Anything may have changed since the members were probed.
@@ -258,6 +291,9 @@ std::string MemberChanges::obstacle(const Pending& pending, const model::Member&
                           : lag_of(member, pending.upto, replica.protocol().status());
     if (!why.empty()) {
       return why;
+    }
+    if (!pending.has_applied) {
+      return fmt::format("'{}' is still applying its log: try again later", member.name);
     }
   }
   const model::Configuration& now = replica.protocol().configuration();

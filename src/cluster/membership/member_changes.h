@@ -2,13 +2,15 @@
 //
 // A proposed change cannot be withdrawn, and a change that leaves no reachable majority stops the
 // cluster, because no repair could be committed. The leader therefore probes the members of the
-// resulting quorum before it proposes anything, and a new voter or leader must have caught up.
+// resulting quorum before it proposes anything, and a new voter or leader must have stored and
+// applied the log.
 //
 // Threads: one reactor. Every request ends, either with a rejection that names the remedy or with
 // the replica's result.
 #pragma once
 
 #include "base/result.h"
+#include "cluster/agent/apply_confirmations.h"
 #include "cluster/rpc/admin_frame.h"
 #include "model/ids.h"
 #include "model/membership.h"
@@ -73,7 +75,7 @@ class MemberChanges {
     model::NodeId self;
   };
 
-  MemberChanges(Parts parts, Ask ask);
+  MemberChanges(Parts parts, Ask ask, ApplyConfirmations::Send confirm);
 
   // Null unless this node leads. The other methods require leadership.
   [[nodiscard]] replica::Replica* leading() const;
@@ -92,6 +94,7 @@ class MemberChanges {
 
   void add(const AdminRequest& request, OnReply on_reply);
   void ask_all(const std::shared_ptr<Pending>& pending);
+  void confirm_applied(const std::shared_ptr<Pending>& pending);
   void judge(const std::shared_ptr<Pending>& pending);
   [[nodiscard]] std::string obstacle(const Pending& pending, const model::Member& member,
                                      const replica::Replica& replica) const;
@@ -105,6 +108,7 @@ class MemberChanges {
 
   Parts parts_;
   Ask ask_;
+  ApplyConfirmations::Send confirm_;
   DependencyCheck dependency_check_;
   VoterPolicy* voters_ = nullptr;
   std::vector<std::shared_ptr<Pending>> delayed_;  // blocked by an obstacle that may be temporary

@@ -25,11 +25,19 @@ const base::Duration kChangeLimit = base::Duration::seconds(10);
 AdminService::AdminService(Parts parts, LocalStatus local_status)
     : parts_(parts),
       local_status_(std::move(local_status)),
-      changes_({parts.executor, parts.store, parts.shard, parts.self},
-               [this](model::NodeId node, OnReply on_reply) {
-                 request_status(node, std::move(on_reply));
-               }),
+      changes_(
+          {parts.executor, parts.store, parts.shard, parts.self},
+          [this](model::NodeId node, OnReply on_reply) {
+            request_status(node, std::move(on_reply));
+          },
+          [this](const ShardStep& confirmation, OnReply on_reply) {
+            request_confirmation(confirmation, std::move(on_reply));
+          }),
       merges_(parts.executor, parts.store),
+      confirmations_(parts.executor,
+                     [this](const ShardStep& confirmation, OnReply on_reply) {
+                       request_confirmation(confirmation, std::move(on_reply));
+                     }),
       timer_(parts.executor.make_timer([this] { expire(); })) {}
 
 const model::Configuration* AdminService::configuration() const {
@@ -236,26 +244,25 @@ void AdminService::step(const AdminRequest& request, OnReply on_reply) {
     merges_.carry_out(*step, std::move(on_reply));
     return;
   }
-  step_when_confirmed(*step, confirmations_for(parts_.store, *step), std::move(on_reply));
+  confirmations_.wait_for(
+      confirmations_for(parts_.store, *step),
+      [this, confirmed_step = *step, done = std::move(on_reply)](base::Status confirmed) mutable {
+        auto reply = [to = std::move(done)](base::Status status) mutable {
+          to(status.has_value() ? base::Result<std::string>(std::string())
+                                : std::unexpected(std::move(status).error()));
+        };
+        if (confirmed.has_value()) {
+          carry_out(parts_.store, confirmed_step, std::move(reply));
+        } else {
+          reply(std::move(confirmed));
+        }
+      });
 }
 
-void AdminService::step_when_confirmed(const ShardStep& step, std::vector<ShardStep> confirmations,
-                                       OnReply on_reply) {
-  if (!confirmations.empty()) {
-    const ShardStep asked = confirmations.back();
-    confirmations.pop_back();
-    request_step(asked.nodes.front().node, asked,
-                 [this, step, left = std::move(confirmations),
-                  done = std::move(on_reply)](base::Result<std::string> answer) mutable {
-                   answer.has_value() ? step_when_confirmed(step, std::move(left), std::move(done))
-                                      : done(std::move(answer));
-                 });
-    return;
-  }
-  carry_out(parts_.store, step, [done = std::move(on_reply)](base::Status status) mutable {
-    done(status.has_value() ? base::Result<std::string>(std::string())
-                            : std::unexpected(std::move(status).error()));
-  });
+void AdminService::request_confirmation(const ShardStep& confirmation, OnReply on_reply) {
+  send_to(confirmation.nodes.front().node,
+          {.op = AdminOp::shard_step, .name = encode(confirmation)}, kApplyLagMax,
+          std::move(on_reply));
 }
 
 void AdminService::transfer(const AdminRequest& request, OnReply on_reply) {
@@ -452,6 +459,7 @@ void AdminService::stop() {
   timer_->disarm();
   changes_.stop();
   merges_.stop();
+  confirmations_.stop();
   auto waiting = std::exchange(waiting_, {});
   for (auto& [id, each] : waiting) {
     each.on_reply(base::fail(base::ErrorCode::shutting_down));

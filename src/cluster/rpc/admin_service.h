@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/time.h"
+#include "cluster/agent/apply_confirmations.h"
 #include "cluster/agent/merge_steps.h"
 #include "cluster/agent/shard_steps.h"
 #include "cluster/membership/member_changes.h"
@@ -110,8 +111,7 @@ class AdminService {
   void transfer(const AdminRequest& request, OnReply on_reply);
   void change(const AdminRequest& request, OnReply on_reply);
   void step(const AdminRequest& request, OnReply on_reply);
-  void step_when_confirmed(const ShardStep& step, std::vector<ShardStep> confirmations,
-                           OnReply on_reply);
+  void request_confirmation(const ShardStep& confirmation, OnReply on_reply);
   void expire();
   void arm();
   [[nodiscard]] std::string leader_address() const;
@@ -123,6 +123,7 @@ class AdminService {
   OnCheck on_check_;
   MemberChanges changes_;
   MergeSteps merges_;
+  ApplyConfirmations confirmations_;
   std::map<std::uint64_t, Waiting> waiting_;
   std::uint64_t next_id_ = 1;
   std::unique_ptr<port::Timer> timer_;

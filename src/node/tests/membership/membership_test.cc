@@ -122,6 +122,18 @@ TEST_F(MembershipTest, ALearnerThatDoesNotAnswerIsNotPromoted) {
   EXPECT_EQ(value_of(*leader(), "k"), 0) << "the cluster goes on";
 }
 
+TEST_F(MembershipTest, ALearnerThatHasNotAppliedTheLogIsNotPromoted) {
+  start_three();
+  join_fourth();
+  ASSERT_TRUE(
+      run_until([this] { return replica(3)->cluster_version() >= model::ClusterVersion(3); }));
+  replica(3)->set_diverged(true);  // stores entries without applying them
+  ASSERT_EQ(value_of(*leader(), "k"), 0);
+  expect_refused(post(*leader(), "member/promote", R"({"name":"n4"})"), "'n4' is still applying");
+  replica(3)->set_diverged(false);
+  EXPECT_TRUE(change("promote", "n4"));
+}
+
 TEST_F(MembershipTest, AHealthyVoterStaysWhileTheOthersWouldBeTooFew) {
   start_three();
   const std::size_t leading = *leader();

@@ -34,7 +34,7 @@ class ManualPlacementTest : public KeyspacesTest {
   }
   std::size_t leads() {
     for (std::size_t i = 0; i < 4; ++i) {
-      if (copy(i) != nullptr && copy(i)->leads()) {
+      if (machines_[i]->node != nullptr && copy(i) != nullptr && copy(i)->leads()) {
         return i;
       }
     }
@@ -102,6 +102,40 @@ TEST_F(ManualPlacementTest, AReplicaMovesToTheNamedNodeAndStays) {
   run_until([] { return false; }, Duration::seconds(60));
   EXPECT_TRUE(pieces(from).empty());
   EXPECT_TRUE(says(move(3, 3), "409"));
+}
+
+// A replica can store the log long before it has applied it, and serves nothing in between.
+TEST_F(ManualPlacementTest, TheOnlyReplicaStaysUntilItsReplacementHasAppliedTheLog) {
+  start_cluster();
+  create(R"("name":"orders","database":17,"partition":"range","split_ops":0,"replicas":1)");
+  fill(17, 20);
+  const std::size_t from = leads();
+  const std::size_t to = (from + 1) % 3;
+  ASSERT_TRUE(says(move(from, to), " 200 "));
+  ASSERT_TRUE(run_until([&] { return copy(to) != nullptr && !copy(to)->applied().is_none(); }));
+  ASSERT_EQ(copy(from)->protocol().configuration().learners.size(), 1U);
+  copy(to)->set_diverged(true);  // stores entries without applying them
+  for (int i = 1; i <= 10; ++i) {
+    ASSERT_EQ(add(from, 17, "counter", 1), i) << base::name_of(last_error_);
+    run_until([] { return false; }, Duration::seconds(1));
+  }
+  copy(to)->set_diverged(false);
+  EXPECT_TRUE(says(move_until_over(from, to), R"("state":"done")"));
+  EXPECT_EQ(add(to, 17, "counter", 0), 10);
+}
+
+TEST_F(ManualPlacementTest, LeadershipIsNotTransferredToAReplicaThatHasNotAppliedTheLog) {
+  start_four();
+  const std::size_t from = leads();
+  const std::size_t to = (from + 1) % 3;
+  const model::Term term = copy(from)->protocol().status().term;
+  copy(to)->set_diverged(true);
+  ASSERT_EQ(add(from, 17, "counter", 1), 1);
+  const std::string refusal = transfer(to);
+  EXPECT_TRUE(says(refusal, "has not applied")) << refusal;
+  EXPECT_EQ(copy(from)->protocol().status().term, term);
+  copy(to)->set_diverged(false);
+  EXPECT_TRUE(run_until([&] { return leads() == to || says(transfer(to), " 200 "); }));
 }
 
 // The order is not repeated.
