@@ -1,4 +1,4 @@
-// A small gRPC client on one HTTP/2 connection, for tests, the simulator and the load generator.
+// A small gRPC client on one HTTP/2 connection, for tests and the simulator.
 // It neither reconnects nor retries.
 //
 // Callbacks are never called from within a method of the client. They may start and cancel calls,
