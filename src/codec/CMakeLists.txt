@@ -21,6 +21,8 @@ ostraka_module(
     resp/resp_parser.cc
     resp/resp_writer.cc
     command/result_value.cc
+    scan/scan_page.cc
+    scan/scan_token.cc
     time_text.cc
     txn/transaction.cc
     txn/steps.cc
@@ -56,6 +58,8 @@ ostraka_module(
     leaderless/siblings.h
     command/script_stop.h
     types/stream.h
+    scan/scan_page.h
+    scan/scan_token.h
     time_text.h
     txn/transaction.h
     txn/steps.h
@@ -77,6 +81,7 @@ ostraka_module(
     peer/pubsub_test.cc
     resp/resp_parser_test.cc
     resp/resp_writer_test.cc
+    scan/scan_token_test.cc
     time_text_test.cc
     txn/steps_test.cc
     txn/read_steps_test.cc
@@ -86,4 +91,5 @@ ostraka_module(
     http/http_fuzz.cc
     peer/peer_frame_fuzz.cc
     resp/resp_parser_fuzz.cc
+    scan/scan_fuzz.cc
     time_text_fuzz.cc)

@@ -27,6 +27,9 @@ ostraka_module(
     mvcc/mvcc_operations.cc
     mvcc/mvcc_reads.cc
     mvcc/mvcc_rows.cc
+    mvcc/scan_chunk.cc
+    mvcc/scan_page.cc
+    mvcc/size_estimate.cc
     mvcc/mvcc_view.cc
     reshard/export_chunks.cc
     reshard/import_chunk.cc
@@ -134,6 +137,9 @@ ostraka_module(
     mvcc/mvcc_operations.h
     mvcc/mvcc_reads.h
     mvcc/mvcc_rows.h
+    mvcc/scan_chunk.h
+    mvcc/scan_page.h
+    mvcc/size_estimate.h
     mvcc/mvcc_view.h
     mvcc/read_only_engine.h
     reshard/migration_chunks.h

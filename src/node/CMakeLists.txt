@@ -129,6 +129,7 @@ ostraka_module(
     tests/placement/manual_placement_test.cc
     tests/placement/unsafe_recovery_test.cc
     tests/txn/snapshots_test.cc
+    tests/txn/parallel_scans_test.cc
     tests/txn/cross_shard_scripts_test.cc
     tests/fixtures/txn_world_test.h
     tests/replication/stale_replica_test.cc

@@ -29,6 +29,7 @@ ostraka_module(
     recovery.cc
     snapshot/shard_broadcast.cc
     snapshot/snapshot.cc
+    snapshot/scan_timestamp.cc
     snapshot/snapshot_timestamp.cc
     transaction_layer.cc
   HEADERS
@@ -59,6 +60,7 @@ ostraka_module(
     recovery.h
     snapshot/shard_broadcast.h
     snapshot/snapshot.h
+    snapshot/scan_timestamp.h
     snapshot/snapshot_timestamp.h
   DEPS base model port codec kv router
   TESTS commit/committed_results_test.cc)

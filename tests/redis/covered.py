@@ -20,6 +20,7 @@ EXCUSED = {
     "script|kill": "needs a script that runs: tests/process/scripts_test.py",
     "function|kill": "the same",
     "ostraka.backup": "Redis has none: tests/process/backup_test.py",
+    "ostraka.scan": "Redis has none: tests/process/parallel_scan_test.py",
     "ostraka.consistency": "Redis has none: tests/process/leaderless_test.py",
     "ostraka.get": "the same",
     "ostraka.put": "the same",

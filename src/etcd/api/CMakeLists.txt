@@ -15,6 +15,7 @@ ostraka_module(
     protobuf.cc
   HEADERS
     auth_messages.h
+    base64.h
     cluster_messages.h
     command.h
     credentials.h
@@ -26,7 +27,7 @@ ostraka_module(
     messages.h
     protobuf.h
     schema.h
-  INTERNAL_HEADERS base64.h field_access.h
+  INTERNAL_HEADERS field_access.h
   DEPS base model codec
   EXTERNAL nlohmann_json::nlohmann_json protozero::protozero
   TESTS api_test.cc

@@ -8,6 +8,8 @@
 namespace ostraka::etcd {
 namespace {
 
+static_assert(kValueRowsBegin.front() == static_cast<char>(RowKind::value));
+
 bool is_of_kind(base::ByteView key, RowKind kind) {
   return key.starts_with(static_cast<char>(kind));
 }

@@ -10,6 +10,10 @@
 
 namespace ostraka::etcd {
 
+// The rows that hold the current keys and values lie in this range, in the order of the keys.
+inline constexpr base::ByteView kValueRowsBegin = "V";
+inline constexpr base::ByteView kValueRowsEnd = "W";
+
 // Whether a restore needs the row. The other rows are history and indexes, which a backup may omit.
 [[nodiscard]] bool is_restored_row(base::ByteView key);
 

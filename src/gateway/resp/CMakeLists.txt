@@ -71,6 +71,10 @@ ostraka_module(
     types/key/sort_job.cc
     script/script_jobs.cc
     backup/sync_job.cc
+    scan/parallel_scan_job.cc
+    scan/part_planner.cc
+    scan/scan_lease.cc
+    scan/scan_read.cc
     types/key/keys_job.cc
     txn/watch_job.cc
     command/key_specs.cc
@@ -176,6 +180,8 @@ ostraka_module(
     command/errors.h
     etcd/etcd_commands.h
     etcd/etcd_job.h
+    scan/part_planner.h
+    scan/scan_action.h
     types/string/float_text.h
     server/keyspace_hits.h
     script/function_dump.h
@@ -254,6 +260,8 @@ ostraka_module(
     types/stream/streams_test.cc
     types/string/string_limit_test.cc
     backup/sync_test.cc
+    scan/parallel_scan_test.cc
+    scan/part_planner_test.cc
     testing/test_shards.cc
     testing/test_shards.h
     testing/test_world.cc

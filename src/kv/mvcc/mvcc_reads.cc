@@ -1,12 +1,14 @@
 #include "kv/mvcc/mvcc_reads.h"
 
 #include "base/planted_bug.h"
+#include "codec/scan/scan_page.h"
 #include "codec/txn/read_steps.h"
 #include "codec/txn/transaction.h"
 #include "codec/types/collection.h"
 #include "kv/apply/operations.h"
 #include "kv/mvcc/mvcc_rows.h"
 #include "kv/mvcc/mvcc_view.h"
+#include "kv/mvcc/scan_page.h"
 #include "kv/txn/participant.h"
 
 #include <algorithm>
@@ -23,14 +25,25 @@ bool supports_mvcc_read(const codec::Operation& operation) {
          !codec::is_shard_operation(operation.code);
 }
 
+// Retention ends when an entry is applied. An idle shard would serve an expired scan until its next
+// write, so that the parts of one scan would fail unpredictably.
+bool has_scan_expired(const ShardState& state, codec::Timestamp timestamp) {
+  MvccState now = state.mvcc;
+  now.advance(state.log_time_of_read());
+  return !now.is_retained() || timestamp < now.since();
+}
+
 }  // namespace
 
 struct MvccReads::Reader {
   explicit Reader(const ShardState& of) : view(of.engine, of.options, kSkippedRowsMax) {}
 
-  base::Status answer(std::span<const codec::Operation> command, codec::ResultWriter& out) {
+  base::Status answer(std::span<const codec::Operation> command, bool is_etcd,
+                      codec::ResultWriter& out) {
     if (command.front().code == codec::OpCode::mvcc_rows) {
-      return answer_mvcc_rows(view, command.front(), out);
+      return codec::is_for_parallel_scan(command.front())
+                 ? answer_scan_step(view, is_etcd, command.front(), out)
+                 : answer_mvcc_rows(view, command.front(), out);
     }
     out.ok();
     TxnParticipant::Reading reading;
@@ -77,7 +90,7 @@ base::Status MvccReads::read(const codec::Operation& first, codec::CommandReader
   reader_->view.state.meta.applied.log_time = base::WallTime::from_milliseconds(
       as_of.log_time_ms > 0 ? as_of.log_time_ms : as_of.timestamp / codec::kTimestampsPerMs);
   reader_->view.state.begin_read(nullptr);
-  base::Status status = reader_->answer(command, out);
+  base::Status status = reader_->answer(command, state_.is_etcd, out);
   static_cast<void>(reader_->view.state.end_read());
   return status;
 }
@@ -101,7 +114,9 @@ bool MvccReads::admits(std::span<const codec::Operation> operations,
                return !state_.meta.extent.holds(each);
              })) {
     out.failure(state_.meta.extent.rejection_of(operations));
-  } else if (!state_.mvcc.is_retained() || earliest < state_.mvcc.since()) {
+  } else if (!state_.mvcc.is_retained() || earliest < state_.mvcc.since() ||
+             (is_of_rows && codec::is_for_parallel_scan(first) &&
+              has_scan_expired(state_, timestamp))) {
     out.failure(codec::Failure::past_is_gone);
   } else if (!is_closed) {
     out.failure(codec::Failure::not_closed);

@@ -1,11 +1,13 @@
 #include "txn/snapshot/snapshot_timestamp.h"
 
+#include "codec/scan/scan_page.h"
 #include "codec/txn/mvcc.h"
 #include "codec/txn/read_steps.h"
 #include "codec/txn/steps.h"
 #include "txn/commit/round.h"
 #include "txn/commit/two_phase_commit.h"
 #include "txn/locks/shard_lock.h"
+#include "txn/snapshot/scan_timestamp.h"
 #include "txn/snapshot/shard_broadcast.h"
 
 #include <algorithm>
@@ -212,6 +214,10 @@ bool only_chooses_snapshot_timestamp(const std::vector<codec::Operation>& operat
 
 void choose_snapshot_timestamp(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
                                std::vector<codec::Operation> operations, router::OnAnswer done) {
+  if (operations.size() == 1 && codec::is_for_parallel_scan(operations.front())) {
+    choose_scan_timestamp(coordinator, operations.front(), attempt->deadline, std::move(done));
+    return;
+  }
   std::make_shared<SnapshotTimestampRun>(coordinator, std::move(attempt), std::move(operations),
                                          std::move(done))
       ->start();

@@ -3,6 +3,7 @@
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/consistency/leaderless_commands.h"
 #include "gateway/resp/etcd/etcd_commands.h"
+#include "gateway/resp/scan/scan_action.h"
 #include "gateway/resp/script/script_plan.h"
 #include "gateway/resp/txn/interactive_commands.h"
 #include "gateway/resp/types/geo/geo_search.h"
@@ -228,6 +229,7 @@ constexpr void add_admin(Table& table) {
   table.local(CommandId::replconf, answer_replconf);
   table.job(CommandId::sync, make_sync_job);
   table.job(CommandId::ostraka_backup, make_backup_job);
+  table.job(CommandId::ostraka_scan, make_parallel_scan_job);
   for (const CommandId id : {CommandId::bgrewriteaof,
                              CommandId::bgsave,
                              CommandId::cluster_addslots,

@@ -20,7 +20,7 @@ constexpr std::array kServedWithoutLeader{
     CommandId::type,        CommandId::expire,      CommandId::pexpire, CommandId::expireat,
     CommandId::pexpireat,   CommandId::persist,     CommandId::ttl,     CommandId::pttl,
     CommandId::expiretime,  CommandId::pexpiretime, CommandId::scan,    CommandId::keys,
-    CommandId::dbsize};
+    CommandId::dbsize,      CommandId::ostraka_scan};
 
 // Indexed by router::ConsistencyLevel.
 constexpr std::array<std::string_view, 5> kConsistencyLevelNames{"default", "one", "quorum", "all",

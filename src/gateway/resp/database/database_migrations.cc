@@ -1,5 +1,6 @@
 #include "gateway/resp/database/database_migrations.h"
 
+#include "codec/scan/scan_page.h"
 #include "codec/txn/transaction.h"
 #include "gateway/resp/database/databases.h"
 #include "gateway/resp/script/script_plan.h"
@@ -127,9 +128,12 @@ base::Error explain_by_migration(const ServerContext& server, base::ByteView com
   codec::CommandReader reader(command);
   for (codec::Operation each;
        error.code == base::ErrorCode::not_found && reader.next(each).value_or(false);) {
-    // A backup addresses the keyspace itself, not a database number, so not_found is final.
-    if (each.code == codec::OpCode::choose_snapshot_timestamp ||
-        each.code == codec::OpCode::mvcc_rows) {
+    // A backup addresses the keyspace itself, not a database number, so not_found is final. A
+    // parallel scan restarts, and then finds the new keyspace or reports that its token has
+    // expired.
+    if ((each.code == codec::OpCode::choose_snapshot_timestamp ||
+         each.code == codec::OpCode::mvcc_rows) &&
+        !codec::is_for_parallel_scan(each)) {
       break;
     }
     if (has_moved(server, each.keyspace) || has_moved(server, each.keyspace2)) {

@@ -58,7 +58,8 @@ EtcdJobFactory translation_of(CommandId id) {
 // OSTRAKA.COMMIT ends a transaction whose BEGIN was rejected.
 bool runs_beside_etcd(const CommandSpec& spec) {
   return (spec.scope == Scope::local && spec.id != CommandId::ostraka_begin) ||
-         spec.id == CommandId::ostraka_commit || spec.id == CommandId::ostraka_backup;
+         spec.id == CommandId::ostraka_commit || spec.id == CommandId::ostraka_backup ||
+         spec.id == CommandId::ostraka_scan;
 }
 
 std::string etcd_refusal(const ServerContext& server, const ClientState& client,

@@ -36,9 +36,7 @@ JobNext EtcdJob::resume(JobContext& context, base::ByteView results) {
 }
 
 JobNext EtcdJob::on_refusal(JobContext& context, const etcd::Reply& refusal) {
-  return fail(context,
-              fmt::format("{} {}{}{}", reply_prefix_of(refusal.error), etcd::text_of(refusal.error),
-                          refusal.body.empty() ? "" : ": ", refusal.body));
+  return fail(context, etcd_error_reply(refusal));
 }
 
 JobNext EtcdJob::send(JobContext& context, etcd::CommandKind kind, base::ByteView request) {
@@ -60,6 +58,11 @@ JobNext EtcdJob::send(JobContext& context, etcd::CommandKind kind, base::ByteVie
 JobNext EtcdJob::fail(JobContext& context, std::string_view error) {
   context.reply.error(error);
   return JobNext::done;
+}
+
+std::string etcd_error_reply(const etcd::Reply& refusal) {
+  return fmt::format("{} {}{}{}", reply_prefix_of(refusal.error), etcd::text_of(refusal.error),
+                     refusal.body.empty() ? "" : ": ", refusal.body);
 }
 
 etcd::Compare is_absent(base::ByteView key, base::ByteView range_end) {

@@ -53,6 +53,9 @@ class EtcdJob : public Job {
   CommandId id_;
 };
 
+// The Redis error for a command that the store has refused.
+[[nodiscard]] std::string etcd_error_reply(const etcd::Reply& refusal);
+
 // True if no key exists in the range.
 [[nodiscard]] etcd::Compare is_absent(base::ByteView key, base::ByteView range_end = {});
 // The first key in the response to a range, or the key that a put or a delete has replaced. Null if

@@ -1,0 +1,121 @@
+#include "codec/scan/scan_token.h"
+
+#include "base/hash.h"
+
+namespace ostraka::codec {
+namespace {
+
+constexpr std::uint8_t kScanTextVersion = 1;
+constexpr std::size_t kScanChecksumBytes = 4;
+constexpr std::string_view kScanHexDigits = "0123456789abcdef";
+// Far beyond any clock, and small enough for arithmetic without overflow.
+constexpr std::uint64_t kScanTimeMax = std::uint64_t{1} << 60;
+
+std::uint32_t scan_checksum(base::ByteView fields, std::uint64_t seed) {
+  return static_cast<std::uint32_t>(base::hash64(fields, seed));
+}
+
+std::string to_checked_text(std::string fields, std::uint64_t seed) {
+  base::Writer(fields).u32(scan_checksum(fields, seed));
+  std::string text;
+  for (const char each : fields) {
+    text.push_back(kScanHexDigits[static_cast<std::uint8_t>(each) >> 4U]);
+    text.push_back(kScanHexDigits[static_cast<std::uint8_t>(each) & 0xfU]);
+  }
+  return text;
+}
+
+std::optional<std::string> from_checked_text(base::ByteView text, std::uint64_t seed) {
+  if (text.size() % 2 != 0 || text.size() < 2 * kScanChecksumBytes) {
+    return std::nullopt;
+  }
+  std::string fields;
+  for (std::size_t i = 0; i < text.size(); i += 2) {
+    const std::size_t high = kScanHexDigits.find(text[i]);
+    const std::size_t low = kScanHexDigits.find(text[i + 1]);
+    if (high == std::string_view::npos || low == std::string_view::npos) {
+      return std::nullopt;
+    }
+    fields.push_back(static_cast<char>((high << 4U) | low));
+  }
+  const std::size_t size = fields.size() - kScanChecksumBytes;
+  const std::uint32_t checksum = base::Reader(base::ByteView(fields).substr(size)).u32();
+  fields.resize(size);
+  return checksum == scan_checksum(fields, seed) ? std::optional(fields) : std::nullopt;
+}
+
+// A cursor of another part or scan would skip or repeat keys, so its checksum must not match.
+std::uint64_t cursor_seed(const ScanToken& token) { return token.scan + token.part + 1; }
+
+}  // namespace
+
+std::string encode_scan_token(const ScanToken& token) {
+  std::string fields;
+  base::Writer out(fields);
+  out.u8(kScanTextVersion);
+  out.u64(token.scan);
+  out.u32(token.database);
+  out.u32(token.keyspace.value());
+  out.varint(static_cast<std::uint64_t>(token.timestamp));
+  out.varint(static_cast<std::uint64_t>(token.expiry_time_ms));
+  out.varint(token.part);
+  out.bytes(token.lower);
+  out.bytes(token.upper);
+  return std::string(kScanTokenPrefix) + to_checked_text(fields, 0);
+}
+
+std::optional<ScanToken> decode_scan_token(base::ByteView text) {
+  if (!text.starts_with(kScanTokenPrefix)) {
+    return std::nullopt;
+  }
+  const std::string fields =
+      from_checked_text(text.substr(kScanTokenPrefix.size()), 0).value_or("");
+  base::Reader in(fields);
+  const auto number_below = [&in](std::uint64_t limit) {
+    const std::uint64_t number = in.varint();
+    if (number >= limit) {
+      in.mark_bad();
+    }
+    return static_cast<std::int64_t>(number);
+  };
+  const std::uint8_t version = in.u8();
+  ScanToken token{.scan = in.u64(),
+                  .database = in.u32(),
+                  .keyspace = model::KeyspaceId(in.u32()),
+                  .timestamp = number_below(kScanTimeMax),
+                  .expiry_time_ms = number_below(kScanTimeMax / kTimestampsPerMs),
+                  .part = static_cast<std::uint32_t>(number_below(kScanPartsMax)),
+                  .lower = std::string(in.bytes()),
+                  .upper = std::string(in.bytes())};
+  if (!in.finished() || version != kScanTextVersion || token.lower.size() > kScanBoundBytesMax ||
+      token.upper.size() > kScanBoundBytesMax ||
+      (!token.upper.empty() && token.upper < token.lower)) {
+    return std::nullopt;
+  }
+  return token;
+}
+
+std::string encode_scan_cursor(const ScanToken& token, const ScanCursor& cursor) {
+  std::string fields;
+  base::Writer out(fields);
+  out.u8(kScanTextVersion);
+  out.bytes(cursor.position);
+  out.bytes(cursor.resume);
+  return to_checked_text(fields, cursor_seed(token));
+}
+
+std::optional<ScanCursor> decode_scan_cursor(const ScanToken& token, base::ByteView text) {
+  if (text == kScanCursorZero) {
+    return ScanCursor{.position = token.lower};
+  }
+  const std::string fields = from_checked_text(text, cursor_seed(token)).value_or("");
+  base::Reader in(fields);
+  const std::uint8_t version = in.u8();
+  ScanCursor cursor{.position = std::string(in.bytes()), .resume = std::string(in.bytes())};
+  if (!in.finished() || version != kScanTextVersion || !token.contains(cursor.position)) {
+    return std::nullopt;
+  }
+  return cursor;
+}
+
+}  // namespace ostraka::codec
