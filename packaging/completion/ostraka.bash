@@ -48,7 +48,7 @@ _ostraka() {
     'get') words='--any --cacert --cert --consistency --db --endpoint --help --key --password --password-file --tls --user' ;;
     'put') words='--cacert --cert --db --endpoint --expire-ms --help --key --password --password-file --tls --user' ;;
     'del') words='--cacert --cert --db --endpoint --help --key --password --password-file --tls --user' ;;
-    'scan') words='--any --cacert --cert --consistency --db --endpoint --help --key --limit --password --password-file --raw --tls --user --values' ;;
+    'scan') words='--any --cacert --cert --consistency --db --endpoint --help --key --lease --limit --password --password-file --plan --raw --renew --tls --user --values --wait-timeout' ;;
     'txn') words='--at --cacert --cert --db --endpoint --help --key --locking --password --password-file --readonly --snapshot --tls --user' ;;
     'backup') words='--help create list restore verify' ;;
     'backup create') words='--allow-clock-skew --any-clocks --cacert --cert --endpoint --file-mb --full --help --key --lease --password --password-file --patience --rate-mb --resume-window --retry-timeout --skip-absent --tls --user' ;;
@@ -56,7 +56,7 @@ _ostraka() {
     'backup verify') words='--help --point' ;;
     'backup restore') words='--at --cacert --cert --db --endpoint --help --http --http-password --http-password-file --key --keyspace --password --password-file --point --spool --tls --user' ;;
     'import') words='--cacert --cert --db --endpoint --finish --follow --help --key --keyspace --one-node --password --password-file --replace --source-cacert --source-cert --source-key --spool --tls --user' ;;
-    'export') words='--cacert --cert --endpoint --force --help --key --password --password-file --target --tls --user' ;;
+    'export') words='--cacert --cert --db --endpoint --force --format --help --key --lease --parallel --password --password-file --target --tls --user --wait-timeout' ;;
     'bench') words='--age --backlog --balance --cacert --cert --check-writes --clients --command --compare --consistency --db --distribution --duration --etcd --help --json --key --keys --load --password --password-file --pipeline --rate --read-ratio --redis --seed --staleness --tls --user --value-size --warmup --watch-prefix --watchers --weights --zookeeper' ;;
     'sim') words='--add --engine --from --help --jobs --json --list --lose --mutant --mutants --nodes --placement --plant --plant-each --replicas --runs --scenario --seconds --seed --shards --to --trace --zipf --zones' ;;
     'check') words='--help --json --level --model' ;;

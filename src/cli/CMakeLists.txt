@@ -42,6 +42,10 @@ ostraka_module(
     admin/node_command.cc
     flags/number_validators.cc
     program.cc
+    scan/json_lines.cc
+    scan/jsonl_export.cc
+    scan/scan_client.cc
+    scan/scan_commands.cc
     server/recover_command.cc
     server/server_command.cc
     data/txn_command.cc
@@ -78,11 +82,16 @@ ostraka_module(
     admin/shard_recover.h
     admin/shard_verify.h
     flags/tls_flags.h
+    scan/json_lines.h
+    scan/jsonl_export.h
+    scan/scan_client.h
+    scan/scan_commands.h
   DEPS backup base bench client codec console etcd/api etcd/store file gateway/resp kv migrate model port protocol/engines rdb server tls
   TESTS
     flags/aliases_test.cc
     data/bench_command_test.cc
     admin/placement_summary_test.cc
+    scan/json_lines_test.cc
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   PUBLIC_EXTERNAL CLI11::CLI11)
 

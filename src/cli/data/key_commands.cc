@@ -2,13 +2,18 @@
 #include "cli/commands.h"
 #include "cli/flags/number_validators.h"
 #include "cli/flags/redis_flags.h"
+#include "cli/scan/scan_commands.h"
 #include "client/redis_client.h"
+#include "codec/scan/scan_token.h"
 #include "console/printable.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <charconv>
+#include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <set>
 #include <string>
@@ -126,12 +131,12 @@ class DataCommand : public Command {
   }
 
   client::RedisClient client_;
+  RedisFlags server_;
+  unsigned database_ = 0;
 
  private:
-  RedisFlags server_;
   std::string consistency_;
   bool any_ = false;
-  unsigned database_ = 0;
 };
 
 constexpr const char* kCodes =
@@ -236,18 +241,87 @@ class DelCommand final : public DataCommand {
 class ScanCommand final : public DataCommand {
  public:
   CLI::App* declare(CLI::App& root) override {
-    CLI::App* app = root.add_subcommand("scan", "List keys without duplicates");
-    app->add_option("PATTERN", pattern_, "Glob pattern (default: *)");
+    CLI::App* app = root.add_subcommand("scan", "List keys, or plan and read a parallel scan");
+    app_ = app;
+    app->add_option("PATTERN", pattern_,
+                    "Glob pattern (default: *), or a token from --plan to print its part");
     app->add_option("--limit", limit_, "Maximum number of keys")->check(positive_number());
     app->add_flag("--values", values_, "Also print each value, separated by a tab");
     app->add_flag("--raw", is_raw_, "Do not escape control characters and invalid UTF-8");
+    app->add_option("--plan", parts_, "Print this many tokens, one for each part of a snapshot")
+        ->check(CLI::Range(std::int64_t{1}, codec::kScanPartsMax));
+    app->add_option("--lease", lease_,
+                    "With --plan: how long the tokens are valid (default: 1h; at most 24h)");
+    app->add_option("--renew", lease_,
+                    "With a token: make all tokens of its scan valid for this long; 0s ends it");
+    app->add_option("--wait-timeout", wait_seconds_,
+                    "With --plan or a token: seconds to wait for the cluster (default: 60)")
+        ->check(non_negative_number());
     declare_common(*app);
     declare_consistency(*app);
-    app->footer(std::string(kCodes) +
-                "Examples:\n  ostraka scan 'user:*' --limit 100\n  ostraka scan --values");
+    app->footer(
+        "With a pattern, lists each matching key once. With a token, prints the keys of that part\n"
+        "as JSON lines, with their types, TTLs and values. The parts of a plan together have "
+        "every\n"
+        "key once, as of one timestamp. A leaderless keyspace has no common timestamp.\n" +
+        std::string(kCodes) +
+        "Examples:\n  ostraka scan 'user:*' --limit 100\n  ostraka scan --values\n"
+        "  ostraka scan --plan 8 --db 17 > tokens\n"
+        "  ostraka scan \"$(head -n 1 tokens)\" > first.jsonl");
     return app;
   }
   int run() override {
+    // A pattern such as "ostraka-scan-*" is still a pattern. A damaged token is an error.
+    const bool has_token = pattern_.starts_with(codec::kScanTokenPrefix) &&
+                           pattern_.find_first_of("*?[") == std::string::npos;
+    if (parts_ != 0) {
+      return rejects("--plan", {"PATTERN", "--renew"}) ? kExitUsage : run_parallel();
+    }
+    if (has_token) {
+      return rejects("a token", {"--lease", "--db"}) ? kExitUsage : run_parallel();
+    }
+    return rejects("a pattern", {"--lease", "--renew", "--wait-timeout"}) ? kExitUsage : list();
+  }
+
+ private:
+  // Prints an error if one of the flags was given.
+  [[nodiscard]] bool rejects(std::string_view form, const std::vector<std::string>& flags) const {
+    const auto given =
+        std::ranges::find_if(flags, [this](const auto& flag) { return app_->count(flag) > 0; });
+    if (given != flags.end()) {
+      print_error(fmt::format("{} cannot be used with {}", *given, form));
+    }
+    return given != flags.end();
+  }
+
+  int run_parallel() {
+    if (rejects("a parallel scan", {"--limit", "--values", "--raw", "--consistency", "--any"})) {
+      return kExitUsage;
+    }
+    const bool renews = app_->count("--renew") > 0;
+    const auto lease_ms =
+        parse_scan_lease(renews ? "--renew" : "--lease", lease_, renews ? 0 : 1000);
+    if (!lease_ms.has_value()) {
+      print_error(lease_ms.error().context);
+      return kExitUsage;
+    }
+    int code = server_.load();
+    code = code == kExitOk ? server_.connect(client_) : code;  // reports a wrong address at once
+    if (code != kExitOk) {
+      return code;
+    }
+    const ScanRequest request{.cluster = {.servers = server_.servers(),
+                                          .wait_timeout = std::chrono::seconds(wait_seconds_)},
+                              .database = database_,
+                              .parts = parts_,
+                              .lease_ms = *lease_ms};
+    if (parts_ != 0) {
+      return print_scan_plan(request);
+    }
+    return renews ? renew_scan(request, pattern_) : print_scan_part(request, pattern_);
+  }
+
+  int list() {
     if (const int code = open(); code != kExitOk) {
       return code;
     }
@@ -279,7 +353,6 @@ class ScanCommand final : public DataCommand {
     return kExitOk;
   }
 
- private:
   [[nodiscard]] std::string shown(const std::string& text) const {
     return is_raw_ ? text : console::printable(text);
   }
@@ -297,7 +370,11 @@ class ScanCommand final : public DataCommand {
     return code;
   }
 
+  const CLI::App* app_ = nullptr;
   std::string pattern_ = "*";
+  std::size_t parts_ = 0;
+  std::string lease_ = "1h";
+  std::uint32_t wait_seconds_ = 60;
   std::uint64_t limit_ = 0;
   bool values_ = false;
   bool is_raw_ = false;

@@ -24,6 +24,8 @@ class RedisFlags {
   [[nodiscard]] const TlsFlags& tls() const { return tls_; }
   // After connect(): the endpoint that answered.
   [[nodiscard]] const client::RedisServer& server() const { return server_; }
+  // After load(): all endpoints.
+  [[nodiscard]] const std::vector<client::RedisServer>& servers() const { return candidates_; }
   // Requires load(). Tries the endpoints in order until one answers.
   [[nodiscard]] int connect(client::RedisClient& client);
   // Prints the error of a call that got no reply.

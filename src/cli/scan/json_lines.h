@@ -1,0 +1,16 @@
+// Converts the entries of OSTRAKA.SCAN READ to JSON lines, without losing a byte.
+//
+// The lines are described in docs/guides/parallel-scans.md. Threads: pure functions.
+#pragma once
+
+#include "base/result.h"
+#include "client/redis_client.h"
+
+#include <string>
+
+namespace ostraka::cli {
+
+// Returns whether this is the last line of its key. Errors: malformed.
+[[nodiscard]] base::Result<bool> append_json_line(const client::Reply& entry, std::string& out);
+
+}  // namespace ostraka::cli
