@@ -68,6 +68,7 @@ set(scenario_names
     operator_move_merge
     operator_split_merge
     overload
+    parallel_scans
     partition_each_link_3
     partition_each_link_4
     partition_each_link_5
@@ -197,6 +198,7 @@ ostraka_module(
     faults/faults.cc
     workloads/txn/append_workload.cc
     workloads/txn/backup_workload.cc
+    workloads/txn/scanned_bank_workload.cc
     workloads/txn/bank_workload.cc
     workloads/bulk_workload.cc
     workloads/cart_workload.cc
@@ -280,6 +282,7 @@ ostraka_module(
   INTERNAL_HEADERS
     workloads/txn/append_workload.h
     workloads/txn/backup_workload.h
+    workloads/txn/scanned_bank_workload.h
     workloads/txn/bank_workload.h
     workloads/bulk_workload.h
     workloads/cart_workload.h

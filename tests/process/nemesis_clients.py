@@ -4,6 +4,8 @@ import collections
 import contextlib
 import itertools
 import json
+import pathlib
+import shutil
 import time
 
 from harness import RedisError
@@ -12,6 +14,7 @@ from nemesis_cluster import LEAVING, MEMBER, REMOVED, Violation
 from workload import History
 
 PAUSE = 0.04  # seconds between a client's commands, to leave CPU for the servers
+EXPORT_PAUSE = 2
 BALLAST_BYTES = 32 << 10
 # To a node that has just started, this looks like a keyspace that is newer than its checkpoint.
 UNKNOWN_DATABASE = 999
@@ -100,6 +103,32 @@ class Clients:
         """Gives checkpoints and snapshots something to write when a disk is full."""
         return attempt(client, ("SET", f"{rng.choice('chow')}:ballast:{rng.randrange(8)}",
                                 rng.randbytes(BALLAST_BYTES)))
+
+    def export(self, rng, ending):
+        """Exports keyspaces with parallel scans. Returns whether an export was complete."""
+        complete = 0
+        while not ending.wait(EXPORT_PAUSE):
+            ledger = self.ledgers[rng.choice(KEYSPACES)]
+            with ledger.lock:
+                acknowledged, refused = set(ledger.acknowledged), set(ledger.refused)
+            folder = pathlib.Path(self.cluster.folder, "export")
+            nodes = ",".join(f"{node.host}:{node.redis}" for node in self.cluster.in_state(MEMBER))
+            code, _ = self.cluster.tool("export", folder, "--format", "jsonl", "--lease", "1m",
+                                        "--db", ledger.keyspace.database, "--wait-timeout", 5,
+                                        "--endpoint", nodes)
+            if folder.exists() != (code == 0):
+                raise Violation(f"{folder} does not agree with the export's exit code {code}")
+            if code == 0:
+                keys = collections.Counter(
+                    line["key"] for part in folder.glob("*.jsonl")
+                    for line in map(json.loads, part.read_bytes().splitlines())
+                    if line.get("last", True))
+                if wrong := (acknowledged - set(keys) or refused & set(keys) or
+                             [key for key, count in keys.items() if count > 1]):
+                    raise Violation(f"{folder} lacks, invents or repeats {sorted(wrong)[:5]}")
+                shutil.rmtree(folder)
+                complete += 1
+        return complete > 0
 
     def greet(self, node, rng):
         """As soon as a restarted node listens, pipelines a SELECT and a write. A SELECT that fails

@@ -106,6 +106,7 @@ class Run:
         self.ending.clear()
         for number in range(CLIENTS):
             self.tasks.start(f"client {number}", self.clients.run, self.fork(), self.ending)
+        self.tasks.start("export", self.clients.export, self.fork(), self.ending)
         for name, client in self.etcd.clients().items() if self.etcd else ():
             self.tasks.start(name, client, self.fork(), self.ending)
         began = time.monotonic()

@@ -112,6 +112,8 @@ class Draw {
     if (backs_up_) {
       line("workload backups clients=2 keys=7 think_ms=400 clocks_differ=1 databases={}",
            fmt::join(databases_, ","));
+      line("workload scanned_bank clients=2 keys=8 think_ms=400 clocks_differ=1 database={}",
+           databases_.back());
     }
     databases_.push_back(0);
     // A transaction takes several round trips. Over long links conflicts let too few commit for the
@@ -175,7 +177,7 @@ class Draw {
   int nodes_ = 0;  // at the start
   int latency_ms_ = 0;
   bool loses_data_ = false;     // nodes are lost permanently or their files are corrupted
-  bool backs_up_ = false;       // the workload `backups` runs
+  bool backs_up_ = false;       // the workloads `backups` and `scanned_bank` run
   std::vector<int> databases_;  // databases used in transactions
 };
 

@@ -21,6 +21,7 @@
 #include "sim/workloads/txn/bank_workload.h"
 #include "sim/workloads/txn/lock_conflict_workload.h"
 #include "sim/workloads/txn/mvcc_workload.h"
+#include "sim/workloads/txn/scanned_bank_workload.h"
 #include "sim/workloads/txn/sequential_write_workload.h"
 #include "sim/workloads/txn/snapshot_workload.h"
 
@@ -206,6 +207,10 @@ std::unique_ptr<Workload> make_mvcc_workload(World& world, const std::string& na
   if (name == "backups") {
     return std::make_unique<internal::BackupWorkload>(
         world, spread_options(rest, 5, take_databases(rest)));
+  }
+  if (name == "scanned_bank") {
+    return std::make_unique<internal::ScannedBankWorkload>(
+        world, spread_options(rest, 20, {take_count(rest, "database", 0)}));
   }
   if (name == "chain") {
     return std::make_unique<internal::SequentialWriteWorkload>(

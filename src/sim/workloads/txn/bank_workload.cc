@@ -20,12 +20,12 @@ std::int64_t balance_in(const Reply& reply) {
 void BankWorkload::act(std::size_t at) {
   if (prng_.chance(1, 4)) {
     options_.uses_snapshots ? audit_snapshot(at) : read_all(at);
-  } else if (is_open_) {
-    transfer(at);
   } else {
-    open_accounts(at);
+    move_money(at);
   }
 }
+
+void BankWorkload::move_money(std::size_t at) { is_open_ ? transfer(at) : open_accounts(at); }
 
 // Idempotent: only the first execution has an effect.
 void BankWorkload::open_accounts(std::size_t at) {
