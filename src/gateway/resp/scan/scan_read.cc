@@ -98,11 +98,12 @@ bool write_entry(const codec::ScanEntry& entry, codec::RespWriter& out) {
     return true;
   }
   auto elements = codec::read_scan_elements(entry);
-  if (elements.has_value()) {
-    write_elements(entry.type, *elements, out);
-    write_field_expiries(*std::move(elements), out);
+  if (!elements.has_value()) {
+    return false;
   }
-  return elements.has_value();
+  write_elements(entry.type, *elements, out);
+  write_field_expiries(*std::move(elements), out);
+  return true;
 }
 
 void write_leaderless_entry(base::ByteView key, const codec::MergedKey& merged,

@@ -291,7 +291,7 @@ TEST_F(ParallelScans, SeeNoPartOfATransactionAndLockNoShard) {
   for (int round = 1; round <= 20; ++round) {
     const std::string value = std::to_string(round);
     send(1, {"MSET a " + value + " d " + value});
-    wait(Duration::microseconds(round * 150));
+    wait(Duration::microseconds(std::int64_t{round} * 150));
     const Lines tokens = plan(2);
     EXPECT_THAT(answers(1, 1), ElementsAre("OK"));
     ScannedKeys keys = read_all(tokens);
