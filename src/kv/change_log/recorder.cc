@@ -79,6 +79,12 @@ void KeyRecorder::record(Change change) {
 }
 
 void KeyRecorder::defer(Change change) {
+  // Each change of a pending entry repeats the names of its group and consumer, so one small
+  // command could exhaust the memory. flush() then exceeds the entry's limit, which interrupts the
+  // stream.
+  if (deferred_.size() > kEntryChangeBytesMax) {
+    return;
+  }
   state_->change_log.limit_old_value(change);
   codec::append_change(deferred_, change, /*repeats_key=*/true);
 }
