@@ -44,6 +44,7 @@ ostraka_module(
     leaderless/backup_rows.h
     http/http.h
     log/log_record.h
+    command/directory_flags.h
     command/etcd_flags.h
     command/op_code.h
     command/operation.h

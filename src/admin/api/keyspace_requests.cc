@@ -200,6 +200,7 @@ void KeyspaceRequests::drop(const std::string& body, cluster::ReadDirectory now,
   }
   cluster::DirectoryChange change;
   const changes::Keyspace dropped{.id = keyspace->id, .database = keyspace->database};
+  change.set_frees_space();
   change.remove(keyspace->id);
   std::size_t shards = 0;
   for (const model::ShardRecord& shard : now.directory.shards) {
@@ -283,8 +284,11 @@ void KeyspaceRequests::alter(const std::string& body, cluster::ReadDirectory now
     on_reply(std::unexpected(known.error()));
     return;
   }
-  *keyspace = *std::move(altered);
   cluster::DirectoryChange change;
+  if (altered->changes_ms < keyspace->changes_ms || altered->history_ms < keyspace->history_ms) {
+    change.set_frees_space();
+  }
+  *keyspace = *std::move(altered);
   change.put(*keyspace);
   Json answer = definition_of(*keyspace);
   answer["shortcomings"] =

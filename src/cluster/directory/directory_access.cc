@@ -1,6 +1,7 @@
 #include "cluster/directory/directory_access.h"
 
 #include "base/assert.h"
+#include "codec/command/directory_flags.h"
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
 
@@ -250,6 +251,7 @@ std::string change_command(const ReadDirectory& now, const DirectoryChange& chan
   codec::CommandBuilder command;
   command.add({.code = codec::OpCode::check_version,
                .keyspace = model::kDirectoryKeyspace,
+               .flags = change.frees_space() ? codec::kDirectoryFreesSpace : 0,
                .number = static_cast<std::int64_t>(now.version),
                .key = codec::kDirectoryHead});
   const auto set = [&command](base::ByteView key, base::ByteView value) {

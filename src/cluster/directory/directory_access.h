@@ -46,12 +46,16 @@ class DirectoryChange {
   void remove(Id id) {
     records_.emplace_back(codec::directory_key(id), std::nullopt);
   }
+  // The change lets shards delete data, and may therefore use the disk reserve.
+  void set_frees_space() { frees_space_ = true; }
+  [[nodiscard]] bool frees_space() const { return frees_space_; }
   [[nodiscard]] bool empty() const { return records_.empty(); }
   using Records = std::vector<std::pair<std::string, std::optional<std::string>>>;
   [[nodiscard]] const Records& records() const { return records_; }
 
  private:
   Records records_;
+  bool frees_space_ = false;
 };
 
 // The directory in this node's replica of the meta shard. After the first read only changed records

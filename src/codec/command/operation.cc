@@ -1,8 +1,10 @@
 #include "codec/command/operation.h"
 
 #include "base/assert.h"
+#include "codec/command/directory_flags.h"
 #include "codec/command/etcd_flags.h"
 #include "codec/command/zigzag.h"
+#include "model/shard.h"
 
 #include <algorithm>
 #include <array>
@@ -276,6 +278,12 @@ bool takes_from_fields(const Operation& operation) {
   return operation.code == OpCode::field_expire && operation.expiry_ms == 0;
 }
 
+bool begins_freeing_directory_change(const Operation& operation) {
+  return operation.code == OpCode::check_version &&
+         operation.keyspace == model::kDirectoryKeyspace &&
+         (operation.flags & kDirectoryFreesSpace) != 0;
+}
+
 bool is_etcd_removal(const Operation& operation) {
   return operation.code == OpCode::etcd_write && (operation.flags & kEtcdOnlyRemoves) != 0;
 }
@@ -289,6 +297,9 @@ bool only_removes(base::ByteView command) {
     const base::Result<bool> more = reader.next(operation);
     if (!more.has_value() || !*more) {
       return more.has_value();
+    }
+    if (begins_freeing_directory_change(operation)) {
+      return true;
     }
     if (!is_removal(operation.code) && !takes_from_fields(operation) &&
         !is_etcd_removal(operation) && !is_read(operation.code)) {

@@ -1,5 +1,6 @@
 // Tests how operators enable change streams on whole nodes.
 #include "node/tests/fixtures/redis_world_test.h"
+#include "store/options.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -44,6 +45,13 @@ class ChangeStreamSettings : public RedisWorldTest {
   int quiesced_shards() {
     return leaders_with([](replica::Replica& copy) { return copy.quiesced(); });
   }
+  void fill_disks_into_the_reserve() {
+    for (std::size_t i = 0; i < 3; ++i) {
+      machines_[i]->disk->set_capacity(machines_[i]->disk->used_bytes() +
+                                       store::Options().disk_reserve_bytes * 3 / 4);
+    }
+    ASSERT_TRUE(run_until([this] { return replica(*leader())->status().disk_full; }));
+  }
   std::int64_t in_meta_shard(std::uint32_t database) {
     return replica(*leader())->state_machine().changes_ms(model::KeyspaceId(database + 1));
   }
@@ -79,6 +87,16 @@ TEST_F(ChangeStreamSettings, AnUnshardedDatabaseHasItsOwnAndKeepsItThroughReshar
   alter("3", R"("changes_ms":9000)");
   EXPECT_TRUE(
       run_until([this] { return shards_retaining(9000) == 2 && in_meta_shard(3) == 9000; }));
+}
+
+TEST_F(ChangeStreamSettings, AFullDiskAcceptsOnlyTheChangesThatFreeSpace) {
+  ASSERT_THAT(alter("o", R"("changes_ms":3600000)"), HasSubstr(kRecording));
+  fill_disks_into_the_reserve();
+  EXPECT_THAT(alter("o", R"("changes_ms":7200000)"), Not(HasSubstr(" 200 ")));
+  EXPECT_THAT(alter("o", R"("changes_ms":0)"), HasSubstr(" 200 "));
+  EXPECT_TRUE(run_until([this] { return shards_retaining(0) == 4; }));
+  EXPECT_THAT(post(1, "keyspace/drop", R"({"name":"o"})"), HasSubstr(" 200 "));
+  EXPECT_TRUE(run_until([this] { return pieces(0).empty(); }));
 }
 
 TEST_F(ChangeStreamSettings, NeedClusterVersionFive) {
