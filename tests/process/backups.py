@@ -3,7 +3,7 @@
 import contextlib
 
 from harness import Cluster, RedisError, wait_until
-from program import begin
+from program import begin, tool
 
 
 def at(node):
@@ -29,6 +29,28 @@ def ask(node, database, *commands):
         assert not any(str(each).startswith(("ERR", "WRONG")) for each in errors), errors
         return not errors and [got]
     return wait_until(replies, f"database {database} answers")[0]
+
+
+def create_keyspace(cluster, name, database, *flags):
+    """Returns when every node serves the keyspace. A creation is refused until the cluster version
+    has risen, and its outcome is unknown during an election, so it is repeated."""
+    node = cluster.nodes[0]
+
+    def exists():
+        if any(each["name"] == name for each in node.listed("keyspaces")):
+            return True
+        done = tool(node, "keyspace", "create", name, "--db", database, *flags)
+        print(done.stderr, end="", flush=True)
+        return done.returncode == 0
+    wait_until(exists, f"{name} is created")
+    for each in cluster.nodes:
+        ask(each, database, ("EXISTS", "k"))
+
+
+def enable_changes(node, name):
+    """Returns when every shard records its changes, which may be after the request has returned."""
+    wait_until(lambda: node.admin("keyspace/alter", {"name": name, "changes_ms": 3_600_000})
+               .get("changes_in_force"), f"{name} records its changes")
 
 
 @contextlib.contextmanager

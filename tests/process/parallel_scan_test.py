@@ -8,10 +8,11 @@ import json
 import pathlib
 import sys
 
-from backups import ask, at, running
+from backups import ask, at, create_keyspace, running
 from harness import wait_until
-from program import FAILED, UNREACHABLE, USAGE, begin, end, order, run
+from program import FAILED, UNREACHABLE, USAGE, begin, end, run
 from redis_py import connect
+from relay import Relay
 
 RANGES, ETCD, LEADERLESS = 17, 18, 19
 FAR = 4_000_000_000_000  # an expiry time
@@ -20,28 +21,29 @@ STRINGS = {b"key:%04d" % i: b"v%d" % i for i in range(600)} | {BINARY: BINARY, b
 ITEMS = [b"%d" % i for i in range(2500)]
 
 
-def fill(node):
-    order(node, "keyspace", "create", "ranges", "--db", RANGES, "--partition", "range",
-          "--split-at", "key:0300")
-    order(node, "keyspace", "create", "k8s", "--db", ETCD, "--api", "etcd")
-    order(node, "keyspace", "create", "carts", "--db", LEADERLESS, "--replication", "leaderless")
+def fill(cluster):
+    node = cluster.nodes[0]
+    create_keyspace(cluster, "ranges", RANGES, "--partition", "range", "--split-at", "key:0300")
+    create_keyspace(cluster, "k8s", ETCD, "--api", "etcd")
+    create_keyspace(cluster, "carts", LEADERLESS, "--replication", "leaderless")
     ask(node, RANGES, ("MSET", *(word for pair in STRINGS.items() for word in pair)))
-    ask(node, RANGES, ("DEL", "list", "stream"), ("RPUSH", "list", *ITEMS),
+    # A transaction, so that a repetition never finds half of an earlier attempt.
+    ask(node, RANGES, ("MULTI",), ("DEL", "list", "stream"), ("RPUSH", "list", *ITEMS),
         ("HSET", "hash", "f", "v"), ("HPEXPIREAT", "hash", FAR, "FIELDS", 1, "f"),
         ("ZADD", "zset", 1.5, "a", "inf", "b"), ("SADD", "set", "m"), ("PEXPIREAT", "set", FAR),
-        ("XADD", "stream", "1-1", "f", "v"))
+        ("XADD", "stream", "1-1", "f", "v"), ("EXEC",))
     for database in (ETCD, LEADERLESS):
         ask(node, database, ("SET", "k", "v"))
 
 
-def endpoints(cluster):
-    return "--endpoint", ",".join(f"127.0.0.1:{node.redis}" for node in cluster.nodes)
+def endpoints(nodes):
+    return "--endpoint", ",".join(f"127.0.0.1:{node.redis}" for node in nodes)
 
 
-def export(cluster, name, database, *flags):
+def export(cluster, name, database, *flags, nodes=None):
     folder = pathlib.Path(cluster.folder, name)
     return folder, begin("export", folder, "--format", "jsonl", "--db", database, *flags,
-                         *endpoints(cluster))
+                         *endpoints(nodes or cluster.nodes))
 
 
 def lines_of(folder):
@@ -117,30 +119,49 @@ def check_workers(nodes, tokens):
     assert sorted(strings) == sorted(STRINGS.items())
 
 
+def check_export_through_a_failure(cluster):
+    """Kills the first node during a read, so that the export has neither ended nor yet to begin."""
+    first, *others = cluster.nodes
+
+    def kill(_):
+        first.kill()
+        raise OSError("the node is dead")
+    with Relay(first, ("READ",), kill) as relay:
+        folder, process = export(cluster, "ranges", RANGES, "--parallel", 3, nodes=[relay, *others])
+        end(process, 0, f"{len(STRINGS) + 5} keys", "as of")
+    check_lines(lines_of(folder))
+
+
+def check_release(cluster, tokens):
+    def has_expired():
+        done = run("scan", tokens[1], *endpoints(cluster.nodes))
+        return done.returncode == FAILED and "SCANEXPIRED" in done.stderr
+    end(begin("scan", tokens[0], "--renew", "0s", *endpoints(cluster.nodes)))
+    # A plan that failed and was repeated retains the same versions for another 30 seconds.
+    wait_until(has_expired, "the released scan has expired")
+
+
 def main():
     with running(3) as cluster:
         first, second, third = cluster.nodes
-        fill(first)
+        fill(cluster)
         check_other_kinds(cluster)
         tokens = run("scan", "--plan", 4, "--db", RANGES, *at(first)).stdout.split()
         assert len(tokens) == 4, tokens
         check_wrong_input(cluster, tokens[0])
 
-        folder, process = export(cluster, "ranges", RANGES, "--parallel", 3)
-        first.kill()
-        end(process, 0, f"{len(STRINGS) + 5} keys", "as of")
-        check_lines(lines_of(folder))
+        check_export_through_a_failure(cluster)
 
         ask(second, RANGES, ("SET", "key:0001", "later"), ("DEL", "key:0599"), ("DEL", "list"))
         check_workers([second, third], tokens)
         check_lines([json.loads(line) for token in tokens
-                     for line in end(begin("scan", token, *endpoints(cluster))).splitlines()])
-        end(begin("scan", tokens[0], "--renew", "0s", *at(second)))
-        end(begin("scan", tokens[1], *at(third)), FAILED, "SCANEXPIRED")
+                     for line in end(begin("scan", token, *endpoints(cluster.nodes))).splitlines()])
+        check_release(cluster, tokens)
 
         # The dead member may have the latest write of a leaderless key.
         end(export(cluster, "failed", LEADERLESS, "--wait-timeout", 1)[1], UNREACHABLE)
-        assert not [*folder.parent.glob("failed*"), *folder.parent.glob("absent*")]
+        folder = pathlib.Path(cluster.folder)
+        assert not [*folder.glob("failed*"), *folder.glob("absent*")]
     print("ok")
 
 
