@@ -50,7 +50,7 @@ _ostraka() {
     'del') words='--cacert --cert --db --endpoint --help --key --password --password-file --tls --user' ;;
     'scan') words='--any --cacert --cert --consistency --db --endpoint --help --key --lease --limit --password --password-file --plan --raw --renew --tls --user --values --wait-timeout' ;;
     'txn') words='--at --cacert --cert --db --endpoint --help --key --locking --password --password-file --readonly --snapshot --tls --user' ;;
-    'changes') words='--cacert --cert --endpoint --format --from --help --key --password --password-file --tls --until-now --user --wait-timeout' ;;
+    'changes') words='--cacert --cert --endpoint --format --from --help --initial --key --keyed --lease --password --password-file --tls --until-now --user --wait-timeout' ;;
     'backup') words='--help create list restore verify' ;;
     'backup create') words='--allow-clock-skew --any-clocks --cacert --cert --endpoint --file-mb --full --help --key --lease --password --password-file --patience --rate-mb --resume-window --retry-timeout --skip-absent --tls --user' ;;
     'backup list') words='--help --json' ;;

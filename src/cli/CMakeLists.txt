@@ -5,6 +5,7 @@ ostraka_module(
     backup/backup_command.cc
     changes/change_lines.cc
     changes/changes_command.cc
+    changes/initial_keys.cc
     data/bench_command.cc
     admin/cluster_commands.cc
     commands.cc
@@ -64,6 +65,7 @@ ostraka_module(
     backup/backup_report.h
     backup/etcd_loader.h
     changes/change_lines.h
+    changes/initial_keys.h
     data/import_etcd.h
     data/omitted_keyspaces.h
     admin/resharding.h

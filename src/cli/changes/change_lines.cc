@@ -1,8 +1,10 @@
 #include "cli/changes/change_lines.h"
 
+#include "cli/scan/json_lines.h"
 #include "codec/resp/resp_number.h"
 #include "etcd/api/base64.h"
 
+#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
@@ -17,6 +19,7 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
+constexpr const char* kInitialEndOp = "initial_end";
 constexpr std::array<std::string_view, 7> kNumberFields{
     "offset", "index", "expires_at_ms", "old_expires_at_ms", "from_slot", "to_slot", "database"};
 constexpr std::array<std::string_view, 3> kFlagFields{"last", "expired", "old_omitted"};
@@ -82,9 +85,12 @@ Json row_of(const Json& change, bool is_after) {
   return row;
 }
 
-// Debezium's operations: create, update, delete and truncate.
+// Debezium's operations: create, update, delete, truncate and message.
 char debezium_operation(const Json& change) {
   const std::string op = change.value("op", "");
+  if (op == kInitialEndOp) {
+    return 'm';
+  }
   if (op == "flush" || op == "swap") {
     return 't';
   }
@@ -112,6 +118,9 @@ Json debezium_envelope(const Json& change, const std::string& keyspace) {
       source[flag] = true;
     }
   }
+  if (op == 'm') {
+    source["snapshot"] = "last";
+  }
   if (op == 't') {
     source.update(row_of(change, true));
   }
@@ -122,10 +131,36 @@ Json debezium_envelope(const Json& change, const std::string& keyspace) {
           {"ts_ms", ms}};
 }
 
+std::string compact_json(const Json& json) {
+  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
+// The same bytes for all lines of a key, so that they reach one partition. JSON escapes tabs, so
+// the first tab of a line is the separator.
+std::string message_key(const Json& change, const ChangeStyle& style) {
+  if (!style.is_keyed) {
+    return {};
+  }
+  Json key = Json::object();
+  for (const char* field : {"key", "key_encoding"}) {
+    if (change.contains(field)) {
+      key[field] = change[field];
+    }
+  }
+  return compact_json(key) + '\t';
+}
+
+std::string styled_line(const Json& change, const ChangeStyle& style) {
+  return message_key(change, style) +
+         (style.format == ChangeFormat::jsonl
+              ? compact_json(change)
+              : compact_json(debezium_envelope(change, style.keyspace))) +
+         '\n';
+}
+
 }  // namespace
 
-base::Result<std::string> change_line(const client::Reply& entry, ChangeFormat format,
-                                      const std::string& keyspace) {
+base::Result<std::string> change_line(const client::Reply& entry, const ChangeStyle& style) {
   const auto malformed = base::fail(base::ErrorCode::malformed, "an entry is not a change");
   if (entry.items.size() != 2 || entry.items[1].items.size() % 2 != 0) {
     return malformed;
@@ -139,9 +174,28 @@ base::Result<std::string> change_line(const client::Reply& entry, ChangeFormat f
   if (!change.contains("op")) {
     return malformed;
   }
-  const Json line =
-      format == ChangeFormat::jsonl ? std::move(change) : debezium_envelope(change, keyspace);
-  return line.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
+  return styled_line(change, style);
+}
+
+base::Result<std::string> initial_line(const client::Reply& entry, std::int64_t ms,
+                                       const ChangeStyle& style) {
+  std::string row;
+  // In a stream, `last` means that the copy is consistent, which it is not after a key's chunks.
+  OSTRAKA_TRY(append_json_line(entry, row, "last_chunk"));
+  row.pop_back();  // the line feed
+  Json key = Json::object();
+  add_change_field("key", entry.items[0].text, key);
+  if (style.format == ChangeFormat::jsonl) {
+    return fmt::format("{}{{\"op\":\"read\",{}\n", message_key(key, style), row.substr(1));
+  }
+  const Json source{{"connector", "ostraka"}, {"db", style.keyspace}, {"ts_ms", ms},
+                    {"change", "read"},       {"last", false},        {"snapshot", "true"}};
+  return fmt::format(R"({}{{"before":null,"after":{},"source":{},"op":"r","ts_ms":{}}}{})",
+                     message_key(key, style), row, compact_json(source), ms, '\n');
+}
+
+std::string initial_end_line(const std::string& id, const ChangeStyle& style) {
+  return styled_line(Json{{"id", id}, {"op", kInitialEndOp}, {"last", true}}, style);
 }
 
 }  // namespace ostraka::cli

@@ -19,7 +19,7 @@ std::string line_of_change(ChangeFormat format, const std::vector<std::string>& 
   for (const std::string& field : fields) {
     entry.items[1].items.emplace_back().text = field;
   }
-  return change_line(entry, format, "orders").value_or("malformed");
+  return change_line(entry, {.format = format, .keyspace = "orders"}).value_or("malformed");
 }
 
 TEST(ChangeLines, NumbersAndFlagsAreTypedAndOtherBytesThanUtf8AreBase64) {
@@ -46,6 +46,26 @@ TEST(ChangeLines, DebeziumsEnvelopeHasTheRowBeforeAndAfter) {
               AllOf(HasSubstr(R"("after":null)"), HasSubstr(R"("expired":true},"op":"d")")));
   EXPECT_THAT(line_of_change(ChangeFormat::debezium, {"op", "flush", "to_slot", "9"}),
               HasSubstr(R"("to_slot":9},"op":"t")"));
+}
+
+TEST(ChangeLines, AnInitialChunkHasNeitherAnIdNorTheMarkOfAConsistentCopy) {
+  client::Reply entry;
+  entry.items.resize(7);
+  entry.items[0] = {.kind = client::Reply::Kind::text, .text = "\t", .integer = 0, .items = {}};
+  entry.items[1].text = "list";
+  entry.items[3].integer = 1;
+  entry.items[5].kind = client::Reply::Kind::array;
+  const std::string row =
+      R"("key":"\u0009","type":"list","expires_at_ms":null,"chunk":1,"last_chunk":true,)"
+      R"("value":[]})";
+  ChangeStyle style{.format = ChangeFormat::jsonl, .keyspace = "orders", .is_keyed = true};
+  EXPECT_EQ(initial_line(entry, 17, style).value_or(""),
+            "{\"key\":\"\\t\"}\t{\"op\":\"read\"," + row + "\n");
+  EXPECT_EQ(initial_end_line("17-9", style),
+            "{}\t{\"id\":\"17-9\",\"op\":\"initial_end\",\"last\":true}\n");
+  style.format = ChangeFormat::debezium;
+  EXPECT_THAT(initial_line(entry, 17, style).value_or(""),
+              AllOf(HasSubstr(R"("after":{)" + row), HasSubstr(R"("op":"r")")));
 }
 
 TEST(ChangeLines, AnEntryOfAnotherStreamIsRejected) {

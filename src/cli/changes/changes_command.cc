@@ -1,16 +1,22 @@
 // `ostraka changes`: prints the change stream of a keyspace. A cursor is valid on every node, so
 // after a transient error the command continues on the next endpoint, and prints no change twice.
+#include "backup/manifest.h"
+#include "cli/backup/backup_client.h"
 #include "cli/changes/change_lines.h"
+#include "cli/changes/initial_keys.h"
 #include "cli/commands.h"
 #include "cli/flags/number_validators.h"
 #include "cli/flags/redis_flags.h"
+#include "cli/scan/scan_commands.h"
 #include "codec/resp/resp_number.h"
 #include "codec/types/stream.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <cstdio>
 #include <optional>
 #include <string>
@@ -25,6 +31,8 @@ namespace {
 // Longer than a blocked read plus the five seconds for which a node waits for shards.
 constexpr base::Duration kChangesReplyTimeout = base::Duration::seconds(15);
 constexpr std::chrono::milliseconds kChangesRetryPause{100};
+constexpr std::uint64_t kNumberedStreams = 16;
+constexpr double kInitialWaitSecondsMax = 1e9;  // a longer time would overflow a deadline
 
 std::optional<codec::StreamId> parse_change_id(std::string_view text) {
   const std::size_t dash = text.find('-');
@@ -41,15 +49,24 @@ class ChangesCommand final : public Command {
     CLI::App* app = root.add_subcommand("changes", "Print the changes of a keyspace as JSON lines");
     app->add_option("keyspace", keyspace_, "Name of the keyspace, or a database from 0 to 15")
         ->required();
-    CLI::Option* from = app->add_option(
+    app->add_option(
         "--from", from_,
         "Start after this ID, or at this Unix time in ms; 0: the oldest retained change (default: "
         "now)");
+    CLI::Option* initial =
+        app->add_flag("--initial", has_initial_,
+                      "First print every key as of one timestamp, then the changes after it");
+    app->add_option("--lease", lease_,
+                    "How long old versions are retained if the command is killed while it prints "
+                    "the keys (default: 10m)")
+        ->needs(initial);
     app->add_flag("--until-now", stops_now_,
-                  "Exit after the changes that were made before the start")
-        ->needs(from);
+                  "With --from or --initial: exit after the changes that were made before the "
+                  "start");
     app->add_option("--format", format_, "Format of the lines (default: jsonl)")
         ->check(CLI::IsMember({"jsonl", "debezium"}));
+    app->add_flag("--keyed", style_.is_keyed,
+                  "Begin each line with a message key and a tab, for kcat -K '\\t'");
     app->add_option("--wait-timeout", wait_seconds_,
                     "Seconds for which to retry while the stream is unavailable (default: 60)")
         ->check(non_negative_number());
@@ -57,19 +74,21 @@ class ChangesCommand final : public Command {
     app->footer(
         "The keyspace needs a change stream: ostraka keyspace alter KEYSPACE --changes 24h. With "
         "several endpoints, the command continues when a node fails. To resume later, pass the id "
-        "of the last processed line to --from.\n"
+        "of the last processed line to --from. The keys of --initial have no id, and end with "
+        "the line initial_end, which has one.\n"
         "Exit codes: 0 --until-now is complete, 1 refused or the ID has expired, 2 usage, 3 "
         "unavailable.\n"
         "Examples:\n"
         "  ostraka changes orders\n"
+        "  ostraka changes orders --initial\n"
         "  ostraka changes 0 --from 0 --until-now\n"
         "  ostraka changes orders --from 1767225600000-999999999 --format debezium");
     return app;
   }
 
   int run() override {
-    if (!from_.empty() && !parse_change_id(from_).has_value()) {
-      print_error("--from: expected an ID such as 1767225600000-2, a Unix time in ms, or 0");
+    if (const base::Status flags = read_flags(); !flags.has_value()) {
+      print_error(flags.error().context);
       return kExitUsage;
     }
     if (const int code = redis_.load(); code != kExitOk) {
@@ -93,6 +112,58 @@ class ChangesCommand final : public Command {
   }
 
  private:
+  base::Status read_flags() {
+    const auto invalid = [](const char* why) {
+      return base::fail(base::ErrorCode::invalid_argument, why);
+    };
+    if (has_initial_ && !from_.empty()) {
+      return invalid(
+          "--initial starts a new copy and --from continues one, so give only one of them: --from "
+          "if you have processed a line with an id, and otherwise --initial");
+    }
+    if (stops_now_ && !has_initial_ && from_.empty()) {
+      return invalid("--until-now requires --from or --initial");
+    }
+    if (!from_.empty() && !parse_change_id(from_).has_value()) {
+      return invalid("--from: expected an ID such as 1767225600000-2, a Unix time in ms, or 0");
+    }
+    OSTRAKA_ASSIGN(lease_ms_, parse_scan_lease("--lease", lease_, 1000));
+    style_.format = format_ == "jsonl" ? ChangeFormat::jsonl : ChangeFormat::debezium;
+    style_.keyspace = keyspace_;
+    return {};
+  }
+
+  // A stream has the keyspace's name, but a scan needs its database number.
+  base::Result<std::uint32_t> database_number() {
+    if (const auto number = codec::parse_resp_unsigned(keyspace_);
+        number.has_value() && *number < kNumberedStreams) {
+      return static_cast<std::uint32_t>(*number);
+    }
+    OSTRAKA_ASSIGN(const client::Reply listed, call({kBackupCommand, "KEYSPACES", "0"}));
+    for (const client::Reply& item : listed.items) {
+      OSTRAKA_ASSIGN(const auto record, backup::decode_keyspace(item.text));
+      if (record.name == keyspace_) {
+        return record.database;
+      }
+    }
+    return base::fail(base::ErrorCode::not_found, "no keyspace has this name");
+  }
+
+  // Returns the ID after which the changes continue.
+  base::Result<std::string> print_initial() {
+    OSTRAKA_ASSIGN(const std::uint32_t database, database_number());
+    const auto wait = std::chrono::ceil<std::chrono::seconds>(
+        std::chrono::duration<double>(std::min(wait_seconds_, kInitialWaitSecondsMax)));
+    const ScanRequest request{
+        .cluster = {.servers = redis_.servers(), .wait_timeout = wait, .first_server = server_},
+        .database = database,
+        .lease_ms = lease_ms_};
+    return print_initial_keys(request, style_, [this](const std::string& id) -> base::Status {
+      OSTRAKA_TRY(call({"XREAD", "COUNT", "1", "STREAMS", stream_, id}));
+      return {};
+    });
+  }
+
   // `$` would skip the changes between two requests, so the start is fixed as an ID.
   base::Result<std::string> current_id() {
     OSTRAKA_ASSIGN(const client::Reply info, call({"XINFO", "STREAM", stream_}));
@@ -111,15 +182,17 @@ class ChangesCommand final : public Command {
 
   base::Status follow() {
     OSTRAKA_ASSIGN(const std::string now, current_id());
+    if (has_initial_) {
+      OSTRAKA_ASSIGN(from_, print_initial());
+    }
     from_ = from_.empty() ? now : from_;
     const codec::StreamId end =
         stops_now_ ? parse_change_id(now).value_or(codec::StreamId()) : codec::kStreamIdMax;
-    const ChangeFormat format = format_ == "jsonl" ? ChangeFormat::jsonl : ChangeFormat::debezium;
     for (bool has_ended = false; !has_ended;) {
       OSTRAKA_ASSIGN(const std::vector<client::Reply> entries, read_entries());
       has_ended = stops_now_ && entries.empty();
       for (const client::Reply& entry : entries) {
-        OSTRAKA_ASSIGN(const std::string line, change_line(entry, format, keyspace_));
+        OSTRAKA_ASSIGN(const std::string line, change_line(entry, style_));
         has_ended = parse_change_id(entry.items[0].text) > end;
         if (has_ended) {
           break;
@@ -194,9 +267,13 @@ class ChangesCommand final : public Command {
   std::string keyspace_;
   std::string from_;  // then the ID of the last printed change
   std::string format_ = "jsonl";
+  std::string lease_ = "10m";
+  bool has_initial_ = false;
   bool stops_now_ = false;
   double wait_seconds_ = 60;
 
+  ChangeStyle style_;
+  std::int64_t lease_ms_ = 0;
   std::string stream_;
   std::optional<client::RedisClient> connection_;
   std::size_t server_ = 0;

@@ -146,7 +146,8 @@ bool is_scan_entry(const Reply& entry) {
 
 }  // namespace
 
-base::Result<bool> append_json_line(const Reply& entry, std::string& out) {
+base::Result<bool> append_json_line(const Reply& entry, std::string& out,
+                                    std::string_view last_field) {
   if (!is_scan_entry(entry)) {
     return base::fail(base::ErrorCode::malformed, "malformed entry in the reply to OSTRAKA.SCAN");
   }
@@ -168,7 +169,7 @@ base::Result<bool> append_json_line(const Reply& entry, std::string& out) {
   out += R"(,"expires_at_ms":)";
   writer.any(entry.items[2]);
   if (chunk != 0 || !is_last) {
-    fmt::format_to(std::back_inserter(out), R"(,"chunk":{},"last":{})", chunk, is_last);
+    fmt::format_to(std::back_inserter(out), R"(,"chunk":{},"{}":{})", chunk, last_field, is_last);
   }
   out += is_text ? R"(,"value":)" : R"(,"value_encoding":"base64","value":)";
   append_value(type, value, writer);

@@ -7,10 +7,13 @@
 #include "client/redis_client.h"
 
 #include <string>
+#include <string_view>
 
 namespace ostraka::cli {
 
-// Returns whether this is the last line of its key. Errors: malformed.
-[[nodiscard]] base::Result<bool> append_json_line(const client::Reply& entry, std::string& out);
+// Returns whether this is the last line of its key. `last_field` names the field that says so in a
+// chunk. Errors: malformed.
+[[nodiscard]] base::Result<bool> append_json_line(const client::Reply& entry, std::string& out,
+                                                  std::string_view last_field = "last");
 
 }  // namespace ostraka::cli

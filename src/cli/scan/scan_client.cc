@@ -112,6 +112,19 @@ base::Result<ScanPlan> ScanClient::plan(std::uint32_t database, std::size_t part
 
 base::Status ScanClient::read(const std::string& token,
                               const std::function<base::Status(const ScannedLines&)>& take) {
+  return read_entries(token, [&take](std::span<const client::Reply> entries) -> base::Status {
+    ScannedLines lines;
+    for (const client::Reply& entry : entries) {
+      OSTRAKA_ASSIGN(const bool is_last, append_json_line(entry, lines.text));
+      lines.keys += is_last ? 1 : 0;
+    }
+    return take(lines);
+  });
+}
+
+base::Status ScanClient::read_entries(
+    const std::string& token,
+    const std::function<base::Status(std::span<const client::Reply>)>& take) {
   std::array<std::string, 4> words{kParallelScanCommand, "READ", token,
                                    std::string(codec::kScanCursorZero)};
   std::string& cursor = words.back();
@@ -120,12 +133,7 @@ base::Status ScanClient::read(const std::string& token,
     if (page.items.size() != 2) {
       return base::fail(base::ErrorCode::malformed, "malformed reply to OSTRAKA.SCAN READ");
     }
-    ScannedLines lines;
-    for (const client::Reply& entry : page.items[1].items) {
-      OSTRAKA_ASSIGN(const bool is_last, append_json_line(entry, lines.text));
-      lines.keys += is_last ? 1 : 0;
-    }
-    OSTRAKA_TRY(take(lines));
+    OSTRAKA_TRY(take(page.items[1].items));
     cursor = page.items[0].text;
   } while (cursor != codec::kScanCursorZero);
   return {};

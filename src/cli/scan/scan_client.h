@@ -49,6 +49,10 @@ class ScanClient {
   // Reads a whole part, and passes each page to `take` exactly once.
   [[nodiscard]] base::Status read(const std::string& token,
                                   const std::function<base::Status(const ScannedLines&)>& take);
+  // The same, but passes the entries of each page unconverted.
+  [[nodiscard]] base::Status read_entries(
+      const std::string& token,
+      const std::function<base::Status(std::span<const client::Reply>)>& take);
   // Sets the lease of the token's whole scan. 0 releases it.
   [[nodiscard]] base::Status renew(const std::string& token, std::int64_t lease_ms);
 

@@ -13,7 +13,12 @@
 namespace ostraka::cli {
 namespace {
 
-// A full disk or a closed pipe must not end with exit code 0.
+std::string scan_lease_text(std::int64_t ms) {
+  return codec::span_text(base::Duration::milliseconds(ms));
+}
+
+}  // namespace
+
 base::Status write_to_stdout(const std::string& text) {
   if (std::fwrite(text.data(), 1, text.size(), stdout) != text.size() || std::fflush(stdout) != 0) {
     return base::fail(base::ErrorCode::io_error,
@@ -21,12 +26,6 @@ base::Status write_to_stdout(const std::string& text) {
   }
   return {};
 }
-
-std::string scan_lease_text(std::int64_t ms) {
-  return codec::span_text(base::Duration::milliseconds(ms));
-}
-
-}  // namespace
 
 int print_scan_plan(const ScanRequest& request) {
   const base::Result<ScanPlan> plan =

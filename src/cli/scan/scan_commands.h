@@ -1,4 +1,4 @@
-// The parallel forms of `ostraka scan`, and what `ostraka export` shares with them.
+// The parallel forms of `ostraka scan`, and what `export` and `changes` share with them.
 //
 // Each function prints its errors and returns the exit code. Threads: call from one thread.
 #pragma once
@@ -25,6 +25,8 @@ struct ScanRequest {
 [[nodiscard]] int print_scan_part(const ScanRequest& request, const std::string& token);
 [[nodiscard]] int renew_scan(const ScanRequest& request, const std::string& token);
 
+// Also flushes, because a full disk must not end with exit code 0. Errors: io_error.
+[[nodiscard]] base::Status write_to_stdout(const std::string& text);
 // Parses the value of a flag that sets a lease. Errors: invalid_argument, with the whole message.
 [[nodiscard]] base::Result<std::int64_t> parse_scan_lease(const std::string& flag,
                                                           const std::string& text,
