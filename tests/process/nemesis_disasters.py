@@ -82,7 +82,7 @@ class Disasters:
 
     def recover(self, rng):
         """All nodes but one are lost. After `ostraka recover` the survivor serves every keyspace
-        of which it held all shards."""
+        of which it held all shards. Returns those keyspaces."""
         self.prepare(rng, 3)
         # A new controller lists a node that has left a shard for a while, with its outdated data.
         self.checks.wait(lambda: [s for s in self.checks.listed("shards") if len(s["copies"]) > 3],
@@ -115,6 +115,7 @@ class Disasters:
             self.checks.check_ledger(survivor, self.ledgers[keyspace])
             self.checks.check_writable(survivor, keyspace)
         self.cluster.note(f"{survivor.name} alone serves {[keyspace.name for keyspace in held]}")
+        return held
 
     def rebuild(self, rng):
         """All nodes are lost. A new cluster gets the last backup, which has every write that was

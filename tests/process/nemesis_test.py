@@ -13,8 +13,9 @@ import threading
 import time
 import traceback
 
-from keyspace_kinds import KEYSPACES
+from keyspace_kinds import HOME, KEYSPACES, RANGES
 from namespaces import Network, enter
+from nemesis_changes import Bank
 from nemesis_checks import Checks
 from nemesis_clients import Clients
 from nemesis_cluster import HOSTS, NemesisCluster, Violation
@@ -72,6 +73,8 @@ class Run:
         self.checks = Checks(cluster, self.clients, options.patience)
         self.disasters = Disasters(cluster, self.operator, self.checks)
         self.etcd = EtcdWorkload(cluster, self.checks) if cluster.serves_etcd else None
+        self.banks = [Bank(cluster, self.checks, RANGES, may_expire=False),
+                      Bank(cluster, self.checks, HOME, may_expire="cut" in options.operations)]
         self.tasks = Tasks()
 
     def fork(self):
@@ -88,6 +91,8 @@ class Run:
             node = self.cluster.members()[0]
             self.checks.through(node, keyspace, lambda client, book=ledger, at=node: any(
                 book.write(client, at)[0] != "ok" for _ in range(26)), "takes its first keys")
+        for bank in self.banks:
+            bank.set_up()
         if self.etcd:
             self.etcd.set_up()
 
@@ -107,6 +112,10 @@ class Run:
         for number in range(CLIENTS):
             self.tasks.start(f"client {number}", self.clients.run, self.fork(), self.ending)
         self.tasks.start("export", self.clients.export, self.fork(), self.ending)
+        for bank in self.banks:
+            name = bank.keyspace.name
+            self.tasks.start(f"transfers in {name}", bank.run_transfers, self.fork(), self.ending)
+            self.tasks.start(f"consumer of {name}", bank.run_consumer, self.fork(), self.ending)
         for name, client in self.etcd.clients().items() if self.etcd else ():
             self.tasks.start(name, client, self.fork(), self.ending)
         began = time.monotonic()
@@ -134,6 +143,15 @@ class Run:
             return left or not names
         self.checks.wait(drop_the_rest, "temporary keyspaces are dropped")
 
+    def check_banks(self, keyspaces=KEYSPACES):
+        for bank in self.banks:
+            if bank.keyspace in keyspaces:
+                bank.check(self.fork())
+
+    def expect_expired_cursors(self):
+        for bank in self.banks:
+            bank.may_expire = True
+
     def play(self):
         chosen = self.options.operations
         self.set_up()
@@ -143,18 +161,23 @@ class Run:
             self.checks.check_data(self.fork())
             if self.etcd:
                 self.etcd.check(self.fork())
+            self.check_banks()
             self.checks.check_replicas()
             self.check_temporary_keyspaces()
             if "lose" in chosen:
+                self.expect_expired_cursors()
                 self.disasters.lose(self.fork())
         self.clients.judge()
         if "rebuild" in chosen:
             rng = self.fork()
             self.checks.wait(lambda: not self.operator.backups and not self.operator.backup(rng),
                              "there is a backup")
-        for name in ("recover", "rebuild"):
-            if name in chosen:
-                getattr(self.disasters, name)(self.fork())
+        self.expect_expired_cursors()
+        if "recover" in chosen:
+            self.check_banks(self.disasters.recover(self.fork()))
+        if "rebuild" in chosen:
+            self.disasters.rebuild(self.fork())
+            self.check_banks([RANGES])  # a restore leaves the stream of an unsharded database off
         if self.etcd and "rebuild" in chosen:
             self.etcd.check_restored(before=self.operator.backups[-1][1])
         self.cluster.check_nodes()
