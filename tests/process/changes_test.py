@@ -10,9 +10,9 @@ import sys
 import threading
 
 from backups import ask, at, create_keyspace, enable_changes, running
-from change_copy import Copy
 from harness import HANG_SECONDS, RedisError, binary, die_with_parent, wait_until
 from program import FAILED, USAGE, run
+from rebuilt_keyspace import Copy
 from relay import Relay
 
 ORDERS, STOCK = 17, 18

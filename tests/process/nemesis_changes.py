@@ -7,11 +7,11 @@ import subprocess
 import tempfile
 import threading
 
-from change_copy import Copy
 from harness import RedisError
 from keyspace_kinds import attempt, connect
 from nemesis_cluster import MEMBER, Violation
 from program import FAILED, UNREACHABLE
+from rebuilt_keyspace import Copy
 
 # An absent account counts as 0, so the total is always 0.
 ACCOUNTS = [f"{letter}:account".encode() for letter in "adhkorvy"]
