@@ -139,8 +139,15 @@ class ChangesCommand final : public Command {
         number.has_value() && *number < kNumberedStreams) {
       return static_cast<std::uint32_t>(*number);
     }
-    OSTRAKA_ASSIGN(const client::Reply listed, call({kBackupCommand, "KEYSPACES", "0"}));
-    for (const client::Reply& item : listed.items) {
+    const base::Result<client::Reply> listed = call({kBackupCommand, "KEYSPACES", "0"});
+    if (!listed.has_value()) {
+      return base::fail(listed.error().code,
+                        listed.error().context.starts_with("NOPERM")
+                            ? "NOPERM --initial looks up the keyspace's database number, for which "
+                              "the user needs ~* and +ostraka.backup|keyspaces"
+                            : listed.error().context);
+    }
+    for (const client::Reply& item : listed->items) {
       OSTRAKA_ASSIGN(const auto record, backup::decode_keyspace(item.text));
       if (record.name == keyspace_) {
         return record.database;
