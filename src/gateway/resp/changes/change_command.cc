@@ -172,7 +172,7 @@ void ChangeCommand::collect(const ChangeQuery& query,
             : fail_with({base::ErrorCode::cursor_too_old,
                          "copy the database again, or skip the gap by reading from 0"});
       });
-}
+}  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the callback owns its closure
 
 void ChangeCommand::collect_if_retained(
     const ChangeQuery& query, std::move_only_function<void(std::optional<Collected>)> then) {
