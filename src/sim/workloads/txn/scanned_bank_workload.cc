@@ -63,7 +63,8 @@ void ScannedBankWorkload::on_page(std::size_t at, const std::shared_ptr<Audit>& 
     if (audit->cursor == "0") {
       audit->parts.emplace_back();
     }
-  } else if (page.text.starts_with("SCANEXPIRED") || page.text.starts_with("ERR")) {
+  } else if (page.text.starts_with("SCANEXPIRED") ||
+             (page.text.starts_with("ERR") && !page.text.contains("stored data is damaged"))) {
     if (!may_expire()) {
       world_.fail("I-X5: a parallel scan ended with '" + page.text + "'");
     }
