@@ -129,13 +129,19 @@ bool Rollback::wants_snapshot(model::ShardId shard) const {
 // An applied change may still be undone, and the snapshot would then overlap another shard. A
 // change that awaits replay must not be skipped by a snapshot of the same shard, because nothing
 // would recreate the child. That is accepted only when the replay cannot proceed.
+//
+// A parent that was rolled back to before its creation has no bounds, so no other check sees that
+// the snapshot may be of a descendant. The replay would overwrite that snapshot with older keys.
 bool Rollback::blocks_snapshot(model::ShardId shard) {
   drop_durable_changes();
   const bool can_replay = !context_.wants_snapshot(shard) && !context_.is_damaged();
   return !context_.checkpoints().is_loaded() ||
          std::ranges::any_of(changes_, [&](const Change& change) {
-           return context_.find(change.shard)->applied() >= change.index ||
-                  (change.shard == shard && can_replay);
+           replica::Replica& changed = *context_.find(change.shard);
+           const bool hides_keys = change.is_split && !cannot_replay(change) &&
+                                   !changed.state_machine().bounds().has_value();
+           return changed.applied() >= change.index ||
+                  ((change.shard == shard || hides_keys) && can_replay);
          });
 }
 
