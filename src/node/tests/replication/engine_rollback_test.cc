@@ -201,6 +201,37 @@ TEST_F(EngineRollbackTest, ASnapshotOfAChildWaitsUntilTheLostSplitIsReplayed) {
   EXPECT_EQ(store_of(victim).status().snapshots_installed, 1U);
 }
 
+// If the last checkpoint precedes its first entry, the parent has no bounds until it has replayed.
+TEST_F(EngineRollbackTest, ASnapshotOfAChildWaitsForAParentThatHasLostItsBounds) {
+  begin(Duration::seconds(9));
+  const std::size_t victim = (*leader() + 1) % 3;
+  store::Options keeps_log;
+  keeps_log.housekeeping_interval = Duration::seconds(1);
+  machines_[victim]->crash();
+  start(victim, member_with(keeps_log));
+  ASSERT_TRUE(run_until([&] {
+    return machines_[victim]->ready && replica(victim)->leader() == replica(*leader())->leader();
+  }));
+  create_range();
+  fill(17, kKeyCount);
+  copy(victim, kFirst)->set_diverged(true);  // stops applying, so the checkpoint has no state
+  ASSERT_TRUE(run_until([&] { return !copy(victim, kFirst)->leads(); }));
+  ASSERT_TRUE(copy(victim, kFirst)->state_machine().erase().has_value());
+  ASSERT_TRUE(copy(victim, kFirst)->reload_state() && checkpoint(victim));
+  copy(victim, kFirst)->set_diverged(false);
+  split();
+  isolate(victim);
+  leave_behind(victim, "key7");
+  copy(victim, kFirst)->set_diverged(true);  // delays the replay
+  roll_back(victim);
+  ASSERT_TRUE(run_until([&] { return !copy(victim, kFirst)->state_machine().bounds(); }));
+  fabric_.heal_all();
+  wait(Duration::seconds(2));
+  EXPECT_TRUE(copy(victim, kSecond)->applied().is_none());
+  copy(victim, kFirst)->set_diverged(false);
+  expect_equal_replicas({kFirst, kSecond});
+}
+
 // A rollback restores the parent's bounds from before the split; its snapshot must not clear all of
 // that range.
 TEST_F(EngineRollbackTest, AParentsSnapshotDoesNotEraseItsChild) {
