@@ -42,8 +42,9 @@ def output(process: subprocess.Popen[bytes], seconds: float) -> Iterator[bytes]:
     """Yields whole lines as they arrive, until the consumer has finished or the time is over."""
     assert process.stdout is not None
     deadline, rest = time.monotonic() + seconds, b""
-    while (left := deadline - time.monotonic()) > 0:
-        if not select.select([process.stdout], [], [], left)[0]:
+    # Stopping inside a line would lose that line for the next call.
+    while (left := deadline - time.monotonic()) > 0 or rest:
+        if not select.select([process.stdout], [], [], PATIENCE_SECONDS if rest else left)[0]:
             return
         if not (data := os.read(process.stdout.fileno(), 1 << 20)):
             if process.wait() != 0:
