@@ -109,6 +109,9 @@ struct EngineStats {
   // Describes known corruption and names the file; empty if there is none. It stays set until all
   // data is replaced.
   std::string damage = {};
+  // Set while compactions fall behind: the caller should write at most this many bytes per second,
+  // or a write stall follows. 0: no limit.
+  std::uint64_t write_limit = 0;
 };
 
 // The position at which Engine::verify() resumes.

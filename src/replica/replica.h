@@ -39,6 +39,7 @@ namespace ostraka::replica {
 class ClockFence;
 class NodeLeases;
 class NodePromises;
+class WriteThrottle;
 
 enum class ReadKind : std::uint8_t {
   linearizable,  // leader (lease, else a read barrier) or a chain's tail; elsewhere not_leader
@@ -108,6 +109,7 @@ struct Parts {
   NodeLeases* leases = nullptr;
   // Null: a shard with one voter follows its node's wall clock unchecked.
   ClockFence* fence = nullptr;
+  WriteThrottle* throttle = nullptr;  // shared by the node's shards; may be null
 };
 
 // This node's estimate of another node's monotonic clock.

@@ -195,6 +195,9 @@ void storage_metrics(const NodeFacts& facts, MetricsText& out) {
     gauge(out, "ostraka_engine_disk_bytes", "Tables and large values on disk",
           store->engine.disk_bytes);
     gauge(out, "ostraka_engine_estimated_keys", "Keys, estimated", store->engine.estimated_keys);
+    gauge(out, "ostraka_engine_write_limit_bytes",
+          "Bytes per second to which writes are slowed while compactions catch up; 0: no limit",
+          store->engine.write_limit);
     gauge(out, "ostraka_proposal_bytes", "Bytes of commands accepted and not yet applied",
           store->shared.proposals);
     gauge(out, "ostraka_log_cache_bytes", "Log payloads kept in memory", store->shared.log_cache);

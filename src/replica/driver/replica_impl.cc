@@ -34,7 +34,7 @@ Replica::Impl::Impl(Parts parts, const Options& options)
                options_.waiting_messages_max}),
       proposal_queue_({parts_.shard, parts_.executor, *this, clock_, *parts_.state_machine,
                        parts_.scripts, !parts_.protocol->keeps_slots(), counters_, options_,
-                       parts_.proposal_budget}),
+                       parts_.proposal_budget, parts_.throttle}),
       apply_loop_({parts_.shard, parts_.executor, parts_.log, cache_, *parts_.state_machine, *this,
                    *this, counters_, options_}),
       reads_({parts_.shard, parts_.executor, *this, parts_.peers, *parts_.protocol, protocol_clock_,

@@ -208,10 +208,25 @@ ProposalQueue::Open* ProposalQueue::find_open(const Entries& entries, model::Ses
   return nullptr;
 }
 
+std::optional<base::Instant> ProposalQueue::throttled_until() const {
+  if (env_.throttle == nullptr || !env_.throttle->is_limited()) [[likely]] {
+    return std::nullopt;
+  }
+  const base::Instant until = env_.throttle->paid_at();
+  return until > env_.executor.now() ? std::optional(until) : std::nullopt;
+}
+
 void ProposalQueue::flush_when_due() {
   if (is_holding()) [[unlikely]] {
     if (round_ == nullptr) {  // a running round schedules its own turns
       resume_scripts();
+    }
+    return;
+  }
+  if (const auto until = throttled_until(); until.has_value() && !hurry_) [[unlikely]] {
+    // The first deadline stands, so that busy shards cannot starve this one.
+    if (!std::exchange(gathering_, true)) {
+      batch_timer_->arm(*until);
     }
     return;
   }
@@ -294,6 +309,9 @@ std::optional<model::LogIndex> ProposalQueue::propose(Open& open) {
   }
   if (expected_.wants_timing() && logged_.empty()) [[unlikely]] {
     expected_.on_proposed(*index, env_.executor.now());
+  }
+  if (env_.throttle != nullptr && env_.throttle->is_limited()) [[unlikely]] {
+    env_.throttle->charge(size, env_.executor.now());
   }
   ++env_.counters.entries_proposed;
   Logged& logged = logged_.push();

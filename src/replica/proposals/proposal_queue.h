@@ -3,7 +3,7 @@
 // Group commit: a batch is proposed at the end of the turn if at least as many commands are waiting
 // as are in the log and not yet applied. The first command therefore leaves immediately, and under
 // load two batches alternate: one is synced while the other fills. Options::batch_delay_max bounds
-// the wait on links with slow commits.
+// the wait on links with slow commits. A WriteThrottle may delay a batch for longer.
 //
 // A script must run on the state in which its entry will be applied. From the first script on,
 // commands are held until all earlier entries are applied, and are proposed once the scripts among
@@ -31,6 +31,7 @@
 #include "replica/options.h"
 #include "replica/proposals/expected_command.h"
 #include "replica/proposals/open_entry.h"
+#include "replica/proposals/write_throttle.h"
 #include "replica/replica.h"
 #include "replica/scripts/script_round.h"
 
@@ -58,6 +59,7 @@ class ProposalQueue {
     Counters& counters;
     const Options& options;
     base::Budget* budget = nullptr;  // the node's limit on bytes(); may be null
+    WriteThrottle* throttle = nullptr;
   };
   explicit ProposalQueue(const Environment& environment);
 
@@ -113,6 +115,8 @@ class ProposalQueue {
   }
   [[nodiscard]] bool is_too_large(std::size_t size) const;
   [[nodiscard]] bool has_room(std::size_t size) const;
+  // The time until which the node's write throttle delays the next entry, if it does.
+  [[nodiscard]] std::optional<base::Instant> throttled_until() const;
   void flush_when_due();
   void delay_batch_until(base::Instant end);
   void end_batch_delay();
@@ -156,6 +160,7 @@ class ProposalQueue {
   bool hurry_ = false;          // open_ holds more than client commands
   bool is_deferrable_ = false;  // every open entry can wait for a larger batch
   bool gathering_ = false;      // batch_timer_ is armed
+  base::Instant round_due_ = base::Instant::never();  // set while the throttle delays a round
   std::size_t size_hint_ = 0;   // of the next entry
   ExpectedCommand expected_;
   std::vector<Rejection> refusals_;

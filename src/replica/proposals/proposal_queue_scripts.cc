@@ -132,6 +132,14 @@ bool ProposalQueue::begin_round() {
     resume_later_->arm(env_.executor.now() + kTryAgain);
     return false;
   }
+  if (const auto until = throttled_until(); until.has_value()) [[unlikely]] {
+    round_due_ = std::min(round_due_, *until);  // the first deadline stands, as for a batch
+    if (env_.executor.now() < round_due_) {
+      resume_later_->arm(round_due_);
+      return false;
+    }
+  }
+  round_due_ = base::Instant::never();
   const base::WallTime log_time = env_.clock.next(env_.driver.sample_clocks());
   base::Result<std::unique_ptr<kv::DryRun>> dry_run = env_.state_machine.begin_dry_run(log_time);
   if (!dry_run.has_value()) {

@@ -6,6 +6,7 @@
 #include "engine_memory/engine_memory.h"
 #include "protocol/core/effects.h"
 #include "replica/reads/read_index_frame.h"
+#include "replica/proposals/write_throttle.h"
 #include "replica/replica.h"
 #include "replica/testing/memory_log_test.h"
 #include "replica/testing/scripted_protocol_test.h"
@@ -170,21 +171,10 @@ class DriverWorld {
     auto state = std::make_unique<kv::StateMachine>(kShard, *engine_, kv::SessionLimits{});
     OSTRAKA_ASSERT(state->load().has_value(), "an empty engine loads");
     log.set_manual(true);
-    replica = std::make_unique<Replica>(Parts{kShard,
-                                              kSelf,
-                                              executor_,
-                                              log,
-                                              peers,
-                                              host,
-                                              std::move(owned),
-                                              std::move(state),
-                                              {},
-                                              {},
-                                              {},
-                                              {},
-                                              scripts,
-                                              &proposals},
-                                        options);
+    Parts parts{kShard, kSelf, executor_, log, peers, host, std::move(owned), std::move(state),
+                {}, {}, {}, {}, scripts, &proposals};
+    parts.throttle = &throttle;
+    replica = std::make_unique<Replica>(std::move(parts), options);
     replica->set_sessions(&sessions);
   }
 
@@ -259,6 +249,7 @@ class DriverWorld {
 
  public:
   base::Budget proposals{std::size_t{1} << 40U};  // shared with a test's other users
+  WriteThrottle throttle;
   TestLog log{executor_, log_disk_};
   TestPeers peers;
   TestHost host;

@@ -161,6 +161,7 @@ void Checkpointer::tick() {
   } else if (!flushing_ && space_.flush_due) {
     begin_flush();
   }
+  throttle_.set_limit(stats.write_limit);
   // After the engine reopens, the replicas must reload their state first.
   hold_back(stats.write_stalled || stats.epoch != engine_epoch_);
   timer_->arm(space_.near || stalled_ ? std::min(now + kNearInterval, work_at_) : work_at_);

@@ -12,6 +12,7 @@
 #include "base/time.h"
 #include "model/ids.h"
 #include "port/executor.h"
+#include "replica/proposals/write_throttle.h"
 #include "replica/replica.h"
 #include "store/internal/context.h"
 #include "store/internal/shard_scan.h"
@@ -68,6 +69,8 @@ class Checkpointer {
   [[nodiscard]] bool is_out_of_space() const { return space_.left != replica::Space::enough; }
   [[nodiscard]] replica::Space space() const { return space_.left; }
   [[nodiscard]] DiskUse disk_use() const { return disk_use_; }
+  // Follows the engine's write limit.
+  [[nodiscard]] replica::WriteThrottle& throttle() { return throttle_; }
 
  private:
   // A shard's log index at the time when `written` log bytes had been written in total.
@@ -147,6 +150,7 @@ class Checkpointer {
   OnDone limited_;                      // the pending callback of flush_until()
   std::unique_ptr<port::Timer> limit_;  // its deadline
   DiskUse disk_use_;
+  replica::WriteThrottle throttle_;
   std::shared_ptr<bool> alive_;
 };
 

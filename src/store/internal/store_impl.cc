@@ -276,7 +276,8 @@ replica::Parts Store::Impl::parts_of(model::ShardId shard,
           .unquiesced = &unquiesced_,
           .promises = &promises_,
           .leases = &leases_,
-          .fence = &fence_};
+          .fence = &fence_,
+          .throttle = &checkpointer_.throttle()};
 }
 
 base::Status Store::Impl::open_shard(model::ShardId shard,
