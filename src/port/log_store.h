@@ -32,6 +32,8 @@ struct LogWrite {
   std::optional<model::LogIndex> truncate_from;
   std::vector<LogEntry> entries;
   std::optional<protocol::HardState> hard_state;
+  // No commit is expected to wait for this write, so it may be delayed briefly to share a sync.
+  bool can_wait = false;
 };
 
 // A shard's log as found on disk.

@@ -37,6 +37,7 @@
 namespace ostraka::replica {
 
 class ClockFence;
+class GroupCommit;
 class NodeLeases;
 class NodePromises;
 class WriteThrottle;
@@ -109,6 +110,8 @@ struct Parts {
   NodeLeases* leases = nullptr;
   // Null: a shard with one voter follows its node's wall clock unchecked.
   ClockFence* fence = nullptr;
+  // Shared by the node's shards; null: the replica batches only its own commands.
+  GroupCommit* group_commit = nullptr;
   WriteThrottle* throttle = nullptr;  // shared by the node's shards; may be null
 };
 
