@@ -80,7 +80,8 @@ constexpr std::array kFailureNames = {"",
                                       "cursor_too_old",
                                       "no_change_stream",
                                       "read_only",
-                                      "loading"};
+                                      "loading",
+                                      "string_too_large"};
 
 std::string next_text(codec::ResultReader& reader) {
   codec::ResultValue value;

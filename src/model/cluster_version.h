@@ -47,6 +47,8 @@ inline constexpr ClusterVersion kClusterVersionEtcd{4};
 inline constexpr ClusterVersion kClusterVersionChangeStreams{5};
 // Standby clusters.
 inline constexpr ClusterVersion kClusterVersionStandby{5};
+// Large strings are stored in chunks.
+inline constexpr ClusterVersion kClusterVersionChunkedStrings{5};
 // The highest version that this binary supports. Version 2 introduced the entry that raises the
 // version, larger entries and frames, and shards. Versions 3 to 5 introduced the features above.
 inline constexpr ClusterVersion kClusterVersionNewest{5};

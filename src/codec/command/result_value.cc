@@ -42,6 +42,7 @@ bool is_known_failure(std::uint8_t failure) {
     case Failure::no_change_stream:
     case Failure::read_only:
     case Failure::loading:
+    case Failure::string_too_large:
       return true;
   }
   return false;

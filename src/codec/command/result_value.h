@@ -61,6 +61,9 @@ enum class Failure : std::uint8_t {
   // Refusals of the whole command by a standby fence (codec/standby/steps.h). Nothing was done.
   read_only = 32,
   loading = 33,
+  // The operation would return or copy more of a string than one operation may. For `get`, the
+  // detail is a LongString (codec/types/long_string.h).
+  string_too_large = 34,
 };
 
 class ResultWriter {

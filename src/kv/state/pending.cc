@@ -101,6 +101,11 @@ void Pending::note_change(Slot& slot) {
 void Pending::begin_entry() {
   ++entry_;
   entry_bytes_ = 0;
+  entry_rows_.clear();
+}
+
+void Pending::count_row(base::ByteView row, std::size_t bytes) {
+  entry_bytes_ += entry_rows_.emplace(row).second ? bytes : 0;
 }
 
 void Pending::visible(std::initializer_list<const Pending*> layers, base::ByteView lower,

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <initializer_list>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -57,6 +58,8 @@ class Pending {
   // Adds back bytes counted before a nested begin_entry(), which gave part of an entry its own
   // limit.
   void add_entry_bytes(std::size_t bytes) { entry_bytes_ += bytes; }
+  // Adds `bytes` to entry_bytes(), unless the entry has already counted this row of a string.
+  void count_row(base::ByteView row, std::size_t bytes);
   // Memory in use.
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
   [[nodiscard]] std::size_t size() const { return size_; }
@@ -80,6 +83,7 @@ class Pending {
   std::size_t bytes_ = 0;
   std::uint64_t entry_ = 0;
   std::size_t entry_bytes_ = 0;
+  std::set<std::string> entry_rows_;  // counted by count_row()
 };
 
 }  // namespace ostraka::kv
