@@ -57,12 +57,16 @@ struct SnapshotMeta {
   std::shared_ptr<const model::Configuration> configuration;
 };
 
+// The bit of Message::flags that belongs to the driver; engines never see it. No commit is expected
+// to wait for the message's entries, so they may be delayed briefly to share a packet or a sync.
+inline constexpr std::uint8_t kFlagCanWait = 128;
+
 struct Message {
   model::NodeId from;
   model::NodeId to;
   std::uint8_t kind = 0;
   bool reject = false;
-  std::uint8_t flags = 0;      // engine-defined
+  std::uint8_t flags = 0;      // engine-defined, except kFlagCanWait
   model::Term term;            // sender's term, ballot or epoch
   model::LogIndex index;       // e.g. the entry before `entries`, or the index acknowledged
   model::Term log_term;        // term of the entry at `index`

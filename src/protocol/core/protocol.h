@@ -146,6 +146,8 @@ class Protocol {
   [[nodiscard]] virtual bool keeps_slots() const { return false; }
   // A golden-log line for a trace record of this engine.
   [[nodiscard]] virtual std::string describe(const TraceRecord& record) const = 0;
+  // True if this leader expects its next commit without `peer` (flow/trailing.h).
+  [[nodiscard]] virtual bool can_commit_without(model::NodeId /*peer*/) const { return false; }
 };
 
 }  // namespace ostraka::protocol
