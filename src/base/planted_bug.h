@@ -134,6 +134,7 @@
   X(node, old_copies_stay, "does not delete replicas that have moved to other nodes")              \
   X(node, steps_without_epoch, "executes a step without checking its sender or the members")       \
   X(placement, remove_first, "a replica is removed before its replacement is a voter")             \
+  X(engine, miss_is_absent, "a key that is not in memory is reported as absent")                   \
   X(engine, rename_before_sync, "a new image has its name before it is durable")                   \
   X(appointed, anybody_takes_over, "fails over to a backup that is not in sync")                   \
   X(appointed, leads_within_promise, "a backup takes over while the lease still depends on it")    \

@@ -220,11 +220,17 @@ base::Status replace_everything(State& state, const std::vector<port::FamilyRang
 }  // namespace
 
 MemoryEngine::MemoryEngine(std::shared_ptr<State> state, port::Executor& executor)
-    : state_(std::move(state)), executor_(executor), recovery_(state_, executor) {}
+    : state_(std::move(state)), executor_(executor), recovery_(state_, executor) {
+  if (state_->options.cache.keys_max > 0) {
+    cache_ = std::make_unique<Cache>(state_, executor);
+    state_->cache = cache_.get();
+  }
+}
 
 MemoryEngine::~MemoryEngine() {
   const std::scoped_lock lock(state_->mutex);
   state_->closed = true;
+  state_->cache = nullptr;
 }
 
 std::unique_ptr<port::WriteBatch> MemoryEngine::new_batch() {
@@ -248,6 +254,13 @@ base::Result<bool> MemoryEngine::get(port::Family family, base::ByteView key, st
   const std::scoped_lock lock(state_->mutex);
   const auto* view = static_cast<const Snapshot*>(snapshot);
   OSTRAKA_TRY(state_->check_read(view == nullptr ? state_->readable_epoch() : view->epoch()));
+  if (cache_ != nullptr) {
+    if (planted(base::PlantedBug::engine_miss_is_absent) && cache_->is_memory_only() &&
+        !cache_->holds(family, key)) {
+      return false;
+    }
+    OSTRAKA_TRY(cache_->read(key, {.family = family, .lower = std::string(key)}));
+  }
   const Sequence at = view == nullptr ? state_->map.sequence() : view->sequence();
   const ValuePtr found = state_->map.find(family, key, at);
   if (found == nullptr) {
@@ -355,9 +368,15 @@ std::uint64_t MemoryEngine::epoch() const { return state_->epoch; }
 
 std::uint64_t MemoryEngine::approximate_bytes(const port::FamilyRange& range) {
   std::uint64_t bytes = 0;
-  const auto it = iterate(range, nullptr);
-  for (it->seek_first(); it->valid(); it->next()) {
-    bytes += it->key().size() + it->value().size();
+  const std::scoped_lock lock(state_->mutex);
+  if (!state_->check_read(state_->readable_epoch()).has_value()) {
+    return 0;
+  }
+  const auto& map = state_->map.map(range.family);
+  for (auto it = map.lower_bound(range.lower);
+       it != map.end() && (range.upper.empty() || it->first < range.upper); ++it) {
+    const ValuePtr* value = VersionedMap::visible(it->second, state_->map.sequence());
+    bytes += value == nullptr ? 0 : it->first.size() + (*value)->size();
   }
   return bytes;
 }
@@ -367,6 +386,7 @@ port::EngineStats MemoryEngine::stats() {
   return {.memory_bytes = state_->unflushed_bytes,
           .disk_bytes = state_->image_bytes,
           .estimated_keys = state_->map.keys(),
+          .cache = cache_ == nullptr ? port::EngineCacheCounters() : cache_->counters(),
           .write_stalled = state_->health != Health::good ||
                            state_->unflushed_bytes >= state_->options.stall_bytes,
           .epoch = state_->epoch};

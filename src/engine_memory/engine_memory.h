@@ -18,11 +18,21 @@
 #include "port/executor.h"
 #include "port/file_system.h"
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
 
 namespace ostraka::engine_memory {
+
+// A model of an engine whose data is larger than its memory (port/engine_cache.h).
+struct CacheModel {
+  // The keys that are in memory at once, present or absent. 0: all, and the engine has no cache.
+  std::size_t keys_max = 0;
+  // One in this many reads finds that its key was evicted early. 0: none.
+  std::uint64_t evicts_one_in = 0;
+  std::uint64_t seed = 0;
+};
 
 struct Options {
   std::string folder = "engine";  // inside the data directory; created if missing
@@ -32,6 +42,9 @@ struct Options {
   std::uint64_t stall_bytes = std::uint64_t{256} << 20;
   // The interval between attempts to recover from a failed flush.
   base::Duration recovery_interval = base::Duration::seconds(1);
+  CacheModel cache = {};
+  unsigned first_fetch_lane = 40;  // executor lanes for fetches
+  unsigned fetch_lanes = 4;
 };
 
 // Blocking: reads the last image. `files` and `executor` outlive the engine. Errors: corruption,

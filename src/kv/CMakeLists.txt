@@ -77,6 +77,7 @@ ostraka_module(
     reshard/split.cc
     txn/lock_table.cc
     apply/overlay.cc
+    apply/prefetcher.cc
     txn/participant.cc
     txn/participant_shard_lock.cc
     txn/find_unresolved_txns.cc
@@ -208,6 +209,7 @@ ostraka_module(
     txn/lock_rows.h
     txn/lock_table.h
     apply/overlay.h
+    apply/prefetcher.h
     txn/participant.h
     txn/find_unresolved_txns.h
     txn/plain_commands.h

@@ -6,6 +6,7 @@
 #include "kv/apply/applier.h"
 #include "kv/apply/dry_run_layer.h"
 #include "kv/apply/operations.h"
+#include "kv/apply/prefetcher.h"
 #include "kv/apply/sessions.h"
 #include "kv/change_log/change_log_operations.h"
 #include "kv/change_log_range.h"
@@ -45,6 +46,7 @@ class StateMachine::Impl {
         steps(state, operations),
         sessions(state),
         applier(state, steps, sessions),
+        prefetcher(state, operations, sessions),
         maintenance(state),
         mvcc_reads(state) {}
 
@@ -131,6 +133,7 @@ class StateMachine::Impl {
   TxnParticipant steps;
   Sessions sessions;
   Applier applier;
+  Prefetcher prefetcher;
   Maintenance maintenance;
   MvccReads mvcc_reads;
   std::optional<base::Error> failure;
@@ -155,12 +158,21 @@ base::Status StateMachine::apply(std::span<const port::LogEntry> entries, ApplyL
   return impl_->apply(entries, listener);
 }
 
+void StateMachine::prefetch(std::span<const port::LogEntry> entries) {
+  if (!impl_->failure.has_value()) {
+    impl_->prefetcher.read_for(entries);
+  }
+}
+
 base::Status StateMachine::read(base::ByteView encoded_command, std::string& results,
                                 ReadClock* clock, IntentCheck locked) {
   const std::size_t size = results.size();
   base::Status status = impl_->read(encoded_command, results, clock, locked);
   if (!status.has_value()) {
     results.resize(size);
+    if (status.error().code == base::ErrorCode::not_in_memory) {
+      impl_->prefetcher.read_named(encoded_command);
+    }
   }
   if (impl_->state.is_memory_released) [[unlikely]] {
     impl_->state.buffer.elements.cache().clear();
@@ -200,6 +212,8 @@ void StateMachine::wait_for_write() {
 }
 
 model::LogIndex StateMachine::stored() const { return impl_->state.buffer.stored_index; }
+
+port::Engine& StateMachine::engine() const { return impl_->state.engine; }
 
 model::LogIndex StateMachine::applied() const { return impl_->state.meta.applied.index; }
 

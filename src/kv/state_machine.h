@@ -163,6 +163,9 @@ class StateMachine {
   // until reload() and reset the state to what the engine holds.
   [[nodiscard]] base::Status apply(std::span<const port::LogEntry> entries,
                                    ApplyListener& listener);
+  // Reads what apply() would read for these entries, without effect. In memory-only mode
+  // (port/cold_read.h) the engine thereby records the data that must be fetched first.
+  void prefetch(std::span<const port::LogEntry> entries);
   // Writes everything up to applied() to the engine, as a checkpoint or an engine snapshot
   // requires. Errors: busy, or as apply(); the writes then stay buffered.
   [[nodiscard]] base::Status write_out();
@@ -175,7 +178,7 @@ class StateMachine {
   // or random_key examines a bounded number of keys and returns a continuation. Errors: io_error if
   // the engine's epoch differs from that at load(); too_stale if a key has expired by `clock` but
   // not by the applied log time. Only the log may expire a key, or the key could reappear: apply an
-  // entry with at least that log time, then read again.
+  // entry with at least that log time, then read again. In memory-only mode also not_in_memory.
   [[nodiscard]] base::Status read(base::ByteView encoded_command, std::string& results,
                                   ReadClock* clock = nullptr,
                                   IntentCheck locked = IntentCheck::enforced);
@@ -190,6 +193,7 @@ class StateMachine {
                                                      std::size_t keys_max, KeyCount& count,
                                                      base::ByteView end = {});
 
+  [[nodiscard]] port::Engine& engine() const;
   [[nodiscard]] model::LogIndex applied() const;
   [[nodiscard]] model::Term applied_term() const;
   [[nodiscard]] base::WallTime log_time() const;

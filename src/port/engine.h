@@ -79,7 +79,7 @@ class EngineIterator {
   // tombstones. key() is then a position between the previous and the next live key, and there is
   // no value().
   [[nodiscard]] virtual bool is_in_tombstone_run() const { return false; }
-  // The error that ended the scan, if any (io_error, corruption).
+  // The error that ended the scan, if any (io_error, corruption, not_in_memory).
   [[nodiscard]] virtual base::Status status() const = 0;
 };
 
@@ -100,10 +100,19 @@ struct TableFile {
   std::uint64_t bytes = 0;
 };
 
+// Counts of the EngineCache since the start of the process.
+struct EngineCacheCounters {
+  std::uint64_t fetches = 0;
+  std::uint64_t fetched_misses = 0;
+  // Calls of get() and iterator steps that made the reactor wait for the disk.
+  std::uint64_t blocking_reads = 0;
+};
+
 struct EngineStats {
   std::uint64_t memory_bytes = 0;  // not flushed
   std::uint64_t disk_bytes = 0;
   std::uint64_t estimated_keys = 0;
+  EngineCacheCounters cache = {};
   bool write_stalled = false;  // the caller must hold back proposals
   std::uint64_t epoch = 1;     // as Engine::epoch()
   // Describes known corruption and names the file; empty if there is none. It stays set until all
@@ -139,6 +148,8 @@ class EngineWrite {
   [[nodiscard]] virtual base::Status finish() = 0;
 };
 
+class EngineCache;  // engine_cache.h
+
 class Engine {
  public:
   using OnFlushed = std::move_only_function<void(base::Status)>;
@@ -162,6 +173,9 @@ class Engine {
   [[nodiscard]] virtual std::unique_ptr<EngineIterator> iterate(
       const FamilyRange& range, const EngineSnapshot* snapshot = nullptr) = 0;
   [[nodiscard]] virtual std::unique_ptr<EngineSnapshot> snapshot() = 0;
+  // get() and iterators wait for the disk, unless the cache is told otherwise (cold_read.h). Null
+  // if all data is in memory. The result never changes. An adapter returns its engine's cache.
+  [[nodiscard]] virtual EngineCache* cache() { return nullptr; }
 
   // Makes all earlier writes durable, at the same point in all families. Calls back on the reactor,
   // never synchronously. An error leaves the previous checkpoint intact. The engine reopens itself

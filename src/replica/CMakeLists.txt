@@ -9,7 +9,7 @@ ostraka_module(
           driver/leader_maintenance.cc log/log_cache.cc clock/log_clock.cc driver/outbox.cc clock/peer_clocks.cc
           reads/read_index_frame.cc reads/reads.cc reads/stale_reads.cc
           clock/clock_fence.cc membership_target.cc clock/node_clocks.cc quiescence/node_leases.cc quiescence/node_promises.cc replica.cc
-  HEADERS quiescence/active_shards.h clock/clock_fence.h initial_log.h listener.h membership_target.h clock/node_clocks.h quiescence/node_leases.h quiescence/node_promises.h options.h replica.h
+  HEADERS quiescence/active_shards.h clock/clock_fence.h initial_log.h listener.h membership_target.h clock/node_clocks.h quiescence/node_leases.h quiescence/node_promises.h options.h read.h replica.h
           proposals/write_throttle.h
   INTERNAL_HEADERS driver/apply_loop.h clock/suspend_detector.h driver/timer_alignment.h driver/replica_impl.h driver/deferred.h driver/driver.h
                    proposals/expected_command.h proposals/proposal_queue.h driver/leader_maintenance.h log/log_cache.h

@@ -26,6 +26,7 @@
 #include "replica/listener.h"
 #include "replica/options.h"
 #include "replica/quiescence/active_shards.h"
+#include "replica/read.h"
 
 #include <cstdint>
 #include <functional>
@@ -41,39 +42,6 @@ class GroupCommit;
 class NodeLeases;
 class NodePromises;
 class WriteThrottle;
-
-enum class ReadKind : std::uint8_t {
-  linearizable,  // leader (lease, else a read barrier) or a chain's tail; elsewhere not_leader
-  // any replica: provably no staler than max_staleness (0 = linearizable on a follower)
-  bounded_staleness,
-  stale,  // any replica: the applied state, immediately
-};
-
-// A read in flight. The caller owns it and keeps it until complete() or cancel_read().
-class Read {
- public:
-  Read() = default;
-  Read(const Read&) = delete;
-  Read& operator=(const Read&) = delete;
-  virtual ~Read() = default;
-
-  base::Buffer command;  // encoded, read-only
-  ReadKind kind = ReadKind::linearizable;
-  bool checks_intents = false;  // even if `stale`: fails on a key with a write intent
-  base::Duration max_staleness;
-
-  // Called exactly once unless cancelled, possibly from within read(). `results` is valid only in
-  // the call. Errors: not_leader, no_leader, no_quorum, too_stale, busy, malformed, io_error.
-  virtual void complete(const base::Result<base::ByteView>& results) = 0;
-
-  // Used by the replica.
-  struct Link {
-    model::LogIndex wait_for;
-    base::WallTime log_time;  // decides expiry; unset until the read meets a key with a TTL
-    base::Instant received;
-    std::uint64_t ticket = 0;
-  } link;
-};
 
 struct LogPosition {
   model::LogIndex index;
@@ -155,6 +123,8 @@ struct Counters {
   std::uint64_t barrier_reads = 0;
   std::uint64_t local_reads = 0;    // stale and bounded staleness
   std::uint64_t expiry_reads = 0;   // waited for the log to expire a key
+  std::uint64_t cold_reads = 0;     // times that a read waited for the disk
+  std::uint64_t cold_applies = 0;   // times that apply waited for the disk
   std::uint64_t refused = 0;        // busy, disk_full, not_leader
   std::uint64_t handed_over = 0;    // leadership transfers offered to a healthier node
   std::uint64_t scripts = 0;        // runs, including repeated runs of one script

@@ -51,8 +51,11 @@ struct Machine::Process final : node::NodeListener {
         log(machine.log_lines_, machine.scheduler_) {}
 
   static sim_ports::SimExecutor::JobLatency latency_of(Machine& machine, std::uint64_t seed) {
-    return [prng = base::Prng(seed ^ 0x6469736b), &machine](unsigned) mutable {
-      return base::Duration::microseconds(prng.between(50, 500)) +
+    return [prng = base::Prng(seed ^ 0x6469736b), &machine](unsigned lane) mutable {
+      // A slow fetch lets other events come between a read's attempts.
+      const bool is_slow = lane >= engine_memory::Options().first_fetch_lane &&
+                           machine.cached_keys_ > 0 && prng.chance(1, 16);
+      return base::Duration::microseconds(prng.between(50, is_slow ? 20'000 : 500)) +
              machine.disk_->faults().extra_latency;
     };
   }
@@ -106,13 +109,17 @@ base::Status Machine::start(node::Options options, OnFatal on_fatal, OnStateHash
   options.seed = prng_.next();
   process_ =
       std::make_unique<Process>(*this, std::move(on_fatal), std::move(on_state_hash), prng_.next());
+  // A hot key would otherwise stay in memory for the whole run.
+  constexpr std::uint64_t kEvictsOneIn = 16;
+  const engine_memory::Options engine_options{
+      .cache = {.keys_max = cached_keys_, .evicts_one_in = kEvictsOneIn, .seed = options.seed}};
   node::Environment environment{
       .executor = process_->executor,
       .network = process_->network,
       .files = *process_->files,
-      .open_engine = [rot = rot_](port::FileSystem& files, port::Executor& executor)
+      .open_engine = [rot = rot_, engine_options](port::FileSystem& files, port::Executor& executor)
           -> base::Result<std::unique_ptr<port::Engine>> {
-        OSTRAKA_ASSIGN(auto engine, engine_memory::open(files, executor, {}));
+        OSTRAKA_ASSIGN(auto engine, engine_memory::open(files, executor, engine_options));
         return internal::make_corrupting_engine(std::move(engine), rot);
       },
       .process = process_->info,

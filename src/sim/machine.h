@@ -8,6 +8,7 @@
 #include "sim_ports/sim_executor.h"
 #include "sim_ports/sim_network.h"
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -39,6 +40,8 @@ class Machine {
   // Starts a process with these options (seed and addresses are filled in). Errors as Node::start.
   [[nodiscard]] base::Status start(node::Options options, OnFatal on_fatal,
                                    OnStateHash on_state_hash);
+  // For later processes; see WorldOptions::cached_keys.
+  void set_cached_keys(std::size_t keys) { cached_keys_ = keys; }
   void crash(CrashKind kind);
   // Replaces the disk with an empty disk.
   void wipe();
@@ -66,6 +69,7 @@ class Machine {
   sim_ports::SimFabric& fabric_;
   std::string name_;
   base::Prng prng_;
+  std::size_t cached_keys_ = 0;
   sim_ports::SimClock clock_;
   std::unique_ptr<sim_ports::SimDisk> disk_;
   std::shared_ptr<internal::EngineCorruption> rot_;

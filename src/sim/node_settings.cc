@@ -60,6 +60,11 @@ node::Options node_settings(const WorldOptions& world) {
     options.state.write_behind_bytes = 512;
     options.state.cache_bytes = 4U << 10;
   }
+  if (world.cached_keys > 0) {  // or the caches above the engine would answer every read
+    options.leaderless.cache_bytes = 2U << 10;
+    options.state.write_behind_bytes = 512;
+    options.state.cache_bytes = world.small_knobs ? 0 : 4U << 10;
+  }
   return options;
 }
 

@@ -48,6 +48,7 @@ WorldOptions world_options(const Scenario& scenario, const RunOptions& run) {
   // Exact schedules count log entries, so only those that test versions raise the version.
   options.raises_version =
       scenario.steps.empty() || options.first_release > 0 || !scenario.keyspaces.empty();
+  options.cached_keys = static_cast<std::size_t>(take_number(more, "cached_keys", 0));
   options.fences_clocks = take_number(more, "fence", 1) != 0;
   options.verify_every = Duration::milliseconds(take_number(more, "verify_every_ms", 0));
   options.dead_after = Duration::milliseconds(take_number(more, "dead_after_ms", 0));

@@ -41,6 +41,7 @@ World::World(WorldOptions options, World* main)
   }
   for (const std::string& name : names_) {
     machines_[name] = std::make_unique<Machine>(scheduler_, fabric_, name, prng_.next());
+    machines_[name]->set_cached_keys(options_.cached_keys);
     by_id_.push_back(machines_[name].get());
   }
   absent_.insert(names_.end() - options_.joiners, names_.end());

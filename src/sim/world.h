@@ -48,6 +48,8 @@ struct WorldOptions {
   base::Duration link_latency_max;
   // Tiny segments, frequent checkpoints and short logs.
   bool small_knobs = false;
+  // The storage engine keeps this many keys in memory, and reads others from its disk; 0 = all.
+  std::size_t cached_keys = 0;
   // The idle time after which a node session expires; zero = default.
   base::Duration session_expiry;
   // The time after which an unanswered forwarded command is resent; zero = default.

@@ -149,6 +149,10 @@ void per_replica_metrics(const NodeFacts& facts, MetricsText& out) {
     counter(out, "ostraka_expiry_reads_total",
             "Reads that waited for the log to expire a key whose TTL had just elapsed",
             replica->expiry_reads);
+    counter(out, "ostraka_cold_reads_total", "Times that a read waited for data from the disk",
+            replica->cold_reads);
+    counter(out, "ostraka_cold_applies_total",
+            "Times that committed writes waited for data from the disk", replica->cold_applies);
     counter(out, "ostraka_refused_total",
             "Commands and reads rejected by the replicas on this node", replica->refused);
     counter(out, "ostraka_scripts_total", "Script runs on this node, including reruns",
@@ -198,6 +202,11 @@ void storage_metrics(const NodeFacts& facts, MetricsText& out) {
     gauge(out, "ostraka_engine_write_limit_bytes",
           "Bytes per second to which writes are slowed while compactions catch up; 0: no limit",
           store->engine.write_limit);
+    counter(out, "ostraka_engine_fetches_total", "Keys and ranges read from disk in the background",
+            store->engine.cache.fetched_misses);
+    counter(out, "ostraka_engine_blocking_reads_total",
+            "Reads of the storage engine that made the event loop wait for the disk",
+            store->engine.cache.blocking_reads);
     gauge(out, "ostraka_proposal_bytes", "Bytes of commands accepted and not yet applied",
           store->shared.proposals);
     gauge(out, "ostraka_log_cache_bytes", "Log payloads kept in memory", store->shared.log_cache);

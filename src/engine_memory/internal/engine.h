@@ -2,6 +2,7 @@
 #pragma once
 
 #include "engine_memory/engine_memory.h"
+#include "engine_memory/internal/cache.h"
 #include "engine_memory/internal/recovery.h"
 #include "engine_memory/internal/state.h"
 #include "engine_memory/internal/versioned_map.h"
@@ -48,6 +49,8 @@ class Iterator final : public port::EngineIterator {
   // before `end`, or else become invalid.
   void settle_forward(VersionedMap::Map::const_iterator at);
   void settle_backward(VersionedMap::Map::const_iterator end);
+  // Requires the mutex. Ends the iteration if the step's result is not in memory.
+  void check_in_memory(port::EngineMiss::Kind direction);
 
   std::shared_ptr<State> state_;
   port::FamilyRange range_;
@@ -71,6 +74,7 @@ class MemoryEngine final : public port::Engine {
   [[nodiscard]] std::unique_ptr<port::EngineIterator> iterate(
       const port::FamilyRange& range, const port::EngineSnapshot* snapshot) override;
   [[nodiscard]] std::unique_ptr<port::EngineSnapshot> snapshot() override;
+  [[nodiscard]] port::EngineCache* cache() override { return cache_.get(); }
   void flush(OnFlushed on_flushed) override;
   [[nodiscard]] base::Result<std::vector<port::TableFile>> export_ranges(
       const port::EngineSnapshot& snapshot, const std::vector<port::FamilyRange>& ranges,
@@ -90,6 +94,7 @@ class MemoryEngine final : public port::Engine {
   std::shared_ptr<State> state_;
   port::Executor& executor_;
   Recovery recovery_;
+  std::unique_ptr<Cache> cache_;  // null without a CacheModel
 };
 
 }  // namespace ostraka::engine_memory

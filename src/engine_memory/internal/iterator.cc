@@ -51,9 +51,10 @@ void Iterator::settle_forward(VersionedMap::Map::const_iterator at) {
     if (const ValuePtr* value = VersionedMap::visible(at->second, sequence_); value != nullptr) {
       at_ = at;
       value_ = *value;
-      return;
+      break;
     }
   }
+  check_in_memory(port::EngineMiss::Kind::forward);
 }
 
 void Iterator::settle_backward(VersionedMap::Map::const_iterator end) {
@@ -64,13 +65,37 @@ void Iterator::settle_backward(VersionedMap::Map::const_iterator end) {
   for (auto at = end; at != map.begin();) {
     --at;
     if (at->first < range_.lower) {
-      return;
+      break;
     }
     if (const ValuePtr* value = VersionedMap::visible(at->second, sequence_); value != nullptr) {
       at_ = at;
       value_ = *value;
-      return;
+      break;
     }
+  }
+  check_in_memory(port::EngineMiss::Kind::backward);
+}
+
+// Finding the end of a range reads its bound, so that step can miss too.
+void Iterator::check_in_memory(port::EngineMiss::Kind direction) {
+  if (state_->cache == nullptr) {
+    return;
+  }
+  const bool is_forward = direction == port::EngineMiss::Kind::forward;
+  port::EngineMiss miss{
+      .kind = direction, .family = range_.family, .lower = range_.lower, .upper = range_.upper};
+  const std::string& bound = is_forward ? range_.upper : range_.lower;
+  const std::string& key = value_ != nullptr ? at_->first : bound;
+  if (value_ == nullptr) {
+    miss = {.family = range_.family, .lower = bound};
+  } else if (is_forward) {
+    miss.lower = key;
+  } else {
+    miss.upper = key + '\0';
+  }
+  status_ = state_->cache->read(key, std::move(miss));
+  if (!status_.has_value()) {
+    value_.reset();
   }
 }
 

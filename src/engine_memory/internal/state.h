@@ -24,6 +24,8 @@ enum class Health : std::uint8_t {
 // The epoch of a snapshot or iterator that was created while the engine was closed.
 inline constexpr std::uint64_t kNoEpoch = 0;
 
+class Cache;
+
 struct State {
   State(port::FileSystem& files_in, Options options_in)
       : files(files_in), options(std::move(options_in)) {}
@@ -42,6 +44,7 @@ struct State {
   std::mutex image_mutex;  // one image is written at a time
   std::mutex mutex;        // guards everything below
   VersionedMap map;
+  Cache* cache = nullptr;             // null without a CacheModel, and once the engine is destroyed
   std::unique_ptr<port::File> image;  // null before the first flush
   std::uint64_t unflushed_bytes = 0;
   std::uint64_t image_bytes = 0;

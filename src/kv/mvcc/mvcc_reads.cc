@@ -15,6 +15,7 @@
 #include "kv/txn/participant.h"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 namespace ostraka::kv {
@@ -53,13 +54,19 @@ struct MvccReads::Reader {
     }
     out.ok();
     TxnParticipant::Reading reading;
+    base::Status outcome;
     for (const codec::Operation& operation : command.subspan(1)) {
-      OSTRAKA_TRY(steps.read(operation, reading, out));
+      if (base::Status status = steps.read(operation, reading, out); !status.has_value()) {
+        if (status.error().code != base::ErrorCode::not_in_memory) {
+          return status;
+        }
+        outcome = std::move(status);  // continues, so that one fetch serves all operations
+      }
       if (out.size() > kResultBytesMax * 2) {
         return base::fail(base::ErrorCode::too_large, "the answer to one command");
       }
     }
-    return {};
+    return outcome;
   }
 
   MvccView view;

@@ -17,6 +17,7 @@ class ReadOnlyEngine : public port::Engine {
   explicit ReadOnlyEngine(port::Engine& engine) : engine_(engine) {}
 
   std::unique_ptr<port::WriteBatch> new_batch() override { return engine_.new_batch(); }
+  port::EngineCache* cache() override { return engine_.cache(); }
   port::EngineStats stats() override { return engine_.stats(); }
   [[nodiscard]] std::uint64_t epoch() const override { return engine_.epoch(); }
 

@@ -5,8 +5,8 @@
 #include "codec/command/operation.h"
 #include "engine_memory/engine_memory.h"
 #include "protocol/core/effects.h"
-#include "replica/reads/read_index_frame.h"
 #include "replica/proposals/write_throttle.h"
+#include "replica/reads/read_index_frame.h"
 #include "replica/replica.h"
 #include "replica/testing/memory_log_test.h"
 #include "replica/testing/scripted_protocol_test.h"
@@ -161,18 +161,19 @@ class TestRead final : public Read {
 
 class DriverWorld {
  public:
-  explicit DriverWorld(const Options& options = {}, port::ScriptRunner* scripts = nullptr)
+  explicit DriverWorld(const Options& options = {}, port::ScriptRunner* scripts = nullptr,
+                       const engine_memory::CacheModel& cache = {})
       : executor_(scheduler_, clock_, 1) {
     files_ = disk_.open_process();
-    engine_ = *engine_memory::open(*files_, executor_, {});
+    engine_ = *engine_memory::open(*files_, executor_, {.cache = cache});
     auto owned = std::make_unique<ScriptedProtocol>();
     protocol = owned.get();
     protocol->configuration_now.voters.push_back({kSelf, {}, "n1", "n1:1"});
     auto state = std::make_unique<kv::StateMachine>(kShard, *engine_, kv::SessionLimits{});
     OSTRAKA_ASSERT(state->load().has_value(), "an empty engine loads");
     log.set_manual(true);
-    Parts parts{kShard, kSelf, executor_, log, peers, host, std::move(owned), std::move(state),
-                {}, {}, {}, {}, scripts, &proposals};
+    Parts parts{kShard,           kSelf, executor_, log, peers, host,    std::move(owned),
+                std::move(state), {},    {},        {},  {},    scripts, &proposals};
     parts.throttle = &throttle;
     replica = std::make_unique<Replica>(std::move(parts), options);
     replica->set_sessions(&sessions);

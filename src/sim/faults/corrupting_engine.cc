@@ -1,6 +1,7 @@
 #include "sim/faults/corrupting_engine.h"
 
 #include "base/hash.h"
+#include "port/engine_cache.h"
 
 #include <string>
 #include <utility>
@@ -79,6 +80,7 @@ class CorruptingEngine final : public port::Engine {
                                                 rot_);
   }
   std::unique_ptr<port::EngineSnapshot> snapshot() override { return engine_->snapshot(); }
+  port::EngineCache* cache() override { return engine_->cache(); }
   void flush(OnFlushed on_flushed) override { engine_->flush(std::move(on_flushed)); }
   base::Result<std::vector<port::TableFile>> export_ranges(
       const port::EngineSnapshot& snapshot, const std::vector<port::FamilyRange>& ranges,
@@ -130,6 +132,10 @@ class CorruptingEngine final : public port::Engine {
       return;
     }
     rot_->keys.emplace();
+    std::optional<port::EngineCache::Mode> blocking;
+    if (port::EngineCache* const engine_cache = cache(); engine_cache != nullptr) {
+      blocking.emplace(*engine_cache, nullptr);
+    }
     const auto rows = engine_->iterate({.family = port::Family::data, .lower = {}, .upper = {}});
     for (rows->seek_first(); rows->valid(); rows->next()) {
       if (base::hash64(rows->key()) % 2 == 0) {

@@ -1,0 +1,251 @@
+#include "kv/apply/prefetcher.h"
+
+#include "codec/command/result_value.h"
+#include "codec/txn/transaction.h"
+#include "codec/types/collection.h"
+#include "kv/apply/limits.h"
+#include "kv/txn/plain_commands.h"
+#include "kv/types/collection/collection.h"
+#include "kv/types/collection/collection_operations.h"
+#include "port/engine_cache.h"
+
+#include <algorithm>
+#include <functional>
+#include <tuple>
+#include <utility>
+
+#pragma GCC diagnostic ignored "-Wswitch-enum"
+
+namespace ostraka::kv {
+
+using codec::OpCode;
+
+namespace {
+
+// A dry run doubles the cost of an operation. After this many without any access to the disk, only
+// a sample of the operations gets one. The first miss or blocking read ends the sampling.
+constexpr std::uint64_t kWarmDryRunsMax = 4096;
+constexpr std::uint64_t kWarmDryRunInterval = 32;
+
+// Where the names of members are in the list `value`.
+struct MemberNames {
+  std::size_t first = 0;
+  std::size_t step = 1;
+};
+
+std::optional<MemberNames> member_names_of(const codec::Operation& operation) {
+  switch (operation.code) {
+    case OpCode::element_get:
+    case OpCode::element_remove:
+    case OpCode::field_expiries:
+    case OpCode::field_expire:
+      return MemberNames{};
+    case OpCode::element_put:
+      return MemberNames{.step =
+                             codec::type_in(operation.flags) == codec::DataType::hash ? 2U : 1U};
+    case OpCode::field_put:
+      return MemberNames{.step = 2};
+    case OpCode::sorted_put:
+      return MemberNames{.first = 1, .step = 2};
+    default:
+      return std::nullopt;
+  }
+}
+
+// The operation's `key` is not a stored key, or it reads others as well.
+bool reads_unnamed_keys(OpCode code) {
+  switch (code) {
+    case OpCode::scan:
+    case OpCode::scan_reverse:
+    case OpCode::count:
+    case OpCode::random_key:
+    case OpCode::check_keys:
+    case OpCode::etcd_read:
+    case OpCode::etcd_write:
+      return true;
+    default:
+      return false;
+  }
+}
+
+bool names_stored_keys(const codec::Operation& operation) {
+  return can_dry_run(operation) && !codec::is_txn_step(operation.code) &&
+         !codec::has_no_key(operation.code) && !reads_unnamed_keys(operation.code);
+}
+
+template <typename Visit>
+void visit_operations(base::ByteView command, Visit visit) {
+  codec::CommandReader reader(command);
+  for (codec::Operation operation; reader.next(operation).value_or(false);) {
+    visit(operation);
+  }
+}
+
+}  // namespace
+
+void Prefetcher::read_for(std::span<const port::LogEntry> entries) {
+  const port::EngineCache* const cache = state_.engine.cache();
+  if (cache == nullptr || !cache->may_miss() || !state_.buffer.check_epoch().has_value()) {
+    return;
+  }
+  const std::uint64_t accesses = cache->counters().fetches + cache->counters().blocking_reads;
+  if (std::exchange(disk_accesses_, accesses) != accesses) {
+    warm_dry_runs_ = 0;
+  }
+  is_sampling_ = warm_dry_runs_ > kWarmDryRunsMax;
+  state_.changes.begin();
+  reads_old_values_ = state_.needs_timestamps() || state_.changes.wants(EventKind::created) ||
+                      state_.changes.wants(EventKind::expired) ||
+                      state_.changes.wants(EventKind::hash);
+  state_.changes.end();
+  for (const port::LogEntry& entry : entries) {
+    if (entry.meta.kind == protocol::EntryKind::data) {
+      read_for(entry);
+    }
+  }
+  overlay_.reset();
+}
+
+void Prefetcher::read_for(const port::LogEntry& entry) {
+  codec::EntryReader reader(entry.payload.view());
+  const base::Result<codec::EntryHeader> header = reader.header();
+  if (!header.has_value() || header->type != codec::EntryType::commands) {
+    return;
+  }
+  const auto session = sessions_.all().find(header->session);
+  std::uint64_t serial = header->first_serial.value();
+  for (base::ByteView command; reader.next(command).value_or(false); ++serial) {
+    if (session != sessions_.all().end() && serial <= session->second.last) [[unlikely]] {
+      std::ignore = sessions_.stored_reply(session->first, session->second, serial, scratch_);
+    } else {
+      read_for_command(command);
+    }
+  }
+}
+
+void Prefetcher::read_for_command(base::ByteView command) {
+  visit_operations(command, [this](const Operation& operation) {
+    if (operation.code == OpCode::script_done) {
+      codec::ListReader effects(operation.value);
+      for (base::ByteView effect; effects.next(effect);) {
+        read_for_plain_command(effect);
+      }
+    } else if (operation.code != OpCode::resolve) {
+      read_for(operation);
+    } else if (const LockQueue* const queue = state_.locks.find(operation.key); queue != nullptr) {
+      read_for_plain_command(queue->front().writes);
+    }
+  });
+}
+
+void Prefetcher::read_for_plain_command(base::ByteView command) {
+  visit_operations(command, [this](const Operation& operation) { read_for(operation); });
+}
+
+void Prefetcher::read_for(const Operation& operation) {
+  // A key of another shard must not enter this shard's cache, which would not see its writes.
+  if (reads_nothing(operation) || !state_.meta.extent.holds(operation)) {
+    return;
+  }
+  const bool needs_dry_run =
+      reads_unnamed_keys(operation.code) ||
+      (names_stored_keys(operation) && read_keys(operation) == Record::has_rows);
+  // An import writes rows without reading them.
+  if (needs_dry_run && operation.code != OpCode::import_chunk && is_dry_run_due()) {
+    dry_run(operation);
+  }
+}
+
+bool Prefetcher::reads_nothing(const Operation& operation) const {
+  return (operation.code == OpCode::set || operation.code == OpCode::set_for) &&
+         operation.flags == 0 && !reads_old_values_;
+}
+
+Prefetcher::Record Prefetcher::read_keys(const Operation& operation) {
+  Record worst = Record::complete;
+  codec::visit_keys(operation, [&](model::KeyspaceId keyspace, base::ByteView key) {
+    LiveRecord live;
+    if (!keys_.find(keyspace, key, live).has_value()) {
+      worst = Record::unread;
+    } else if (live.type != 0 && is_row_encoded(live.value)) {  // even if it has expired
+      worst = std::max(worst, Record::has_rows);
+    }
+    return true;
+  });
+  return worst;
+}
+
+void Prefetcher::read_members(const Operation& operation) {
+  const std::optional<MemberNames> names = member_names_of(operation);
+  LiveRecord live;
+  if (!names.has_value() || !keys_.find(operation.keyspace, operation.key, live).value_or(false) ||
+      live.type == 0 || !is_row_encoded(live.value)) {
+    return;
+  }
+  Collection collection(keys_, static_cast<codec::DataType>(live.type));
+  if (collection.open(operation.keyspace, operation.key) != Collection::Found::present) {
+    return;
+  }
+  codec::ListReader items(operation.value);
+  base::ByteView item;
+  for (std::size_t i = 0; items.next(item); ++i) {
+    if (i % names->step == names->first && item.size() <= kElementNameMax) {
+      std::ignore = collection.find(Part::members, item);
+      if (collection.type() == codec::DataType::hash && collection.had_attributes()) {
+        std::ignore = collection.find(Part::beside, item);  // the field's expiry
+      }
+    }
+  }
+}
+
+bool Prefetcher::is_dry_run_due() {
+  ++warm_dry_runs_;
+  return !is_sampling_ || warm_dry_runs_ % kWarmDryRunInterval == 0;
+}
+
+// The operations of a batch share the overlay, so that each pop of a queue reaches further.
+void Prefetcher::dry_run(const Operation& operation) {
+  Overlay& overlay = overlay_.has_value() ? *overlay_ : overlay_.emplace(state_);
+  Elements& elements = state_.buffer.elements;
+  // A dry run saves no old versions and records no changes, so it would not read the old rows.
+  std::function<void(base::ByteView)> on_write;
+  if (state_.needs_timestamps()) {
+    on_write = [&elements, old = std::string()](base::ByteView row) mutable {
+      std::ignore = elements.get(row, old);
+    };
+  }
+  scratch_.clear();
+  codec::ResultWriter dropped(scratch_);
+  base::Status status;
+  std::swap(elements.on_write, on_write);
+  {
+    const Overlay::Scope scope(overlay, state_.meta.applied.log_time);
+    // execute() would check these changes in another overlay, and overlays do not nest.
+    status = operation.code == OpCode::apply_changes
+                 ? operations_.perform_all({&operation, 1}, kDryRunVersion, dropped)
+                 : operations_.execute({&operation, 1}, kDryRunVersion, dropped);
+  }
+  std::swap(elements.on_write, on_write);
+  if (scratch_.size() > kScanBytesMax) {
+    std::string().swap(scratch_);
+  }
+  if (!status.has_value()) {
+    overlay_.reset();  // it holds half of an operation
+    read_members(operation);
+  }
+}
+
+void Prefetcher::read_named(base::ByteView command) {
+  const bool has_one_operation = codec::CommandReader(command).operation_count() == 1;
+  visit_operations(command, [&](const Operation& operation) {
+    // The only key of a command has been tried already.
+    const bool is_tried = has_one_operation && !codec::has_key_list(operation.code) &&
+                          !member_names_of(operation).has_value();
+    if (!is_tried && names_stored_keys(operation) && state_.meta.extent.holds(operation) &&
+        read_keys(operation) == Record::has_rows) {
+      read_members(operation);
+    }
+  });
+}
+
+}  // namespace ostraka::kv

@@ -1,0 +1,62 @@
+#include "port/cold_read.h"
+
+#include "base/hash.h"
+
+#include <algorithm>
+#include <cstddef>
+
+namespace ostraka::port {
+namespace {
+
+// Each attempt starts from the beginning, so the work grows with the square of their number.
+constexpr std::uint16_t kFetchesMax = 256;
+// Data that is gone again before each attempt does not fit in memory.
+constexpr std::uint8_t kRepeatsMax = 3;
+// The read-ahead starts at one block and quadruples up to 16 MiB, so that the failed attempts to
+// read a long range cost about as much as the last attempt.
+constexpr std::size_t kReadAheadBytesFirst = 4096;
+constexpr std::uint8_t kReadAheadStepsMax = 6;
+
+std::uint64_t hash_of(const EngineMisses& misses) {
+  std::uint64_t hash = 0;
+  for (const EngineMiss& miss : misses) {
+    hash = (hash * 31 + base::hash64(miss.lower)) * 31 + base::hash64(miss.upper);
+  }
+  return hash;
+}
+
+bool is_of_range(const EngineMiss& miss) { return miss.kind != EngineMiss::Kind::key; }
+
+}  // namespace
+
+bool ColdRead::must_block() const {
+  const EngineFetch::Outcome outcome = fetch_->outcome();
+  return outcome == EngineFetch::Outcome::failed ||
+         (outcome == EngineFetch::Outcome::fetched &&
+          (fetches_ >= kFetchesMax || repeats_ >= kRepeatsMax));
+}
+
+void ColdRead::fetch(EngineCache& cache, EngineMisses misses, Closure retry) {
+  const std::uint64_t hash = hash_of(misses);
+  if (fetch_ == nullptr) {
+    fetches_ = 0;
+    range_fetches_ = 0;
+    repeats_ = 0;
+  } else if (!is_waiting()) {  // a fetch that is replaced says nothing about progress
+    ++fetches_;
+    if (hash == misses_hash_) {
+      ++repeats_;
+    }
+  }
+  misses_hash_ = hash;
+  // The ranges of one fetch share the read-ahead, so that a fetch is bounded in bytes.
+  const auto ranges = static_cast<std::size_t>(std::ranges::count_if(misses, is_of_range));
+  const std::size_t read_ahead =
+      (kReadAheadBytesFirst << (2U * range_fetches_)) / std::max<std::size_t>(ranges, 1);
+  if (ranges > 0 && range_fetches_ < kReadAheadStepsMax) {
+    ++range_fetches_;
+  }
+  fetch_ = cache.fetch(std::move(misses), read_ahead, std::move(retry));
+}
+
+}  // namespace ostraka::port
