@@ -11,12 +11,17 @@
 #include "base/time.h"
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
 #include <vector>
 
 namespace ostraka::port {
+
+// Examines one piece of a stream's input and appends notes about it, such as the requests that it
+// contains. It runs on another reactor, so it may use only its arguments and its own captures.
+using InputScanner = std::move_only_function<void(base::ByteView bytes, std::string& notes)>;
 
 class StreamHandler {
  public:
@@ -27,6 +32,10 @@ class StreamHandler {
   // Presents all unconsumed input. Returns the number of bytes consumed; the rest is presented
   // again with the next input. A handler that cannot accept more must pause reading.
   virtual std::size_t on_bytes(base::ByteView bytes) = 0;
+  // The scanner's notes on the piece of input that starts `position` bytes after the start of the
+  // stream. Called before that piece is presented, even while reading is paused. It must not call
+  // the stream.
+  virtual void on_notes(std::uint64_t /*position*/, base::ByteView /*notes*/) {}
   // The output queue went from above its high-water mark to empty.
   virtual void on_drained() {}
   // The peer closed the stream, or an error broke it. Called at most once, and never from inside a
@@ -43,6 +52,9 @@ class Stream {
 
   // Must be called once, before anything arrives. `handler` outlives the stream or its close().
   virtual void start(StreamHandler& handler) = 0;
+  // Offers work that a stream may do if another reactor reads its socket; other streams ignore it.
+  // A later scanner replaces the earlier scanner after some delay.
+  virtual void scan_input(InputScanner /*scanner*/) {}
   // Queues a copy of the bytes. Everything queued in a turn is sent with one system call.
   virtual void write(base::ByteView bytes) = 0;
   // Queues without copying; holds the buffer until it is sent.
@@ -61,6 +73,8 @@ class Stream {
   virtual void close() = 0;
   // Drops what is queued and resets the connection. No callback follows.
   virtual void abort() = 0;
+  // From on_closed() on: whether the peer has only stopped sending, so that it may still read.
+  [[nodiscard]] virtual bool is_half_closed() const { return false; }
   [[nodiscard]] virtual std::string peer_address() const = 0;
   // The host names and addresses in the peer's certificate; empty if the peer presented none. Null
   // if the stream is not encrypted.

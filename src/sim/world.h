@@ -69,6 +69,8 @@ struct WorldOptions {
   std::uint64_t compare_every = 0;
   // The interval of the nodes' own consistency checks; zero = never. A mismatch fails the run.
   base::Duration verify_every;
+  // The reactors of each node, like --reactors.
+  std::uint32_t reactors = 1;
   // The keyspace that every node serves to etcd clients, on port 2379; empty = none.
   std::string etcd_keyspace;
 };
