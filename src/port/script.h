@@ -36,8 +36,8 @@ class ScriptState {
 
   // Whether this is a transaction's view of all shards, in which only named keys are accessible.
   [[nodiscard]] virtual bool is_cross_shard() const { return false; }
-  // Cross-shard commands are asynchronous. True means that execute() appended nothing and the run
-  // must pause. The run is advanced when the results have arrived, and fetches them by repeating
+  // Cross-shard commands, and commands that need the disk, are asynchronous. True means that
+  // execute() appended nothing and the run must pause. When the run is advanced again, it repeats
   // the command.
   [[nodiscard]] virtual bool is_waiting() const { return false; }
 };
