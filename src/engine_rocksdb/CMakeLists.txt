@@ -4,6 +4,8 @@ ostraka_module(
   SOURCES engine_rocksdb.cc
           compaction/compaction_tuner.cc
           compaction/write_load.cc
+          fetch/cache.cc
+          fetch/disk_wait.cc
           internal/batch.cc
           integrity/checked_iterator.cc
           integrity/crc32c.cc
@@ -27,6 +29,8 @@ ostraka_module(
   HEADERS engine_rocksdb.h
   INTERNAL_HEADERS compaction/compaction_tuner.h
                    compaction/write_load.h
+                   fetch/cache.h
+                   fetch/disk_wait.h
                    internal/batch.h
                    integrity/checked_iterator.h
                    integrity/crc32c.h
@@ -48,7 +52,7 @@ ostraka_module(
                    internal/table_boundaries.h
                    internal/tables.h
                    integrity/verify.h
-  DEPS base model port engine_write
+  DEPS base model port engine_write engine_fetch
   EXTERNAL RocksDB::rocksdb)
 
 # Linked statically, so that the blob checksum can be replaced (integrity/crc32c.h).

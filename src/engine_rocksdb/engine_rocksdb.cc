@@ -12,6 +12,7 @@
 #include "engine_rocksdb/internal/tables.h"
 #include "engine_write/deferred_write.h"
 
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -33,6 +34,13 @@ RocksEngine::RocksEngine(Location location, port::Executor& executor, const Opti
       options_(options),
       lifetime_token_(std::make_shared<LifetimeToken>(this)),
       shared_(std::make_shared<Shared>()),
+      cache_(
+          executor, {.first = options.first_fetch_lane, .count = options.fetch_lanes},
+          [shared = shared_](const port::EngineMiss& miss, std::size_t read_ahead_bytes) {
+            const std::shared_ptr<Database> database = shared->database();
+            return database != nullptr && fetch_into_cache(*database, miss, read_ahead_bytes);
+          },
+          [this] { return has_tables(); }),
       retry_(executor.make_timer([this] {
         if (health_ == Health::failing) {
           try_probe();
@@ -65,7 +73,13 @@ base::Status RocksEngine::open() {
   OSTRAKA_TRY(finish_replacement(location_, options_.folder));
   OSTRAKA_ASSIGN(database_, opener().open(epoch_));
   shared_->current = database_;
+  opened_with_tables_ = stats().disk_bytes > 0;
   return {};
+}
+
+bool RocksEngine::has_tables() const {
+  return opened_with_tables_ || epoch_ > 1 || !usable() ||
+         database_->listener().tables_version() > 0;
 }
 
 std::unique_ptr<port::WriteBatch> RocksEngine::new_batch() {
@@ -160,17 +174,24 @@ base::Result<bool> RocksEngine::get(port::Family family, base::ByteView key, std
   if (!usable()) [[unlikely]] {
     return ended();
   }
-  rocksdb::Status status;
-  if (snapshot == nullptr) {
-    status = database_->db().Get(kNow, database_->handle(family), slice(key), &value);
-  } else {
-    const Snapshot* native = of_database(snapshot, database_);
+  const Snapshot* native = nullptr;
+  std::optional<rocksdb::ReadOptions> then;
+  if (snapshot != nullptr) {
+    native = of_database(snapshot, database_);
     if (native == nullptr) {
       return ended();
     }
-    rocksdb::ReadOptions then;
-    then.snapshot = native->native().get();
-    status = database_->db().Get(then, database_->handle(family), slice(key), &value);
+    then.emplace().snapshot = native->native().get();
+  }
+  const rocksdb::ReadOptions& options = then.has_value() ? *then : kNow;
+  rocksdb::Status status;
+  if (!cache_.run([&] {
+        status = database_->db().Get(options, database_->handle(family), slice(key), &value);
+      })) {
+    return cache_.missed(
+        {.family = family,
+         .lower = std::string(key),
+         .snapshot = native == nullptr ? nullptr : snapshot_for_miss(database_, native->native())});
   }
   if (status.IsNotFound()) {
     return false;
@@ -187,13 +208,13 @@ std::unique_ptr<port::EngineIterator> RocksEngine::iterate(const port::FamilyRan
     return std::make_unique<EndedIterator>();
   }
   if (snapshot == nullptr) {
-    return std::make_unique<Iterator>(database_, range, nullptr);
+    return std::make_unique<Iterator>(database_, cache_, range, nullptr);
   }
   const Snapshot* native = of_database(snapshot, database_);
   if (native == nullptr) {
     return std::make_unique<EndedIterator>();
   }
-  return std::make_unique<Iterator>(database_, range, native->native());
+  return std::make_unique<Iterator>(database_, cache_, range, native->native());
 }
 
 std::unique_ptr<port::EngineSnapshot> RocksEngine::snapshot() {
@@ -240,10 +261,7 @@ void RocksEngine::flush(OnFlushed on_flushed) {
       });
 }
 
-std::shared_ptr<Database> RocksEngine::current() {
-  const std::scoped_lock lock(shared_->mutex);
-  return shared_->current;
-}
+std::shared_ptr<Database> RocksEngine::current() { return shared_->database(); }
 
 base::Result<std::vector<port::TableFile>> RocksEngine::export_ranges(
     const port::EngineSnapshot& snapshot, const std::vector<port::FamilyRange>& ranges,
@@ -320,6 +338,7 @@ std::uint64_t RocksEngine::approximate_bytes(const port::FamilyRange& range) {
 
 port::EngineStats RocksEngine::stats() {
   port::EngineStats stats{.write_stalled = true, .epoch = epoch_, .damage = damage_->text()};
+  stats.cache = cache_.counters();
   if (!usable()) {
     return stats;
   }

@@ -32,6 +32,10 @@ struct Options {
   std::string folder = "engine";  // inside the data directory; created if missing
   unsigned lane = 1;              // executor lane for flushes and recovery
   unsigned write_lane = 2;        // executor lane for background writes
+  // Executor lanes for fetches, each with one read of the disk in flight. More: a higher rate of
+  // cold reads on a slow disk, and more threads.
+  unsigned first_fetch_lane = 40;
+  unsigned fetch_lanes = 16;
   // The block cache for data, indexes and filters; allocated lazily. The state machine caches
   // frequently read records itself, in a third of the memory.
   std::uint64_t cache_bytes = std::uint64_t{64} << 20;

@@ -2,6 +2,7 @@ ostraka_test(
   NAME engine_contract
   SOURCES
     blob_garbage_test.cc
+    cache_test.cc
     contract_test.cc
     crash_disk.cc
     crash_test.cc

@@ -24,7 +24,7 @@ Samples::iterator first_from(Samples samples, const rocksdb::Slice& key) {
 class CheckedIterator final : public rocksdb::Iterator {
  public:
   CheckedIterator(Database& database, port::Family family, rocksdb::ReadOptions options)
-      : db_(database.db()), family_(database.handle(family)) {
+      : db_(database.db()), family_(database.handle(family)), fills_cache_(options.fill_cache) {
     if (family == port::Family::data || family == port::Family::history) {
       boundaries_ = database.table_boundaries(family);
       choose_samples(options);
@@ -111,7 +111,7 @@ class CheckedIterator final : public rocksdb::Iterator {
   [[nodiscard]] rocksdb::Status confirm_absent(const std::string& sample) const {
     rocksdb::ReadOptions options;
     options.snapshot = snapshot_;
-    options.fill_cache = false;
+    options.fill_cache = fills_cache_;  // a fetch must leave this block in memory too
     rocksdb::PinnableSlice found;
     const rocksdb::Status status = db_.Get(options, family_, sample, &found);
     if (status.ok()) {
@@ -122,6 +122,7 @@ class CheckedIterator final : public rocksdb::Iterator {
 
   rocksdb::DB& db_;
   rocksdb::ColumnFamilyHandle* family_;
+  bool fills_cache_;
   TableBoundaries::Keys boundaries_;
   Samples samples_;  // the boundaries inside the iterator's range
   Samples ahead_;    // the samples that a forward iteration has not reached yet

@@ -3,6 +3,7 @@
 
 #include "engine_rocksdb/compaction/write_load.h"
 #include "engine_rocksdb/engine_rocksdb.h"
+#include "engine_rocksdb/fetch/cache.h"
 #include "engine_rocksdb/internal/database.h"
 #include "port/engine.h"
 #include "port/executor.h"
@@ -37,6 +38,7 @@ class RocksEngine final : public port::Engine {
   [[nodiscard]] std::unique_ptr<port::EngineIterator> iterate(
       const port::FamilyRange& range, const port::EngineSnapshot* snapshot) override;
   [[nodiscard]] std::unique_ptr<port::EngineSnapshot> snapshot() override;
+  [[nodiscard]] port::EngineCache* cache() override { return &cache_; }
   void flush(OnFlushed on_flushed) override;
   [[nodiscard]] base::Result<std::vector<port::TableFile>> export_ranges(
       const port::EngineSnapshot& snapshot, const std::vector<port::FamilyRange>& ranges,
@@ -70,6 +72,11 @@ class RocksEngine final : public port::Engine {
     // For replace_all(): whether a replacement is ready for the next reopening, and the outcome.
     bool replacement_is_ready = false;
     std::optional<base::Status> replaced;
+
+    [[nodiscard]] std::shared_ptr<Database> database() {
+      const std::scoped_lock lock(mutex);
+      return current;
+    }
   };
   // Lets callbacks on the reactor detect that the engine was destroyed.
   struct LifetimeToken {
@@ -91,6 +98,7 @@ class RocksEngine final : public port::Engine {
   // Returns the reason why the batch cannot be written, if any.
   [[nodiscard]] base::Status check(const port::WriteBatch& batch) const;
   [[nodiscard]] bool usable() const { return health_ != Health::reopening; }
+  [[nodiscard]] bool has_tables() const;
   // The database for a pool job.
   [[nodiscard]] std::shared_ptr<Database> current();
   [[nodiscard]] Opener opener() const {
@@ -118,6 +126,8 @@ class RocksEngine final : public port::Engine {
   std::shared_ptr<Damage> damage_ = std::make_shared<Damage>();
   std::shared_ptr<Shared> shared_;
   std::shared_ptr<Database> database_;  // the reactor's copy of Shared::current
+  Cache cache_;
+  bool opened_with_tables_ = false;
   std::unique_ptr<port::Timer> retry_;
   std::unique_ptr<port::Timer> rest_;
   std::unique_ptr<port::Timer> compaction_retry_;  // after a compaction ran out of space

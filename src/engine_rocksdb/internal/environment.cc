@@ -1,5 +1,6 @@
 #include "engine_rocksdb/internal/environment.h"
 
+#include "engine_rocksdb/fetch/disk_wait.h"
 #include "engine_rocksdb/integrity/read_errors.h"
 
 #include <fcntl.h>
@@ -11,6 +12,7 @@
 #include <array>
 #include <cerrno>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -55,19 +57,42 @@ Name name_of(std::string_view path) {
 class NamedFile final : public rocksdb::FSRandomAccessFileOwnerWrapper {
  public:
   NamedFile(std::unique_ptr<rocksdb::FSRandomAccessFile> file, std::string_view path)
-      : FSRandomAccessFileOwnerWrapper(std::move(file)), name_(name_of(path)) {}
+      : FSRandomAccessFileOwnerWrapper(std::move(file)),
+        name_(name_of(path)),
+        cached_(dynamic_cast<const CachedFile*>(target())) {}
   // NOLINTNEXTLINE(readability-function-size): the parameters are RocksDB's
   rocksdb::IOStatus Read(std::uint64_t offset, std::size_t size, const rocksdb::IOOptions& options,
                          rocksdb::Slice* result, char* scratch,
                          rocksdb::IODebugContext* debug) const override {
     last_read = name_;
-    rocksdb::IOStatus status = target()->Read(offset, size, options, result, scratch, debug);
+    rocksdb::IOStatus status;
+    if (DiskWaitScope* const scope = DiskWaitScope::current(); scope != nullptr) {
+      const std::optional<std::size_t> bytes =
+          cached_ == nullptr ? std::nullopt : cached_->read_cached(offset, {scratch, size});
+      *result = rocksdb::Slice(scratch, bytes.value_or(0));
+      if (bytes.has_value()) {
+        return status;
+      }
+      status = scope->need_disk();
+    }
+    if (status.ok()) {
+      status = target()->Read(offset, size, options, result, scratch, debug);
+    }
     note_read_error(status);
     return status;
+  }
+  // The kernel may wait while it starts to read ahead.
+  rocksdb::IOStatus Prefetch(std::uint64_t offset, std::size_t size,
+                             const rocksdb::IOOptions& options,
+                             rocksdb::IODebugContext* debug) override {
+    const DiskWaitScope* const scope = DiskWaitScope::current();
+    return scope != nullptr && scope->refuses() ? rocksdb::IOStatus::OK()
+                                                : target()->Prefetch(offset, size, options, debug);
   }
 
  private:
   const Name name_;
+  const CachedFile* const cached_;  // null if the target is not one
 };
 
 // NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): it loses track of the text in an IOStatus
@@ -141,7 +166,13 @@ class Files final : public rocksdb::FileSystemWrapper {
                                         const rocksdb::FileOptions& options,
                                         std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
                                         rocksdb::IODebugContext* debug) override {
-    rocksdb::IOStatus status = target()->NewRandomAccessFile(path, options, file, debug);
+    // Opening may wait for the disk. Besides, RocksDB tolerates some failed reads while it opens a
+    // table, and would keep the table without that part.
+    DiskWaitScope* const scope = DiskWaitScope::current();
+    rocksdb::IOStatus status = scope != nullptr ? scope->need_disk() : rocksdb::IOStatus::OK();
+    if (status.ok()) {
+      status = target()->NewRandomAccessFile(path, options, file, debug);
+    }
     if (status.ok()) {
       *file = std::make_unique<NamedFile>(std::move(*file), path);
     }
@@ -212,7 +243,7 @@ std::unique_ptr<rocksdb::Env> make_environment(const std::shared_ptr<rocksdb::Fi
 rocksdb::Env& environment() {
   // Never destroyed, because RocksDB's threads may still use it at process exit.
   static rocksdb::Env* const kEnvironment =
-      make_environment(rocksdb::FileSystem::Default()).release();
+      make_environment(with_page_cache(rocksdb::FileSystem::Default())).release();
   return *kEnvironment;
 }
 

@@ -8,6 +8,7 @@
 //   remaining space. A failed compaction's output is deleted.
 // - Each thread remembers the last file that it read, because RocksDB does not name the file of a
 //   damaged blob. Read errors are reported to read_errors.h.
+// - Files follow the thread's DiskWaitScope (fetch/disk_wait.h).
 // - The manifest that CURRENT names cannot be deleted.
 #pragma once
 

@@ -5,6 +5,7 @@
 #include "engine_rocksdb/internal/batch.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 namespace ostraka::engine_rocksdb {
@@ -12,6 +13,8 @@ namespace {
 
 // About a fifth of a millisecond.
 constexpr std::uint64_t kRemovedPerStep = 1024;
+
+using Direction = port::EngineMiss::Kind;
 
 }  // namespace
 
@@ -21,9 +24,37 @@ std::unexpected<base::Error> ended() {
 
 base::Status EndedIterator::status() const { return ended(); }
 
-Iterator::Iterator(std::shared_ptr<Database> database, const port::FamilyRange& range,
+template <typename Call>
+bool Iterator::step(Direction direction, base::ByteView position, Call call) {
+  if (cache_.run(call)) [[likely]] {
+    return true;
+  }
+  port::EngineMiss miss{.kind = direction,
+                        .family = family_,
+                        .lower = lower_,
+                        .upper = upper_,
+                        .snapshot = snapshot_for_miss(database_, snapshot_)};
+  if (direction == Direction::forward) {
+    miss.lower = position;
+  } else if (!position.empty()) {
+    miss.upper.assign(position).push_back('\0');
+  }
+  std::ignore = cache_.missed(std::move(miss));  // status() reports it
+  has_missed_ = true;
+  gap_.reset();
+  native_.reset();
+  return false;
+}
+
+base::ByteView Iterator::position_for_miss() {
+  return cache_.is_memory_only() ? base::ByteView(position_.assign(key())) : base::ByteView();
+}
+
+Iterator::Iterator(std::shared_ptr<Database> database, Cache& cache, const port::FamilyRange& range,
                    std::shared_ptr<const rocksdb::Snapshot> snapshot)
     : database_(std::move(database)),
+      cache_(cache),
+      family_(range.family),
       snapshot_(std::move(snapshot)),
       lower_(range.lower),
       upper_(range.upper),
@@ -39,7 +70,8 @@ Iterator::Iterator(std::shared_ptr<Database> database, const port::FamilyRange& 
     options.iterate_lower_bound = &lower_slice_;
     options.iterate_upper_bound = upper_.empty() ? nullptr : &upper_slice_;
   }
-  native_ = checked_iterator(*database_, range.family, options);
+  step(Direction::forward, lower_,
+       [&] { native_ = checked_iterator(*database_, family_, options); });
   database_->add(*this);
 }
 
@@ -60,15 +92,13 @@ void Iterator::seek(base::ByteView key) {
   if (native_ == nullptr || empty_range_) {
     return;
   }
-  std::optional<std::string> gap;
-  const base::ByteView from = std::max(key, base::ByteView(lower_));
-  if (yields_at_tombstones_) {
-    gap = from;  // `key` may point into this iterator
+  position_.assign(std::max(key, base::ByteView(lower_)));  // `key` may point into this iterator
+  if (!step(Direction::forward, position_, [this] { native_->Seek(slice(position_)); })) {
+    return;
   }
-  native_->Seek(slice(gap.has_value() ? base::ByteView(*gap) : from));
   gap_.reset();
-  if (auto passed = skip_limit_key(); passed > gap) {
-    gap_ = std::move(gap);
+  if (auto passed = skip_limit_key(); passed.has_value() && *passed > position_) {
+    gap_ = position_;
     passed_ = *std::move(passed);
   }
 }
@@ -78,7 +108,7 @@ void Iterator::seek_first() { seek(lower_); }
 void Iterator::seek_last() {
   OSTRAKA_ASSERT(!yields_at_tombstones_, "gaps are reported only in forward iteration");
   if (native_ != nullptr && !empty_range_) {
-    native_->SeekToLast();
+    step(Direction::backward, {}, [this] { native_->SeekToLast(); });
   }
 }
 
@@ -94,7 +124,9 @@ void Iterator::next() {
   if (yields_at_tombstones_) {
     passed_.assign(key()).push_back('\0');
   }
-  native_->Next();
+  if (!step(Direction::forward, position_for_miss(), [this] { native_->Next(); })) {
+    return;
+  }
   if (const auto passed = skip_limit_key(); passed.has_value()) {
     seek(std::max(passed_, *passed));
   }
@@ -104,7 +136,7 @@ void Iterator::prev() {
   OSTRAKA_ASSERT(!yields_at_tombstones_, "gaps are reported only in forward iteration");
   if (native_ != nullptr) {
     OSTRAKA_ASSERT(valid(), "moved an invalid iterator");
-    native_->Prev();
+    step(Direction::backward, position_for_miss(), [this] { native_->Prev(); });
   }
 }
 
@@ -120,7 +152,7 @@ base::ByteView Iterator::value() const {
 
 base::Status Iterator::status() const {
   if (native_ == nullptr) {
-    return ended();
+    return has_missed_ ? base::fail(base::ErrorCode::not_in_memory) : ended();
   }
   return gap_.has_value() ? base::Status() : database_->noted(native_->status());
 }

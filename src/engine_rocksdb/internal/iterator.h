@@ -1,6 +1,7 @@
 // Iterators and snapshots of one database.
 #pragma once
 
+#include "engine_rocksdb/fetch/cache.h"
 #include "engine_rocksdb/internal/database.h"
 #include "port/engine.h"
 
@@ -31,10 +32,10 @@ class Snapshot final : public port::EngineSnapshot {
 // Returned by snapshot() while no database is open. Every read through it fails with io_error.
 class NoSnapshot final : public port::EngineSnapshot {};
 
-// The database must not be retired yet.
+// The database must not be retired yet. The cache must live until it is.
 class Iterator final : public port::EngineIterator {
  public:
-  Iterator(std::shared_ptr<Database> database, const port::FamilyRange& range,
+  Iterator(std::shared_ptr<Database> database, Cache& cache, const port::FamilyRange& range,
            std::shared_ptr<const rocksdb::Snapshot> snapshot);
   ~Iterator() override;
   void seek(base::ByteView key) override;
@@ -57,7 +58,16 @@ class Iterator final : public port::EngineIterator {
   // The key at which RocksDB hit its limit of skipped tombstones, if it did.
   [[nodiscard]] std::optional<std::string> skip_limit_key() const;
 
+  // Runs a call of the native iterator, which reads on from `position`; backwards and empty: from
+  // the end. Returns false after a miss, which ends the iteration.
+  template <typename Call>
+  bool step(port::EngineMiss::Kind direction, base::ByteView position, Call call);
+  // The current key, copied if the next step may miss.
+  [[nodiscard]] base::ByteView position_for_miss();
+
   std::shared_ptr<Database> database_;
+  Cache& cache_;
+  const port::Family family_;
   const std::shared_ptr<const rocksdb::Snapshot> snapshot_;  // null: the latest state
   const std::string lower_;
   const std::string upper_;
@@ -67,7 +77,9 @@ class Iterator final : public port::EngineIterator {
   const bool yields_at_tombstones_;
   std::optional<std::string> gap_;  // the position, while inside a run of tombstones
   std::string passed_;              // no key still to be returned is before this
-  std::unique_ptr<rocksdb::Iterator> native_;
+  std::string position_;
+  bool has_missed_ = false;
+  std::unique_ptr<rocksdb::Iterator> native_;  // null after end() or a miss
 };
 
 // An iterator that is never valid and reports io_error.
