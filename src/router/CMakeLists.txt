@@ -81,6 +81,7 @@ ostraka_module(
   DEPS base model port codec protocol/core kv replica peer etcd/api
   TESTS cluster_router_test.cc cluster_world_test.h forward/frame_size_test.cc forward/frames_test.cc
         sharded/moving_world_test.cc sharded/moving_world_test.h sharded/order_test.cc forward/overload_test.cc
+        forward/cold_read_test.cc
         forward/resend_test.cc router_test.cc router_world_test.h sharded/scatter_test.cc
         shard_map_test.cc sharded/api_guard_test.cc
         sharded/lock_conflict_test.cc blocking/blocked_clients_test.cc blocking/blocking_test.cc

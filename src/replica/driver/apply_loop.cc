@@ -35,6 +35,7 @@ void ApplyLoop::advance(model::LogIndex index) {
 void ApplyLoop::pause() {
   OSTRAKA_ASSERT(!applying_, "the state is not replaced inside an apply");
   paused_ = true;
+  prefetch_.cancel();
   reading_ = false;
   ++read_epoch_;
 }
@@ -57,13 +58,15 @@ void ApplyLoop::hold(bool held) {
   OSTRAKA_ASSERT(!applying_, "apply is not stopped in the middle of a batch");
   has_skipped_ = held_ && !held;
   held_ = held;
+  prefetch_.cancel();
   reading_ = false;
   ++read_epoch_;
   run_later_.post();
 }
 
 void ApplyLoop::run() {
-  if (stopped_ || paused() || suspended_ || reading_ || error_.has_value()) {
+  if (stopped_ || paused() || suspended_ || reading_ || prefetch_.is_waiting() ||
+      error_.has_value()) {
     return;
   }
   // A rebuilt state skips entries. If no further entry follows, the protocol would still consider
@@ -91,9 +94,20 @@ void ApplyLoop::run() {
     batch_.push_back(*entry);
   }
   if (!batch_.empty()) {
-    apply_batch();
+    prefetch_and_apply();
   } else if (first <= target_) {
     read_log(first);
+  }
+}
+
+// The batch does not grow while it waits, or under load it would never be ready.
+void ApplyLoop::prefetch_and_apply() {
+  if (prefetch_.attempt(
+          env_.state_machine.engine(), [this] { env_.state_machine.prefetch(batch_); },
+          [this] { prefetch_and_apply(); })) {
+    apply_batch();
+  } else {
+    ++env_.counters.cold_applies;
   }
 }
 
@@ -155,7 +169,7 @@ void ApplyLoop::on_read(base::Result<std::vector<port::LogEntry>> entries) {
   }
   batch_ = *std::move(entries);
   batch_.resize(usable);
-  apply_batch();
+  prefetch_and_apply();
 }
 
 void ApplyLoop::on_refused(base::Error error) {

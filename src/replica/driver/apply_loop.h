@@ -4,12 +4,15 @@
 // Entries come from the log cache, or else from the log. The loop retries while the engine is busy,
 // and waits while it is full or until a damaged engine is replaced. Any other error of the state
 // machine stops the loop permanently.
-// Threads: the shard's reactor.
+//
+// Apply cannot stop midway to wait for the disk, so a batch first waits until the data that it will
+// read is in memory. Threads: the shard's reactor.
 #pragma once
 
 #include "base/result.h"
 #include "kv/state_machine.h"
 #include "model/ids.h"
+#include "port/cold_read.h"
 #include "port/executor.h"
 #include "port/log_store.h"
 #include "replica/driver/deferred.h"
@@ -59,7 +62,10 @@ class ApplyLoop {
   // Everything up to `index` is committed and durable here.
   void advance(model::LogIndex index);
   // Permanent, even if a run is already scheduled. May be called inside an apply.
-  void stop() { stopped_ = true; }
+  void stop() {
+    stopped_ = true;
+    prefetch_.cancel();
+  }
   // Nothing is applied between pause() and resume(), while the state is being replaced.
   void pause();
   void resume();
@@ -77,6 +83,7 @@ class ApplyLoop {
 
  private:
   void run();
+  void prefetch_and_apply();
   void apply_batch();
   void read_log(model::LogIndex first);
   void on_read(base::Result<std::vector<port::LogEntry>> entries);
@@ -86,6 +93,7 @@ class ApplyLoop {
   Environment env_;
   model::LogIndex target_;
   std::vector<port::LogEntry> batch_;
+  port::ColdRead prefetch_;  // for batch_
   bool held_ = false;
   bool has_skipped_ = false;  // the observer does not know the reloaded state's index yet
   bool paused_ = false;

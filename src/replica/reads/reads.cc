@@ -105,11 +105,12 @@ void Reads::remote(model::NodeId from, std::uint64_t ticket) {
 
 bool Reads::cancel(Read& read) {
   std::size_t erased = std::erase(waiting_, &read) + std::erase(gathering_.reads, &read) +
-                       std::erase(overdue_, &read);
+                       std::erase(overdue_, &read) + (remove_cold(read) ? 1 : 0);
   for (Barrier& barrier : barriers_) {
     erased += std::erase(barrier.reads, &read);
   }
   if (erased != 0) {
+    read.link.cold.cancel();
     waiting_bytes_ -= read.command.size();
   }
   return erased != 0;
@@ -189,6 +190,8 @@ void Reads::fail_all(base::ErrorCode code) {
   std::vector<Read*>& all = waiting_;
   all.insert(all.end(), overdue_.begin(), overdue_.end());
   overdue_.clear();
+  all.insert(all.end(), cold_.begin(), cold_.end());
+  cold_.clear();
   all.insert(all.end(), gathering_.reads.begin(), gathering_.reads.end());
   gathering_.reads.clear();
   for (Barrier& barrier : barriers_) {
@@ -214,6 +217,7 @@ bool Reads::admit(Read& read) {
   }
   waiting_bytes_ += read.command.size();
   read.link.log_time = {};
+  read.link.cold.cancel();  // the read may have been left in a replica that was destroyed
   return true;
 }
 
@@ -231,10 +235,23 @@ void Reads::serve(Read& read) {
   std::string result = std::exchange(result_, {});
   result.clear();
   serving_ = &read;
-  const base::Status status = env_.state_machine.read(
-      read.command.view(), result, follows_clock(read) ? this : nullptr,
-      read.kind == ReadKind::stale && !read.checks_intents ? kv::IntentCheck::ignored
-                                                           : kv::IntentCheck::enforced);
+  base::Status status;
+  const auto execute = [&] {
+    const bool ignores_intents = read.kind == ReadKind::stale && !read.checks_intents;
+    status = env_.state_machine.read(
+        read.command.view(), result, follows_clock(read) ? this : nullptr,
+        ignores_intents ? kv::IntentCheck::ignored : kv::IntentCheck::enforced);
+  };
+  if (!read.link.cold.attempt(env_.state_machine.engine(), execute,
+                              [this, &read, alive = guard_.token()] {
+                                if (*alive) {
+                                  on_fetched(read);
+                                }
+                              })) [[unlikely]] {
+    result_ = std::move(result);
+    wait_for_disk(read);
+    return;
+  }
   if (!status.has_value() && status.error().code == base::ErrorCode::too_stale &&
       env_.driver.leads()) {
     result_ = std::move(result);
@@ -252,6 +269,33 @@ void Reads::serve(Read& read) {
   if (result.capacity() <= kResultBytesKept) {
     result_ = std::move(result);
   }
+}
+
+// The state falls back to a checkpoint if the engine reopens meanwhile, so the read keeps the index
+// that it has already reached.
+void Reads::wait_for_disk(Read& read) {
+  ++env_.counters.cold_reads;
+  read.link.wait_for = env_.state_machine.applied();
+  read.link.ticket = cold_.size();
+  cold_.push_back(&read);
+  read.on_cold();
+}
+
+void Reads::on_fetched(Read& read) {
+  if (remove_cold(read)) {
+    wait_or_serve(read, read.link.wait_for);
+  }
+}
+
+bool Reads::remove_cold(Read& read) {
+  const std::uint64_t position = read.link.ticket;
+  if (position >= cold_.size() || cold_[position] != &read) {
+    return false;
+  }
+  cold_.back()->link.ticket = position;
+  cold_[position] = cold_.back();
+  cold_.pop_back();
+  return true;
 }
 
 // Stale reads accept the applied log time. A full log cannot advance the time either; keys then
@@ -320,6 +364,7 @@ void Reads::end_leadership() {
 }
 
 void Reads::complete(Read& read, base::ErrorCode code) {
+  read.link.cold.cancel();
   waiting_bytes_ -= read.command.size();
   read.complete(base::fail(code, "read of the shard"));
 }

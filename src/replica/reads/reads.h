@@ -9,6 +9,9 @@
 // may declare that, or another leader could show the key again. A read that meets such a key
 // proposes an entry that advances the log time (one at a time, shared by all such reads) and is
 // served after that entry is applied.
+//
+// A read that needs the disk waits for a fetch, and is then served again from the start. Any later
+// applied state is as good as the state that it was admitted for. Later reads do not wait for it.
 // Threads: the shard's reactor.
 #pragma once
 
@@ -73,7 +76,8 @@ class Reads final : private kv::ReadClock {
   // Fails all waiting reads with `code`.
   void fail_all(base::ErrorCode code);
   [[nodiscard]] bool idle() const {
-    return waiting_.empty() && overdue_.empty() && gathering_.empty() && barriers_.empty();
+    return waiting_.empty() && overdue_.empty() && cold_.empty() && gathering_.empty() &&
+           barriers_.empty();
   }
 
  private:
@@ -95,6 +99,10 @@ class Reads final : private kv::ReadClock {
   [[nodiscard]] bool admit(Read& read);
   void wait_or_serve(Read& read, model::LogIndex index);
   void serve(Read& read);
+  void wait_for_disk(Read& read);
+  void on_fetched(Read& read);
+  // Returns true if the read was waiting for the disk.
+  bool remove_cold(Read& read);
   [[nodiscard]] bool follows_clock(const Read& read) const;
   // kv::ReadClock, for the read that is being served.
   [[nodiscard]] base::WallTime log_time() override;
@@ -110,6 +118,7 @@ class Reads final : private kv::ReadClock {
   std::vector<Barrier> barriers_;  // issued to the protocol
   std::vector<Read*> waiting_;     // for an applied index, in order of arrival
   std::vector<Read*> overdue_;     // wait for the log time to reach theirs
+  std::vector<Read*> cold_;        // wait for the disk; Link::ticket is the position
   base::WallTime moving_to_;       // log time of the entry in flight, if any
   Read* serving_ = nullptr;
   std::size_t waiting_bytes_ = 0;
@@ -119,6 +128,7 @@ class Reads final : private kv::ReadClock {
   Deferred issue_later_;
   std::unique_ptr<port::Timer> issue_trusted_;
   std::unique_ptr<port::Timer> advance_time_retry_;
+  AliveToken guard_;  // a read, which owns its fetch, may outlive the replica
 };
 
 }  // namespace ostraka::replica

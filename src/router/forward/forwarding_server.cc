@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <span>
+#include <utility>
 
 namespace ostraka::router {
 
@@ -45,6 +46,12 @@ ReplyRecord without_results(ReplyRecord record) {
 
 void RemoteRead::complete(const base::Result<base::ByteView>& results) {
   owner->on_read(*this, results);
+}
+
+void RemoteRead::on_cold() {
+  if (!std::exchange(is_cold, true)) {
+    ++owner->forwarding_node(from).cold_reads;
+  }
 }
 
 ForwardingServer::ForwardingNode& ForwardingServer::forwarding_node(model::NodeId node) {
@@ -120,6 +127,7 @@ void ForwardingServer::take_reads(model::NodeId from, base::ByteView body) {
     read.from = from;
     read.id = item.id;
     read.waiting = true;
+    read.is_cold = false;
     read.kind = kind;
     read.max_staleness = item.max_staleness;
     read.command = frame.slice(static_cast<std::size_t>(item.command.data() - body.data()),
@@ -139,7 +147,11 @@ void ForwardingServer::on_read(RemoteRead& read, const base::Result<base::ByteVi
   read.command = base::Buffer();
   read.waiting = false;
   free_.push_back(&read);
+  const bool was_cold = read.is_cold;
   add_reply(forwarding_node(from), record);
+  if (was_cold) {
+    --forwarding_node(from).cold_reads;
+  }
 }
 
 void ForwardingServer::refuse(ForwardingNode& to, const CommandsHeader& header, std::uint32_t count,
@@ -196,6 +208,7 @@ void ForwardingServer::add_reply(ForwardingNode& to, const ReplyRecord& record) 
   if (to.replies.empty()) {
     context_.request_flush();
   }
+  to.keeps_order = to.keeps_order || to.cold_reads > 0;
   if (fits(to, record)) {
     encode_reply(to.replies, record);
   } else {
@@ -216,8 +229,9 @@ peer::Channel ForwardingServer::channel_for(ForwardingNode& to) const {
     to.began = now;
   }
   to.bytes += to.replies.size();
-  return std::max(to.bytes, to.bytes_before) > kControlBytesMax ? peer::Channel::bulk
-                                                                : peer::Channel::control;
+  const bool is_bulk = std::exchange(to.keeps_order, false) ||
+                       std::max(to.bytes, to.bytes_before) > kControlBytesMax;
+  return is_bulk ? peer::Channel::bulk : peer::Channel::control;
 }
 
 void ForwardingServer::send(ForwardingNode& to) {
@@ -270,6 +284,7 @@ void ForwardingServer::on_disconnected(model::NodeId peer) {
   gone->connected = false;
   gone->lost = true;
   gone->replies.clear();
+  gone->cold_reads = 0;
   gone->session = model::SessionId{};
   for (RemoteRead& read : pool_) {
     if (read.waiting && read.from == peer) {

@@ -3,8 +3,9 @@
 //
 // Replies use the control connection while their volume is low, so that they do not wait behind log
 // entries, and the bulk connection otherwise. They are matched by serial or identifier, so their
-// order does not matter. If replies are lost to a broken connection or a full queue, the sender is
-// notified and resends its requests.
+// order does not matter. While a read waits for the disk, all replies to its node use the bulk
+// connection: the node then sees which replies have overtaken the read (read_path.h). If replies
+// are lost to a broken connection or a full queue, the sender is notified and resends its requests.
 //
 // Threads: one reactor. Limits: those of the replica.
 #pragma once
@@ -28,11 +29,13 @@ class ForwardingServer;
 
 struct RemoteRead final : replica::Read {
   void complete(const base::Result<base::ByteView>& results) override;
+  void on_cold() override;
 
   ForwardingServer* owner = nullptr;
   model::NodeId from;
   std::uint64_t id = 0;
   bool waiting = false;
+  bool is_cold = false;  // it has waited for the disk
 };
 
 class ForwardingServer {
@@ -62,6 +65,8 @@ class ForwardingServer {
     std::string replies;
     bool connected = true;
     bool lost = false;  // replies were lost, and the node has not been notified
+    std::size_t cold_reads = 0;
+    bool keeps_order = false;  // a reply in `replies` was added while there were cold reads
     // Reply bytes in the interval since `began`, and in the previous interval.
     base::Instant began;
     std::size_t bytes = 0;

@@ -24,6 +24,10 @@ bool may_ask_again(base::ErrorCode code) {
          code == base::ErrorCode::deadline_exceeded;
 }
 
+bool must_ask_leader(const ReadSlot& slot) {
+  return slot.redirected || slot.call->consistency.kind == ConsistencyKind::linearizable;
+}
+
 replica::ReadKind kind_of(ConsistencyKind kind) {
   switch (kind) {
     case ConsistencyKind::linearizable:
@@ -251,7 +255,6 @@ void ReadPath::on_answer(ReadSlot& slot, const base::Result<base::ByteView>& res
   // requires its staleness bound.
   if (slot.session->first_read != &slot && !is_spread) {
     slot.where = ReadSlot::Where::parked;
-    slot.redirected = true;
     return;
   }
   if (slot.call->consistency.mark != nullptr && !takes_for_session(slot)) [[unlikely]] {
@@ -265,11 +268,28 @@ void ReadPath::on_answer(ReadSlot& slot, const base::Result<base::ByteView>& res
 void ReadPath::end(ReadSlot& slot, const base::Result<base::ByteView>& results) {
   ClientSession& session = *slot.session;
   Call& call = *slot.call;
+  const bool asked_leader = must_ask_leader(slot);
   release(slot);
-  if (session.first_read != nullptr && session.first_read->where == ReadSlot::Where::parked) {
-    queue(*session.first_read);
-  }
+  repeat_parked(session, asked_leader);
   context_.finish(session, call, results);
+}
+
+// All reads up to the next unanswered read are repeated together, so a pipeline behind a cold read
+// costs one more round trip. They stay on the local replica if the earlier reads did, because a
+// stale read must not depend on a leader.
+void ReadPath::repeat_parked(ClientSession& session, bool needs_leader) {
+  for (ReadSlot* slot = session.first_read;
+       slot != nullptr && slot->where == ReadSlot::Where::parked; slot = slot->later) {
+    needs_leader = needs_leader || must_ask_leader(*slot);
+    if (needs_leader) {
+      slot->redirected = true;
+      queue(*slot);
+    } else {
+      slot->where = ReadSlot::Where::repeated;
+      repeated_.push_back(slot);
+      context_.request_flush();
+    }
+  }
 }
 
 void ReadPath::flush(base::Instant now) {
@@ -277,6 +297,13 @@ void ReadPath::flush(base::Instant now) {
   if (target != target_) {
     target_ = target;
     restart();
+  }
+  while (!repeated_.empty()) [[unlikely]] {
+    ReadSlot* const slot = repeated_.front();
+    repeated_.pop_front();
+    if (slot != nullptr) {
+      start(*slot);
+    }
   }
   if (spread_ != nullptr) {
     send_routed(now);
@@ -440,6 +467,9 @@ void ReadPath::withdraw(ReadSlot& slot) {
     case ReadSlot::Where::queued:
       std::ranges::replace(queue_, &slot, nullptr);
       break;
+    case ReadSlot::Where::repeated:
+      std::ranges::replace(repeated_, &slot, nullptr);
+      break;
     case ReadSlot::Where::sent:
       if (sent_.contains(slot.number)) {
         sent_.at(slot.number) = nullptr;
@@ -471,6 +501,7 @@ void ReadPath::stop() {
     end(slot, base::fail(base::ErrorCode::shutting_down));
   }
   queue_.clear();
+  repeated_.clear();
 }
 
 ReadSlot& ReadPath::take() {

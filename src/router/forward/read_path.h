@@ -30,7 +30,7 @@ namespace ostraka::router {
 class ReadPath;
 
 struct ReadSlot final : replica::Read {
-  enum class Where : std::uint8_t { free, replica, spread, queued, sent, parked };
+  enum class Where : std::uint8_t { free, replica, spread, queued, sent, parked, repeated };
 
   void complete(const base::Result<base::ByteView>& results) override;
 
@@ -103,13 +103,16 @@ class ReadPath {
   void release(ReadSlot& slot);
   void withdraw(ReadSlot& slot);
   void end(ReadSlot& slot, const base::Result<base::ByteView>& results);
+  // Repeats the reads whose answers had overtaken the session's earlier reads.
+  void repeat_parked(ClientSession& session, bool needs_leader);
 
   Context& context_;
   std::deque<ReadSlot> pool_;
   std::vector<ReadSlot*> free_;
   std::vector<ReadSlot*> active_;
-  std::deque<ReadSlot*> queue_;  // reads to send to the leader
-  SlotRing<ReadSlot*> sent_;     // null: answered or abandoned
+  std::deque<ReadSlot*> queue_;     // reads to send to the leader
+  std::deque<ReadSlot*> repeated_;  // reads to start again at the end of the turn
+  SlotRing<ReadSlot*> sent_;        // null: answered or abandoned
   Target target_;
   model::NodeId tail_;
   base::Instant tail_again_at_;
