@@ -73,6 +73,11 @@ class ShardedSource final : public Source, public ProgressListener {
     }
     return replicas;
   }
+  void raise_version() {
+    for (Replica* const shard : all()) {
+      shard->raise_version(model::kClusterVersionChunkedStrings);
+    }
+  }
   void pass_time(std::int64_t ms) {
     now_ms_ += ms;
     for (Replica* const shard : all()) {
@@ -308,6 +313,11 @@ class RandomBackups : public StreamedBackups {
   RandomBackups(std::uint64_t seed, std::int64_t history_ms)
       : StreamedBackups(history_ms), prng_(seed) {}
 
+  void use_chunked_strings() {
+    source.raise_version();
+    writes_.prefer_long_strings();
+  }
+
   // Returns how many databases were read through their streams.
   std::size_t run(int points) {
     std::size_t streamed = 0;
@@ -379,7 +389,7 @@ class RandomBackups : public StreamedBackups {
                                 .other_key = some_key(),
                                 .other_keyspace = space == kSharded ? space : kDatabase1,
                                 .other_value = value_of(some_space(), some_key()),
-                                .type = static_cast<codec::DataType>(prng_.below(6))};
+                                .type = writes_.draw_type()};
     if (const std::string value = value_of(space, key); !value.empty()) {
       target.type = static_cast<codec::DataType>(value.at(1));
     }
@@ -398,6 +408,26 @@ TEST(StreamedBackup, AChainRestoresWhatAFullBackupRestores) {
     SCOPED_TRACE(seed);
     EXPECT_GT(RandomBackups(seed, kHistories.at(seed % 3)).run(kPoints), kPoints);
   }
+}
+
+TEST(StreamedBackup, AChainRestoresChunkedStrings) {
+  for (std::uint64_t seed = 1; seed <= 2; ++seed) {
+    SCOPED_TRACE(seed);
+    RandomBackups backups(seed, seed == 1 ? 0 : 300);
+    backups.use_chunked_strings();
+    EXPECT_GT(backups.run(8), 8U);
+  }
+}
+
+TEST(StreamedBackup, CopiesTheRowsOfAStringThatWasConvertedWithoutAChange) {
+  StreamedBackups backups;
+  backups.source.raise_version();
+  backups.source.set(kSharded, "k", std::string(50'000, 'v'));
+  backups.back_up_and_check();
+  backups.source.run({.code = OpCode::append, .keyspace = kSharded, .key = "k"});
+  backups.source.run(
+      {.code = OpCode::expire_in, .keyspace = kSharded, .expiry_ms = mvcc::kHourMs, .key = "k"});
+  EXPECT_THAT(backups.back_up_and_check(), Contains(HasSubstr("only the changed keys (1)")));
 }
 
 TEST(StreamedBackup, ReadsOnlyTheChangedKeysAndNotTheChain) {

@@ -35,6 +35,7 @@ ostraka_module(
     txn/mvcc.cc
   HEADERS
     types/bitmap.h
+    types/long_string.h
     changes/change.h
     changes/change_log.h
     changes/changed_rows.h

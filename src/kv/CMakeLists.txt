@@ -111,6 +111,11 @@ ostraka_module(
     types/hash/field_operations.cc
     types/set/set_operations.cc
     types/string/string_operations.cc
+    types/string/chunked_string.cc
+    types/string/stored_string.cc
+    types/string/string_writer.cc
+    types/bitmap/combine_chunks.cc
+    change_log/string_changes.cc
     types/stream/stream_context.cc
     types/stream/stream_entry_operations.cc
     types/stream/stream_group_operations.cc
@@ -241,6 +246,12 @@ ostraka_module(
     types/hash/field_operations.h
     types/set/set_operations.h
     types/string/string_operations.h
+    types/string/string_form.h
+    types/string/chunked_string.h
+    types/string/stored_string.h
+    types/string/string_writer.h
+    types/bitmap/combine_chunks.h
+    change_log/string_changes.h
     types/stream/stream_context.h
     types/stream/stream_entry_operations.h
     types/stream/stream_group_operations.h
@@ -262,6 +273,8 @@ ostraka_module(
     standby/standby_world_test.h
     changes/awaited_keys_test.cc
     types/bitmap/bitmap_test.cc
+    types/string/chunked_string_model_test.cc
+    types/string/chunked_string_test.cc
     checksum_test.cc
     etcd/etcd_shard_test.cc
     key_count_test.cc

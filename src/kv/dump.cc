@@ -6,6 +6,7 @@
 #include "kv/state/shard_state.h"
 #include "kv/types/dump/snapshot_engine.h"
 #include "kv/types/dump/value_dump.h"
+#include "kv/types/string/string_form.h"
 #include "rdb/value.h"
 
 #include <limits>
@@ -71,12 +72,11 @@ class EngineDump final : public Dump {
     const base::ByteView key = cursor_.user_key();
     const std::size_t bytes = key.size() + live.value.size();
     if (present) {
-      const auto type = static_cast<codec::DataType>(live.type);
       std::string head;
-      if (type == codec::DataType::string) {
-        head = rdb::write_value(type, {live.value});
+      if (live.type == 0) {
+        head = rdb::write_value(codec::DataType::string, {live.value});
       } else {
-        value_ = make_value_dump(keys_, type);
+        value_ = make_value_dump(keys_, data_type_of(live.type));
         OSTRAKA_TRY(value_->open(keyspace_, key, head));
       }
       OSTRAKA_TRY(file.add_key(

@@ -128,6 +128,7 @@ void bounded(base::ByteView input) {
     bounds.upper.clear();
   }
   replica.define(bounds);
+  replica.raise_version(model::kClusterVersionChunkedStrings);
   while (in.ok() && in.remaining() > 0) {
     const std::string command(in.bytes());
     if (is_of_known_format(command)) {

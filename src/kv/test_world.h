@@ -224,6 +224,7 @@ class Replica {
   void register_session(std::uint64_t session);
   // Sets the bounds of a shard that learns them from its log.
   void define(const model::ShardBounds& bounds);
+  void raise_version(model::ClusterVersion version);
   void split(model::ShardId child, const std::string& at);
   void merge(const codec::ShardMerge& merge);
   void advance_time(std::int64_t ms);

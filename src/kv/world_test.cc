@@ -304,6 +304,14 @@ void Replica::define(const model::ShardBounds& bounds) {
   apply(header, {body});
 }
 
+void Replica::raise_version(model::ClusterVersion version) {
+  codec::EntryHeader header;
+  header.type = codec::EntryType::raise_cluster_version;
+  std::string body;
+  base::Writer(body).varint(version.value());
+  apply(header, {body});
+}
+
 void Replica::split(model::ShardId child, const std::string& at) {
   codec::EntryHeader header;
   header.type = codec::EntryType::split_shard;

@@ -7,6 +7,7 @@
 #include "codec/log/configuration.h"
 #include "codec/log/entry.h"
 #include "codec/peer/pubsub.h"
+#include "codec/types/long_string.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -70,6 +71,12 @@ void entry(base::ByteView input) {
 }
 
 void result(base::ByteView input) {
+  if (const auto string = codec::read_long_string(input)) {
+    std::string out;
+    codec::ResultWriter writer(out);
+    codec::write_long_string(*string, writer);
+    OSTRAKA_ASSERT(codec::read_long_string(out) == string, "a long string comes back");
+  }
   codec::ResultReader reader(input);
   codec::ResultValue value;
   for (;;) {

@@ -31,6 +31,9 @@ namespace ostraka::codec {
 
 // Clients of the shard wait while a page is built.
 inline constexpr std::size_t kExportPageBytesMax = std::size_t{1} << 20;
+// Holes are left out of a chunked string, but a reader may have to fill them. A page therefore has
+// at most this much of one string, and less than twice as much in total, holes included.
+inline constexpr std::size_t kExportSpanBytesMax = std::size_t{8} << 20;
 
 // A read that is alone in its command, and that waits for earlier write intents. Any node can send
 // the next step, also after a split, a merge or a restart. Reply: an ExportPage. Failures:
@@ -41,7 +44,7 @@ struct ExportChangesStep {
   base::ByteView position = {};  // both from the previous page; empty at first
   base::ByteView cursor = {};
   // A page ends after the key or element that reaches this size, or kExportPageBytesMax. A longer
-  // string is divided into a `put` and at most seven `patch` changes, except in an etcd shard.
+  // string is divided into a `put` and `patch` changes that ascend, except in an etcd shard.
   std::size_t page_bytes = std::size_t{256} << 10;
 
   [[nodiscard]] Operation encode() const {

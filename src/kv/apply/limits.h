@@ -1,6 +1,7 @@
 // Limits on what one operation or one log entry may read and write. Threads: none.
 #pragma once
 
+#include "codec/types/long_string.h"
 #include "kv/state/shard_state.h"
 
 #include <cstddef>
@@ -8,8 +9,7 @@
 
 namespace ostraka::kv {
 
-// As in Redis (proto-max-bulk-len).
-inline constexpr std::size_t kValueBytesMax = std::size_t{512} << 20;
+inline constexpr std::size_t kValueBytesMax = codec::kStringBytesMax;
 // Bytes that one log entry may write by append, set_range, rename and copy; above this: too_long.
 inline constexpr std::size_t kEntryBytesMax = std::size_t{1} << 30;
 // Collection elements that one operation may read or write. More would block the reactor too long.

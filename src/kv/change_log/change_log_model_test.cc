@@ -53,6 +53,11 @@ class StreamedDatabase {
     }
   }
 
+  void use_chunked_strings() {
+    owner("").raise_version(model::kClusterVersionChunkedStrings);
+    writes_.prefer_long_strings();
+  }
+
   // Returns the first problem, or an empty string.
   std::string run(int steps) {
     for (int step = 0; step < steps && problem_.empty(); ++step) {
@@ -151,7 +156,7 @@ class StreamedDatabase {
                                 .other_key = some_key(),
                                 .other_keyspace = some_space(),
                                 .other_value = stored_value(some_space(), some_key()),
-                                .type = static_cast<DataType>(prng_.below(6))};
+                                .type = writes_.draw_type()};
     if (const std::string value = stored_value(target.keyspace, key); !value.empty()) {
       target.type = static_cast<DataType>(value.at(1));
     }
@@ -490,6 +495,16 @@ TEST(ChangeLogModel, AnExportAndTheLaterChangesRebuildTheDatabase) {
   }
   EXPECT_EQ(exported.kinds.size(), 9U) << "all but remove, rename, flush and swap";
   EXPECT_EQ(exported.types.size(), static_cast<std::size_t>(DataType::stream) + 1);
+}
+
+TEST(ChangeLogModel, ChangesAndExportsRebuildChunkedStrings) {
+  for (std::uint64_t seed = 1; seed <= 6; ++seed) {
+    SCOPED_TRACE(seed);
+    StreamedDatabase database(seed, seed % 2 == 0, /*has_history=*/seed > 2);
+    database.exports = seed > 2;
+    database.use_chunked_strings();
+    ASSERT_EQ(database.run(120), "");
+  }
 }
 
 void expect_caught(base::PlantedBug bug) {

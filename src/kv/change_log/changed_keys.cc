@@ -7,6 +7,7 @@
 #include "codec/changes/change_log.h"
 #include "codec/changes/changed_rows.h"
 #include "kv/change_log/change_log_operations.h"
+#include "kv/types/string/string_form.h"
 #include "versioned/key.h"
 
 #include <optional>
@@ -62,6 +63,19 @@ ChangeGap gap_in(base::ByteView results) {
                                                                        : ChangeGap::none;
 }
 
+// A change does not tell the form of a string, so a string counts as a collection unless its values
+// show that it is plain. This includes a change of the expiry: an edit that altered no byte may
+// have made the string chunked, and an incremental backup would copy its record without its rows.
+bool may_change_rows(const codec::Change& change) {
+  const auto is_long = [](const std::optional<base::ByteView>& value) {
+    return value.has_value() && value->size() > kEditedPlainBytesMax;
+  };
+  const bool has_whole_values =
+      change.kind == codec::ChangeKind::put || change.kind == codec::ChangeKind::remove;
+  return change.type != codec::DataType::string || !has_whole_values ||
+         change.is_old_value_omitted || is_long(change.old_value) || is_long(change.new_value);
+}
+
 class ChangedKeysPage {
  public:
   ChangedKeysPage(ShardState& state, versioned::KeyPrefix prefix) : state_(state) {
@@ -110,10 +124,10 @@ class ChangedKeysPage {
       } else if (change.kind == codec::ChangeKind::swap) {
         reply_.gap = ChangeGap::swapped;
       } else {
-        add_key(change.key, change.type != codec::DataType::string);
+        add_key(change.key, may_change_rows(change));
       }
       if (change.kind == codec::ChangeKind::rename) {
-        add_key(change.name, change.type != codec::DataType::string);
+        add_key(change.name, may_change_rows(change));
       }
     }
   }

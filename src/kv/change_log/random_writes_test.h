@@ -30,6 +30,13 @@ class RandomWrites {
 
   explicit RandomWrites(base::Prng& prng) : prng_(prng) {}
 
+  // Half of the new keys become strings, and many of those long enough to be chunked.
+  void prefer_long_strings() { has_long_strings_ = true; }
+  codec::DataType draw_type() {
+    return has_long_strings_ && prng_.chance(1, 2) ? codec::DataType::string
+                                                   : static_cast<codec::DataType>(prng_.below(6));
+  }
+
   std::string next(const Target& target) {
     target_ = &target;
     operation_ = {.keyspace = target.keyspace, .key = target.key};
@@ -101,7 +108,10 @@ class RandomWrites {
         one_of({OpCode::set, OpCode::set_for, OpCode::increment, OpCode::append, OpCode::set_range,
                 OpCode::get_remove, OpCode::get_expire_in, OpCode::set_bit, OpCode::combine_bits,
                 OpCode::write_fields, OpCode::hll_add, OpCode::hll_add, OpCode::hll_merge});
-    const std::uint64_t bits = prng_.chance(1, 2) ? 40 : 20'000;
+    const std::uint64_t far_bits = !has_long_strings_        ? 20'000
+                                   : is({OpCode::set_range}) ? 80'000
+                                                             : 400'000;
+    const std::uint64_t bits = prng_.chance(1, 2) ? 40 : far_bits;
     if (is({OpCode::set, OpCode::set_for, OpCode::append, OpCode::set_range})) {
       value_ = bytes();
       operation_.flags = is({OpCode::set}) ? maybe(codec::kSetKeepTtl) | maybe(codec::kSetGet) : 0;
@@ -248,6 +258,7 @@ class RandomWrites {
   }
 
   base::Prng& prng_;
+  bool has_long_strings_ = false;
   const Target* target_ = nullptr;
   Operation operation_;
   std::string key2_;

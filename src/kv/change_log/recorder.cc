@@ -1,5 +1,6 @@
 #include "kv/change_log/recorder.h"
 
+#include "kv/types/string/stored_string.h"
 #include "versioned/key.h"
 
 #include <algorithm>
@@ -41,19 +42,38 @@ base::ByteView KeyRecorder::key() const {
   return state_->meta.extent.key_at(base::ByteView(slot_->key).substr(versioned::kKeyPrefixBytes));
 }
 
+void KeyRecorder::set_old_string(Change& change, std::string& storage) {
+  const base::Result<StoredString> string = StoredString::open(*state_, *slot_);
+  if (string.has_value() && string->size() > codec::kChangeOldValueBytesMax) {
+    change.is_old_value_omitted = true;
+    return;
+  }
+  const base::Result<base::ByteView> old =
+      string.has_value() ? string->read_all(storage) : std::unexpected(string.error());
+  if (old.has_value()) {
+    change.old_value = *old;
+  } else {
+    state_->change_log.fail(old.error());
+  }
+}
+
 void KeyRecorder::record_removal(std::int64_t expiry_ms, bool is_expired) {
-  record(
-      {.kind = ChangeKind::remove,
-       .type = static_cast<codec::DataType>(slot_->type),
-       .old_value = slot_->type == 0 ? std::optional<base::ByteView>(slot_->value) : std::nullopt,
-       .old_expiry_ms = expiry_ms,
-       .is_expired = is_expired});
+  Change change{.kind = ChangeKind::remove,
+                .type = data_type_of(slot_->type),
+                .old_expiry_ms = expiry_ms,
+                .is_expired = is_expired};
+  std::string storage;
+  if (is_string(slot_->type)) {
+    set_old_string(change, storage);
+  }
+  record(change);
 }
 
 void KeyRecorder::record_put(base::ByteView value, std::int64_t expiry_ms) {
   Change change{.new_value = value, .expiry_ms = expiry_ms};
-  if (slot_->present && slot_->type == 0 && !state_->expired(slot_->end_ms)) {
-    change.old_value = slot_->value;
+  std::string storage;
+  if (slot_->present && is_string(slot_->type) && !state_->expired(slot_->end_ms)) {
+    set_old_string(change, storage);
     change.old_expiry_ms = slot_->expiry_ms;
   } else {
     remove();

@@ -10,6 +10,7 @@
 #include "codec/changes/change.h"
 #include "kv/state/pending.h"
 #include "kv/state/shard_state.h"
+#include "kv/types/string/string_form.h"
 #include "model/ids.h"
 
 #include <cstddef>
@@ -49,7 +50,7 @@ class KeyRecorder {
   void set_expiry(std::int64_t expiry_ms) {
     if (is_on() && expiry_ms != slot_->expiry_ms) {
       record({.kind = codec::ChangeKind::key_expiry,
-              .type = static_cast<codec::DataType>(slot_->type),
+              .type = data_type_of(slot_->type),
               .old_expiry_ms = slot_->expiry_ms,
               .expiry_ms = expiry_ms});
     }
@@ -71,6 +72,8 @@ class KeyRecorder {
  private:
   void begin(ShardState& state, const Slot& slot);
   void record_put(base::ByteView value, std::int64_t expiry_ms);
+  // Makes the slot's string the old value of the change. It may point into `storage`.
+  void set_old_string(codec::Change& change, std::string& storage);
 
   ShardState* state_ = nullptr;
   const Slot* slot_ = nullptr;
@@ -78,8 +81,8 @@ class KeyRecorder {
   std::string deferred_;  // encoded, without keys
 };
 
-// Records an edit of a string in place. Unless the result is short, the cost depends only on the
-// bytes written.
+// Records an edit of a plain string in place. Unless the result is short, the cost depends only on
+// the bytes written.
 class StringEdit {
  public:
   // Call before the slot changes, and only if an absent or expired key will be written. `new_bytes`

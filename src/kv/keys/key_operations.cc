@@ -6,6 +6,7 @@
 #include "kv/keys/expiry.h"
 #include "kv/state/lifetime.h"
 #include "kv/types/collection/collection.h"
+#include "kv/types/string/string_form.h"
 
 #include <algorithm>
 #include <limits>
@@ -76,7 +77,7 @@ base::Status KeyOperations::look_up(const Operation& operation, Writer& out) {
 base::Status KeyOperations::refuse(const Operation& operation, Writer& out) {
   LiveRecord live;
   OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
-  if (present && live.type != static_cast<std::uint8_t>(codec::type_in(operation.flags))) {
+  if (present && data_type_of(live.type) != codec::type_in(operation.flags)) {
     out.failure(Failure::wrong_type);
   } else if (present || (operation.flags & codec::kRefuseAbsent) != 0) {
     out.failure(Failure::refused, operation.value);

@@ -1,10 +1,12 @@
 #include "kv/keys/key_transfers.h"
 
 #include "codec/cluster/position.h"
+#include "codec/types/long_string.h"
 #include "kv/apply/limits.h"
 #include "kv/change_log/recorder.h"
 #include "kv/change_log/whole_value.h"
 #include "kv/types/collection/collection.h"
+#include "kv/types/string/string_form.h"
 #include "versioned/key.h"
 
 #include <utility>
@@ -24,6 +26,23 @@ base::ByteView position_of(const Slot& slot) {
 bool is_large(const Slot& slot) {
   return slot.type == 0 ? slot.value.size() > codec::kChangePatchAboveBytes
                         : is_row_encoded(slot.value);
+}
+
+Failure too_large_to_copy(const Slot& slot) {
+  return is_string(slot.type) ? Failure::string_too_large : Failure::too_many_elements;
+}
+
+// Counts a copy of the slot's rows towards the entry's limit. Returns false if it is too large.
+bool admit_copy(ShardState& state, const Slot& slot, const CollectionHeader& root) {
+  if (slot.type != kChunkedStringType) {
+    return root.size <= kElementsMax;
+  }
+  if (root.size > codec::kWholeStringBytesMax / kStringChunkBytes ||
+      !may_write(state, root.size * kStringChunkBytes)) {
+    return false;
+  }
+  state.buffer.pending.add_entry_bytes(root.size * kStringChunkBytes);
+  return true;
 }
 
 }  // namespace
@@ -59,7 +78,7 @@ base::Status KeyTransfers::rename(const Operation& operation, model::LogIndex in
   std::string value;
   OSTRAKA_ASSIGN(const bool moved, move_value(operation, *from, *to, value));
   if (!moved) {
-    out.failure(Failure::too_many_elements);
+    out.failure(too_large_to_copy(*from));
     return {};
   }
   if (is_rebuilt && has_rows) {
@@ -68,7 +87,7 @@ base::Status KeyTransfers::rename(const Operation& operation, model::LogIndex in
   KeyRecorder(state_, *to).remove();
   if (source.is_on() && !is_rebuilt) {
     source.record({.kind = codec::ChangeKind::rename,
-                   .type = static_cast<codec::DataType>(from->type),
+                   .type = data_type_of(from->type),
                    .name = operation.key2,
                    .expiry_ms = from->expiry_ms});
   }
@@ -105,7 +124,7 @@ base::Status KeyTransfers::copy(const Operation& operation, model::LogIndex inde
   std::string value;
   OSTRAKA_ASSIGN(const bool copied, copy_value(*from, *to, value));
   if (!copied) {
-    out.failure(Failure::too_many_elements);
+    out.failure(too_large_to_copy(*from));
     return {};
   }
   KeyRecorder(state_, *to).remove();
@@ -160,7 +179,7 @@ base::Result<bool> KeyTransfers::copy_value(const Slot& from, const Slot& to, st
     return true;
   }
   OSTRAKA_ASSIGN(CollectionHeader root, decode_collection_header(from.value));
-  if (root.size > kElementsMax) {
+  if (!admit_copy(state_, from, root)) {
     return false;
   }
   std::string first;

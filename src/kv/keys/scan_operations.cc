@@ -4,10 +4,12 @@
 #include "base/prng.h"
 #include "codec/cluster/migration_fence.h"
 #include "codec/txn/transaction.h"
+#include "kv/types/string/string_form.h"
 
 #include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <utility>
 
 namespace ostraka::kv {
 namespace {
@@ -31,7 +33,8 @@ Cursor::TombstoneRuns gaps_of(bool timed) {
 }
 
 bool is_wanted(const codec::Operation& iter, base::ByteView key, const LiveRecord& live) {
-  return ((iter.flags & codec::kScanOfType) == 0 || live.type == iter.number2) &&
+  const std::uint8_t type = std::to_underlying(data_type_of(live.type));
+  return ((iter.flags & codec::kScanOfType) == 0 || type == iter.number2) &&
          (iter.value.empty() || base::glob_matches(iter.value, key));
 }
 

@@ -3,6 +3,7 @@
 #include "codec/changes/change.h"
 #include "codec/standby/export_changes.h"
 #include "kv/change_log/collection_changes.h"
+#include "kv/change_log/string_changes.h"
 #include "kv/mvcc/scan_chunk.h"
 #include "kv/state/cursor.h"
 
@@ -16,7 +17,7 @@ namespace {
 
 // Clients wait while a page is built.
 constexpr std::uint64_t kExportedRowsMax = 2000;
-// Each piece reads the whole string here and rewrites it in the copy, so there must be few.
+// Each piece reads the whole plain string here and rewrites it in the copy, so there must be few.
 constexpr std::size_t kStringPiecesMax = 8;
 
 // The cursor of a string has only `elements`, which is the offset of the next piece.
@@ -68,8 +69,12 @@ class ExportPageBuilder {
   }
 
  private:
-  // Leaves `keys` on the first key that is not complete. This function and the next two return
-  // false if the cursor does not fit the key.
+  [[nodiscard]] bool has_room() const {
+    return work_.is_below(limit_) && span_ < codec::kExportSpanBytesMax;
+  }
+
+  // Leaves `keys` on the first key that is not complete. This function, add_string() and
+  // add_collection() return false if the cursor does not fit the key.
   base::Result<bool> add_keys(Cursor& keys) {
     bool resumes = !step_.cursor.empty();
     const std::optional<CollectionProgress> given =
@@ -77,7 +82,7 @@ class ExportPageBuilder {
     if (!given.has_value()) {
       return false;
     }
-    for (; keys.valid() && work_.is_below(limit_); keys.advance(), resumes = false) {
+    for (; keys.valid() && has_room(); keys.advance(), resumes = false) {
       LiveRecord live;
       OSTRAKA_ASSIGN(const bool present, keys.read(live));
       work_.add(keys.position().size() + live.value.size());
@@ -88,7 +93,7 @@ class ExportPageBuilder {
         continue;
       }
       CollectionProgress progress = resumes ? *given : CollectionProgress();
-      OSTRAKA_ASSIGN(const bool fits, live.type == 0
+      OSTRAKA_ASSIGN(const bool fits, is_string(live.type)
                                           ? add_string(keys.user_key(), live, progress)
                                           : add_collection(keys.user_key(), live, progress));
       if (!fits || progress.stage != CollectionProgress::Stage::done) {
@@ -99,13 +104,44 @@ class ExportPageBuilder {
     return !resumes;
   }
 
-  // An etcd store could not decode a part of a row.
-  bool add_string(base::ByteView key, const LiveRecord& live, CollectionProgress& progress) {
-    const std::size_t size = live.value.size();
+  base::Result<bool> add_string(base::ByteView key, const LiveRecord& live,
+                                CollectionProgress& progress) {
+    OSTRAKA_ASSIGN(const StoredString string, StoredString::open(state_, step_.keyspace, live));
     const std::uint64_t offset = progress.elements;
-    if (progress.stage != CollectionProgress::Stage::elements || (offset > 0 && offset >= size)) {
+    if (progress.stage != CollectionProgress::Stage::elements ||
+        (offset > 0 && offset >= string.size())) {
       return false;
     }
+    OSTRAKA_ASSIGN(progress.elements, string.is_chunked()
+                                          ? add_chunks(key, string, live.expiry_ms, offset)
+                                          : add_piece(key, live, offset));
+    if (progress.elements == string.size()) {
+      progress.stage = CollectionProgress::Stage::done;
+    }
+    return true;
+  }
+
+  // This function and the next return the offset at which the string continues.
+  base::Result<std::uint64_t> add_chunks(base::ByteView key, const StoredString& string,
+                                         std::int64_t expiry_ms, std::uint64_t offset) {
+    const std::size_t before = changes_.size();
+    const StringChanges request{
+        .key = key,
+        .expiry_ms = expiry_ms,
+        .range = {offset, std::min(string.size(), offset + codec::kExportSpanBytesMax)},
+        .bytes_max = limit_.bytes,
+        .emit = [&](const codec::Change& change) {
+          codec::append_change(changes_, change, /*repeats_key=*/changes_.size() > before);
+        }};
+    OSTRAKA_ASSIGN(const std::uint64_t end, describe_string(string, request));
+    work_.bytes += changes_.size() - before;
+    span_ += end - offset;
+    return end;
+  }
+
+  // An etcd store could not decode a part of a row.
+  std::uint64_t add_piece(base::ByteView key, const LiveRecord& live, std::uint64_t offset) {
+    const std::size_t size = live.value.size();
     const std::size_t piece_bytes =
         is_etcd_ ? size : std::max(limit_.bytes, (size + kStringPiecesMax - 1) / kStringPiecesMax);
     const base::ByteView piece = live.value.substr(offset, piece_bytes);
@@ -116,11 +152,7 @@ class ExportPageBuilder {
                           .old_value = offset == 0 ? std::nullopt : std::optional(base::ByteView()),
                           .new_value = piece,
                           .expiry_ms = offset == 0 ? live.expiry_ms : 0});
-    progress.elements += piece.size();
-    if (progress.elements == size) {
-      progress.stage = CollectionProgress::Stage::done;
-    }
-    return true;
+    return offset + piece.size();
   }
 
   // The collection gets the limit of a whole page, so that each page advances by at least one row.
@@ -155,6 +187,7 @@ class ExportPageBuilder {
   const ScanWork limit_;
   LiveKeys keys_{state_};
   ScanWork work_;
+  std::uint64_t span_ = 0;  // of the chunked strings, including their holes
   std::string changes_;
   std::string next_cursor_;
 };

@@ -105,6 +105,8 @@ base::Status MvccReads::read(const codec::Operation& first, codec::CommandReader
   }
   reader_->view.state.meta.applied.log_time = base::WallTime::from_milliseconds(
       as_of.log_time_ms > 0 ? as_of.log_time_ms : as_of.timestamp / codec::kTimestampsPerMs);
+  // A dry run in the view must choose the same form for a string as the shard would.
+  reader_->view.state.meta.applied.cluster_version = state_.meta.applied.cluster_version;
   reader_->view.state.begin_read(nullptr);
   base::Status status = reader_->answer(command, state_.is_etcd, out);
   static_cast<void>(reader_->view.state.end_read());

@@ -2,6 +2,7 @@
 
 #include "codec/scan/scan_page.h"
 #include "codec/scan/scan_token.h"
+#include "codec/types/long_string.h"
 #include "etcd/api/header_row.h"
 #include "etcd/store/backup_rows.h"
 #include "kv/mvcc/scan_chunk.h"
@@ -9,6 +10,7 @@
 #include "kv/state/cursor.h"
 #include "kv/state/live_keys.h"
 #include "kv/types/collection/collection.h"
+#include "kv/types/string/stored_string.h"
 
 #include <algorithm>
 #include <optional>
@@ -22,6 +24,7 @@ namespace {
 constexpr ScanWork kMeasuredPageMax{.rows = 2000, .bytes = std::size_t{1} << 20};
 // Added to the bytes of a key or an element, because small items cost more than their size.
 constexpr std::uint64_t kScanItemWeight = 32;
+constexpr std::uint64_t kScanStringPartBytes = std::uint64_t{1} << 20;
 
 class ScanPageBuilder {
  public:
@@ -89,11 +92,13 @@ class ScanPageBuilder {
       LiveRecord live;
       OSTRAKA_ASSIGN(const bool present, cursor.read(live));
       work_.add(cursor.position().size() + live.value.size());
-      const bool is_collection = present && live.type != 0;
-      if (!resume.empty() && (!is_collection || cursor.position() != step_.position)) {
+      const bool may_have_chunks = present && live.type != 0;
+      if (!resume.empty() && (!may_have_chunks || cursor.position() != step_.position)) {
         break;
       }
-      if (is_collection) {
+      if (may_have_chunks && is_string(live.type)) {
+        OSTRAKA_TRY(add_chunked_string(cursor.user_key(), live, std::exchange(resume, {})));
+      } else if (may_have_chunks) {
         OSTRAKA_TRY(add_collection(cursor.user_key(), live, std::exchange(resume, {}), limit));
       } else if (present) {
         OSTRAKA_TRY(add_string(cursor.user_key(), live));
@@ -120,6 +125,34 @@ class ScanPageBuilder {
                                        .version = pair.version,
                                        .lease = pair.lease};
     codec::append_scan_entry(items_, {.key = pair.key, .value = pair.value, .etcd = fields});
+    return {};
+  }
+
+  // Consumers expect a string in one entry, so it is divided only if no reply could hold it.
+  base::Status add_chunked_string(base::ByteView key, const LiveRecord& live,
+                                  base::ByteView resume) {
+    OSTRAKA_ASSIGN(const StoredString string,
+                   StoredString::open(view_.state, step_.keyspace, live));
+    const std::uint64_t part_bytes =
+        string.size() > codec::kWholeStringBytesMax ? kScanStringPartBytes : string.size();
+    base::Reader in(resume);
+    const std::uint64_t part = resume.empty() ? 0 : in.varint();
+    if (!in.finished() || part >= codec::kStringBytesMax || part * part_bytes >= string.size()) {
+      is_cursor_wrong_ = true;
+      return {};
+    }
+    const ByteRange range{part * part_bytes, (part + 1) * part_bytes};
+    std::string storage;
+    OSTRAKA_ASSIGN(const base::ByteView bytes, string.read(range, storage));
+    work_.bytes += bytes.size();
+    if (range.end < string.size()) {
+      base::Writer(resume_).varint(part + 1);
+    }
+    codec::append_scan_entry(items_, {.key = key,
+                                      .expiry_ms = live.expiry_ms,
+                                      .chunk = part,
+                                      .has_more = !resume_.empty(),
+                                      .value = bytes});
     return {};
   }
 
@@ -160,7 +193,11 @@ class ScanPageBuilder {
         end_sample(cursor.position());
       }
       sample_bytes_ += bytes + kScanItemWeight;
-      if (live.type != 0 && is_row_encoded(live.value)) {
+      if (live.type == kChunkedStringType) {
+        OSTRAKA_ASSIGN(const StoredString string,
+                       StoredString::open(view_.state, step_.keyspace, live));
+        sample_bytes_ += string.size();
+      } else if (live.type != 0 && is_row_encoded(live.value)) {
         OSTRAKA_ASSIGN(const CollectionHeader header, decode_collection_header(live.value));
         sample_bytes_ += header.size * kScanItemWeight;
       }

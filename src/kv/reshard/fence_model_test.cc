@@ -29,6 +29,10 @@ class FenceModel : public ::testing::TestWithParam<std::uint64_t> {
          .partition = GetParam() % 2 == 0 ? model::Partition::slots : model::Partition::range,
          .lower = {},
          .upper = {}});
+    if (has_chunked_strings_) {
+      origin_position_.raise_version(model::kClusterVersionChunkedStrings);
+      sharded_.raise_version(model::kClusterVersionChunkedStrings);
+    }
     // After the swap, the keys are stored under another keyspace ID.
     origin_position_.run({.code = OpCode::swap_keyspaces, .keyspace = kSpace, .keyspace2 = kOther});
   }
@@ -105,7 +109,7 @@ class FenceModel : public ::testing::TestWithParam<std::uint64_t> {
   void change() {
     const std::string key = key_of(prng_.below(kKeys));
     const std::string other = key_of(prng_.below(kKeys));
-    const std::int64_t kind = below(34);
+    const std::int64_t kind = below(has_chunked_strings_ ? 50 : 34);
     if (kind < 20) {
       change_elements(key, kind % 5);
     } else if (kind < 25) {
@@ -220,6 +224,7 @@ class FenceModel : public ::testing::TestWithParam<std::uint64_t> {
 
   static constexpr model::KeyspaceId kOther{2};
   base::Prng prng_{GetParam()};
+  const bool has_chunked_strings_ = GetParam() >= 24;
   World meta_shard_world_;
   World sharded_world_;
   Replica origin_position_{
@@ -242,7 +247,7 @@ TEST_P(FenceModel, TheTargetHoldsWhatTheSourceHolds) {
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, FenceModel, ::testing::Range<std::uint64_t>(0, 24));
+INSTANTIATE_TEST_SUITE_P(Seeds, FenceModel, ::testing::Range<std::uint64_t>(0, 32));
 
 }  // namespace
 }  // namespace ostraka::kv::testing

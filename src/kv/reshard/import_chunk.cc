@@ -2,6 +2,7 @@
 #include "kv/apply/operations.h"
 #include "kv/reshard/migration_chunks.h"
 #include "kv/types/collection/collection.h"
+#include "kv/types/string/chunked_string.h"
 
 #include <string>
 #include <utility>
@@ -45,7 +46,10 @@ class ChunkImporter {
     const std::uint8_t type = in.u8();
     const std::int64_t expiry_ms = in.i64();
     const base::ByteView value = in.rest();
-    if (!in.ok() || type > static_cast<std::uint8_t>(codec::DataType::stream)) {
+    const bool is_known = type == kChunkedStringType
+                              ? ChunkedString::open(state_, {}, value).has_value()
+                              : type <= static_cast<std::uint8_t>(codec::DataType::stream);
+    if (!in.ok() || !is_known) {
       return false;
     }
     if (type != 0 && is_row_encoded(value)) {

@@ -6,6 +6,7 @@
 #include "kv/keys/key_operations.h"
 #include "kv/keys/key_transfers.h"
 #include "kv/standby/admission.h"
+#include "kv/types/string/string_writer.h"
 
 #include <algorithm>
 #include <string>
@@ -91,7 +92,7 @@ base::Status KeyChangesApplier::apply_to_key(const codec::Change& change) {
     remove(change, *slot);
     return {};
   }
-  if (!slot->present || slot->type != std::to_underlying(change.type)) {
+  if (!slot->present || data_type_of(slot->type) != change.type) {
     return mismatch("the key is absent or has another type");
   }
   if (change.kind == codec::ChangeKind::key_expiry) {
@@ -106,8 +107,7 @@ base::Status KeyChangesApplier::apply_to_key(const codec::Change& change) {
 void KeyChangesApplier::put(const codec::Change& change, Slot& slot) {
   const base::ByteView value = change.new_value.value_or("");
   KeyRecorder(state_, slot).put(value, change.expiry_ms);
-  keys_.begin_string(slot);
-  slot.value.assign(value);
+  assign_string(keys_, slot, value);
   keys_.written(slot, index_, change.expiry_ms);
   state_.changes.note_event(EventKind::string, "set");
   if (change.expiry_ms != 0 && change.expiry_ms != change.old_expiry_ms) {
@@ -131,20 +131,17 @@ void KeyChangesApplier::remove(const codec::Change& change, Slot& slot) {
 
 base::Status KeyChangesApplier::patch(const codec::Change& change, Slot& slot) {
   const base::ByteView bytes = change.new_value.value_or("");
-  if (slot.type != 0 || change.offset > kValueBytesMax ||
+  if (!is_string(slot.type) || change.offset > kValueBytesMax ||
       change.offset + bytes.size() > kValueBytesMax) {
     return mismatch("a patch does not fit a string");
   }
-  const std::size_t size = std::max(slot.value.size(), change.offset + bytes.size());
-  if (!may_write(state_, size - slot.value.size())) {
+  StringWriter string(keys_, slot);
+  OSTRAKA_TRY(string.open());
+  if (!string.reserve({.size = change.offset + bytes.size(), .writes = 1, .bytes = bytes.size()})) {
     return base::fail(base::ErrorCode::too_large);
   }
-  StringEdit edit(state_, slot, size);
-  edit.will_write(change.offset, bytes.size());
-  slot.value.resize(size, '\0');
-  slot.value.replace(change.offset, bytes.size(), bytes);
-  edit.finish();
-  keys_.written(slot, index_, slot.expiry_ms);
+  OSTRAKA_TRY(string.write(change.offset, bytes));
+  OSTRAKA_TRY(string.commit(index_));
   state_.changes.note_event(EventKind::string, "setrange");
   return {};
 }

@@ -42,6 +42,12 @@ class FollowedShard {
     standby_cursor_ = set_fence(*standby_, step).latest_change;
   }
 
+  void use_chunked_strings() {
+    primary_->raise_version(model::kClusterVersionChunkedStrings);
+    standby_->raise_version(model::kClusterVersionChunkedStrings);
+    writes_.prefer_long_strings();
+  }
+
   // Returns the first problem, or an empty string.
   std::string run(int batches) {
     for (int batch = 0; batch < batches && problem_.empty(); ++batch) {
@@ -89,7 +95,7 @@ class FollowedShard {
                                 .other_key = some_key(),
                                 .other_keyspace = space_,
                                 .other_value = primary_value(some_key()),
-                                .type = static_cast<DataType>(prng_.below(6))};
+                                .type = writes_.draw_type()};
     if (const std::string value = primary_value(target.key); !value.empty()) {
       target.type = static_cast<DataType>(value.at(1));
     }
@@ -195,6 +201,14 @@ TEST(StandbyModel, AStandbyWithAFastClockStoresTheSameValues) {
     kinds.merge(shard.seen_kinds);
   }
   EXPECT_EQ(kinds.size(), static_cast<std::size_t>(ChangeKind::flush));  // all but `swap`
+}
+
+TEST(StandbyModel, AStandbyStoresTheSameChunkedStrings) {
+  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+    FollowedShard shard(seed, seed % 2 == 0);
+    shard.use_chunked_strings();
+    ASSERT_EQ(shard.run(120), "") << seed;
+  }
 }
 
 TEST(StandbyModel, CatchesAStandbyThatExpiresKeysItself) {

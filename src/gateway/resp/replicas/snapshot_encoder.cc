@@ -164,11 +164,13 @@ class SnapshotEncoder::Value {
   [[nodiscard]] bool is_stream() const { return writer_.type == codec::DataType::stream; }
 
   base::Status add_bytes(const codec::Change& change) {
-    if (change.offset != length_ || !change.new_value.has_value()) {
+    if (change.offset < length_ || change.offset - length_ > codec::kExportSpanBytesMax ||
+        !change.new_value.has_value()) {
       return bad_export();
     }
+    body_.append(change.offset - length_, '\0');  // a hole
     body_.append(*change.new_value);
-    length_ += change.new_value->size();
+    length_ = change.offset + change.new_value->size();
     return {};
   }
 

@@ -97,7 +97,8 @@ class SnapshotEncoderTest : public ::testing::Test {
 TEST_F(SnapshotEncoderTest, TheFileDoesNotDependOnPagesOrOnTheBuffer) {
   add({.key = "", .new_value = "one, ", .expiry_ms = 7});
   add({.kind = ChangeKind::patch, .key = "", .offset = 5, .new_value = "two"});
-  expect("", rdb::write_value(DataType::string, {"one, two"}), 7);
+  add({.kind = ChangeKind::patch, .key = "", .offset = 10, .new_value = "!"});
+  expect("", rdb::write_value(DataType::string, {base::ByteView("one, two\0\0!", 11)}), 7);
   const auto element = [this](DataType type, base::ByteView key, base::ByteView name,
                               base::ByteView value) {
     add({.kind = ChangeKind::element, .type = type, .key = key, .name = name, .new_value = value});
@@ -136,12 +137,15 @@ TEST_F(SnapshotEncoderTest, ALargeCollectionIsNotHeldInMemory) {
   EXPECT_LE(held_max_, 1000U);
 }
 
-TEST_F(SnapshotEncoderTest, RefusesTooManyPendingEntriesAndAGapInAString) {
+TEST_F(SnapshotEncoderTest, RefusesTooManyPendingEntriesAndALongGapInAString) {
   add_stream(0);
   EXPECT_EQ(encode(7, {}), expected_);
   EXPECT_EQ(encode(7, {.group_bytes = 100}).error().code, base::ErrorCode::too_large);
   add({.key = "text", .new_value = "a"});
-  add({.kind = ChangeKind::patch, .key = "text", .offset = 2, .new_value = "c"});
+  add({.kind = ChangeKind::patch,
+       .key = "text",
+       .offset = 2 + codec::kExportSpanBytesMax,
+       .new_value = "c"});
   EXPECT_EQ(encode(7, {}).error().code, base::ErrorCode::malformed);
 }
 

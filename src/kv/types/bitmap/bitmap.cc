@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 
+#include <algorithm>
 #include <bit>
 #include <cstddef>
 #include <cstring>
@@ -34,6 +35,19 @@ std::int64_t number_of(const codec::BitField& field, std::uint64_t bits) {
   return static_cast<std::int64_t>(bits << unused >> unused);
 }
 
+template <typename Join>
+void join_bytes(std::string& bytes, base::ByteView other, const Join& with) {
+  bytes.resize(std::max(bytes.size(), other.size()), '\0');
+  std::size_t i = 0;
+  for (; i < other.size(); ++i) {
+    bytes[i] = static_cast<char>(
+        with(static_cast<unsigned char>(bytes[i]), static_cast<unsigned char>(other[i])));
+  }
+  for (; i < bytes.size(); ++i) {
+    bytes[i] = static_cast<char>(with(static_cast<unsigned char>(bytes[i]), 0U));
+  }
+}
+
 }  // namespace
 
 bool bit_at(base::ByteView bytes, std::uint64_t offset) {
@@ -46,6 +60,20 @@ void write_bit(std::string& bytes, std::uint64_t offset, bool one) {
   const unsigned mask = 0x80U >> offset % kByteBits;
   const unsigned byte = byte_at(bytes, at);
   bytes[at] = static_cast<char>(one ? byte | mask : byte & ~mask);
+}
+
+void join_bits(std::uint32_t flags, std::string& bytes, base::ByteView other) {
+  if ((flags & codec::kBitsOr) != 0) {
+    join_bytes(bytes, other, [](unsigned a, unsigned b) { return a | b; });
+  } else if ((flags & codec::kBitsXor) != 0) {
+    join_bytes(bytes, other, [](unsigned a, unsigned b) { return a ^ b; });
+  } else {
+    join_bytes(bytes, other, [](unsigned a, unsigned b) { return a & b; });
+  }
+}
+
+void invert_bits(std::string& bytes) {
+  std::ranges::transform(bytes, bytes.begin(), [](char byte) { return static_cast<char>(~byte); });
 }
 
 std::uint64_t count_ones(base::ByteView bytes, BitRange range) {

@@ -25,6 +25,11 @@ struct BitRange {
 // Requires that the string has the bit.
 void write_bit(std::string& bytes, std::uint64_t offset, bool one);
 
+// Combines `bytes` with `other` by kBitsOr or kBitsXor in `flags`, otherwise by AND. The shorter
+// string is padded with zeros.
+void join_bits(std::uint32_t flags, std::string& bytes, base::ByteView other);
+void invert_bits(std::string& bytes);
+
 [[nodiscard]] std::uint64_t count_ones(base::ByteView bytes, BitRange range);
 // The first bit in the range that equals `one`.
 [[nodiscard]] std::optional<std::uint64_t> find_bit(base::ByteView bytes, BitRange range, bool one);

@@ -5,10 +5,11 @@
 #include "kv/apply/operation_flags.h"
 #include "kv/apply/operations.h"
 #include "kv/types/bitmap/bitmap.h"
+#include "kv/types/bitmap/combine_chunks.h"
 
 #include <algorithm>
 #include <optional>
-#include <utility>
+#include <string>
 
 // The switches list only the op codes that they must distinguish.
 #pragma GCC diagnostic ignored "-Wswitch-enum"
@@ -24,7 +25,7 @@ namespace {
 constexpr std::uint64_t kByteBits = 8;
 
 // Both ends are inclusive, negative indexes count from the end, and the range is clamped.
-BitRange range_of(const codec::Operation& operation, std::size_t bytes) {
+BitRange range_of(const codec::Operation& operation, std::uint64_t bytes) {
   const std::int64_t unit =
       has_flag(operation, codec::kBitsByBit) ? std::int64_t{1} : std::int64_t{kByteBits};
   const auto size = static_cast<std::int64_t>(bytes * kByteBits) / unit;
@@ -40,74 +41,102 @@ BitRange range_of(const codec::Operation& operation, std::size_t bytes) {
           .end = static_cast<std::uint64_t>((last + 1) * unit)};
 }
 
-std::int64_t count(const codec::Operation& operation, base::ByteView bytes) {
+// Visits the stored bytes that have bits of the range, with the part of the range within them.
+template <typename Visitor>
+base::Status visit_bits(const StoredString& string, BitRange range, const Visitor& visitor) {
+  return string.visit({range.first / kByteBits, (range.end + kByteBits - 1) / kByteBits},
+                      [&](std::uint64_t offset, base::ByteView bytes) {
+                        const std::uint64_t first = offset * kByteBits;
+                        const BitRange within{
+                            .first = std::max(range.first, first) - first,
+                            .end = std::min(range.end - first, bytes.size() * kByteBits)};
+                        return visitor(first, bytes, within);
+                      });
+}
+
+base::Result<std::int64_t> count(const codec::Operation& operation, const StoredString& string) {
   const bool is_inverted =
       operation.number < 0 && operation.number2 < 0 && operation.number > operation.number2;
-  return is_inverted
-             ? 0
-             : static_cast<std::int64_t>(count_ones(bytes, range_of(operation, bytes.size())));
+  std::uint64_t ones = 0;
+  OSTRAKA_TRY(visit_bits(string, is_inverted ? BitRange() : range_of(operation, string.size()),
+                         [&ones](std::uint64_t /*first*/, base::ByteView bytes, BitRange within) {
+                           ones += count_ones(bytes, within);
+                           return true;
+                         }));
+  return static_cast<std::int64_t>(ones);
+}
+
+// The first bit of the range that equals `one`, or the range's end.
+base::Result<std::uint64_t> first_bit_in(const StoredString& string, BitRange range, bool one) {
+  std::uint64_t found = one ? range.end : range.first;  // a zero may be in a hole
+  OSTRAKA_TRY(
+      visit_bits(string, range, [&](std::uint64_t first, base::ByteView bytes, BitRange within) {
+        if (!one && first > found) {
+          return false;
+        }
+        const std::optional<std::uint64_t> bit = find_bit(bytes, within, one);
+        if (bit.has_value() || !one) {
+          found = first + bit.value_or(within.end);
+        }
+        return !bit.has_value();
+      }));
+  return found;
 }
 
 // An absent key is an infinite run of zeros.
-std::int64_t find(const codec::Operation& operation, bool present, base::ByteView bytes) {
+base::Result<std::int64_t> find(const codec::Operation& operation, const FoundString& found) {
   const bool one = has_flag(operation, codec::kBitOne);
-  if (!present) {
+  if (!found.is_present) {
     return one ? -1 : 0;
   }
-  const BitRange range = range_of(operation, bytes.size());
-  const auto found = range.is_empty() ? std::nullopt : find_bit(bytes, range, one);
-  if (found.has_value()) {
-    return static_cast<std::int64_t>(*found);
-  }
+  const BitRange range = range_of(operation, found.string.size());
+  OSTRAKA_ASSIGN(const std::uint64_t bit, first_bit_in(found.string, range, one));
   const bool goes_on = !range.is_empty() && !one && has_flag(operation, codec::kBitsOpenEnd);
-  return goes_on ? static_cast<std::int64_t>(range.end) : -1;
+  return bit < range.end || goes_on ? static_cast<std::int64_t>(bit) : -1;
 }
 
-// Writes the current values of all fields.
-bool read_fields(base::ByteView fields, base::ByteView bytes, codec::ResultWriter& out,
-                 std::uint32_t& count) {
-  codec::BitFieldReader reader(fields);
-  for (BitField field; reader.next(field); ++count) {
-    if (field.change != BitField::Change::none) {
-      return false;
-    }
-    out.integer(read_field(bytes, field));
-  }
-  return reader.is_good();
+ByteRange bytes_of_field(const BitField& field) {
+  return {field.offset / kByteBits, (field.offset + field.width + kByteBits - 1) / kByteBits};
 }
 
-// Computes the string length that the written fields need. Returns false if the list is malformed.
-bool measure(base::ByteView fields, std::uint64_t& bytes) {
+// The same field, as a part of bytes_of_field().
+BitField within_its_bytes(BitField field) {
+  field.offset %= kByteBits;
+  return field;
+}
+
+// Computes what the written fields need. Returns false if the list is malformed.
+bool measure(base::ByteView fields, StringWriter::Needs& needs) {
   codec::BitFieldReader reader(fields);
   for (BitField field; reader.next(field);) {
     if (field.change != BitField::Change::none) {
-      bytes = std::max(bytes, (field.offset + field.width + kByteBits - 1) / kByteBits);
+      needs.size = std::max(needs.size, bytes_of_field(field).end);
+      ++needs.writes;
     }
   }
   return reader.is_good();
 }
 
-template <typename Join>
-void join(std::string& bytes, base::ByteView other, const Join& with) {
-  bytes.resize(std::max(bytes.size(), other.size()), '\0');
-  std::size_t i = 0;
-  for (; i < other.size(); ++i) {
-    bytes[i] = static_cast<char>(
-        with(static_cast<unsigned char>(bytes[i]), static_cast<unsigned char>(other[i])));
+// Performs one subcommand of BITFIELD.
+base::Status change_field(StringWriter& string, const BitField& given, codec::ResultWriter& out) {
+  const ByteRange range = bytes_of_field(given);
+  const BitField field = within_its_bytes(given);
+  OSTRAKA_ASSIGN(const base::ByteView old, string.read(range));
+  const std::int64_t before = read_field(old, field);
+  const std::optional<std::int64_t> after =
+      field.change == BitField::Change::none ? before : number_after(field, before);
+  if (!after.has_value()) {
+    out.nil();
+    return {};
   }
-  for (; i < bytes.size(); ++i) {
-    bytes[i] = static_cast<char>(with(static_cast<unsigned char>(bytes[i]), 0U));
+  out.integer(field.change == BitField::Change::set ? before : *after);
+  if (*after == before) {
+    return {};
   }
-}
-
-void join(std::uint32_t flags, std::string& bytes, base::ByteView other) {
-  if ((flags & codec::kBitsOr) != 0) {
-    join(bytes, other, [](unsigned a, unsigned b) { return a | b; });
-  } else if ((flags & codec::kBitsXor) != 0) {
-    join(bytes, other, [](unsigned a, unsigned b) { return a ^ b; });
-  } else {
-    join(bytes, other, [](unsigned a, unsigned b) { return a & b; });
-  }
+  std::string bytes(old);
+  bytes.resize(range.end - range.begin, '\0');
+  write_field(bytes, field, *after);
+  return string.write(range.begin, bytes);
 }
 
 }  // namespace
@@ -133,57 +162,60 @@ base::Status BitOperations::perform(const Operation& operation, model::LogIndex 
 }
 
 base::Status BitOperations::read(const Operation& operation, Writer& out) {
-  LiveRecord live;
-  OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
-  if (present && live.type != 0) {
+  OSTRAKA_ASSIGN(const FoundString found, find_string(keys_, operation.keyspace, operation.key));
+  if (found.has_other_type) {
     out.failure(Failure::wrong_type);
-    return {};
-  }
-  const base::ByteView bytes = present ? live.value : base::ByteView();
-  if (operation.code == OpCode::get_bit) {
-    const bool is_inside = operation.number >= 0;
-    out.integer(is_inside && bit_at(bytes, static_cast<std::uint64_t>(operation.number)) ? 1 : 0);
-  } else if (operation.code == OpCode::count_bits) {
-    out.integer(count(operation, bytes));
-  } else if (operation.code == OpCode::find_bit) {
-    out.integer(find(operation, present, bytes));
+  } else if (operation.code == OpCode::read_fields) {
+    return read_fields(operation, found.string, out);
+  } else if (operation.code == OpCode::get_bit) {
+    const auto offset = static_cast<std::uint64_t>(operation.number);  // negative: beyond the end
+    std::string storage;
+    OSTRAKA_ASSIGN(const base::ByteView byte,
+                   found.string.read({offset / kByteBits, offset / kByteBits + 1}, storage));
+    out.integer(bit_at(byte, offset % kByteBits) ? 1 : 0);
   } else {
-    items_.clear();
-    Writer items(items_);
-    std::uint32_t fields = 0;
-    if (!read_fields(operation.value, bytes, items, fields)) {
-      out.failure(Failure::bad_arguments);
-      return {};
-    }
-    out.array(fields);
-    out.raw(items_);
+    OSTRAKA_ASSIGN(const std::int64_t number, operation.code == OpCode::count_bits
+                                                  ? count(operation, found.string)
+                                                  : find(operation, found));
+    out.integer(number);
   }
   return {};
 }
 
-base::Result<Slot*> BitOperations::edit(const Operation& operation, std::uint64_t bytes,
-                                        bool& grown, std::optional<StringEdit>& change,
+base::Status BitOperations::read_fields(const Operation& operation, const StoredString& string,
                                         Writer& out) {
+  items_.clear();
+  Writer items(items_);
+  std::uint32_t fields = 0;
+  std::string storage;
+  codec::BitFieldReader reader(operation.value);
+  BitField field;
+  for (; reader.next(field) && field.change == BitField::Change::none; ++fields) {
+    OSTRAKA_ASSIGN(const base::ByteView bytes, string.read(bytes_of_field(field), storage));
+    items.integer(read_field(bytes, within_its_bytes(field)));
+  }
+  if (!reader.is_good() || field.change != BitField::Change::none) {
+    out.failure(Failure::bad_arguments);
+    return {};
+  }
+  out.array(fields);
+  out.raw(items_);
+  return {};
+}
+
+base::Status BitOperations::edit(const Operation& operation, const StringWriter::Needs& needs,
+                                 std::optional<StringWriter>& string, Writer& out) {
   OSTRAKA_ASSIGN(Slot* const slot, keys_.edit(operation.keyspace, operation.key));
-  const bool live = keys_.is_live(*slot);
-  if (live && slot->type != 0) {
+  if (keys_.is_live(*slot) && !is_string(slot->type)) {
     out.failure(Failure::wrong_type);
-    return nullptr;
+    return {};
   }
-  const std::uint64_t size = std::max<std::uint64_t>(live ? slot->value.size() : 0, bytes);
-  if (!may_write(keys_.state(), size)) {
+  OSTRAKA_TRY(string.emplace(keys_, *slot).open());
+  if (!string->reserve(needs)) {
     out.failure(Failure::too_long);
-    return nullptr;
+    string.reset();
   }
-  change.emplace(keys_.state(), *slot, size);
-  if (!live) {
-    keys_.begin_string(*slot);
-    slot->value.clear();
-    slot->expiry_ms = 0;
-  }
-  grown = !live || slot->value.size() < size;
-  slot->value.resize(size, '\0');
-  return slot;
+  return {};
 }
 
 base::Status BitOperations::set(const Operation& operation, Writer& out) {
@@ -191,22 +223,17 @@ base::Status BitOperations::set(const Operation& operation, Writer& out) {
     out.failure(Failure::offset_out_of_range);
     return {};
   }
-  const auto offset = static_cast<std::uint64_t>(operation.number);
-  const bool one = has_flag(operation, codec::kBitOne);
-  bool grown = false;
-  std::optional<StringEdit> change;
-  OSTRAKA_ASSIGN(Slot* const slot, edit(operation, offset / kByteBits + 1, grown, change, out));
-  if (slot == nullptr) {
+  const BitField bit{.change = BitField::Change::set,
+                     .width = 1,
+                     .offset = static_cast<std::uint64_t>(operation.number),
+                     .value = has_flag(operation, codec::kBitOne) ? 1 : 0};
+  std::optional<StringWriter> string;
+  OSTRAKA_TRY(edit(operation, {.size = bytes_of_field(bit).end, .writes = 1}, string, out));
+  if (!string.has_value()) {
     return {};
   }
-  const bool was_one = bit_at(slot->value, offset);
-  if (grown || was_one != one) {
-    change->will_write(offset / kByteBits, 1);
-    write_bit(slot->value, offset, one);
-    written(*slot, *change);
-  }
-  out.integer(was_one ? 1 : 0);
-  return {};
+  OSTRAKA_TRY(change_field(*string, bit, out));
+  return string->commit(index_);
 }
 
 base::Status BitOperations::combine(const Operation& operation, Writer& out) {
@@ -217,6 +244,9 @@ base::Status BitOperations::combine(const Operation& operation, Writer& out) {
   for (base::ByteView key; sources.next(key); is_first = false) {
     LiveRecord live;
     OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, key, live));
+    if (present && live.type == kChunkedStringType) {
+      return combine_chunks(keys_, operation, index_, out);
+    }
     if (present && live.type != 0) {
       out.failure(Failure::wrong_type);
       return {};
@@ -230,7 +260,7 @@ base::Status BitOperations::combine(const Operation& operation, Writer& out) {
     if (is_first) {
       combined.assign(bytes);
     } else {
-      join(operation.flags, combined, bytes);
+      join_bits(operation.flags, combined, bytes);
     }
   }
   if (!may_write(keys_.state(), combined.size())) {
@@ -238,8 +268,7 @@ base::Status BitOperations::combine(const Operation& operation, Writer& out) {
     return {};
   }
   if (has_flag(operation, codec::kBitsNot)) {
-    std::ranges::transform(combined, combined.begin(),
-                           [](char byte) { return static_cast<char>(~byte); });
+    invert_bits(combined);
   }
   out.integer(static_cast<std::int64_t>(combined.size()));
   if (combined.empty()) {
@@ -251,22 +280,20 @@ base::Status BitOperations::combine(const Operation& operation, Writer& out) {
   }
   Slot& slot = keys_.overwrite(operation.keyspace, operation.key);
   KeyRecorder(keys_.state(), slot).put(combined, 0);
-  keys_.begin_string(slot);
-  slot.value = std::move(combined);
+  assign_string(keys_, slot, combined);
   keys_.written(slot, index_, 0);
   return {};
 }
 
 base::Status BitOperations::write_fields(const Operation& operation, Writer& out) {
-  std::uint64_t bytes = 0;
-  if (!measure(operation.value, bytes)) {
+  StringWriter::Needs needs;
+  if (!measure(operation.value, needs)) {
     out.failure(Failure::bad_arguments);
     return {};
   }
-  bool differs = false;
-  std::optional<StringEdit> change;
-  OSTRAKA_ASSIGN(Slot* const slot, edit(operation, bytes, differs, change, out));
-  if (slot == nullptr) {
+  std::optional<StringWriter> string;
+  OSTRAKA_TRY(edit(operation, needs, string, out));
+  if (!string.has_value()) {
     return {};
   }
   items_.clear();
@@ -274,28 +301,11 @@ base::Status BitOperations::write_fields(const Operation& operation, Writer& out
   std::uint32_t fields = 0;
   codec::BitFieldReader reader(operation.value);
   for (BitField field; reader.next(field); ++fields) {
-    const std::int64_t before = read_field(slot->value, field);
-    if (field.change == BitField::Change::none) {
-      items.integer(before);
-      continue;
-    }
-    const std::optional<std::int64_t> after = number_after(field, before);
-    if (!after.has_value()) {
-      items.nil();
-      continue;
-    }
-    items.integer(field.change == BitField::Change::set ? before : *after);
-    change->will_write(field.offset / kByteBits,
-                       (field.offset % kByteBits + field.width + kByteBits - 1) / kByteBits);
-    write_field(slot->value, field, *after);
-    differs = differs || *after != before;
-  }
-  if (differs) {
-    written(*slot, *change);
+    OSTRAKA_TRY(change_field(*string, field, items));
   }
   out.array(fields);
   out.raw(items_);
-  return {};
+  return string->commit(index_);
 }
 
 }  // namespace ostraka::kv

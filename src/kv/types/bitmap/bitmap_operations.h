@@ -6,12 +6,10 @@
 #include "base/result.h"
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
-#include "kv/change_log/recorder.h"
 #include "kv/state/live_keys.h"
+#include "kv/types/string/string_writer.h"
 #include "model/ids.h"
 
-#include <cstddef>
-#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -31,19 +29,15 @@ class BitOperations {
   using Writer = codec::ResultWriter;
 
   [[nodiscard]] base::Status read(const Operation& operation, Writer& out);
+  [[nodiscard]] base::Status read_fields(const Operation& operation, const StoredString& string,
+                                         Writer& out);
   [[nodiscard]] base::Status set(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status combine(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status write_fields(const Operation& operation, Writer& out);
-  // Returns a slot whose string has at least `bytes` bytes. Returns null and writes the failure if
-  // the key has another type or would become too long. `grown`: the string must be written even if
-  // no bit changes. Begins `change`.
-  [[nodiscard]] base::Result<Slot*> edit(const Operation& operation, std::uint64_t bytes,
-                                         bool& grown, std::optional<StringEdit>& change,
-                                         Writer& out);
-  void written(Slot& slot, StringEdit& change) {
-    change.finish();
-    keys_.written(slot, index_, slot.expiry_ms);
-  }
+  // Opens `string`. Leaves it empty and writes the failure if the key has another type or would
+  // become too long.
+  [[nodiscard]] base::Status edit(const Operation& operation, const StringWriter::Needs& needs,
+                                  std::optional<StringWriter>& string, Writer& out);
 
   LiveKeys& keys_;
   model::LogIndex index_;

@@ -6,6 +6,7 @@
 #include "kv/apply/operation_flags.h"
 #include "kv/apply/operations.h"
 #include "kv/types/string/number.h"
+#include "kv/types/string/string_form.h"
 
 #include <algorithm>
 #include <iterator>
@@ -144,7 +145,7 @@ base::Status CollectionOperations::delegate(const Operation& operation, Writer& 
 base::Status CollectionOperations::type_of(const Operation& operation, Writer& out) {
   LiveRecord live;
   OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
-  present ? out.integer(live.type) : out.nil();
+  present ? out.integer(std::to_underlying(data_type_of(live.type))) : out.nil();
   return {};
 }
 
@@ -186,9 +187,9 @@ base::Status CollectionOperations::memory_of(const Operation& operation, Writer&
 base::Status CollectionOperations::encoding_of(const Operation& operation, Writer& out) {
   LiveRecord live;
   OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
-  const auto type = static_cast<DataType>(live.type);
+  const DataType type = data_type_of(live.type);
   if (!present || type == DataType::string) {
-    out.nil();
+    present&& live.type == kChunkedStringType ? out.bytes("raw") : out.nil();
     return {};
   }
   if (type == DataType::list || type == DataType::stream) {

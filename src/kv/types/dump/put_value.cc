@@ -8,6 +8,7 @@
 #include "kv/types/dump/value_operations.h"
 #include "kv/types/list/list.h"
 #include "kv/types/stream/stream_group.h"
+#include "kv/types/string/string_writer.h"
 #include "kv/types/zset/sorted_set.h"
 
 #include <optional>
@@ -143,8 +144,7 @@ base::Status put_value(LiveKeys& keys, const codec::Operation& operation, model:
   base::Status status;
   if (whole->type == codec::DataType::string) {
     KeyRecorder(keys.state(), *slot).put(whole->elements.front().value, whole->expiry_ms);
-    keys.begin_string(*slot);
-    slot->value.assign(whole->elements.front().value);
+    assign_string(keys, *slot, whole->elements.front().value);
   } else {
     status = CollectionBuilder(keys, operation, index, *whole).build();
     if (keys.is_live(*slot)) {

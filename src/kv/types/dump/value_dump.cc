@@ -3,12 +3,45 @@
 #include "kv/state/lifetime.h"
 #include "kv/types/collection/live_members.h"
 #include "kv/types/list/list.h"
+#include "kv/types/string/stored_string.h"
+#include "rdb/encoding.h"
 #include "rdb/value.h"
 
 #include <optional>
+#include <utility>
 
 namespace ostraka::kv {
 namespace {
+
+// Requires a chunked string: a plain string would not outlive its lookup.
+class ChunkedStringDump final : public ValueDump {
+ public:
+  explicit ChunkedStringDump(LiveKeys& keys) : keys_(keys) {}
+
+  base::Status open(model::KeyspaceId keyspace, base::ByteView key, std::string& out) override {
+    OSTRAKA_ASSIGN(FoundString found, find_string(keys_, keyspace, key));
+    string_ = std::move(found.string);
+    rdb::ValueWriter{.type = codec::DataType::string}.begin(1, out);
+    rdb::append_length(string_.size(), out);
+    return {};
+  }
+
+  base::Result<Step> write_next(std::string& out) override {
+    OSTRAKA_ASSIGN(const base::ByteView part,
+                   string_.read({offset_, offset_ + kPartBytes}, storage_));
+    out.append(part);
+    offset_ += part.size();
+    return Step{.is_last = offset_ == string_.size()};
+  }
+
+ private:
+  static constexpr std::size_t kPartBytes = std::size_t{256} << 10;
+
+  LiveKeys& keys_;
+  StoredString string_;
+  std::uint64_t offset_ = 0;
+  std::string storage_;
+};
 
 class ListDump final : public ValueDump {
  public:
@@ -96,6 +129,9 @@ base::Status ValueDump::check_end(const base::Status& scanned, std::uint64_t lef
 std::unique_ptr<ValueDump> make_value_dump(LiveKeys& keys, codec::DataType type) {
   if (type == codec::DataType::stream) {
     return make_stream_dump(keys);
+  }
+  if (type == codec::DataType::string) {
+    return std::make_unique<ChunkedStringDump>(keys);
   }
   if (type == codec::DataType::list) {
     return std::make_unique<ListDump>(keys);

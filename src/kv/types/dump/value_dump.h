@@ -1,4 +1,4 @@
-// Writes one collection in RDB format, element by element. The collection must not change
+// Writes one collection or chunked string in RDB format, part by part. The value must not change
 // meanwhile.
 //
 // Errors: io_error; corruption, also if the number of elements differs from the announced size.

@@ -5,9 +5,22 @@
 #include "kv/types/dump/value_operations.h"
 #include "kv/types/list/list.h"
 #include "kv/types/stream/stream_group.h"
+#include "kv/types/string/stored_string.h"
+
+#include <string>
+#include <utility>
 
 namespace ostraka::kv {
 namespace {
+
+base::Status export_string(ShardState& state, model::KeyspaceId keyspace, const LiveRecord& live,
+                           SerializedValueWriter& out) {
+  OSTRAKA_ASSIGN(const StoredString string, StoredString::open(state, keyspace, live));
+  std::string storage;
+  OSTRAKA_ASSIGN(const base::ByteView bytes, string.read_all(storage));
+  out.add(SerializedValue::Element{.value = bytes});
+  return {};
+}
 
 base::Status export_items(LiveKeys& keys, const codec::Operation& operation,
                           SerializedValueWriter& out) {
@@ -84,8 +97,13 @@ base::Status export_stream(LiveKeys& keys, const codec::Operation& operation,
 }
 
 // Decides from the record alone. Expired fields count, because a scan must skip them.
-base::Result<bool> is_beyond_bounds(const LiveRecord& live) {
-  if (live.type == 0 || !is_row_encoded(live.value)) {
+base::Result<bool> is_beyond_bounds(ShardState& state, model::KeyspaceId keyspace,
+                                    const LiveRecord& live) {
+  if (is_string(live.type)) {
+    OSTRAKA_ASSIGN(const StoredString string, StoredString::open(state, keyspace, live));
+    return string.size() > kSerializedValueBytesMax;
+  }
+  if (!is_row_encoded(live.value)) {
     return live.value.size() > kSerializedValueBytesMax;
   }
   OSTRAKA_ASSIGN(const CollectionHeader root, decode_collection_header(live.value));
@@ -103,22 +121,22 @@ base::Status answer_value_of(LiveKeys& keys, const codec::Operation& value_of,
     out.nil();
     return {};
   }
-  const auto type = static_cast<DataType>(live.type);
+  const DataType type = data_type_of(live.type);
   if (type > DataType::stream ||
-      (value_of.flags != 0 && ((value_of.flags >> live.type) & 1U) == 0)) {
+      (value_of.flags != 0 && ((value_of.flags >> std::to_underlying(type)) & 1U) == 0)) {
     out.failure(codec::Failure::wrong_type);
     return {};
   }
   const codec::Failure too_large =
       type == DataType::string ? codec::Failure::too_long : codec::Failure::too_many_elements;
-  OSTRAKA_ASSIGN(const bool is_beyond, is_beyond_bounds(live));
+  OSTRAKA_ASSIGN(const bool is_beyond, is_beyond_bounds(keys.state(), value_of.keyspace, live));
   if (is_beyond) {
     out.failure(too_large);
     return {};
   }
   SerializedValueWriter whole(type, live.expiry_ms);
   if (type == DataType::string) {
-    whole.add(SerializedValue::Element{.value = live.value});
+    OSTRAKA_TRY(export_string(keys.state(), value_of.keyspace, live, whole));
   } else if (type == DataType::list) {
     OSTRAKA_TRY(export_items(keys, value_of, whole));
   } else if (type == DataType::stream) {

@@ -4,6 +4,7 @@
 #include "codec/types/hyperloglog.h"
 #include "kv/apply/operations.h"
 #include "kv/change_log/recorder.h"
+#include "kv/types/string/string_form.h"
 
 #include <array>
 #include <cstdint>
@@ -18,8 +19,8 @@ namespace {
 
 // The failure for a key that is not a HyperLogLog; none if the key is valid.
 std::optional<Failure> rejection_of(std::uint8_t type, base::ByteView value) {
-  if (type != 0) {
-    return Failure::wrong_type;
+  if (type != 0) {  // a chunked string is longer than any HyperLogLog
+    return is_string(type) ? Failure::not_hyperloglog : Failure::wrong_type;
   }
   return is_hyperloglog(value) ? std::nullopt : std::optional(Failure::not_hyperloglog);
 }

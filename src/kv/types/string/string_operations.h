@@ -34,6 +34,9 @@ class StringOperations {
                                         Writer& out);
 
  private:
+  // For a live key that is not a plain string.
+  [[nodiscard]] base::Status look_up_other_form(const Operation& operation, const LiveRecord& live,
+                                                Writer& out);
   [[nodiscard]] base::Status set_conditional(const Operation& operation, model::LogIndex index,
                                              Writer& out);
 
