@@ -11,6 +11,7 @@ ostraka_module(
     connection/dispatcher.cc
     connection/job_runner.cc
     connection/key_tracker.cc
+    connection/long_gets.cc
     connection/migration_retry.cc
     connection/multi_exec.cc
     connection/pause_check.cc
@@ -190,6 +191,7 @@ ostraka_module(
     connection/in_flight_window.h
     connection/job_runner.h
     connection/key_tracker.h
+    connection/long_gets.h
     connection/migration_retry.h
     connection/multi_exec.h
     connection/pause_check.h
@@ -274,6 +276,7 @@ ostraka_module(
     command/command_test.cc
     connection/connection_test.cc
     connection/drain_test.cc
+    connection/long_gets_test.cc
     etcd/etcd_test.cc
     types/key/dump_test.cc
     types/hash/field_expiry_test.cc

@@ -1,5 +1,6 @@
 // Renders the results of a command's operations as a RESP reply (Render in plan.h).
 #include "codec/resp/resp_number.h"
+#include "codec/types/long_string.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/plan.h"
 #include "gateway/resp/pubsub/publishing.h"
@@ -298,7 +299,7 @@ bool write_one(Render render, ResultReader& results, RespWriter& reply) {
   if (!results.take(value)) {
     return false;
   }
-  if (render == Render::refcount && is_wrong_type(value)) {
+  if (render == Render::refcount && (is_wrong_type(value) || codec::is_string_too_large(value))) {
     reply.integer(1);
     return true;
   }

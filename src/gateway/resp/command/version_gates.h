@@ -2,8 +2,11 @@
 // misread or ignore it (docs/design/0008).
 #pragma once
 
+#include "codec/types/long_string.h"
 #include "gateway/resp/server/server_context.h"
 #include "model/cluster_version.h"
+
+#include <cstddef>
 
 namespace ostraka::gateway::resp {
 
@@ -15,6 +18,14 @@ namespace ostraka::gateway::resp {
 // APPEND carries the size limit of a string in its log entry.
 [[nodiscard]] inline bool limits_append(const ServerContext& server) {
   return server.info.cluster_version() >= model::kClusterVersionAppendLimit;
+}
+
+// The size up to which APPEND, SETRANGE, SETBIT and BITFIELD may grow a string. A plain string is
+// limited like an argument, because every edit rewrites it and every reader needs it whole.
+[[nodiscard]] inline std::size_t string_bytes_max(const ServerContext& server) {
+  return server.info.cluster_version() >= model::kClusterVersionChunkedStrings
+             ? codec::kStringBytesMax
+             : server.options.connection.requests.bulk_bytes_max;
 }
 
 }  // namespace ostraka::gateway::resp

@@ -27,6 +27,14 @@ class CommandPipeline {
   // Replies that have not been passed to the stream yet.
   [[nodiscard]] std::string& output() { return out_; }
   [[nodiscard]] const std::string& output() const { return out_; }
+  // While the output ends within the reply of the first slot, that slot keeps pushed messages.
+  void set_reply_partial(bool is_partial) { is_reply_partial_ = is_partial; }
+  [[nodiscard]] std::string& output_for_messages() {
+    return is_reply_partial_ ? pipeline_.first()->reply : out_;
+  }
+  [[nodiscard]] std::size_t held_message_bytes() const {
+    return is_reply_partial_ ? pipeline_.first()->reply.size() : 0;
+  }
   // Reused for every command; empty between commands.
   [[nodiscard]] codec::CommandBuilder& builder() { return builder_; }
 
@@ -102,6 +110,7 @@ class CommandPipeline {
   std::size_t largest_reply_ = 0;  // among the recent replies
   codec::CommandBuilder builder_;
   bool is_held_back_ = false;  // the next request waits for a barrier (Handler::is_barrier)
+  bool is_reply_partial_ = false;
   std::unique_ptr<router::Session> session_;  // last: its destructor completes calls
 };
 

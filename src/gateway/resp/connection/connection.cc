@@ -24,6 +24,7 @@ Connection::Connection(ServerContext& server, SlotPool& pool, ConnectionOwner& o
       request_(server.options.connection.requests),
       pipeline_(context(), pool),
       share_(std::in_place, server.memory, *this),
+      long_gets_(context(), pipeline_),
       jobs_(context(), pipeline_),
       blocking_(context(), pipeline_),
       pushes_(context(), pipeline_, jobs_),
@@ -135,7 +136,7 @@ void Connection::send(base::ByteView bytes) {
 
 bool Connection::can_take() const {
   if (!socket_.is_open() || client_.close_after_reply || jobs_.is_running() ||
-      blocking_.is_blocked() || !pipeline_.has_room() || share_->waits()) {
+      blocking_.is_blocked() || !pipeline_.has_room() || share_->waits() || long_gets_.is_busy()) {
     return false;
   }
   const std::size_t output = socket_.pending_bytes() + pipeline_.output().size();
@@ -374,7 +375,8 @@ void Connection::flush() {
       disconnect();
       return;
     }
-  } else if (share_->bytes() == 0 && !client_.transaction.active && !jobs_.is_running()) {
+  } else if (share_->bytes() == 0 && !client_.transaction.active && !jobs_.is_running() &&
+             !long_gets_.is_busy()) {
     return;
   }
   count_memory();
@@ -387,7 +389,7 @@ void Connection::count_memory() {
   if (client_.open != nullptr) {
     bytes += client_.open->held_bytes();
   }
-  bytes += jobs_.held_bytes();
+  bytes += jobs_.held_bytes() + pipeline_.held_message_bytes();
   if (client_.is_replica) {
     bytes += server_.replicas->held_bytes(client_);
   }
@@ -413,7 +415,7 @@ void Connection::on_complete(Slot& slot, const base::Result<base::ByteView>& res
     slot.done = true;  // recycled with the pipeline
     return;
   }
-  if (!results.has_value() && retry_.park(slot, results.error())) {
+  if (results.has_value() ? long_gets_.take(slot, *results) : retry_.park(slot, results.error())) {
     return;
   }
   pipeline_.write_reply(slot, results);

@@ -14,6 +14,7 @@
 #include "gateway/resp/connection/dispatcher.h"
 #include "gateway/resp/connection/job_runner.h"
 #include "gateway/resp/connection/key_tracker.h"
+#include "gateway/resp/connection/long_gets.h"
 #include "gateway/resp/connection/migration_retry.h"
 #include "gateway/resp/connection/push_sender.h"
 #include "gateway/resp/replicas/replicas.h"
@@ -112,6 +113,7 @@ class Connection final : public port::StreamHandler,
   // Each part refers only to members that are declared before it.
   CommandPipeline pipeline_;
   std::optional<MemoryShare> share_;  // reset when the connection closes
+  LongGets long_gets_;
   JobRunner jobs_;
   BlockingState blocking_;
   PushSender pushes_;

@@ -13,12 +13,12 @@ PushSender::PushSender(const ConnectionContext& context, CommandPipeline& pipeli
       pipeline_(pipeline),
       jobs_(jobs) {}
 
-// Replies are appended whole, so a message can go between any two replies.
+// A message can go between any two replies.
 void PushSender::push(base::ByteView message) {
   if (!socket_.is_open() || jobs_.has_long_reply()) {
     return;
   }
-  pipeline_.output().append(message);
+  pipeline_.output_for_messages().append(message);
   if (socket_.is_processing_input() || std::exchange(is_flush_posted_, true)) {
     return;
   }

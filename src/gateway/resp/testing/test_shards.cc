@@ -74,6 +74,12 @@ ShardState::ShardState(model::ShardId shard, port::Engine& engine, kv::StateMach
   room_.open(base::Instant());
 }
 
+void ShardState::raise_version(model::ClusterVersion version, std::int64_t now_ms) {
+  std::string encoded;
+  base::Writer(encoded).varint(version.value());
+  append(codec::EntryType::raise_cluster_version, encoded, now_ms);
+}
+
 void ShardState::define(const model::ShardBounds& bounds) {
   std::string encoded;
   codec::encode_bounds(bounds, encoded);

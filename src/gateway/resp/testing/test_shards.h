@@ -28,6 +28,7 @@ class ShardState final : private kv::ApplyListener {
   ShardState(model::ShardId shard, port::Engine& engine, kv::StateMachineOptions options = {});
 
   void advance_time(std::int64_t now_ms) { append(codec::EntryType::advance_time, {}, now_ms); }
+  void raise_version(model::ClusterVersion version, std::int64_t now_ms);
   void define(const model::ShardBounds& bounds);
   base::Result<std::string> write(base::ByteView command, std::int64_t now_ms);
   base::Status read(base::ByteView command, std::string& results) {

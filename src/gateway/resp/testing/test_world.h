@@ -68,6 +68,8 @@ class StateRouter final : public router::Router {
   std::int64_t now_ms = 1'700'000'000'000;
   // Moves log time, as a leader does for an idle shard.
   void advance(std::int64_t ms);
+  // The unsharded databases begin at the first cluster version, whatever TestInfo says.
+  void raise_version(model::ClusterVersion version) { meta_shard_.raise_version(version, now_ms); }
 
   bool is_overloaded = false;
   bool answer_later = false;  // in a separate turn

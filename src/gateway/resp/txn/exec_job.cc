@@ -15,6 +15,7 @@
 // If the transaction does not run, the selected database is unchanged.
 #include "base/assert.h"
 #include "codec/command/result_value.h"
+#include "codec/types/long_string.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/handlers.h"
@@ -165,6 +166,9 @@ class ComputedExecJob final : public Job {
   }
 
   static KeyState state_from(const ResultValue& value) {
+    if (codec::is_string_too_large(value)) {
+      return {.kind = KeyState::Kind::present};  // like the empty string, it is not a number
+    }
     if (value.kind == ValueKind::failure) {
       return {.kind = KeyState::Kind::other_type};
     }

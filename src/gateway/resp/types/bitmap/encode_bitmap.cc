@@ -4,6 +4,7 @@
 #include "codec/types/collection.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
+#include "gateway/resp/command/version_gates.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -26,7 +27,7 @@ constexpr std::string_view kFieldType =
 constexpr std::uint64_t kByteBits = 8;
 
 std::uint64_t bits_of(const EncodeContext& context) {
-  return std::min<std::uint64_t>(context.value_bytes_max * kByteBits, codec::kBitsMax);
+  return std::min<std::uint64_t>(string_bytes_max(context.server) * kByteBits, codec::kBitsMax);
 }
 
 // Where a field width applies, an offset that starts with `#` is counted in fields.

@@ -2,6 +2,7 @@
 // the shard's leader, so all steps are atomic.
 #include "codec/command/write_reason.h"
 #include "codec/types/collection.h"
+#include "codec/types/long_string.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/job.h"
 #include "gateway/resp/database/colocation.h"
@@ -41,7 +42,8 @@ class Lookups {
       add_field_read(keyspace, lookup->key, lookup->field, call);
     }
   }
-  // Returns the values in the order of their lookups. A key of another type has no value.
+  // Returns the values in the order of their lookups. A key of another type has no value. After
+  // false, error() is the reply.
   [[nodiscard]] bool next(ResultReader& results, std::optional<std::string>& value) {
     value.reset();
     if (at_ < asked_.size()) {
@@ -56,13 +58,18 @@ class Lookups {
     if (result.kind == ValueKind::bytes) {
       value = result.bytes;
     }
-    return more.has_value() && *more;
+    is_too_large_ = codec::is_string_too_large(result);
+    return more.has_value() && *more && !is_too_large_;
   }
   void rewind() { at_ = 0; }
+  [[nodiscard]] std::string_view error() const {
+    return is_too_large_ ? failure_reply(codec::Failure::string_too_large) : text::kBadResults;
+  }
 
  private:
   std::vector<bool> asked_;
   std::size_t at_ = 0;
+  bool is_too_large_ = false;
 };
 
 class SortJob final : public Job {
@@ -130,7 +137,7 @@ class SortJob final : public Job {
   JobNext take_weights(JobContext& context, ResultReader& results) {
     for (SortItem& item : source_.items) {
       if (!lookups_.next(results, item.weight)) {
-        return fail(context, text::kBadResults);
+        return fail(context, lookups_.error());
       }
     }
     return sort(context);
@@ -172,7 +179,7 @@ class SortJob final : public Job {
         if (pattern == kElementItself) {
           value = element;
         } else if (!lookups_.next(results, value)) {
-          return fail(context, text::kBadResults);
+          return fail(context, lookups_.error());
         }
       }
     }

@@ -303,7 +303,7 @@ bool encode_increment(const EncodeContext& context, Arguments args, Plan& plan) 
 }
 
 bool encode_append(const EncodeContext& context, Arguments args, Plan& plan) {
-  const std::size_t limit = limits_append(context.server) ? context.value_bytes_max : 0;
+  const std::size_t limit = limits_append(context.server) ? string_bytes_max(context.server) : 0;
   plan.add({.code = OpCode::append,
             .keyspace = context.keyspace,
             .number = static_cast<std::int64_t>(limit),
@@ -339,9 +339,9 @@ bool encode_setrange(const EncodeContext& context, Arguments args, Plan& plan) {
   if (*offset < 0) {
     return plan.fail(text::kOffset);
   }
-  const bool too_long =
-      static_cast<std::uint64_t>(*offset) > context.value_bytes_max ||
-      args[3].size() > context.value_bytes_max - static_cast<std::size_t>(*offset);
+  const std::size_t bytes_max = string_bytes_max(context.server);
+  const bool too_long = static_cast<std::uint64_t>(*offset) > bytes_max ||
+                        args[3].size() > bytes_max - static_cast<std::size_t>(*offset);
   if (too_long && !args[3].empty()) {
     // Redis checks the type of the key first.
     plan.render_as(Render::too_long);

@@ -1,6 +1,7 @@
 // LCS: the longest common subsequence of two strings. The state machine returns both strings, and
 // the gateway computes the result.
 #include "codec/resp/resp_number.h"
+#include "codec/types/long_string.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
 
@@ -202,7 +203,9 @@ bool render_lcs(base::ByteView details, ResultReader& results, codec::RespWriter
   if (!decode(details, wanted)) {
     return false;
   }
-  if (a.kind == ValueKind::failure || b.kind == ValueKind::failure) {
+  if (codec::is_string_too_large(a) || codec::is_string_too_large(b)) {
+    wanted.error = failure_reply(codec::Failure::string_too_large);
+  } else if (a.kind == ValueKind::failure || b.kind == ValueKind::failure) {
     wanted.error = "ERR The specified keys must contain string values";
   } else if (wanted.error.empty() && (a.bytes.size() + 1) * (b.bytes.size() + 1) >
                                          wanted.table_bytes_max / sizeof(std::uint32_t)) {

@@ -1,4 +1,5 @@
-// No command makes a string larger than the largest argument.
+// No command makes a string larger than 512 MB or, while all strings are plain, than the largest
+// argument.
 #include "gateway/resp/testing/test_world.h"
 
 #include <gtest/gtest.h>
@@ -23,6 +24,7 @@ class StringLimit : public ::testing::Test {
 };
 
 TEST_F(StringLimit, HoldsForEveryCommandThatGrowsAString) {
+  world.info.version = model::kClusterVersionAppendLimit;
   EXPECT_EQ(client->command("APPEND k " + std::string(60, 'a')), ":60\r\n");
   EXPECT_EQ(client->command("APPEND k " + std::string(41, 'b')), too_long);
   EXPECT_EQ(client->command("APPEND k " + std::string(40, 'b')), ":100\r\n");
@@ -34,6 +36,18 @@ TEST_F(StringLimit, HoldsForEveryCommandThatGrowsAString) {
   client->command("APPEND k c");
   EXPECT_EQ(client->command("EXEC"), "*1\r\n" + too_long);
   EXPECT_EQ(client->command("STRLEN k"), ":100\r\n");
+}
+
+TEST_F(StringLimit, IsThatOfRedisOnceStringsAreChunked) {
+  world.router.raise_version(model::kClusterVersionChunkedStrings);
+  EXPECT_EQ(client->command("SETRANGE k 536870910 a"), ":536870911\r\n");
+  EXPECT_EQ(client->command("APPEND k bc"), too_long);
+  EXPECT_EQ(client->command("APPEND k b"), ":536870912\r\n");
+  EXPECT_EQ(client->command("SETRANGE k 536870912 c"), too_long);
+  EXPECT_EQ(client->command("SETBIT k 4294967295 1"), ":0\r\n");
+  EXPECT_TRUE(client->command("SETBIT k 4294967296 1").starts_with("-ERR bit offset"));
+  EXPECT_EQ(client->command("BITFIELD k SET u8 4294967295 1"), too_long);
+  EXPECT_EQ(client->command("GETRANGE k -2 -1"), "$2\r\nac\r\n");
 }
 
 // A replica of an older release would ignore the limit and diverge from the others.
