@@ -76,6 +76,38 @@ base::Result<Reply> RedisClient::receive() {
   return parse(0);
 }
 
+base::Result<Reply> RedisClient::receive_in_parts(const OnPart& on_part) {
+  const std::size_t start = at_;
+  OSTRAKA_ASSIGN(const std::string head, line());
+  OSTRAKA_ASSIGN(const std::int64_t length,
+                 head.starts_with('$') ? parse_integer(std::string_view(head).substr(1)) : -1);
+  if (length < 0) {
+    at_ = start;
+    return parse(0);
+  }
+  const auto total = static_cast<std::uint64_t>(length);
+  OSTRAKA_TRY(on_part(total, {}));
+  for (std::uint64_t left = total; left > 0;) {
+    if (at_ == in_.size()) {
+      in_.clear();
+      at_ = 0;
+      OSTRAKA_TRY(socket_.read_some(in_));
+      continue;
+    }
+    const std::string_view part = std::string_view(in_).substr(at_, left);
+    OSTRAKA_TRY(on_part(total, part));
+    at_ += part.size();
+    left -= part.size();
+  }
+  OSTRAKA_ASSIGN(const std::string end, line());
+  if (!end.empty()) {
+    return std::unexpected(malformed());
+  }
+  Reply reply;
+  reply.kind = Reply::Kind::text;
+  return reply;
+}
+
 base::Result<std::string> RedisClient::line() {
   for (std::size_t searched = at_;;) {
     const std::size_t end = in_.find("\r\n", searched);

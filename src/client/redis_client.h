@@ -9,6 +9,7 @@
 #include "client/socket.h"
 
 #include <cstdint>
+#include <functional>
 #include <initializer_list>
 #include <span>
 #include <string>
@@ -50,6 +51,10 @@ class RedisClient {
   // For pipelining: send several requests, then call receive() once for each.
   [[nodiscard]] base::Status send(std::string_view requests);
   [[nodiscard]] base::Result<Reply> receive();
+  // As receive(), but passes a bulk string on as it arrives, and leaves Reply::text empty. The
+  // first call of `on_part` has no bytes. After an error, the connection is unusable.
+  using OnPart = std::function<base::Status(std::uint64_t total_bytes, std::string_view part)>;
+  [[nodiscard]] base::Result<Reply> receive_in_parts(const OnPart& on_part);
 
  private:
   [[nodiscard]] base::Result<std::string> line();

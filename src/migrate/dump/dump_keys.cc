@@ -30,6 +30,8 @@ constexpr std::uint64_t kDatabases = 16;
 constexpr std::uint64_t kDatabasesTriedMax = 65'536;
 constexpr std::size_t kFooterBytes = 10;
 constexpr std::string_view kDeadline = "PEXPIRETIME";
+// The start of Ostraka's reply to DUMP of a string that only GET can return.
+constexpr std::string_view kStringTooLarge = "ERR this command handles at most";
 // DBSIZE scans all keys before it replies.
 const base::Duration kCountAnswerMax = base::Duration::seconds(600);
 const base::Duration kCopyAnswerMax = base::Duration::seconds(30);
@@ -238,6 +240,7 @@ class Copier {
     }
     OSTRAKA_TRY(client_.send(requests));
     std::vector<std::pair<std::string_view, std::optional<std::int64_t>>> large;
+    std::vector<std::pair<std::string_view, std::optional<std::int64_t>>> long_strings;
     for (const std::string_view key : keys) {
       OSTRAKA_ASSIGN(const client::Reply left, client_.receive());
       OSTRAKA_ASSIGN(const client::Reply dump, client_.receive());
@@ -249,6 +252,8 @@ class Copier {
       }
       if (dump.is_error() && dump.text.starts_with(client::kTooLarge)) {
         large.emplace_back(key, expires_ms);
+      } else if (dump.is_error() && dump.text.starts_with(kStringTooLarge)) {
+        long_strings.emplace_back(key, expires_ms);
       } else if (dump.is_error()) {
         return base::fail(base::ErrorCode::invalid_argument,
                           fmt::format("key '{}': {}", key, dump.text));
@@ -262,7 +267,32 @@ class Copier {
         OSTRAKA_TRY(write(database, key, expires_ms, value));
       }
     }
+    for (const auto& [key, expires_ms] : long_strings) {
+      OSTRAKA_TRY(copy_long_string(database, key, expires_ms));
+    }
     return {};
+  }
+
+  // One GET returns one version of the string, which several GETRANGE commands would not.
+  base::Status copy_long_string(std::uint64_t database, std::string_view key,
+                                std::optional<std::int64_t> expires_ms) {
+    std::string request;
+    client::append_request(request, std::array<std::string_view, 2>{"GET", key});
+    OSTRAKA_TRY(client_.send(request));
+    const auto add = [&](std::uint64_t total_bytes, std::string_view part) {
+      if (!part.empty()) {
+        return writer_.add_to_value(part);
+      }
+      std::string head;
+      rdb::ValueWriter{.type = codec::DataType::string}.begin(1, head);
+      rdb::append_length(total_bytes, head);
+      return write(database, key, expires_ms, head);
+    };
+    OSTRAKA_ASSIGN(const client::Reply reply, client_.receive_in_parts(add));
+    return reply.is_error()
+               ? base::fail(base::ErrorCode::invalid_argument,
+                            fmt::format("key '{}': {}", console::printable(key), reply.text))
+               : base::Status();
   }
 
   // Redis before version 7 reports only the remaining TTL.

@@ -36,11 +36,13 @@ constexpr std::chrono::seconds kUntilLeaderlessEnds{6};
 constexpr std::string_view kPushOnce =
     "local n=redis.call('LLEN',KEYS[1]) local b=tonumber(ARGV[1]) if n<b then return 0 end "
     "if n==b then redis.call('RPUSH',KEYS[1],unpack(ARGV,2)) end return 1";
-// The same for the bytes of a string. A script's memory is limited to 64 MB.
+// The same for the bytes of a string. A script's memory is limited to 64 MB. A part of only zeros
+// is sent as its last byte and that byte's offset.
 constexpr std::size_t kAppendedBytes = std::size_t{16} << 20;
 constexpr std::string_view kAppendOnce =
     "local n=redis.call('STRLEN',KEYS[1]) local b=tonumber(ARGV[1]) if n<b then return 0 end "
-    "if n==b then redis.call('APPEND',KEYS[1],ARGV[2]) end return 1";
+    "if n==b and ARGV[3] then redis.call('SETRANGE',KEYS[1],ARGV[3],ARGV[2]) "
+    "elseif n==b then redis.call('APPEND',KEYS[1],ARGV[2]) end return 1";
 // The same for stream entries, each preceded by its argument count. With separate XADD commands, a
 // rejected entry could not be retried once a later entry had been added.
 constexpr std::string_view kAddOnce =
@@ -62,8 +64,13 @@ class KeyLoader::Pieces final : public rdb::Visitor {
       const std::string_view value = item;
       push_arguments({"SET", piece_.key, value.substr(0, client::kArgumentBytesMax)});
       for (std::size_t at = client::kArgumentBytesMax; at < value.size(); at += kAppendedBytes) {
-        push_arguments({"EVAL", kAppendOnce, "1", piece_.key, std::to_string(at),
-                        value.substr(at, kAppendedBytes)});
+        const std::string_view part = value.substr(at, kAppendedBytes);
+        if (part.find_first_not_of('\0') == std::string_view::npos) {
+          push_arguments({"EVAL", kAppendOnce, "1", piece_.key, std::to_string(at),
+                          part.substr(0, 1), std::to_string(at + part.size() - 1)});
+        } else {
+          push_arguments({"EVAL", kAppendOnce, "1", piece_.key, std::to_string(at), part});
+        }
       }
       return;
     }
