@@ -16,6 +16,8 @@ from workload import History
 PAUSE = 0.04  # seconds between a client's commands, to leave CPU for the servers
 EXPORT_PAUSE = 2
 BALLAST_BYTES = 32 << 10
+# The offsets of a bitmap that is stored in chunks. The step is coprime to their number.
+FIRST_BIT, BITS, BIT_STEP = 300_000, 400_000, 7919
 # To a node that has just started, this looks like a keyspace that is newer than its checkpoint.
 UNKNOWN_DATABASE = 999
 
@@ -27,6 +29,7 @@ class Clients:
         self.registers = History("register")
         self.transactions = History("transactions")
         self.numbers = itertools.count(1)
+        self.bits = []  # (keyspace, key, offset, outcome) of each SETBIT
         self.errors = collections.Counter()
         self.forbidden = {}  # keys that must not be in database 0 -> the replies that say so
 
@@ -50,6 +53,7 @@ class Clients:
             steps += [lambda: self.register(rng, client, keyspace, process)] * 2
         if keyspace in (RANGES, SLOTS):
             steps += [lambda: self.transaction(rng, client, keyspace, process),
+                      lambda: self.set_bit(rng, client, keyspace),
                       lambda: self.ballast(rng, client)]
         for _ in range(10):
             outcome, reply = rng.choice(steps)()
@@ -97,6 +101,23 @@ class Clients:
                      for step, reply in zip(steps, replies)]
         self.transactions.add(process, outcome, "txn", None, steps)
         return outcome, replies
+
+    def set_bit(self, rng, client, keyspace):
+        key = f"{rng.choice('cw')}:bitmap:{keyspace.database}"
+        offset = FIRST_BIT + next(self.numbers) * BIT_STEP % BITS
+        outcome, reply = attempt(client, ("SETBIT", key, offset, 1))
+        self.bits.append((keyspace, key, offset, outcome))
+        if outcome == "ok" and reply != 0:
+            raise Violation(f"bit {offset} of {key} was set before its only SETBIT")
+        return outcome, reply
+
+    def check_bits(self, client, keyspace):
+        known = [each[1:] for each in self.bits if each[0] == keyspace and each[3] != "info"]
+        bitmaps = {key: client.call("GET", key) or b"" for key in {each[0] for each in known}}
+        for key, offset, outcome in known:
+            byte = bitmaps[key][offset // 8:offset // 8 + 1] or b"\0"
+            if bool(byte[0] & 0x80 >> offset % 8) != (outcome == "ok"):
+                raise Violation(f"bit {offset} of {key} contradicts the outcome '{outcome}'")
 
     @staticmethod
     def ballast(rng, client):
@@ -157,6 +178,7 @@ class Clients:
                               self.execute(client, [["r", key, None]], process))
             if outcome != "ok":
                 raise RedisError(f"reading {key}: {reply}")
+        self.check_bits(client, keyspace)
 
     def judge(self):
         self.registers.judge(self.cluster)

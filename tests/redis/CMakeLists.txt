@@ -14,6 +14,10 @@ if(TARGET ostraka)
            COMMAND ${Python3_EXECUTABLE} tests/redis/stream_differential.py
                    --server $<TARGET_FILE:ostraka> --count 60 --length 100 --covers streams
            WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+  add_test(NAME redis.string_differential
+           COMMAND ${Python3_EXECUTABLE} tests/redis/string_differential.py
+                   --server $<TARGET_FILE:ostraka> --count 20 --length 80
+           WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   add_test(NAME redis.event_differential
            COMMAND ${Python3_EXECUTABLE} tests/redis/event_differential.py
                    --server $<TARGET_FILE:ostraka> --count 60
@@ -45,6 +49,7 @@ if(TARGET ostraka)
   set_tests_properties(redis.differential redis.stream_differential redis.event_differential
                        redis.script_differential redis.field_differential redis.waiting redis.dumps
                        redis.command_table redis.channels redis.shard_differential
+                       redis.string_differential
                        PROPERTIES LABELS net SKIP_RETURN_CODE 77 TIMEOUT 900)
 endif()
 if(TARGET ostraka AND NOT OSTRAKA_SANITIZE)

@@ -170,6 +170,7 @@ def edit_in_place(node, replica, database, target):
         ("LINSERT", "{e}many", "AFTER", "b", "a"), ("LREM", "{e}many", -500, "a"),
         ("LREM", "{e}many", 300, "b"), ("LTRIM", "{e}many", 5, -7), ("RENAME", "{e}many", "{e}to"),
         ("SETRANGE", "{e}text", 5000, "x"), ("SETBIT", "{e}text", 9, 1),
+        ("SETBIT", "{e}bits", 900_000, 1), ("APPEND", "{e}bits", "x"), ("COPY", "{e}bits", "{e}2"),
         ("HSET", "{e}hash", "stays", 1, "goes", 2), ("HPEXPIRE", "{e}hash", 1, "FIELDS", 1, "goes"),
         ("PFADD", "{e}count", *range(3000)), ("SET", "{e}short", 1, "PX", 1))
     wait_until(lambda: replica.read(target, "HKEYS", "{e}hash") == [b"stays"], "the field expires")

@@ -109,7 +109,7 @@ class Draw {
     const std::string_view workload = one_of<std::string_view>(
         {"registers clients=3 keys=10 think_ms=200", "registers clients=3 keys=10 think_ms=200",
          "counters clients=2 keys=6 think_ms=200 scripts_percent=20",
-         "lists clients=2 keys=3 think_ms=200", "pipelines clients=1 gap_ms=150"});
+         "lists clients=2 keys=3 think_ms=200", "pipelines clients=1 gap_ms=150 padding=36840"});
     line("workload {} database={}", workload, database);
   }
 

@@ -43,6 +43,9 @@ void PipelineWorkload::next(std::size_t at) {
     lane.acknowledged.clear();
     lane.last_unknown = 0;
   }
+  if (lane.sent == 0 && options_.padding != 0) {
+    pad(at);
+  }
   if (options_.gap_ms_max != 0) {
     trickle(at, options_.depth);
     return;
@@ -51,6 +54,15 @@ void PipelineWorkload::next(std::size_t at) {
     append(at);
   }
   read_back(at, false);
+}
+
+// The outcome does not matter. The padding is longer than all numbers together, so a late write
+// overwrites none of them.
+void PipelineWorkload::pad(std::size_t at) {
+  ++open_;
+  lanes_[at].client->send(
+      {"SETRANGE", lanes_[at].key, std::to_string(options_.padding - 1), std::string(1, '\0')},
+      [this](const Reply& /*reply*/) { --open_; });
 }
 
 void PipelineWorkload::append(std::size_t at) {
@@ -108,7 +120,7 @@ void PipelineWorkload::check_value(const Lane& lane, const std::string& value) {
     if (c == ',') {
       numbers.push_back(number);
       number = 0;
-    } else {
+    } else if (c != '\0') {
       number = number * 10 + static_cast<std::uint32_t>(c - '0');
     }
   }
@@ -117,7 +129,9 @@ void PipelineWorkload::check_value(const Lane& lane, const std::string& value) {
     world_.fail("pipeline: " + lane.key + " is out of order: " + std::to_string(back[1]) +
                 " stands behind " + std::to_string(back[0]));
   } else if (!std::ranges::includes(numbers, lane.acknowledged)) {
-    world_.fail("pipeline: " + lane.key + " lost an acknowledged append: " + value.substr(0, 300));
+    const std::size_t first = std::min(value.find_first_not_of('\0'), value.size());
+    world_.fail("pipeline: " + lane.key +
+                " lost an acknowledged append: " + value.substr(first, 300));
   }
 }
 

@@ -21,6 +21,8 @@ struct PipelineOptions {
   // The longest gap between two commands of a pipeline; 0 sends them together. A gap lets the node
   // learn between two commands that the key has moved.
   std::int64_t gap_ms_max = 0;
+  // Each value begins with this many zero bytes, so that it is chunked or soon becomes chunked.
+  std::uint32_t padding = 0;
 };
 
 class PipelineWorkload final : public ClientWorkload {
@@ -42,6 +44,7 @@ class PipelineWorkload final : public ClientWorkload {
 
   [[nodiscard]] std::string new_key(std::size_t at);
   void next(std::size_t at);
+  void pad(std::size_t at);
   void append(std::size_t at);
   void trickle(std::size_t at, std::uint32_t left);
   void read_back(std::size_t at, bool final_read);

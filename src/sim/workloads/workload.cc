@@ -111,6 +111,7 @@ internal::PipelineOptions pipeline_options(Parameters& rest) {
   options.clients = take_count(rest, "clients", options.clients);
   options.depth = take_count(rest, "depth", options.depth);
   options.database = take_count(rest, "database", 0);
+  options.padding = take_count(rest, "padding", 0);
   options.gap_ms_max = take_number(rest, "gap_ms", 0);
   return options;
 }

@@ -169,7 +169,8 @@ StandbyLoad::Commands StandbyLoad::draw_write() {
                          at_place(place, "hash", {"HPEXPIRE", ttl_ms, "FIELDS", "1", item}),
                          at_place(place, "stream", {"XADD", "MAXLEN", "3", "*", "f", item}),
                          at_place(place, "string", {"SET", item, "PX", ttl_ms}),
-                         at_place(place, "string", {"APPEND", item})};
+                         item == "0" ? at_place(place, "string", {"SETRANGE", "40958", "chunked"})
+                                     : at_place(place, "string", {"APPEND", item})};
   Command command = sharded[prng_.below(sharded.size())];
   const std::uint32_t unsharded = 1 + static_cast<std::uint32_t>(prng_.below(2));
   const std::uint32_t exclusive =
