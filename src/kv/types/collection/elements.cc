@@ -39,7 +39,7 @@ base::Result<bool> Elements::get_applied(base::ByteView row, std::string& value)
   if (const auto present = find_in(leaving_, row, value)) {
     return *present;
   }
-  if (is_engine_cleared_) {
+  if (is_engine_cleared_ || is_unwritten(row, row)) {
     return false;
   }
   return engine_.get(kElementFamily, row, value);
@@ -56,11 +56,20 @@ std::unique_ptr<RowIterator> Elements::iter(RowRange range, CacheFill cache_fill
 }
 
 std::unique_ptr<RowIterator> Elements::scan_applied(const RowRange& range) const {
-  auto rows = scan_engine(
-      engine_, kElementFamily,
-      is_engine_cleared_ ? RowRange{.lower = range.upper, .upper = range.upper} : range);
+  const bool skips_engine = is_engine_cleared_ || is_unwritten(range.lower, range.upper);
+  auto rows =
+      scan_engine(engine_, kElementFamily,
+                  skips_engine ? RowRange{.lower = range.upper, .upper = range.upper} : range);
   rows = scan_layer(leaving_, range, std::move(rows), scans_in_layers_);
   return scan_layer(pending_, range, std::move(rows), scans_in_layers_);
+}
+
+// No prefetch can foresee these reads, because the entry itself chooses the prefix. No prefix
+// begins with another.
+bool Elements::is_unwritten(base::ByteView first, base::ByteView last) const {
+  auto found = new_collections_.upper_bound(first);
+  return found != new_collections_.begin() && first.starts_with(*--found) &&
+         last.starts_with(*found);
 }
 
 RowWrite& Elements::change(RowWrites::iterator found, base::ByteView row, base::ByteView value) {
@@ -131,11 +140,15 @@ void Elements::fence(const std::string& rows) {
   if (old_versions_.is_on()) [[unlikely]] {
     old_versions_.note_new_collection(rows);
   }
+  if (dry_run_ == nullptr) {
+    new_collections_.insert(rows);
+  }
   remove(rows);
   remove(rows + '\xff');
 }
 
 void Elements::emit(port::WriteBatch& batch) {
+  new_collections_.clear();
   for (auto& [row, write] : pending_) {
     if (write.emitted) {
       continue;
@@ -163,6 +176,7 @@ void Elements::clear_pending() {
 
 void Elements::clear() {
   cache_.clear();
+  new_collections_.clear();
   pending_.clear();
   pending_bytes_ = 0;
   leaving_.clear();

@@ -19,6 +19,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -44,7 +45,8 @@ class Elements final : private RowSource {
   // `is_new`: the caller knows that there is no such row.
   void put(base::ByteView row, base::ByteView value, bool is_new = false);
   void remove(base::ByteView row);
-  // Writes tombstones at both ends of a new collection's row range, given by its prefix.
+  // Writes tombstones at both ends of a new collection's row range, given by its prefix. Until
+  // the next emit(), reads of that range skip the engine.
   void fence(const std::string& rows);
   // Called for every row that is put or removed. Usually empty.
   std::function<void(base::ByteView row)> on_write;
@@ -73,6 +75,8 @@ class Elements final : private RowSource {
   [[nodiscard]] std::unique_ptr<RowIterator> scan_applied(const RowRange& range) const override;
   [[nodiscard]] base::Result<bool> get_applied(base::ByteView row,
                                                std::string& value) const override;
+  // Whether both rows belong to a collection of which the engine has no row yet.
+  [[nodiscard]] bool is_unwritten(base::ByteView first, base::ByteView last) const;
   // The layer that takes writes.
   [[nodiscard]] RowWrites& top() { return dry_run_ != nullptr ? *dry_run_ : pending_; }
   // `found` is top().lower_bound(row).
@@ -84,6 +88,7 @@ class Elements final : private RowSource {
   mutable RowCache cache_;
   RowWrites pending_;
   RowWrites leaving_;
+  std::set<std::string, std::less<>> new_collections_;  // the prefixes fenced since emit()
   mutable std::size_t scans_in_layers_ = 0;
   RowWrites* dry_run_ = nullptr;  // not applied, and bypasses the cache
   std::size_t pending_bytes_ = 0;
