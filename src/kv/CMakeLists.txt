@@ -302,6 +302,7 @@ ostraka_module(
     types/collection/row_cache_test.cc
     types/hyperloglog/hyperloglog_test.cc
     apply/script_test.cc
+    apply/prefetcher_test.cc
     apply/session_test.cc
     state/shard_model.h
     state/shard_model_test.cc

@@ -78,7 +78,7 @@ void Iterator::settle_backward(VersionedMap::Map::const_iterator end) {
 
 // Finding the end of a range reads its bound, so that step can miss too.
 void Iterator::check_in_memory(port::EngineMiss::Kind direction) {
-  if (state_->cache == nullptr) {
+  if (state_->cache == nullptr || (!range_.upper.empty() && range_.lower >= range_.upper)) {
     return;
   }
   const bool is_forward = direction == port::EngineMiss::Kind::forward;

@@ -73,6 +73,11 @@ bool names_stored_keys(const codec::Operation& operation) {
          !codec::has_no_key(operation.code) && !reads_unnamed_keys(operation.code);
 }
 
+// A new retention policy takes effect with the next entry.
+bool keeps_old_values(const ShardState& state) {
+  return state.needs_timestamps() || state.mvcc.retention_ms() != 0;
+}
+
 template <typename Visit>
 void visit_operations(base::ByteView command, Visit visit) {
   codec::CommandReader reader(command);
@@ -94,7 +99,7 @@ void Prefetcher::read_for(std::span<const port::LogEntry> entries) {
   }
   is_sampling_ = warm_dry_runs_ > kWarmDryRunsMax;
   state_.changes.begin();
-  reads_old_values_ = state_.needs_timestamps() || state_.changes.wants(EventKind::created) ||
+  reads_old_values_ = keeps_old_values(state_) || state_.changes.wants(EventKind::created) ||
                       state_.changes.wants(EventKind::expired) ||
                       state_.changes.wants(EventKind::hash);
   state_.changes.end();
@@ -209,7 +214,7 @@ void Prefetcher::dry_run(const Operation& operation) {
   Elements& elements = state_.buffer.elements;
   // A dry run saves no old versions and records no changes, so it would not read the old rows.
   std::function<void(base::ByteView)> on_write;
-  if (state_.needs_timestamps()) {
+  if (keeps_old_values(state_)) {
     on_write = [&elements, old = std::string()](base::ByteView row) mutable {
       std::ignore = elements.get(row, old);
     };
