@@ -12,6 +12,8 @@ set(scenario_names
     clocks_rates
     clocks_rates_beyond_bound
     clocks_suspended
+    cold_reads
+    cold_transactions
     damage_moves
     damage_repair
     damage_resharding

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include <array>
 #include <initializer_list>
 #include <iterator>
 #include <string_view>
@@ -18,11 +19,18 @@ constexpr int kFirstDatabase = 17;
 constexpr int kRunMs = 20'000;
 constexpr std::uint64_t kStandbyOneIn = 4;
 
+// In a third of the runs, the data is larger than the engines' memory.
+int draw_cached_keys(std::uint64_t seed) {
+  constexpr std::array kSizes = {0, 0, 0, 0, 64, 1024};
+  return kSizes.at(base::Prng(seed ^ 0x636f6c64).below(kSizes.size()));
+}
+
 class Draw {
  public:
   explicit Draw(std::uint64_t seed)
       : prng_(seed ^ 0x737761726d),
-        has_standby_(base::Prng(seed ^ 0x7374616e646279).chance(1, kStandbyOneIn)) {}
+        has_standby_(base::Prng(seed ^ 0x7374616e646279).chance(1, kStandbyOneIn)),
+        cached_keys_(draw_cached_keys(seed)) {}
 
   std::string scenario(const protocol::EngineProbe* demanded) {
     const protocol::EngineProbe* drawn =
@@ -57,7 +65,8 @@ class Draw {
     latency_ms_ = one_of({0, 0, 0, 5, 40, 150});
     line("network link_latency_ms={}", latency_ms_);
     const int dead_after_ms = one_of({4'000, 10'000, 300'000});
-    line("options dead_after_ms={} verify_every_ms={}", dead_after_ms, one_of({0, 4'000}));
+    line("options dead_after_ms={} verify_every_ms={} cached_keys={}", dead_after_ms,
+         one_of({0, 4'000}), cached_keys_);
     loses_data_ = prng_.chance(1, 3);
   }
 
@@ -205,6 +214,7 @@ class Draw {
 
   base::Prng prng_;
   bool has_standby_;  // a second cluster follows the first
+  int cached_keys_;
   std::string text_;
   int nodes_ = 0;  // at the start
   int latency_ms_ = 0;
