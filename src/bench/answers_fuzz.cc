@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/testing/chunking_test.h"
 #include "bench/wire/codec.h"
+#include "bench/workload/slot_table.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -15,12 +16,16 @@ namespace {
 using namespace ostraka;
 
 constexpr std::uint32_t kRequests = 8;
+constexpr unsigned kWithWaitAndScan = 128;  // a bit of the input's first byte
 
 std::unique_ptr<bench::internal::Codec> make(unsigned which) {
   bench::LoadOptions options;
   options.endpoints = {"host:1"};
   options.pipeline = kRequests;
   options.value_bytes = 8;
+  if ((which & kWithWaitAndScan) != 0) {
+    options.wait_aof = 1;
+  }
   switch (which % 3) {
     case 0:
       return bench::internal::make_redis_codec(options);
@@ -43,7 +48,9 @@ std::string run(unsigned which, base::ByteView input, std::size_t step) {
   codec->greet(out);
   const bool is_etcd = which % 3 == 1;
   for (std::uint32_t slot = 0; slot < kRequests; ++slot) {
-    if (slot % 2 == 0) {
+    if (slot == 0 && which % 3 == 0 && (which & kWithWaitAndScan) != 0) {
+      codec->encode_scan(slot, "0", 2, out);
+    } else if (slot % 2 == 0) {
       codec->encode_read(slot, "key", out);
     } else if (is_etcd && slot > kRequests / 2) {
       codec->encode_compare_and_put(slot, "key", "value", 1, out);
@@ -52,6 +59,8 @@ std::string run(unsigned which, base::ByteView input, std::size_t step) {
     }
   }
   codec->encode_watch("key", {}, out);
+  codec->end_batch(out);
+  bench::internal::SlotTable slots({"host:1", "host:2"});
   std::size_t count = 0;
   const auto take = [&](base::ByteView& in, std::string& story) {
     std::vector<bench::internal::Answer> answers;
@@ -60,6 +69,10 @@ std::string run(unsigned which, base::ByteView input, std::size_t step) {
       OSTRAKA_ASSERT(answer.slot < kRequests, "the answer to a request");
       story += std::to_string(answer.slot) + "/" +
                std::to_string(static_cast<unsigned>(answer.kind)) + "/" + answer.text + ";";
+      for (const std::string& element : answer.elements) {
+        story += element + ",";
+      }
+      OSTRAKA_ASSERT(slots.follow(answer.text).value_or(0) < 2, "a known endpoint");
       count += is_of_watch(answer) ? 0U : 1U;
     }
     OSTRAKA_ASSERT(count <= kRequests, "one answer for each request");

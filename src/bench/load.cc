@@ -9,6 +9,10 @@
 #include "bench/workload/load_balancer.h"
 #include "bench/workload/option_check.h"
 #include "bench/workload/pacer.h"
+#include "bench/workload/range_scans.h"
+#include "bench/workload/read_back.h"
+#include "bench/workload/request_mix.h"
+#include "bench/workload/slot_table.h"
 #include "bench/workload/watchers.h"
 
 #include <sys/resource.h>
@@ -22,9 +26,12 @@ namespace {
 using internal::Answer;
 using internal::AnswerKind;
 using internal::Connection;
+using internal::RequestKind;
 
 constexpr std::uint64_t kCheckLimit = 60'000'000'000;  // nanoseconds for reading back
 constexpr std::uint64_t kFirstReplyLimit = 10'000'000'000;
+constexpr std::uint64_t kBusyLimit = 30'000'000'000;  // a load without progress gives keys up
+constexpr std::uint32_t kRedirectsMax = 5;
 constexpr int kDueTogether = 16;
 constexpr std::uint64_t kDueGrain = 200'000;
 constexpr std::uint64_t kLongestSleep = 20'000'000;
@@ -60,8 +67,7 @@ class Load final : public internal::ConnectionUser {
  public:
   explicit Load(const LoadOptions& options)
       : options_(options),
-        keys_(options.load_keys ? Distribution::sequential : options.distribution, options.keys,
-              options.seed),
+        mix_(options),
         prng_(options.seed ^ 0x62656e6368),
         command_(options.command, options.seed ^ 0x776f726473),
         value_(options.value_bytes, 'v'),
@@ -76,6 +82,9 @@ class Load final : public internal::ConnectionUser {
     OSTRAKA_TRY(poll_.open());
     for (const std::string& endpoint : options_.endpoints) {
       report_.endpoints.push_back({.endpoint = endpoint});
+    }
+    if (options_.ycsb == YcsbWorkload::e) {
+      OSTRAKA_ASSIGN(cursors_, internal::collect_cursors(options_, poll_));
     }
     OSTRAKA_TRY(watchers_.start(poll_));
     OSTRAKA_TRY(connect_all());
@@ -101,13 +110,13 @@ class Load final : public internal::ConnectionUser {
     report_.seconds = static_cast<double>(until - std::min(until, measure_from_)) / 1e9;
     report_.client_cpu = cpu_ns() - cpu_at_start_;
     if (report_.writes > 0 && until > last_write_ack_ && !options_.load_keys) {
-      report_.longest_write_gap = std::max(report_.longest_write_gap, until - last_write_ack_);
+      end_write_gap(until);
     }
     if (options_.check_writes) {
-      check_.reading = true;
+      is_reading_back_ = true;
       end_ = now_ns() + kCheckLimit;
       loop();
-      report_.unchecked = check_.acknowledged.size() - report_.checked;
+      report_.unchecked = read_back_.size() - report_.checked;
     }
     return std::move(report_);
   }
@@ -116,15 +125,19 @@ class Load final : public internal::ConnectionUser {
     Client& client = client_of(id);
     Slot& slot = client.slots[answer.slot];
     const std::uint64_t now = now_;
-    free_slot(client, answer.slot);
-    if (options_.check_writes && check(slot, answer)) {
+    if (send_next_step(id, answer)) {
       return;
     }
-    if (options_.compares) {
-      revisions_[slot.key] = std::max(revisions_[slot.key], answer.revision);
+    free_slot(client, answer.slot, answer.kind);
+    if (options_.check_writes && check(slot.request, answer)) {
+      return;
     }
-    if (ages_.has_value() && slot.is_write && answer.kind == AnswerKind::ok) {
-      ages_->acknowledged(slot.key, slot.stamp, now);
+    const std::uint64_t key = slot.request.key;
+    if (options_.compares) {
+      revisions_[key] = std::max(revisions_[key], answer.revision);
+    }
+    if (ages_.has_value() && slot.request.is_write() && answer.kind == AnswerKind::ok) {
+      ages_->acknowledged(key, slot.stamp, now);
     }
     if (slot.started >= measure_from_ || now >= measure_from_) {
       count(slot, answer, now);
@@ -148,16 +161,16 @@ class Load final : public internal::ConnectionUser {
       if (!slot.busy || slot.ticket.endpoint != link.endpoint) {
         continue;
       }
-      if (check_.reading && !slot.is_write) {
-        check_.again.push_back(slot.key);
+      if (is_reading_back_ && !slot.request.is_write()) {
+        read_back_.retry(slot.request.key);
       }
-      free_slot(client, i);
+      free_slot(client, i, AnswerKind::error);
     }
     ++report_.disconnects;
     note_refusal(link);
-    if (!balance_.has_value()) {
+    if (!reaches_all_endpoints()) {
       link.endpoint = (link.endpoint + 1) % options_.endpoints.size();
-    } else if (link.ready) {
+    } else if (balance_.has_value() && link.ready) {
       balance_->disconnected(link.endpoint);
     }
     link.ready = false;
@@ -167,10 +180,12 @@ class Load final : public internal::ConnectionUser {
  private:
   struct Slot {
     std::uint64_t started = 0;
-    std::uint64_t key = 0;
+    internal::Request request;
     std::uint64_t stamp = 0;           // a write's send time, if staleness is measured
     internal::Balance::Ticket ticket;  // without a balancer, only the endpoint is set
-    bool is_write = false;
+    internal::RangeScan scan;
+    std::uint32_t redirects = 0;
+    bool has_read = false;  // a read-modify-write is at its write
     bool busy = false;
   };
   struct Link {
@@ -181,17 +196,9 @@ class Load final : public internal::ConnectionUser {
     bool was_ready = false;
   };
   struct Client {
-    std::vector<Link> links;  // one link, or with a balancer one per endpoint, in order
+    std::vector<Link> links;  // one link, or one per endpoint, in order
     std::vector<Slot> slots;
     std::vector<std::uint32_t> idle;
-  };
-
-  // The state of the read-back of acknowledged writes, by key number.
-  struct Check {
-    std::vector<std::uint64_t> acknowledged;
-    std::vector<std::uint64_t> again;  // keys whose read failed and must be retried
-    std::size_t next = 0;
-    bool reading = false;
   };
 
   static std::uint64_t seconds(double s) { return static_cast<std::uint64_t>(s * 1e9); }
@@ -200,9 +207,15 @@ class Load final : public internal::ConnectionUser {
   Client& client_of(std::uint32_t id) { return *clients_[id / links_each_]; }
   Link& link_of(std::uint32_t id) { return client_of(id).links[id % links_each_]; }
 
+  bool reaches_all_endpoints() const { return balance_.has_value() || slot_table_.has_value(); }
+
   base::Status connect_all() {
     if (options_.balance.has_value()) {
       balance_.emplace(options_);
+    } else if (options_.routes_by_slot) {
+      slot_table_.emplace(options_.endpoints);
+    }
+    if (reaches_all_endpoints()) {
       links_each_ = static_cast<std::uint32_t>(options_.endpoints.size());
     }
     for (std::uint32_t i = 0; i < options_.clients; ++i) {
@@ -214,7 +227,8 @@ class Load final : public internal::ConnectionUser {
       }
       client.links.resize(links_each_);
       for (std::uint32_t link = 0; link < links_each_; ++link) {
-        client.links[link].endpoint = balance_.has_value() ? link : i % options_.endpoints.size();
+        client.links[link].endpoint =
+            reaches_all_endpoints() ? link : i % options_.endpoints.size();
         OSTRAKA_TRY(connect(i * links_each_ + link));
       }
     }
@@ -227,7 +241,20 @@ class Load final : public internal::ConnectionUser {
     return link.connection->connect(options_.endpoints[link.endpoint], options_.tls.get());
   }
 
-  void free_slot(Client& client, std::uint32_t slot) {
+  // Later reads of YCSB need every inserted key. A load repeats only a write that had no effect,
+  // because ZooKeeper refuses to create a key twice.
+  bool repeats_insert(AnswerKind outcome) const {
+    if (options_.ycsb.has_value()) {
+      return outcome != AnswerKind::ok;
+    }
+    return options_.load_keys && outcome == AnswerKind::busy && now_ < last_write_ack_ + kBusyLimit;
+  }
+
+  void free_slot(Client& client, std::uint32_t slot, AnswerKind outcome) {
+    const internal::Request& request = client.slots[slot].request;
+    if (request.kind == RequestKind::insert) {
+      mix_.insert_ended(request.key, repeats_insert(outcome));
+    }
     client.slots[slot].busy = false;
     client.idle.push_back(slot);
     if (balance_.has_value()) {
@@ -249,7 +276,8 @@ class Load final : public internal::ConnectionUser {
 
   bool can_send(const Client& client) const {
     return !client.idle.empty() &&
-           (balance_.has_value() ? balance_->has_endpoint() : client.links.front().ready);
+           (balance_.has_value() ? balance_->has_endpoint()
+                                 : std::ranges::all_of(client.links, &Link::ready));
   }
 
   void count(const Slot& slot, const Answer& answer, std::uint64_t now) {
@@ -279,15 +307,21 @@ class Load final : public internal::ConnectionUser {
     ++report_.endpoints[slot.ticket.endpoint].operations;
     timeline_.acknowledged(at, latency);
     report_.latency.record(latency);
-    (slot.is_write ? report_.write_latency : report_.read_latency).record(latency);
-    (slot.is_write ? report_.writes : report_.reads) += 1;
-    if (slot.is_write) {
-      report_.longest_write_gap =
-          std::max(report_.longest_write_gap, now - std::min(now, last_write_ack_));
-      last_write_ack_ = now;
+    const bool is_write = slot.request.is_write();
+    (is_write ? report_.write_latency : report_.read_latency).record(latency);
+    (is_write ? report_.writes : report_.reads) += 1;
+    if (is_write) {
+      end_write_gap(now);
     } else if (ages_.has_value()) {
-      count_age(ages_->age_of(slot.key, answer.text, slot.started));
+      count_age(ages_->age_of(slot.request.key, answer.text, slot.started));
     }
+  }
+
+  void end_write_gap(std::uint64_t now) {
+    const std::uint64_t gap = now - std::min(now, last_write_ack_);
+    report_.longest_write_gap = std::max(report_.longest_write_gap, gap);
+    report_.write_outage += gap > kOutageGap ? gap : 0;
+    last_write_ack_ = now;
   }
 
   void count_age(std::uint64_t age) {
@@ -299,50 +333,29 @@ class Load final : public internal::ConnectionUser {
   }
 
   // Records a reply in a run with check_writes. Returns true if it arrived during the read-back.
-  bool check(const Slot& slot, const Answer& answer) {
-    if (slot.is_write) {
+  bool check(const internal::Request& request, const Answer& answer) {
+    if (request.is_write()) {
       if (answer.kind == AnswerKind::ok) {
-        check_.acknowledged.push_back(slot.key);
+        read_back_.add(request.key);
       }
-      return check_.reading;  // the last writes may complete during the read-back
+      return is_reading_back_;  // the last writes may complete during the read-back
     }
     if (answer.kind == AnswerKind::ok || answer.kind == AnswerKind::absent) {
       ++report_.checked;
       report_.lost += answer.kind == AnswerKind::absent ? 1 : 0;
     } else {
-      check_.again.push_back(slot.key);
+      read_back_.retry(request.key);
     }
     return true;
   }
 
-  std::uint64_t next_checked_key() {
-    if (check_.next < check_.acknowledged.size()) {
-      return check_.acknowledged[check_.next++];
-    }
-    const std::uint64_t key = check_.again.back();
-    check_.again.pop_back();
-    return key;
-  }
-
-  std::uint64_t next_key() {
-    if (check_.reading) {
-      return next_checked_key();
-    }
-    return options_.check_writes ? options_.keys + created_ : keys_.next();
-  }
-
   // Whether a key remains to be written or read back.
-  bool has_work() const {
-    if (check_.reading) {
-      return check_.next < check_.acknowledged.size() || !check_.again.empty();
-    }
-    return !options_.load_keys || created_ < options_.keys;
-  }
+  bool has_work() const { return is_reading_back_ ? read_back_.has_next() : mix_.has_next(); }
 
   // Whether an untimed run (loading or read-back) has finished.
   bool is_complete() const {
     return (options_.load_keys && !has_work() && all_idle()) ||
-           (check_.reading && report_.checked == check_.acknowledged.size() && all_idle());
+           (is_reading_back_ && report_.checked == read_back_.size() && all_idle());
   }
 
   void send(std::uint32_t id, std::uint64_t due) {
@@ -352,45 +365,84 @@ class Load final : public internal::ConnectionUser {
     Slot& record = client.slots[slot];
     record.started = due;
     record.busy = true;
-    record.is_write = !check_.reading && (options_.load_keys || options_.check_writes ||
-                                          prng_.unit() >= options_.read_ratio);
-    record.key = next_key();
-    Link& link = choose_link(id, record);
+    record.redirects = 0;
+    record.has_read = false;
+    record.request = is_reading_back_ ? internal::Request{.key = read_back_.next()} : mix_.next();
     char key[16];
-    internal::format_key(record.key, key);
-    const base::ByteView key_view(key, sizeof key);
-    std::string& out = link.connection->out();
-    internal::Codec& codec = link.connection->codec();
+    internal::format_key(record.request.key, key);
+    encode(slot, record, *choose_link(id, record, {key, sizeof key}).connection);
+  }
+
+  // Returns true if the request continues: after a redirect, or with its next command.
+  bool send_next_step(std::uint32_t id, const Answer& answer) {
+    Client& client = client_of(id);
+    Slot& slot = client.slots[answer.slot];
+    if (answer.kind == AnswerKind::error && slot_table_.has_value()) {
+      const std::optional<std::uint32_t> owner = slot_table_->follow(answer.text);
+      if (!owner.has_value() || !client.links[*owner].ready || ++slot.redirects > kRedirectsMax) {
+        return false;
+      }
+      slot.ticket.endpoint = *owner;
+      encode(answer.slot, slot, *client.links[*owner].connection);
+      return true;
+    }
+    if (answer.kind != AnswerKind::ok) {
+      return false;
+    }
+    Connection& connection = *link_of(id).connection;
+    if (slot.request.kind == RequestKind::read_modify_write && !slot.has_read) {
+      slot.has_read = true;
+      encode(answer.slot, slot, connection);
+      return true;
+    }
+    return slot.request.kind == RequestKind::scan &&
+           slot.scan.advance(answer, connection.codec(), connection.out());
+  }
+
+  void encode(std::uint32_t slot, Slot& record, Connection& connection) {
+    const internal::Request& request = record.request;
+    char text[16];
+    internal::format_key(request.key, text);
+    const base::ByteView key(text, sizeof text);
+    std::string& out = connection.out();
+    internal::Codec& codec = connection.codec();
+    if (options_.random_values && request.is_write()) {
+      internal::fill_randomly(value_, prng_);
+    }
     if (!options_.command.empty()) {
-      command_.encode(key_view, value_, out);
+      command_.encode(key, value_, out);
       codec.expect_answer(slot);
-      ++created_;
-    } else if (options_.load_keys || (options_.check_writes && record.is_write)) {
-      codec.encode_create(slot, key_view, value_, out);
-      ++created_;
-    } else if (record.is_write) {
+    } else if (request.kind == RequestKind::insert) {
+      codec.encode_create(slot, key, value_, out);
+    } else if (request.kind == RequestKind::scan) {
+      record.scan.start(slot, cursors_[request.key % cursors_.size()], request.scan_length, codec,
+                        out);
+    } else if (request.kind == RequestKind::update || record.has_read) {
       record.stamp = ages_.has_value() ? ages_->stamp(value_, now_) : 0;
       if (options_.watchers > 0) {
-        internal::write_stamp(value_, due);
+        internal::write_stamp(value_, record.started);
       }
       if (options_.compares) {
-        codec.encode_compare_and_put(slot, key_view, value_, revisions_[record.key], out);
+        codec.encode_compare_and_put(slot, key, value_, revisions_[request.key], out);
       } else {
-        codec.encode_write(slot, key_view, value_, out);
+        codec.encode_write(slot, key, value_, out);
       }
     } else {
-      codec.encode_read(slot, key_view, out);
+      codec.encode_read(slot, key, out);
     }
   }
 
-  Link& choose_link(std::uint32_t id, Slot& slot) {
+  Link& choose_link(std::uint32_t id, Slot& slot, base::ByteView key) {
     Client& client = *clients_[id];
     if (balance_.has_value()) {
       slot.ticket = balance_->choose(id);
-      return client.links[slot.ticket.endpoint];
+    } else if (slot_table_.has_value()) {
+      slot.ticket.endpoint = slot_table_->endpoint_of(key);
+    } else {
+      slot.ticket.endpoint = static_cast<std::uint32_t>(client.links.front().endpoint);
+      return client.links.front();
     }
-    slot.ticket.endpoint = static_cast<std::uint32_t>(client.links.front().endpoint);
-    return client.links.front();
+    return client.links[slot.ticket.endpoint];
   }
 
   bool is_open_loop() const { return pacer_.has_value() && !options_.stages.empty(); }
@@ -467,7 +519,7 @@ class Load final : public internal::ConnectionUser {
   void extend_until_first_reply() {
     const bool has_reply =
         report_.operations + report_.errors + report_.busy + report_.conflicts > 0;
-    if (now_ >= end_ && !has_reply && options_.stages.empty() && !check_.reading &&
+    if (now_ >= end_ && !has_reply && options_.stages.empty() && !is_reading_back_ &&
         now_ < measure_from_ + kFirstReplyLimit) {
       end_ = now_ + 1'000'000;
     }
@@ -496,19 +548,22 @@ class Load final : public internal::ConnectionUser {
   }
 
   const LoadOptions& options_;
-  internal::KeyChooser keys_;
+  internal::RequestMix mix_;
   base::Prng prng_;
   internal::CommandPattern command_;
   std::string value_;
   std::vector<std::uint64_t> revisions_;  // by key, if writes compare them
   internal::Poll poll_;
-  Check check_;
+  internal::ReadBack read_back_;
+  bool is_reading_back_ = false;
+  std::vector<std::string> cursors_;      // where scans start
   std::optional<internal::Pacer> pacer_;  // set during an open-loop run
   internal::Timeline timeline_;
   std::optional<internal::ReadStaleness> ages_;
   std::vector<std::unique_ptr<Client>> clients_;
   std::uint32_t links_each_ = 1;
   std::optional<internal::Balance> balance_;
+  std::optional<internal::SlotTable> slot_table_;
   std::optional<base::Error> refusal_;
   LoadReport report_;
   std::uint64_t now_ = 0;
@@ -518,7 +573,6 @@ class Load final : public internal::ConnectionUser {
   std::uint64_t end_ = 0;
   std::uint64_t last_write_ack_ = 0;
   std::uint64_t cpu_at_start_ = 0;
-  std::uint64_t created_ = 0;  // keys written so far by loading or check_writes
   std::size_t turn_ = 0;
 };
 

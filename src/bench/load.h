@@ -22,6 +22,7 @@ namespace ostraka::bench {
 
 enum class WireProtocol : std::uint8_t { redis, etcd, zookeeper };
 enum class Distribution : std::uint8_t { uniform, zipfian, sequential };
+enum class YcsbWorkload : std::uint8_t { a, b, c, d, e, f };
 
 // A constant-rate stage of an open loop.
 struct RateStage {
@@ -37,12 +38,17 @@ struct LoadOptions {
   std::vector<std::string> endpoints;
   std::optional<base::ChoicePolicy> balance;
   std::vector<std::uint32_t> weights;  // per endpoint, above zero; empty: equal weights
+  // Redis Cluster: each client connects to all endpoints, and a request goes to the owner of its
+  // key's hash slot.
+  bool routes_by_slot = false;
   std::uint32_t clients = 64;
   std::uint32_t pipeline = 1;
   std::uint32_t value_bytes = 256;
+  bool random_values = false;  // each write has a new value that does not compress
   std::uint64_t keys = 1'000'000;
   double read_ratio = 0.0;  // 0 = only writes, 1 = only reads
   Distribution distribution = Distribution::uniform;
+  std::optional<YcsbWorkload> ycsb;  // replaces read_ratio and distribution
   double seconds = 10;
   double warmup_seconds = 0;
   std::vector<RateStage> stages;  // from the start of the warm-up on; empty = closed loop
@@ -63,6 +69,9 @@ struct LoadOptions {
   // etcd: so many watches receive the writes. Each watches one key, or all keys by their prefix.
   std::uint32_t watchers = 0;
   bool watches_prefix = false;
+  // Redis: a write counts as acknowledged once WAITAOF confirms that the primary and so many
+  // replicas have synced it. The writes that a client sends together share one WAITAOF.
+  std::optional<std::uint32_t> wait_aof;
   // Redis: sent in place of SET and GET, with __key__, __value__ and __random__ filled in.
   std::vector<std::string> command;
   std::string user;                             // Redis AUTH; empty: the default user
@@ -86,6 +95,9 @@ struct SecondReport {
   std::uint64_t p999 = 0;
   std::uint64_t max = 0;
 };
+
+// A longer gap between acknowledged writes counts as an outage.
+inline constexpr std::uint64_t kOutageGap = 100'000'000;
 
 // The upper bounds of the buckets of AgeReport::reads. The last bucket has no bound.
 inline constexpr std::array<std::uint64_t, 5> kAgeBarsMs{0, 1, 10, 100, 1'000};
@@ -115,6 +127,7 @@ struct LoadReport {
   base::Histogram busy_latency;         // operations rejected as busy
   base::Histogram event_delay;          // from the start of a write to a watch's receipt of it
   std::uint64_t longest_write_gap = 0;  // nanoseconds between two acknowledged writes
+  std::uint64_t write_outage = 0;       // the sum of such gaps above kOutageGap
   std::uint64_t client_cpu = 0;         // CPU time of this process, in nanoseconds
   std::uint64_t checked = 0;            // check_writes: acknowledged writes that were read back
   std::uint64_t lost = 0;               // checked writes that were missing

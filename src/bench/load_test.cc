@@ -12,6 +12,7 @@
 #include <set>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 namespace ostraka::bench {
@@ -42,6 +43,10 @@ class ForgetfulRedis {
   std::string endpoint() const { return "127.0.0.1:" + std::to_string(port_); }
   // Rejects everything after the first write as busy. Call it before the run.
   void be_busy() { busy_ = true; }
+  // Rejects every `nth` request as busy. Call it before the run.
+  void be_busy_at_every(std::uint64_t nth) { busy_every_ = nth; }
+  // Answers every request with MOVED to this endpoint. Call it before the run.
+  void redirect_to(std::string endpoint) { owner_ = std::move(endpoint); }
   // Simulates a server with only database 0. Call it before the run.
   void have_one_database() { one_database_ = true; }
   // Stops the server and returns the number of acknowledged writes that it lost.
@@ -53,6 +58,9 @@ class ForgetfulRedis {
     }
     return forgotten_;
   }
+  // Call these after stop().
+  std::size_t keys() const { return keys_.size(); }
+  std::uint64_t answers() const { return answers_; }
 
  private:
   static constexpr std::size_t kGet = sizeof("*2\r\n$3\r\nGET\r\n$16\r\n") - 1 + 18;
@@ -86,7 +94,11 @@ class ForgetfulRedis {
         return false;
       }
       std::string reply = "+OK\r\n";
-      if (busy_ && !(is_write && keys_.empty())) {
+      ++answers_;
+      if (!owner_.empty()) {
+        reply = "-MOVED 0 " + owner_ + "\r\n";
+      } else if ((busy_ && !(is_write && keys_.empty())) ||
+                 (busy_every_ != 0 && answers_ % busy_every_ == 0)) {
         reply = "-BUSY try later\r\n";
       } else if (!is_write) {
         reply = keys_.contains(key) ? "$8\r\nvvvvvvvv\r\n" : "$-1\r\n";
@@ -103,6 +115,9 @@ class ForgetfulRedis {
   std::uint64_t forget_;
   std::uint64_t drop_;
   bool busy_ = false;
+  std::uint64_t busy_every_ = 0;
+  std::uint64_t answers_ = 0;
+  std::string owner_;
   bool one_database_ = false;
   int listener_ = -1;
   std::uint16_t port_ = 0;
@@ -181,6 +196,74 @@ TEST(Load, WritesEveryKeyOnceAndReadsWhatIsThere) {
   // Every tenth key was lost, and keys are read in order.
   EXPECT_GE(read->absent, read->reads / 10);
   EXPECT_LE(read->absent, read->reads / 10 + 1);
+}
+
+LoadOptions loading(const ForgetfulRedis& server) {
+  LoadOptions options = small(server);
+  options.check_writes = false;
+  options.load_keys = true;
+  return options;
+}
+
+TEST(Load, AKeyThatWasRefusedAsBusyIsWrittenAgain) {
+  ForgetfulRedis server(0, 0);
+  server.be_busy_at_every(3);
+  const auto report = run_load(loading(server));
+  ASSERT_TRUE(report.has_value());
+  EXPECT_GT(report->busy, 0U);
+  EXPECT_EQ(report->writes, 100U);
+  server.stop();
+  EXPECT_EQ(server.keys(), 100U);
+}
+
+TEST(Load, ARedirectedRequestIsSentToTheOwnerAndCountedOnce) {
+  ForgetfulRedis other(0, 0);
+  ForgetfulRedis owner(0, 0);
+  other.redirect_to(owner.endpoint());
+  LoadOptions options = loading(other);
+  options.endpoints.push_back(owner.endpoint());
+  options.routes_by_slot = true;
+  const auto report = run_load(options);
+  ASSERT_TRUE(report.has_value());
+  EXPECT_EQ(report->errors, 0U);
+  EXPECT_EQ(report->endpoints[1].operations, 100U);
+  other.stop();
+  EXPECT_EQ(other.answers(), options.pipeline);
+}
+
+TEST(Load, EndlessRedirectsAreErrors) {
+  ForgetfulRedis server(0, 0);
+  server.redirect_to(server.endpoint());
+  LoadOptions options = loading(server);
+  options.routes_by_slot = true;
+  EXPECT_EQ(run_load(options).value().errors, 100U);
+}
+
+TEST(Load, AReadModifyWriteIsOneOperationOfTwoCommands) {
+  ForgetfulRedis server(0, 0);
+  LoadOptions options = loading(server);
+  ASSERT_TRUE(run_load(options).has_value());
+  options.load_keys = false;
+  options.ycsb = YcsbWorkload::f;
+  const auto report = run_load(options);
+  ASSERT_TRUE(report.has_value());
+  EXPECT_EQ(report->absent, 0U);
+  server.stop();
+  const std::uint64_t commands = 100 + report->reads + 2 * report->writes;
+  EXPECT_GE(server.answers(), commands);
+  EXPECT_LE(server.answers(), commands + std::uint64_t{2} * options.pipeline);
+}
+
+TEST(Load, TheTimeAfterTheLastAcknowledgedWriteIsAnOutage) {
+  ForgetfulRedis server(0, 0);
+  server.be_busy();
+  LoadOptions options = small(server);
+  options.check_writes = false;
+  const auto report = run_load(options);
+  ASSERT_TRUE(report.has_value());
+  // The one write divides the 300 ms into two gaps, of which one can be too short to count.
+  EXPECT_GE(report->write_outage, 300'000'000 - kOutageGap - 1);
+  EXPECT_GE(report->write_outage, report->longest_write_gap);
 }
 
 TEST(Load, AnOpenLoopAccountsForEverythingThatWasDue) {

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,7 @@ struct Answer {
   AnswerKind kind = AnswerKind::ok;
   std::string text = {};       // the error, or the start of the value if its stamp is needed
   std::uint64_t revision = 0;  // of the key after a compare-and-put
+  std::vector<std::string> elements = {};  // of a scan: the next cursor, and then the keys
 };
 
 class Codec {
@@ -60,6 +62,13 @@ class Codec {
                             std::string& /*out*/) {}
   // Registers a request that the caller encoded itself. Redis only.
   virtual void expect_answer(std::uint32_t /*slot*/) {}
+  // One page of SCAN, and MGET. Redis only.
+  virtual void encode_scan(std::uint32_t /*slot*/, base::ByteView /*cursor*/,
+                           std::uint32_t /*count*/, std::string& /*out*/) {}
+  virtual void encode_read_many(std::uint32_t /*slot*/, std::span<const std::string> /*keys*/,
+                                std::string& /*out*/) {}
+  // Called before the encoded requests are sent.
+  virtual void end_batch(std::string& /*out*/) {}
   // Parses received bytes and returns the number consumed, or SIZE_MAX if the stream is broken.
   // Appends required responses (acknowledgements, window updates) to `out`.
   virtual std::size_t parse(base::ByteView in, std::vector<Answer>& answers, std::string& out) = 0;

@@ -6,16 +6,19 @@
 #include <algorithm>
 #include <charconv>
 #include <deque>
+#include <utility>
 
 namespace ostraka::bench::internal {
 namespace {
 
 constexpr std::size_t kLineMax = 64U << 10;
-constexpr std::int64_t kBulkMax = 512LL << 20;  // proto-max-bulk-len
+constexpr std::int64_t kBulkMax = 512LL << 20;    // proto-max-bulk-len
+constexpr std::size_t kPageBytesMax = 16U << 20;  // of a reply to SCAN
 
 class RedisCodec final : public Codec {
  public:
-  explicit RedisCodec(const LoadOptions& options) : returns_values_(options.measures_age) {
+  explicit RedisCodec(const LoadOptions& options)
+      : returns_values_(options.measures_age), wait_aof_(options.wait_aof) {
     if (!options.user.empty()) {
       greeting_ += "*3\r\n";
       append_bulk(greeting_, "AUTH");
@@ -40,16 +43,42 @@ class RedisCodec final : public Codec {
   void encode_read(std::uint32_t slot, base::ByteView key, std::string& out) override {
     out += "*2\r\n$3\r\nGET\r\n";
     append_bulk(out, key);
-    slots_.push_back(slot);
+    expect_answer(slot);
   }
   void encode_write(std::uint32_t slot, base::ByteView key, base::ByteView value,
                     std::string& out) override {
     out += "*3\r\n$3\r\nSET\r\n";
     append_bulk(out, key);
     append_bulk(out, value);
-    slots_.push_back(slot);
+    expected_.push_back({slot, wait_aof_.has_value() ? Reply::unconfirmed_write : Reply::plain});
+    needs_wait_ = wait_aof_.has_value();
   }
-  void expect_answer(std::uint32_t slot) override { slots_.push_back(slot); }
+  void encode_scan(std::uint32_t slot, base::ByteView cursor, std::uint32_t count,
+                   std::string& out) override {
+    out += "*4\r\n$4\r\nSCAN\r\n";
+    append_bulk(out, cursor);
+    append_bulk(out, "COUNT");
+    append_bulk(out, std::to_string(count));
+    expected_.push_back({slot, Reply::page});
+  }
+  void encode_read_many(std::uint32_t slot, std::span<const std::string> keys,
+                        std::string& out) override {
+    out += "*" + std::to_string(keys.size() + 1) + "\r\n$4\r\nMGET\r\n";
+    for (const std::string& key : keys) {
+      append_bulk(out, key);
+    }
+    expect_answer(slot);
+  }
+  void expect_answer(std::uint32_t slot) override { expected_.push_back({slot, Reply::plain}); }
+  // The timeout of 0 makes every reply other than an error a confirmation.
+  void end_batch(std::string& out) override {
+    if (std::exchange(needs_wait_, false)) {
+      out += "*4\r\n$7\r\nWAITAOF\r\n$1\r\n1\r\n";
+      append_bulk(out, std::to_string(wait_aof_.value_or(0)));
+      append_bulk(out, "0");
+      expected_.push_back({0, Reply::confirmation});
+    }
+  }
 
   std::size_t parse(base::ByteView in, std::vector<Answer>& answers, std::string&) override {
     std::size_t used = 0;
@@ -77,6 +106,10 @@ class RedisCodec final : public Codec {
         break;
       }
       const bool is_element = elements_left_ > 0;
+      if (is_element && rest[0] == '$' && count >= 0 &&
+          !keep_element(rest.substr(line + 2, static_cast<std::size_t>(count)))) {
+        return SIZE_MAX;
+      }
       elements_left_ -= is_element ? 1 : 0;
       elements_left_ += rest[0] == '*' ? std::max<std::int64_t>(count, 0) : 0;
       const std::size_t answered = answers.size();
@@ -94,6 +127,21 @@ class RedisCodec final : public Codec {
   }
 
  private:
+  enum class Reply : std::uint8_t { plain, page, unconfirmed_write, confirmation };
+  struct Expected {
+    std::uint32_t slot = 0;
+    Reply reply = Reply::plain;
+  };
+
+  // Returns false if a page is too large.
+  bool keep_element(base::ByteView element) {
+    if (!expected_.empty() && expected_.front().reply == Reply::page) {
+      page_.emplace_back(element);
+      page_bytes_ += sizeof(std::string) + element.size();
+    }
+    return page_bytes_ <= kPageBytesMax;
+  }
+
   void add_greeting(base::ByteView command, base::ByteView argument, base::Error if_refused) {
     greeting_ += "*2\r\n";
     append_bulk(greeting_, command);
@@ -112,27 +160,42 @@ class RedisCodec final : public Codec {
       if_refused_.pop_front();
       return true;
     }
-    if (slots_.empty()) {
+    if (expected_.empty()) {
       return false;
     }
-    Answer answer;
-    answer.slot = slots_.front();
-    slots_.pop_front();
+    const Expected expected = expected_.front();
+    expected_.pop_front();
+    Answer answer{.slot = expected.slot, .elements = std::exchange(page_, {})};
+    page_bytes_ = 0;
     if (line[0] == '-') {
       answer.kind = line.starts_with("-BUSY") ? AnswerKind::busy : AnswerKind::error;
       answer.text = std::string(line);
     } else if (line == "$-1" || line == "_" || line == "*0" || line == "*-1") {
       answer.kind = AnswerKind::absent;
     }
-    answers.push_back(std::move(answer));
+    if (expected.reply == Reply::confirmation) {
+      for (const std::uint32_t slot : std::exchange(unconfirmed_, {})) {
+        answer.slot = slot;
+        answers.push_back(answer);
+      }
+    } else if (expected.reply == Reply::unconfirmed_write && answer.kind == AnswerKind::ok) {
+      unconfirmed_.push_back(expected.slot);
+    } else {
+      answers.push_back(std::move(answer));
+    }
     return true;
   }
 
   bool returns_values_;
+  std::optional<std::uint32_t> wait_aof_;
+  bool needs_wait_ = false;                 // the current batch has a write
+  std::vector<std::uint32_t> unconfirmed_;  // answered writes that wait for WAITAOF
   std::string greeting_;
   std::deque<base::Error> if_refused_;  // the error for each unanswered handshake command
   std::optional<base::Error> refusal_;
-  std::deque<std::uint32_t> slots_;
+  std::deque<Expected> expected_;
+  std::vector<std::string> page_;
+  std::size_t page_bytes_ = 0;
   std::int64_t elements_left_ = 0;  // remaining elements of the open arrays
 };
 

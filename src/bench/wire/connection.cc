@@ -117,6 +117,9 @@ base::Status Connection::handshake(const tls::Credentials& credentials,
 }
 
 void Connection::flush() {
+  if (!out_.empty()) {
+    codec_->end_batch(out_);
+  }
   if (session_ != nullptr && socket_ >= 0 && !out_.empty()) {
     if (!session_->send(out_, cipher_).has_value()) {
       broken();

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <cstring>
 
 namespace ostraka::bench::internal {
 namespace {
@@ -45,12 +46,13 @@ std::uint64_t KeyChooser::next() {
     case Distribution::sequential:
       return sequence_++ % keys_;
     case Distribution::zipfian:
-      return zipfian();
+      // Scatters the ranks, so that hot keys are not adjacent.
+      return base::Prng(zipfian_rank()).next() % keys_;
   }
   OSTRAKA_UNREACHABLE("unknown key distribution");
 }
 
-std::uint64_t KeyChooser::zipfian() {
+std::uint64_t KeyChooser::zipfian_rank() {
   const double u = prng_.unit();
   const double uz = u * zeta_;
   std::uint64_t rank = 0;
@@ -60,9 +62,7 @@ std::uint64_t KeyChooser::zipfian() {
     rank = static_cast<std::uint64_t>(static_cast<double>(keys_) *
                                       std::pow(eta_ * u - eta_ + 1.0, alpha_));
   }
-  // Scatter the ranks, so that hot keys are not adjacent.
-  base::Prng scatter(rank < keys_ ? rank : keys_ - 1);
-  return scatter.next() % std::max<std::uint64_t>(keys_, 1);
+  return std::min(rank, keys_ - 1);
 }
 
 void format_key(std::uint64_t number, char (&out)[16]) {
@@ -70,6 +70,13 @@ void format_key(std::uint64_t number, char (&out)[16]) {
   for (std::size_t i = 15; i >= 1; --i) {
     out[i] = static_cast<char>('0' + number % 10);
     number /= 10;
+  }
+}
+
+void fill_randomly(std::string& value, base::Prng& prng) {
+  for (std::size_t at = 0; at < value.size(); at += sizeof(std::uint64_t)) {
+    const std::uint64_t word = prng.next();
+    std::memcpy(&value[at], &word, std::min(sizeof word, value.size() - at));
   }
 }
 

@@ -1,10 +1,11 @@
-// Key distributions: uniform, sequential and Zipfian.
+// Key distributions (uniform, sequential and Zipfian), and the bytes of keys and values.
 #pragma once
 
 #include "base/prng.h"
 #include "bench/load.h"
 
 #include <cstdint>
+#include <string>
 
 namespace ostraka::bench::internal {
 
@@ -12,10 +13,10 @@ class KeyChooser {
  public:
   KeyChooser(Distribution distribution, std::uint64_t keys, std::uint64_t seed);
   [[nodiscard]] std::uint64_t next();
+  // The popularity rank of a key, from 0 for the most popular. Requires the Zipfian distribution.
+  [[nodiscard]] std::uint64_t zipfian_rank();
 
  private:
-  std::uint64_t zipfian();
-
   Distribution distribution_;
   std::uint64_t keys_;
   base::Prng prng_;
@@ -29,5 +30,7 @@ class KeyChooser {
 
 // 16 bytes: "k" and fifteen digits.
 void format_key(std::uint64_t number, char (&out)[16]);
+// Replaces every byte of the value.
+void fill_randomly(std::string& value, base::Prng& prng);
 
 }  // namespace ostraka::bench::internal

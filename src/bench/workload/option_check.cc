@@ -40,6 +40,29 @@ base::Status check_etcd_options(const LoadOptions& options) {
   return {};
 }
 
+base::Status check_workload_options(const LoadOptions& options) {
+  const bool is_redis = options.protocol == WireProtocol::redis;
+  const bool has_command = !options.command.empty();
+  if (options.ycsb.has_value() &&
+      (!is_redis || has_command || options.load_keys || options.check_writes ||
+       options.read_ratio > 0 || options.distribution != Distribution::uniform)) {
+    return base::fail(base::ErrorCode::invalid_argument,
+                      "--ycsb requires Redis, and cannot be combined with --command, --load, "
+                      "--check-writes, --read-ratio or --distribution");
+  }
+  if (options.wait_aof.has_value() && (!is_redis || has_command)) {
+    return base::fail(base::ErrorCode::invalid_argument,
+                      "--wait-aof requires Redis, and cannot be combined with --command");
+  }
+  if (options.routes_by_slot &&
+      (!is_redis || options.balance.has_value() || options.ycsb == YcsbWorkload::e)) {
+    return base::fail(base::ErrorCode::invalid_argument,
+                      "--cluster requires Redis, and cannot be combined with --balance or "
+                      "--ycsb e");
+  }
+  return {};
+}
+
 }  // namespace
 
 base::Status check_options(const LoadOptions& options) {
@@ -79,6 +102,7 @@ base::Status check_options(const LoadOptions& options) {
                       "--staleness requires Redis SET and GET, a read ratio above 0 and below 1, "
                       "and values of at least 15 bytes");
   }
+  OSTRAKA_TRY(check_workload_options(options));
   return check_etcd_options(options);
 }
 

@@ -119,6 +119,7 @@ nlohmann::json to_json(const LoadReport& report) {
       {"read_p99_ms", ms(report.read_latency.quantile(0.99))},
       {"write_p99_ms", ms(report.write_latency.quantile(0.99))},
       {"longest_write_gap_ms", ms(report.longest_write_gap)},
+      {"write_outage_ms", ms(report.write_outage)},
       {"client_cpu_us_per_op", static_cast<double>(report.client_cpu) / 1e3 / operations},
       {"checked", report.checked},
       {"lost", report.lost},
@@ -167,6 +168,10 @@ void print_report(const LoadReport& report) {
   if (report.writes > 0) {
     std::printf("longest gap between acknowledged writes %.1f ms\n",
                 number("longest_write_gap_ms"));
+  }
+  if (report.write_outage > 0) {
+    std::printf("gaps above %.0f ms sum to %.1f ms\n", ms(bench::kOutageGap),
+                number("write_outage_ms"));
   }
   if (report.checked + report.unchecked > 0) {
     std::printf("read back    %llu acknowledged writes, %llu lost, %llu not answered\n",
@@ -218,6 +223,16 @@ bool choose_distribution(BenchArguments& arguments) {
   } else {
     return false;
   }
+  return true;
+}
+
+bool choose_ycsb(BenchArguments& arguments) {
+  constexpr std::string_view kWorkloads = "abcdef";
+  const std::size_t index = kWorkloads.find(arguments.ycsb);
+  if (arguments.ycsb.size() != 1 || index == std::string_view::npos) {
+    return arguments.ycsb.empty();
+  }
+  arguments.load.ycsb = static_cast<bench::YcsbWorkload>(index);
   return true;
 }
 
@@ -326,6 +341,9 @@ base::Status read_bench_arguments(BenchArguments& arguments) {
     return wrong("--distribution '" + arguments.distribution +
                  "' is unknown; known: uniform, zipfian, sequential");
   }
+  if (!choose_ycsb(arguments)) {
+    return wrong("--ycsb '" + arguments.ycsb + "' is unknown; known: a, b, c, d, e, f");
+  }
   if (!choose_consistency(arguments)) {
     return wrong("--consistency '" + arguments.consistency +
                  "' is unknown; known: linearizable, bounded:MILLISECONDSms, any");
@@ -384,6 +402,13 @@ int run_bench(BenchArguments arguments) {
   }
   if (report->operations == 0) {
     print_error("bench: no request was answered; check the addresses");
+  }
+  // Writes during a warm-up are not counted.
+  const LoadOptions& load = arguments.load;
+  if (load.load_keys && load.warmup_seconds == 0 && report->operations < load.keys) {
+    print_error(fmt::format("bench: only {} of {} keys were loaded; run the load again",
+                            report->operations, load.keys));
+    return kExitFailed;
   }
   const bool good = report->errors == 0 && report->lost == 0 && report->unchecked == 0;
   return report->operations > 0 && good ? kExitOk : kExitFailed;
@@ -471,6 +496,15 @@ class BenchCommand final : public Command {
     app.add_option("--command", arguments_.command,
                    "Send this command instead of SET and GET. Arguments are separated by spaces; "
                    "__key__, __value__ and __random__ (12 digits) are substituted");
+    app.add_option("--ycsb", arguments_.ycsb,
+                   "Run a YCSB core workload, a to f, on keys written by --load; e needs an "
+                   "Ostraka keyspace with --partition range");
+    app.add_flag("--random-values", load.random_values,
+                 "Give each write a new value that does not compress");
+    app.add_option("--wait-aof", load.wait_aof,
+                   "Count a write only after WAITAOF confirms that the primary and this many "
+                   "replicas have synced it")
+        ->check(non_negative_number());
     app.add_flag("--staleness,--age", load.measures_age,
                  "Report a histogram of read staleness; use with --read-ratio and few --keys");
     app.add_flag("--load", load.load_keys, "Write every key once, in order, and stop");
@@ -498,6 +532,9 @@ class BenchCommand final : public Command {
                    "Connect each client to all endpoints and balance requests with this policy: "
                    "round-robin, weighted, random, least-connections, weighted-least-connections, "
                    "source, latency (default: one endpoint per client)");
+    app.add_flag("--cluster", arguments_.load.routes_by_slot,
+                 "The endpoints are all primaries of a Redis Cluster, written as the cluster "
+                 "announces them; send each request to the owner of its slot");
     app.add_option("--weights", arguments_.weights,
                    "Endpoint weights for the weighted policies, such as 3,1,1");
   }

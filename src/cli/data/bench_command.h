@@ -19,13 +19,15 @@ struct BenchArguments {
   std::string weights;                       // COUNT[,…], one per endpoint
   std::string rate;                          // RATE, or RATE:SECONDS[,…]; empty = closed loop
   std::string command;                       // empty = SET and GET
+  std::string ycsb;                          // a to f; empty = none
   bool json = false;
 };
 
 // Fills `load` from the string arguments. Errors: invalid_argument.
 [[nodiscard]] base::Status read_bench_arguments(BenchArguments& arguments);
 
-// Exit code: 0 success, 1 errors or no operations, 2 invalid arguments, 3 server unreachable.
+// Exit code: 0 success, 1 errors, no operations or an incomplete load, 2 invalid arguments, 3
+// server unreachable.
 int run_bench(BenchArguments arguments);
 
 }  // namespace ostraka::cli
