@@ -23,6 +23,7 @@ ELEMENTS = 20      # of each key that is read
 SUBSCRIBERS = 100
 PAIRS = 2000       # of the mixed pipeline
 SMALL_SET = 1000
+MEBIBYTE = 1 << 20
 MEMBERS_AT_ONCE = 1000
 PATIENCE_SECONDS = 60
 VALUE = "v" * VALUE_BYTES
@@ -81,11 +82,13 @@ def timed(rig: Rig, once: Callable[[], None]) -> Report:
 
     elections = rig.system.elections()
     repeat(rig.args.warmup)
-    cpu = time.process_time()
+    cpu, server = time.process_time(), sum(rig.system.cpu_seconds())
     times = repeat(rig.args.seconds)
     return {"throughput": len(times) / sum(times), "p50_ms": 1e3 * times[len(times) // 2],
             "p99_ms": 1e3 * times[len(times) * 99 // 100], "errors": 0, "absent": 0,
             "client_cpu_us_per_op": 1e6 * (time.process_time() - cpu) / len(times),
+            "server_cpu_us_per_op": 1e6 * (sum(rig.system.cpu_seconds()) - server) / len(times),
+            "syncs_per_op_per_node": None,
             "elections": None if elections is None else rig.system.elections() - elections}
 
 
@@ -123,6 +126,26 @@ def one_set(rig: Rig, members: int) -> Report:
             expect(client, b":%d\r\n" % len(numbers))
     rig.system.rest()
     return {**rig.load(command="ZADD set __random__ __key__", keys=members), "members": members}
+
+
+def set_bits(rig: Rig, size: int) -> Report:
+    """One client flips random bits in a bitmap of `size` bytes. Every command changes the bitmap,
+    and no part of it is zero, so a server can skip no work."""
+    offsets = random.Random(1)
+    flipped: set[int] = set()
+    with connect(rig.system) as client:
+        for at in range(0, size, MEBIBYTE):
+            end = min(at + MEBIBYTE, size)
+            client.sendall(encode("SETRANGE", "bits", at, "U" * (end - at)))  # every odd bit is set
+            expect(client, b":%d\r\n" % end)
+
+        def once() -> None:
+            offset = offsets.randrange(8 * size)
+            old = (offset % 2) ^ (offset in flipped)
+            flipped.symmetric_difference_update((offset,))
+            client.sendall(encode("SETBIT", "bits", offset, 1 - old))
+            expect(client, b":%d\r\n" % old)
+        return {**timed(rig, once), "bytes": size}
 
 
 def hand_over(rig: Rig) -> Report:
@@ -208,6 +231,10 @@ ROWS = {
     "publish": Row("PUBLISH to 100 subscribers", publish, 0.7),
     "zsmall": Row("ZADD into one small set", lambda rig: one_set(rig, SMALL_SET)),
     "zlarge": Row("ZADD into one large set", lambda rig: one_set(rig, rig.args.set_members)),
+    "bitsmall": Row("SETBIT in 1 KiB, 1 client", lambda rig: set_bits(rig, 1024)),
+    "bitmedium": Row("SETBIT in 1 MiB, 1 client", lambda rig: set_bits(rig, MEBIBYTE)),
+    "bitlarge": Row("SETBIT in a large bitmap",
+                    lambda rig: set_bits(rig, rig.args.bitmap_mb * MEBIBYTE)),
     "mixed": Row("pipeline of 2,000 SET and GET", lambda rig: mixed(rig, in_multi=False)),
     "multi": Row("MULTI of 2,000 SET and GET", lambda rig: mixed(rig, in_multi=True)),
 }

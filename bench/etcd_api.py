@@ -396,7 +396,8 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("rows", nargs="*", metavar="ROW", help="(all except large)")
     parser.add_argument("--systems", nargs="+", choices=("ostraka", "etcd"),
                         default=["ostraka", "etcd"], help="to measure, in this order (both)")
-    parser.add_argument("--etcd", default="etcd", metavar="PROGRAM", help="(etcd, from PATH)")
+    parser.add_argument("--etcd", default=systems.peer_program("etcd"), metavar="PROGRAM",
+                        help="(from build/peers, otherwise from PATH)")
     parser.add_argument("--benchmark", default="benchmark", metavar="PROGRAM",
                         help="etcd's benchmark tool, 3.7 or later (benchmark, from PATH)")
     parser.add_argument("--seconds", type=float, default=10, help="of each load (10)")

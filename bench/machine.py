@@ -118,12 +118,12 @@ def missing(systems):
 
 
 def install(systems, wanted):
-    """The systems that can run. What is missing is installed from Debian's packages when `wanted`,
+    """The systems that can run. What is missing is installed when `wanted`,
     or when somebody at a terminal says yes; the rest gets a line."""
     lacking = missing(systems)
     if lacking and not wanted and sys.stdin.isatty():
-        answer = input(f"{', '.join(lacking)}: not installed. Install from Debian's packages "
-                       "(scripts/install-deps --bench)? [y/N] ")
+        answer = input(f"{', '.join(lacking)}: not installed. Run scripts/install-deps "
+                       "--bench? [y/N] ")
         wanted = answer.strip().lower() in ("y", "yes")
     if lacking and wanted:
         subprocess.run([os.path.join(ROOT, "scripts", "install-deps"), "--bench"], check=True)

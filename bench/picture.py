@@ -10,15 +10,18 @@ import report
 WIDTH, MARGIN, GAP = 960, 24, 32
 HALF = (WIDTH - 2 * MARGIN - GAP) / 2
 BAR, BAR_STEP, ROW_HEAD, ROW_GAP = 12, 17, 18, 12
-NAME_WIDTH, FIGURE_WIDTH = 72, 96
+NAME_WIDTH, FIGURE_WIDTH = 92, 96
 CHART_HEIGHT, AXIS_WIDTH = 150, 60
-SYSTEMS = ("ostraka", "etcd", "zookeeper", "redis", "multi-paxos", "zab")
+SYSTEMS = tuple(report.TITLES)
+LEGEND_COLUMNS = 4
 # (light, dark)
 COLOURS = {"paper": ("#ffffff", "#0d1117"), "ink": ("#1f2328", "#e6edf3"),
            "faint": ("#59636e", "#9198a1"), "rule": ("#d0d7de", "#30363d"),
            "ostraka": ("#0969da", "#58a6ff"), "etcd": ("#bc4c00", "#f0883e"),
            "zookeeper": ("#1a7f37", "#3fb950"), "redis": ("#8250df", "#bc8cff"),
-           "multi-paxos": ("#9a6700", "#d29922"), "zab": ("#bf3989", "#f778ba")}
+           "multi-paxos": ("#9a6700", "#d29922"), "zab": ("#bf3989", "#f778ba"),
+           "sharded": ("#1b7c83", "#39c5cf"), "valkey": ("#6e7781", "#afb8c1"),
+           "redis-waitaof": ("#cf222e", "#ff7b72"), "redis-cluster": ("#512a97", "#d8b9ff")}
 
 
 def rules(scheme):
@@ -159,12 +162,12 @@ def chart(drawing, title, field, lines):
 
 
 def legend(drawing, systems):
-    x = MARGIN
-    for name in systems:
+    for i, name in enumerate(systems):
+        x = MARGIN + i % LEGEND_COLUMNS * (WIDTH - 2 * MARGIN) // LEGEND_COLUMNS
+        drawing.y += 18 if i and i % LEGEND_COLUMNS == 0 else 0
         drawing.add(f'<rect class="{name}" x="{x}" y="{drawing.y - 10}" width="12" height="12" '
                     'rx="2"/>')
         drawing.text(x + 18, drawing.y, report.TITLES[name])
-        x += 150
     drawing.y += 28
 
 

@@ -61,7 +61,7 @@ class Subject:
         if connections < len(nodes) <= clients:  # else a node would have no client
             connections, in_flight = len(nodes), clients // len(nodes)
         return subprocess.Popen(
-            [systems.OSTRAKA, "bench", self.system.flag, endpoints, "--clients", str(connections),
+            [systems.CLIENT, "bench", self.system.flag, endpoints, "--clients", str(connections),
              "--pipeline", str(in_flight), "--json", *map(str, flags),
              *(("--db", str(self.database)) if self.database else ())],
             stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)

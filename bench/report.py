@@ -8,7 +8,11 @@ import statistics
 import reshape
 
 OURS = ("ostraka", "multi-paxos", "zab")  # Ostraka under Raft, and under its other engines
-CLIENT_LIMIT_US = 10   # CPU-us an operation; above, a peer's row measures the client
+# These get the same requests on the same connections as Ostraka, so the client matters only when it
+# is the bottleneck.
+RESP_PEERS = ("redis", "valkey", "redis-waitaof", "redis-cluster")
+CLIENT_LIMIT_CORES = 0.8
+CLIENT_LIMIT_US = 10   # CPU-us an operation; above, another peer's row measures the client
 IN_FLIGHT_JUDGED = 64  # where the limit applies
 UNSENT_SHARE = 0.01    # of an open loop: more, and its latencies say nothing
 EVENTS = ("failover", "stopped", "transfer")
@@ -55,9 +59,14 @@ def void_reasons(row, system, reports):
     if row in OWN_SHAPE:
         return reasons
     cost = median(reports, "client_cpu_us_per_op")
-    judged = system not in OURS and reports[0].get("in_flight") == IN_FLIGHT_JUDGED
-    if judged and cost > CLIENT_LIMIT_US:
+    cores = cost * median(reports, "throughput") / 1e6
+    judged = reports[0].get("in_flight") == IN_FLIGHT_JUDGED and system not in (*OURS, "sharded")
+    if judged and system in RESP_PEERS and cores > CLIENT_LIMIT_CORES:
+        reasons.append(f"the client used {cores:.2f} of a core, above {CLIENT_LIMIT_CORES}")
+    if judged and system not in RESP_PEERS and cost > CLIENT_LIMIT_US:
         reasons.append(f"the client cost {cost:.1f} CPU-us an operation, above {CLIENT_LIMIT_US}")
+    if any(r["throughput"] == 0 for r in reports):
+        reasons.append("no request was answered")
     wrong = [r for r in reports if r["errors"]]
     if wrong and row not in MAY_FAIL:
         count = sum(r["errors"] for r in wrong)
@@ -174,8 +183,8 @@ def load_line(report):
 
 def line(row_text, name, report):
     """One line of the running account."""
-    head = f"{name:10} {row_text:30}"
-    if "events" in report:
+    head = f"{name:13} {row_text:30}"
+    if isinstance(report.get("events"), list):  # in a load's report, it counts watch events
         return head + event_line(report)
     if "points" in report:
         return f"{head} {growth_text(report)}"
@@ -199,7 +208,7 @@ def summary(results, row_texts, targets):
         for name, figures in peers.items():
             mark = "  VOID" if (row, name) in void or (row, "ostraka") in void else ""
             cells = "   ".join(f"{what} x{text(value)}" for what, value in figures.items())
-            lines.append(f"  {row_texts[row]:30} {name:10} {cells}{mark}")
+            lines.append(f"  {row_texts[row]:30} {name:13} {cells}{mark}")
     lines += ["", "Targets"]
     for what, value, met in targets:
         lines.append(f"  {what:72} {text(value, 2, 8)}  {VERDICTS[met]}")
@@ -246,8 +255,10 @@ def cell(row, reports):
     return f"{median(reports, 'throughput'):,.0f}/s, p99 {median(reports, 'p99_ms'):.1f} ms"
 
 
-TITLES = {"ostraka": "Ostraka, 3 nodes", "etcd": "etcd, 3 nodes", "zookeeper": "ZooKeeper, 3 nodes",
-          "redis": "Redis, 1 server", "multi-paxos": "Multi-Paxos", "zab": "ZAB"}
+TITLES = {"ostraka": "Ostraka, 3 nodes", "sharded": "Ostraka sharded, 6 shards",
+          "etcd": "etcd, 3 nodes", "zookeeper": "ZooKeeper, 3 nodes", "redis": "Redis, 1 server",
+          "valkey": "Valkey, 1 server", "redis-waitaof": "Redis WAITAOF, 3 servers",
+          "redis-cluster": "Redis Cluster, 3 primaries", "multi-paxos": "Multi-Paxos", "zab": "ZAB"}
 
 
 SAME_MACHINE = ("cpu", "cores", "memory_gb", "kernel", "disk")
@@ -312,7 +323,7 @@ def caption(record):
             f"Machine: {record['cpu']}, {record['cores']} cores, {record['memory_gb']} GB of "
             f"memory, Linux {record['kernel']}, data on {record['disk'].split(' (')[0]}. "
             "All servers and the client share this machine. "
-            f"Versions: {'; '.join(record['versions'].values())}. "
+            f"Versions: {'; '.join(dict.fromkeys(record['versions'].values()))}. "
             f"Data: {record['arguments']['keys']:,} keys of 16 bytes, values of 256 bytes." +
             (f" Loads: {loads}." if loads else ""))
 

@@ -12,7 +12,7 @@ import sys
 import time
 from typing import Any, Callable
 
-from systems import OSTRAKA, fetch
+import systems
 
 Report = dict[str, Any]
 # Begins a load of so many seconds; what it returns waits for the report.
@@ -31,14 +31,15 @@ class Operator:
     system: Any
 
     def ask(self, what: str) -> Report:
-        answer: Report = json.loads(fetch(self.system.http[0], f"/admin/{what}"))
+        answer: Report = json.loads(systems.fetch(self.system.http[0], f"/admin/{what}"))
         return answer
 
     def shards(self) -> list[Report]:
         return list(self.ask("shards")["shards"])
 
     def order(self, *words: object) -> None:
-        command = [OSTRAKA, *map(str, words), "--endpoint", f"127.0.0.1:{self.system.http[0]}"]
+        command = [systems.OSTRAKA, *map(str, words), "--endpoint",
+                   f"127.0.0.1:{self.system.http[0]}"]
         done = subprocess.run(command, capture_output=True, text=True, check=False,
                               timeout=PATIENCE_SECONDS)
         if done.returncode != 0:

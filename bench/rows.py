@@ -18,7 +18,8 @@ from typing import Callable
 import commands
 import machine
 import reshape
-from systems import OSTRAKA, SYSTEMS
+import systems
+from systems import SYSTEMS
 
 KEY_BYTES = 16
 VALUE_BYTES = 256
@@ -65,7 +66,7 @@ ROWS = {
     "restart": dict(only=OURS, once=True, alone=True, text="restart with all keys"),
     "growth": dict(only=OURS, once=True, alone=True, text="more nodes, more keys, more shards"),
     "reshape": dict(only=OURS, once=True, alone=True, text="resharding at 70 % of capacity"),
-    **{name: dict(only=("ostraka", "redis"), alone=True, text=row.text)
+    **{name: dict(only=("ostraka", "redis", "valkey"), alone=True, text=row.text)
        for name, row in commands.ROWS.items()},
 }
 EVENTS = ("transfer", "stopped", "failover")
@@ -89,7 +90,7 @@ def shape(system, row):
 def bench(system, row, extra, connections=None):
     """A load that has been started."""
     connections, pipeline = connections or shape(system, row)
-    command = [OSTRAKA, "bench", system.flag, system.endpoints(row.get("who", "leader")),
+    command = [systems.CLIENT, "bench", system.flag, system.endpoints(row.get("who", "leader")),
                "--clients", str(connections), "--pipeline", str(pipeline),
                "--value-size", str(row.get("value_bytes", VALUE_BYTES)),
                "--read-ratio", str(row["read_ratio"]),
@@ -97,7 +98,7 @@ def bench(system, row, extra, connections=None):
                "--consistency", row.get("consistency", "linearizable"), "--json",
                *(("--db", str(row["database"])) if "database" in row else ()),
                *(("--command", row["command"]) if "command" in row else ()),
-               *row.get("flags", ()), *(str(part) for part in extra)]
+               *system.load_flags, *row.get("flags", ()), *(str(part) for part in extra)]
     return subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 
 

@@ -8,12 +8,19 @@ of bench/compare also cover them. Needs an idle machine.
   window   how long an acknowledged write takes to become visible at a follower, at 70 % load
   idle     the cost of 1,000 idle shards, and the startup time of a node with them
   busy     database 0 and a one-shard keyspace against database 0 of another build
+  cpu      the CPU time per SET with each of --shards, against one shard
+  reactors one node with --reactors event loops against one loop, under a cheap pipelined client
+  redis    SET and GET of three nodes against one Redis that syncs every write, by redis-benchmark
+
+Exit codes: 0 done, 1 a measurement is void or failed, 2 usage.
 """
 import argparse
 import contextlib
+import csv
 import glob
 import json
 import os
+import shutil
 import signal
 import socket
 import statistics
@@ -30,13 +37,19 @@ import systems
 
 Report = dict[str, Any]
 Nodes: Callable[[str, int], Any] = systems.Ostraka
+Redis: Callable[[str], Any] = systems.Redis
 free_ports: Callable[[int], list[int]] = systems.free_ports
 metric: Callable[[str, str], float] = systems.metric
 
-DATABASE = 18
+DATABASE = systems.DATABASE
 KEYS = 100_000
 IDLE_SHARDS = 1000
-NEVER_CUT = ("--split-ops", "0", "--split-bytes", "0")
+NEVER_CUT = systems.NEVER_CUT
+REACTOR_SHARDS = 8
+# A client's cost is per system call, so it sends many small commands with each.
+CHEAP_CLIENT = ("--clients", 8, "--pipeline", 128, "--value-size", 16)
+REDIS_REQUESTS = 50_000  # for each of --seconds; redis-benchmark takes no duration
+QUICK = dict(seconds=0.3, rounds=1, keys=5000, shards=[6])
 LOADS = {"GET, 1 client": ("--clients", 1, "--read-ratio", 1),
          "GET, 64 clients": ("--read-ratio", 1), "SET, 1 client": ("--clients", 1),
          "SET, 64 clients": ()}
@@ -55,48 +68,97 @@ def cluster(args: argparse.Namespace, nodes: int = 3,
             system.stop()
 
 
-def begin(ports: list[int], database: int, *flags: object) -> subprocess.Popen[str]:
+def above_zero(kind: Callable[[str], Any]) -> Callable[[str], Any]:
+    def number(text: str) -> Any:
+        if not kind(text) > 0:
+            raise argparse.ArgumentTypeError(f"'{text}' is not above zero")
+        return kind(text)
+    return number
+
+
+def add_common_options(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--data", metavar="FOLDER",
+                        help="on the disk that is to be measured (the temporary directory)")
+    parser.add_argument("--quick", action="store_true",
+                        help="small sizes, to see that everything works; no record")
+    systems.add_program_options(parser)
+
+
+def write_json(args: argparse.Namespace, rows: list[Report]) -> None:
+    if args.json:
+        with open(args.json, "w", encoding="utf-8") as file:
+            json.dump({"arguments": vars(args), "rows": rows}, file, indent=1)
+
+
+def begin(ports: list[int], database: int, *flags: object,
+          keys: int = KEYS) -> subprocess.Popen[str]:
     endpoints = ",".join(f"127.0.0.1:{port}" for port in ports)
-    return subprocess.Popen([systems.OSTRAKA, "bench", "--redis", endpoints, "--db", str(database),
-                             "--keys", str(KEYS), "--json", *map(str, flags)],
+    return subprocess.Popen([systems.CLIENT, "bench", "--redis", endpoints, "--db", str(database),
+                             "--keys", str(keys), "--json", *map(str, flags)],
                             stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 
 
-def end(load: subprocess.Popen[str]) -> Report:
+def report_of(load: subprocess.Popen[str]) -> Report:
+    """Waits for a load that may have had errors."""
     printed, complaint = load.communicate()
     if not printed:
         sys.exit(complaint)
-    report: Report = json.loads(printed)
+    return {**json.loads(printed), "complaint": complaint}
+
+
+def end(load: subprocess.Popen[str], finds_all: bool = False) -> Report:
+    report = report_of(load)
+    complaint = report.pop("complaint")
     if report["errors"]:
         sys.exit(f"a load had errors: {report['first_error']}")
+    if load.returncode != 0:
+        sys.exit(complaint)
+    if finds_all and report["absent"]:
+        sys.exit(f"VOID: {report['absent']} reads found nothing")
     return report
 
 
-def measure(system: Any, begin_loads: Callable[[], list[subprocess.Popen[str]]]) -> Report:
+def measure(system: Any, begin_loads: Callable[[], list[subprocess.Popen[str]]],
+            finds_all: bool = False) -> Report:
     before = sum(system.cpu_seconds())
-    reports = [end(load) for load in begin_loads()]
+    reports = [end(load, finds_all) for load in begin_loads()]
     operations = sum(each["operations"] for each in reports)
     return {"rate": sum(each["throughput"] for each in reports),
             "p50_ms": statistics.mean(each["p50_ms"] for each in reports),
+            "client_us": statistics.mean(each["client_cpu_us_per_op"] for each in reports),
             "cpu_us": (sum(system.cpu_seconds()) - before) * 1e6 / operations}
 
 
-def in_turn(args: argparse.Namespace, title: str, ways: dict[str, Callable[[], Report]]) -> None:
+def turn_lines(names: list[str], rounds: list[dict[str, Report]]) -> list[str]:
     """Ratios are those within a round: the machine's speed drifts between them."""
+    def median(name: str, field: str) -> float:
+        return float(statistics.median(each[name][field] for each in rounds))
+
+    def against_first(name: str, field: str) -> str:
+        ratios = [each[name][field] / each[names[0]][field] for each in rounds
+                  if each[names[0]][field]]
+        return (f"{statistics.median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f})"
+                if ratios else "–")
+
+    def client(name: str) -> str:
+        is_known = "client_us" in rounds[0][name]
+        return f" (client {median(name, 'client_us'):.1f})" if is_known else ""
+
+    return [f"  {name}: {median(name, 'rate'):,.0f}/s, p50 {median(name, 'p50_ms'):.2f} ms, "
+            f"{median(name, 'cpu_us'):.1f} CPU-µs{client(name)}; rate against the first "
+            f"{against_first(name, 'rate')}, p50 {against_first(name, 'p50_ms')}, "
+            f"CPU {against_first(name, 'cpu_us')}" for name in names]
+
+
+def in_turn(args: argparse.Namespace, title: str, ways: dict[str, Callable[[], Report]]) -> None:
+    print(title, flush=True)
     names = list(ways)
     rounds = []
     for number in range(args.rounds):
+        print(f"  round {number + 1} of {args.rounds}", file=sys.stderr, flush=True)
         first = number % len(names)
         rounds.append({name: ways[name]() for name in names[first:] + names[:first]})
-    print(title)
-    for name in names:
-        rate, p50, cpu = (statistics.median(each[name][field] for each in rounds)
-                          for field in ("rate", "p50_ms", "cpu_us"))
-        ratios = [each[name]["rate"] / each[names[0]]["rate"] for each in rounds]
-        waits = [each[name]["p50_ms"] / each[names[0]]["p50_ms"] for each in rounds]
-        print(f"  {name}: {rate:,.0f}/s, p50 {p50:.2f} ms, {cpu:.1f} CPU-µs; rate against the "
-              f"first {statistics.median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f}), "
-              f"p50 {statistics.median(waits):.2f} ({min(waits):.2f} to {max(waits):.2f})")
+    print("\n".join(turn_lines(names, rounds)), flush=True)
 
 
 def way(args: argparse.Namespace, system: Any, ports: list[int], database: int,
@@ -251,18 +313,123 @@ def busy(args: argparse.Namespace) -> None:
                                   "one shard": way(args, cut, ports[2], DATABASE, *flags)})
 
 
-FIGURES = {figure.__name__: figure for figure in (hop, host, hot, window, idle, busy)}
+def fill(args: argparse.Namespace, system: Any, shards: int, *flags: str) -> None:
+    print(f"loading {args.keys:,} keys into {shards:,} shard(s)", file=sys.stderr, flush=True)
+    system.create_keyspace(DATABASE, shards, *NEVER_CUT, *flags)
+    end(begin(system.ports, DATABASE, "--load", "--pipeline", 4, keys=args.keys))
+
+
+def spread_load(args: argparse.Namespace, system: Any, ports: list[int],
+                *flags: object) -> Callable[[], Report]:
+    """One load whose clients are spread over the ports."""
+    return lambda: measure(system, lambda: [
+        begin(ports, DATABASE, "--duration", args.seconds, *flags, keys=args.keys)], finds_all=True)
+
+
+def cpu(args: argparse.Namespace) -> None:
+    """With clients at all nodes, two of three commands are forwarded, whatever the shard count."""
+    with contextlib.ExitStack() as stack:
+        clusters = {count: stack.enter_context(cluster(args))
+                    for count in sorted({1, *args.shards})}
+        ways = {}
+        for count, system in clusters.items():
+            fill(args, system, count)
+            ways[f"{count:,} shard(s)"] = spread_load(args, system, system.ports)
+        leader = int(reshape.Operator(clusters[1]).shards()[0]["leader"][1:]) - 1
+        ways["1 shard, clients at its leader"] = spread_load(args, clusters[1],
+                                                             [clusters[1].ports[leader]])
+        in_turn(args, "SET, 64 clients at all nodes", ways)
+
+
+def reactors(args: argparse.Namespace) -> None:
+    """The pipeline order is per key, or each pipeline would be a transaction over all shards."""
+    with contextlib.ExitStack() as stack:
+        nodes = {}
+        for count in (1, args.reactors):
+            flags = ("--reactors", str(count))
+            nodes[count] = stack.enter_context(cluster(args, 1, lambda one: one.add_flags(*flags)))
+            fill(args, nodes[count], max(REACTOR_SHARDS, args.reactors), "--pipeline-order",
+                 "per-key")
+            end(begin(nodes[count].ports, DATABASE, "--load", *CHEAP_CLIENT, keys=args.keys))
+        for title, reads in (("GET", 1), ("SET", 0)):
+            in_turn(args, f"{title}, 8 clients with 128 in flight each", {
+                f"{count} reactor(s)": spread_load(args, node, node.ports, "--read-ratio", reads,
+                                                   *CHEAP_CLIENT)
+                for count, node in nodes.items()})
+
+
+def read_csv(text: str) -> Report:
+    row = next(csv.DictReader(line for line in text.splitlines() if line.startswith('"')))
+    return {"rate": float(row["rps"]), "p50_ms": float(row["p50_latency_ms"])}
+
+
+def redis_benchmark(args: argparse.Namespace, system: Any, database: int,
+                    test: str) -> Callable[[], Report]:
+    def run() -> Report:
+        requests, before = int(REDIS_REQUESTS * args.seconds), sum(system.cpu_seconds())
+        words = ("-h", "127.0.0.1", "-p", system.ports[system.leader()], "--dbnum", database, "-t",
+                 test, "-c", 64, "-d", 256, "-r", args.keys, "-n", requests, "--csv")
+        done = subprocess.run([systems.peer_program("redis-benchmark"), *map(str, words)],
+                              capture_output=True, text=True, check=False)
+        if done.returncode != 0:  # it stops at the first error reply
+            sys.exit(f"redis-benchmark failed: {done.stderr}{done.stdout}")
+        return {**read_csv(done.stdout),
+                "cpu_us": (sum(system.cpu_seconds()) - before) * 1e6 / requests}
+    return run
+
+
+def redis(args: argparse.Namespace) -> None:
+    for program in map(systems.peer_program, ("redis-server", "redis-benchmark")):
+        if shutil.which(program) is None:
+            sys.exit(f"{program} is not installed (scripts/install-deps --bench)")
+    with contextlib.ExitStack() as stack:
+        folder = stack.enter_context(tempfile.TemporaryDirectory(dir=args.data))
+        peer = Redis(os.path.join(folder, "redis"))
+        peer.start()
+        stack.callback(peer.stop)
+        nodes = stack.enter_context(cluster(args))
+        nodes.create_keyspace(DATABASE, 6, *NEVER_CUT)
+        targets = {peer.version(): (peer, 0), "database 0, at its leader": (nodes, 0),
+                   "6 shards, at one node": (nodes, DATABASE)}
+        for system, database in targets.values():
+            with commands.connect(system) as client:
+                for first in range(0, args.keys, 1000):  # the keys that redis-benchmark draws
+                    pairs = (word for n in range(first, min(first + 1000, args.keys))
+                             for word in (f"key:{n:012}", "v" * 256))
+                    client.sendall(commands.encode("SELECT", database) +
+                                   commands.encode("MSET", *pairs))
+                    commands.expect(client, b"+OK\r\n+OK\r\n")
+        for test in ("set", "get"):
+            in_turn(args, f"{test.upper()}, 64 clients", {
+                name: redis_benchmark(args, system, database, test)
+                for name, (system, database) in targets.items()})
+
+
+FIGURES = {figure.__name__: figure
+           for figure in (hop, host, hot, window, idle, busy, cpu, reactors, redis)}
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
+    count = above_zero(int)
     parser.add_argument("figures", nargs="+", choices=FIGURES)
-    parser.add_argument("--seconds", type=float, default=2, help="of each load (2)")
-    parser.add_argument("--rounds", type=int, default=5, help="in which loads take turns (5)")
-    parser.add_argument("--against", metavar="PROGRAM", help="an `ostraka` of another version")
-    parser.add_argument("--data", metavar="FOLDER", help="on the disk that is to be measured")
+    parser.add_argument("--seconds", type=above_zero(float), default=2, help="of each load (2)")
+    parser.add_argument("--rounds", type=count, default=5, help="in which loads take turns (5)")
+    parser.add_argument("--against", metavar="PROGRAM", help="busy: another version of `ostraka`")
+    parser.add_argument("--keys", type=count, default=KEYS,
+                        help=f"cpu, reactors, redis: the number of keys ({KEYS})")
+    parser.add_argument("--shards", type=count, nargs="+", default=[6, 64, 1024],
+                        help="cpu: the shard counts to compare with one shard (6 64 1024)")
+    parser.add_argument("--reactors", type=count, default=2,
+                        help="reactors: the number to compare with one (2)")
+    add_common_options(parser)
+    if parser.parse_args().quick:
+        parser.set_defaults(**QUICK)
     args = parser.parse_args()
+    if args.reactors == 1:
+        parser.error("--reactors must be at least 2")
+    systems.use_programs(args)
     for name in args.figures:
         print(f"== {name}", flush=True)
         FIGURES[name](args)

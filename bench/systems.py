@@ -1,8 +1,9 @@
 """The systems that bench/compare starts: how each is started fresh, what it tells about itself.
 
-Every system has three members (Redis: one) on loopback with their data below one folder. They run
-with their defaults, except for what `settings` of each says.
+Every system has three members (Redis and Valkey: one) on loopback with their data below one folder.
+They run with their defaults, except for what `settings` of each says.
 """
+import argparse
 import contextlib
 import itertools
 import json
@@ -17,16 +18,46 @@ import urllib.error
 import urllib.request
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-OSTRAKA = os.path.join(ROOT, "build", "release", "bin", "ostraka")
+RELEASE = os.path.join(ROOT, "build", "release", "bin", "ostraka")
+OSTRAKA = os.path.abspath(os.environ.get("OSTRAKA_BINARY", RELEASE))
+CLIENT = RELEASE if os.path.exists(RELEASE) else OSTRAKA  # runs `ostraka bench`
+PEER_FOLDER = os.path.abspath(os.environ.get("OSTRAKA_PEERS", os.path.join(ROOT, "build", "peers")))
 START_SECONDS = 60
 REST_SECONDS, REST_LOOK_SECONDS = 180, 5
 REST_LOOKS = 2     # in a row: some begin to merge only when nothing has been written for a while
 REST_SHARE = 0.1   # of a core, all members together: less is rest
 KEYSPACE = "bench"
+DATABASE = 18
+NEVER_CUT = ("--split-ops", "0", "--split-bytes", "0")
 STREAMS_MAX = 128  # in flight on a connection that clients share: below HTTP/2's initial window
 # Below those that the system gives to outgoing connections: one member's could else take the port
 # of another that has not started yet.
 PORTS = itertools.cycle(range(10000, 20000))
+
+
+def add_program_options(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--ostraka", default=OSTRAKA, metavar="PROGRAM",
+                        help="the server to measure (OSTRAKA_BINARY, or the release build)")
+    parser.add_argument("--client", metavar="PROGRAM",
+                        help="the ostraka that generates load (the release build if it exists, so "
+                             "that all servers get the same client; otherwise --ostraka)")
+
+
+def use_programs(args: argparse.Namespace) -> None:
+    global OSTRAKA, CLIENT
+    OSTRAKA = os.path.abspath(args.ostraka)
+    CLIENT = os.path.abspath(args.client or (RELEASE if os.path.exists(RELEASE) else OSTRAKA))
+    for program in (OSTRAKA, CLIENT):
+        if not shutil.which(program):
+            sys.exit(f"{program} is not built: "
+                     "cmake --preset release && cmake --build --preset release --target ostraka")
+
+
+def peer_program(name: str) -> str:
+    """The newer build that scripts/install-deps --bench has installed, or the name to find in PATH.
+    Each peer has a folder, because Valkey's package also contains a redis-server."""
+    path = os.path.join(PEER_FOLDER, name.split("-")[0].removesuffix("ctl"), "bin", name)
+    return path if os.path.exists(path) else name
 
 
 def free_ports(count):
@@ -66,6 +97,8 @@ class System:
     settings = ""       # what is not as shipped, and how it is asked
     value_bytes_max = None  # that it takes, or that the client can send to it
     transfers = False   # leadership can be handed over by a command
+    load_flags = ()     # of `ostraka bench`, for every load
+    has_leader = True   # otherwise clients connect to all members
 
     def __init__(self, folder):
         self.folder = folder
@@ -94,6 +127,7 @@ class System:
             for i in range(len(self.commands)):
                 self.processes.append(self._spawn(i))
             self.wait_ready()
+            self.set_up()
         except BaseException:
             self.stop()
             raise
@@ -109,6 +143,8 @@ class System:
         while waiting or self.leader() is None:
             waiting = [i for i in waiting if not self._asked(self.serves, i)]
             attempts -= 1
+            if any(self.processes[i].poll() is not None for i in waiting):
+                sys.exit(f"{type(self).__name__}: a member has exited\n{self._last_words()}")
             if attempts == 0:
                 sys.exit(f"{type(self).__name__}: after {START_SECONDS} s not every member serves "
                          f"or nobody leads\n{self._last_words()}")
@@ -136,6 +172,7 @@ class System:
 
     def endpoints(self, who="leader"):
         """Of the leader, of the followers, or of all, as `ostraka bench` takes them."""
+        who = who if self.has_leader else "all"
         leader = None if who == "all" else self.leader()
         chosen = [p for i, p in enumerate(self.ports)
                   if who == "all" or (i == leader) == (who == "leader")]
@@ -220,6 +257,9 @@ class System:
         for process in self.processes:
             process.wait()
         shutil.rmtree(self.folder, ignore_errors=True)
+
+    def set_up(self) -> None:
+        """Runs once, when the members serve."""
 
     def serves(self, i):
         raise NotImplementedError
@@ -325,9 +365,18 @@ class Zab(Ostraka):
     settings = f"--engine {engine}; {Ostraka.settings}"
 
 
+class Sharded(Ostraka):
+    settings = f"a keyspace of six shards, which are not split; {Ostraka.settings}, at all nodes"
+    load_flags = ("--db", str(DATABASE))
+    replicated = has_leader = transfers = False  # the rows about one leader do not apply
+
+    def set_up(self) -> None:
+        self.create_keyspace(DATABASE, 6, *NEVER_CUT)
+
+
 class Etcd(System):
     flag = "--etcd"
-    program = "etcd"
+    program = peer_program("etcd")
     connections = (2, 2)
     settings = "--quota-backend-bytes 8 GiB, --log-level error; clients share connections"
     value_bytes_max = 16_000  # one frame of HTTP/2: what the client sends
@@ -340,7 +389,7 @@ class Etcd(System):
         for i in range(3):
             peer, client = f"http://127.0.0.1:{peers[i]}", f"http://127.0.0.1:{self.ports[i]}"
             self.commands.append([
-                "etcd", "--name", f"e{i}", "--data-dir", f"{folder}/e{i}",
+                self.program, "--name", f"e{i}", "--data-dir", f"{folder}/e{i}",
                 "--initial-cluster", cluster, "--initial-advertise-peer-urls", peer,
                 "--listen-peer-urls", peer, "--listen-client-urls", client,
                 "--advertise-client-urls", client, "--quota-backend-bytes", str(8 << 30),
@@ -351,11 +400,11 @@ class Etcd(System):
 
     def transfer_command(self, leader, to):
         status = json.loads(first_line(
-            ["etcdctl", "--endpoints", f"127.0.0.1:{self.ports[to]}", "endpoint", "status",
-             "--write-out", "json"]))
+            [peer_program("etcdctl"), "--endpoints", f"127.0.0.1:{self.ports[to]}", "endpoint",
+             "status", "--write-out", "json"]))
         member = status[0]["Status"]["header"]["member_id"]
-        return ["etcdctl", "--endpoints", f"127.0.0.1:{self.ports[leader]}", "move-leader",
-                f"{member:x}"]
+        return [peer_program("etcdctl"), "--endpoints", f"127.0.0.1:{self.ports[leader]}",
+                "move-leader", f"{member:x}"]
 
     def leads(self, i):
         return metric(fetch(self.ports[i], "/metrics"), "etcd_server_is_leader") == 1
@@ -372,7 +421,7 @@ class Etcd(System):
         with urllib.request.urlopen(url, data=b"{}", timeout=5) as answer:
             return int(json.load(answer)["raftTerm"])
 
-    version = staticmethod(lambda: first_line(["etcd", "--version"]))
+    version = staticmethod(lambda: first_line([Etcd.program, "--version"]))
 
 
 class Zookeeper(System):
@@ -430,27 +479,93 @@ class Zookeeper(System):
 
 class Redis(System):
     flag = "--redis"
-    program = "redis-server"
+    program = peer_program("redis-server")
     replicated = False
+    members = 1
     settings = "one server, --save '' --appendonly yes --appendfsync always"
 
     def __init__(self, folder):
         super().__init__(folder)
-        self.ports = free_ports(1)
-        self.commands = [["redis-server", "--port", str(self.ports[0]), "--save", "",
-                          "--appendonly", "yes", "--appendfsync", "always", "--dir", folder]]
+        self.ports = free_ports(self.members)
+        for i, port in enumerate(self.ports):
+            os.makedirs(f"{folder}/r{i}")
+            self.commands.append([self.program, "--bind", "127.0.0.1", "--port", str(port),
+                                  "--save", "", "--appendonly", "yes", "--appendfsync", "always",
+                                  "--dir", f"{folder}/r{i}"])
+
+    def ask(self, i: int, command: str) -> str:
+        """Every reply to an inline command. QUIT makes the server end the stream."""
+        with socket.create_connection(("127.0.0.1", self.ports[i]), 5) as s:
+            s.sendall(f"{command}\r\nQUIT\r\n".encode())
+            return b"".join(iter(lambda: s.recv(65536), b"")).decode()
 
     def serves(self, i):
-        with socket.create_connection(("127.0.0.1", self.ports[i]), 5) as s:
-            s.sendall(b"PING\r\n")
-            return s.recv(16) == b"+PONG\r\n"
+        return self.ask(i, "PING").startswith("+PONG")
 
     def leads(self, i):
-        return self.serves(i)
+        return i == 0 and self.serves(i)
 
-    version = staticmethod(lambda: first_line(["redis-server", "--version"]).split(" sha")[0])
+    def wait_for(self, i: int, command: str, *texts: str) -> None:
+        for _ in range(START_SECONDS * 10):
+            reply = self.ask(i, command)
+            if all(text in reply for text in texts):
+                return
+            if reply.startswith("-"):
+                break
+            time.sleep(0.1)
+        sys.exit(f"{self.version()}: {command} gives {reply[:200]!r}, not {texts}")
+
+    @classmethod
+    def version(cls) -> str:
+        return first_line([cls.program, "--version"]).split(" sha")[0]
+
+
+class Valkey(Redis):
+    program = peer_program("valkey-server")
+
+
+class RedisWaitAof(Redis):
+    """As in Ostraka, a write is acknowledged when two of three members have synced it."""
+    members = 3
+    load_flags = ("--wait-aof", "1")
+    settings = "a primary and two replicas, --appendfsync always; WAITAOF 1 1 0 after writes"
+
+    def __init__(self, folder: str) -> None:
+        super().__init__(folder)
+        self.add_flags("--repl-diskless-sync-delay", "0")
+        for command in self.commands[1:]:
+            command.extend(("--replicaof", "127.0.0.1", str(self.ports[0])))
+
+    def set_up(self) -> None:
+        self.wait_for(0, "WAITAOF 1 0 1", "*2")  # an error before Redis 7.2
+        self.wait_for(0, "SET ready 1\r\nWAITAOF 1 2 1000", ":1\r\n:2\r\n")
+
+
+class RedisCluster(Redis):
+    members = 3
+    load_flags = ("--cluster",)
+    has_leader = False
+    settings = "three primaries without replicas, --appendfsync always; clients route by slot"
+    SLOTS = 16384
+
+    def __init__(self, folder: str) -> None:
+        super().__init__(folder)
+        self.bus = free_ports(self.members)
+        for command, port in zip(self.commands, self.bus):
+            command.extend(("--cluster-enabled", "yes", "--cluster-port", str(port),
+                            "--cluster-announce-ip", "127.0.0.1"))
+
+    def set_up(self) -> None:
+        for i in range(self.members):
+            first, end = (self.SLOTS * n // self.members for n in (i, i + 1))
+            self.wait_for(i, f"CLUSTER ADDSLOTSRANGE {first} {end - 1}", "+OK\r\n+OK")
+            self.wait_for(i, f"CLUSTER MEET 127.0.0.1 {self.ports[0]} {self.bus[0]}", "+OK\r\n+OK")
+        for i in range(self.members):
+            self.wait_for(i, "CLUSTER INFO", "cluster_state:ok")
 
 
 PEERS = {"etcd": Etcd, "zookeeper": Zookeeper, "redis": Redis}
 ENGINES = {"multi-paxos": MultiPaxos, "zab": Zab}  # Ostraka under its other engines
-SYSTEMS = {"ostraka": Ostraka, **PEERS, **ENGINES}
+OPTIONAL = {"sharded": Sharded, "valkey": Valkey, "redis-waitaof": RedisWaitAof,
+            "redis-cluster": RedisCluster}
+SYSTEMS = {"ostraka": Ostraka, **PEERS, **ENGINES, **OPTIONAL}

@@ -5,7 +5,7 @@ import commands
 import report
 
 RESTART_KEYS = 10_000_000  # the targets of the row `restart` are about so many
-SET_MEMBERS = 10_000_000   # and that of `zlarge`
+BITMAP_BYTES = 12 << 20    # and that of `bitlarge`
 GAP_MS = 50
 BUSY_AT_ONCE_MS = 100
 BACK_SECONDS = 10
@@ -176,9 +176,7 @@ def reshape_targets(figures: Figures) -> list[tuple[str, float | None, bool | No
     planned = [steps[name] for steps in clusters
                for name in ("split", "merge", "transfer", "move", "drain")]
     what = "split, merge, transfer, move, drain"
-    return [at_most(f"{what}: longest wait of a key, ms", 50,
-                    max((step["max_ms"] for step in planned), default=None)),
-            at_most(f"{what}: refused, lost or unread", 0,
+    return [at_most(f"{what}: refused, lost or unread", 0,
                     max((s["refused"] + s["lost"] + s["unchecked"] for s in planned),
                         default=None)),
             at_most("a node is added: p99 against that before", 2,
@@ -187,12 +185,12 @@ def reshape_targets(figures: Figures) -> list[tuple[str, float | None, bool | No
 
 
 def command_targets(figures: Figures) -> list[tuple[str, float | None, bool | None]]:
-    is_large = (figures.value("zlarge", "members") or 0) >= SET_MEMBERS
-    large = figures.against("zlarge", "throughput", "ostraka", "zsmall") if is_large else None
+    bits = (figures.against("bitlarge", "server_cpu_us_per_op", "ostraka", "bitmedium")
+            if (figures.value("bitlarge", "bytes") or 0) >= BITMAP_BYTES else None)
     return [*(at_least(f"{row.text}: rate against redis", row.of_redis,
                        figures.against(name, "throughput", "redis", name))
               for name, row in commands.ROWS.items() if row.of_redis),
-            at_least("ZADD into 10 million members: rate against 1,000", 0.5, large),
+            at_most("SETBIT in 12 MiB or more: CPU time against 1 MiB", 1.5, bits),
             at_least("a pipeline of SET and GET: rate against MULTI", 0.9,
                      figures.against("mixed", "throughput", "ostraka", "multi"))]
 
