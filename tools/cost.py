@@ -5,6 +5,7 @@ Three whole nodes on simulated machines in one process (src/sim/cost.cc) serve 6
 run, event for event, whatever the machine is busy with. What the simulator itself executes is told
 apart by the names of its functions and left out of `instructions`; what it calls of the C library
 is in. Prints the figures beside the recorded ones; more than 5 % more of anything is a failure.
+So is any disk read that blocks the reactor.
 
   tools/cost.py               compare with docs/benchmarks/cost.json
   tools/cost.py --record      write that file anew, with a change that is worth its cost
@@ -25,9 +26,8 @@ import tempfile
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 RECORD = os.path.join(ROOT, "docs", "benchmarks", "cost.json")
 OPERATIONS = 1000  # of each kind
-# In the order in which the program runs them: in database 0, in a keyspace of one shard.
-KINDS = ("set", "get", "keyspace_set", "keyspace_get")
-FIGURES = ("instructions", "allocations", "bytes")
+FIGURES = ("instructions", "allocations", "bytes", "disk_reads")
+COLD_READS_MIN = 0.9  # per GET; with fewer, the workload would no longer test cold reads
 LIMIT = 1.05
 SKIPPED = 77
 SIMULATOR = re.compile(r"ostraka::(sim|sim_ports|engine_memory)::|ostraka_cost_measured|"
@@ -86,7 +86,7 @@ def measure(program, folder):
     if done.returncode != 0:
         sys.exit(f"cost: valgrind ended with {done.returncode}\n{done.stderr}")
     allocated, figures, functions = json.loads(done.stdout), {}, {}
-    for number, kind in enumerate(KINDS, 1):
+    for number, kind in enumerate(allocated, 1):  # in the order of the measurements
         with open(f"{out}.{number}", encoding="utf-8") as profile:
             functions[kind] = self_costs(profile)
         figures[kind] = figures_of(functions[kind], allocated[kind])
@@ -103,9 +103,13 @@ def about():
 def compare(figures, recorded):
     """(lines to print, whether everything is within the limit)."""
     lines, good = [f"{'':28}{'recorded':>12}{'now':>12}{'change':>10}"], True
-    for kind in KINDS:
+    kinds = [kind for kind, value in recorded.items() if isinstance(value, dict)]
+    for kind in sorted(set(kinds) ^ set(figures)):
+        lines.append(f"{kind.upper()}: NOT {'MEASURED' if kind in kinds else 'RECORDED'}")
+        good = False
+    for kind in [kind for kind in figures if kind in kinds]:
         for name in FIGURES:
-            now, before = figures[kind][name], recorded[kind][name]
+            now, before = figures[kind][name], recorded[kind].get(name, 0)
             change = now / before if before else float(now == 0)
             verdict = ""
             if now > before * LIMIT:
@@ -117,8 +121,17 @@ def compare(figures, recorded):
     return lines, good
 
 
+def faults(figures):
+    """What no record can accept."""
+    found = [f"{kind.upper()}: {each['blocking_reads']} disk reads blocked the reactor"
+             for kind, each in figures.items() if each["blocking_reads"]]
+    if figures["cold_get"]["disk_reads"] < COLD_READS_MIN:
+        found.append("COLD_GET: the reads did not reach the disk")
+    return found
+
+
 def print_profile(figures, functions, count):
-    for kind in KINDS:
+    for kind in figures:
         modules = figures[kind]["instructions_by_module"]
         print(f"{kind.upper()}, instructions an operation by module: " +
               ", ".join(f"{name} {value:.0f}" for name, value in modules.items()) +
@@ -145,6 +158,8 @@ def main():
     with tempfile.TemporaryDirectory(prefix="ostraka-cost-") as folder:
         figures, functions = measure(args.program, folder)
     print_profile(figures, functions, args.functions)
+    if found := faults(figures):
+        sys.exit("\n".join(found))
     if args.record:
         os.makedirs(os.path.dirname(RECORD), exist_ok=True)
         with open(RECORD, "w", encoding="utf-8") as f:
@@ -156,9 +171,9 @@ def main():
         lines, good = compare(figures, json.load(f))
     print("\n".join(lines))
     if not good:
-        print("An operation costs more than 5 % more than recorded. If that is what the change is "
-              "worth,\nrecord it with it: tools/cost.py --record; "
-              "else see where: tools/cost.py --functions 30")
+        print("An operation costs over 5 % more than recorded, or the record has other operations."
+              "\nAccept that with tools/cost.py --record, "
+              "or find the cause with tools/cost.py --functions 30")
     return 0 if good else 1
 
 

@@ -23,8 +23,9 @@ totals: 1015
 
 
 def figures(instructions=100.0, allocations=10.0, size=50.0):
-    one = {"instructions": instructions, "allocations": allocations, "bytes": size}
-    return {kind: dict(one) for kind in cost.KINDS}
+    one = {"instructions": instructions, "allocations": allocations, "bytes": size,
+           "disk_reads": 1.0}
+    return {kind: dict(one) for kind in ("set", "get", "shards6_set", "shards6_get")}
 
 
 class Profile(unittest.TestCase):
@@ -59,6 +60,19 @@ class Limit(unittest.TestCase):
             lines, good = cost.compare(figures(**{name: value}), figures())
             self.assertFalse(good, name)
             self.assertEqual(sum("MORE THAN" in line for line in lines), 4)
+
+    def test_a_kind_that_only_one_side_has_fails(self):
+        fewer = {"set": figures()["set"]}
+        for now, recorded, verdict in ((figures(), fewer, "GET: NOT RECORDED"),
+                                       (fewer, figures(), "GET: NOT MEASURED")):
+            lines, good = cost.compare(now, {"operations": 1000, **recorded})
+            self.assertFalse(good)
+            self.assertIn(verdict, lines)
+
+    def test_cold_reads_must_reach_the_disk_without_blocking(self):
+        for reads, blocking, count in ((1.0, 0, 0), (1.0, 1, 1), (0.5, 0, 1)):
+            cold = {"cold_get": {"disk_reads": reads, "blocking_reads": blocking}}
+            self.assertEqual(len(cost.faults(cold)), count)
 
     def test_less_is_good_and_to_be_recorded(self):
         lines, good = cost.compare(figures(instructions=90.0), figures())

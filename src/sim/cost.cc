@@ -1,13 +1,14 @@
 // The fixed workload that tools/cost.py measures under callgrind.
 //
 // Three simulated nodes run with default options, except for the log segment size. 64 closed-loop
-// clients send SETs and then GETs to the leader, first in database 0 and then in a single-shard
-// keyspace. The same operation count gives the same run, event for event. Prints the allocations
-// per operation as JSON.
+// clients send SETs and then GETs: to the leader of database 0, to the leader of a single-shard
+// keyspace, and to all nodes of new clusters whose keyspace has many shards. A last cluster has
+// caches that are smaller than its data. The same operation count gives the same run, event for
+// event. Prints the allocations and disk reads as JSON, in the order of the measurements.
 //
 //   ostraka_cost OPERATIONS
 //
-// The measured work happens inside four calls of ostraka_cost_measured(). Threads: one.
+// Each measurement is one call of ostraka_cost_measured(). Threads: one.
 #include "base/assert.h"
 #include "sim/machine.h"
 #include "sim_ports/sim_network.h"
@@ -63,9 +64,10 @@ using base::Duration;
 constexpr std::uint64_t kSeed = 20'26;
 constexpr std::uint64_t kNodes = 3;
 constexpr std::uint64_t kKeys = 1000;
+constexpr std::size_t kCachedKeys = kKeys / 4;  // the keys are used in a cycle, so each use misses
 constexpr std::size_t kClients = 64;
 constexpr std::size_t kValueBytes = 256;
-constexpr std::string_view kKeyspace = R"({"name":"a","database":17,"partition":"range"})";
+constexpr std::string_view kOneShard = R"({"name":"a","database":17,"partition":"range"})";
 constexpr std::string_view kSelect = "*2\r\n$6\r\nSELECT\r\n$2\r\n17\r\n";
 
 // The remaining requests, shared by all clients.
@@ -152,11 +154,12 @@ class Client final : public port::StreamHandler {
 
 class Cluster {
  public:
-  Cluster() : fabric_(scheduler_, kSeed) {
+  explicit Cluster(bool is_cold = false) : fabric_(scheduler_, kSeed) {
     for (std::uint64_t i = 1; i <= kNodes; ++i) {
       machines_.push_back(std::make_unique<sim::Machine>(scheduler_, fabric_, name(i), kSeed + i));
+      machines_.back()->set_cached_keys(is_cold ? kCachedKeys : 0);
       const base::Status started = machines_.back()->start(
-          options(i),
+          options(i, is_cold),
           [](const std::string&, const base::Error&) {
             OSTRAKA_ASSERT(false, "nothing fails here");
           },
@@ -173,22 +176,25 @@ class Cluster {
   Cluster(const Cluster&) = delete;
   Cluster& operator=(const Cluster&) = delete;
 
-  void connect(bool to_meta_shard) {
+  // Connects the clients to these nodes in turn.
+  void connect(const std::vector<std::string>& nodes) {
     for (std::size_t i = 0; i < kClients; ++i) {
-      clients_.push_back(client(leader(to_meta_shard) + ":6379"));
+      clients_.push_back(client(nodes[i % nodes.size()] + ":6379"));
     }
     wait();
   }
-  // Creates the keyspace and replaces the clients with new clients at its shard's leader.
-  void use_keyspace() {
+  // Retires the clients, and creates the keyspace.
+  void create_keyspace(std::string_view definition) {
     idle_ = std::exchange(clients_, {});
     Client& admin = *idle_.emplace_back(client(leader(/*of_meta_shard=*/true) + ":8379"));
     wait();
     admin.ask("POST /admin/keyspace/create HTTP/1.1\r\nHost: n\r\nContent-Length: " +
-              std::to_string(kKeyspace.size()) + "\r\n\r\n" + std::string(kKeyspace));
+              std::to_string(definition.size()) + "\r\n\r\n" + std::string(definition));
     wait(Duration::seconds(3));
     OSTRAKA_ASSERT(admin.answer().starts_with("HTTP/1.1 200"), "the keyspace is made");
-    connect(/*to_meta_shard=*/false);
+  }
+  void connect_to_keyspace(const std::vector<std::string>& nodes) {
+    connect(nodes);
     for (const auto& client : clients_) {
       client->ask(kSelect);
     }
@@ -206,24 +212,15 @@ class Cluster {
     }
     OSTRAKA_ASSERT(script.answered == script.total, "every request is answered");
   }
-
- private:
-  static std::string name(std::uint64_t number) { return "n" + std::to_string(number); }
-  static node::Options options(std::uint64_t number) {
-    node::Options options;
-    for (std::uint64_t i = 1; i <= kNodes; ++i) {
-      options.cluster.push_back({name(i), name(i) + ":7379"});
+  // The sums over all nodes.
+  port::EngineCacheCounters disk_reads() {
+    port::EngineCacheCounters sum;
+    for (const auto& machine : machines_) {
+      const port::EngineCacheCounters counters = machine->node()->store()->status().engine.cache;
+      sum.fetched_misses += counters.fetched_misses;
+      sum.blocking_reads += counters.blocking_reads;
     }
-    options.advertise = name(number) + ":7379";
-    // The first log segment holds the whole run, and spare segments are small. The simulated disk
-    // spends one instruction per byte to create a segment, which would count as product cost.
-    options.wal.initial_segment_bytes = 4U << 20;
-    options.wal.segment_bytes = 4U << 20;
-    return options;
-  }
-  void wait(Duration span = Duration::seconds(1)) { scheduler_.run_until(scheduler_.now() + span); }
-  std::unique_ptr<Client> client(const std::string& address) {
-    return std::make_unique<Client>(scheduler_, fabric_, idle_.size() + clients_.size(), address);
+    return sum;
   }
   // The leader of the meta shard, or of the only data shard.
   std::string leader(bool of_meta_shard) {
@@ -237,6 +234,29 @@ class Cluster {
     }
     OSTRAKA_ASSERT(false, "five seconds are enough for an election");
     return {};
+  }
+  static std::string name(std::uint64_t number) { return "n" + std::to_string(number); }
+
+ private:
+  static node::Options options(std::uint64_t number, bool is_cold) {
+    node::Options options;
+    for (std::uint64_t i = 1; i <= kNodes; ++i) {
+      options.cluster.push_back({name(i), name(i) + ":7379"});
+    }
+    options.advertise = name(number) + ":7379";
+    // The first log segment holds the whole run, and spare segments are small. The simulated disk
+    // spends one instruction per byte to create a segment, which would count as product cost.
+    options.wal.initial_segment_bytes = 4U << 20;
+    options.wal.segment_bytes = 4U << 20;
+    if (is_cold) {  // or the caches above the engine would answer every read
+      options.state.cache_bytes = 4U << 10;
+      options.state.write_behind_bytes = 4U << 10;
+    }
+    return options;
+  }
+  void wait(Duration span = Duration::seconds(1)) { scheduler_.run_until(scheduler_.now() + span); }
+  std::unique_ptr<Client> client(const std::string& address) {
+    return std::make_unique<Client>(scheduler_, fabric_, idle_.size() + clients_.size(), address);
   }
 
   sim_ports::SimScheduler scheduler_;
@@ -253,6 +273,56 @@ extern "C" [[gnu::noinline]] void ostraka_cost_measured(void* cluster, const voi
   static_cast<Cluster*>(cluster)->run(*static_cast<const Script*>(script));
 }
 
+namespace {
+
+// Prints one member of the JSON object.
+void measure(Cluster& cluster, const std::string& kind, const Script& script) {
+  const port::EngineCacheCounters reads_before = cluster.disk_reads();
+  const Allocated before = allocated;
+  ostraka_cost_measured(&cluster, &script);
+  const Allocated after = allocated;
+  const port::EngineCacheCounters reads = cluster.disk_reads();
+  const auto each = [&script](std::uint64_t count) {
+    return static_cast<double>(count) / static_cast<double>(script.total);
+  };
+  std::printf(
+      R"(%s"%s": {"allocations": %.3f, "bytes": %.1f, "disk_reads": %.3f, "blocking_reads": %llu})",
+      kind == "set" ? "{" : ",\n ", kind.c_str(), each(after.times - before.times),
+      each(after.bytes - before.bytes), each(reads.fetched_misses - reads_before.fetched_misses),
+      static_cast<unsigned long long>(reads.blocking_reads - reads_before.blocking_reads));
+}
+
+void measure_set_and_get(Cluster& cluster, const std::string& prefix, std::uint64_t total) {
+  cluster.run({.reads = false, .total = kKeys});  // warms up keys, buffers and sessions
+  measure(cluster, prefix + "set", {.reads = false, .total = total});
+  measure(cluster, prefix + "get", {.reads = true, .total = total});
+}
+
+void measure_one_shard(std::uint64_t total) {
+  Cluster cluster;
+  cluster.connect({cluster.leader(/*of_meta_shard=*/true)});
+  measure_set_and_get(cluster, "", total);
+  cluster.create_keyspace(kOneShard);
+  cluster.connect_to_keyspace({cluster.leader(/*of_meta_shard=*/false)});
+  measure_set_and_get(cluster, "keyspace_", total);
+}
+
+void measure_shards(std::uint32_t shards, std::uint64_t total) {
+  Cluster cluster;
+  cluster.create_keyspace(R"({"name":"a","database":17,"split_ops":0,"split_bytes":0,"shards":)" +
+                          std::to_string(shards) + "}");
+  cluster.connect_to_keyspace({Cluster::name(1), Cluster::name(2), Cluster::name(3)});
+  measure_set_and_get(cluster, "shards" + std::to_string(shards) + "_", total);
+}
+
+void measure_cold(std::uint64_t total) {
+  Cluster cluster(/*is_cold=*/true);
+  cluster.connect({cluster.leader(/*of_meta_shard=*/true)});
+  measure_set_and_get(cluster, "cold_", total);
+}
+
+}  // namespace
+
 int main(int argc, char** argv) {
   const std::string_view count = argc == 2 ? argv[1] : "";
   std::uint64_t total = 0;
@@ -261,25 +331,11 @@ int main(int argc, char** argv) {
     std::fputs("usage: ostraka_cost OPERATIONS\n", stderr);
     return 2;
   }
-  Cluster cluster;
-  cluster.connect(/*to_meta_shard=*/true);
-  const char* before_it = "{";
-  for (const char* where : {"", "keyspace_"}) {
-    if (*where != '\0') {
-      cluster.use_keyspace();
-    }
-    cluster.run({.reads = false, .total = kKeys});  // warms up keys, buffers and sessions
-    for (const bool reads : {false, true}) {
-      const Script script{.reads = reads, .total = total};
-      const Allocated before = allocated;
-      ostraka_cost_measured(&cluster, &script);
-      const double operations = static_cast<double>(total);
-      std::printf("%s\"%s%s\": {\"allocations\": %.3f, \"bytes\": %.1f}",
-                  std::exchange(before_it, ",\n "), where, reads ? "get" : "set",
-                  static_cast<double>(allocated.times - before.times) / operations,
-                  static_cast<double>(allocated.bytes - before.bytes) / operations);
-    }
+  measure_one_shard(total);
+  for (const std::uint32_t shards : {6U, 64U}) {
+    measure_shards(shards, total);
   }
+  measure_cold(total);
   std::puts("}");
   return 0;
 }
