@@ -30,8 +30,7 @@ QUICK = dict(clusters=[(4, 4)], keys=5000, seconds=0.5, faults=2)
 
 @contextlib.contextmanager
 def loaded(args: argparse.Namespace, nodes: int, count: int) -> Iterator[Any]:
-    with shards.cluster(args, nodes, lambda system: system.add_flags(
-            "--dead-after", str(DEAD_AFTER_SECONDS))) as system:
+    with shards.cluster(args, nodes, flags=("--dead-after", str(DEAD_AFTER_SECONDS))) as system:
         system.create_keyspace(DATABASE, count, *shards.NEVER_CUT)
         shards.end(shards.begin(system.ports, DATABASE, "--load", "--pipeline", 4, keys=args.keys))
         yield system
@@ -40,7 +39,7 @@ def loaded(args: argparse.Namespace, nodes: int, count: int) -> Iterator[Any]:
 def busiest(system: Any) -> int:
     """The index of the node that leads most shards."""
     nodes = reshape.Operator(system).ask("nodes")["nodes"]
-    return int(max(nodes, key=lambda node: node["leads"])["name"][1:]) - 1
+    return int(max(nodes, key=lambda node: int(node["leads"]))["name"][1:]) - 1
 
 
 def judge_faults(load: Report, faults: int) -> Report:
@@ -82,7 +81,7 @@ def under_faults(args: argparse.Namespace, system: Any) -> Report:
 def repair(system: Any) -> Report:
     """Kills a node for good, and waits until every shard has all of its replicas again."""
     operator = reshape.Operator(system)
-    victim = max(operator.ask("nodes")["nodes"][1:], key=lambda node: node["copies"])
+    victim = max(operator.ask("nodes")["nodes"][1:], key=lambda node: int(node["copies"]))
 
     def is_repaired() -> bool:
         with contextlib.suppress(OSError):  # the meta shard may have lost its leader

@@ -57,9 +57,11 @@ LOADS = {"GET, 1 client": ("--clients", 1, "--read-ratio", 1),
 
 @contextlib.contextmanager
 def cluster(args: argparse.Namespace, nodes: int = 3,
-            prepare: Callable[[Any], None] = lambda _: None) -> Iterator[Any]:
+            prepare: Callable[[Any], None] = lambda _: None,
+            flags: tuple[str, ...] = ()) -> Iterator[Any]:
     with tempfile.TemporaryDirectory(dir=args.data) as folder:
         system = Nodes(os.path.join(folder, "nodes"), nodes)
+        system.add_flags(*flags)
         prepare(system)
         system.start()
         try:
@@ -346,8 +348,7 @@ def reactors(args: argparse.Namespace) -> None:
     with contextlib.ExitStack() as stack:
         nodes = {}
         for count in (1, args.reactors):
-            flags = ("--reactors", str(count))
-            nodes[count] = stack.enter_context(cluster(args, 1, lambda one: one.add_flags(*flags)))
+            nodes[count] = stack.enter_context(cluster(args, 1, flags=("--reactors", str(count))))
             fill(args, nodes[count], max(REACTOR_SHARDS, args.reactors), "--pipeline-order",
                  "per-key")
             end(begin(nodes[count].ports, DATABASE, "--load", *CHEAP_CLIENT, keys=args.keys))

@@ -45,9 +45,10 @@ YCSB_SHARDS = 6
 WORKLOADS = {"a": "50 % reads, 50 % updates", "b": "95 % reads, 5 % updates", "c": "only reads",
              "f": "50 % reads, 50 % read-modify-writes",
              "d": "95 % reads of recent keys, 5 % inserts", "e": "95 % scans, 5 % inserts"}
-DEFAULTS = {"cold": dict(nodes=1, cache_mb=32, data_mb=1500),
-            "ycsb": dict(nodes=3, cache_mb=32, data_mb=10 * (32 + BLOCK_CACHE_MB)),
-            "steady": dict(nodes=3, cache_mb=320, data_mb=1500)}
+DEFAULTS: dict[str, dict[str, float]] = {
+    "cold": dict(nodes=1, cache_mb=32, data_mb=1500),
+    "ycsb": dict(nodes=3, cache_mb=32, data_mb=10 * (32 + BLOCK_CACHE_MB)),
+    "steady": dict(nodes=3, cache_mb=320, data_mb=1500)}
 QUICK = dict(nodes=1, cache_mb=4, data_mb=200, seconds=1.0, warmup=0.2, rounds=1, minutes=0.05,
              interval=1.0)
 
@@ -65,8 +66,7 @@ def begin(system: Any, database: int, keys: int, *flags: object) -> subprocess.P
 @contextlib.contextmanager
 def loaded(args: argparse.Namespace, database: int = 0,
            create: Callable[[Any], None] = lambda _: None) -> Iterator[Any]:
-    flags = ("--cache-mb", str(args.cache_mb))
-    with shards.cluster(args, args.nodes, lambda system: system.add_flags(*flags)) as system:
+    with shards.cluster(args, args.nodes, flags=("--cache-mb", str(args.cache_mb))) as system:
         create(system)
         print(f"loading {key_count(args):,} keys into {args.nodes} node(s): {args.data_mb} MiB, "
               f"{args.data_mb / (args.cache_mb + BLOCK_CACHE_MB):.1f} times a node's caches",
