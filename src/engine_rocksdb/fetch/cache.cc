@@ -30,7 +30,8 @@ bool fetch_key(Database& database, const port::EngineMiss& miss,
 bool fetch_range(Database& database, const port::EngineMiss& miss, rocksdb::ReadOptions options,
                  std::size_t read_ahead_bytes) {
   if (!miss.upper.empty() && miss.lower >= miss.upper) {
-    return true;  // RocksDB requires ordered bounds
+    // Even an iterator that never moves opens the tables of level 0.
+    return checked_iterator(database, miss.family, options)->status().ok();
   }
   const bool is_forward = miss.kind == port::EngineMiss::Kind::forward;
   const rocksdb::Slice lower = slice(miss.lower);

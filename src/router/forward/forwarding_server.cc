@@ -147,11 +147,12 @@ void ForwardingServer::on_read(RemoteRead& read, const base::Result<base::ByteVi
   read.command = base::Buffer();
   read.waiting = false;
   free_.push_back(&read);
-  const bool was_cold = read.is_cold;
-  add_reply(forwarding_node(from), record);
-  if (was_cold) {
-    --forwarding_node(from).cold_reads;
+  ForwardingNode& to = forwarding_node(from);
+  if (read.is_cold) {
+    --to.cold_reads;
+    to.keeps_order = true;
   }
+  add_reply(to, record);
 }
 
 void ForwardingServer::refuse(ForwardingNode& to, const CommandsHeader& header, std::uint32_t count,
