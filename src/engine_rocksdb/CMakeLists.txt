@@ -2,6 +2,7 @@ ostraka_module(
   NAME engine_rocksdb
   LAYER 2
   SOURCES engine_rocksdb.cc
+          compaction/compaction_debt.cc
           compaction/compaction_tuner.cc
           compaction/write_load.cc
           fetch/cache.cc
@@ -27,7 +28,8 @@ ostraka_module(
           internal/tables.cc
           integrity/verify.cc
   HEADERS engine_rocksdb.h
-  INTERNAL_HEADERS compaction/compaction_tuner.h
+  INTERNAL_HEADERS compaction/compaction_debt.h
+                   compaction/compaction_tuner.h
                    compaction/write_load.h
                    fetch/cache.h
                    fetch/disk_wait.h

@@ -13,6 +13,7 @@
 #include "engine_write/deferred_write.h"
 
 #include <optional>
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -149,7 +150,8 @@ void RocksEngine::check_write_load() {
         if (const Database::Use use(*database); use) {
           CompactionTuner& tuner = database->compaction();
           const bool behind = tuner.tune_level0(is_idle);
-          database->pace().SetBytesPerSecond(behind ? kBackgroundRateMax : wanted);
+          database->pace().SetBytesPerSecond(behind ? kBackgroundRateMax
+                                                    : std::max(wanted, tuner.rate_of_debt()));
           tuner.limit_trash();
           tuner.check_blob_garbage(port::Family::data);
           tuner.check_blob_garbage(port::Family::history);
@@ -358,8 +360,11 @@ port::EngineStats RocksEngine::stats() {
   // Report a stall before RocksDB delays or stops writes, which it does at the last two memtables.
   stats.write_stalled = health_ != Health::good || database_->stalled() ||
                         stats.memory_bytes > options_.write_buffer_bytes * (kWriteBuffers - 3);
-  if (stats.write_stalled) {
-    // The owner holds back writes from now on, so flushes must run at full speed.
+  const int level0_files = count_level0_files(db, database_->handles());
+  database_->listener().compaction_priority().set_level0_files(level0_files);
+  stats.write_limit = write_limit(level0_files);
+  if (stats.write_stalled || stats.write_limit != 0) {
+    // The owner holds back writes from now on, so flushes and compactions must run at full speed.
     database_->pace().SetBytesPerSecond(kBackgroundRateMax);
   }
   return stats;

@@ -32,6 +32,29 @@ TEST(SharedBounds, CommandsAreRefusedWhileOtherShardsLeaveNoRoom) {
   EXPECT_TRUE(world.submit(2, set_command("k", std::string(3000, 'v'))).has_value());
 }
 
+TEST(SharedBounds, AWriteLimitDelaysCommandsInsteadOfRefusingThem) {
+  DriverWorld world;
+  world.lead();
+  world.register_session();
+  world.throttle.set_limit(100'000);
+  const auto write = [&world](std::uint64_t serial, std::size_t bytes) {
+    const model::LogIndex before = world.last;
+    EXPECT_TRUE(world.submit(serial, set_command("k", std::string(bytes, 'v'))).has_value());
+    int waited_ms = 0;
+    for (world.run(base::Duration()); world.last == before && waited_ms < 1000; ++waited_ms) {
+      world.run(base::Duration::milliseconds(1));
+    }
+    world.log.complete(1);
+    world.run(base::Duration::milliseconds(1));
+    return waited_ms;
+  };
+  EXPECT_LE(write(1, 10'000), 1);
+  EXPECT_NEAR(write(2, 100'000), 100, 3);
+  EXPECT_NEAR(write(3, 100'000), 250, 3);  // the longest delay
+  world.throttle.set_limit(0);
+  EXPECT_LE(write(4, 10), 1);
+}
+
 TEST(SharedBounds, TheLogCacheGivesWayToOtherShardsButForWhatIsPinned) {
   base::Budget budget(16'000);
   base::BudgetShare others(&budget);

@@ -3,6 +3,7 @@ ostraka_test(
   SOURCES
     blob_garbage_test.cc
     cache_test.cc
+    compaction_debt_test.cc
     contract_test.cc
     crash_disk.cc
     crash_test.cc

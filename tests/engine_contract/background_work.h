@@ -7,7 +7,7 @@
 
 namespace ostraka::engine_test {
 
-// Polls until `is_done` holds; false after two minutes. Compactions run at the lowest CPU priority,
+// Polls until `is_done` holds; false after two minutes. Compactions run at a low CPU priority,
 // so a loop that never paused would starve the thread that it waits for.
 [[nodiscard]] inline bool await_background_work(const std::function<bool()>& is_done) {
   const auto end = std::chrono::steady_clock::now() + std::chrono::minutes(2);

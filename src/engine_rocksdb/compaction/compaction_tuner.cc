@@ -26,6 +26,8 @@ constexpr std::uint64_t kLevelParts = 8;
 constexpr std::uint64_t kRemovedBytesMin = std::uint64_t{4} << 20;
 // Obsolete tables beyond this size are deleted at once instead of in steps.
 constexpr std::uint64_t kTrashBytesMax = std::uint64_t{1} << 30;
+// The rate limit lets the compactions that are due end within this time.
+constexpr std::uint64_t kDebtSeconds = 10;
 // The other families hold little data.
 constexpr std::array kLargeFamilies = {port::Family::data, port::Family::history};
 
@@ -68,9 +70,19 @@ bool CompactionTuner::tune_level0(bool is_idle) {
           database_.handle(family),
           {{"level0_file_num_compaction_trigger", std::to_string(wanted)}});
     }
-    is_behind = is_behind || std::cmp_greater_equal(level.files.size(), wanted + kLevel0Files);
+    is_behind = is_behind ||
+                std::cmp_greater_equal(level.files.size(),
+                                       std::min(wanted + kLevel0Files, kLevel0FilesSlowdown));
   }
   return is_behind;
+}
+
+// When a load ends, the rate of the incoming writes drops to zero while the debt is at its highest.
+std::int64_t CompactionTuner::rate_of_debt() {
+  std::uint64_t due = 0;  // stays zero if RocksDB cannot report it
+  std::ignore = database_.db().GetAggregatedIntProperty(
+      rocksdb::DB::Properties::kEstimatePendingCompactionBytes, &due);
+  return std::min(static_cast<std::int64_t>(due / kDebtSeconds), kBackgroundRateMax);
 }
 
 // RocksDB takes the limit only as a share of all its files, which grow with the database.

@@ -13,6 +13,7 @@
 #include "port/engine.h"
 
 #include <atomic>
+#include <cstdint>
 #include <memory>
 #include <vector>
 
@@ -30,6 +31,10 @@ class CompactionTuner {
   // Sets the level 0 compaction trigger from the files there, the write load and the free space.
   // Returns whether flushes or compactions have fallen behind. Runs on Options::lane.
   [[nodiscard]] bool tune_level0(bool is_idle);
+
+  // The rate, in bytes per second, at which the compactions that are due end within seconds. Call
+  // after tune_level0(). Runs on Options::lane.
+  [[nodiscard]] std::int64_t rate_of_debt();
 
   // Bounds the obsolete tables that wait for their deletion. Runs on Options::lane.
   void limit_trash();

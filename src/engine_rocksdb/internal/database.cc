@@ -58,7 +58,7 @@ std::optional<base::Error> Listener::error() {
 
 // Runs on RocksDB's flush thread. A flush has until the next flush to finish, while clients wait
 // for the reactors that share the CPUs with it. A third of a normal thread's share spreads it over
-// that time. With less (as compactions get, db_options.cc) it could fall behind and stall writes.
+// that time. With less it could fall behind and stall writes.
 void Listener::OnFlushBegin(rocksdb::DB* /*db*/, const rocksdb::FlushJobInfo& /*info*/) {
   constexpr int kNiceness = 5;
   std::ignore = ::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), kNiceness);
@@ -79,11 +79,13 @@ bool Listener::wait_for_flush(rocksdb::SequenceNumber upto) {
 
 void Listener::OnCompactionBegin(rocksdb::DB* /*db*/, const rocksdb::CompactionJobInfo& /*info*/) {
   set_compaction_thread(&unflushed_);
+  compaction_priority_.begin_compaction();
 }
 
 void Listener::OnCompactionCompleted(rocksdb::DB* /*db*/,
                                      const rocksdb::CompactionJobInfo& /*info*/) {
   set_compaction_thread(nullptr);
+  compaction_priority_.end_compaction();
   ++tables_version_;
 }
 

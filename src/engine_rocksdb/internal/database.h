@@ -6,6 +6,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "engine_rocksdb/compaction/compaction_debt.h"
 #include "engine_rocksdb/compaction/compaction_tuner.h"
 #include "engine_rocksdb/compaction/rate_limit.h"
 #include "engine_rocksdb/engine_rocksdb.h"
@@ -72,6 +73,7 @@ class Listener final : public rocksdb::EventListener {
 
   // The error that stopped the database's writes, if any.
   [[nodiscard]] std::optional<base::Error> error();
+  [[nodiscard]] CompactionPriority& compaction_priority() { return compaction_priority_; }
   // Unflushed bytes, for which compactions leave disk space.
   void set_unflushed(std::uint64_t bytes) { unflushed_.store(bytes); }
   // Rises with each flush, compaction and ingest.
@@ -85,6 +87,7 @@ class Listener final : public rocksdb::EventListener {
  private:
   std::function<void()> on_error_;
   std::shared_ptr<Damage> damage_;
+  CompactionPriority compaction_priority_;
   std::atomic<bool> is_low_on_space_ = false;
   std::atomic<std::uint64_t> unflushed_ = 0;
   std::atomic<std::uint64_t> tables_version_ = 0;

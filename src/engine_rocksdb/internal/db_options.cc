@@ -1,5 +1,6 @@
 #include "engine_rocksdb/internal/db_options.h"
 
+#include "engine_rocksdb/compaction/compaction_debt.h"
 #include "engine_rocksdb/memtable/run_memtable.h"
 
 #include <rocksdb/cache.h>
@@ -9,7 +10,6 @@
 #include <rocksdb/table.h>
 
 #include <algorithm>
-#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -54,8 +54,9 @@ void set_compaction(rocksdb::Options& to, const Options& options) {
   to.level0_file_num_compaction_trigger = kLevel0Files;
   // RocksDB also compacts level 0 when it exceeds this size, however few files it has.
   to.max_bytes_for_level_base = kLevel0Files * std::uint64_t{options.write_buffer_bytes};
-  to.level0_slowdown_writes_trigger = 40;
-  to.level0_stop_writes_trigger = 40;
+  // RocksDB's own slowdown would refuse writes, so the owner slows them down (compaction_debt.h).
+  to.level0_slowdown_writes_trigger = kLevel0FilesStop;
+  to.level0_stop_writes_trigger = kLevel0FilesStop;
   to.compaction_readahead_size = std::size_t{1} << 20;  // avoids a system call per block
   to.soft_pending_compaction_bytes_limit = 0;           // bounded by the number of files at level 0
   to.hard_pending_compaction_bytes_limit = 0;
@@ -75,9 +76,6 @@ void set_io_limits(rocksdb::Options& to) {
   to.sst_file_manager.reset(rocksdb::NewSstFileManager(to.env, to.info_log, "",
                                                        kRemovedBytesPerSecond, true, nullptr,
                                                        kTrashShareMax, kRemovedAtOnce));
-  // Compactions can wait; clients cannot. This affects the whole process's thread pool, and a
-  // failure changes nothing.
-  std::ignore = to.env->LowerThreadPoolCPUPriority(rocksdb::Env::LOW, rocksdb::CpuPriority::kLow);
 }
 
 // Nodes with different RocksDB versions exchange tables, and a node may be downgraded. Version
