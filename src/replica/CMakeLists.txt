@@ -5,7 +5,7 @@ ostraka_module(
           driver/protocol_timers.cc driver/snapshot_installer.cc health/health.cc
           log/log_writer.cc quiescence/quiescence.cc reads/read_dispatcher.cc
           proposals/proposal_queue.cc proposals/proposal_queue_scripts.cc
-          scripts/script_round.cc scripts/script_view.cc proposals/primary_backup_commands.cc
+          scripts/script_round.cc scripts/script_view.cc scripts/suspending_dry_run.cc proposals/primary_backup_commands.cc
           driver/leader_maintenance.cc log/log_cache.cc clock/log_clock.cc driver/outbox.cc clock/peer_clocks.cc
           reads/read_index_frame.cc reads/reads.cc reads/stale_reads.cc
           clock/clock_fence.cc membership_target.cc clock/node_clocks.cc quiescence/node_leases.cc quiescence/node_promises.cc replica.cc
@@ -15,7 +15,7 @@ ostraka_module(
                    proposals/expected_command.h proposals/proposal_queue.h driver/leader_maintenance.h log/log_cache.h
                    clock/log_clock.h driver/outbox.h clock/peer_clocks.h proposals/open_entry.h clock/protocol_clock.h
                    reads/read_index_frame.h proposals/primary_backup_commands.h
-                   reads/reads.h driver/ring_queue.h scripts/script_round.h scripts/script_view.h reads/stale_reads.h
+                   reads/reads.h driver/ring_queue.h scripts/script_round.h scripts/script_view.h scripts/suspending_dry_run.h reads/stale_reads.h
                    driver/protocol_timers.h driver/snapshot_installer.h health/health.h
                    log/log_writer.h quiescence/quiescence.h reads/read_dispatcher.h driver/replica_state.h
   DEPS base model port codec protocol/core protocol/clock kv

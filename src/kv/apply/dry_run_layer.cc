@@ -3,6 +3,7 @@
 #include "codec/command/result_value.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 namespace ostraka::kv {
@@ -16,7 +17,7 @@ DryRunLayer::DryRunLayer(ShardState& state, TxnParticipant& steps, const Session
       loads_(loads),
       applied_(state.meta.applied.index),
       index_(state.meta.applied.index),
-      overlay_(state),
+      overlay_(std::in_place, state),
       refusals_(state.locks.refusals),
       log_time_(std::max(state.meta.applied.log_time, log_time)) {}
 
@@ -24,7 +25,7 @@ std::optional<model::Serial> DryRunLayer::begin_entry(model::SessionId session, 
                                                       std::uint32_t count) {
   index_ = index_.next();
   {
-    const Overlay::Scope turn(overlay_, log_time_);
+    const Overlay::Scope turn(*overlay_, log_time_);
     state_.begin_entry();
   }
   auto tried = tried_.find(session);
@@ -44,6 +45,25 @@ std::optional<model::Serial> DryRunLayer::begin_entry(model::SessionId session, 
 }
 
 base::Status DryRunLayer::execute(base::ByteView command, std::string& results) {
+  return execute_in(*overlay_, refusals_, command, results);
+}
+
+void DryRunLayer::rewind() {
+  index_ = applied_;
+  tried_.clear();
+  overlay_.emplace(state_);
+  refusals_ = state_.locks.refusals;
+}
+
+void DryRunLayer::try_on_applied_state(base::ByteView command) {
+  Overlay discarded(state_);
+  LockConflicts refusals;
+  std::string results;
+  std::ignore = execute_in(discarded, refusals, command, results);  // execute() reports errors
+}
+
+base::Status DryRunLayer::execute_in(Overlay& overlay, LockConflicts& refusals,
+                                     base::ByteView command, std::string& results) {
   OSTRAKA_TRY(state_.buffer.check_epoch());
   if (loads_now_ != loads_ || state_.meta.applied.index != applied_) {
     return base::fail(base::ErrorCode::stale_epoch, "the shard's state has moved on");
@@ -57,11 +77,11 @@ base::Status DryRunLayer::execute(base::ByteView command, std::string& results) 
     out.failure(codec::Failure::wrong_shard);
     return {};
   }
-  const Overlay::Scope turn(overlay_, log_time_);
-  std::swap(state_.locks.refusals, refusals_);
+  const Overlay::Scope turn(overlay, log_time_);
+  std::swap(state_.locks.refusals, refusals);
   base::Status status =
       participant_.execute(decoded_, index_ + state_.meta.merge.version_offset, out);
-  std::swap(state_.locks.refusals, refusals_);
+  std::swap(state_.locks.refusals, refusals);
   return status;
 }
 

@@ -10,6 +10,7 @@
 #include "kv/txn/participant.h"
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,8 +26,12 @@ class DryRunLayer final : public DryRun {
                                                          model::Serial first,
                                                          std::uint32_t count) override;
   [[nodiscard]] base::Status execute(base::ByteView command, std::string& results) override;
+  void rewind() override;
+  void try_on_applied_state(base::ByteView command) override;
 
  private:
+  [[nodiscard]] base::Status execute_in(Overlay& overlay, LockConflicts& refusals,
+                                        base::ByteView command, std::string& results);
   [[nodiscard]] bool flushes_shard() const;
 
   ShardState& state_;
@@ -38,8 +43,8 @@ class DryRunLayer final : public DryRun {
   model::LogIndex index_;
   std::map<model::SessionId, model::Serial> tried_;  // last serial of each session
   std::vector<codec::Operation> decoded_;
-  Overlay overlay_;
-  LockConflicts refusals_;  // swapped with the state's counts
+  std::optional<Overlay> overlay_;  // always set
+  LockConflicts refusals_;          // swapped with the state's counts
   const base::WallTime log_time_;
 };
 

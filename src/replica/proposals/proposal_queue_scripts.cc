@@ -116,7 +116,7 @@ void ProposalQueue::resume_scripts() {
     resume_later_->arm(env_.executor.now() + kTryAgain);
   } else if (*over) {
     end_round();
-  } else {
+  } else if (!round_->is_fetching()) {
     resume_later_->arm(env_.executor.now());  // in the next turn, so that other work can run
   }
 }
@@ -148,7 +148,9 @@ bool ProposalQueue::begin_round() {
   }
   round_ = std::make_unique<ScriptRound>(
       ScriptRound::Environment{env_.executor, *env_.scripts, env_.counters, env_.options},
-      *std::move(dry_run), log_time);
+      std::make_unique<SuspendingDryRun>(*std::move(dry_run), env_.state_machine.engine(),
+                                         [this] { resume_later_->arm(env_.executor.now()); }),
+      log_time);
   // Entries after the last script need no dry run.
   const auto last = std::find_if(held_.rbegin(), held_.rend(),
                                  [](const auto& entry) { return entry->scripts > 0; });

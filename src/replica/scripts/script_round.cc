@@ -12,6 +12,8 @@
 namespace ostraka::replica {
 namespace {
 
+using Access = SuspendingDryRun::Access;
+
 constexpr base::Duration kTurn = base::Duration::milliseconds(1);
 // A round's replies leave together, so this bounds the wait for other clients' scripts.
 constexpr base::Duration kRound = base::Duration::milliseconds(10);
@@ -29,7 +31,7 @@ bool has_no_dry_run(base::ByteView command) {
 
 }  // namespace
 
-ScriptRound::ScriptRound(const Environment& environment, std::unique_ptr<kv::DryRun> dry_run,
+ScriptRound::ScriptRound(const Environment& environment, std::unique_ptr<SuspendingDryRun> dry_run,
                          base::WallTime log_time)
     : env_(environment),
       dry_run_(std::move(dry_run)),
@@ -47,13 +49,16 @@ bool ScriptRound::kill() {
 }
 
 base::Result<bool> ScriptRound::advance() {
+  if (is_fetching()) {
+    return false;
+  }
   const base::Instant end = env_.executor.now() + kTurn;
   do {
     OSTRAKA_ASSIGN(const bool more, proceed());
     if (!more) {
       return true;
     }
-  } while (run_ == nullptr && env_.executor.now() < end);
+  } while (run_ == nullptr && !dry_run_->is_suspended() && env_.executor.now() < end);
   return false;
 }
 
@@ -61,6 +66,8 @@ base::Result<bool> ScriptRound::advance() {
 base::Result<bool> ScriptRound::proceed() {
   if (run_ != nullptr) {
     OSTRAKA_TRY(run_script());
+  } else if (dry_run_->is_suspended()) {
+    OSTRAKA_TRY(try_command(command_));
   } else {
     OSTRAKA_ASSIGN(const bool more, next_command());
     if (!more) {
@@ -104,7 +111,7 @@ base::Result<bool> ScriptRound::next_command() {
     }
     --scripts_left_;
     if (executes) {
-      OSTRAKA_TRY(begin_script(command));
+      OSTRAKA_TRY(try_command(command));
     } else {
       put({.code = codec::OpCode::touch});  // the stored result is returned again
     }
@@ -113,14 +120,27 @@ base::Result<bool> ScriptRound::next_command() {
   has_unknown_effects_ =
       has_unknown_effects_ || (executes && scripts_left_ > 0 && has_no_dry_run(command));
   if (executes && scripts_left_ > 0 && !has_unknown_effects_) {
-    results_.clear();
-    const base::Status tried = dry_run_->execute(command, results_);
-    if (!tried.has_value() && tried.error().code != base::ErrorCode::malformed) {
-      return std::unexpected(tried.error());
-    }
+    OSTRAKA_TRY(try_command(command));
+  } else {
+    put(command);
   }
-  put(command);
   return true;
+}
+
+base::Status ScriptRound::try_command(base::ByteView command) {
+  command_ = command;
+  if (codec::is_only(command, codec::OpCode::run_script)) {
+    return begin_script(command);
+  }
+  results_.clear();
+  base::Status tried = dry_run_->execute(command, Access::may_write, results_);
+  if (!tried.has_value() && tried.error().code != base::ErrorCode::malformed) {
+    return tried;
+  }
+  if (!dry_run_->is_suspended()) {
+    put(command);
+  }
+  return {};
 }
 
 base::Status ScriptRound::begin_script(base::ByteView command) {
@@ -152,7 +172,10 @@ base::Result<bool> ScriptRound::admit(const codec::Operation& script) {
   const codec::Operation asks{
       .code = codec::OpCode::exists, .keyspace = script.keyspace, .key = script.key};
   results_.clear();
-  OSTRAKA_TRY(dry_run_->execute(codec::command_of({&asks, 1}), results_));
+  OSTRAKA_TRY(dry_run_->execute(codec::command_of({&asks, 1}), Access::reads, results_));
+  if (dry_run_->is_suspended()) {
+    return false;
+  }
   if (codec::is_sole_failure(results_, codec::Failure::wrong_shard)) {
     put(asks);
     return false;
@@ -170,13 +193,13 @@ base::Result<bool> ScriptRound::admit(const codec::Operation& script) {
   }
   const codec::Operation follows = step->encode();
   results_.clear();
-  OSTRAKA_TRY(dry_run_->execute(codec::command_of({&follows, 1}), results_));
+  OSTRAKA_TRY(dry_run_->execute(codec::command_of({&follows, 1}), Access::may_write, results_));
   if (codec::is_sole_failure(results_, codec::Failure::locked)) {
     put({.code = codec::OpCode::script_done, .flags = codec::kScriptFollows});
     has_unknown_effects_ = true;  // the entry rejects more than the dry run knows of
     return false;
   }
-  return true;
+  return !dry_run_->is_suspended();
 }
 
 // The router runs the script again, on this shard or as a cross-shard transaction.
@@ -195,8 +218,8 @@ base::Status ScriptRound::run_script() {
     end_script("it was killed");
     return {};
   }
-  ++slices_;
   const bool has_ended = run_->advance();
+  slices_ += dry_run_->is_suspended() ? 0 : 1;  // a fetch may take far less than a slice
   if (view_->error().has_value() && view_->error()->code == base::ErrorCode::conflict) {
     reject_script();
   } else if (!view_->fenced_command().empty()) {

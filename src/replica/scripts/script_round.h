@@ -3,6 +3,7 @@
 //
 // Commands between the scripts are dry-run too, so that the scripts see them. An aborted script
 // cannot be rolled back on its own, so the round ends after it.
+// A command that needs the disk pauses the round until its data is in memory.
 // Threads: the shard's reactor.
 #pragma once
 
@@ -10,13 +11,13 @@
 #include "base/time.h"
 #include "codec/command/operation.h"
 #include "codec/log/entry.h"
-#include "kv/dry_run.h"
 #include "port/executor.h"
 #include "port/script.h"
 #include "replica/options.h"
 #include "replica/proposals/open_entry.h"
 #include "replica/replica.h"
 #include "replica/scripts/script_view.h"
+#include "replica/scripts/suspending_dry_run.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -43,7 +44,7 @@ class ScriptRound {
   };
 
   // All entries of the round get `log_time`.
-  ScriptRound(const Environment& environment, std::unique_ptr<kv::DryRun> dry_run,
+  ScriptRound(const Environment& environment, std::unique_ptr<SuspendingDryRun> dry_run,
               base::WallTime log_time);
 
   // Call before advance(). `asked` must be finished.
@@ -51,6 +52,8 @@ class ScriptRound {
   // Runs for about a millisecond. Returns true when the round is over. Errors come from kv::DryRun
   // and invalidate the whole round.
   [[nodiscard]] base::Result<bool> advance();
+  // advance() has nothing to do until the dry run calls back.
+  [[nodiscard]] bool is_fetching() const { return dry_run_->is_fetching(); }
   // False when no script is running.
   bool kill();
   [[nodiscard]] std::vector<Ran> take() { return std::move(entries_); }
@@ -60,8 +63,11 @@ class ScriptRound {
   // Returns false if no command is left.
   [[nodiscard]] base::Result<bool> next_command();
   [[nodiscard]] bool next_entry();
+  // Takes a command that will be executed on apply. Repeated if the dry run suspends it.
+  [[nodiscard]] base::Status try_command(base::ByteView command);
   [[nodiscard]] base::Status begin_script(base::ByteView command);
-  // Returns false if the script was rejected; the entry then already holds its answer.
+  // Returns false if the dry run is suspended, or if the script was rejected; the entry then
+  // already holds its answer.
   [[nodiscard]] base::Result<bool> admit(const codec::Operation& script);
   [[nodiscard]] base::Status run_script();
   void reject_script();
@@ -72,7 +78,7 @@ class ScriptRound {
   [[nodiscard]] bool is_late() const;
 
   Environment env_;
-  std::unique_ptr<kv::DryRun> dry_run_;
+  std::unique_ptr<SuspendingDryRun> dry_run_;
   base::WallTime log_time_;
   base::Instant began_;
   std::vector<Ran> entries_;
@@ -81,6 +87,7 @@ class ScriptRound {
   std::optional<codec::EntryReader> reader_;  // of the current entry
   model::Serial serial_;                      // of the next command
   std::optional<model::Serial> done_upto_;    // unset: the entry will have no effect
+  base::ByteView command_;                    // the last one passed to try_command()
   std::string results_;
   bool over_ = false;
   // The round has passed a step of a cross-shard transaction, which cannot be dry-run. Only the

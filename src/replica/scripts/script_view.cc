@@ -57,8 +57,14 @@ base::Status ScriptView::execute(base::ByteView command, std::string& results) {
     return {};
   }
   const std::size_t before = results.size();
-  base::Status status = kind.needs_all_shards ? base::fail(base::ErrorCode::conflict)
-                                              : dry_run_.execute(command, results);
+  using Access = SuspendingDryRun::Access;
+  base::Status status =
+      kind.needs_all_shards
+          ? base::fail(base::ErrorCode::conflict)
+          : dry_run_.execute(command, kind.writes ? Access::may_write : Access::reads, results);
+  if (status.has_value() && is_waiting()) {
+    return {};
+  }
   const base::ByteView answer = base::ByteView(results).substr(before);
   if (codec::is_sole_failure(answer, codec::Failure::locked)) {
     locked_ = codec::read_lock_conflict(answer).value_or(codec::LockConflict()).key;

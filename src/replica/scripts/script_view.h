@@ -5,8 +5,8 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "kv/dry_run.h"
 #include "port/script.h"
+#include "replica/scripts/suspending_dry_run.h"
 
 #include <cstddef>
 #include <optional>
@@ -18,12 +18,13 @@ class ScriptView final : public port::ScriptState {
  public:
   // `bytes_max` limits the commands that the script may issue. A key of another shard does not fail
   // the command; it ends the run on this shard.
-  ScriptView(kv::DryRun& dry_run, base::WallTime log_time, std::size_t bytes_max)
+  ScriptView(SuspendingDryRun& dry_run, base::WallTime log_time, std::size_t bytes_max)
       : dry_run_(dry_run), log_time_(log_time), bytes_max_(bytes_max) {}
 
   [[nodiscard]] base::Status execute(base::ByteView command, std::string& results) override;
   [[nodiscard]] base::WallTime log_time() const override { return log_time_; }
   [[nodiscard]] bool has_written() const override { return !effects_.empty(); }
+  [[nodiscard]] bool is_waiting() const override { return dry_run_.is_suspended(); }
 
   // The writes that had, or may have had, an effect, as a codec list.
   [[nodiscard]] const std::string& effects() const { return effects_; }
@@ -36,7 +37,7 @@ class ScriptView final : public port::ScriptState {
   [[nodiscard]] const std::string& fenced_command() const { return fenced_command_; }
 
  private:
-  kv::DryRun& dry_run_;
+  SuspendingDryRun& dry_run_;
   base::WallTime log_time_;
   std::size_t bytes_max_;
   std::optional<std::string> locked_;

@@ -140,7 +140,7 @@ std::string ScriptClient::find_function(const ScriptStep& step, Library& library
   begin_asking();
   registered = step.text;
   std::optional<std::string> name = find_row(function_key(registered));
-  if (!name && !state_.is_cross_shard()) {
+  if (!name && !is_waiting_ && !state_.is_cross_shard()) {
     name = find_in_any_case(registered);
   }
   const std::optional<std::string> row = name ? find_row(library_key(*name)) : std::nullopt;
@@ -266,7 +266,7 @@ void ScriptClient::execute_plan(const CommandSpec& spec, EncodeFunction encode, 
     reply.error(plan.error());
     return;
   }
-  if (!ask(results_, reply)) {
+  if (!ask(results_, reply, IsLast::yes)) {
     return;
   }
   codec::ResultReader reader(results_);
@@ -295,7 +295,7 @@ void ScriptClient::begin_asking() {
   asked_ = 0;
 }
 
-bool ScriptClient::ask(std::string& results, codec::RespWriter& reply) {
+bool ScriptClient::ask(std::string& results, codec::RespWriter& reply, IsLast is_last) {
   results.clear();
   const std::string command = builder_.take();
   if (asked_ < earlier_results_.size()) {
@@ -312,7 +312,7 @@ bool ScriptClient::ask(std::string& results, codec::RespWriter& reply) {
     return false;
   }
   is_waiting_ = state_.is_waiting();
-  if (!is_waiting_ && state_.is_cross_shard()) {
+  if (!is_waiting_ && is_last == IsLast::no) {
     earlier_results_.push_back(results);
     ++asked_;
   }

@@ -56,6 +56,9 @@ class ScriptClient final : public port::ScriptHost {
   [[nodiscard]] const std::string& published() const { return published_; }
 
  private:
+  // Whether a call is known to be its command's last, so that no replay needs its results.
+  enum class IsLast : bool { no, yes };
+
   [[nodiscard]] std::string refusal(const CommandSpec& spec, Arguments args) const;
   [[nodiscard]] std::string key_access_error(const CommandSpec& spec, Arguments args) const;
   void execute(const CommandSpec& spec, Arguments args, codec::RespWriter& reply);
@@ -69,7 +72,8 @@ class ScriptClient final : public port::ScriptHost {
   // Call before the first ask() of a command, also for a replay.
   void begin_asking();
   // Returns false while waiting for results, or after writing an error reply.
-  [[nodiscard]] bool ask(std::string& results, codec::RespWriter& reply);
+  [[nodiscard]] bool ask(std::string& results, codec::RespWriter& reply,
+                         IsLast is_last = IsLast::no);
 
   ServerContext& server_;
   port::ScriptState& state_;
@@ -81,7 +85,7 @@ class ScriptClient final : public port::ScriptHost {
   codec::CommandBuilder builder_;
   std::string results_;
   bool is_waiting_ = false;
-  std::vector<std::string> earlier_results_;  // of the current command, for a cross-shard replay
+  std::vector<std::string> earlier_results_;  // of the current command, for a replay
   std::size_t asked_ = 0;                     // calls since the command was last started
   std::string published_;
   std::optional<base::Error> failure_;
