@@ -85,7 +85,7 @@ ostraka_module(
     state/state_hash.cc
     apply/unwritten_replies.cc
     apply/dry_run_layer.cc
-    types/dump/value_dump.cc
+    types/dump/snapshot_engine.cc types/dump/value_dump.cc
     types/dump/value_of.cc
     types/dump/put_value.cc
     types/dump/serialized_value.cc

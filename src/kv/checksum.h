@@ -7,6 +7,7 @@
 
 #include "base/result.h"
 #include "model/ids.h"
+#include "port/engine.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -40,7 +41,9 @@ class ChecksumScan {
 
   // Hashes up to 1,024 more rows, or 256 KiB and one row, and returns the bytes read. Requires
   // !done(). Errors: corruption, io_error (also after the engine was reopened); they end the scan.
+  // After not_in_memory the step had no effect, and can be repeated.
   [[nodiscard]] virtual base::Result<std::size_t> step() = 0;
+  [[nodiscard]] virtual port::Engine& engine() const = 0;
   [[nodiscard]] virtual bool done() const = 0;
   // Requires done().
   [[nodiscard]] virtual const Checksum& result() const = 0;

@@ -7,9 +7,11 @@
 #include "kv/types/dump/snapshot_engine.h"
 #include "kv/types/dump/value_dump.h"
 #include "kv/types/string/string_form.h"
+#include "port/engine_cache.h"
 #include "rdb/value.h"
 
 #include <limits>
+#include <tuple>
 #include <utility>
 
 namespace ostraka::kv {
@@ -19,11 +21,39 @@ namespace {
 constexpr std::size_t kDumpedPerCall = 2000;
 constexpr std::size_t kDumpedBytesPerCall = 256U << 10;
 
+class DiscardingSink final : public rdb::KeySink {
+ public:
+  base::Status add_key(const rdb::FileItem& /*key*/) override { return {}; }
+  base::Status add_to_value(base::ByteView /*bytes*/) override { return {}; }
+};
+
 class EngineDump final : public Dump {
  public:
-  // `source` keeps the state and its engine alive.
-  EngineDump(std::shared_ptr<void> source, ShardState& state)
-      : source_(std::move(source)), state_(state) {}
+  // `source` keeps the state and its engine alive. Without `snapshot`, read_ahead() does nothing.
+  EngineDump(std::shared_ptr<void> source, ShardState& state, SnapshotEngine* snapshot = nullptr)
+      : source_(std::move(source)), state_(state), snapshot_(snapshot) {}
+
+  port::Engine& engine() const override { return state_.engine; }
+
+  void read_ahead(model::KeyspaceId keyspace) override {
+    if (snapshot_ == nullptr || engine().cache() == nullptr || !engine().cache()->may_miss()) {
+      return;
+    }
+    if (value_ != nullptr) {
+      snapshot_->read_ahead(kElementFamily, kDumpedPerCall + 1, 2 * kDumpedBytesPerCall);
+      return;
+    }
+    EngineDump ahead(source_, state_);
+    if (keyspace_ == keyspace) {
+      if (!cursor_.valid()) {
+        return;
+      }
+      ahead.keyspace_ = keyspace;
+      ahead.cursor_.seek_forward(keyspace, cursor_.position(), {});
+    }
+    DiscardingSink nowhere;
+    std::ignore = ahead.write_more(keyspace, 0, nowhere);  // write_more() reports errors
+  }
 
   model::LogIndex index() const override { return state_.meta.applied.index; }
 
@@ -52,7 +82,11 @@ class EngineDump final : public Dump {
     OSTRAKA_TRY(state_.buffer.check_epoch());
     OSTRAKA_TRY(cursor_.status());
     std::size_t bytes = 0;
+    const bool continues_value = value_ != nullptr;
     for (std::size_t i = 0; i < kDumpedPerCall && bytes < kDumpedBytesPerCall; ++i) {
+      if (continues_value && value_ == nullptr) {
+        break;  // read_ahead() has covered only this value
+      }
       if (value_ == nullptr && !cursor_.valid()) {
         OSTRAKA_TRY(cursor_.status());
         return false;
@@ -102,6 +136,7 @@ class EngineDump final : public Dump {
 
   const std::shared_ptr<void> source_;
   ShardState& state_;
+  SnapshotEngine* const snapshot_;
   LiveKeys keys_{state_};
   Cursor cursor_{state_};
   model::KeyspaceId keyspace_;        // the cursor's keyspace
@@ -121,7 +156,7 @@ struct SnapshotView {
 base::Result<std::unique_ptr<Dump>> Dump::take(model::ShardId shard, port::Engine& engine) {
   const auto view = std::make_shared<SnapshotView>(shard, engine);
   OSTRAKA_TRY(view->state.load());
-  return std::make_unique<EngineDump>(view, view->state);
+  return std::make_unique<EngineDump>(view, view->state, &view->engine);
 }
 
 base::Result<std::unique_ptr<Dump>> Dump::of_rows(port::Engine& engine,

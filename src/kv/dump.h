@@ -46,8 +46,13 @@ class Dump {
   // The string values of all keys with this prefix, in one call. Use only for small keyspaces.
   [[nodiscard]] virtual base::Result<std::vector<std::string>> strings(model::KeyspaceId keyspace,
                                                                        base::ByteView prefix) = 0;
-  // Writes the next 2,000 keys and elements, or 256 KiB plus one element. Returns false at the end
-  // of the keyspace; until then, every call must pass the same keyspace.
+  // Reads what the next write_more() will read, without effect. In memory-only mode
+  // (port/cold_read.h) the engine thereby records the data that must be fetched first.
+  virtual void read_ahead(model::KeyspaceId keyspace) = 0;
+  [[nodiscard]] virtual port::Engine& engine() const = 0;
+  // Writes up to 2,000 more keys and elements, or 256 KiB plus one element. Returns false at the
+  // end of the keyspace; until then, every call must pass the same keyspace. Not for memory-only
+  // mode, because it cannot continue after an error.
   [[nodiscard]] virtual base::Result<bool> write_more(model::KeyspaceId keyspace,
                                                       std::uint64_t database,
                                                       rdb::KeySink& file) = 0;

@@ -1,8 +1,10 @@
 #include "kv/key_count.h"
 
 #include "kv/state_machine.h"
+#include "port/engine_cache.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 namespace ostraka::kv {
@@ -21,6 +23,8 @@ constexpr base::Duration kScanInterval = base::Duration::seconds(5);
 constexpr std::int64_t kPauseInFirstScan = 20;
 constexpr std::int64_t kPauseInScan = 400;
 constexpr std::int64_t kPauseBetweenScans = 50;
+// A multiple of the time waited for the disk, which the clients need too.
+constexpr std::int64_t kPauseAfterFetches = 4;
 
 base::Duration times(base::Duration duration, std::int64_t factor) {
   return base::Duration::nanoseconds(duration.as_nanoseconds() * factor);
@@ -65,9 +69,20 @@ bool KeyCounter::step(Scan& scan, std::size_t keys_max) {
 
 void KeyCounter::on_timer() {
   const base::Instant start = executor_.now();
-  const bool whole = step(scan_, keys_per_step_);
+  step_began_ = std::min(step_began_, start);
+  bool whole = false;
+  if (StateMachine* const machine = source_(); machine != nullptr) {
+    Scan next = scan_;
+    if (!cold_.attempt(
+            machine->engine(), [&] { whole = step(next, keys_per_step_); },
+            [this] { on_timer(); })) {
+      return;
+    }
+    scan_ = std::move(next);
+  }
   const base::Instant end = executor_.now();
   const base::Duration took = end - start;
+  const base::Duration waited = start - std::exchange(step_began_, base::Instant::never());
   scan_.took = scan_.took + took;
   if (took > kStepMax) {
     keys_per_step_ = std::max(keys_per_step_ / 2, kKeysPerStepMin);
@@ -81,11 +96,17 @@ void KeyCounter::on_timer() {
     scan_ = begin();
     return;
   }
-  timer_->arm(
-      end + std::max(kStepInterval, times(took, has_counted_ ? kPauseInScan : kPauseInFirstScan)));
+  timer_->arm(end + std::max({kStepInterval, times(waited, kPauseAfterFetches),
+                              times(took, has_counted_ ? kPauseInScan : kPauseInFirstScan)}));
 }
 
 std::vector<KeyCount> KeyCounter::counts() {
+  StateMachine* const machine = source_();
+  port::EngineMisses misses;  // left to the background scan
+  std::optional<port::EngineCache::Mode> memory_only;
+  if (machine != nullptr && machine->engine().cache() != nullptr) {
+    memory_only.emplace(*machine->engine().cache(), &misses);
+  }
   Scan now = begin();
   if (step(now, kKeysAtOnce)) {
     return now.counts;

@@ -6,6 +6,7 @@
 
 #include "base/time.h"
 #include "model/ids.h"
+#include "port/cold_read.h"
 #include "port/executor.h"
 
 #include <cstdint>
@@ -49,8 +50,9 @@ class KeyCounter {
   KeyCounter(const KeyCounter&) = delete;
   KeyCounter& operator=(const KeyCounter&) = delete;
 
-  // One count per keyspace. Exact if the keyspaces together are small. Otherwise the result of the
-  // last complete scan (or the partial first scan), but at least what one immediate step finds.
+  // One count per keyspace. Exact if the keyspaces together are small and in memory. Otherwise the
+  // result of the last complete scan (or the partial first scan), but at least what one immediate
+  // step finds. Never waits for the disk.
   [[nodiscard]] std::vector<KeyCount> counts();
 
  private:
@@ -75,6 +77,8 @@ class KeyCounter {
   std::vector<KeyCount> counted_;
   bool has_counted_ = false;
   std::size_t keys_per_step_ = 500;
+  port::ColdRead cold_;
+  base::Instant step_began_ = base::Instant::never();  // at its first attempt
   std::unique_ptr<port::Timer> timer_;
 };
 

@@ -79,7 +79,8 @@ LocalChecksums::Job* LocalChecksums::next_job() {
       next = &job;
     }
   }
-  return next;
+  // While the chosen scan waits for the disk, the others wait too.
+  return next != nullptr && next->cold.is_waiting() ? nullptr : next;
 }
 
 void LocalChecksums::arm() {
@@ -101,7 +102,10 @@ void LocalChecksums::tick() {
 }
 
 void LocalChecksums::step(Job& job) {
-  const base::Result<std::size_t> read = job.scan->step();
+  base::Result<std::size_t> read;
+  if (!job.cold.attempt(job.scan->engine(), [&] { read = job.scan->step(); }, [this] { arm(); })) {
+    return;
+  }
   bytes_read_ += read.value_or(0);
   const std::uint64_t rate = job.demand == Demand::requested ? options_.requested_bytes_per_second
                                                              : options_.background_bytes_per_second;

@@ -11,6 +11,7 @@
 #include "cluster/consistency/check_verdict.h"
 #include "kv/checksum.h"
 #include "model/ids.h"
+#include "port/cold_read.h"
 #include "port/executor.h"
 
 #include <cstdint>
@@ -51,6 +52,7 @@ class LocalChecksums final : public kv::ChecksumListener {
     Demand demand = Demand::none;
     std::unique_ptr<kv::ChecksumScan> scan = {};  // null once `outcome` is final
     base::Result<std::optional<ReplicaChecksum>> outcome = {};
+    port::ColdRead cold = {};
   };
 
   void tick();

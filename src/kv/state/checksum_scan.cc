@@ -59,11 +59,19 @@ class SnapshotChecksum final : public ChecksumScan {
     OSTRAKA_ASSERT(!done(), "a finished scan has no next step");
     rows_ = 0;
     bytes_ = 0;
+    const Checksum sum_before = sum_;
+    std::deque<Range> todo_before = todo_;
     while (!done() && !is_step_full()) {
-      OSTRAKA_TRY(scan_front());
+      if (const base::Status scanned = scan_front(); !scanned.has_value()) {
+        sum_ = sum_before;
+        todo_ = std::move(todo_before);
+        return std::unexpected(scanned.error());
+      }
     }
     return bytes_;
   }
+
+  [[nodiscard]] port::Engine& engine() const override { return engine_; }
 
   [[nodiscard]] bool done() const override { return todo_.empty(); }
 

@@ -93,7 +93,11 @@ base::Result<Maintenance::ExpiryTarget> Maintenance::expiry_target_at(base::Byte
       !state_.meta.extent.holds(key.prefix.keyspace, key.user_key)) {
     return ExpiryTarget::nothing;
   }
-  OSTRAKA_ASSIGN(const bool present, state_.engine.get(port::Family::data, stored, record_));
+  const base::Result<bool> read = state_.engine.get(port::Family::data, stored, record_);
+  if (!read.has_value() && read.error().code == base::ErrorCode::not_in_memory) {
+    return ExpiryTarget::not_in_memory;
+  }
+  OSTRAKA_ASSIGN(const bool present, read);
   if (!present) {
     return ExpiryTarget::nothing;
   }
@@ -105,10 +109,7 @@ base::Result<Maintenance::ExpiryTarget> Maintenance::expiry_target_at(base::Byte
   return lifetime.due_ms == lifetime.end_ms ? ExpiryTarget::key : ExpiryTarget::fields;
 }
 
-// Stale entries count against the limit too, but are deleted along the way.
 base::Result<std::string> Maintenance::expired_command(base::WallTime now, std::size_t max) {
-  constexpr std::size_t kStalePerKey = 4;
-  constexpr std::size_t kFieldsPerKey = 4;
   const std::optional<model::ShardBounds>& bounds = state_.meta.extent.bounds();
   if (max == 0 || state_.locks.shard_lock().has_value() ||
       (bounds.has_value() && !removes_expired_data(state_, bounds->keyspace)) ||
@@ -122,11 +123,21 @@ base::Result<std::string> Maintenance::expired_command(base::WallTime now, std::
   if (now.as_milliseconds() < state_.expiry_min) {
     return std::string();
   }
+  base::Result<std::string> command = find_expired(now, max);
+  batch_->clear();  // after an error; its removals could be wrong by the time of the next write
+  return command;
+}
+
+// Stale entries count against the limit too, but are deleted along the way.
+base::Result<std::string> Maintenance::find_expired(base::WallTime now, std::size_t max) {
+  constexpr std::size_t kStalePerKey = 4;
+  constexpr std::size_t kFieldsPerKey = 4;
   const std::size_t examined_max = max * kStalePerKey;
   std::vector<DueKey> due;
-  const auto it = scan_expiry_index(std::max(front_, std::exchange(expiry_resume_key_, {})));
+  const auto it = scan_expiry_index(std::max(front_, expiry_resume_key_));
   std::size_t examined = 0;
-  for (; it->valid() && due.size() < max && examined < examined_max; it->next()) {
+  std::size_t unread = 0;
+  for (; it->valid() && due.size() + unread < max && examined < examined_max; it->next()) {
     OSTRAKA_ASSIGN(const std::int64_t deadline, expiry_at(*it));
     if (deadline > now.as_milliseconds()) {
       break;
@@ -138,6 +149,10 @@ base::Result<std::string> Maintenance::expired_command(base::WallTime now, std::
     OSTRAKA_ASSIGN(const ExpiryTarget ending, expiry_target_at(it->key()));
     if (ending == ExpiryTarget::nothing) {
       batch_->remove(port::Family::expiry, it->key());
+      continue;
+    }
+    if (ending == ExpiryTarget::not_in_memory) {
+      ++unread;
       continue;
     }
     OSTRAKA_ASSIGN(const versioned::StoredKey key,
@@ -152,32 +167,53 @@ base::Result<std::string> Maintenance::expired_command(base::WallTime now, std::
                    .loses_fields = ending == ExpiryTarget::fields});
   }
   OSTRAKA_TRY(it->status());
-  if (due.empty() && examined >= examined_max && it->valid()) {
-    expiry_resume_key_ = it->key();
+  if (unread > 0) {
+    return base::fail(base::ErrorCode::not_in_memory);
   }
+  expiry_resume_key_ =
+      due.empty() && examined >= examined_max && it->valid() ? it->key() : base::ByteView();
   OSTRAKA_TRY(write());
   return due.empty() ? std::string() : removal_of(due, max * kFieldsPerKey);
 }
 
+base::Result<bool> Maintenance::collect_garbage(std::size_t max_keys) {
+  base::Result<bool> more = run_garbage_steps(max_keys);
+  batch_->clear();  // as in expired_command()
+  if (more.has_value() || more.error().code != base::ErrorCode::not_in_memory) {
+    next_step_ = GarbageStep::old_versions;
+  }
+  return more;
+}
+
 // Writes stay buffered if there is no garbage. Writing them out here would stall the reactor on
 // every call.
-base::Result<bool> Maintenance::collect_garbage(std::size_t max_keys) {
-  OSTRAKA_ASSIGN(const bool more_old_versions, mvcc_gc_.collect(*batch_));
-  OSTRAKA_TRY(write());
-  OSTRAKA_ASSIGN(const bool more_elements, collect_elements());
+base::Result<bool> Maintenance::run_garbage_steps(std::size_t max_keys) {
+  if (next_step_ == GarbageStep::old_versions) {
+    OSTRAKA_ASSIGN(has_more_garbage_, mvcc_gc_.collect(*batch_));
+    OSTRAKA_TRY(write());
+    next_step_ = GarbageStep::elements;
+  }
+  if (next_step_ == GarbageStep::elements) {
+    OSTRAKA_ASSIGN(const bool more_elements, collect_elements());
+    has_more_garbage_ = has_more_garbage_ || more_elements;
+    next_step_ = GarbageStep::keys;
+  }
   OSTRAKA_ASSIGN(const bool any, has_garbage());
   if (!any) {
-    return more_elements || more_old_versions;
+    return has_more_garbage_;
   }
   // Buffered writes may belong to a generation being collected, or to a key whose index entry is
   // checked.
   OSTRAKA_TRY(state_.write());
-  OSTRAKA_TRY(collect_generations());
-  OSTRAKA_TRY(build_index(max_keys));
+  if (next_step_ == GarbageStep::keys) {
+    OSTRAKA_TRY(collect_generations());
+    OSTRAKA_TRY(build_index(max_keys));
+    next_step_ = GarbageStep::index_entries;
+  }
   std::size_t budget = max_keys;
   OSTRAKA_ASSIGN(const bool more, sweep_index(budget));
   OSTRAKA_TRY(write());
-  return more || more_elements || more_old_versions || state_.meta.unindexed.has_value();
+  return more || has_more_garbage_ || state_.meta.unindexed.has_value();
 }
 
 base::Result<bool> Maintenance::collect_elements() {
@@ -288,6 +324,7 @@ base::Status Maintenance::collect_generations() {
       OSTRAKA_TRY(it->status());
     }
     state_.keyspaces.set_collected(state_.shard, first_remaining, *batch_);
+    OSTRAKA_TRY(write());  // before a later read can fail
   }
   return {};
 }
@@ -296,14 +333,16 @@ base::Status Maintenance::collect_generations() {
 base::Result<bool> Maintenance::sweep_index(std::size_t& budget) {
   note_indexed(state_.buffer.take_first_indexed());
   const auto it = scan_expiry_index(std::max(front_, sweep_from_));
+  bool has_unread = false;
+  base::ByteView rest;
   for (; it->valid(); it->next()) {
     OSTRAKA_ASSIGN(const std::int64_t deadline, expiry_at(*it));
     if (!state_.expired(deadline)) {
       break;
     }
     if (budget == 0) {
-      sweep_from_.assign(it->key());
-      return true;
+      rest = it->key();
+      break;
     }
     budget -= std::min(budget, it->is_in_tombstone_run() ? kEntriesOfGap : 1);
     if (it->is_in_tombstone_run()) {
@@ -313,10 +352,14 @@ base::Result<bool> Maintenance::sweep_index(std::size_t& budget) {
     if (ending == ExpiryTarget::nothing) {
       batch_->remove(port::Family::expiry, it->key());
     }
+    has_unread = has_unread || ending == ExpiryTarget::not_in_memory;
   }
   OSTRAKA_TRY(it->status());
-  sweep_from_.clear();
-  return false;
+  if (has_unread) {
+    return base::fail(base::ErrorCode::not_in_memory);
+  }
+  sweep_from_ = rest;
+  return !rest.empty();
 }
 
 base::Status Maintenance::write() {

@@ -3,7 +3,8 @@
 // stale index entries).
 //
 // These writes bypass the log. They change nothing that apply or a read can see, so each replica
-// runs them on its own schedule. Every call does bounded work. Threads: the shard's reactor. Not
+// runs them on its own schedule. Every call does bounded work. A step that fails, for example with
+// not_in_memory, has no effect and is repeated by the next call. Threads: the shard's reactor. Not
 // callable from within apply.
 #pragma once
 
@@ -34,11 +35,16 @@ class Maintenance {
     sweep_from_.clear();
     front_.clear();
     expiry_resume_key_.clear();
+    next_step_ = GarbageStep::old_versions;
     elements_.reset();
     mvcc_gc_.reset();
   }
 
  private:
+  enum class GarbageStep : std::uint8_t { old_versions, elements, keys, index_entries };
+
+  [[nodiscard]] base::Result<std::string> find_expired(base::WallTime now, std::size_t max);
+  [[nodiscard]] base::Result<bool> run_garbage_steps(std::size_t max_keys);
   // Iterates over the expiry index from `from`, stopping at gaps in tombstone runs.
   [[nodiscard]] std::unique_ptr<port::EngineIterator> scan_expiry_index(
       const std::string& from) const;
@@ -58,7 +64,8 @@ class Maintenance {
   [[nodiscard]] base::Status build_index(std::size_t budget);
   [[nodiscard]] base::Result<bool> sweep_index(std::size_t& budget);
   // What expires at the time of an index entry; `nothing` means that the entry is stale.
-  enum class ExpiryTarget : std::uint8_t { nothing, key, fields };
+  // `not_in_memory` is no error, so that one scan requests the records of all its entries at once.
+  enum class ExpiryTarget : std::uint8_t { nothing, key, fields, not_in_memory };
   [[nodiscard]] base::Result<ExpiryTarget> expiry_target_at(base::ByteView index_key);
   [[nodiscard]] base::Status write();
 
@@ -74,6 +81,10 @@ class Maintenance {
   // removed. Otherwise the keys of a migrating database would hide all others.
   std::string expiry_resume_key_;
   std::string record_;
+  // collect_garbage() resumes at the step that had to wait for the disk. Otherwise the earlier
+  // steps would go on to data that they must wait for too, and the later steps would never run.
+  GarbageStep next_step_ = GarbageStep::old_versions;
+  bool has_more_garbage_ = false;  // according to the steps before next_step_
 };
 
 }  // namespace ostraka::kv

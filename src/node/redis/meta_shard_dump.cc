@@ -3,6 +3,7 @@
 #include "codec/command/fence_error.h"
 #include "codec/command/operation.h"
 #include "kv/dump.h"
+#include "port/cold_read.h"
 #include "replica/replica.h"
 
 namespace ostraka::node {
@@ -47,9 +48,13 @@ class MetaShardDump final : public gateway::resp::DumpRequest, private replica::
       meta_shard->read(*this);
     }
     OSTRAKA_TRY(needed_);
-    OSTRAKA_TRY(check_all_on_meta_shard(*meta_shard));
-    meta_shard->write_out();
-    OSTRAKA_ASSIGN(auto dump, kv::Dump::take(kShard, *node_.parts.engine));
+    base::Result<std::unique_ptr<kv::Dump>> taken;
+    // The caller polls.
+    if (cold_.is_waiting() ||
+        !cold_.attempt(*node_.parts.engine, [&] { taken = take_from(*meta_shard); }, [] {})) {
+      return base::fail(base::ErrorCode::busy, "the disk is slow");
+    }
+    OSTRAKA_ASSIGN(auto dump, std::move(taken));
     if (dump->index() < *needed_) {
       return base::fail(base::ErrorCode::busy, "the engine has not taken the latest writes");
     }
@@ -57,6 +62,12 @@ class MetaShardDump final : public gateway::resp::DumpRequest, private replica::
   }
 
  private:
+  base::Result<std::unique_ptr<kv::Dump>> take_from(replica::Replica& meta_shard) {
+    OSTRAKA_TRY(check_all_on_meta_shard(meta_shard));
+    meta_shard.write_out();
+    return kv::Dump::take(kShard, *node_.parts.engine);
+  }
+
   void complete(const base::Result<base::ByteView>& results) override {
     is_reading_ = false;
     if (results.has_value()) {
@@ -67,6 +78,7 @@ class MetaShardDump final : public gateway::resp::DumpRequest, private replica::
   }
 
   NodeContext& node_;
+  port::ColdRead cold_;
   bool is_reading_ = false;
   base::Result<model::LogIndex> needed_ =
       base::fail(base::ErrorCode::too_stale, "this node has not caught up");

@@ -36,7 +36,11 @@ void LeaderMaintenance::arm(base::Duration from_now) {
   timer_->arm(env_.options.quiesce_after ? align_deadline(now, due) : due);
 }
 
-void LeaderMaintenance::stop() { timer_->disarm(); }
+void LeaderMaintenance::stop() {
+  timer_->disarm();
+  expiry_read_.cancel();
+  garbage_read_.cancel();
+}
 
 void LeaderMaintenance::resume() {
   env_.peer_clocks.ask();
@@ -80,24 +84,38 @@ void LeaderMaintenance::tick() {
   env_.peer_clocks.ask();
   static_cast<void>(env_.driver.trusted_from(env_.driver.sample_clocks()));
   env_.driver.trim_caches();
-  if (env_.driver.can_read() && env_.state_machine.collect_garbage(env_.options.garbage_keys_max)) {
-    next = kGarbageInterval;
-  }
-  arm(next);
-  if (next != kGarbageInterval) {
+  const bool has_garbage = env_.driver.can_read() && collect_garbage();
+  arm(has_garbage && !garbage_read_.is_waiting() ? kGarbageInterval : next);
+  if (!has_garbage && !expiry_read_.is_waiting()) {
     env_.driver.maybe_quiesce();
   }
 }
 
+bool LeaderMaintenance::collect_garbage() {
+  bool has_more = false;
+  const auto step = [&] {
+    has_more = env_.state_machine.collect_garbage(env_.options.garbage_keys_max);
+  };
+  return garbage_read_.is_waiting() ||
+         !garbage_read_.attempt(env_.state_machine.engine(), step,
+                                [this] { arm(kGarbageInterval); }) ||
+         has_more;
+}
+
 void LeaderMaintenance::remove_expired() {
   // The previous removal must be applied first, or the same keys are found again.
-  if (!reported_ready_ || !env_.driver.can_read() ||
+  if (!is_ready() || !env_.driver.can_read() || expiry_read_.is_waiting() ||
       env_.state_machine.applied() < expiry_proposed_at_) {
     return;
   }
   const base::WallTime log_time = env_.clock.next(env_.driver.sample_clocks());
-  const std::string command =
-      env_.state_machine.expired_command(log_time, env_.options.expired_keys_max);
+  std::string command;
+  const auto search = [&] {
+    command = env_.state_machine.expired_command(log_time, env_.options.expired_keys_max);
+  };
+  if (!expiry_read_.attempt(env_.state_machine.engine(), search, [this] { remove_expired(); })) {
+    return;
+  }
   // An etcd tick advances the lease clock, so it must meet the same refusals as a renewal. Leases
   // would otherwise expire on a full disk although their clients keep renewing them.
   if (!command.empty() && codec::is_only(command, codec::OpCode::etcd_write) &&

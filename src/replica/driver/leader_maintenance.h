@@ -8,6 +8,7 @@
 #include "kv/state_machine.h"
 #include "model/ids.h"
 #include "model/membership.h"
+#include "port/cold_read.h"
 #include "port/executor.h"
 #include "protocol/core/protocol.h"
 #include "replica/clock/clock_fence.h"
@@ -51,6 +52,9 @@ class LeaderMaintenance {
   void resume();
   // Leadership was gained.
   void on_leadership();
+  // Runs one step of garbage collection. Returns true if more work remains, also if that work
+  // waits for the disk.
+  [[nodiscard]] bool collect_garbage();
   // This replica leads and its log time is confirmed.
   [[nodiscard]] bool is_ready() const { return env_.driver.leads() && reported_ready_; }
   // As of the last tick, full disks leave no quorum of voters with room for entries.
@@ -85,6 +89,8 @@ class LeaderMaintenance {
   model::LogIndex expiry_proposed_at_;  // must be applied before the next expiry is proposed
   std::vector<base::WallTime> sorted_;
   std::string frame_;
+  port::ColdRead expiry_read_;
+  port::ColdRead garbage_read_;
   std::unique_ptr<port::Timer> timer_;
 };
 

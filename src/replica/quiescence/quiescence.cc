@@ -143,7 +143,7 @@ void Quiescence::on_offer(model::NodeId from, const ReadIndexRequest& offer) {
   const bool agrees = env_.options.quiesce_after && from == env_.state.leader() &&
                       !env_.state.leads() && status.term == offer.term &&
                       status.last_index == offer.last && is_idle(status) &&
-                      !env_.state_machine.collect_garbage(env_.options.garbage_keys_max);
+                      !env_.work.collect_garbage();
   const bool binds = agrees && env_.promises != nullptr;
   send_reply(from, offer.ticket, agrees,
              binds ? env_.promises->bind(env_.shard, from, offer.term, offer.ticket) : 0);

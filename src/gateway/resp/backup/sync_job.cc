@@ -11,12 +11,14 @@
 #include "gateway/resp/replicas/replicas.h"
 #include "gateway/resp/script/stored_code.h"
 #include "kv/dump.h"
+#include "port/cold_read.h"
 #include "rdb/file.h"
 
 #include <fmt/format.h>
 
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace ostraka::gateway::resp {
 namespace {
@@ -68,15 +70,25 @@ class SyncJob final : public Job {
 
   JobNext resume(JobContext& context, base::ByteView /*results*/) override {
     out_ = &context.reply.out();
-    const base::Result<JobNext> next = dump_ == nullptr ? begin() : proceed();
+    const base::Result<JobNext> next = dump_ == nullptr ? take_dump()
+                                       : mark_.empty()  ? begin()
+                                                        : proceed();
     if (!next.has_value()) {
       context.reply.error(error_reply(next.error(), Effect::read_only));
     }
     return next.value_or(JobNext::done);
   }
 
+  void wait(port::Closure wake) override { wake_ = std::move(wake); }
+
  private:
-  base::Result<JobNext> begin() {
+  // Whether `read` had all its data. If not, the job must wait, and then repeats the call.
+  template <typename Read>
+  bool has_read(Read read) {
+    return cold_.attempt(dump_->engine(), read, [this] { std::exchange(wake_, nullptr)(); });
+  }
+
+  base::Result<JobNext> take_dump() {
     const base::Instant now = server_->executor.now();
     if (request_ == nullptr) {
       OSTRAKA_ASSIGN(request_, server_->info.ask_for_dump());
@@ -88,7 +100,15 @@ class SyncJob final : public Job {
     }
     OSTRAKA_ASSIGN(dump_, std::move(taken));
     request_.reset();
-    OSTRAKA_ASSIGN(const auto libraries, libraries_in(*dump_));
+    return begin();
+  }
+
+  base::Result<JobNext> begin() {
+    base::Result<std::vector<std::string>> found;
+    if (!has_read([&] { found = libraries_in(*dump_); })) {
+      return JobNext::wait;
+    }
+    OSTRAKA_ASSIGN(const auto libraries, std::move(found));
     mark_ = draw_replication_secret(*server_);
     out_->append("$EOF:" + mark_ + "\r\n");
     // redis-cli overwrites an old file without truncating it. This field makes a partial new file
@@ -106,6 +126,9 @@ class SyncJob final : public Job {
       out_->append(mark_);
       return JobNext::done;
     }
+    if (!has_read([this] { dump_->read_ahead(keyspace_of(database_)); })) {
+      return JobNext::wait;
+    }
     OSTRAKA_ASSIGN(const bool has_more,
                    dump_->write_more(keyspace_of(database_), database_, file_));
     database_ += has_more ? 0 : 1;
@@ -116,6 +139,8 @@ class SyncJob final : public Job {
   std::unique_ptr<DumpRequest> request_;
   base::Instant deadline_;  // of the request
   std::unique_ptr<kv::Dump> dump_;
+  port::ColdRead cold_;
+  port::Closure wake_;  // set while cold_ waits
   std::uint32_t database_ = 0;
   std::string mark_;
   std::string* out_ = nullptr;  // valid during resume()

@@ -79,16 +79,16 @@ base::Result<bool> ElementGarbageCollector::is_due() {
   return any;
 }
 
-bool ElementGarbageCollector::has_known() const {
+bool ElementGarbageCollector::has_known(std::size_t skipped) const {
   const auto& known = state_.orphans.known();
-  return !known.empty() && known.front().orphaned_at <= state_.buffer.stored_index;
+  return skipped < known.size() && known[skipped].orphaned_at <= state_.buffer.stored_index;
 }
 
 base::Result<bool> ElementGarbageCollector::collect(port::WriteBatch& batch) {
-  std::size_t budget = kCollectionsPerStep;
-  for (; budget > 0 && has_known(); --budget) {
-    const std::string rows = std::move(state_.orphans.known().front().rows);
-    state_.orphans.known().pop_front();
+  auto& known = state_.orphans.known();
+  std::size_t taken = 0;
+  for (; taken < kCollectionsPerStep && has_known(taken); ++taken) {
+    const std::string& rows = known[taken].rows;
     OSTRAKA_ASSIGN(const bool is_owned, has_owner(rows));
     if (!is_owned) {
       OSTRAKA_TRY(dispose(rows, batch));
@@ -101,10 +101,12 @@ base::Result<bool> ElementGarbageCollector::collect(port::WriteBatch& batch) {
     found_any_ = false;
     steps_ = 0;
   }
-  if (sweeping_ && budget > 0) {
+  if (sweeping_ && taken < kCollectionsPerStep) {
+    OSTRAKA_TRY(sweep(kCollectionsPerStep - taken, batch));
     ++steps_;
-    OSTRAKA_TRY(sweep(budget, batch));
   }
+  // Only now, because the batch of a step that fails is discarded.
+  known.erase(known.begin(), known.begin() + static_cast<std::ptrdiff_t>(taken));
   return sweeping_ || has_known();
 }
 

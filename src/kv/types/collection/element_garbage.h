@@ -25,12 +25,12 @@ class ElementGarbageCollector {
   [[nodiscard]] base::Result<bool> is_due();
   // Runs one step and adds its deletions to `batch`. Requires that no write is in flight, or a row
   // and its record could come from different states. Returns true if more work remains. Errors:
-  // io_error, corruption.
+  // io_error, corruption, not_in_memory; `batch` must then be discarded.
   [[nodiscard]] base::Result<bool> collect(port::WriteBatch& batch);
 
  private:
   [[nodiscard]] base::Result<bool> has_rows() const;
-  [[nodiscard]] bool has_known() const;
+  [[nodiscard]] bool has_known(std::size_t skipped = 0) const;
   // All three take the row prefix of one collection.
   [[nodiscard]] base::Result<bool> has_owner(base::ByteView rows);
   [[nodiscard]] base::Status dispose(base::ByteView rows, port::WriteBatch& batch);

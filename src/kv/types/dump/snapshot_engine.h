@@ -1,14 +1,16 @@
 // A read-only engine over an engine snapshot taken at construction, so that the ordinary read code
 // can read a fixed state.
 //
-// Threads: the engine's reactor. Must not outlive the engine.
+// Threads: the engine's reactor. Must not outlive the engine, and outlives its own iterators.
 #pragma once
 
 #include "kv/mvcc/read_only_engine.h"
 #include "port/engine.h"
 
+#include <cstddef>
 #include <memory>
 #include <string>
+#include <vector>
 
 namespace ostraka::kv {
 
@@ -22,12 +24,17 @@ class SnapshotEngine final : public ReadOnlyEngine {
     return engine().get(family, key, value, then_.get());
   }
   std::unique_ptr<port::EngineIterator> iterate(const port::FamilyRange& range,
-                                                const port::EngineSnapshot* /*snapshot*/) override {
-    return engine().iterate(range, then_.get());
-  }
+                                                const port::EngineSnapshot* snapshot) override;
+
+  // Reads the rows that follow each open iterator of the family, without moving the iterator. An
+  // iterator does not survive a miss, so its owner uses this to have the rows fetched beforehand.
+  void read_ahead(port::Family family, std::size_t rows_max, std::size_t bytes_max);
 
  private:
+  class Iterator;
+
   std::unique_ptr<port::EngineSnapshot> then_;
+  std::vector<const Iterator*> open_;
 };
 
 }  // namespace ostraka::kv
