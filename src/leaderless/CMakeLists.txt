@@ -17,6 +17,7 @@ ostraka_module(
     internal/outbox.cc
     repair/tombstone_collector.cc
     requests/responder.cc
+    requests/suspended_messages.cc
     storage/rows.cc
     storage/local_store.cc
     storage/stored_state.cc
@@ -61,6 +62,7 @@ ostraka_module(
     internal/outbox.h
     repair/tombstone_collector.h
     requests/responder.h
+    requests/suspended_messages.h
     storage/rows.h
     storage/local_store.h
     storage/stored_state.h

@@ -11,6 +11,7 @@
 #include "leaderless/requests/client_session.h"
 #include "leaderless/requests/coordinator.h"
 #include "leaderless/requests/responder.h"
+#include "leaderless/requests/suspended_messages.h"
 
 #include <algorithm>
 #include <array>
@@ -44,7 +45,10 @@ class Service::Impl {
 
   Context context;
   BackupScanner backup_scanner{context};
-  Coordinator coordinator{context, backup_scanner};
+  SuspendedMessages suspended{
+      context, [this](model::NodeId from, const Message& message) { on_message(from, message); },
+      [this] { coordinator.on_resumed(); }};
+  Coordinator coordinator{context, backup_scanner, suspended};
   // The definitions in the directory, kept even after the local store has accepted them.
   std::map<model::KeyspaceId, Definition> listed;
   Gossip gossip{context};
@@ -171,8 +175,9 @@ void Service::Impl::on_message(model::NodeId from, const Message& message) {
     context.refuse(from, message.id, {base::ErrorCode::stale_epoch, {}});
   } else if (message.kind == Kind::forward) {
     coordinator.on_forward(from, message);
-  } else if (const base::Status done = respond(context, *keyspace, from, message);
-             !done.has_value()) {
+  } else if (base::Status done; suspended.attempt(from, message, [&] {
+               done = respond(context, *keyspace, from, message);
+             }) && !done.has_value()) {
     context.refuse(from, message.id, done.error());
   }
 }
@@ -183,7 +188,9 @@ void Service::Impl::on_answer(model::NodeId from, const Message& answer) {
       coordinator.on_answer(from, answer);
       return;
     case Requester::repair:
-      anti_entropy_.on_answer(from, answer);
+      if (suspended.attempt(from, answer, [&] { anti_entropy_.load_records_of(answer); })) {
+        anti_entropy_.on_answer(from, answer);
+      }
       return;
     case Requester::hand_off:
       hand_off_.on_answer(from, answer);
@@ -258,6 +265,8 @@ void Service::Impl::stop() {
   gossip.stop();
   anti_entropy_.stop();
   hand_off_.stop();
+  tombstone_collector_.stop();
+  suspended.clear();
   coordinator.stop();
   backup_scanner.stop();
   context.outbox.flush_low_priority();

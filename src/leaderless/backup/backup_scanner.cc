@@ -66,9 +66,10 @@ base::Result<Contribution> contribute(Context& context, const Keyspace& keyspace
         tree.hash(Level::partition, partition) != 0) {
       const std::string from = std::max(std::string(request.key), partition_begin(partition));
       const std::string to = partition == last ? std::string(end) : partition_begin(partition + 1);
-      OSTRAKA_ASSIGN(own.stopped, rows.visit(from, to, add));
+      OSTRAKA_ASSIGN(own.stopped, rows.visit_part(from, to, add));
     }
   }
+  OSTRAKA_TRY(rows.all_in_memory());
   return own;
 }
 
@@ -142,7 +143,14 @@ void BackupScanner::ask(Run run) {
                          .number = run.are_hints_collected ? kGatherOwned : kGatherHints,
                          .key = run.page.begin(),
                          .body = body};
-  const base::Result<Contribution> own = contribute(context_, *keyspace, question);
+  base::Result<Contribution> own;
+  if (!run.cold.attempt(
+          context_.environment.engine, [&] { own = contribute(context_, *keyspace, question); },
+          [this, id = question.id] { on_fetched(id); })) {
+    run.awaited = {context_.self()};
+    runs_.emplace(question.id, std::move(run));
+    return;
+  }
   const base::Status added = own.has_value()
                                  ? run.page.add(own->pairs, own->stopped, context_.wall_ms())
                                  : std::unexpected(own.error());
@@ -159,6 +167,13 @@ void BackupScanner::ask(Run run) {
     proceed(std::move(run));
   } else {
     runs_.emplace(question.id, std::move(run));
+  }
+}
+
+void BackupScanner::on_fetched(std::uint64_t id) {
+  // After the deadline, tick() ends the run.
+  if (const auto at = runs_.find(id); at != runs_.end() && context_.now() < at->second.deadline) {
+    ask(std::move(runs_.extract(at).mapped()));
   }
 }
 

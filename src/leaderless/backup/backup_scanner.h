@@ -15,6 +15,7 @@
 #include "codec/command/operation.h"
 #include "leaderless/backup/merged_page.h"
 #include "leaderless/internal/context.h"
+#include "port/cold_read.h"
 
 #include <cstdint>
 #include <functional>
@@ -59,12 +60,14 @@ class BackupScanner {
     std::set<model::NodeId> awaited = {};
     bool are_hints_collected = false;  // all hints are collected; the owners are being asked
     OnDone on_done = {};
+    port::ColdRead cold = {};  // of this node's contribution
   };
   // Keyed by the identifier of the current request.
   using Runs = std::map<std::uint64_t, Run>;
 
   [[nodiscard]] base::Result<Run> plan(const codec::Operation& operation) const;
   void ask(Run run);
+  void on_fetched(std::uint64_t id);
   void proceed(Run run);
   [[nodiscard]] std::unexpected<base::Error> missing(model::NodeId node,
                                                      const std::string& why) const;

@@ -63,6 +63,7 @@ void AntiEntropy::tick() {
 
 void AntiEntropy::begin(const Keyspace& keyspace, model::NodeId other) {
   const base::Instant now = context_.now();
+  cold_.cancel();
   due_at_[{keyspace.id(), other}] = now + context_.options.repair_interval;
   Round& round = round_.emplace(
       Round{.keyspace = keyspace.id(), .epoch = keyspace.epoch(), .other = other, .began = now});
@@ -105,7 +106,11 @@ void AntiEntropy::step() {
   Round& round = *round_;
   round.bytes = 0;
   if (!at_level(round.differing, Level::leaf).empty()) {
-    if (!request_records(*keyspace, round).has_value()) {
+    base::Status asked;
+    if (cold_.attempt(
+            context_.environment.engine, [&] { asked = request_records(*keyspace, round); },
+            [this] { step(); }) &&
+        !asked.has_value()) {
       round_.reset();
     }
     return;
@@ -149,14 +154,24 @@ base::Status AntiEntropy::request_records(const Keyspace& keyspace, Round& round
     const std::string from =
         count++ == 0 && !round.resume_from.empty() ? round.resume_from : leaf_begin(leaf);
     if (tree.hash(Level::leaf, leaf) != 0) {
-      OSTRAKA_TRY(rows.visit(from, leaf_begin(leaf + 1), list));
+      OSTRAKA_TRY(rows.visit_part(from, leaf_begin(leaf + 1), list));
     }
     base::Writer out(leaves);
     out.varint(leaf);
     out.bytes(hashes);
   }
+  OSTRAKA_TRY(rows.all_in_memory());
   ask(keyspace, round, {.kind = Kind::records, .key = round.resume_from, .body = leaves});
   return {};
+}
+
+void AntiEntropy::load_records_of(const Message& answer) {
+  if (answer.kind == Kind::done && round_.has_value() && round_->id == answer.id &&
+      round_->asked == Kind::records) {
+    // on_answer() meets any error itself.
+    static_cast<void>(context_.local_store.load_all(
+        round_->keyspace, parse_pairs(answer.body).value_or(std::vector<Pair>())));
+  }
 }
 
 void AntiEntropy::on_answer(model::NodeId from, const Message& answer) {

@@ -14,6 +14,7 @@
 #include "base/time.h"
 #include "leaderless/internal/context.h"
 #include "leaderless/repair/merkle_tree.h"
+#include "port/cold_read.h"
 #include "port/executor.h"
 
 #include <array>
@@ -38,10 +39,15 @@ class AntiEntropy {
 
   // Call several times a second.
   void tick();
+  // Reads the local records that on_answer() will merge with those in the answer.
+  void load_records_of(const Message& answer);
   void on_answer(model::NodeId from, const Message& answer);
   // Makes all comparisons due, because nodes or epochs have changed.
   void hurry() { due_at_.clear(); }
-  void stop() { timer_->disarm(); }
+  void stop() {
+    timer_->disarm();
+    cold_.cancel();
+  }
 
  private:
   struct Round {
@@ -71,6 +77,7 @@ class AntiEntropy {
   Context& context_;
   std::optional<Round> round_;
   std::map<std::pair<model::KeyspaceId, model::NodeId>, base::Instant> due_at_;
+  port::ColdRead cold_;
   std::unique_ptr<port::Timer> timer_;
 };
 

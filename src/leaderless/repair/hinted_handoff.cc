@@ -6,6 +6,7 @@
 #include "leaderless/requests/responder.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace ostraka::leaderless {
 namespace {
@@ -65,7 +66,11 @@ void HintedHandoff::step() {
       pass_ = {.keyspace = at->first, .has_remaining = pass_.has_remaining};
     }
     if (find_hints(at->second)) {
-      if (offer(at->second).has_value()) {
+      base::Status offered;
+      if (!cold_.attempt(
+              context_.environment.engine, [&] { offered = offer(at->second); },
+              [this] { step(); }) ||
+          offered.has_value()) {
         return;
       }
       pass_.has_remaining = true;
@@ -101,7 +106,7 @@ base::Status HintedHandoff::offer(const Keyspace& keyspace) {
       return false;
     }
     const base::ByteView key = codec::key_at(model::Partition::ring, position);
-    next.records.emplace_back(key, hash_of(key, record));
+    next.records.push_back({.key = std::string(key), .hash = hash_of(key, record)});
     append_pair(pairs, key, record);
     return true;
   };
@@ -133,6 +138,14 @@ void HintedHandoff::on_answer(model::NodeId from, const Message& answer) {
 }
 
 void HintedHandoff::conclude() {
+  const auto load = [this] {
+    // forget() meets any error itself.
+    static_cast<void>(context_.local_store.load_all(pass_.keyspace, offer_.records));
+  };
+  if (cold_.is_waiting() ||
+      !cold_.attempt(context_.environment.engine, load, [this] { conclude(); })) {
+    return;
+  }
   const Offer over = std::exchange(offer_, {});
   timer_->arm(context_.now() + context_.throttle_delay(over.bytes));
   Keyspace* const keyspace = context_.find(pass_.keyspace);

@@ -10,13 +10,13 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "leaderless/internal/context.h"
+#include "port/cold_read.h"
 #include "port/executor.h"
 
 #include <cstdint>
 #include <memory>
 #include <set>
 #include <string>
-#include <utility>
 #include <vector>
 
 namespace ostraka::leaderless {
@@ -33,7 +33,10 @@ class HintedHandoff {
   void on_answer(model::NodeId from, const Message& answer);
   // Starts the next pass early, because nodes or epochs have changed.
   void hurry() { retry_at_ = {}; }
-  void stop() { timer_->disarm(); }
+  void stop() {
+    timer_->disarm();
+    cold_.cancel();
+  }
 
  private:
   // One pass over all keyspaces.
@@ -43,11 +46,15 @@ class HintedHandoff {
     std::string resume_from = {};  // position within the partition
     bool has_remaining = false;
   };
+  struct Hint {
+    std::string key;
+    std::uint64_t hash = 0;
+  };
   struct Offer {
     std::uint64_t id = 0;  // 0: no offer is in flight
     std::uint64_t epoch = 0;
     std::uint32_t partition = 0;
-    std::vector<std::pair<std::string, std::uint64_t>> records = {};  // key and hash
+    std::vector<Hint> records = {};
     std::set<model::NodeId> awaited = {};
     std::set<model::NodeId> taken_by = {};
     std::size_t bytes = 0;
@@ -64,6 +71,7 @@ class HintedHandoff {
   Pass pass_;
   Offer offer_;
   base::Instant retry_at_;
+  port::ColdRead cold_;  // of the next offer, or of the records that the last offer will delete
   std::unique_ptr<port::Timer> timer_;
 };
 

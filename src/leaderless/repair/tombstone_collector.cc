@@ -34,7 +34,7 @@ void TombstoneCollector::tick() {
     return;
   }
   awaited_.clear();
-  if (waiting_bytes_ >= kWaitingBytesMax || now < again_at_) {
+  if (waiting_bytes_ >= kWaitingBytesMax || now < again_at_ || check_read_.is_waiting()) {
     return;
   }
   const Keyspace* const keyspace =
@@ -43,14 +43,38 @@ void TombstoneCollector::tick() {
   // Otherwise a new pass would find the pending tombstones of the previous pass again.
   const bool may_go_on = !goes_on_.empty() ||
                          std::ranges::find(waiting_, passing_, &Batch::keyspace) == waiting_.end();
-  if (keyspace == nullptr || !may_go_on || !may_collect(*keyspace) ||
-      !check_next(*keyspace).has_value()) {
-    goes_on_.clear();
+  if (may_go_on) {
+    check_next();
+  } else {
+    again_at_ = now + kReaperPause;
   }
-  again_at_ = goes_on_.empty() ? now + kReaperPause : now;
 }
 
-base::Status TombstoneCollector::check_next(const Keyspace& keyspace) {
+void TombstoneCollector::check_next() {
+  const Keyspace* const keyspace = context_.find(passing_);
+  base::Result<Batch> batch = base::fail(base::ErrorCode::busy);
+  if (keyspace == nullptr || !may_collect(*keyspace)) {
+    check_read_.cancel();
+  } else if (!check_read_.attempt(
+                 context_.environment.engine, [&] { batch = find_candidates(*keyspace); },
+                 [this] { check_next(); })) {
+    return;
+  }
+  if (batch.has_value()) {
+    checking_ = *std::move(batch);
+    id_ = context_.next_id(Requester::tombstone_collector);
+    awaited_ = collects_early() ? Shares() : notify_owners(*keyspace, checking_, Kind::check);
+    if (awaited_.empty()) {
+      on_checked();
+    }
+  } else {
+    goes_on_.clear();
+  }
+  again_at_ = goes_on_.empty() ? context_.now() + kReaperPause : context_.now();
+}
+
+base::Result<TombstoneCollector::Batch> TombstoneCollector::find_candidates(
+    const Keyspace& keyspace) {
   OSTRAKA_TRY(context_.local_store.write_out());
   // A node whose clock is behind may still extend the key's TTL.
   const std::int64_t over_ms = context_.wall_ms() - context_.options.grace.as_milliseconds();
@@ -71,7 +95,8 @@ base::Status TombstoneCollector::check_next(const Keyspace& keyspace) {
     return true;
   };
   RowIterator index = context_.local_store.iter(keyspace.id(), RowKind::due);
-  OSTRAKA_ASSIGN(goes_on_, index.visit(goes_on_, big_endian(end, sizeof end), add));
+  OSTRAKA_ASSIGN(std::string rest, index.visit(goes_on_, big_endian(end, sizeof end), add));
+  OSTRAKA_TRY(context_.local_store.load_all(keyspace.id(), batch.candidates));
   for (CollectionCandidate& candidate : batch.candidates) {
     OSTRAKA_ASSIGN(const CachedRecord* const kept,
                    context_.local_store.find(keyspace.id(), candidate.key));
@@ -81,13 +106,8 @@ base::Status TombstoneCollector::check_next(const Keyspace& keyspace) {
                               kept->ticket <= context_.local_store.durable() &&
                               may_forget(context_, *kept);
   }
-  checking_ = std::move(batch);
-  id_ = context_.next_id(Requester::tombstone_collector);
-  awaited_ = collects_early() ? Shares() : notify_owners(keyspace, checking_, Kind::check);
-  if (awaited_.empty()) {
-    on_checked();
-  }
-  return {};
+  goes_on_ = std::move(rest);
+  return batch;
 }
 
 TombstoneCollector::Shares TombstoneCollector::notify_owners(const Keyspace& keyspace,
@@ -179,6 +199,15 @@ void TombstoneCollector::collect_due() {
   if (may_go_on && !collects_early() &&
       context_.stable_until(*keyspace) < first.at + context_.options.grace) {
     return;  // some member has not reported since the grace period ended
+  }
+  const auto load = [&] {
+    // forget() meets any error itself.
+    static_cast<void>(context_.local_store.load_all(first.keyspace, first.candidates));
+  };
+  if (may_go_on &&
+      (collection_read_.is_waiting() ||
+       !collection_read_.attempt(context_.environment.engine, load, [this] { collect_due(); }))) {
+    return;
   }
   const Batch batch = std::move(waiting_.front());
   waiting_.pop_front();

@@ -17,6 +17,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "leaderless/internal/context.h"
+#include "port/cold_read.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -34,6 +35,10 @@ class TombstoneCollector {
   // Call several times a second.
   void tick();
   void on_answer(model::NodeId from, const Message& answer);
+  void stop() {
+    check_read_.cancel();
+    collection_read_.cancel();
+  }
 
  private:
   struct CollectionCandidate {
@@ -52,7 +57,9 @@ class TombstoneCollector {
   using Shares = std::map<model::NodeId, std::vector<std::size_t>>;
 
   [[nodiscard]] bool may_collect(const Keyspace& keyspace) const;
-  [[nodiscard]] base::Status check_next(const Keyspace& keyspace);
+  void check_next();
+  // The next batch of the pass, with the local state of its records. Advances the pass on success.
+  [[nodiscard]] base::Result<Batch> find_candidates(const Keyspace& keyspace);
   Shares notify_owners(const Keyspace& keyspace, const Batch& batch, Kind kind);
   void on_checked();
   [[nodiscard]] base::Result<bool> tombstone_expired(const Keyspace& keyspace,
@@ -69,6 +76,8 @@ class TombstoneCollector {
   Shares awaited_;
   std::deque<Batch> waiting_;  // waiting for the grace period
   std::size_t waiting_bytes_ = 0;
+  port::ColdRead check_read_;
+  port::ColdRead collection_read_;
 };
 
 }  // namespace ostraka::leaderless

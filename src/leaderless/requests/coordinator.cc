@@ -69,6 +69,9 @@ Coordinator::At Coordinator::renumber(At at) {
   Runs::node_type run = runs_.extract(at);
   run.key() = context_.next_id(Requester::coordinator);
   run.mapped().requested_at = context_.now();
+  if (run.mapped().cold.is_waiting()) {
+    run.mapped().cold.cancel();  // its callback names the old identifier
+  }
   return runs_.insert(runs_.end(), std::move(run));
 }
 
@@ -101,17 +104,71 @@ void Coordinator::begin(At at) {
   } else if (!is_scan(run.request.operation)) {
     begin_reading(at, *keyspace);
   } else if (is_among(keyspace->owners.now(run.partition), context_.self())) {
-    // Waits for the local disk: the client's last write may be durable only on other replicas.
     run.phase = Phase::scanning;
-    awaiting_disk_.emplace_back(context_.local_store.last(), at->first);
-    on_durable();
+    awaiting_puts_.emplace_back(suspended_.next_number(), at->first);
+    on_resumed();
+  }
+}
+
+// A scan waits for the local disk: the client's last write may be durable only on other replicas,
+// and may even be suspended here.
+void Coordinator::on_resumed() {
+  if (awaiting_puts_.empty()) {
+    return;
+  }
+  const std::uint64_t oldest = suspended_.oldest_put();
+  std::erase_if(awaiting_puts_, [&](const std::pair<std::uint64_t, std::uint64_t>& each) {
+    if (each.first <= oldest) {
+      awaiting_disk_.emplace_back(context_.local_store.last(), each.second);
+    }
+    return each.first <= oldest || !runs_.contains(each.second);
+  });
+  on_durable();
+}
+
+template <typename Read>
+bool Coordinator::has_read(At at, Read read) {
+  port::ColdRead& cold = at->second.cold;
+  return !cold.is_waiting() && cold.attempt(context_.environment.engine, read,
+                                            [this, id = at->first] { on_fetched(id); });
+}
+
+// The record may have left the cache during the read round. Its user meets any error itself.
+bool Coordinator::has_own_record(At at) {
+  const codec::Operation& operation = at->second.request.operation;
+  return has_read(
+      at, [&] { static_cast<void>(context_.local_store.find(operation.keyspace, operation.key)); });
+}
+
+void Coordinator::on_fetched(std::uint64_t id) {
+  const auto at = runs_.find(id);
+  OSTRAKA_ASSERT(at != runs_.end(), "a run that ends or is renumbered cancels its fetch");
+  if (at->second.phase == Phase::scanning) {
+    scan(at);
+  } else if (at->second.phase == Phase::fetching) {
+    begin(at);
+  } else {
+    advance(at);
+  }
+}
+
+void Coordinator::scan(At at) {
+  const Run& run = at->second;
+  base::Result<std::string> page;
+  if (has_read(at, [&] { page = scan_keys(context_, keyspace_of(run), run.request.operation); })) {
+    finish(at, std::move(page), {.owners = 1, .fallback_replicas = 0});
   }
 }
 
 void Coordinator::begin_reading(At at, const Keyspace& keyspace) {
   Run& run = at->second;
-  const base::Result<const CachedRecord*> kept =
-      context_.local_store.find(keyspace.id(), run.request.operation.key);
+  base::Result<const CachedRecord*> kept;
+  if (!has_read(at, [&] {
+        kept = context_.local_store.find(keyspace.id(), run.request.operation.key);
+      })) {
+    run.phase = Phase::fetching;
+    return;
+  }
   base::Result<Record> record =
       kept.has_value() ? decode_record((*kept)->bytes) : std::unexpected(kept.error());
   if (!record.has_value()) {
@@ -179,7 +236,8 @@ void Coordinator::advance(At at) {
   Keyspace& keyspace = keyspace_of(run);
   QuorumStatus status = select_participants(run, keyspace);
   Participant* const own = run.quorum.find(context_.self());
-  if (own != nullptr && own->answer == Answer::unasked) {
+  if (own != nullptr && own->answer == Answer::unasked &&
+      (run.phase == Phase::reading || has_own_record(at))) {
     request_local(at, keyspace, *own);
     status = run.quorum.status();
   }
@@ -193,7 +251,7 @@ void Coordinator::advance(At at) {
   }
   if (run.phase != Phase::reading) {
     succeed(at, status.reached);
-  } else if (!lacks_lease(run)) {
+  } else if ((!may_write(run.request) || has_own_record(at)) && !lacks_lease(run)) {
     on_read(at, keyspace, status.reached);
   }
 }
@@ -231,7 +289,8 @@ void Coordinator::request_remote(At at, const Keyspace& keyspace) {
     question.is_low_priority = own != nullptr && run.quorum.needs_only(*own);
   }
   for (Participant& participant : run.quorum.participants()) {
-    if (participant.answer == Answer::unasked && participant.is_live) {
+    if (participant.answer == Answer::unasked && participant.is_live &&
+        participant.node != context_.self()) {
       participant.answer = Answer::awaited;
       context_.send(participant.node, keyspace, question);
     }
@@ -279,10 +338,8 @@ void Coordinator::on_durable() {
     if (at == runs_.end()) {
       continue;
     }
-    const codec::Operation& operation = at->second.request.operation;
     if (at->second.phase == Phase::scanning) {
-      finish(at, scan_keys(context_, keyspace_of(at->second), operation),
-             {.owners = 1, .fallback_replicas = 0});
+      scan(at);
     } else {
       Participant* const own = at->second.quorum.find(context_.self());
       OSTRAKA_ASSERT(own != nullptr, "only a round that includes this node waits for its disk");
@@ -354,7 +411,7 @@ base::Status Coordinator::check_write_quorum(const Run& run, const Keyspace& key
 base::Result<bool> Coordinator::write(Run& run, Keyspace& keyspace) {
   const codec::Operation& operation = run.request.operation;
   const model::ConflictRule rule = keyspace.definition.conflicts;
-  OSTRAKA_ASSERT(run.phase == Phase::reading && !lacks_lease(run), "a write follows its read");
+  OSTRAKA_ASSERT(run.phase == Phase::reading, "a write follows its read");
   OSTRAKA_TRY(check_write_quorum(run, keyspace));
   OSTRAKA_TRY(context_.local_store.has_room());
   // The new dot covers all earlier dots of its actor, so the current local record must be merged.
@@ -433,7 +490,9 @@ void Coordinator::advance_run(At at) {
   const bool is_overdue = now - run.requested_at >= kRetryInterval;
   const bool lacks_nodes =
       run.phase >= Phase::reading && select_participants(run, keyspace).missing > 0;
-  if (run.phase == Phase::reading && run.floor.has_value() && (lacks_nodes || is_overdue)) {
+  if (run.cold.is_waiting() && now >= run.request.deadline) {
+    give_up(at, {base::ErrorCode::busy, "the disk does not keep up"});
+  } else if (run.phase == Phase::reading && run.floor.has_value() && (lacks_nodes || is_overdue)) {
     run.may_fold = false;
     begin(at);
   } else if (now >= run.request.deadline || (lacks_nodes && now - run.began >= kQuorumTimeout) ||

@@ -36,6 +36,8 @@
 #include "leaderless/backup/backup_scanner.h"
 #include "leaderless/internal/context.h"
 #include "leaderless/requests/quorum.h"
+#include "leaderless/requests/suspended_messages.h"
+#include "port/cold_read.h"
 #include "router/router.h"
 
 #include <cstddef>
@@ -70,8 +72,8 @@ class Coordinator {
  public:
   using OnDone = std::move_only_function<void(base::Result<std::string>, router::QuorumAcks)>;
 
-  Coordinator(Context& context, BackupScanner& backup_scanner)
-      : context_(context), backup_scanner_(backup_scanner) {}
+  Coordinator(Context& context, BackupScanner& backup_scanner, const SuspendedMessages& suspended)
+      : context_(context), backup_scanner_(backup_scanner), suspended_(suspended) {}
 
   // May call `on_done` synchronously.
   void start(Request request, OnDone on_done);
@@ -80,6 +82,8 @@ class Coordinator {
   void on_lease_request(model::NodeId from, const Message& request);
   void on_lease_reply(model::NodeId from, const Message& reply);
   void on_durable();
+  // A suspended message was handled or dropped.
+  void on_resumed();
   // The connection has changed, so messages to or from the node may have been lost.
   void on_connection(model::NodeId node);
   // The keyspace has a new epoch, or was dropped.
@@ -89,7 +93,15 @@ class Coordinator {
   void stop();
 
  private:
-  enum class Phase : std::uint8_t { resting, forwarded, scanning, reading, repairing, writing };
+  enum class Phase : std::uint8_t {
+    resting,
+    forwarded,
+    scanning,
+    fetching,  // the local record, from the disk
+    reading,
+    repairing,
+    writing
+  };
   // The state of one attempt to have an owner coordinate the request.
   struct Forwarding {
     model::NodeId to = {};
@@ -116,6 +128,7 @@ class Coordinator {
     std::optional<base::Error> refusal = {};  // the last refusal by a replica
     std::optional<HlcTimestamp> floor = {};   // set when all owners are read in order to raise it
     bool may_fold = true;
+    port::ColdRead cold = {};
   };
   // Keyed by the identifier of the current round, so that replies to earlier rounds are ignored.
   using Runs = std::map<std::uint64_t, Run>;
@@ -133,6 +146,12 @@ class Coordinator {
   [[nodiscard]] bool lacks_lease(const Run& run) const;
   [[nodiscard]] bool has_waited_for_lease(const Run& run) const;
   [[nodiscard]] Keyspace& keyspace_of(const Run& run) const;
+  // Whether `read` had all its data. If not, the run's phase continues when the data has arrived.
+  template <typename Read>
+  [[nodiscard]] bool has_read(At at, Read read);
+  [[nodiscard]] bool has_own_record(At at);
+  void on_fetched(std::uint64_t id);
+  void scan(At at);
   void begin_reading(At at, const Keyspace& keyspace);
   void begin_storing(At at, const Keyspace& keyspace);
   void advance(At at);
@@ -149,7 +168,10 @@ class Coordinator {
 
   Context& context_;
   BackupScanner& backup_scanner_;
+  const SuspendedMessages& suspended_;
   Runs runs_;
+  // Scans that wait for the messages suspended before them: that number, and the round identifier.
+  std::vector<std::pair<std::uint64_t, std::uint64_t>> awaiting_puts_;
   std::vector<std::pair<Ticket, std::uint64_t>> awaiting_disk_;  // ticket and round identifier
   std::size_t bytes_ = 0;  // total size of the operations in runs_
   bool is_stopped_ = false;

@@ -38,6 +38,7 @@ base::Status answer_check(Context& context, model::NodeId from, const Message& r
   if (!pairs.has_value()) {
     return malformed_request();
   }
+  OSTRAKA_TRY(context.local_store.load_all(request.keyspace, *pairs));
   std::string are_equal;
   Ticket ticket = 0;
   for (const Pair& pair : *pairs) {
@@ -51,7 +52,9 @@ base::Status answer_check(Context& context, model::NodeId from, const Message& r
 }
 
 base::Status forget_all(Context& context, Keyspace& keyspace, base::ByteView list) {
-  for (const Pair& pair : parse_pairs(list).value_or(std::vector<Pair>())) {
+  const std::vector<Pair> pairs = parse_pairs(list).value_or(std::vector<Pair>());
+  OSTRAKA_TRY(context.local_store.load_all(keyspace.id(), pairs));
+  for (const Pair& pair : pairs) {
     OSTRAKA_ASSIGN(const bool is_gone, forget(context, keyspace, pair.key, parse_hash(pair)));
     context.counters.collected += is_gone ? 1 : 0;
   }
@@ -115,9 +118,10 @@ base::Status answer_records(Context& context, model::NodeId from, const Message&
     const auto leaf = static_cast<std::uint32_t>(number);
     const std::string begin =
         done == 0 && !request.key.empty() ? std::string(request.key) : leaf_begin(leaf);
-    OSTRAKA_ASSIGN(goes_on, rows.visit(begin, leaf_begin(leaf + 1), add_unknown));
+    OSTRAKA_ASSIGN(goes_on, rows.visit_part(begin, leaf_begin(leaf + 1), add_unknown));
     done += goes_on.empty() ? 1U : 0U;
   }
+  OSTRAKA_TRY(rows.all_in_memory());
   context.answer(from, 0, {.id = request.id, .number = done, .key = goes_on, .body = pairs});
   return {};
 }
@@ -180,6 +184,7 @@ base::Result<Ticket> merge_all(Context& context, const Keyspace& keyspace, base:
   if (!all.has_value()) {
     return malformed_request();
   }
+  OSTRAKA_TRY(context.local_store.load_all(keyspace.id(), *all));
   Ticket last = 0;
   for (const Pair& pair : *all) {
     OSTRAKA_ASSIGN(const Ticket ticket,

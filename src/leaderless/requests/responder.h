@@ -10,7 +10,8 @@
 
 namespace ostraka::leaderless {
 
-// Answers a request of the current epoch. After an error no reply was sent.
+// Answers a request of the current epoch. After an error no reply was sent, and the request can be
+// answered again.
 [[nodiscard]] base::Status respond(Context& context, Keyspace& keyspace, model::NodeId from,
                                    const Message& request);
 

@@ -1,7 +1,9 @@
 // The local store: this node's records of all leaderless keyspaces, both owned records and hints.
 //
 // A change is visible at once, and is durable when its ticket is. It stays in the cache until the
-// engine has it. Merkle trees and scans reflect only the engine. Threads: one reactor.
+// engine has it. Merkle trees and scans reflect only the engine. In memory-only mode
+// (port/cold_read.h), a call that needs a record from the disk fails with not_in_memory and has no
+// effect. Threads: one reactor.
 #pragma once
 
 #include "base/bytes.h"
@@ -20,6 +22,8 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <utility>
+#include <vector>
 
 namespace ostraka::leaderless {
 
@@ -43,6 +47,21 @@ class LocalStore {
   // Never null. Valid until the next call on the store.
   [[nodiscard]] base::Result<const CachedRecord*> find(model::KeyspaceId keyspace,
                                                        base::ByteView key);
+  // Brings the records into the cache. It continues after a miss, so that the engine fetches all
+  // missing records at once. `Keyed` has a member `key`.
+  template <typename Keyed>
+  [[nodiscard]] base::Status load_all(model::KeyspaceId keyspace, const std::vector<Keyed>& all) {
+    base::Status status;
+    for (const Keyed& each : all) {
+      if (base::Result<CachedRecord*> kept = fetch(keyspace, each.key); !kept.has_value()) {
+        status = std::unexpected(std::move(kept).error());
+        if (status.error().code != base::ErrorCode::not_in_memory) {
+          break;
+        }
+      }
+    }
+    return status;
+  }
   void expect(std::span<const Message> messages) { cache_.expect(messages); }
   // Replaces the record. Empty `bytes` delete it.
   [[nodiscard]] base::Result<Ticket> put(model::KeyspaceId keyspace, base::ByteView key,

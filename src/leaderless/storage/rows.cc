@@ -74,10 +74,9 @@ port::FamilyRange rows_of(model::KeyspaceId keyspace, RowKind kind) {
 }
 
 RowIterator::RowIterator(port::Engine& engine, model::KeyspaceId keyspace, RowKind kind)
-    : prefix_(row_prefix(keyspace, kind)) {
-  port::FamilyRange range = rows_of(keyspace, kind);
-  range.yields_at_tombstones = true;
-  rows_ = engine.iterate(range);
+    : engine_(engine), prefix_(row_prefix(keyspace, kind)), range_(rows_of(keyspace, kind)) {
+  range_.yields_at_tombstones = true;
+  rows_ = engine.iterate(range_);
 }
 
 base::Result<std::string> RowIterator::visit(base::ByteView from, base::ByteView end,
@@ -93,6 +92,17 @@ base::Result<std::string> RowIterator::visit(base::ByteView from, base::ByteView
     }
   }
   OSTRAKA_TRY(rows_->status());
+  return std::string();
+}
+
+base::Result<std::string> RowIterator::visit_part(base::ByteView from, base::ByteView end,
+                                                  const Visit& visit) {
+  base::Result<std::string> stopped = this->visit(from, end, visit);
+  if (stopped.has_value() || stopped.error().code != base::ErrorCode::not_in_memory) {
+    return stopped;
+  }
+  all_in_memory_ = std::unexpected(std::move(stopped).error());
+  rows_ = engine_.iterate(range_);  // an iterator does not survive a miss
   return std::string();
 }
 

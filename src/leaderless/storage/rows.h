@@ -50,11 +50,20 @@ class RowIterator {
   // empty string when done. May stop early among many deleted rows.
   [[nodiscard]] base::Result<std::string> visit(base::ByteView from, base::ByteView end,
                                                 const Visit& visit);
+  // As visit(), for one of several ranges. A range that is not in memory counts as done, so that
+  // the engine fetches all missing ranges at once. Check all_in_memory() before using any outcome.
+  [[nodiscard]] base::Result<std::string> visit_part(base::ByteView from, base::ByteView end,
+                                                     const Visit& visit);
+  // Errors: not_in_memory.
+  [[nodiscard]] base::Status all_in_memory() const { return all_in_memory_; }
   // Blocks.
   [[nodiscard]] base::Status visit_all(const Visit& visit);
 
  private:
+  port::Engine& engine_;
   std::string prefix_;
+  port::FamilyRange range_;
+  base::Status all_in_memory_;
   std::unique_ptr<port::EngineIterator> rows_;
 };
 

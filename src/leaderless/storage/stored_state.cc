@@ -3,8 +3,10 @@
 #include "codec/cluster/position.h"
 #include "leaderless/record.h"
 #include "leaderless/storage/rows.h"
+#include "port/engine_cache.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 namespace ostraka::leaderless {
@@ -16,6 +18,19 @@ constexpr std::size_t kBatchBytesUsual = 1U << 20;
 struct RowChange {
   std::string row;
   std::optional<base::ByteView> value;  // unset: delete the row
+};
+
+// For the rare steps that read many rows and cannot be resumed, even within a memory-only request.
+class BlockingReads {
+ public:
+  explicit BlockingReads(port::Engine& engine) {
+    if (port::EngineCache* const cache = engine.cache(); cache != nullptr) {
+      mode_.emplace(*cache, nullptr);
+    }
+  }
+
+ private:
+  std::optional<port::EngineCache::Mode> mode_;
 };
 
 std::string definition_row(model::KeyspaceId keyspace) {
@@ -80,6 +95,7 @@ base::Result<bool> StoredState::load() {
 }
 
 base::Status StoredState::read_checkpoint() {
+  const BlockingReads blocking(engine_);
   const std::uint64_t epoch = engine_.epoch();
   OSTRAKA_ASSIGN(const Ticket checkpoint, read_ticket(engine_, RowKind::checkpoint));
   OSTRAKA_ASSIGN(const Ticket written, read_ticket(engine_, RowKind::written));
@@ -183,6 +199,7 @@ void StoredState::note(const Change& change) {
 }
 
 base::Status StoredState::rebuild(model::KeyspaceId keyspace) {
+  const BlockingReads blocking(engine_);
   const std::unique_ptr<port::WriteBatch> batch = engine_.new_batch();
   for (const RowKind kind : {RowKind::due, RowKind::tree}) {
     const port::FamilyRange rows = rows_of(keyspace, kind);
