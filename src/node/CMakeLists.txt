@@ -148,6 +148,7 @@ ostraka_module(
     tests/fixtures/txn_world_test.h
     tests/fixtures/two_clusters_test.h
     tests/standby/export_test.cc
+    tests/replication/slow_disk_test.cc
     tests/replication/stale_replica_test.cc
     tests/membership/stale_knowledge_test.cc
     lifecycle/startup_reserve_test.cc

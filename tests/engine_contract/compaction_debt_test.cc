@@ -80,9 +80,9 @@ TEST_F(CompactionDebtTest, WritesSlowDownInStepsBeforeTheyStall) {
 // A slower load would not reduce these files.
 TEST_F(CompactionDebtTest, FilesThatAreNeverCompactedDoNotSlowDownWrites) {
   engine_.reset();
-  engine_ = engine_rocksdb::open_at({.env = &env_, .root = "/data", .compactions = false},
-                                    executor_, {})
-                .value();
+  engine_ =
+      engine_rocksdb::open_at({.env = &env_, .root = "/data", .compactions = false}, executor_, {})
+          .value();
   for (int files = 0; files <= kLevel0FilesSlowdown; ++files) {
     add_level0_file(port::Family::data);
   }

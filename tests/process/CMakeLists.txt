@@ -138,6 +138,15 @@ if(TEST process.nemesis)
   set_tests_properties(process.nemesis PROPERTIES TIMEOUT 900)
 endif()
 
+# Preloaded into a server to slow down its reads of tables.
+ostraka_process_test(slow_disk)
+_ostraka_record_files(test tests/process slow_disk.cc)
+if(TEST process.slow_disk)
+  add_library(slow_disk SHARED slow_disk.cc)
+  set_property(TEST process.slow_disk process.nemesis APPEND
+               PROPERTY ENVIRONMENT "OSTRAKA_SLOW_DISK_LIBRARY=$<TARGET_FILE:slow_disk>")
+endif()
+
 # Data directories and the program of a release: tests/released, OSTRAKA_RELEASED.
 ostraka_process_test(released_data)
 ostraka_process_test(released_keyspaces)

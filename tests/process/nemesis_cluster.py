@@ -10,10 +10,12 @@ import time
 
 from harness import Cluster, free_ports
 from namespaces import mount_tmpfs, run
+from slow_disk import SlowDisk
 
 HOSTS = 8
 DISK_MB = 256
-FLAGS = ("--insecure", "--dead-after", "6", "--cache-mb", "16")
+FLAGS = ("--insecure", "--dead-after", "6")
+SLOW_READ = 0.005  # seconds
 COULD_NOT_START, REFUSED_BY_CLUSTER = 1, 6  # exit codes of the server
 
 # The states of a node.
@@ -38,9 +40,10 @@ def eventually(objection, seconds, what):
 
 
 class NemesisCluster(Cluster):
-    def __init__(self, network, serves_etcd):
+    def __init__(self, network, serves_etcd, has_slow_disks=False):
         super().__init__(0)
         self.network, self.serves_etcd = network, serves_etcd
+        self.has_slow_disks = has_slow_disks  # and no record cache
         self.lock = threading.RLock()
         self.began = time.monotonic()
         self.commands = set()  # command-line tools that are running
@@ -86,6 +89,9 @@ class NemesisCluster(Cluster):
             node.host, node.prefix = self.network.hosts[node.slot], self.network.prefixes[node.slot]
             node.etcd = free_ports(1)[0]
             node.flags = [*FLAGS, "--peer", f"{node.host}:{node.peer}"]
+            node.flags += ["--cache-mb", "0" if self.has_slow_disks else "16"]
+            if self.has_slow_disks:
+                SlowDisk(node).set_delay(SLOW_READ)
             if self.serves_etcd:
                 node.flags += ["--etcd", f"{node.host}:{node.etcd}"]
             node.state, node.killed, node.draining = JOINING, True, False

@@ -25,6 +25,7 @@ from nemesis_etcd import EtcdWorkload
 from nemesis_faults import FAULTS, Faults
 from nemesis_operator import OPERATIONS, Operator
 from nemesis_standby import Standby
+from slow_disk import slow_disk_library
 
 CLIENTS = 6
 OPERATION_GAP, FAULT_GAP = 0.4, 2  # mean seconds from one to the next
@@ -228,9 +229,10 @@ def parse_options():
 
 
 def passes(network, options, seed):
-    print(f"seed {seed}", flush=True)
+    has_slow_disks = seed % 2 == 0 and bool(slow_disk_library())
+    print(f"seed {seed}{', with slow disks' if has_slow_disks else ''}", flush=True)
     try:
-        with NemesisCluster(network, not options.no_etcd) as cluster:
+        with NemesisCluster(network, not options.no_etcd, has_slow_disks) as cluster:
             run = Run(cluster, options, seed)
             try:
                 with run.standby or contextlib.nullcontext():

@@ -52,7 +52,8 @@ int count_level0_files(rocksdb::DB& db, std::span<rocksdb::ColumnFamilyHandle* c
       std::ignore = std::from_chars(text.data(), text.data() + text.size(), files);
     }
     // Copying the options is slow, and fewer files have no effect anyway.
-    if (files > most && (files <= kLevel0Files || !db.GetOptions(family).disable_auto_compactions)) {
+    if (files > most &&
+        (files <= kLevel0Files || !db.GetOptions(family).disable_auto_compactions)) {
       most = files;
     }
   }

@@ -30,8 +30,9 @@ inline constexpr int kLevel0FilesStop = 40;
 
 // Sets the CPU priority of the threads that are compacting, also in the middle of a compaction.
 //
-// Linux lets a thread lower its niceness only with CAP_SYS_NICE or a sufficient RLIMIT_NICE. Without
-// either, compactions run at one medium priority, because they could never leave a low priority.
+// Linux lets a thread lower its niceness only with CAP_SYS_NICE or a sufficient RLIMIT_NICE.
+// Without either, compactions run at one medium priority, because they could never leave a low
+// priority.
 class CompactionPriority {
  public:
   CompactionPriority();

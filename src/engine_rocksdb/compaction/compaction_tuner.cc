@@ -70,9 +70,9 @@ bool CompactionTuner::tune_level0(bool is_idle) {
           database_.handle(family),
           {{"level0_file_num_compaction_trigger", std::to_string(wanted)}});
     }
-    is_behind = is_behind ||
-                std::cmp_greater_equal(level.files.size(),
-                                       std::min(wanted + kLevel0Files, kLevel0FilesSlowdown));
+    is_behind =
+        is_behind || std::cmp_greater_equal(level.files.size(),
+                                            std::min(wanted + kLevel0Files, kLevel0FilesSlowdown));
   }
   return is_behind;
 }
