@@ -12,8 +12,8 @@
 #include "engine_rocksdb/internal/tables.h"
 #include "engine_write/deferred_write.h"
 
-#include <optional>
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -327,7 +327,12 @@ std::uint64_t RocksEngine::approximate_bytes(const port::FamilyRange& range) {
   const rocksdb::Range asked(slice(range.lower),
                              range.upper.empty() ? slice(end) : slice(range.upper));
   std::uint64_t bytes = 0;
-  if (!db.GetApproximateSizes(family, &asked, 1, &bytes).ok()) {
+  // This needs the index blocks of two tables per level, which nearly every read keeps in memory.
+  // An estimate without them would be wrong, so the rare wait is allowed and counted.
+  const port::EngineCache::Mode blocking(cache_, nullptr);
+  rocksdb::Status status;
+  if (!cache_.run([&] { status = db.GetApproximateSizes(family, &asked, 1, &bytes); }) ||
+      !status.ok()) {
     return 0;
   }
   std::uint64_t tables = 0;

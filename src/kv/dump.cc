@@ -40,6 +40,7 @@ class EngineDump final : public Dump {
       return;
     }
     if (value_ != nullptr) {
+      value_->read_ahead();
       snapshot_->read_ahead(kElementFamily, kDumpedPerCall + 1, 2 * kDumpedBytesPerCall);
       return;
     }

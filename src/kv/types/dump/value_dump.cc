@@ -34,6 +34,11 @@ class ChunkedStringDump final : public ValueDump {
     return Step{.is_last = offset_ == string_.size()};
   }
 
+  void read_ahead() override {
+    // write_next() reports errors.
+    static_cast<void>(string_.read({offset_, offset_ + kPartBytes}, storage_));
+  }
+
  private:
   static constexpr std::size_t kPartBytes = std::size_t{256} << 10;
 

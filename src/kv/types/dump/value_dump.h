@@ -33,6 +33,8 @@ class ValueDump {
   [[nodiscard]] virtual base::Status open(model::KeyspaceId keyspace, base::ByteView key,
                                           std::string& out) = 0;
   [[nodiscard]] virtual base::Result<Step> write_next(std::string& out) = 0;
+  // Reads the rows of the next write_next() that no open iterator leads to, without effect.
+  virtual void read_ahead() {}
 
  protected:
   // Verifies that a scan succeeded and found all announced elements.
