@@ -28,7 +28,8 @@ POINTER_KEY = re.compile(
 SLEEP = re.compile(r"\b(?:sleep_for|sleep_until|usleep|nanosleep)\b|(?<![\w.:>])sleep\s*\(|"
                    r"\bstd::this_thread::sleep")
 # These files pause between polls of a condition, so no result depends on the length of the pause.
-MAY_POLL = {"tests/engine_contract/background_work.h"}
+# slow_disk.cc also pauses to play a slow disk; its test counts reads and does not time them.
+MAY_POLL = {"tests/engine_contract/background_work.h", "tests/process/slow_disk.cc"}
 SIMULATION_BRANCH = re.compile(
     r"\b(?:is|in|under)_(?:a_)?(?:sim|simulated|simulation|simulator|test|testing)\b")
 TEST_ACCESS = re.compile(r"\bFRIEND_TEST\b|\bfriend\s+class\s+\w*Test\b|#\s*define\s+private\b")
