@@ -81,7 +81,8 @@ TEST_F(CompactionDebtTest, WritesSlowDownInStepsBeforeTheyStall) {
 TEST_F(CompactionDebtTest, FilesThatAreNeverCompactedDoNotSlowDownWrites) {
   engine_.reset();
   engine_ =
-      engine_rocksdb::open_at({.env = &env_, .root = "/data", .compactions = false}, executor_, {})
+      engine_rocksdb::open_at({.env = &env_, .root = "/data", .compactions = false, .info_log = {}},
+                              executor_, {})
           .value();
   for (int files = 0; files <= kLevel0FilesSlowdown; ++files) {
     add_level0_file(port::Family::data);
