@@ -41,6 +41,11 @@ void append_reactor_metrics(std::span<const ReactorStats> reactors, base::Metric
     out.counter({"ostraka_reactor_ring_writes_total", "Durable writes handed to io_uring."},
                 r.ring_writes, labels);
   });
+  each([&](const ReactorStats& r, const auto& labels) {
+    out.counter({"ostraka_reactor_connections_total",
+                 "Client connections that the main event loop has handed to this event loop."},
+                r.connections, labels);
+  });
 }
 
 }  // namespace ostraka::net

@@ -63,13 +63,9 @@ void Reactor::post_end_of_turn(port::Closure closure) {
 }
 
 void Reactor::post_remote(port::Closure closure) {
-  {
-    const std::lock_guard lock(remote_mutex_);
-    remote_.push_back(std::move(closure));
-  }
-  // No wakeup is lost: either the loop sees the flag before it sleeps, or this thread sees that the
-  // loop is sleeping. Both atomics are sequentially consistent.
-  remote_pending_.store(true);
+  // No wakeup is lost: either the loop sees the closure before it sleeps, or this thread sees that
+  // the loop is sleeping. Both atomics are sequentially consistent.
+  remote_.push(std::move(closure));
   if (sleeping_.exchange(false)) {
     poller_.wake();
   }
@@ -138,6 +134,13 @@ void Reactor::stop() {
   poller_.wake();
 }
 
+void Reactor::lend(const std::function<void()>& wait) {
+  assert_owner();
+  const std::thread::id owner = std::exchange(owner_, {});
+  wait();
+  owner_ = owner;
+}
+
 void Reactor::on_signals(std::vector<int> signals, std::move_only_function<void(int)> on_signal) {
   signals_ =
       std::make_unique<internal::SignalHook>(poller_, std::move(signals), std::move(on_signal));
@@ -165,7 +168,7 @@ void Reactor::retire(std::unique_ptr<internal::PollHandler> object) {
 
 base::Duration Reactor::wait_limit(base::Instant wake_at) {
   if (!posted_.empty() || !end_of_turn_.empty() || !outputs_[0].empty() || !outputs_[1].empty() ||
-      !writes_.empty() || !retired_.empty() || !resumed_.empty() || remote_pending_.load()) {
+      !writes_.empty() || !retired_.empty() || !resumed_.empty() || !remote_.empty()) {
     return {};
   }
   const base::Instant next = std::min(wake_at, timers_.next_deadline());
@@ -222,13 +225,10 @@ void Reactor::run_ended_writes() {
 }
 
 void Reactor::run_remote() {
-  if (!remote_pending_.exchange(false)) {
+  if (remote_.empty()) {
     return;
   }
-  {
-    const std::lock_guard lock(remote_mutex_);
-    scratch_.swap(remote_);
-  }
+  remote_.take_all(scratch_);
   for (port::Closure& closure : scratch_) {
     closure();
   }

@@ -13,6 +13,7 @@
 
 #include "base/time.h"
 #include "net/internal/blocking_pool.h"
+#include "net/internal/message_queue.h"
 #include "net/internal/poller.h"
 #include "net/internal/signal_hook.h"
 #include "net/internal/timer_heap.h"
@@ -23,7 +24,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <thread>
 #include <vector>
 
@@ -56,6 +56,7 @@ struct ReactorStats {
   base::Duration longest_turn;
   base::Duration busy;            // total duration of all turns, excluding waits
   std::uint64_t ring_writes = 0;  // durable writes completed through io_uring
+  std::uint64_t connections = 0;  // received from the main reactor; set by ReactorGroup
 };
 
 struct ReactorOptions {
@@ -92,6 +93,9 @@ class Reactor final : public port::Executor {
   bool run_until(const std::function<bool()>& done, base::Duration limit);
   // Makes run() return after the current turn. Callable from any thread.
   void stop();
+  // Call from a posted closure. One other thread may use the reactor until `wait` returns, and
+  // `wait` must synchronise with that thread.
+  void lend(const std::function<void()>& wait);
 
   // Delivers these process signals to `on_signal` on this reactor. May be called only once, on one
   // reactor of the process.
@@ -143,9 +147,7 @@ class Reactor final : public port::Executor {
   std::vector<QueuedWrite> writes_;              // started at the end of the turn
   std::vector<internal::PollHandler*> resumed_;  // null: cancelled
   std::vector<std::unique_ptr<internal::PollHandler>> retired_;
-  std::mutex remote_mutex_;
-  std::vector<port::Closure> remote_;  // guarded by remote_mutex_
-  std::atomic<bool> remote_pending_ = false;
+  internal::MessageQueue remote_;
   std::atomic<bool> sleeping_ = false;
   std::atomic<bool> stop_ = false;
   std::thread::id owner_;  // none: not running

@@ -2,6 +2,7 @@
 // connections.
 #include "base/assert.h"
 #include "net/address.h"
+#include "net/internal/socket_transfer.h"
 #include "net/internal/tcp_connection.h"
 #include "net/internal/tcp_connector.h"
 #include "net/internal/tcp_listener.h"
@@ -68,7 +69,14 @@ class TcpStream final : public port::Stream {
   }
   void close() override;
   void abort() override;
+  [[nodiscard]] bool is_half_closed() const override {
+    return connection_ != nullptr && connection_->is_half_closed();
+  }
   [[nodiscard]] std::string peer_address() const override { return peer_; }
+  [[nodiscard]] ConnectedSocket release() {
+    const std::unique_ptr<TcpConnection> connection = std::move(connection_);
+    return {.fd = connection->release(), .peer = connection->peer()};
+  }
 
  private:
   TcpNetwork& network_;
@@ -121,6 +129,11 @@ class TcpNetwork final : public port::Network {
   void connect(const std::string& address, base::Instant deadline, OnConnect on_connect) override;
   void linger(std::unique_ptr<TcpConnection> connection);
   [[nodiscard]] Reactor& reactor() { return reactor_; }
+  [[nodiscard]] std::unique_ptr<port::Stream> make_stream(internal::Descriptor fd,
+                                                          const SocketAddress& peer) {
+    return std::make_unique<TcpStream>(
+        *this, std::make_unique<TcpConnection>(reactor_, options_, std::move(fd), peer));
+  }
 
  private:
   struct Lingering {
@@ -133,12 +146,6 @@ class TcpNetwork final : public port::Network {
   [[nodiscard]] base::Result<Listeners> listen_on_all(const std::vector<SocketAddress>& locals,
                                                       const std::string& name,
                                                       const std::shared_ptr<OnAccept>& accept);
-
-  [[nodiscard]] std::unique_ptr<port::Stream> make_stream(internal::Descriptor fd,
-                                                          const SocketAddress& peer) {
-    return std::make_unique<TcpStream>(
-        *this, std::make_unique<TcpConnection>(reactor_, options_, std::move(fd), peer));
-  }
   void start_connector(ConnectorId id, base::Result<std::vector<SocketAddress>> addresses);
   void sweep();
 
@@ -264,6 +271,19 @@ void TcpNetwork::start_connector(ConnectorId id,
 }
 
 }  // namespace
+
+ConnectedSocket internal::release_socket(std::unique_ptr<port::Stream> stream) {
+  auto* const tcp = dynamic_cast<TcpStream*>(stream.get());
+  OSTRAKA_ASSERT(tcp != nullptr, "only a TCP stream has a socket");
+  return tcp->release();
+}
+
+std::unique_ptr<port::Stream> internal::adopt_socket(port::Network& network,
+                                                     ConnectedSocket socket) {
+  auto* const tcp = dynamic_cast<TcpNetwork*>(&network);
+  OSTRAKA_ASSERT(tcp != nullptr, "only a TCP network takes a socket");
+  return tcp->make_stream(std::move(socket.fd), socket.peer);
+}
 
 std::unique_ptr<port::Network> make_network(Reactor& reactor, NetworkOptions options) {
   return std::make_unique<TcpNetwork>(reactor, options);

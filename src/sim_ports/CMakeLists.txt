@@ -5,19 +5,23 @@ ostraka_module(
     sim_disk.cc
     sim_executor.cc
     sim_network.cc
+    sim_reactor_group.cc
     sim_scheduler.cc
   HEADERS
     sim_disk.h
     sim_executor.h
     sim_network.h
+    sim_reactor_group.h
     sim_scheduler.h
     sim_secrets.h
   DEPS base model port protocol/core
   TESTS
     ../port/durable_write_contract.h
     ../port/network_contract.h
+    ../port/reactor_group_contract.h
     durable_write_contract_test.cc
     network_contract_test.cc
     sim_disk_test.cc
     sim_executor_test.cc
-    sim_network_test.cc)
+    sim_network_test.cc
+    sim_reactor_group_test.cc)

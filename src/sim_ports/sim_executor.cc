@@ -50,6 +50,7 @@ class SimTimer final : public port::Timer {
   ~SimTimer() override { ++state_->generation; }
 
   void arm(base::Instant deadline) override {
+    executor_.assert_owner();
     const std::uint64_t generation = ++state_->generation;
     if (deadline == base::Instant::never()) {
       return;
@@ -85,18 +86,41 @@ SimExecutor::SimExecutor(SimScheduler& scheduler, SimClock& clock, std::uint64_t
       prng_(seed),
       latency_(std::move(latency)) {}
 
+SimExecutor::SimExecutor(SimExecutor& main, std::uint64_t seed)
+    : scheduler_(main.scheduler_),
+      clock_(main.clock_),
+      owner_(main.owner_),
+      prng_(seed),
+      reactor_(static_cast<std::uint8_t>(main.others_.size() + 1)) {}
+
 SimExecutor::~SimExecutor() { scheduler_.kill(owner_); }
+
+SimExecutor& SimExecutor::add_reactor(std::uint64_t seed) {
+  OSTRAKA_ASSERT(reactor_ == 0 && others_.size() < UINT8_MAX, "the main reactor adds a few others");
+  std::unique_ptr<SimExecutor> added(new SimExecutor(*this, seed));
+  return *others_.emplace_back(std::move(added));
+}
+
+void SimExecutor::assert_owner() const {
+  OSTRAKA_ASSERT(may_use(), "the reactor was used from another reactor");
+}
 
 base::Instant SimExecutor::now() { return clock_.local(scheduler_.now()); }
 
 base::WallTime SimExecutor::wall_now() { return clock_.wall(scheduler_.now()); }
 
 void SimExecutor::post(port::Closure closure) {
+  assert_owner();
+  post_remote(std::move(closure));
+}
+
+void SimExecutor::post_remote(port::Closure closure) {
   posted_.push_back(std::move(closure));
   schedule_turn();
 }
 
 void SimExecutor::post_end_of_turn(port::Closure closure) {
+  assert_owner();
   end_of_turn_.push_back(std::move(closure));
   schedule_turn();
 }
@@ -106,8 +130,8 @@ void SimExecutor::schedule_turn() {
     return;
   }
   turn_scheduled_ = true;
-  scheduler_.schedule(
-      scheduler_.now(), owner_,
+  run_at(
+      scheduler_.now(),
       [this] {
         turn_scheduled_ = false;
         drain_turn();
@@ -128,7 +152,7 @@ void SimExecutor::drain_turn() {
 }
 
 void SimExecutor::run_at(base::Instant true_time, port::Closure closure, const char* what) {
-  scheduler_.schedule(true_time, owner_, std::move(closure), what);
+  scheduler_.schedule(true_time, owner_, std::move(closure), what, reactor_);
 }
 
 std::unique_ptr<port::Timer> SimExecutor::make_timer(port::Closure on_fire) {
@@ -136,16 +160,17 @@ std::unique_ptr<port::Timer> SimExecutor::make_timer(port::Closure on_fire) {
 }
 
 void SimExecutor::run_blocking(unsigned lane, port::Closure job, port::Closure done) {
+  assert_owner();
   const base::Duration cost =
       latency_ ? latency_(lane) : base::Duration::microseconds(prng_.between(50, 500));
   base::Instant& free = lane_free_[lane];
   free = std::max(free, scheduler_.now()) + cost;
-  scheduler_.schedule(free, owner_, [this, job = std::move(job), done = std::move(done)]() mutable {
+  run_at(free, [this, job = std::move(job), done = std::move(done)]() mutable {
     job();
     // The completion is a separate event, so that a crash can occur between the job and its
     // callback.
-    scheduler_.schedule(scheduler_.now() + base::Duration::microseconds(prng_.between(1, 20)),
-                        owner_, std::move(done), "job done");
+    run_at(scheduler_.now() + base::Duration::microseconds(prng_.between(1, 20)), std::move(done),
+           "job done");
   });
 }
 

@@ -2,7 +2,8 @@
 // with latency for blocking jobs.
 //
 // A SimExecutor is one incarnation of a process. Destroying it simulates a crash: pending callbacks
-// are dropped without being called.
+// are dropped without being called. Like the real reactor, it asserts that no other reactor of the
+// process uses it.
 #pragma once
 
 #include "base/prng.h"
@@ -54,7 +55,7 @@ class SimExecutor final : public port::Executor {
   [[nodiscard]] base::WallTime wall_now() override;
   void post(port::Closure closure) override;
   void post_end_of_turn(port::Closure closure) override;
-  void post_remote(port::Closure closure) override { post(std::move(closure)); }
+  void post_remote(port::Closure closure) override;
   [[nodiscard]] std::unique_ptr<port::Timer> make_timer(port::Closure on_fire) override;
   void run_blocking(unsigned lane, port::Closure job, port::Closure done) override;
 
@@ -67,9 +68,15 @@ class SimExecutor final : public port::Executor {
   }
   // Runs `closure` as an event of this process at a true instant, then the rest of its turn.
   void run_at(base::Instant true_time, port::Closure closure, const char* what = "event");
+  // Adds a reactor to this process. It lives as long as this executor.
+  [[nodiscard]] SimExecutor& add_reactor(std::uint64_t seed);
+  // False in the events of the process's other reactors.
+  [[nodiscard]] bool may_use() const { return !scheduler_.is_on_other_reactor(owner_, reactor_); }
+  void assert_owner() const;
 
  private:
   friend class SimTimer;
+  SimExecutor(SimExecutor& main, std::uint64_t seed);
   void schedule_turn();
   void drain_turn();
 
@@ -82,6 +89,8 @@ class SimExecutor final : public port::Executor {
   std::vector<port::Closure> end_of_turn_;
   std::map<unsigned, base::Instant> lane_free_;
   bool turn_scheduled_ = false;
+  std::uint8_t reactor_ = 0;
+  std::vector<std::unique_ptr<SimExecutor>> others_;  // from add_reactor()
 };
 
 }  // namespace ostraka::sim_ports

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 namespace ostraka::sim_ports {
@@ -58,6 +59,9 @@ struct SimFabric::Connection {
     bool closing = false;  // close() called: close when unsent is empty
     bool vanished = false;
     bool peer_closed = false;  // reported, or about to be reported, by on_closed
+    // Set if the peer has closed before the handler could be told; true for a reset.
+    std::optional<bool> early_reset;
+    bool is_moved = false;  // to another reactor
   };
   Side sides[2];
   bool reset_pending = false;
@@ -74,11 +78,23 @@ class SimStream final : public port::Stream {
   void start(port::StreamHandler& handler) override {
     mine().handler = &handler;
     post_offer();
+    if (const std::optional<bool> reset = mine().early_reset) {
+      mine().executor->post([connection = connection_, side = side_, is_reset = *reset] {
+        SimFabric::report_close(connection, side, is_reset);
+      });
+    }
+  }
+  void move_to(SimExecutor& reactor) {
+    OSTRAKA_ASSERT(mine().handler == nullptr && mine().unsent.empty(),
+                   "only an unused stream can move");
+    mine().executor = &reactor;
+    mine().is_moved = true;
   }
   void write(base::ByteView bytes) override {
     if (mine().stream != this) {
       return;
     }
+    mine().executor->assert_owner();
     mine().unsent.append(bytes);
     mine().want_drained = mine().want_drained || mine().unsent.size() > kHighWaterBytes;
     post_flush();
@@ -316,6 +332,9 @@ void SimFabric::deliver(const std::shared_ptr<Connection>& connection, int to_si
   if (consumed != 0) {
     pump(connection, 1 - to_side);
   }
+  if (side.is_moved && side.early_reset.has_value()) {
+    report_close(connection, to_side, *side.early_reset);
+  }
 }
 
 // Notifies side `to_side` that the other end has closed, after all data that was sent earlier.
@@ -343,18 +362,22 @@ void SimFabric::close_side(const std::shared_ptr<Connection>& connection, int to
     target.peer_closed = true;
     target.executor->run_at(
         scheduler_.now(),
-        [connection, to_side, reset] {
-          Connection::Side& last = connection->sides[to_side];
-          if (last.handler == nullptr) {
-            return;
-          }
-          port::StreamHandler* handler = std::exchange(last.handler, nullptr);
-          last.stream = nullptr;
-          handler->on_closed(base::Error{base::ErrorCode::connection_closed,
-                                         reset ? "reset by peer" : "closed by peer"});
-        },
-        "closed");
+        [connection, to_side, reset] { report_close(connection, to_side, reset); }, "closed");
   });
+}
+
+void SimFabric::report_close(const std::shared_ptr<Connection>& connection, int to_side,
+                             bool reset) {
+  Connection::Side& side = connection->sides[to_side];
+  // A moved stream is paused for flow control, even if its user would have taken all input.
+  if (side.handler == nullptr || (side.is_moved && !reset && !side.arrived.empty())) {
+    side.early_reset = reset;
+    return;
+  }
+  port::StreamHandler* handler = std::exchange(side.handler, nullptr);
+  side.stream = nullptr;
+  handler->on_closed(
+      base::Error{base::ErrorCode::connection_closed, reset ? "reset by peer" : "closed by peer"});
 }
 
 void SimFabric::pump_all() {
@@ -463,6 +486,12 @@ base::Result<std::unique_ptr<port::Listener>> SimNetwork::listen(const std::stri
   auto listener = std::make_unique<SimListener>(fabric_, bound, std::move(on_accept));
   fabric_.listeners_[bound] = SimFabric::ListenerEntry{this, &listener->on_accept()};
   return listener;
+}
+
+void SimNetwork::move_stream(port::Stream& stream, SimExecutor& reactor) {
+  auto* const simulated = dynamic_cast<SimStream*>(&stream);
+  OSTRAKA_ASSERT(simulated != nullptr, "the stream belongs to a simulated network");
+  simulated->move_to(reactor);
 }
 
 void SimNetwork::connect(const std::string& address, base::Instant deadline, OnConnect on_connect) {

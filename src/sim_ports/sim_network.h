@@ -87,6 +87,7 @@ class SimFabric {
   void pump(const std::shared_ptr<Connection>& connection, int side);
   void deliver(const std::shared_ptr<Connection>& connection, int to_side, base::ByteView bytes);
   void close_side(const std::shared_ptr<Connection>& connection, int to_side, bool reset);
+  static void report_close(const std::shared_ptr<Connection>& connection, int to_side, bool reset);
   void pump_all();
   void drop_process(SimNetwork& network, bool silent);
 
@@ -114,6 +115,8 @@ class SimNetwork final : public port::Network {
   void connect(const std::string& address, base::Instant deadline, OnConnect on_connect) override;
   // Simulates a power loss: peers are not notified.
   void vanish() { silent_ = true; }
+  // Assigns an unused stream of a SimNetwork to another reactor of its process.
+  static void move_stream(port::Stream& stream, SimExecutor& reactor);
 
   [[nodiscard]] const std::string& host() const { return host_; }
 

@@ -38,7 +38,7 @@ void SimScheduler::pause(OwnerId owner, base::Instant until) {
 }
 
 void SimScheduler::schedule(base::Instant at, OwnerId owner, port::Closure closure,
-                            const char* what) {
+                            const char* what, std::uint8_t reactor) {
   if (!is_alive(owner)) {
     return;
   }
@@ -48,12 +48,18 @@ void SimScheduler::schedule(base::Instant at, OwnerId owner, port::Closure closu
   }
   const std::uint32_t slot = free_slots_.back();
   free_slots_.pop_back();
-  events_[slot] = Event{owner, std::move(closure), what};
+  events_[slot] = Event{owner, std::move(closure), what, reactor};
   if (at <= now_) {
     at_once_.push_back(Due{now_, ++sequence_, slot});
   } else {
     queue_.push(Due{at, ++sequence_, slot});
   }
+}
+
+void SimScheduler::run_as_every_reactor(const std::function<void()>& work) {
+  const OwnerId running = std::exchange(running_owner_, {});
+  work();
+  running_owner_ = running;
 }
 
 SimScheduler::Due SimScheduler::pop() {
@@ -97,7 +103,10 @@ void SimScheduler::run_top() {
   if (event_hook_) {
     event_hook_(next.owner, next.what);
   }
+  running_owner_ = next.owner;
+  running_reactor_ = next.reactor;
   next.closure();
+  running_owner_ = {};
   if (hook_) {
     hook_();
   }

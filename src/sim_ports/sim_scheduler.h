@@ -34,8 +34,16 @@ class SimScheduler {
   // No event of the owner runs before `until`; they keep their order.
   void pause(OwnerId owner, base::Instant until);
 
-  // `what` names the event in traces; it outlives the event.
-  void schedule(base::Instant at, OwnerId owner, port::Closure closure, const char* what = "event");
+  // `what` names the event in traces; it outlives the event. `reactor` is the index of the owner's
+  // reactor that runs it.
+  void schedule(base::Instant at, OwnerId owner, port::Closure closure, const char* what = "event",
+                std::uint8_t reactor = 0);
+  // Whether the current event belongs to this owner, but to another of its reactors.
+  [[nodiscard]] bool is_on_other_reactor(OwnerId owner, std::uint8_t reactor) const {
+    return running_reactor_ != reactor && running_owner_ == owner;
+  }
+  // is_on_other_reactor() is false during `work`.
+  void run_as_every_reactor(const std::function<void()>& work);
 
   // Runs the next event. False when there is none.
   bool step();
@@ -67,6 +75,7 @@ class SimScheduler {
     OwnerId owner;
     port::Closure closure;
     const char* what = nullptr;
+    std::uint8_t reactor = 0;
     bool is_deferred = false;  // by a pause of its owner
   };
   struct Owner {
@@ -88,6 +97,8 @@ class SimScheduler {
   void run_top();
 
   base::Instant now_;
+  OwnerId running_owner_;  // of the current event
+  std::uint8_t running_reactor_ = 0;
   std::priority_queue<Due> queue_;
   // Most events are due as soon as they are scheduled. They arrive in order, so a FIFO saves
   // sifting each of them up and down the whole heap.

@@ -7,6 +7,17 @@
 
 namespace ostraka::net::internal {
 
+// A new thread inherits its creator's signal mask.
+std::thread start_without_signals(port::Closure body) {
+  sigset_t all;
+  sigset_t before;
+  sigfillset(&all);
+  pthread_sigmask(SIG_SETMASK, &all, &before);
+  std::thread thread(std::move(body));
+  pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  return thread;
+}
+
 BlockingPool::~BlockingPool() { shut_down(); }
 
 void BlockingPool::submit(unsigned lane, port::Closure job) {
@@ -16,13 +27,7 @@ void BlockingPool::submit(unsigned lane, port::Closure job) {
   }
   if (lanes_[lane] == nullptr) {
     lanes_[lane] = std::make_unique<Lane>();
-    // Only the reactor's thread handles signals. A new thread inherits its creator's signal mask.
-    sigset_t all;
-    sigset_t before;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    lanes_[lane]->thread = std::thread([chosen = lanes_[lane].get()] { work(*chosen); });
-    pthread_sigmask(SIG_SETMASK, &before, nullptr);
+    lanes_[lane]->thread = start_without_signals([chosen = lanes_[lane].get()] { work(*chosen); });
   }
   Lane& chosen = *lanes_[lane];
   {

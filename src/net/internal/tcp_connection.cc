@@ -72,6 +72,11 @@ void TcpConnection::start(port::StreamHandler& handler) {
   update_interest();
 }
 
+Descriptor TcpConnection::release() {
+  OSTRAKA_ASSERT(state_ == State::created && output_.empty(), "only an unused socket can move");
+  return std::move(fd_);
+}
+
 void TcpConnection::write(base::ByteView bytes) {
   if (can_write()) {
     output_.append(bytes);

@@ -43,6 +43,10 @@ class TcpConnection final : public PollHandler, public TurnOutput {
   void pause_reading();
   void resume_reading();
   [[nodiscard]] std::string peer_address() const { return peer_.to_string(); }
+  [[nodiscard]] const SocketAddress& peer() const { return peer_; }
+  [[nodiscard]] bool is_half_closed() const { return state_ == State::answering; }
+  // Gives up the socket. Requires that the connection was neither started nor written to.
+  [[nodiscard]] Descriptor release();
 
   // Detaches the user; no callback follows. Returns true if output remains and can be sent. The
   // network then keeps the connection until is_finished().
