@@ -59,7 +59,7 @@ class SniffingNetwork final : public port::Network {
     one.silence = executor_.make_timer([this, id] { decide(id, false); });
     one.silence->arm(executor_.now() + kSilence);
     one.stream = std::make_unique<PeekedStream>(
-        std::move(stream),
+        executor_, std::move(stream),
         [this, id](base::ByteView first) { decide(id, first.starts_with(kHandshakeRecord)); });
   }
 

@@ -32,6 +32,7 @@ class SecureStream final : public port::Stream {
   void resume_reading() override { connection_->resume_reading(); }
   void close() override { connection_->close(); }
   void abort() override { connection_->abort(); }
+  [[nodiscard]] bool is_half_closed() const override { return connection_->is_half_closed(); }
   [[nodiscard]] std::string peer_address() const override { return peer_; }
   [[nodiscard]] const std::vector<std::string>* certified_names() const override {
     return &connection_->peer_names();

@@ -340,6 +340,17 @@ TEST_F(MigratingCluster, WhoSpeaksTlsAloneTakesNothingPlain) {
   EXPECT_EQ(talk(Speaks::plain, Speaks::tls), "nothing");
 }
 
+// Otherwise each port probe would remain a client of the server.
+TEST_F(MigratingCluster, WhoLeavesWithoutAWordIsReportedAsClosed) {
+  End there;
+  auto opened = speaking(Speaks::both).listen("127.0.0.1:0", [&](auto stream) {
+    there.stream = std::move(stream);
+    there.stream->start(there.got);
+  });
+  plain->connect((*opened)->address(), reactor.now() + kLimit, [](auto /*stream*/) {});
+  EXPECT_TRUE(run_until([&] { return there.got.closed == 1; }));
+}
+
 }  // namespace
 }  // namespace ostraka::tls
 

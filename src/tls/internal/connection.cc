@@ -229,6 +229,11 @@ base::Instant Connection::partly_taken_at() const {
                             : std::max(partly_taken_at_, stream_->partly_taken_at());
 }
 
+// The peer may end the session (close_notify) while the underlying stream is still open.
+bool Connection::is_half_closed() const {
+  return stream_ != nullptr && (!has_stream_ended_ || stream_->is_half_closed());
+}
+
 void Connection::on_drained() {
   const auto self = shared_from_this();
   if (!queue_.empty()) {
@@ -241,6 +246,7 @@ void Connection::on_drained() {
 
 void Connection::on_closed(const base::Error& reason) {
   const auto self = shared_from_this();
+  has_stream_ended_ = true;
   if (state_ == State::handshake) {
     refuse(reason);
   } else if (state_ == State::greeted) {

@@ -46,6 +46,7 @@ class Connection final : public port::StreamHandler,
   void resume_reading();
   void close();
   void abort();
+  [[nodiscard]] bool is_half_closed() const;
   [[nodiscard]] const std::vector<std::string>& peer_names() const { return peer_names_; }
   // Requires a complete handshake.
   [[nodiscard]] std::string peer_common_name() const { return session_->peer_common_name(); }
@@ -96,7 +97,8 @@ class Connection final : public port::StreamHandler,
   base::Instant partly_taken_at_;
   State state_ = State::handshake;
   bool paused_ = false;
-  bool scheduled_ = false;  // encryption is scheduled for the end of the turn
+  bool has_stream_ended_ = false;  // the underlying stream has called on_closed()
+  bool scheduled_ = false;         // encryption is scheduled for the end of the turn
 };
 
 }  // namespace ostraka::tls::internal

@@ -3,10 +3,12 @@
 // Threads: the reactor's.
 #pragma once
 
+#include "port/executor.h"
 #include "port/network.h"
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -17,8 +19,8 @@ class PeekedStream final : public port::Stream, public port::StreamHandler {
   // Receives the first bytes, or an empty view if the stream ended without data.
   using OnFirst = std::move_only_function<void(base::ByteView)>;
 
-  PeekedStream(std::unique_ptr<port::Stream> stream, OnFirst on_first)
-      : stream_(std::move(stream)), on_first_(std::move(on_first)) {
+  PeekedStream(port::Executor& executor, std::unique_ptr<port::Stream> stream, OnFirst on_first)
+      : executor_(executor), stream_(std::move(stream)), on_first_(std::move(on_first)) {
     stream_->start(*this);
   }
 
@@ -27,6 +29,11 @@ class PeekedStream final : public port::Stream, public port::StreamHandler {
     on_first_ = nullptr;
     handler_ = &handler;
     stream_->resume_reading();
+    if (early_end_.has_value()) {
+      // A copy, because the handler may destroy this stream.
+      report_end_ = executor_.make_timer([this] { on_closed(base::Error(*early_end_)); });
+      report_end_->arm(executor_.now());
+    }
   }
   void write(base::ByteView bytes) override { stream_->write(bytes); }
   void write(base::Buffer buffer) override { stream_->write(std::move(buffer)); }
@@ -37,8 +44,15 @@ class PeekedStream final : public port::Stream, public port::StreamHandler {
   void send_first() override { stream_->send_first(); }
   void pause_reading() override { stream_->pause_reading(); }
   void resume_reading() override { stream_->resume_reading(); }
-  void close() override { stream_->close(); }
-  void abort() override { stream_->abort(); }
+  void close() override {
+    handler_ = nullptr;
+    stream_->close();
+  }
+  void abort() override {
+    handler_ = nullptr;
+    stream_->abort();
+  }
+  [[nodiscard]] bool is_half_closed() const override { return stream_->is_half_closed(); }
   [[nodiscard]] std::string peer_address() const override { return stream_->peer_address(); }
 
   // The handler may destroy this stream, so no member is used after a callback.
@@ -60,15 +74,21 @@ class PeekedStream final : public port::Stream, public port::StreamHandler {
   void on_closed(const base::Error& reason) override {
     if (handler_ != nullptr) {
       std::exchange(handler_, nullptr)->on_closed(reason);
-    } else if (on_first_) {
+      return;
+    }
+    early_end_ = reason;
+    if (on_first_) {
       std::exchange(on_first_, nullptr)({});
     }
   }
 
  private:
+  port::Executor& executor_;
   std::unique_ptr<port::Stream> stream_;
   port::StreamHandler* handler_ = nullptr;  // null: not started
   OnFirst on_first_;
+  std::optional<base::Error> early_end_;  // the stream ended before start()
+  std::unique_ptr<port::Timer> report_end_;
 };
 
 }  // namespace ostraka::tls::internal
