@@ -72,6 +72,7 @@ ostraka_edges(sim_ports 2 base model port protocol/core)
 ostraka_edges(script 2 base port codec)
 
 # Layer 3: storage and replication over the ports
+ostraka_edges(relay 3a base port)
 ostraka_edges(wal 3a base model port codec protocol/core)
 ostraka_edges(peer 3a base model port codec protocol/core)
 ostraka_edges(versioned 3a base model port protocol/core codec)
@@ -110,9 +111,10 @@ ostraka_edges(lab/testing 5b base)
 ostraka_edges(sim 5b base model protocol/core protocol/quorum port protocol/raft
               protocol/multi_paxos protocol/zab codec check engine_memory sim_ports script wal peer
               versioned kv replica store router gateway/resp gateway/http node lab/core
-              protocol/primary_backup leaderless cluster etcd/api etcd/store gateway/grpc http2)
+              protocol/primary_backup leaderless cluster etcd/api etcd/store gateway/grpc http2
+              relay)
 ostraka_edges(server 5b base model port protocol/engines codec net tls file engine_memory
-              engine_rocksdb script gateway/auth gateway/resp cluster node http2)
+              engine_rocksdb script gateway/auth gateway/resp cluster node http2 relay)
 ostraka_edges(bench 5b base model port codec net tls)
 ostraka_edges(console 5b)
 ostraka_edges(client 5b base cluster console net tls)
