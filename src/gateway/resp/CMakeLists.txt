@@ -15,6 +15,7 @@ ostraka_module(
     connection/migration_retry.cc
     connection/multi_exec.cc
     connection/pause_check.cc
+    connection/prepared_requests.cc
     connection/push_sender.cc
     connection/slow_commands.cc
     connection/watched_keys.cc
@@ -195,6 +196,7 @@ ostraka_module(
     connection/migration_retry.h
     connection/multi_exec.h
     connection/pause_check.h
+    connection/prepared_requests.h
     connection/push_sender.h
     connection/slow_commands.h
     connection/watched_keys.h
@@ -289,6 +291,7 @@ ostraka_module(
     server/monitor_test.cc
     command/local_test.cc
     pubsub/pubsub_test.cc
+    connection/prepared_requests_test.cc
     connection/retries_test.cc
     types/key/scan_test.cc
     script/script_test.cc
@@ -311,6 +314,6 @@ ostraka_module(
     tracking/tracking_test.cc
     txn/transaction_test.cc
     acl/acl_test.cc
-  TEST_DEPS engine_memory kv script sim_ports
+  TEST_DEPS engine_memory kv relay script sim_ports
   FUZZ client_fuzz.cc script_fuzz.cc session_token_fuzz.cc
   FUZZ_SOURCES testing/test_shards.cc testing/test_world.cc)

@@ -20,6 +20,7 @@ class ClientSocket {
       : server_(server), stream_(std::move(stream)) {}
 
   void start(port::StreamHandler& handler) { stream_->start(handler); }
+  void scan_input(port::InputScanner scanner) { stream_->scan_input(std::move(scanner)); }
   [[nodiscard]] std::string peer_address() const { return stream_->peer_address(); }
 
   // False once the connection has ended. Calls and timers may still complete afterwards.

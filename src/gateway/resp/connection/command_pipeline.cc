@@ -31,8 +31,8 @@ router::Session& CommandPipeline::session_for(CommandId id) {
   return client_.open == nullptr || is_outside_interactive_txn(id) ? *session_ : *client_.open;
 }
 
-void CommandPipeline::submit(Slot& slot, std::string command, bool read_only) {
-  slot.command = base::Buffer::take(std::move(command));
+void CommandPipeline::submit(Slot& slot, base::Buffer command, bool read_only) {
+  slot.command = std::move(command);
   slot.read_only = read_only;
   slot.consistency = client_.consistency;
   slot.began = slot.started;
@@ -51,9 +51,9 @@ void CommandPipeline::submit(Slot& slot, std::string command, bool read_only) {
 // Copying costs more than all the rest, so a request that can be rebuilt from its operation is not
 // copied: a read of one key, and SET without options.
 void CommandPipeline::keep_request(Slot& slot) {
-  const std::size_t args = request_.parser.arguments().size();
+  const std::size_t args = request_.arguments().size();
   if (!(args <= 2 && slot.read_only) && !(args == 3 && slot.id == CommandId::set)) {
-    slot.request.keep(request_.bytes, request_.parser.arguments());
+    slot.request.keep(request_.bytes, request_.arguments());
   }
 }
 
@@ -250,7 +250,7 @@ void CommandPipeline::account(CommandId id, base::Instant started, std::string_v
                       {.id = id,
                        .took = took,
                        .slot = slot == submitted_ ? nullptr : slot,
-                       .current_request = request_.parser.arguments()});
+                       .current_request = request_.arguments()});
   }
 }
 

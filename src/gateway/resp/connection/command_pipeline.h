@@ -16,6 +16,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace ostraka::gateway::resp {
 
@@ -58,7 +59,10 @@ class CommandPipeline {
     slot.is_silent = client_.is_silent();
     return slot;
   }
-  void submit(Slot& slot, std::string command, bool read_only);
+  void submit(Slot& slot, std::string command, bool read_only) {
+    submit(slot, base::Buffer::take(std::move(command)), read_only);
+  }
+  void submit(Slot& slot, base::Buffer command, bool read_only);
   // Defers a local command until all earlier commands have finished.
   void postpone(const CommandSpec& spec, Arguments args);
   // Writes the reply for the results of a call. The caller ends the slot.

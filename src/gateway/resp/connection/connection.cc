@@ -60,7 +60,28 @@ ConnectionContext Connection::context() {
       .server = server_, .client = client_, .socket = socket_, .request = request_, .host = *this};
 }
 
-void Connection::start() { socket_.start(*this); }
+void Connection::start() {
+  offer_scanner();
+  socket_.start(*this);
+}
+
+void Connection::offer_scanner() {
+  scanned_for_ = client_.database.keyspace;
+  socket_.scan_input(make_request_scanner(server_.options.connection.requests, scanned_for_));
+}
+
+// The scanner does not apply the stricter limits of an unauthenticated client.
+codec::RespRequestParser::Status Connection::read_request(base::ByteView bytes,
+                                                          std::size_t offset) {
+  const base::ByteView input = bytes.substr(offset);
+  if (!prepared_.empty() && prepared_.take(consumed_ + offset, input, request_.prepared)) {
+    if (client_.authenticated) {
+      return codec::RespRequestParser::Status::request;
+    }
+    request_.next();
+  }
+  return request_.parser.parse(input);
+}
 
 std::size_t Connection::on_bytes(base::ByteView bytes) {
   if (!socket_.is_open()) {
@@ -77,7 +98,7 @@ std::size_t Connection::on_bytes(base::ByteView bytes) {
       resume_reading_next_turn();
       break;
     }
-    const auto status = request_.parser.parse(bytes.substr(used));
+    const auto status = read_request(bytes, used);
     if (status == codec::RespRequestParser::Status::need_more) {
       has_memory = reserve_request(bytes.size() - used);
       break;
@@ -87,17 +108,17 @@ std::size_t Connection::on_bytes(base::ByteView bytes) {
       break;
     }
     if (server_.pause.is_asked() && !client_.is_replica &&
-        defers_command(request_.parser.arguments(), bytes.size() - used)) {
+        defers_command(request_.arguments(), bytes.size() - used)) {
       break;
     }
-    request_.bytes = base::ByteView(bytes.data() + used, request_.parser.consumed());
-    used += request_.parser.consumed();
+    request_.bytes = base::ByteView(bytes.data() + used, request_.size());
+    used += request_.bytes.size();
     request_.has_more_input = used < bytes.size();
     ++taken;
-    if (!request_.parser.arguments().empty()) {
-      take_request(request_.parser.arguments());
+    if (!request_.arguments().empty()) {
+      take_request(request_.arguments());
     }
-    request_.parser.next();
+    request_.next();
   }
   if (client_.close_after_reply) {
     used = bytes.size();  // discards the rest of the input
@@ -105,6 +126,10 @@ std::size_t Connection::on_bytes(base::ByteView bytes) {
     socket_.stop_reading();
   }
   socket_.end_input(bytes.size() - used, client_.last_active);
+  consumed_ += used;
+  if (scanned_for_ != client_.database.keyspace) [[unlikely]] {
+    offer_scanner();
+  }
   if (dispatcher_.has_refused() && !socket_.is_reading_stopped()) {
     // The last reply and the close are sent together, so the client sees the close before it
     // retries.
@@ -163,7 +188,7 @@ bool Connection::defers_command(Arguments args, std::size_t held) {
   }
   static_cast<void>(reserve_request(held));  // reading stops either way
   if (awaits_retries) {
-    request_.parser.next();
+    request_.next();
     socket_.stop_reading();
   } else {
     wait_for_pause();
@@ -173,7 +198,7 @@ bool Connection::defers_command(Arguments args, std::size_t held) {
 
 // The request stays in the stream and is delivered again after the pause.
 void Connection::wait_for_pause() {
-  request_.parser.next();
+  request_.next();
   is_paused_ = true;
   client_.blocked = true;
   socket_.stop_reading();

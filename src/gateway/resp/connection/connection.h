@@ -74,6 +74,9 @@ class Connection final : public port::StreamHandler,
   void send_invalidation(std::optional<base::ByteView> key) { tracker_.send_invalidation(key); }
 
   std::size_t on_bytes(base::ByteView bytes) override;
+  void on_notes(std::uint64_t position, base::ByteView notes) override {
+    prepared_.add(position, notes);
+  }
   void on_drained() override;
   void on_closed(const base::Error& reason) override;
   void on_complete(Slot& slot, const base::Result<base::ByteView>& results) override;
@@ -92,6 +95,9 @@ class Connection final : public port::StreamHandler,
 
   [[nodiscard]] ConnectionContext context();
   [[nodiscard]] bool can_take() const;
+  void offer_scanner();
+  [[nodiscard]] codec::RespRequestParser::Status read_request(base::ByteView bytes,
+                                                              std::size_t offset);
   [[nodiscard]] bool reserve_request(std::size_t held);
   [[nodiscard]] bool defers_command(Arguments args, std::size_t held);
   void take_request(Arguments args);
@@ -108,6 +114,9 @@ class Connection final : public port::StreamHandler,
   ClientSocket socket_;
   ClientState client_;
   CurrentRequest request_;
+  PreparedRequests prepared_;
+  std::uint64_t consumed_ = 0;      // the stream position of the presented input
+  model::KeyspaceId scanned_for_;   // the keyspace of the latest scanner
   bool is_paused_ = false;          // the next request waits for the end of a pause
   std::size_t request_memory_ = 0;  // needed by a request that has not arrived completely
   // Each part refers only to members that are declared before it.

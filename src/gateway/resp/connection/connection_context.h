@@ -8,6 +8,7 @@
 #include "gateway/resp/connection/client_socket.h"
 #include "gateway/resp/connection/client_state.h"
 #include "gateway/resp/connection/pipeline.h"
+#include "gateway/resp/connection/prepared_requests.h"
 #include "gateway/resp/server/server_context.h"
 
 #include <memory>
@@ -18,7 +19,24 @@ namespace ostraka::gateway::resp {
 struct CurrentRequest {
   explicit CurrentRequest(const codec::RespLimits& limits) : parser(limits) {}
 
+  [[nodiscard]] bool is_prepared() const { return prepared.spec != nullptr; }
+  [[nodiscard]] Arguments arguments() const {
+    return is_prepared() ? Arguments(prepared.arguments) : parser.arguments();
+  }
+  [[nodiscard]] std::size_t size() const {
+    return is_prepared() ? prepared.size : parser.consumed();
+  }
+  // Discards the request and invalidates its views.
+  void next() {
+    parser.next();
+    if (is_prepared()) {
+      prepared.spec = nullptr;
+      prepared.command = {};
+    }
+  }
+
   codec::RespRequestParser parser;
+  PreparedRequest prepared;     // replaces the parser's result if is_prepared()
   base::ByteView bytes;         // as received
   bool has_more_input = false;  // more bytes follow it
 };

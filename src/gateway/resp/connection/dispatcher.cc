@@ -158,7 +158,7 @@ void Dispatcher::divert_to_changes(const CommandSpec& spec, Arguments args) {
 
 // Returns null after rejecting the request.
 const CommandSpec* Dispatcher::look_up(Arguments args) {
-  const CommandSpec* spec = find_command(args[0]);
+  const CommandSpec* spec = request_.is_prepared() ? request_.prepared.spec : find_command(args[0]);
   if (spec == nullptr || is_subcommand(*spec)) {
     ++server_.statistics.unknown_commands;
     if (is_http(args[0])) {
@@ -376,12 +376,27 @@ void Dispatcher::execute_local(const CommandSpec& spec, LocalFunction function, 
   request_.parser.set_unauthenticated(!client_.authenticated);
 }
 
+// The scanner learns of a SELECT late, and knows nothing of the writer id of a tracking client.
+bool Dispatcher::is_encoded(const CommandSpec& spec, EncodeFunction encode) const {
+  const PreparedRequest& prepared = request_.prepared;
+  return !prepared.command.empty() && prepared.keyspace == client_.database.keyspace &&
+         client_.tracking == nullptr && encode == handler_of(spec.id).encode;
+}
+
 void Dispatcher::execute_plan(const CommandSpec& spec, EncodeFunction encode, Arguments args) {
   if (may_write(spec.id) && !client_.database.is_leaderless() && server_.router.refuse_write()) {
     pipeline_.refuse_busy(spec);
     return;
   }
   const base::Instant started = client_.last_active;  // when it was read
+  if (is_encoded(spec, encode)) {
+    Slot& slot = pipeline_.begin_slot(spec.id);
+    slot.render = Render::value;
+    slot.operations = 1;
+    slot.started = started;
+    pipeline_.submit(slot, std::exchange(request_.prepared.command, {}), !may_write(spec.id));
+    return;
+  }
   Plan plan(pipeline_.builder());
   if (!encode(make_encode_context(server_, client_, spec.id), args, plan)) {
     pipeline_.answer_error(spec, plan.error());

@@ -38,6 +38,7 @@ class Dispatcher {
   void execute(const CommandSpec& spec, Arguments args);
   void execute_tracked(const CommandSpec& spec, Arguments args);
   void execute_local(const CommandSpec& spec, LocalFunction function, Arguments args);
+  [[nodiscard]] bool is_encoded(const CommandSpec& spec, EncodeFunction encode) const;
   void execute_plan(const CommandSpec& spec, EncodeFunction encode, Arguments args);
 
   ServerContext& server_;

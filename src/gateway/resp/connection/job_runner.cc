@@ -74,7 +74,7 @@ JobContext JobRunner::context_for(codec::RespWriter& reply) {
 void JobRunner::start(const CommandSpec& spec, std::unique_ptr<Job> job, Arguments args) {
   Slot& slot = pipeline_.begin_slot(spec.id);
   slot.started = server_.executor.now();
-  slot.request.keep(request_.bytes, request_.parser.arguments());
+  slot.request.keep(request_.bytes, request_.arguments());
   job_ = std::move(job);
   slot_ = &slot;
   deadline_ = slot.started + server_.options.call_deadline;

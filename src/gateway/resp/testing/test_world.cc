@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
+#include "relay/network.h"
 #include "script/lua_interpreter.h"
 
 #include <algorithm>
@@ -307,10 +308,12 @@ std::size_t Client::on_bytes(base::ByteView bytes) {
 
 void Client::on_closed(const base::Error& /*reason*/) { closed_ = true; }
 
-World::World(Options options, std::uint64_t seed)
+World::World(Options options, std::uint64_t seed, std::size_t reactors)
     : fabric(scheduler, seed),
       executor(scheduler, clock, seed + 1),
       network(fabric, executor, "server"),
+      group(executor, network, reactors, seed + 3),
+      relayed(reactors > 1 ? relay::make_network(group) : nullptr),
       news({.channels = channels,
             .tracking = tracking,
             .leads = [](model::ShardId) { return true; },
@@ -345,7 +348,8 @@ void World::add_server(Options options) {
     options.channels = &channels;
     options.tracking = &tracking;
   }
-  servers.push_back(std::make_unique<Server>(executor, network, router, std::move(options), info));
+  servers.push_back(std::make_unique<Server>(executor, relayed == nullptr ? network : *relayed,
+                                             router, std::move(options), info));
   const std::string port = std::to_string(6379 + servers.size());
   OSTRAKA_ASSERT(servers.back()->start("server:" + port).has_value(), "the address is free");
 }

@@ -13,6 +13,7 @@
 #include "router/router.h"
 #include "sim_ports/sim_executor.h"
 #include "sim_ports/sim_network.h"
+#include "sim_ports/sim_reactor_group.h"
 #include "sim_ports/sim_scheduler.h"
 
 #include <cstdint>
@@ -161,7 +162,7 @@ class Client final : public port::StreamHandler {
 
 class World {
  public:
-  explicit World(Options options = {}, std::uint64_t seed = 1);
+  explicit World(Options options = {}, std::uint64_t seed = 1, std::size_t reactors = 1);
   ~World();
   // A connected client.
   std::unique_ptr<Client> connect();
@@ -176,9 +177,11 @@ class World {
   sim_ports::SimFabric fabric;
   sim_ports::SimExecutor executor;
   sim_ports::SimNetwork network;
-  Channels channels;      // of the first server
-  Tracking tracking;      // of the first server
-  KeyspaceNotifier news;  // feeds `channels` and `tracking`
+  sim_ports::SimReactorGroup group;
+  std::unique_ptr<port::Network> relayed;  // the servers' network; null with one reactor
+  Channels channels;                       // of the first server
+  Tracking tracking;                       // of the first server
+  KeyspaceNotifier news;                   // feeds `channels` and `tracking`
   StateRouter router;
   TestInfo info;
   std::unique_ptr<port::Interpreter> interpreter;
