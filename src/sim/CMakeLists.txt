@@ -352,7 +352,7 @@ ostraka_module(
   DEPS base model protocol/core protocol/multi_paxos protocol/raft protocol/zab codec port check
        engine_memory sim_ports script wal peer store replica router node kv gateway/resp lab/core
        protocol/primary_backup
-       leaderless versioned cluster etcd/api etcd/store gateway/grpc http2
+       leaderless versioned cluster etcd/api etcd/store gateway/grpc http2 relay
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TESTS
     schedule/message_control_test.cc

@@ -3,8 +3,10 @@
 #include "base/assert.h"
 #include "engine_memory/engine_memory.h"
 #include "http2/library.h"
+#include "relay/network.h"
 #include "script/lua_interpreter.h"
 #include "sim/faults/corrupting_engine.h"
+#include "sim_ports/sim_reactor_group.h"
 #include "sim_ports/sim_secrets.h"
 
 #include <utility>
@@ -47,6 +49,8 @@ struct Machine::Process final : node::NodeListener {
         secrets(seed ^ 0x73656372),
         executor(machine.scheduler_, machine.clock_, seed, latency_of(machine, seed)),
         network(machine.fabric_, executor, machine.name_),
+        reactors(executor, network, machine.reactors_, seed ^ 0x6c6f6f70),
+        relayed(reactors.size() > 1 ? relay::make_network(reactors) : nullptr),
         files(machine.disk_->open_process()),
         log(machine.log_lines_, machine.scheduler_) {}
 
@@ -80,6 +84,8 @@ struct Machine::Process final : node::NodeListener {
   sim_ports::SimSecrets secrets;
   sim_ports::SimExecutor executor;
   sim_ports::SimNetwork network;
+  sim_ports::SimReactorGroup reactors;
+  std::unique_ptr<port::Network> relayed;  // for clients; null with one reactor
   std::unique_ptr<port::FileSystem> files;
   SimLog log;
   NoProcessInfo info;
@@ -90,11 +96,12 @@ struct Machine::Process final : node::NodeListener {
 };
 
 Machine::Machine(sim_ports::SimScheduler& scheduler, sim_ports::SimFabric& fabric, std::string name,
-                 std::uint64_t seed)
+                 std::uint64_t seed, std::uint32_t reactors)
     : scheduler_(scheduler),
       fabric_(fabric),
       name_(std::move(name)),
       prng_(seed),
+      reactors_(reactors),
       disk_(std::make_unique<sim_ports::SimDisk>()),
       rot_(std::make_shared<internal::EngineCorruption>()) {}
 
@@ -115,7 +122,7 @@ base::Status Machine::start(node::Options options, OnFatal on_fatal, OnStateHash
       .cache = {.keys_max = cached_keys_, .evicts_one_in = kEvictsOneIn, .seed = options.seed}};
   node::Environment environment{
       .executor = process_->executor,
-      .network = process_->network,
+      .network = process_->relayed == nullptr ? process_->network : *process_->relayed,
       .files = *process_->files,
       .open_engine = [rot = rot_, engine_options](port::FileSystem& files, port::Executor& executor)
           -> base::Result<std::unique_ptr<port::Engine>> {
@@ -125,6 +132,7 @@ base::Status Machine::start(node::Options options, OnFatal on_fatal, OnStateHash
       .process = process_->info,
       .log = process_->log,
       .interpreter = process_->interpreter.get(),
+      .peer_network = &process_->network,
       .http2 = &process_->http2,
       .secrets = &process_->secrets,
   };

@@ -32,7 +32,7 @@ using OnStateHash =
 class Machine {
  public:
   Machine(sim_ports::SimScheduler& scheduler, sim_ports::SimFabric& fabric, std::string name,
-          std::uint64_t seed);
+          std::uint64_t seed, std::uint32_t reactors = 1);
   ~Machine();
   Machine(const Machine&) = delete;
   Machine& operator=(const Machine&) = delete;
@@ -69,6 +69,7 @@ class Machine {
   sim_ports::SimFabric& fabric_;
   std::string name_;
   base::Prng prng_;
+  std::uint32_t reactors_;
   std::size_t cached_keys_ = 0;
   sim_ports::SimClock clock_;
   std::unique_ptr<sim_ports::SimDisk> disk_;

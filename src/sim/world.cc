@@ -40,7 +40,8 @@ World::World(WorldOptions options, World* main)
     names_.push_back(options_.node_prefix + std::to_string(i));
   }
   for (const std::string& name : names_) {
-    machines_[name] = std::make_unique<Machine>(scheduler_, fabric_, name, prng_.next());
+    machines_[name] =
+        std::make_unique<Machine>(scheduler_, fabric_, name, prng_.next(), options_.reactors);
     machines_[name]->set_cached_keys(options_.cached_keys);
     by_id_.push_back(machines_[name].get());
   }

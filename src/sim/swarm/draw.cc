@@ -25,12 +25,19 @@ int draw_cached_keys(std::uint64_t seed) {
   return kSizes.at(base::Prng(seed ^ 0x636f6c64).below(kSizes.size()));
 }
 
+// Uses a generator of its own, so that the other choices of a seed do not depend on it.
+std::int64_t draw_reactors(std::uint64_t seed) {
+  base::Prng prng(seed ^ 0x6c6f6f7073);
+  return prng.chance(1, 3) ? prng.between(2, 4) : 1;
+}
+
 class Draw {
  public:
   explicit Draw(std::uint64_t seed)
       : prng_(seed ^ 0x737761726d),
         has_standby_(base::Prng(seed ^ 0x7374616e646279).chance(1, kStandbyOneIn)),
-        cached_keys_(draw_cached_keys(seed)) {}
+        cached_keys_(draw_cached_keys(seed)),
+        reactors_(draw_reactors(seed)) {}
 
   std::string scenario(const protocol::EngineProbe* demanded) {
     const protocol::EngineProbe* drawn =
@@ -65,8 +72,8 @@ class Draw {
     latency_ms_ = one_of({0, 0, 0, 5, 40, 150});
     line("network link_latency_ms={}", latency_ms_);
     const int dead_after_ms = one_of({4'000, 10'000, 300'000});
-    line("options dead_after_ms={} verify_every_ms={} cached_keys={}", dead_after_ms,
-         one_of({0, 4'000}), cached_keys_);
+    line("options dead_after_ms={} verify_every_ms={} cached_keys={} reactors={}", dead_after_ms,
+         one_of({0, 4'000}), cached_keys_, reactors_);
     loses_data_ = prng_.chance(1, 3);
   }
 
@@ -215,6 +222,7 @@ class Draw {
   base::Prng prng_;
   bool has_standby_;  // a second cluster follows the first
   int cached_keys_;
+  std::int64_t reactors_;
   std::string text_;
   int nodes_ = 0;  // at the start
   int latency_ms_ = 0;
