@@ -105,7 +105,8 @@ ROWS: dict[str, list[Panel]] = {
     ],
     "Nodes": [
         Panel("Event loop", "Utilization; near 100 %, clients wait",
-              "percentunit", {NODE: rate_of("ostraka_reactor_busy_seconds_total")}),
+              "percentunit",
+              {NODE + " loop {{reactor}}": rate_of("ostraka_reactor_busy_seconds_total")}),
         Panel("CPU", "Cores in use", "none",
               {NODE: rate_of("ostraka_process_cpu_seconds_total")}),
         Panel("Memory", "Resident memory", "bytes", {NODE: "ostraka_process_resident_bytes@"}),

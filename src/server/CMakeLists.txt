@@ -25,13 +25,14 @@ ostraka_module(
   INTERNAL_HEADERS
     security/encryption.h
     security/exposure.h
+    process/event_loops.h
     process/linux_process.h
     process/memory_limit.h
     process/service_manager.h
     process/stderr_log.h
     process/stop_limit.h
   DEPS base model port net tls file engine_rocksdb gateway/auth gateway/resp cluster node script
-       protocol/engines codec http2
+       protocol/engines codec http2 relay
   EXTERNAL fmt::fmt spdlog::spdlog tomlplusplus::tomlplusplus
   TESTS security/exposure_test.cc flags_test.cc lanes_test.cc process/memory_limit_test.cc secrets_test.cc
   FUZZ config_fuzz.cc)

@@ -253,6 +253,17 @@ base::Status resolve_amounts(const Flags& flags, Settings& out) {
   return resolve_placement(flags, out);
 }
 
+base::Status resolve_reactors(const Flags& flags, Settings& out) {
+  constexpr std::int64_t kReactorsMax = 64;
+  const std::int64_t count = flags.reactors.value_or(1);
+  if (count < 1 || count > kReactorsMax) {
+    return std::unexpected(
+        bad(fmt::format("--reactors {}: expected a number from 1 to {}", count, kReactorsMax)));
+  }
+  out.reactors = static_cast<std::size_t>(count);
+  return {};
+}
+
 base::Status check_lease_reads(const Flags& flags) {
   if (const std::string lease = lower(flags.lease.value_or("on"));
       lease != "on" && lease != "off") {
@@ -405,11 +416,7 @@ base::Result<Settings> resolve_flags(const Flags& flags) {
   if (out.data_dir.empty()) {
     return std::unexpected(bad("--data-dir is empty"));
   }
-  if (flags.reactors.has_value() && *flags.reactors != 1) {
-    return std::unexpected(bad(fmt::format(
-        "--reactors {}: this release supports only one reactor; use --reactors 1 or omit the flag",
-        *flags.reactors)));
-  }
+  OSTRAKA_TRY(resolve_reactors(flags, out));
   OSTRAKA_TRY(check_log(out));
   OSTRAKA_TRY(check_lease_reads(flags));
   OSTRAKA_TRY(resolve_amounts(flags, out));

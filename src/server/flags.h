@@ -140,6 +140,7 @@ struct Settings {
   std::optional<base::Duration> etcd_progress_interval = {};  // absent: the default
   Login standby_login = {};
   Login lock_login = {};
+  std::size_t reactors = 1;
   bool insecure = false;
 };
 

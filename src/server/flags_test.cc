@@ -113,7 +113,8 @@ TEST(Flags, ContradictionsAreRefusedByName) {
       refusal({.engine = "paxos"}).find("--engine 'paxos': expected one of raft, multi-paxos, zab"),
       std::string::npos);
   EXPECT_NE(refusal({.engine = ""}).find("--engine"), std::string::npos);
-  EXPECT_NE(refusal({.reactors = 2}).find("--reactors"), std::string::npos);
+  EXPECT_NE(refusal({.reactors = 0}).find("--reactors"), std::string::npos);
+  EXPECT_NE(refusal({.reactors = 65}).find("--reactors"), std::string::npos);
   EXPECT_NE(refusal({.name = "n1", .cluster = "n1=h:1,n1=h:2"}).find("twice"), std::string::npos);
 }
 

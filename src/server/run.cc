@@ -5,10 +5,10 @@
 #include "engine_rocksdb/engine_rocksdb.h"
 #include "file/posix_file_system.h"
 #include "http2/library.h"
-#include "net/network.h"
 #include "net/reactor.h"
 #include "node/node.h"
 #include "script/lua_interpreter.h"
+#include "server/process/event_loops.h"
 #include "server/process/linux_process.h"
 #include "server/process/memory_limit.h"
 #include "server/process/service_manager.h"
@@ -148,12 +148,12 @@ void report_memory(const Settings& settings, const MemoryLimit& memory, node::Lo
 }
 
 // If io_uring is not permitted, the server writes its log on a thread instead.
-void choose_log_io(const std::string& log_io, net::Reactor& reactor, node::Log& log) {
+void choose_log_io(const std::string& log_io, net::ReactorGroup& reactors, node::Log& log) {
   if (log_io == "thread") {
     log.write(node::LogLevel::info, "the write-ahead log uses a writer thread (--log-io thread)");
     return;
   }
-  const base::Status opened = reactor.open_ring();
+  const base::Status opened = reactors.open_rings();
   log.write(
       node::LogLevel::info,
       opened.has_value()
@@ -319,12 +319,12 @@ void end_at_fatal(const Listener& listener) {
 }
 
 // On failure, logs the reason and returns false.
-bool open_encryption(Encryption& encryption, std::size_t client_bytes, port::Network& plain) {
+bool open_encryption(Encryption& encryption, std::size_t client_bytes) {
   if (const base::Status read = encryption.read_files(); !read.has_value()) {
     last_line(read.error().context);
     return false;
   }
-  encryption.open(plain, client_bytes);
+  encryption.open(client_bytes);
   return true;
 }
 
@@ -419,15 +419,15 @@ ExitCode run(const RunOptions& options) {
   }
   warn_of_few_files(raise_open_files_limit(), log);
   std::unique_ptr<port::FileSystem> files;  // outlives the reactor, whose jobs may still write
-  net::Reactor reactor;
+  EventLoops loops(options.settings.reactors);
+  net::Reactor& reactor = loops.main();
   prepared->redis.turn_began = [&reactor] { return reactor.turn_began(); };
-  const std::unique_ptr<port::Network> network = net::make_network(reactor);
-  Encryption encryption(reactor, options.settings.tls, log);
-  if (!open_encryption(encryption, prepared->redis.memory_bytes_max, *network)) {
+  Encryption encryption(loops.group(), options.settings.tls, log);
+  if (!open_encryption(encryption, prepared->redis.memory_bytes_max)) {
     return ExitCode::usage;
   }
-  LinuxProcess process(reactor, encryption);
-  files = check_addresses_and_open_directory(options.settings, *network);
+  LinuxProcess process(loops.group(), encryption);
+  files = check_addresses_and_open_directory(options.settings, loops.group().network());
   if (files == nullptr) {
     return ExitCode::failed;
   }
@@ -436,7 +436,7 @@ ExitCode run(const RunOptions& options) {
   ServiceManager manager(reactor, log);
   Listener listener(reactor, manager, options.settings);
   node::Environment environment{.executor = reactor,
-                                .network = *network,
+                                .network = loops.client_network(),
                                 .files = *files,
                                 .open_engine = open_engine,
                                 .process = process,
@@ -450,7 +450,7 @@ ExitCode run(const RunOptions& options) {
     last_line(start_line(started.error()));
     return ExitCode::failed;
   }
-  choose_log_io(options.settings.log_io, reactor, log);
+  choose_log_io(options.settings.log_io, loops.group(), log);
   report_memory(options.settings, memory, log);
   bool stopping = false;
   reactor.on_signals({SIGINT, SIGTERM, SIGHUP}, [&](int signal) {

@@ -182,6 +182,8 @@ class Redis:
 
 # Every node of every cluster, when set: --engine.
 ENGINE = os.environ.get("OSTRAKA_ENGINE")
+# Every node of the tested program whose test does not choose a number, when set: --reactors.
+REACTORS = os.environ.get("OSTRAKA_REACTORS")
 
 
 class Node:
@@ -206,6 +208,8 @@ class Node:
                      "--http", f"{self.host}:{self.http}", *self.flags]
         if ENGINE:
             arguments += ["--engine", ENGINE]
+        if REACTORS and "--reactors" not in arguments and self.program == binary():
+            arguments += ["--reactors", REACTORS]
         with open(self.log, "ab") as log:
             self.log_start = log.tell()
             self.process = subprocess.Popen(arguments, stdout=log, stderr=log,

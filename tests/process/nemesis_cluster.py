@@ -3,12 +3,13 @@ and nodes join and leave. Safe for several threads."""
 
 import concurrent.futures
 import json
+import random
 import signal
 import subprocess
 import threading
 import time
 
-from harness import Cluster, free_ports
+from harness import REACTORS, Cluster, free_ports
 from namespaces import mount_tmpfs, run
 from slow_disk import SlowDisk
 
@@ -16,6 +17,7 @@ HOSTS = 8
 DISK_MB = 256
 FLAGS = ("--insecure", "--dead-after", "6")
 SLOW_READ = 0.005  # seconds
+REACTOR_CHOICES = (1, 1, 2, 4)  # each node draws its number
 COULD_NOT_START, REFUSED_BY_CLUSTER = 1, 6  # exit codes of the server
 
 # The states of a node.
@@ -40,8 +42,9 @@ def eventually(objection, seconds, what):
 
 
 class NemesisCluster(Cluster):
-    def __init__(self, network, serves_etcd, has_slow_disks=False):
+    def __init__(self, network, serves_etcd, seed, has_slow_disks=False):
         super().__init__(0)
+        self.seed = seed
         self.network, self.serves_etcd = network, serves_etcd
         self.has_slow_disks = has_slow_disks  # and no record cache
         self.lock = threading.RLock()
@@ -92,6 +95,8 @@ class NemesisCluster(Cluster):
             node.flags += ["--cache-mb", "0" if self.has_slow_disks else "16"]
             if self.has_slow_disks:
                 SlowDisk(node).set_delay(SLOW_READ)
+            reactors = REACTORS or random.Random(f"{self.seed} {node.name}").choice(REACTOR_CHOICES)
+            node.flags += ["--reactors", str(reactors)]
             if self.serves_etcd:
                 node.flags += ["--etcd", f"{node.host}:{node.etcd}"]
             node.state, node.killed, node.draining = JOINING, True, False

@@ -232,7 +232,7 @@ def passes(network, options, seed):
     has_slow_disks = seed % 2 == 0 and bool(slow_disk_library())
     print(f"seed {seed}{', with slow disks' if has_slow_disks else ''}", flush=True)
     try:
-        with NemesisCluster(network, not options.no_etcd, has_slow_disks) as cluster:
+        with NemesisCluster(network, not options.no_etcd, seed, has_slow_disks) as cluster:
             run = Run(cluster, options, seed)
             try:
                 with run.standby or contextlib.nullcontext():

@@ -68,7 +68,7 @@ node::ProcessUsage LinuxProcess::sample_load() {
     usage.cpu_system_seconds = seconds(used.ru_stime);
     usage.peak_bytes = static_cast<std::uint64_t>(used.ru_maxrss) * 1024;
   }
-  if (::getrusage(RUSAGE_THREAD, &used) == 0) {  // the caller is the reactor thread
+  if (::getrusage(RUSAGE_THREAD, &used) == 0) {  // the caller is the main reactor
     usage.reactor_user_seconds = seconds(used.ru_utime);
     usage.reactor_system_seconds = seconds(used.ru_stime);
   }
@@ -83,7 +83,7 @@ node::ProcessUsage LinuxProcess::sample() {
 }
 
 void LinuxProcess::append_metrics(base::MetricsText& out) {
-  net::append_reactor_metrics({&reactor_.stats(), 1}, out);
+  net::append_reactor_metrics(reactors_.stats(), out);
   encryption_.append_metrics(out);
 }
 

@@ -1,7 +1,7 @@
-// node::ProcessInfo from /proc, getrusage, the reactor and its TLS state, which outlive it.
+// node::ProcessInfo from /proc, getrusage, the reactors and their TLS state, which outlive it.
 #pragma once
 
-#include "net/reactor.h"
+#include "net/reactor_group.h"
 #include "node/environment.h"
 #include "server/security/encryption.h"
 
@@ -18,14 +18,14 @@ namespace ostraka::server {
 
 class LinuxProcess final : public node::ProcessInfo {
  public:
-  LinuxProcess(const net::Reactor& reactor, const Encryption& encryption)
-      : reactor_(reactor), encryption_(encryption) {}
+  LinuxProcess(net::ReactorGroup& reactors, const Encryption& encryption)
+      : reactors_(reactors), encryption_(encryption) {}
   [[nodiscard]] node::ProcessUsage sample() override;
   [[nodiscard]] node::ProcessUsage sample_load() override;
   void append_metrics(base::MetricsText& out) override;
 
  private:
-  const net::Reactor& reactor_;
+  net::ReactorGroup& reactors_;
   const Encryption& encryption_;
 };
 

@@ -1,10 +1,11 @@
 #include "server/security/encryption.h"
 
+#include "relay/network.h"
 #include "tls/mixed_network.h"
-#include "tls/network.h"
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <limits>
 #include <string>
@@ -22,11 +23,12 @@ constexpr std::size_t kHandshakeBytes = 64U << 10;  // OpenSSL's memory per hand
 
 }  // namespace
 
-Encryption::Encryption(port::Executor& executor, const TlsSettings& settings, node::Log& log)
-    : executor_(executor),
+Encryption::Encryption(port::ReactorGroup& reactors, const TlsSettings& settings, node::Log& log)
+    : reactors_(reactors),
+      executor_(reactors.executor(port::kMainReactor)),
       settings_(settings),
       log_(log),
-      warning_(executor.make_timer([this] { warn_of_expiry(); })) {}
+      warning_(executor_.make_timer([this] { warn_of_expiry(); })) {}
 
 base::Status Encryption::read_files() {
   tls::Files files{.certificate = {.flag = "tls-cert-file", .path = settings_.cert_file},
@@ -50,7 +52,7 @@ base::Status Encryption::read_files() {
   OSTRAKA_ASSIGN(lock_credentials_,
                  load_trusting("lock-ca-cert-file", settings_.lock_ca_cert_file));
   standby_credentials_ = std::move(standby);
-  credentials_ = std::move(own);
+  reactors_.run_exclusively([&] { credentials_ = std::move(own); });
   if (has_certificate) {
     report_certificate();
   }
@@ -79,30 +81,46 @@ void Encryption::report_certificate() {
   warn_of_expiry();
 }
 
-void Encryption::open(port::Network& plain, std::size_t client_bytes) {
+std::unique_ptr<port::Network> Encryption::wrap(port::Executor& executor, port::Network& plain,
+                                                TlsMode mode,
+                                                const tls::NetworkOptions& options) const {
+  return mode == TlsMode::on     ? tls::make_network(executor, plain, credentials_, options)
+         : mode == TlsMode::both ? tls::make_mixed_network(executor, plain, credentials_, options)
+                                 : nullptr;
+}
+
+std::unique_ptr<port::Network> Encryption::for_clients(TlsMode mode,
+                                                       tls::NetworkOptions options) const {
+  if (mode == TlsMode::off || reactors_.size() == 1) {
+    return wrap(executor_, reactors_.network(), mode, options);
+  }
+  // The limit holds for the process, and each reactor counts its own handshakes.
+  options.handshakes_max =
+      std::max<std::size_t>(options.handshakes_max / (reactors_.size() - 1), 1);
+  return relay::make_network(reactors_, [&](port::Executor& executor, port::Network& plain) {
+    return wrap(executor, plain, mode, options);
+  });
+}
+
+void Encryption::open(std::size_t client_bytes) {
+  port::Network& plain = reactors_.network();
   const auto log = [this](std::string_view line) { log_.write(node::LogLevel::warning, line); };
-  const auto network_for = [&](TlsMode mode, const tls::NetworkOptions& options) {
-    return mode == TlsMode::on ? tls::make_network(executor_, plain, credentials_, options)
-           : mode == TlsMode::both
-               ? tls::make_mixed_network(executor_, plain, credentials_, options)
-               : nullptr;
-  };
   const tls::NetworkOptions client_verification{
       .verify_clients = settings_.client_verification,
       .handshakes_max = client_bytes / 8 / kHandshakeBytes,
       .log = log};
   if (!settings_.redis.empty() || !settings_.http.empty()) {
-    for_clients_ = network_for(TlsMode::on, client_verification);
+    for_clients_ = for_clients(TlsMode::on, client_verification);
   }
-  for_redis_cluster_ = network_for(settings_.redis_cluster, client_verification);
+  for_redis_cluster_ = for_clients(settings_.redis_cluster, client_verification);
   tls::NetworkOptions with_http2 = client_verification;
   with_http2.application_protocols = {"h2", "http/1.1"};  // gRPC clients insist on ALPN
-  for_etcd_ = network_for(settings_.etcd, with_http2);
+  for_etcd_ = for_clients(settings_.etcd, with_http2);
   const tls::NetworkOptions of_nodes{.verify_clients = tls::PeerVerification::of_node,
                                      .verify_servers = tls::PeerVerification::of_node,
                                      .handshake_lane = kLaneOfNodes,
                                      .log = log};
-  for_peers_ = network_for(settings_.peers, of_nodes);
+  for_peers_ = wrap(executor_, plain, settings_.peers, of_nodes);
   const tls::NetworkOptions by_host_name{.verify_servers = tls::PeerVerification::required,
                                          .handshake_lane = kLaneOfNodes};
   if (!settings_.standby_ca_cert_file.empty()) {
@@ -115,7 +133,7 @@ void Encryption::open(port::Network& plain, std::size_t client_bytes) {
 
 void Encryption::add_networks(node::Environment& environment) const {
   environment.secure_network = for_clients_.get();
-  environment.peer_network = for_peers_.get();
+  environment.peer_network = for_peers_ == nullptr ? &reactors_.network() : for_peers_.get();
   environment.redis_cluster_network = for_redis_cluster_.get();
   environment.etcd_network = for_etcd_.get();
   environment.standby_network = for_standby_.get();

@@ -1,6 +1,7 @@
 // A server's TLS: its certificate, monitored for expiry, and the networks that present it.
 //
-// Threads: the reactor's. The executor, the plaintext network, the settings and the log outlive it.
+// Threads: the main reactor; the other reactors read the certificate and write to the log. The
+// reactors, the settings and the log outlive it.
 #pragma once
 
 #include "base/metrics_text.h"
@@ -8,8 +9,10 @@
 #include "node/environment.h"
 #include "port/executor.h"
 #include "port/network.h"
+#include "port/reactor_group.h"
 #include "server/flags.h"
 #include "tls/credentials.h"
+#include "tls/network.h"
 
 #include <cstddef>
 #include <memory>
@@ -18,7 +21,7 @@ namespace ostraka::server {
 
 class Encryption {
  public:
-  Encryption(port::Executor& executor, const TlsSettings& settings, node::Log& log);
+  Encryption(port::ReactorGroup& reactors, const TlsSettings& settings, node::Log& log);
   Encryption(const Encryption&) = delete;
   Encryption& operator=(const Encryption&) = delete;
 
@@ -26,15 +29,23 @@ class Encryption {
   // invalid_argument; the context names the flag, the file and the problem.
   [[nodiscard]] base::Status read_files();
   // Call once, after read_files(). Handshakes use at most an eighth of `client_bytes` per network.
-  void open(port::Network& plain, std::size_t client_bytes);
-  // Call after open(). A network stays null where the settings ask for no TLS.
+  void open(std::size_t client_bytes);
+  // Call after open(). A network stays null where the settings ask for no TLS, except that
+  // the peers always get a network of the main reactor.
   void add_networks(node::Environment& environment) const;
   void append_metrics(base::MetricsText& out) const;
 
  private:
+  // Both return null for TlsMode::off.
+  [[nodiscard]] std::unique_ptr<port::Network> wrap(port::Executor& executor, port::Network& plain,
+                                                    TlsMode mode,
+                                                    const tls::NetworkOptions& options) const;
+  [[nodiscard]] std::unique_ptr<port::Network> for_clients(TlsMode mode,
+                                                           tls::NetworkOptions options) const;
   void report_certificate();
   void warn_of_expiry();
 
+  port::ReactorGroup& reactors_;
   port::Executor& executor_;
   const TlsSettings& settings_;
   node::Log& log_;

@@ -1,0 +1,149 @@
+"""Three nodes with eight reactors each serve concurrent clients, plain and with TLS: pipelines,
+large values, blocked clients, subscribers, half-closed and stalled clients, reloads and a stop."""
+
+import concurrent.futures
+import pathlib
+import random
+import re
+import socket
+
+from certificates import Authority
+from harness import Cluster, Node, Redis, RedisError, free_ports, wait_until
+from tls_caller import Caller, read_files_again
+
+REACTORS = 8
+CLIENTS = 14
+ROUNDS = 8
+
+
+def secure_client(port: int) -> Redis:
+    client = Redis(port)
+    client.stream.close()
+    client.socket = Caller(None).context.wrap_socket(client.socket)
+    client.stream = client.socket.makefile("rb")
+    return client
+
+
+def metric(node: Node, name: str) -> list[float]:
+    """The values by reactor."""
+    found = re.findall(rf'^{name}{{reactor="\d+"}} (\S+)', node.get("/metrics")[1], re.MULTILINE)
+    return [float(value) for value in found]
+
+
+def run_pipelines(client: Redis, number: int) -> None:
+    """Each read must return the connection's last write, in the database selected at that point."""
+    rng = random.Random(number)
+    stored: dict[tuple[int, str], bytes] = {}
+    database = 0
+    with client:
+        for _ in range(ROUNDS):
+            commands: list[tuple[object, ...]] = []
+            expected: list[object] = []
+            for _ in range(rng.choice((1, 20, 300))):
+                key, draw = f"{number}:{rng.randrange(8)}", rng.random()
+                if draw < 0.05:
+                    database = rng.randrange(3)
+                    commands.append(("SELECT", database))
+                    expected.append("OK")
+                elif draw < 0.5:
+                    # Some values look like requests.
+                    value = rng.choice((rng.randbytes(rng.choice((0, 9, 900, 40_000))),
+                                        b"\r\n" + Redis.encode("SET", key, "wrong") * 200))
+                    stored[database, key] = value
+                    commands.append(("SET", key, value))
+                    expected.append("OK")
+                else:
+                    commands.append(("GET", key))
+                    expected.append(stored.get((database, key)))
+            replies = client.pipeline(commands)
+            errors = [reply for reply in replies if isinstance(reply, RedisError)]
+            assert replies == expected, f"client {number}: {errors[:3] or 'a wrong value'}"
+
+
+def check_concurrent_clients(cluster: Cluster, tls_port: int) -> None:
+    """Reloads and metrics stop the other reactors while they are busy."""
+    node = cluster.nodes[0]
+    clients = [secure_client(tls_port) if i % 2 else node.client() for i in range(CLIENTS)]
+    with concurrent.futures.ThreadPoolExecutor(CLIENTS) as pool:
+        running = [pool.submit(run_pipelines, client, i) for i, client in enumerate(clients)]
+        for _ in range(3):
+            read_files_again(node)
+            assert len(metric(node, "ostraka_reactor_turns_total")) == REACTORS
+        for each in running:
+            each.result()
+    connections = metric(node, "ostraka_reactor_connections_total")
+    assert connections[0] == 0 and min(connections[1:]) >= 2, connections
+
+
+def check_clients_that_wait(node: Node) -> None:
+    with node.client() as blocked, node.client() as subscriber, node.client() as client:
+        assert subscriber.call("SUBSCRIBE", "news") == [b"subscribe", b"news", 1]
+        blocked.socket.sendall(Redis.encode("BLPOP", "queue", 0))
+        assert client.call("PUBLISH", "news", "hello") == 1
+        assert subscriber.read() == [b"message", b"news", b"hello"]
+        client.insist("RPUSH", "queue", "job")
+        assert blocked.read() == [b"queue", b"job"]
+
+
+def check_half_close(node: Node) -> None:
+    with node.client() as client:
+        client.socket.sendall(Redis.encode("INCR", "half") * 2000)
+        client.socket.shutdown(socket.SHUT_WR)
+        assert [client.read() for _ in range(2000)] == list(range(1, 2001))
+        assert client.stream.read() == b""
+
+
+def check_reader_that_stalls(node: Node) -> None:
+    """The main reactor sees the unread replies, and notices when their client has gone."""
+    def unread() -> int:
+        return max(map(int, re.findall(rb"omem=(\d+)", observer.call("CLIENT", "LIST"))))
+
+    value = random.Random(1).randbytes(3 << 20)
+    with node.client() as observer:
+        observer.insist("SET", "large", value)
+        with node.client() as client:
+            client.socket.sendall(Redis.encode("GET", "large") * 8)
+            wait_until(lambda: unread() > len(value), "the replies are pending")
+            assert client.read() == value
+        wait_until(lambda: observer.call("CLIENT", "LIST").count(b"\n") == 1, "the client is gone")
+
+
+def check_stop(node: Node) -> None:
+    """A client gets the reply to every increment that was executed."""
+    answered = 0
+    with node.client() as client:
+        client.insist("SET", "counter", 0)
+        node.process.terminate()
+        while True:
+            try:
+                answered = client.call("INCR", "counter")
+            except RedisError as error:
+                assert str(error).startswith("TRYAGAIN"), error
+                break
+            except OSError:
+                break  # the machine held this client up until it counted as idle
+    assert node.process.wait() == 0, node.last_line()
+    node.start()
+    with node.client() as client:
+        assert int(client.insist("GET", "counter")) == answered
+
+
+def main() -> None:
+    with Cluster(3, flags=("--reactors", str(REACTORS))) as cluster:
+        node, tls_port = cluster.nodes[0], free_ports(1)[0]
+        own = Authority(pathlib.Path(cluster.folder), "ca").issue("n1")
+        node.flags += ["--redis-tls", f"127.0.0.1:{tls_port}", "--tls-cert-file", str(own.cert),
+                       "--tls-key-file", str(own.key), "--tls-auth-clients", "no"]
+        cluster.start_all()
+        cluster.wait_for_leader()
+        node.wait_until_serving()
+        check_concurrent_clients(cluster, tls_port)
+        check_clients_that_wait(node)
+        check_half_close(node)
+        check_reader_that_stalls(node)
+        check_stop(node)
+    print("ok")
+
+
+if __name__ == "__main__":
+    main()
