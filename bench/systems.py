@@ -528,11 +528,12 @@ class RedisWaitAof(Redis):
     """As in Ostraka, a write is acknowledged when two of three members have synced it."""
     members = 3
     load_flags = ("--wait-aof", "1")
-    settings = "a primary and two replicas, --appendfsync always; WAITAOF 1 1 0 after writes"
+    settings = "a primary and two replicas, --appendfsync always --hz 100; WAITAOF 1 1 after writes"
 
     def __init__(self, folder: str) -> None:
         super().__init__(folder)
-        self.add_flags("--repl-diskless-sync-delay", "0")
+        # An idle server notices the timeout of a WAITAOF only --hz times a second.
+        self.add_flags("--repl-diskless-sync-delay", "0", "--hz", "100")
         for command in self.commands[1:]:
             command.extend(("--replicaof", "127.0.0.1", str(self.ports[0])))
 

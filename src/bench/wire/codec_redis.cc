@@ -14,11 +14,14 @@ namespace {
 constexpr std::size_t kLineMax = 64U << 10;
 constexpr std::int64_t kBulkMax = 512LL << 20;    // proto-max-bulk-len
 constexpr std::size_t kPageBytesMax = 16U << 20;  // of a reply to SCAN
+constexpr base::ByteView kWaitMilliseconds = "10";
 
 class RedisCodec final : public Codec {
  public:
   explicit RedisCodec(const LoadOptions& options)
-      : returns_values_(options.measures_age), wait_aof_(options.wait_aof) {
+      : returns_values_(options.measures_age),
+        is_only_client_(options.clients == 1),
+        wait_aof_(options.wait_aof) {
     if (!options.user.empty()) {
       greeting_ += "*3\r\n";
       append_bulk(greeting_, "AUTH");
@@ -70,17 +73,18 @@ class RedisCodec final : public Codec {
     expect_answer(slot);
   }
   void expect_answer(std::uint32_t slot) override { expected_.push_back({slot, Reply::plain}); }
-  // The timeout of 0 makes every reply other than an error a confirmation.
   void end_batch(std::string& out) override {
-    if (std::exchange(needs_wait_, false)) {
-      out += "*4\r\n$7\r\nWAITAOF\r\n$1\r\n1\r\n";
-      append_bulk(out, std::to_string(wait_aof_.value_or(0)));
-      append_bulk(out, "0");
-      expected_.push_back({0, Reply::confirmation});
+    if (!std::exchange(needs_wait_, false) || expected_.empty()) {
+      return;
+    }
+    if (is_only_client_) {
+      expected_.back().ends_batch = true;
+    } else {
+      ask_confirmation({}, out);
     }
   }
 
-  std::size_t parse(base::ByteView in, std::vector<Answer>& answers, std::string&) override {
+  std::size_t parse(base::ByteView in, std::vector<Answer>& answers, std::string& out) override {
     std::size_t used = 0;
     while (used < in.size()) {
       const base::ByteView rest = in.substr(used);
@@ -106,15 +110,17 @@ class RedisCodec final : public Codec {
         break;
       }
       const bool is_element = elements_left_ > 0;
-      if (is_element && rest[0] == '$' && count >= 0 &&
-          !keep_element(rest.substr(line + 2, static_cast<std::size_t>(count)))) {
+      const base::ByteView content = rest[0] == '$' && count >= 0
+                                         ? rest.substr(line + 2, static_cast<std::size_t>(count))
+                                         : rest.substr(1, line - 1);
+      if (is_element && rest[0] != '*' && !keep_element(content)) {
         return SIZE_MAX;
       }
       elements_left_ -= is_element ? 1 : 0;
       elements_left_ += rest[0] == '*' ? std::max<std::int64_t>(count, 0) : 0;
       const std::size_t answered = answers.size();
       if (elements_left_ > kBulkMax ||
-          (elements_left_ == 0 && !take(is_element ? "*" : rest.substr(0, line), answers))) {
+          (elements_left_ == 0 && !take(is_element ? "*" : rest.substr(0, line), answers, out))) {
         return SIZE_MAX;
       }
       if (returns_values_ && rest[0] == '$' && count > 0 && answers.size() > answered) {
@@ -131,11 +137,54 @@ class RedisCodec final : public Codec {
   struct Expected {
     std::uint32_t slot = 0;
     Reply reply = Reply::plain;
+    bool ends_batch = false;
+    std::vector<std::uint32_t> writes = {};  // of a confirmation; empty: the writes just before it
   };
+
+  // A replica reports its synced offset when a WAITAOF asks, and otherwise once a second. A WAITAOF
+  // that is sent with its writes saves a round trip, but asks before the sync, and so depends on
+  // another client's WAITAOF. A lone client therefore sends it after the replies, and every client
+  // repeats it after a short timeout.
+  void ask_confirmation(std::vector<std::uint32_t> writes, std::string& out) {
+    out += "*4\r\n$7\r\nWAITAOF\r\n$1\r\n1\r\n";
+    append_bulk(out, std::to_string(wait_aof_.value_or(0)));
+    append_bulk(out, kWaitMilliseconds);
+    expected_.push_back({.reply = Reply::confirmation, .writes = std::move(writes)});
+  }
+
+  // `counts` has the number of local syncs, and of replicas that have synced.
+  bool confirms(const std::vector<std::string>& counts) const {
+    std::uint32_t replicas = 0;
+    return counts.size() == 2 && counts[0] == "1" &&
+           std::from_chars(counts[1].data(), counts[1].data() + counts[1].size(), replicas).ec ==
+               std::errc() &&
+           replicas >= wait_aof_.value_or(0);
+  }
+
+  void deliver(Expected expected, Answer answer, std::vector<Answer>& answers, std::string& out) {
+    if (expected.reply == Reply::confirmation && expected.writes.empty()) {
+      expected.writes = std::exchange(unconfirmed_, {});
+    }
+    if (expected.reply == Reply::unconfirmed_write && answer.kind == AnswerKind::ok) {
+      unconfirmed_.push_back(expected.slot);
+    } else if (expected.reply != Reply::confirmation) {
+      answers.push_back(std::move(answer));
+    } else if (answer.kind == AnswerKind::error || confirms(answer.elements)) {
+      for (const std::uint32_t slot : expected.writes) {
+        answers.push_back({.slot = slot, .kind = answer.kind, .text = answer.text});
+      }
+    } else if (!expected.writes.empty()) {
+      ask_confirmation(std::move(expected.writes), out);
+    }
+    if (expected.ends_batch && !unconfirmed_.empty()) {
+      ask_confirmation(std::exchange(unconfirmed_, {}), out);
+    }
+  }
 
   // Returns false if a page is too large.
   bool keep_element(base::ByteView element) {
-    if (!expected_.empty() && expected_.front().reply == Reply::page) {
+    if (!expected_.empty() && (expected_.front().reply == Reply::page ||
+                               expected_.front().reply == Reply::confirmation)) {
       page_.emplace_back(element);
       page_bytes_ += sizeof(std::string) + element.size();
     }
@@ -150,7 +199,7 @@ class RedisCodec final : public Codec {
   }
 
   // Returns false for an unexpected reply or a rejected handshake.
-  bool take(base::ByteView line, std::vector<Answer>& answers) {
+  bool take(base::ByteView line, std::vector<Answer>& answers, std::string& out) {
     if (!if_refused_.empty()) {
       if (line[0] == '-') {
         refusal_ = std::move(if_refused_.front());
@@ -163,7 +212,7 @@ class RedisCodec final : public Codec {
     if (expected_.empty()) {
       return false;
     }
-    const Expected expected = expected_.front();
+    Expected expected = std::move(expected_.front());
     expected_.pop_front();
     Answer answer{.slot = expected.slot, .elements = std::exchange(page_, {})};
     page_bytes_ = 0;
@@ -173,20 +222,12 @@ class RedisCodec final : public Codec {
     } else if (line == "$-1" || line == "_" || line == "*0" || line == "*-1") {
       answer.kind = AnswerKind::absent;
     }
-    if (expected.reply == Reply::confirmation) {
-      for (const std::uint32_t slot : std::exchange(unconfirmed_, {})) {
-        answer.slot = slot;
-        answers.push_back(answer);
-      }
-    } else if (expected.reply == Reply::unconfirmed_write && answer.kind == AnswerKind::ok) {
-      unconfirmed_.push_back(expected.slot);
-    } else {
-      answers.push_back(std::move(answer));
-    }
+    deliver(std::move(expected), std::move(answer), answers, out);
     return true;
   }
 
   bool returns_values_;
+  bool is_only_client_;
   std::optional<std::uint32_t> wait_aof_;
   bool needs_wait_ = false;                 // the current batch has a write
   std::vector<std::uint32_t> unconfirmed_;  // answered writes that wait for WAITAOF

@@ -122,26 +122,54 @@ TEST(RangeScan, ReadsTheValuesOfEachPageUntilItHasEnough) {
 TEST(WaitAof, TheWritesOfABatchAreAnsweredByOneConfirmation) {
   LoadOptions options;
   options.wait_aof = 2;
+  options.clients = 1;
   const auto codec = make_redis_codec(options);
   std::string out;
   codec->encode_write(4, "k", "v", out);
   codec->encode_read(5, "k", out);
   codec->encode_write(6, "k", "v", out);
-  out.clear();
   codec->end_batch(out);
-  codec->end_batch(out);
-  EXPECT_EQ(out, "*4\r\n$7\r\nWAITAOF\r\n$1\r\n1\r\n$1\r\n2\r\n$1\r\n0\r\n");
-  const std::vector<Answer> early = answers_to(*codec, "+OK\r\n$1\r\nv\r\n+OK\r\n");
-  ASSERT_EQ(early.size(), 1U);
-  EXPECT_EQ(early[0].slot, 5U);
-  const std::vector<Answer> confirmed = answers_to(*codec, "*2\r\n:1\r\n:2\r\n");
-  ASSERT_EQ(confirmed.size(), 2U);
-  EXPECT_EQ(confirmed[1].slot, 6U);
-  EXPECT_EQ(confirmed[1].kind, AnswerKind::ok);
+  std::vector<Answer> answers;
+  const auto sent_after = [&](base::ByteView replies) {
+    answers.clear();
+    out.clear();
+    EXPECT_EQ(codec->parse(replies, answers, out), replies.size());
+    return out;
+  };
+  const std::string wait = "*4\r\n$7\r\nWAITAOF\r\n$1\r\n1\r\n$1\r\n2\r\n$2\r\n10\r\n";
+  EXPECT_EQ(sent_after("+OK\r\n$1\r\nv\r\n"), "");
+  ASSERT_EQ(answers.size(), 1U);
+  EXPECT_EQ(answers[0].slot, 5U);
+  for (const char* reply : {"+OK\r\n", "*2\r\n:1\r\n:1\r\n", "*2\r\n:0\r\n:2\r\n"}) {
+    EXPECT_EQ(sent_after(reply), wait);
+    EXPECT_TRUE(answers.empty());
+  }
+  EXPECT_EQ(sent_after("*2\r\n:1\r\n:2\r\n"), "");
+  ASSERT_EQ(answers.size(), 2U);
+  EXPECT_EQ(answers[1].slot, 6U);
+  EXPECT_EQ(answers[1].kind, AnswerKind::ok);
 
   codec->encode_write(7, "k", "v", out);
   codec->end_batch(out);
   EXPECT_EQ(answers_to(*codec, "+OK\r\n-ERR unknown command\r\n").at(0).kind, AnswerKind::error);
+}
+
+TEST(WaitAof, AmongManyClientsItIsSentWithTheWritesAndConfirmsOnlyThose) {
+  LoadOptions options;
+  options.wait_aof = 1;
+  const auto codec = make_redis_codec(options);
+  for (const std::uint32_t slot : {4U, 5U}) {
+    std::string out;
+    codec->encode_write(slot, "k", "v", out);
+    codec->end_batch(out);
+    EXPECT_TRUE(out.contains("WAITAOF"));
+  }
+  EXPECT_TRUE(answers_to(*codec, "+OK\r\n*2\r\n:1\r\n:0\r\n+OK\r\n").empty());
+  for (const std::uint32_t slot : {5U, 4U}) {  // the first write's WAITAOF was repeated
+    const std::vector<Answer> answers = answers_to(*codec, "*2\r\n:1\r\n:1\r\n");
+    ASSERT_EQ(answers.size(), 1U);
+    EXPECT_EQ(answers[0].slot, slot);
+  }
 }
 
 TEST(SlotTable, LearnsRangesFromFewRedirects) {
