@@ -9,7 +9,7 @@ of bench/compare also cover them. Needs an idle machine.
   idle     the cost of 1,000 idle shards, and the startup time of a node with them
   busy     database 0 and a one-shard keyspace against database 0 of another build
   cpu      the CPU time per SET with each of --shards, against one shard
-  reactors one node with --reactors event loops against one loop, under a cheap pipelined client
+  reactors one node with --reactors event loops against one loop, with and without pipelines
   redis    SET and GET of three nodes against one Redis that syncs every write, by redis-benchmark
 
 Exit codes: 0 done, 1 a measurement is void or failed, 2 usage.
@@ -352,11 +352,13 @@ def reactors(args: argparse.Namespace) -> None:
             fill(args, nodes[count], max(REACTOR_SHARDS, args.reactors), "--pipeline-order",
                  "per-key")
             end(begin(nodes[count].ports, DATABASE, "--load", *CHEAP_CLIENT, keys=args.keys))
-        for title, reads in (("GET", 1), ("SET", 0)):
-            in_turn(args, f"{title}, 8 clients with 128 in flight each", {
-                f"{count} reactor(s)": spread_load(args, node, node.ports, "--read-ratio", reads,
-                                                   *CHEAP_CLIENT)
-                for count, node in nodes.items()})
+        for clients, flags in (("8 clients with 128 in flight each", CHEAP_CLIENT),
+                               ("64 clients", ("--value-size", 16))):
+            for title, reads in (("GET", 1), ("SET", 0)):
+                in_turn(args, f"{title}, {clients}", {
+                    f"{count} reactor(s)": spread_load(args, node, node.ports, "--read-ratio",
+                                                       reads, *flags)
+                    for count, node in nodes.items()})
 
 
 def read_csv(text: str) -> Report:
