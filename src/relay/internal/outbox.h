@@ -41,10 +41,13 @@ class Outbox {
 
   void add(StreamId stream, Event event) {
     OSTRAKA_ASSERT(reactors_.may_use(from_), "a stream was used from another reactor");
-    // Without this, the two reactors would take turns waiting for each other's whole turn.
-    if (batch_.entries.size() >= kEntriesPerBatch || batch_.bytes.size() >= kBytesPerBatch) {
+    // Without this, the two reactors would take turns waiting for each other's whole turn. A last
+    // reply stays with its Close, so that the socket lingers instead of resetting the connection.
+    if ((batch_.entries.size() >= kEntriesPerBatch || batch_.bytes.size() >= kBytesPerBatch) &&
+        batch_.entries.back().stream != stream) {
       flush();
     }
+    batch_.entries.reserve(kEntriesPerBatch);
     if (!std::exchange(is_flush_posted_, true)) {
       executor_.post_end_of_turn([weak = std::weak_ptr(self_)] {
         if (const auto self = weak.lock()) {
