@@ -1,6 +1,8 @@
 // Preloaded into a program by tests. It puts the storage engine's tables and blob files on a slow
 // disk with a page cache of its own, and counts the reads that wait. slow_disk.py controls it
 // through the file that OSTRAKA_SLOW_DISK names.
+#undef _FORTIFY_SOURCE  // with it, <unistd.h> defines pread()
+
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <linux/magic.h>
