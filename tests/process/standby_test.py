@@ -9,7 +9,7 @@ from backups import ask, create_keyspace, running, wait_for_backups
 from etcd_client import EtcdError
 from etcd_servers import EtcdCluster
 from harness import RedisError, free_ports, wait_until
-from program import FAILED, UNREACHABLE, USAGE, tool
+from program import FAILED, UNREACHABLE, USAGE, run, tool
 from standby_bank import ORDERS, Bank
 from standbys import (addresses, any_node, contents, follow, standby_order, status, wait_for_status,
                       wait_until_equal)
@@ -93,6 +93,15 @@ def check_wrong_input(primary, standby):
     assert not status(standby)["paired"] and not status(primary)["paired"]
 
 
+def check_import_is_refused(primary, standby):
+    source = primary.nodes[0]
+    for words in ((f"redis://127.0.0.1:{source.redis}", "--replace"), ("--finish",),
+                  (f"etcd://127.0.0.1:{source.etcd}",)):
+        done = run("import", *words, "--endpoint", addresses(standby))
+        assert done.returncode == FAILED and not done.stdout, done
+        assert done.stderr.count("\n") == 1 and "is not a primary" in done.stderr, done
+
+
 def check_following(primary, standby, bank):
     node = primary.nodes[0]
     ask(node, 0, ("FUNCTION", "LOAD", "REPLACE", LIBRARY), ("HSET", "item", "count", 7))
@@ -117,6 +126,7 @@ def check_following(primary, standby, bank):
         assert client.info("replication")["role"] == "slave"
     assert error_of(standby.nodes[0], "SET", "k", "v").startswith("READONLY")
     refuses(standby, ("keyspace", "create", "own", "--db", 30), [FAILED], "primary")
+    check_import_is_refused(primary, standby)
     refuses(standby, ("standby", "promote", "--yes"), [FAILED], "switchover")
     refuses(primary, ("keyspace", "alter", 0, "--partition", "slots"), [FAILED], "paired")
 

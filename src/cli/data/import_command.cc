@@ -88,6 +88,12 @@ class ImportCommand final : public Command {
     if (const int code = target_.load(); code != kExitOk) {
       return code;
     }
+    if (is_target_read_only()) {
+      print_error(
+          "the target cluster is not a primary, so it accepts no writes: import into the primary, "
+          "and see 'ostraka standby status'; nothing was written");
+      return kExitFailed;
+    }
     if (is_etcd_url(source_)) {
       return run_for_etcd();
     }
@@ -124,6 +130,18 @@ class ImportCommand final : public Command {
   }
 
  private:
+  // Comes before the source is fetched, which may take long. If the target does not answer, or the
+  // user may not run ROLE, the later steps report what goes wrong.
+  [[nodiscard]] bool is_target_read_only() const {
+    for (const client::RedisServer& server : target_.servers()) {
+      if (auto client = server.connect(base::Duration::seconds(2)); client.has_value()) {
+        const base::Result<client::Reply> role = client->call({"ROLE"});
+        return role.has_value() && !role->items.empty() && role->items.front().text == "slave";
+      }
+    }
+    return false;
+  }
+
   int run_for_etcd() {
     if (databases_.only.has_value() || replaces_ || follows_ || takes_one_node_ ||
         !spool_.empty()) {
