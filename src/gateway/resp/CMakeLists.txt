@@ -86,6 +86,7 @@ ostraka_module(
     replicas/library_watch.cc
     replicas/psync_job.cc
     replicas/replica_feed.cc
+    replicas/replica_selection.cc
     replicas/replicas.cc
     replicas/snapshot_encoder.cc
     replicas/stream_merge.cc
@@ -179,6 +180,7 @@ ostraka_module(
     replicas/library_watch.h
     replicas/replica_feed.h
     replicas/replica_history.h
+    replicas/replica_selection.h
     replicas/replicas.h
     replicas/snapshot_encoder.h
     replicas/stream_merge.h
@@ -315,5 +317,5 @@ ostraka_module(
     txn/transaction_test.cc
     acl/acl_test.cc
   TEST_DEPS engine_memory kv relay script sim_ports
-  FUZZ client_fuzz.cc script_fuzz.cc session_token_fuzz.cc
+  FUZZ client_fuzz.cc replica_selection_fuzz.cc script_fuzz.cc session_token_fuzz.cc
   FUZZ_SOURCES testing/test_shards.cc testing/test_world.cc)

@@ -2,16 +2,14 @@
 
 #include "codec/changes/change_log.h"
 #include "codec/command/result_value.h"
-#include "codec/resp/resp_number.h"
+#include "gateway/resp/replicas/replica_selection.h"
 #include "gateway/resp/server_info.h"
 #include "model/shard.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <limits>
 #include <optional>
-#include <ranges>
 #include <set>
 
 namespace ostraka::gateway::resp {
@@ -42,33 +40,28 @@ base::Status DatabaseSurvey::start(codec::CommandBuilder& call) {
     return base::fail(base::ErrorCode::stale_epoch, "this node does not know the keyspaces yet");
   }
   OSTRAKA_TRY(selection_.empty() ? add_all() : base::Status());
-  for (const auto entry : std::views::split(selection_, ',')) {
-    OSTRAKA_TRY(add_selected(std::string_view(entry)));
+  OSTRAKA_ASSIGN(const std::vector<SelectedDatabase> selected, parse_replica_selection(selection_));
+  for (const auto& [name, target] : selected) {
+    OSTRAKA_TRY(add_selected(name, target));
   }
   return ask_next(call);
 }
 
-base::Status DatabaseSurvey::add_selected(std::string_view entry) {
-  const std::size_t colon = entry.find(':');
-  const std::string_view name = entry.substr(0, colon);
+base::Status DatabaseSurvey::add_selected(std::string_view name,
+                                          std::optional<std::uint32_t> target) {
   const base::Result<changes::Keyspace> keyspace = shards_.named(name);
   if (!keyspace.has_value()) {
     return base::fail(
         keyspace.error().code,
         fmt::format("'{}': {}", name.substr(0, kQuotedNameBytesMax), keyspace.error().context));
   }
-  const std::optional<std::uint64_t> target =
-      colon == std::string_view::npos ? default_target(*keyspace)
-                                      : codec::parse_resp_unsigned(entry.substr(colon + 1));
-  if (!target.has_value() || *target > std::numeric_limits<std::int32_t>::max()) {
-    return refuse_replica("a selection is NAME or NAME:NUMBER, or several of them with commas");
-  }
   if (std::ranges::any_of(candidates_, [&](const FollowedDatabase& other) {
         return other.keyspace.id == keyspace->id;
       })) {
     return refuse_replica(fmt::format("database {} is selected twice", keyspace->database));
   }
-  candidates_.push_back({.keyspace = *keyspace, .target = static_cast<std::uint32_t>(*target)});
+  candidates_.push_back(
+      {.keyspace = *keyspace, .target = target.value_or(default_target(*keyspace))});
   return {};
 }
 

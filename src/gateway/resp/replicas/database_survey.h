@@ -15,6 +15,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -51,7 +52,8 @@ class DatabaseSurvey {
   [[nodiscard]] const FollowedDatabases& followed() const { return followed_; }
 
  private:
-  [[nodiscard]] base::Status add_selected(std::string_view entry);
+  [[nodiscard]] base::Status add_selected(std::string_view name,
+                                          std::optional<std::uint32_t> target);
   [[nodiscard]] base::Status add_all();
   [[nodiscard]] base::Status on_status(base::ByteView results, codec::CommandBuilder& call);
   [[nodiscard]] base::Status on_count(base::ByteView results, codec::CommandBuilder& call);
