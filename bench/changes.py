@@ -20,6 +20,7 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
+import figure_flags
 import reshape
 import shards
 import systems
@@ -203,18 +204,12 @@ FIGURES = {"cost": cost, "delay": delay, "reshape": across_reshaping, "catch-up"
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__,
-                                     formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("figures", nargs="*", metavar="FIGURE", help="(all)")
-    parser.add_argument("--seconds", type=float, default=2, help="of each load (2)")
+    parser = figure_flags.make_parser(__doc__)
     parser.add_argument("--rounds", type=int, default=5,
                         help="in which loads take turns; delay and idle last as long as all (5)")
     parser.add_argument("--shards", type=int, default=1000, help="of idle (1,000)")
-    parser.add_argument("--data", metavar="FOLDER", help="on the disk that is to be measured")
-    args = parser.parse_args()
-    if unknown := set(args.figures) - set(FIGURES):
-        parser.error(f"unknown figures: {', '.join(sorted(unknown))}")
-    for name in args.figures or FIGURES:
+    args = figure_flags.parse(parser, FIGURES)
+    for name in args.figures:
         FIGURES[name](args)
         sys.stdout.flush()
 

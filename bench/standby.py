@@ -26,6 +26,7 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
+import figure_flags
 import reshape
 import shards
 
@@ -214,21 +215,15 @@ FIGURES = {"lag": lag, "switchover": switchover, "sync": sync}
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__,
-                                     formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("figures", nargs="*", metavar="FIGURE", help="(all)")
-    parser.add_argument("--seconds", type=float, default=2, help="of each load (2)")
+    parser = figure_flags.make_parser(__doc__)
     parser.add_argument("--rounds", type=int, default=6,
                         help="of switchover; lag and each mode of sync last as long as all (6)")
     parser.add_argument("--round-trip-ms", type=float, default=80, help="of the link (80)")
     parser.add_argument("--standby-nodes", type=int, default=1, help="(1)")
-    parser.add_argument("--data", metavar="FOLDER", help="on the disk that is to be measured")
-    args = parser.parse_args()
-    if unknown := set(args.figures) - set(FIGURES):
-        parser.error(f"unknown figures: {', '.join(sorted(unknown))}")
+    args = figure_flags.parse(parser, FIGURES)
     with paired(args) as pair:
         print(f"round trip of {args.round_trip_ms:g} ms, standby nodes: {args.standby_nodes}")
-        for name in dict.fromkeys(args.figures) or FIGURES:
+        for name in args.figures:
             pair.catch_up()
             FIGURES[name](args, pair)
             sys.stdout.flush()
