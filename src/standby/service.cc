@@ -53,14 +53,18 @@ struct Service::Impl {
     }
   }
 
+  void add_sync_status(Status& status) const {
+    status.sync = sync.status();
+    // It comes first, because it may be why clients are refused.
+    if (const std::string& error = status.sync.error; !error.empty()) {
+      status.error = status.error.empty() ? error : error + "; " + status.error;
+    }
+  }
+
   Callback<Status> with_sync_status(Callback<Status> done) {
     return [this, done = std::move(done)](base::Result<Status> status) mutable {
       if (status.has_value()) {
-        status->sync = sync.status();
-        // It comes first, because it may be why clients are refused.
-        if (const std::string& error = status->sync.error; !error.empty()) {
-          status->error = status->error.empty() ? error : error + "; " + status->error;
-        }
+        add_sync_status(*status);
       }
       done(std::move(status));
     };
@@ -208,8 +212,9 @@ RoleRecord Service::record() const { return impl_->control.agent.record(); }
 
 void Service::append_metrics(base::MetricsText& out) const {
   if (impl_->host.router.map().directory().standby != model::StandbyRecord()) {
-    add_standby_metrics(impl_->control.agent.describe(), impl_->host.leads_meta_shard(),
-                        impl_->source.status(), out);
+    Status status = impl_->control.agent.describe();
+    impl_->add_sync_status(status);
+    add_standby_metrics(status, impl_->host.leads_meta_shard(), impl_->source.status(), out);
     impl_->sync.append_metrics(out);
   }
 }

@@ -318,6 +318,9 @@ TEST_F(SynchronousModeTest, ThePrimaryStopsWithoutTheLocksClusterAndResumesWithI
   run_for(Duration::seconds(12));
   EXPECT_THAT(say("a1", "GET k"), HasSubstr("failover lock"));
   EXPECT_EQ(say("b1", "GET k"), "");
+  for (const char* const name : {"a1", "b1"}) {
+    EXPECT_THAT(http(name, "GET", "/metrics"), HasSubstr("\nostraka_standby_error 1\n")) << name;
+  }
   heal("b", "c");
   run_for(Duration::seconds(2));
   heal("a", "c");
