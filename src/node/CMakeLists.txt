@@ -93,6 +93,7 @@ ostraka_module(
     tests/standby/follow_faults_test.cc
     tests/standby/follow_keyspaces_test.cc
     tests/standby/following_test.h
+    tests/standby/paired_recovery_test.cc
     tests/standby/pairing_test.cc
     tests/standby/promotion_test.cc
     tests/standby/roles_world_test.h

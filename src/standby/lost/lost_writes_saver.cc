@@ -46,6 +46,9 @@ LostWritesSaver::LostWritesSaver(const Host& host, const model::Directory& direc
       file_(host),
       shards_(host.executor, host.router, host.cluster_version),
       client_(host.executor, host.router) {
+  if (record.state.takeover->is_damaged) {
+    lost_.incomplete_because = "the promoted copy was damaged, and may lack earlier changes too";
+  }
   std::vector<model::KeyspaceId> followed;
   for (const model::KeyspaceId part : parts_of(directory)) {
     const bool is_followed =
@@ -103,9 +106,9 @@ void LostWritesSaver::begin_reading() {
     }
   }
   if (!incomplete.empty()) {
-    lost_.incomplete_because =
-        fmt::format("retention or an unsafe recovery has removed changes of these keyspaces: {}",
-                    fmt::join(incomplete, ", "));
+    lost_.incomplete_because +=
+        fmt::format("{}retention or an unsafe recovery has removed changes of these keyspaces: {}",
+                    lost_.incomplete_because.empty() ? "" : "; ", fmt::join(incomplete, ", "));
   }
   if (starts.empty()) {
     export_next_keyspace();

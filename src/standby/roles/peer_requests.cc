@@ -127,6 +127,14 @@ void answer_cancel(Control& control, const ControlRequest& request, const Reply&
       [&control, reply, answer](const RoleRecord&) { reply_when(control, reply, answer); });
 }
 
+void answer_handover(Control& control, const ControlRequest& request, const Reply& answer) {
+  control.change(
+      [&agent = control.agent, request](Draft& draft) {
+        return accept_handover(draft, request, final_change_in(agent, draft.record));
+      },
+      answer, [answer](const RoleRecord&) { answer(ControlReply()); });
+}
+
 void answer_fence(Control& control, const ControlRequest& request, const Reply& answer) {
   // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks): the closure owns its std::function
   control.change([request](Draft& draft) { return accept_fence(draft, request); }, answer,
@@ -157,8 +165,7 @@ void answer_peer(Control& control, const ControlRequest& request, const Reply& a
       answer_cancel(control, request, answer);
       break;
     case ControlKind::handover:
-      control.change([request](Draft& draft) { return accept_handover(draft, request); }, answer,
-                     [answer](const RoleRecord&) { answer(ControlReply()); });
+      answer_handover(control, request, answer);
       break;
     case ControlKind::fence:
       answer_fence(control, request, answer);

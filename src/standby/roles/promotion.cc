@@ -36,17 +36,18 @@ class PromotingDuty final : public Duty {
     }
     // An earlier run opens the fences only after it has stored the parts.
     const bool may_have_opened = !run_.record.state.promotion->takeover.old_parts.empty();
-    round_ = run_.fence({.parts = parts_,
-                         .mode = codec::StandbyMode::read_only,
-                         .retention_ms = run_.record.pairing.retention_ms,
-                         .expects_copy = !may_have_opened,
-                         .drains = true},
-                        [this](const FenceOutcome& outcome) {
-                          if (!abandons_if(!outcome.lost_writes.empty(),
-                                           "an unsafe recovery has lost some of its writes")) {
-                            run_.commit(settle_promotion, [this] { open(); });
-                          }
-                        });
+    round_ =
+        run_.fence({.parts = parts_,
+                    .mode = codec::StandbyMode::read_only,
+                    .retention_ms = run_.record.pairing.retention_ms,
+                    .expects_copy = !may_have_opened,
+                    .drains = true},
+                   [this](const FenceOutcome& outcome) {
+                     const bool has_lost = !outcome.lost_writes.empty();
+                     if (!abandons_if(has_lost, "an unsafe recovery has lost some of its writes")) {
+                       run_.commit(std::bind_front(settle_promotion, has_lost), [this] { open(); });
+                     }
+                   });
   }
 
   bool abandons_if(bool is_damaged, const std::string& reason) {

@@ -16,7 +16,7 @@
 // - The leader changes: the next leader repeats steps 1 to 3, which are idempotent. Clients cannot
 //   write before the role is `primary`.
 // - The copy turns out to be damaged: the cluster becomes a stopped standby again, unless the
-//   operator has forced the promotion.
+//   operator has forced the promotion. The old primary then reports its file as incomplete.
 // - A shard is unavailable: the promotion waits, and the status names the shard.
 // - The old primary never returns: step 4 is repeated until the operator detaches it.
 //

@@ -23,7 +23,7 @@ void apply_in_role(const standby::ControlRequest& request, model::ClusterRole ro
   if (request.kind == standby::ControlKind::follow) {
     static_cast<void>(accept_standby(draft, request, /*is_restoring=*/false));
   } else if (request.kind == standby::ControlKind::handover) {
-    static_cast<void>(accept_handover(draft, request));
+    static_cast<void>(accept_handover(draft, request, /*final_change=*/1));
   } else if (request.kind == standby::ControlKind::fence) {
     static_cast<void>(accept_fence(draft, request));
   }

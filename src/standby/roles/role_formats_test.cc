@@ -11,7 +11,9 @@ namespace {
 Takeover example_takeover() {
   return {.timestamp = 77,
           .old_parts = {model::KeyspaceId(1), model::KeyspaceId(70'000)},
-          .new_parts = {model::KeyspaceId(1), model::KeyspaceId(80'000)}};
+          .new_parts = {model::KeyspaceId(1), model::KeyspaceId(80'000)},
+          .applied = 66,
+          .is_damaged = true};
 }
 
 template <typename Decode>

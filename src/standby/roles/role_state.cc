@@ -97,12 +97,16 @@ void write_takeover(const Takeover& takeover, base::Writer& out) {
   out.i64(takeover.timestamp);
   write_items(takeover.old_parts, out);
   write_items(takeover.new_parts, out);
+  out.i64(takeover.applied);
+  out.u8(takeover.is_damaged ? 1 : 0);
 }
 
 Takeover read_takeover(base::Reader& in) {
   return {.timestamp = in.i64(),
           .old_parts = read_items<model::KeyspaceId>(in),
-          .new_parts = read_items<model::KeyspaceId>(in)};
+          .new_parts = read_items<model::KeyspaceId>(in),
+          .applied = in.i64(),
+          .is_damaged = in.u8() != 0};
 }
 
 model::StandbyRecord encode(const RoleRecord& record) {

@@ -32,6 +32,8 @@ struct Takeover {
   codec::Timestamp timestamp = 0;
   std::vector<model::KeyspaceId> old_parts = {};  // the parts that it has, by the old primary's IDs
   std::vector<model::KeyspaceId> new_parts = {};  // after a switchover: their IDs in the new one
+  codec::Timestamp applied = 0;  // after a switchover: the old primary's timestamp that it has
+  bool is_damaged = false;       // after a forced promotion: it may lack earlier changes too
   friend bool operator==(const Takeover&, const Takeover&) = default;
 };
 

@@ -21,6 +21,7 @@
 // - The primary's leader changes: the next leader closes the fences again from the stored role.
 // - A request to demote arrives after its cancellation: the primary has stored the attempt's
 //   number, and refuses.
+// - An unsafe recovery in the old primary before the handover: it becomes a stopped standby.
 // - The link fails after step 2: the primary stays `demoting` until the link returns.
 //
 // Threads: one reactor. The run and the follower outlive it. Destruction runs no callbacks.

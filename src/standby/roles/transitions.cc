@@ -273,7 +273,7 @@ base::Status take_over(Draft& draft, std::uint64_t attempt, codec::Timestamp tim
   if (!is_running_attempt(record, attempt)) {
     return refuse_step("this switchover attempt was cancelled");
   }
-  Takeover takeover{.timestamp = timestamp};
+  Takeover takeover{.timestamp = timestamp, .applied = draft.progress.applied};
   for (const PartMapping& part : draft.progress.visible_parts()) {
     takeover.old_parts.push_back(part.source);
     takeover.new_parts.push_back(part.local);
@@ -289,7 +289,8 @@ base::Status take_over(Draft& draft, std::uint64_t attempt, codec::Timestamp tim
   return {};
 }
 
-base::Status accept_handover(Draft& draft, const ControlRequest& request) {
+base::Status accept_handover(Draft& draft, const ControlRequest& request,
+                             std::optional<codec::Timestamp> final_change) {
   RoleRecord& record = draft.record;
   const PairId pair = next_term(request.pair);
   if (record.pairing.pair == pair && record.role != ClusterRole::fenced) {
@@ -298,7 +299,15 @@ base::Status accept_handover(Draft& draft, const ControlRequest& request) {
   OSTRAKA_TRY(check_pair(record, request.pair));
   // Any other role may have written since the standby's last change.
   OSTRAKA_TRY(require_role(record, ClusterRole::demoting));
+  if (!final_change.has_value()) {
+    return base::fail(base::ErrorCode::busy,
+                      "a shard of the old primary has not stopped its writes");
+  }
   const Takeover& takeover = request.takeover;
+  // No client has written since the demotion, so only an unsafe recovery raises the last change.
+  // The shard may not know of its loss, because its survivor may have missed the closing of the
+  // fence.
+  const bool has_lost_writes = *final_change > takeover.applied;
   std::vector<PartMapping> mapping;
   mapping.reserve(takeover.old_parts.size());
   for (std::size_t i = 0; i < takeover.old_parts.size(); ++i) {
@@ -309,8 +318,14 @@ base::Status accept_handover(Draft& draft, const ControlRequest& request) {
   record.pairing.pair = pair;
   restart_sync(record.pairing);
   reset_role_state(record);
-  draft.update = [pair, at = takeover.timestamp, mapping](Progress& progress) {
+  draft.update = [pair, at = takeover.timestamp, mapping, has_lost_writes](Progress& progress) {
     progress.begin_without_copy(pair, at, mapping);
+    if (has_lost_writes) {
+      progress.is_damaged = true;
+      progress.stop_reason =
+          "an unsafe recovery during the switchover may have lost changes: copy again with "
+          "'standby follow --discard'";
+    }
   };
   return {};
 }
@@ -358,10 +373,13 @@ base::Status begin_promotion(Draft& draft, bool is_forced) {
   return {};
 }
 
-base::Status settle_promotion(Draft& draft) {
+base::Status settle_promotion(bool has_lost_writes, Draft& draft) {
   OSTRAKA_TRY(require_role(draft.record, ClusterRole::promoting));
   Promotion& promotion = *draft.record.state.promotion;
-  promotion.takeover = {.timestamp = draft.progress.applied};
+  // An earlier run may have opened the fences, which then no longer report their loss.
+  const bool is_damaged =
+      has_lost_writes || draft.progress.is_damaged || promotion.takeover.is_damaged;
+  promotion.takeover = {.timestamp = draft.progress.applied, .is_damaged = is_damaged};
   for (const PartMapping& part : draft.progress.visible_parts()) {
     promotion.takeover.old_parts.push_back(part.source);
   }

@@ -20,6 +20,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -61,7 +62,9 @@ using Decide = std::function<base::Status(Draft&)>;
 // On the standby: `timestamp` is closed in all its shards.
 [[nodiscard]] base::Status take_over(Draft& draft, std::uint64_t attempt,
                                      codec::Timestamp timestamp);
-[[nodiscard]] base::Status accept_handover(Draft& draft, const ControlRequest& request);
+// `final_change` is Run::final_change.
+[[nodiscard]] base::Status accept_handover(Draft& draft, const ControlRequest& request,
+                                           std::optional<codec::Timestamp> final_change);
 [[nodiscard]] base::Status cancel_switchover(Draft& draft, std::uint64_t attempt);
 [[nodiscard]] base::Status accept_cancel(Draft& draft, const ControlRequest& request);
 
@@ -69,7 +72,7 @@ using Decide = std::function<base::Status(Draft&)>;
 
 [[nodiscard]] base::Status begin_promotion(Draft& draft, bool is_forced);
 // Requires a stopped follower. Drops the hidden parts, and records what the cluster has.
-[[nodiscard]] base::Status settle_promotion(Draft& draft);
+[[nodiscard]] base::Status settle_promotion(bool has_lost_writes, Draft& draft);
 // The cluster becomes a stopped standby again.
 [[nodiscard]] base::Status abandon_promotion(Draft& draft, const std::string& reason);
 [[nodiscard]] base::Status finish_promotion(Draft& draft);

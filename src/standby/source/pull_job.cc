@@ -49,6 +49,18 @@ Catalog catalog_of(const model::Directory& directory, model::KeyspaceId known_be
   return catalog;
 }
 
+base::Status check_log_covers(const base::Result<std::string>& results, codec::Timestamp after) {
+  OSTRAKA_TRY(results);
+  const std::optional<codec::ChangeLogStatus> status = codec::read_change_log_status(*results);
+  if (!status.has_value()) {
+    return base::fail(base::ErrorCode::malformed, "the status of the meta shard's change log");
+  }
+  if (status->retention_ms == 0 || status->complete_after > after) {
+    return base::fail(base::ErrorCode::cursor_too_old);
+  }
+  return {};
+}
+
 class PullJob final : public SourceJob {
  public:
   PullJob(const Source::Dependencies& dependencies, PullCache& cache, PairId pair,
@@ -71,6 +83,7 @@ class PullJob final : public SourceJob {
     changes::KeyspaceStarts keyspaces;
     for (const auto& [part, copied_at] : request_.parts) {
       if (map.was_dropped(part)) {
+        lacks_part_ = true;
         continue;
       }
       OSTRAKA_TRY(check_part_exists(map, part));
@@ -142,7 +155,24 @@ class PullJob final : public SourceJob {
       }
       cache_.park(std::move(reader_));
     }
-    read_settings();
+    lacks_part_&& request_.parts.contains(kMetaPart) ? check_meta_log() : read_settings();
+  }
+
+  // The standby drops a keyspace that the catalog lacks. After an unsafe recovery of the meta
+  // shard, the keyspace may be lost instead, and the standby has its only copy. The reader finds
+  // that out only when all shards answer. This is a write, because the first entry after a recovery
+  // sets the start of the change log.
+  void check_meta_log() {
+    codec::CommandBuilder command;
+    command.add(codec::CloseTimestampStep{.keyspace = address_of_part(kMetaPart)}.encode());
+    client_.ask(
+        std::move(command), dependencies_.executor.now() + kSettingsDeadline,
+        [this](const base::Result<std::string>& results) {
+          const base::Status complete = check_log_covers(
+              results, std::max(request_.after.finished_timestamp(), request_.parts.at(kMetaPart)));
+          complete.has_value() ? read_settings()
+                               : std::exchange(done_, nullptr)(std::unexpected(complete.error()));
+        });
   }
 
   // A switchover hurries its last pull, which must not get an older setting.
@@ -196,6 +226,7 @@ class PullJob final : public SourceJob {
   PullReply reply_;
   UnshardedSettings settings_;
   router::CallbackClient client_{dependencies_.executor, dependencies_.router};
+  bool lacks_part_ = false;  // of those that the standby follows
   std::size_t bytes_ = 0;
   std::size_t changes_ = 0;
   std::unique_ptr<port::Timer> timer_;

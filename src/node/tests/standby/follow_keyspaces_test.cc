@@ -118,5 +118,48 @@ TEST_F(FollowKeyspacesTest, AnEtcdKeyspaceKeepsItsRevisionsAndHistory) {
   EXPECT_EQ(etcd_contents("b", 2), "5 k=1@2");
 }
 
+class StandbySizeTest : public FollowingTest, public ::testing::WithParamInterface<std::size_t> {
+ protected:
+  void write_in(const std::string& cluster, const std::string& key) {
+    for (const int database : {18, 19}) {
+      const std::string line = fmt::format("MSET a{0} 1 z{0} 1", key);
+      ASSERT_TRUE(run_until([&] { return say(leader_of(cluster), line, database) == "OK"; }));
+    }
+  }
+};
+
+TEST_P(StandbySizeTest, ChainAndPrimaryBackupKeyspacesKeepTheirKindAndTakeOver) {
+  start_cluster("a", 3);
+  start_cluster("b", GetParam());
+  const std::string shape = R"("replicas":3,"partition":"range","split_at":["m"],)";
+  create_keyspace("a1", shape + R"("name":"chained","database":18,"replication":"chain")");
+  create_keyspace("a1", shape + R"("name":"mirrored","database":19,"mode":"protection",)"
+                                R"("replication":"primary-backup")");
+  write_in("a", "copied");
+  follow();
+  for (const char* const name : {"chained", "mirrored"}) {
+    EXPECT_EQ(keyspace_in("b", name)->replication.kind, keyspace_in("a", name)->replication.kind);
+    EXPECT_EQ(keyspace_in("b", name)->replicas, std::min<std::size_t>(GetParam(), 3));
+  }
+  for (const std::string& node : nodes_of("b")) {  // each head, tail, primary and backup fails
+    crash(node);
+    write_in("a", node);
+    run_for(Duration::seconds(3));
+    start(node);
+    expect_equal({18, 19});
+  }
+  EXPECT_THAT(say("b1", "SET k v", 18), ::testing::StartsWith("-READONLY"));
+  EXPECT_THAT(say("b1", "SET k v", 19), ::testing::StartsWith("-READONLY"));
+
+  order("b", "standby/switchover", Json::object());
+  write_in("b", "switched");
+  for (const int database : {18, 19}) {
+    EXPECT_TRUE(run_until([&] { return contents("a", database) == contents("b", database); }));
+    EXPECT_EQ(contents("a", database).size(), 4 + (2 * GetParam()));
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Nodes, StandbySizeTest, ::testing::Values(2, 4));
+
 }  // namespace
 }  // namespace ostraka::node::testing

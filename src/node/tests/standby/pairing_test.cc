@@ -222,5 +222,25 @@ TEST_F(PairingTest, ShowsTheRoleToProxiesAndMonitors) {
   EXPECT_THAT(http("a1", "GET", "/metrics"), HasSubstr("ostraka_standby_error 1\n"));
 }
 
+TEST_F(PairingTest, IsRefusedWhileEitherClusterReshardsADatabase) {
+  start_cluster("a", 1);
+  start_cluster("b", 1);
+  for (const auto& [cluster, said] : {std::pair("a", "the primary is resharding database 0"),
+                                      std::pair("b", "this cluster is resharding database 0")}) {
+    const std::string node = any_node(cluster);
+    ASSERT_EQ(say(node, "SET from " + node), "OK");
+    ASSERT_TRUE(is_ok(post(node, "keyspace/alter", R"({"name":"0","partition":"range"})")));
+    EXPECT_THAT(refusal(follow("b", "a", {{"discard", true}})), HasSubstr(said));
+    EXPECT_EQ(status("a")["paired"], false);
+    EXPECT_EQ(status("b")["paired"], false);
+    EXPECT_TRUE(run_until(
+        [&] { return !body_of(post(node, "keyspace/show", R"({"name":"0"})")).contains("move"); }));
+    EXPECT_TRUE(shows(cluster, "GET from", node));
+  }
+  EXPECT_TRUE(
+      run_until([this] { return refusal(follow("b", "a", {{"discard", true}})) == "accepted"; }));
+  EXPECT_TRUE(shows("b", "GET from", "a1"));
+}
+
 }  // namespace
 }  // namespace ostraka::node::testing
