@@ -113,6 +113,7 @@ set(scenario_names
     split_power_loss
     split_under_load
     standby_follow
+    standby_pending_transaction
     standby_promotion
     standby_recovery
     standby_switchover

@@ -170,6 +170,12 @@ class Run {
       operator_->stop();
       internal::await_convergence(world_, operator_->members());
     }
+    for (const auto& workload : workloads_) {
+      // A failback creates the cluster's keyspaces again.
+      if (workload->settle() && operator_.has_value()) {
+        internal::await_convergence(world_, operator_->members());
+      }
+    }
     // Clients continue for a while: writes must succeed again, and then the cluster must go idle.
     world_.run_for(Duration::seconds(5));
     const std::uint64_t before = writes_ok();

@@ -153,11 +153,36 @@ class Draw {
     }
   }
 
+  // The clients of the other workloads stay at the first cluster, which is read-only while it is
+  // the standby. It may be promoted, but only `replaces_data` fences it and discards its data.
+  std::string_view role_changes(bool replaces_data) {
+    if (replaces_data) {
+      return one_of<std::string_view>(
+          {"promote", "promote,promote", "switchover,promote,promote", "sync,promote", "failover"});
+    }
+    return one_of<std::string_view>({"", "", "switchover,switchover,switchover,switchover",
+                                     "sync,switchover,switchover,switchover",
+                                     "switchover,promote,switchover", "switchover,failover"});
+  }
+
+  void remove_workloads() {
+    for (std::size_t at = 0; (at = text_.find("\nworkload ", at)) != std::string::npos;) {
+      text_.erase(at, text_.find('\n', at + 1) - at);
+    }
+  }
+
   void standby() {
-    const int nodes = one_of({1, 3, 3});
+    // The file of lost writes must not be on a node that is lost.
+    const bool replaces_data = !loses_data_ && prng_.chance(1, 3);
+    if (replaces_data) {
+      remove_workloads();  // they expect their acknowledged writes to last
+    }
+    const std::string_view operations = role_changes(replaces_data);
+    // A copy from one node would leave the first cluster with one replica of each shard.
+    const int nodes = replaces_data ? 3 : one_of({1, 3, 3});
     const int spares = nodes == 3 ? one_of({0, 1}) : 0;
     const int link_ms = one_of({0, 5, 40});
-    const int start_ms = one_of({0, 3'000, 10'000});
+    const int start_ms = one_of({0, 3'000, operations.empty() ? 10'000 : 0});
     const int cut_ms = one_of({0, 2'000, 6'000});
     const std::vector<std::string_view> kinds =
         some_of({"crash", "bounce", "power", "power_all", "pause", "isolate", "slow_disk",
@@ -166,9 +191,9 @@ class Draw {
                 one_of({0U, 30U, 60U}));
     line(
         "workload standby nodes={} spares={} link_ms={} start_ms={} until_ms={} cut_ms={} "
-        "think_ms=800 databases={} fault_ms={} faults={}",
-        nodes, spares, link_ms, start_ms, kRunMs, cut_ms, fmt::join(databases_, ","),
-        one_of({600, 1500}), fmt::join(kinds, ","));
+        "think_ms={} databases={} fault_ms={} faults={} operations={} switch_back=1",
+        nodes, spares, link_ms, start_ms, kRunMs, cut_ms, replaces_data ? 300 : 800,
+        fmt::join(databases_, ","), one_of({600, 1500}), fmt::join(kinds, ","), operations);
   }
 
   void faults() {

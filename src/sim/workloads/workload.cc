@@ -223,6 +223,7 @@ internal::StandbyOptions standby_options(Parameters& rest) {
   options.plan.until = take_ms("until_ms", 20'000);
   options.plan.operations = take_words(rest, "operations");
   options.plan.pause_max = take_ms("pause_ms", 1000);
+  options.plan.switches_back = take_number(rest, "switch_back", 0) != 0;
   options.plan.may_stop = take_number(rest, "may_stop", 0) != 0;
   return options;
 }

@@ -47,6 +47,9 @@ class Workload {
   // Successful writes, which show that the cluster makes progress.
   [[nodiscard]] virtual std::uint64_t writes_ok() const { return operations_ok(); }
   [[nodiscard]] virtual std::uint64_t operations_open() const = 0;
+  // Runs the world, after the faults have ended, until the workload no longer keeps the cluster
+  // from serving the other workloads. Returns whether it had to wait.
+  virtual bool settle() { return false; }
 };
 
 // docs/reference/simulator.md lists the workloads and their parameters. Errors: invalid_argument

@@ -46,18 +46,45 @@ base::Duration StandbyOperator::draw_pause() {
   return base::Duration::microseconds(prng_.between(most / 4, most));
 }
 
+bool StandbyOperator::must_switch_back() const {
+  return plan_.switches_back && &primary_->world != &world_;
+}
+
+bool StandbyOperator::may_stop() const {
+  return plan_.may_stop || world_.marks().contains("operator_recover_lost");
+}
+
+// Empty if there is none.
+std::string StandbyOperator::next_operation() {
+  if (begun_ < plan_.operations.size() && world_.now() <= base::Instant{} + plan_.until) {
+    return plan_.operations[begun_++];
+  }
+  return must_switch_back() ? "switchover" : "";
+}
+
+void StandbyOperator::plan_new_copy() {
+  ++standby_->copies;
+  if (std::exchange(is_synchronous_, false)) {
+    steps_.push_back(
+        {.site = primary_,
+         .request = "mode",
+         .body = R"({"mode":"async"})",
+         .is_done = [](const nlohmann::json& status) { return status.at("mode") == "async"; }});
+  }
+  plan_follow(*standby_, *primary_, /*discards=*/true);
+}
+
 void StandbyOperator::plan_next() {
   if (std::exchange(is_stopped_, false)) {
-    ++standby_->copies;
-    plan_follow(*standby_, *primary_, /*discards=*/true);
+    plan_new_copy();
     return;
   }
-  if (begun_ == plan_.operations.size() || world_.now() > base::Instant{} + plan_.until) {
+  const std::string operation = next_operation();
+  if (operation.empty()) {
     plan_catch_up(*standby_);
     steps_.back().pause = kStatusPollIdle;
     return;
   }
-  const std::string& operation = plan_.operations[begun_++];
   world_.note("standby operator: " + operation);
   unfinished_ = operation;
   if (operation == "switchover") {
@@ -93,7 +120,7 @@ void StandbyOperator::plan_catch_up(Site& site) {
   const auto follows = [this](const nlohmann::json& status) {
     term_ = status.at("term").get<std::int64_t>();
     is_stopped_ = status.at("state") == "stopped";
-    if (is_stopped_ && !plan_.may_stop && !world_.marks().contains("operator_recover_lost")) {
+    if (is_stopped_ && !may_stop()) {
       world_.fail("I-S2: the standby has stopped: " + status.dump());
     }
     return is_stopped_ || status.at("state") == "following";
@@ -101,6 +128,9 @@ void StandbyOperator::plan_catch_up(Site& site) {
   const auto then = [this, &site] {
     site.has_writers = true;
     unfinished_ = is_stopped_ ? "the standby has stopped" : "";
+    if (must_switch_back()) {
+      unfinished_ += "the first cluster is not the primary";
+    }
     world_.mark(is_stopped_ ? "standby_stopped" : "standby_following");
   };
   steps_.push_back({.site = &site, .is_done = follows, .then = then, .pause = draw_pause()});
@@ -269,6 +299,12 @@ void StandbyOperator::on_status(const Operator::Answer& answer) {
   }
   if (step.is_done(status)) {
     finish_step();
+    return;
+  }
+  if (step.request == "switchover" && status.at("state") == "stopped" && may_stop()) {
+    steps_.clear();
+    plan_new_copy();
+    advance(kStatusPoll);
     return;
   }
   unfinished_ = fmt::format("the cluster of {} has the status {} {}",

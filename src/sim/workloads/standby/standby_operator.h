@@ -28,7 +28,9 @@ struct StandbyPlan {
   // has become the standby.
   std::vector<std::string> operations;
   base::Duration pause_max;  // between two operations, and the length of an outage
-  bool may_stop = false;     // the scenario has an unsafe recovery, which stops the standby
+  // If the second cluster is the primary after the operations, a further switchover follows.
+  bool switches_back = false;
+  bool may_stop = false;  // the scenario has an unsafe recovery, which stops the standby
 };
 
 class StandbyOperator {
@@ -59,6 +61,10 @@ class StandbyOperator {
   };
 
   void plan_next();
+  [[nodiscard]] std::string next_operation();
+  [[nodiscard]] bool must_switch_back() const;
+  [[nodiscard]] bool may_stop() const;
+  void plan_new_copy();
   void plan_follow(Site& site, Site& of, bool discards);
   void plan_catch_up(Site& site);
   void plan_switchover();

@@ -129,13 +129,28 @@ void StandbyWorkload::check_second_cluster() {
   cluster.check_quiet_end();
 }
 
-std::string StandbyWorkload::judge() {
+void StandbyWorkload::await_operator() {
   const base::Instant limit = world_.now() + kPairSettlesWithin;
   while (!operator_.unfinished().empty() && !world_.violation() && world_.now() < limit) {
     world_.run_for(kPairPoll);
   }
   if (!operator_.unfinished().empty()) {
-    return "I-S2: long after all faults had ended, " + operator_.unfinished();
+    world_.fail("I-S2: long after all faults had ended, " + operator_.unfinished());
+  }
+}
+
+bool StandbyWorkload::settle() {
+  const bool must_wait = settings_.plan.switches_back && !operator_.unfinished().empty();
+  if (must_wait) {
+    await_operator();
+  }
+  return must_wait;
+}
+
+std::string StandbyWorkload::judge() {
+  await_operator();
+  if (world_.violation()) {
+    return {};
   }
   ClusterContents contents;
   std::string difference = compare(contents);

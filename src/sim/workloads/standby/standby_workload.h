@@ -32,6 +32,7 @@ class StandbyWorkload final : public StandbyLoad {
   StandbyWorkload(World& world, StandbyOptions options);
 
   void start() override;
+  bool settle() override;
   // Runs the world until the pair has settled.
   [[nodiscard]] std::string judge() override;
 
@@ -39,6 +40,7 @@ class StandbyWorkload final : public StandbyLoad {
   [[nodiscard]] World& start_cluster(const std::string& prefix, std::uint32_t nodes,
                                      std::uint32_t spares, const std::string& etcd_keyspace);
   [[nodiscard]] World* start_lock_cluster();
+  void await_operator();
   void schedule_link_fault();
   void strike_link();
   [[nodiscard]] std::string compare(ClusterContents& primary);
