@@ -54,6 +54,8 @@ def resize_tmpfs(path, megabytes):
 class Network:
     """One network namespace per node and one for the clients, all on a bridge."""
 
+    CLIENT_HOST = "10.77.0.254"
+
     def __init__(self, count):
         os.makedirs("/run/netns", exist_ok=True)
         run("mount", "-t", "tmpfs", "tmpfs", "/run/netns")  # private to this mount namespace
@@ -62,7 +64,7 @@ class Network:
                               text=True, check=False)
         if done.returncode != 0:
             skip(f"cannot make a bridge: {done.stderr.strip()}")
-        run("ip", "address", "add", "10.77.0.254/24", "dev", "br0")
+        run("ip", "address", "add", f"{self.CLIENT_HOST}/24", "dev", "br0")
         run("ip", "link", "set", "br0", "up")
         self.hosts = [f"10.77.0.{i + 1}" for i in range(count)]
         self.prefixes = [self._add(i) for i in range(count)]

@@ -1,5 +1,6 @@
 """A standby cluster of one node in a nemesis run. It is paired only from the middle of the faults
-until the checks end, because a primary refuses resharding and restores."""
+until the checks end, because a primary refuses resharding and restores. The pairing ends after a
+switchover and back, or with a promotion."""
 
 import contextlib
 
@@ -20,10 +21,11 @@ class Standby:
     def __init__(self, cluster, checks, banks):
         self.cluster, self.checks, self.banks = cluster, checks, banks
         self.node = Node(cluster.program, cluster.folder, "standby", free_ports(3))
-        self.node.flags = ["--peer", f"127.0.0.1:{self.node.peer}", "--cache-mb", "16"]
+        self.node.host = host = cluster.network.CLIENT_HOST  # the cluster calls its standby too
+        self.node.flags = ["--peer", f"{host}:{self.node.peer}", "--cache-mb", "16", "--insecure"]
         self.etcd = free_ports(1)[0]
         if cluster.serves_etcd:
-            self.node.flags += ["--etcd", f"127.0.0.1:{self.etcd}"]
+            self.node.flags += ["--etcd", f"{host}:{self.etcd}"]
         self.is_paired = False
         self.audits = 0
 
@@ -79,8 +81,9 @@ class Standby:
         status = self.node.admin("standby")
         if status["state"] == "stopped":
             raise Violation(f"the standby has stopped: {status}")
-        if status["state"] != "following":
-            return status
+        return status if status["state"] != "following" else self.difference(member)
+
+    def difference(self, member):
         followed = [keyspace.database for keyspace in KEYSPACES if keyspace.linearizable]
         return differences(member, self.node, followed) or self.etcd_difference(member)
 
@@ -97,15 +100,53 @@ class Standby:
             return repr(error)
         return original != copy and f"the etcd keyspace is {copy} instead of {original}"
 
+    def transfer(self, rng, node):
+        for bank in self.banks:
+            self.checks.through(node, bank.keyspace, lambda client, each=bank: not each.transfer(
+                rng, client), "takes a transfer")
+
+    def take_over(self, node, *words):
+        """Repeats the command until the node's cluster is the primary."""
+        def refusal():
+            if node.admin("standby")["role"] != "primary":
+                return self.cluster.admin(node, "standby", *words)
+            return None
+        self.checks.wait(refusal, f"standby {words[0]} makes {node.name} a primary")
+
+    def check_refuses_writes(self, node):
+        for bank in self.banks:
+            with contextlib.suppress(OSError, RedisError), \
+                    connect(node, bank.keyspace.database) as client:
+                client.call("INCRBY", ACCOUNTS[0], 0)
+                raise Violation(f"{node.name} accepts writes although it is not the primary")
+
+    def switch_over_and_back(self, rng, member):
+        """The checks of the next round then also cover what the cluster has applied."""
+        for old, new in ((member, self.node), (self.node, member)):
+            self.take_over(new, "switchover")
+            self.check_refuses_writes(old)
+            self.transfer(rng, new)
+            self.checks.wait(lambda: self.difference(member), f"{old.name} follows {new.name}")
+        self.checks.insist("standby", "detach")
+
+    def promote(self, rng, member):
+        """The fenced cluster is opened again by force, so that the run can continue on it."""
+        self.take_over(self.node, "promote", "--yes", "--force")
+        self.checks.wait(lambda: member.admin("standby")["state"] != "fenced",
+                         "the old primary is fenced")
+        if not (lost := member.admin("standby")["lost_writes"])["complete"]:
+            raise Violation(f"the lost writes are incomplete: {lost}")
+        self.check_refuses_writes(member)
+        self.transfer(rng, self.node)
+        self.checks.insist("standby", "detach", "--force")
+
     def check(self, rng):
         """Transfers follow the copy, in case the copy was only completed after the faults."""
         member = rng.choice(self.cluster.members())
         self.checks.wait(self.follow, "the standby is paired")
         self.checks.wait(lambda: self.lag(member), "the standby equals the primary")
-        for bank in self.banks:
-            self.checks.through(member, bank.keyspace, lambda client, each=bank: not each.transfer(
-                rng, client), "takes a transfer")
+        self.transfer(rng, member)
         self.checks.wait(lambda: self.lag(member), "the standby follows the primary")
-        self.checks.insist("standby", "detach")
-        self.is_paired = False
         self.cluster.note(f"the standby equals the primary, after {self.audits} checks of a total")
+        rng.choice((self.switch_over_and_back, self.promote))(rng, member)
+        self.is_paired = False

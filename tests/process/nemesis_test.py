@@ -24,6 +24,7 @@ from nemesis_disasters import DISASTERS, Disasters
 from nemesis_etcd import EtcdWorkload
 from nemesis_faults import FAULTS, Faults
 from nemesis_operator import OPERATIONS, Operator
+from nemesis_redis import PROGRAM as REDIS_SERVER, RedisReplica
 from nemesis_standby import Standby
 from slow_disk import slow_disk_library
 
@@ -79,6 +80,7 @@ class Run:
         self.banks = [Bank(cluster, self.checks, RANGES, may_expire=False),
                       Bank(cluster, self.checks, HOME, may_expire="cut" in options.operations)]
         self.standby = None if options.no_standby else Standby(cluster, self.checks, self.banks)
+        self.replicas = [RedisReplica(bank) for bank in self.banks if options.has_redis]
         self.tasks = Tasks()
 
     def fork(self):
@@ -122,6 +124,8 @@ class Run:
             self.tasks.start(f"consumer of {name}", bank.run_consumer, self.fork(), self.ending)
         for name, client in self.etcd.clients().items() if self.etcd else ():
             self.tasks.start(name, client, self.fork(), self.ending)
+        for replica in self.replicas:
+            self.tasks.start(replica.name, replica.run, self.fork(), self.ending)
         if self.standby:
             self.tasks.start("standby", self.standby.run, self.fork(), self.ending, seconds / 2)
         began = time.monotonic()
@@ -172,6 +176,8 @@ class Run:
             self.check_temporary_keyspaces()
             if self.standby:
                 self.standby.check(self.fork())
+            for replica in self.replicas:
+                replica.check(self.fork())
             if "lose" in chosen:
                 self.expect_expired_cursors()
                 self.disasters.lose(self.fork())
@@ -225,6 +231,8 @@ def parse_options():
     parser.add_argument("--no-etcd", action="store_true",
                         help="without an etcd keyspace, as for a release that has none")
     parser.add_argument("--no-standby", action="store_true", help="without a standby cluster")
+    parser.add_argument("--no-redis", dest="has_redis", action="store_false",
+                        help="without a redis-server that follows with REPLICAOF")
     return parser.parse_args()
 
 
@@ -235,7 +243,9 @@ def passes(network, options, seed):
         with NemesisCluster(network, not options.no_etcd, seed, has_slow_disks) as cluster:
             run = Run(cluster, options, seed)
             try:
-                with run.standby or contextlib.nullcontext():
+                with contextlib.ExitStack() as followers:
+                    for follower in filter(None, (run.standby, *run.replicas)):
+                        followers.enter_context(follower)
                     run.play()
             finally:
                 run.ending.set()
@@ -250,6 +260,9 @@ def passes(network, options, seed):
 def main():
     options = parse_options()
     enter(network=True, tools=("ip", "nft"))
+    if options.has_redis and REDIS_SERVER is None:
+        print("REPLICAOF is left out, because redis-server is not installed", flush=True)
+        options.has_redis = False
     network = Network(HOSTS)
     # Stops at the first failure: the threads of a failed run may still be at work.
     if not all(passes(network, options, options.seed + i) for i in range(options.runs)):

@@ -63,12 +63,21 @@ class Copy:
 
     def differences(self, client):
         """Some keys that differ in the client's database. Raises RedisError or OSError."""
-        found = {}
-        for kind, read in (("string", lambda key: ("GET", key)),
-                           ("list", lambda key: ("LRANGE", key, 0, -1))):
-            cursor = None
-            while cursor != b"0":
-                cursor, keys = client.call("SCAN", cursor or 0, "COUNT", 200, "TYPE", kind)
-                found.update(zip(keys, client.pipeline([read(key) for key in keys])))
-        return [f"{key}: {self.data.get(key)!r:.80} instead of {found.get(key)!r:.80}"
-                for key in sorted({*found, *self.data}) if found.get(key) != self.data.get(key)][:5]
+        return differences(self.data, strings_and_lists(client))
+
+
+def strings_and_lists(client):
+    """The values in the client's database. Raises RedisError or OSError."""
+    found = {}
+    for kind, read in (("string", lambda key: ("GET", key)),
+                       ("list", lambda key: ("LRANGE", key, 0, -1))):
+        cursor = None
+        while cursor != b"0":
+            cursor, keys = client.call("SCAN", cursor or 0, "COUNT", 200, "TYPE", kind)
+            found.update(zip(keys, client.pipeline([read(key) for key in keys])))
+    return found
+
+
+def differences(copy, original):
+    return [f"{key}: {copy.get(key)!r:.80} instead of {original.get(key)!r:.80}"
+            for key in sorted({*original, *copy}) if original.get(key) != copy.get(key)][:5]
