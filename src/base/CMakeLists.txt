@@ -27,6 +27,7 @@ ostraka_module(
     plant_bug.h
     rate_limit.h
     planted_bug.h
+    pointer_index.h
     prng.h
     recycled_vector.h
     replica_choice.h
@@ -47,6 +48,7 @@ ostraka_module(
     glob_test.cc
     histogram_test.cc
     metrics_text_test.cc
+    pointer_index_test.cc
     replica_choice_test.cc
     testing/seeds_test.h
     digest/sha1_test.cc

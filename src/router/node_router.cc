@@ -61,7 +61,7 @@ class NodeRouter::Impl final : public Context, public SessionOwner {
   void cancel_waiting(ClientSession& session, base::ErrorCode code);
   void flush();
   void on_timer();
-  void arm();
+  void arm(base::Instant now);
 
   std::vector<model::NodeId> connected_;
   std::vector<ClientSession*> ready_;
@@ -72,6 +72,7 @@ class NodeRouter::Impl final : public Context, public SessionOwner {
   bool flush_requested_ = false;
   bool stopped_ = false;
   std::unique_ptr<port::Timer> timer_;
+  base::Instant timer_at_ = base::Instant::never();
   // Closures in the executor's queue can outlive this object, and check this pointer.
   std::shared_ptr<Impl*> alive_;
 
@@ -299,10 +300,11 @@ void NodeRouter::Impl::flush() {
   writes.flush(now);
   reads.flush(now);
   others.flush();
-  arm();
+  arm(now);
 }
 
 void NodeRouter::Impl::on_timer() {
+  timer_at_ = base::Instant::never();
   if (stopped_) {
     return;
   }
@@ -312,10 +314,15 @@ void NodeRouter::Impl::on_timer() {
   flush();
 }
 
-void NodeRouter::Impl::arm() {
-  const base::Instant now = executor.now();
-  timer_->arm(
-      std::min({writes.wake_at(now), reads.wake_at(now), others.wake_at(now), waits.wake_at(now)}));
+// Nearly every flush postpones the deadline. A timer that fires too early costs less than moving
+// it each time.
+void NodeRouter::Impl::arm(base::Instant now) {
+  const base::Instant at =
+      std::min({writes.wake_at(now), reads.wake_at(now), others.wake_at(now), waits.wake_at(now)});
+  if (at < timer_at_) {
+    timer_at_ = at;
+    timer_->arm(at);
+  }
 }
 
 void NodeRouter::Impl::on_reply_frame(model::NodeId from, base::ByteView body) {

@@ -62,6 +62,9 @@ base::Result<std::unique_ptr<Wal>> Wal::open(port::FileSystem& files, port::Exec
 }
 
 LogStream& Wal::stream_of(model::ShardId shard) {
+  if (streams_.size() == 1) {
+    return *streams_.front();
+  }
   const auto found = by_shard_.find(shard);
   if (found != by_shard_.end()) {
     return *found->second;
@@ -116,6 +119,9 @@ void Wal::reset(model::ShardId shard, std::uint64_t cookie, model::LogIndex inde
 }
 
 std::uint64_t Wal::pinned_bytes(model::ShardId shard) const {
+  if (streams_.size() == 1) {
+    return streams_.front()->pinned_bytes(shard);
+  }
   const auto found = by_shard_.find(shard);
   return found == by_shard_.end() ? 0 : found->second->pinned_bytes(shard);
 }

@@ -2,12 +2,16 @@
 
 #include "base/assert.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace ostraka::net::internal {
 namespace {
 
 constexpr std::size_t kNotArmed = static_cast<std::size_t>(-1);
+// Each level of the heap moves a timer, which is rarely in the processor's cache. Four children
+// halve the levels.
+constexpr std::size_t kChildren = 4;
 
 }  // namespace
 
@@ -20,13 +24,8 @@ class HeapTimer final : public port::Timer {
 
  private:
   friend class TimerHeap;
-  [[nodiscard]] bool before(const HeapTimer& other) const {
-    return deadline_ != other.deadline_ ? deadline_ < other.deadline_ : sequence_ < other.sequence_;
-  }
   TimerHeap& heap_;
   port::Closure on_fire_;
-  base::Instant deadline_;
-  std::uint64_t sequence_ = 0;
   std::size_t slot_ = kNotArmed;
 };
 
@@ -38,14 +37,14 @@ std::unique_ptr<port::Timer> TimerHeap::make(port::Closure on_fire) {
 }
 
 base::Instant TimerHeap::next_deadline() const {
-  return heap_.empty() ? base::Instant::never() : heap_.front()->deadline_;
+  return heap_.empty() ? base::Instant::never() : heap_.front().deadline;
 }
 
 void TimerHeap::fire_due(base::Instant now) {
   const std::uint64_t armed_before = sequence_;
   while (!heap_.empty()) {
-    HeapTimer* timer = heap_.front();
-    if (timer->deadline_ > now || timer->sequence_ > armed_before) {
+    HeapTimer* timer = heap_.front().timer;
+    if (heap_.front().deadline > now || heap_.front().sequence > armed_before) {
       return;
     }
     disarm(*timer);
@@ -65,14 +64,11 @@ void TimerHeap::arm(HeapTimer& timer, base::Instant deadline) {
     disarm(timer);
     return;
   }
-  timer.deadline_ = deadline;
-  timer.sequence_ = ++sequence_;
   if (timer.slot_ == kNotArmed) {
-    heap_.push_back(&timer);
-    timer.slot_ = heap_.size() - 1;
+    timer.slot_ = heap_.size();
+    heap_.emplace_back();
   }
-  sift_down(timer.slot_);
-  sift_up(timer.slot_);
+  sift(timer.slot_, {.deadline = deadline, .sequence = ++sequence_, .timer = &timer});
 }
 
 void TimerHeap::disarm(HeapTimer& timer) {
@@ -81,12 +77,10 @@ void TimerHeap::disarm(HeapTimer& timer) {
     return;
   }
   timer.slot_ = kNotArmed;
-  HeapTimer* last = heap_.back();
+  const Armed last = heap_.back();
   heap_.pop_back();
-  if (last != &timer) {
-    place(slot, last);
-    sift_down(slot);
-    sift_up(last->slot_);
+  if (last.timer != &timer) {
+    sift(slot, last);
   }
 }
 
@@ -98,37 +92,31 @@ void TimerHeap::forget(HeapTimer& timer) {
   --timers_;
 }
 
-void TimerHeap::place(std::size_t slot, HeapTimer* timer) {
-  heap_[slot] = timer;
-  timer->slot_ = slot;
+void TimerHeap::place(std::size_t slot, const Armed& armed) {
+  heap_[slot] = armed;
+  armed.timer->slot_ = slot;
 }
 
-void TimerHeap::sift_up(std::size_t slot) {
-  HeapTimer* timer = heap_[slot];
-  while (slot > 0) {
-    const std::size_t parent = (slot - 1) / 2;
-    if (!timer->before(*heap_[parent])) {
-      break;
-    }
+void TimerHeap::sift(std::size_t slot, const Armed& armed) {
+  while (slot > 0 && armed.before(heap_[(slot - 1) / kChildren])) {
+    const std::size_t parent = (slot - 1) / kChildren;
     place(slot, heap_[parent]);
     slot = parent;
   }
-  place(slot, timer);
-}
-
-void TimerHeap::sift_down(std::size_t slot) {
-  HeapTimer* timer = heap_[slot];
-  for (std::size_t child = 2 * slot + 1; child < heap_.size(); child = 2 * slot + 1) {
-    if (child + 1 < heap_.size() && heap_[child + 1]->before(*heap_[child])) {
-      ++child;
+  for (std::size_t first = kChildren * slot + 1; first < heap_.size();
+       first = kChildren * slot + 1) {
+    std::size_t earliest = first;
+    for (std::size_t child = first + 1; child < std::min(first + kChildren, heap_.size());
+         ++child) {
+      earliest = heap_[child].before(heap_[earliest]) ? child : earliest;
     }
-    if (!heap_[child]->before(*timer)) {
+    if (!heap_[earliest].before(armed)) {
       break;
     }
-    place(slot, heap_[child]);
-    slot = child;
+    place(slot, heap_[earliest]);
+    slot = earliest;
   }
-  place(slot, timer);
+  place(slot, armed);
 }
 
 }  // namespace ostraka::net::internal

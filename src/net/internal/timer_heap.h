@@ -31,14 +31,23 @@ class TimerHeap {
 
  private:
   friend class HeapTimer;
+  // The sort key is here, so that sifting reads only the array and not thousands of timers.
+  struct Armed {
+    base::Instant deadline;
+    std::uint64_t sequence = 0;
+    HeapTimer* timer = nullptr;
+    [[nodiscard]] bool before(const Armed& other) const {
+      return deadline != other.deadline ? deadline < other.deadline : sequence < other.sequence;
+    }
+  };
   void arm(HeapTimer& timer, base::Instant deadline);
   void disarm(HeapTimer& timer);
   void forget(HeapTimer& timer);
-  void place(std::size_t slot, HeapTimer* timer);
-  void sift_up(std::size_t slot);
-  void sift_down(std::size_t slot);
+  void place(std::size_t slot, const Armed& armed);
+  // Puts `armed` into the heap, in which `slot` is free.
+  void sift(std::size_t slot, const Armed& armed);
 
-  std::vector<HeapTimer*> heap_;
+  std::vector<Armed> heap_;
   HeapTimer* firing_ = nullptr;  // reset to null if the timer's own callback destroys it
   std::uint64_t sequence_ = 0;
   std::size_t timers_ = 0;

@@ -2,7 +2,6 @@
 
 #include "base/hash.h"
 #include "base/planted_bug.h"
-#include "model/shard.h"
 
 #include <tuple>
 #include <utility>
@@ -43,12 +42,14 @@ std::uint64_t NodePromises::bind(model::ShardId shard, model::NodeId leader, mod
   }
   ending_.erase(shard);
   const std::uint64_t generation = given_to(leader).generation;
-  bindings_[shard.value()] = {.leader = leader,
-                              .term = term,
-                              .offer = offer,
-                              .generation = generation,
-                              .free_at = {},
-                              .held = {}};
+  bindings_[shard] = {.leader = leader,
+                      .term = term,
+                      .offer = offer,
+                      .generation = generation,
+                      .free_at = {},
+                      .held = {}};
+  // Points to the key in given_, which is never erased. All shards of a leader share that memory.
+  bound_to_.insert(shard.value(), given_.find(leader)->first);
   return generation;
 }
 
@@ -74,15 +75,19 @@ std::uint64_t NodePromises::promise(model::NodeId leader) {
 
 bool NodePromises::send(model::ShardId shard, const protocol::Message& message,
                         std::span<const base::Buffer> payloads) {
-  Binding* const binding = shard == model::kMetaShard ? nullptr : binding_of(shard);
+  const model::NodeId* const leader = bound_to_.find(shard.value());
   // Messages to the leader are safe, because any message wakes it.
-  if (binding == nullptr || message.to == binding->leader || end(shard, *binding)) {
+  if (leader == nullptr || message.to == *leader) {
     return link_.send(shard, message, payloads);
   }
-  if (binding->held.size() >= kHeldMessagesMax) {
+  Binding& binding = bindings_.at(shard);
+  if (end(shard, binding)) {
+    return link_.send(shard, message, payloads);
+  }
+  if (binding.held.size() >= kHeldMessagesMax) {
     return false;
   }
-  binding->held.push_back({.message = message, .payloads = {payloads.begin(), payloads.end()}});
+  binding.held.push_back({.message = message, .payloads = {payloads.begin(), payloads.end()}});
   return true;
 }
 
@@ -92,7 +97,7 @@ NodePromises::Given& NodePromises::given_to(model::NodeId leader) {
 }
 
 NodePromises::Binding* NodePromises::binding_of(model::ShardId shard) {
-  const auto found = bindings_.find(shard.value());
+  const auto found = bindings_.find(shard);
   return found == bindings_.end() ? nullptr : &found->second;
 }
 
@@ -119,7 +124,8 @@ bool NodePromises::end(model::ShardId shard, Binding& binding) {
 
 void NodePromises::unbind(model::ShardId shard, Binding& binding) {
   const std::vector<Held> held = std::move(binding.held);
-  bindings_.erase(shard.value());
+  bindings_.erase(shard);
+  bound_to_.erase(shard.value());
   ending_.erase(shard);
   for (const Held& each : held) {
     link_.send(shard, each.message, each.payloads);

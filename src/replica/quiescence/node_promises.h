@@ -11,6 +11,7 @@
 // Threads: one reactor. Bounds: one binding per shard, a few held messages per binding.
 #pragma once
 
+#include "base/pointer_index.h"
 #include "base/time.h"
 #include "model/ids.h"
 #include "port/executor.h"
@@ -22,7 +23,6 @@
 #include <optional>
 #include <set>
 #include <span>
-#include <unordered_map>
 #include <vector>
 
 namespace ostraka::replica {
@@ -84,7 +84,10 @@ class NodePromises final : public Peers {
   base::Duration lease_;
   std::uint64_t first_generation_;
   std::map<model::NodeId, Given> given_;
-  std::unordered_map<std::uint64_t, Binding> bindings_;  // by shard; looked up for every message
+  std::map<model::ShardId, Binding> bindings_;
+  // The leader of each binding. A member stays bound while its shard is active, and then every
+  // message is checked against this index.
+  base::PointerIndex<const model::NodeId> bound_to_;
   std::set<model::ShardId> ending_;
   base::Instant next_check_ = base::Instant::never();
   std::unique_ptr<port::Timer> timer_;

@@ -91,18 +91,16 @@ ShardRouters::ShardRouters(port::Executor& executor, ShardAccess& shards,
       timer_(executor.make_timer([this] { evict_unused(); })) {}
 
 NodeRouter* ShardRouters::find(model::ShardId shard) {
-  const auto found = entries_.find(shard);
-  if (found == entries_.end()) {
-    return nullptr;
-  }
-  return found->second.router.get();
+  const ShardEntry* const found = by_id_.find(shard.value());
+  return found == nullptr ? nullptr : found->router.get();
 }
 
 ShardEntry& ShardRouters::entry(model::ShardId shard) {
-  const auto [place, is_new] = entries_.try_emplace(shard);
-  ShardEntry& entry = place->second;
+  ShardEntry* const found = by_id_.find(shard.value());
+  ShardEntry& entry = found != nullptr ? *found : entries_[shard];
   entry.used = true;
-  if (is_new) {
+  if (found == nullptr) {
+    by_id_.insert(shard.value(), entry);
     RouterOptions options = options_;
     options.shard = shard;
     options.seed = seeds_.next();
@@ -197,6 +195,7 @@ void ShardRouters::evict_unused() {
     ShardEntry& entry = place->second;
     if (now >= entry.ends || (looks && is_unused(entry))) {
       end(entry);
+      by_id_.erase(place->first.value());
       place = entries_.erase(place);
       continue;
     }

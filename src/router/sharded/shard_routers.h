@@ -4,6 +4,7 @@
 // Threads: one reactor. The destructor runs no callbacks.
 #pragma once
 
+#include "base/pointer_index.h"
 #include "base/prng.h"
 #include "base/time.h"
 #include "model/ids.h"
@@ -98,6 +99,7 @@ class ShardRouters {
   const ShardMap* map_ = nullptr;
   base::Instant check_at_ = base::Instant::never();  // the next idle check
   std::unique_ptr<port::Timer> timer_;
+  base::PointerIndex<ShardEntry> by_id_;  // of entries_
 };
 
 }  // namespace ostraka::router

@@ -6,14 +6,17 @@
 
 namespace ostraka::wal {
 
-void LiveTable::add(model::ShardId shard, const IndexedEntry& entry) {
-  Use& use = by_generation_[entry.generation];
-  use.bytes += entry.disk_bytes();
-  ++use.entries[shard];
+void LiveTable::add(model::ShardId shard, const IndexedEntry& entry, Cursor& cursor) {
+  if (cursor.entries == nullptr || cursor.generation != entry.generation) {
+    Use& use = by_generation_[entry.generation];
+    cursor = {.generation = entry.generation, .use = &use, .entries = &use.entries[shard]};
+  }
+  cursor.use->bytes += entry.disk_bytes();
+  ++*cursor.entries;
   bytes_ += entry.disk_bytes();
 }
 
-void LiveTable::drop(model::ShardId shard, const IndexedEntry& entry) {
+void LiveTable::drop(model::ShardId shard, const IndexedEntry& entry, Cursor& cursor) {
   const auto found = by_generation_.find(entry.generation);
   OSTRAKA_ASSERT(found != by_generation_.end(), "a live entry is counted in its segment");
   Use& use = found->second;
@@ -23,6 +26,7 @@ void LiveTable::drop(model::ShardId shard, const IndexedEntry& entry) {
   bytes_ -= entry.disk_bytes();
   if (--count->second == 0) {
     use.entries.erase(count);
+    cursor = {};  // it may point to the erased count
   }
   if (use.entries.empty()) {
     OSTRAKA_ASSERT(use.bytes == 0, "no live entries, no live bytes");
@@ -47,12 +51,12 @@ ShardLog::Entries::const_iterator ShardLog::lower_bound(model::LogIndex index) c
 
 void ShardLog::account(const IndexedEntry& entry) {
   bytes_ += entry.disk_bytes();
-  live_->add(shard_, entry);
+  live_->add(shard_, entry, counted_at_);
 }
 
 void ShardLog::unaccount(const IndexedEntry& entry) {
   bytes_ -= entry.disk_bytes();
-  live_->drop(shard_, entry);
+  live_->drop(shard_, entry, counted_at_);
 }
 
 void ShardLog::truncate_from(model::LogIndex index) {

@@ -37,8 +37,15 @@ class LiveTable {
     std::uint64_t bytes = 0;
     std::map<model::ShardId, std::uint64_t> entries;  // only shards with live entries
   };
-  void add(model::ShardId shard, const IndexedEntry& entry);
-  void drop(model::ShardId shard, const IndexedEntry& entry);
+  // Where a shard's last entry was counted, which saves the search for the next entry. The shard
+  // passes the same object to every call.
+  struct Cursor {
+    std::uint64_t generation = 0;
+    Use* use = nullptr;
+    std::uint64_t* entries = nullptr;  // null: the cursor is not set
+  };
+  void add(model::ShardId shard, const IndexedEntry& entry, Cursor& cursor);
+  void drop(model::ShardId shard, const IndexedEntry& entry, Cursor& cursor);
   // Lowest generation with live entries, or `otherwise`.
   [[nodiscard]] std::uint64_t lowest(std::uint64_t otherwise) const;
   // Null when nothing in the segment is live.
@@ -89,6 +96,7 @@ class ShardLog {
 
   model::ShardId shard_;
   LiveTable* live_;
+  LiveTable::Cursor counted_at_;
   protocol::HardState hard_state_;
   model::LogIndex start_;
   model::Term start_term_;
