@@ -21,6 +21,11 @@ std::size_t majority(std::size_t voters) { return voters / 2 + 1; }
 // Initial backoff after a refused or unanswered offer. It doubles each time.
 constexpr base::Duration kQuiesceRetry = base::Duration::milliseconds(200);
 
+// The heartbeats of a pause of this length cost about as much as quiescing and waking once.
+constexpr base::Duration kLongPause = base::Duration::milliseconds(400);
+// Long enough for a heartbeat to announce the last commit. Until then the members would refuse.
+constexpr base::Duration kShortIdleTime = base::Duration::milliseconds(80);
+
 // Per second. Each such read goes to the engine; more would cost more than heartbeats and a cache.
 constexpr std::uint32_t kQuiescedReadsMax = 64;
 
@@ -51,11 +56,13 @@ void Quiescence::offer_if_idle() {
   if (uses != std::exchange(uses_, uses)) {
     used_at_ = now;
   }
-  in_use_ = asked != std::exchange(requests_, asked) || in_use_;
+  if (asked != std::exchange(requests_, asked)) {
+    note_request(now);
+  }
   const base::Duration most = env_.unquiesced == nullptr
                                   ? *env_.options.quiesce_after
                                   : env_.unquiesced->idle_time(*env_.options.quiesce_after);
-  const base::Duration quiet_for = in_use_ ? most : std::min(backoff_, most);
+  const base::Duration quiet_for = in_use_ ? idle_time_in_use(most) : std::min(backoff_, most);
   if (now - used_at_ < quiet_for || !env_.work.is_ready()) {
     return;
   }
@@ -63,6 +70,21 @@ void Quiescence::offer_if_idle() {
   if (is_idle(status) && !time_to_expiry(most) && choose_participants(status)) {
     send_offer(status, now);
   }
+}
+
+void Quiescence::note_request(base::Instant now) {
+  constexpr int kSamples = 4;
+  in_use_ = true;
+  // Capped, so that one long pause does not make a shard look rarely used.
+  const base::Duration pause = std::min(now - std::exchange(requested_at_, now), kLongPause * 3);
+  mean_pause_ = mean_pause_ + (pause - mean_pause_) / kSamples;
+}
+
+// On a node with many active shards, a rarely used shard does not wait for its next request. The
+// heartbeats until then would cost more than quiescing and waking.
+base::Duration Quiescence::idle_time_in_use(base::Duration most) const {
+  const bool is_crowded = most < env_.options.quiesce_after.value_or(most);
+  return is_crowded && mean_pause_ >= kLongPause ? std::min(most, kShortIdleTime) : most;
 }
 
 // The log time left until the next key or session expires, if less than `limit`.

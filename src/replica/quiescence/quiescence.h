@@ -121,6 +121,8 @@ class Quiescence {
 
  private:
   [[nodiscard]] bool is_idle(const protocol::ProtocolStatus& now) const;
+  void note_request(base::Instant now);
+  [[nodiscard]] base::Duration idle_time_in_use(base::Duration most) const;
   [[nodiscard]] std::optional<base::Duration> time_to_expiry(base::Duration limit);
   [[nodiscard]] bool choose_participants(const protocol::ProtocolStatus& now);
   void send_offer(const protocol::ProtocolStatus& status, base::Instant now);
@@ -144,8 +146,10 @@ class Quiescence {
   std::uint64_t read_index_requests_ = 0;
   std::uint64_t polls_ = 0;
   base::Instant used_at_;
-  bool in_use_ = false;     // there has been a request since the last offer
-  base::Duration backoff_;  // until the next offer, while not in use
+  base::Instant requested_at_;
+  base::Duration mean_pause_;  // between requests
+  bool in_use_ = false;        // there has been a request since the last offer
+  base::Duration backoff_;     // until the next offer, while not in use
 
   // The newest offer.
   std::uint64_t offer_ = 0;
