@@ -117,6 +117,38 @@ class TransportSimTest : public ::testing::Test {
   std::unique_ptr<Process> b;
 };
 
+TEST_F(TransportSimTest, AMessageThatCanWaitLeavesWithTheNextFrameOrAfterAMillisecond) {
+  connect_pair();
+  run_for(Duration::milliseconds(100));
+  const auto send = [this](std::uint64_t context, std::uint8_t flags, std::size_t bytes) {
+    protocol::Message sent = message(1, 2, context);
+    sent.flags = flags;
+    sent.entries.emplace_back().payload_bytes = static_cast<std::uint32_t>(bytes);
+    const base::Buffer payload = base::Buffer::take(std::string(bytes, 'p'));
+    return a->transport->send(model::ShardId(1), sent, {&payload, 1});
+  };
+  const auto written = [this] { return a->transport->status()[0].sent_bytes; };
+  std::uint64_t before = written();
+  ASSERT_TRUE(send(1, protocol::kFlagCanWait, 100));
+  run_for(Duration::microseconds(900));
+  EXPECT_EQ(written(), before);
+  run_for(Duration::microseconds(200));
+  EXPECT_GT(written(), before);
+  run_for(Duration::milliseconds(100));
+  before = written();
+  ASSERT_TRUE(send(2, protocol::kFlagCanWait, 100));
+  ASSERT_TRUE(send(3, 0, 100));
+  EXPECT_GT(written(), before + 200);
+  run_for(Duration::milliseconds(100));
+  before = written();
+  ASSERT_TRUE(send(4, protocol::kFlagCanWait, 100));
+  ASSERT_TRUE(send(5, protocol::kFlagCanWait, 100'000));
+  EXPECT_GT(written(), before + 100'000) << "a large message does not wait";
+  run_for(Duration::milliseconds(100));
+  EXPECT_EQ(b->seen.contexts, (std::vector<std::uint64_t>{1, 2, 3, 4, 5}));
+  EXPECT_EQ(b->seen.payload_bytes, 100'400U);
+}
+
 TEST_F(TransportSimTest, AHalfOpenConnectionIsDroppedWithinSecondsAndComesBack) {
   connect_pair();
   run_for(Duration::seconds(30));

@@ -223,6 +223,7 @@ class History {
       ++serial_;
       write.hard_state = protocol::HardState{Term{serial_}, NodeId{1}, Term{serial_}};
     }
+    write.can_wait = serial_ % 3 == 0;
     world_.append(shard, std::move(write));
   }
 

@@ -63,6 +63,38 @@ TEST_F(WalTest, WhatIsDurableIsFoundAgain) {
   EXPECT_EQ(world_.wal().take_recovered(kB).value().entries[1].payload.size(), 6000U);
 }
 
+port::LogWrite that_can_wait(port::LogWrite write) {
+  write.can_wait = true;
+  return write;
+}
+
+TEST_F(WalTest, AWriteThatCanWaitSharesTheNextSync) {
+  world_.append(kA, World::entries(1, {"opens the segment"}));
+  world_.run();
+  const std::uint64_t syncs = world_.wal().stats().syncs;
+  world_.append(kA, that_can_wait(World::entries(2, {"two"})));
+  world_.run(base::Duration::microseconds(900));
+  EXPECT_FALSE(world_.model(kA).all_durable());
+  world_.append(kB, World::entries(1, {"one"}));
+  world_.run();
+  EXPECT_TRUE(world_.model(kA).all_durable());
+  EXPECT_TRUE(world_.model(kB).all_durable());
+  EXPECT_EQ(world_.wal().stats().syncs, syncs + 1);
+}
+
+// A sync takes at most about half a millisecond here.
+TEST_F(WalTest, AStreamOfWritesThatCanWaitDoesNotPostponeTheFirst) {
+  world_.append(kA, World::entries(1, {"opens the segment"}));
+  world_.run();
+  for (std::uint64_t i = 1; i <= 40; ++i) {
+    world_.append(kB, that_can_wait(World::entries(i, {"entry"})));
+    world_.run(base::Duration::microseconds(200));
+    EXPECT_GE(world_.model(kB).durable() + 10, i);
+  }
+  world_.run(base::Duration::milliseconds(2));
+  EXPECT_TRUE(world_.model(kB).all_durable());
+}
+
 struct Owner final : port::DurableListener {
   void on_durable(std::uint64_t cookie) override { told.push_back(cookie); }
   void on_space(bool /*full*/) override {}

@@ -14,6 +14,25 @@ using codec::SessionFrame;
 
 // Releases that support this version accept frames above kFrameBytesFirst.
 constexpr model::ClusterVersion kVersionOfLargeFrames{2};
+// Limits on the frames that wait for a packet to share.
+constexpr base::Duration kFrameDelayMax = base::Duration::milliseconds(1);
+constexpr std::size_t kDelayedBytesMax = 32U << 10;
+// Up to this size, copying the attachments is cheaper than hashing and queueing each separately.
+constexpr std::size_t kAttachmentsCopiedMax = 2U << 10;
+
+std::size_t size_of(std::span<const base::Buffer> pieces) {
+  std::size_t bytes = 0;
+  for (const base::Buffer& piece : pieces) {
+    bytes += piece.size();
+  }
+  return bytes;
+}
+
+void append_all(std::string& out, std::span<const base::Buffer> pieces) {
+  for (const base::Buffer& piece : pieces) {
+    out.append(piece.view());
+  }
+}
 
 base::ErrorCode code_of(RefuseReason reason) {
   switch (reason) {
@@ -100,6 +119,10 @@ std::string& Session::begin_frame() {
 void Session::send_frame(std::uint8_t type, model::ShardId shard,
                          std::span<const base::Buffer> attached) {
   OSTRAKA_ASSERT(state_ != State::ended, "sending on a session that has ended");
+  send_delayed();
+  if (size_of(attached) <= kAttachmentsCopiedMax) {
+    append_all(scratch_, std::exchange(attached, {}));
+  }
   writer_.finish(scratch_, 0, {.body_bytes = 0, .type = type, .shard = shard}, attached);
   written_ += scratch_.size();
   stream_->write(base::ByteView(scratch_));
@@ -111,6 +134,35 @@ void Session::send_frame(std::uint8_t type, model::ShardId shard,
   }
 }
 
+void Session::send_frame_soon(std::uint8_t type, model::ShardId shard,
+                              std::span<const base::Buffer> attached) {
+  OSTRAKA_ASSERT(state_ != State::ended, "sending on a session that has ended");
+  // Queued output is about to be sent anyway, and the frame can share that packet.
+  if (stream_->pending_bytes() > 0 ||
+      delayed_.size() + scratch_.size() + size_of(attached) > kDelayedBytesMax) {
+    send_frame(type, shard, attached);
+    return;
+  }
+  append_all(scratch_, attached);
+  writer_.finish(scratch_, 0, {.body_bytes = 0, .type = type, .shard = shard});
+  if (delayed_.empty()) {
+    if (delay_timer_ == nullptr) {
+      delay_timer_ = executor_.make_timer([this] { send_delayed(); });
+    }
+    delay_timer_->arm(executor_.now() + kFrameDelayMax);
+  }
+  delayed_.append(scratch_);
+}
+
+void Session::send_delayed() {
+  if (!delayed_.empty()) {
+    delay_timer_->disarm();
+    written_ += delayed_.size();
+    stream_->write(base::ByteView(delayed_));
+    delayed_.clear();
+  }
+}
+
 void Session::send_session_frame(SessionFrame type, base::ByteView body) {
   begin_frame().append(body);
   send_frame(static_cast<std::uint8_t>(type), model::ShardId());
@@ -119,7 +171,9 @@ void Session::send_session_frame(SessionFrame type, base::ByteView body) {
 void Session::end() {
   if (state_ != State::ended) {
     state_ = State::ended;
-    stream_.reset();  // closes the stream; queued data is still sent
+    delayed_.clear();
+    delay_timer_.reset();  // the session itself may be freed after its executor
+    stream_.reset();       // closes the stream; queued data is still sent
   }
 }
 

@@ -105,6 +105,10 @@ class Session final : public port::StreamHandler {
   [[nodiscard]] std::string& begin_frame();
   void send_frame(std::uint8_t type, model::ShardId shard,
                   std::span<const base::Buffer> attached = {});
+  // Like send_frame(), but a small frame waits for the next frame, at most for a millisecond, and
+  // then shares its packet.
+  void send_frame_soon(std::uint8_t type, model::ShardId shard,
+                       std::span<const base::Buffer> attached);
 
   // Ends the session, and closes the stream after the queued data. No callback follows.
   void end();
@@ -128,6 +132,7 @@ class Session final : public port::StreamHandler {
       const codec::PeerWelcome& welcome);
   [[nodiscard]] base::Status refuse(codec::RefuseReason reason);
   void send_session_frame(codec::SessionFrame type, base::ByteView body);
+  void send_delayed();
   void become_ready();
   void begin_stream(std::unique_ptr<port::Stream> stream);
   void fail(base::Error reason);
@@ -139,7 +144,9 @@ class Session final : public port::StreamHandler {
   std::unique_ptr<port::Stream> stream_;
   codec::PeerFrameReader reader_;
   codec::PeerFrameWriter writer_;
-  std::string scratch_;  // the frame being built
+  std::string scratch_;                       // the frame being built
+  std::string delayed_;                       // complete frames, which precede all later frames
+  std::unique_ptr<port::Timer> delay_timer_;  // null until the first delayed frame
   Transcript transcript_;
   std::string address_;
   std::string certificate_error_;

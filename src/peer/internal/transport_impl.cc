@@ -115,7 +115,12 @@ bool TransportImpl::send(model::ShardId shard, const protocol::Message& message,
   if (!may_queue(*session, out.size() + payload_bytes)) {
     return false;
   }
-  session->send_frame(static_cast<std::uint8_t>(FrameType::protocol_message), shard, payloads);
+  constexpr auto kType = static_cast<std::uint8_t>(FrameType::protocol_message);
+  if ((message.flags & protocol::kFlagCanWait) != 0) {
+    session->send_frame_soon(kType, shard, payloads);
+  } else {
+    session->send_frame(kType, shard, payloads);
+  }
   return true;
 }
 

@@ -65,6 +65,7 @@ class MultiPaxos final : public Protocol, private ReadIndexHost {
   [[nodiscard]] model::LogIndex trim_limit() const override;
   [[nodiscard]] bool keeps_slots() const override { return true; }
   [[nodiscard]] std::string describe(const TraceRecord& record) const override;
+  [[nodiscard]] bool can_commit_without(model::NodeId peer) const override;
 
  private:
   // multi_paxos.cc: dispatch, ballots, timeouts, outboxes
@@ -166,6 +167,7 @@ class MultiPaxos final : public Protocol, private ReadIndexHost {
   [[nodiscard]] bool can_skip_slot(const Peer& peer, model::LogIndex slot) const;
   void begin_probe(Peer& peer, model::LogIndex next);
   void ask(Peer& peer);
+  [[nodiscard]] bool can_delay(const Peer& peer) const;
   [[nodiscard]] bool may_wait(const Peer& peer);
   void send_slots(Peer& peer);
   void send_accept(Peer& peer);

@@ -56,6 +56,7 @@ class Raft final : public Protocol, private ReadIndexHost {
   [[nodiscard]] model::Term term_at(model::LogIndex index) const override;
   [[nodiscard]] bool lease_covers(base::Instant now) const override;
   [[nodiscard]] std::string describe(const TraceRecord& record) const override;
+  [[nodiscard]] bool can_commit_without(model::NodeId peer) const override;
 
  private:
   // raft.cc: dispatch, timeouts, outboxes
@@ -141,6 +142,7 @@ class Raft final : public Protocol, private ReadIndexHost {
   void note_match(Peer& peer, model::LogIndex match, model::LogIndex received);
   void ask(Peer& peer);
   void backtrack(Peer& peer, const Message& message);
+  [[nodiscard]] bool can_delay(const Peer& peer) const;
   [[nodiscard]] bool may_wait(const Peer& peer);
   void send_entries(Peer& peer);
   void send_append(Peer& peer);

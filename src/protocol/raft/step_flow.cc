@@ -71,10 +71,19 @@ void Raft::send_to_all() {
 }
 
 // During a leadership transfer every peer gets the whole log without delay.
+bool Raft::can_delay(const Peer& peer) const {
+  return !parts_.transfer.is_under_way() &&
+         is_trailing(peer, peers_, self_, quorum::majority(configuration().voters.size()));
+}
+
+bool Raft::can_commit_without(model::NodeId peer) const {
+  const Peer* const found = find(peer);
+  return is_leader() && found != nullptr && found->flow == Flow::replicate && can_delay(*found);
+}
+
 bool Raft::may_wait(const Peer& peer) {
   const base::Instant due = peer.sent_at + settings_.trailing_interval;
-  if (now_ >= due || parts_.transfer.is_under_way() ||
-      !is_trailing(peer, peers_, self_, quorum::majority(configuration().voters.size()))) {
+  if (now_ >= due || !can_delay(peer)) {
     return false;
   }
   parts_.trailing.arm(due, *out_);

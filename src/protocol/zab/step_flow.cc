@@ -87,10 +87,19 @@ void Zab::send_to_all() {
 }
 
 // Entries are not delayed during a leadership transfer, or for a peer that is still synchronising.
+bool Zab::can_delay(const Peer& peer) const {
+  return peer.introduced && !parts_.transfer.is_under_way() &&
+         is_trailing(peer, peers_, self_, quorum::majority(configuration().voters.size()));
+}
+
+bool Zab::can_commit_without(model::NodeId peer) const {
+  const Peer* const found = find(peer);
+  return is_leader() && found != nullptr && found->flow == Flow::replicate && can_delay(*found);
+}
+
 bool Zab::may_wait(const Peer& peer) {
   const base::Instant due = peer.sent_at + settings_.trailing_interval;
-  if (now_ >= due || !peer.introduced || parts_.transfer.is_under_way() ||
-      !is_trailing(peer, peers_, self_, quorum::majority(configuration().voters.size()))) {
+  if (now_ >= due || !can_delay(peer)) {
     return false;
   }
   parts_.trailing.arm(due, *out_);

@@ -57,6 +57,7 @@ class Zab final : public Protocol, private ReadIndexHost {
   [[nodiscard]] model::Term term_at(model::LogIndex index) const override;
   [[nodiscard]] bool lease_covers(base::Instant now) const override;
   [[nodiscard]] std::string describe(const TraceRecord& record) const override;
+  [[nodiscard]] bool can_commit_without(model::NodeId peer) const override;
 
  private:
   // zab.cc: dispatch, timers, outboxes
@@ -179,6 +180,7 @@ class Zab final : public Protocol, private ReadIndexHost {
   [[nodiscard]] bool is_overdue(const Peer& peer, std::uint64_t answered_round) const;
   void ask(Peer& peer);
   void backtrack(Peer& peer, const Message& message);
+  [[nodiscard]] bool can_delay(const Peer& peer) const;
   [[nodiscard]] bool may_wait(const Peer& peer);
   void send_entries(Peer& peer);
   void send_history(Peer& peer);

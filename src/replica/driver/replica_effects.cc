@@ -12,6 +12,9 @@
 namespace ostraka::replica {
 namespace {
 
+// From this version on, every member removes protocol::kFlagCanWait before its engine sees it.
+constexpr model::ClusterVersion kVersionOfCanWait{5};
+
 bool is_member(const model::Configuration& configuration, model::NodeId node) {
   for (const auto* members :
        {&configuration.voters, &configuration.voters_outgoing, &configuration.learners}) {
@@ -50,6 +53,9 @@ void Replica::Impl::execute(protocol::Effects& effects) {
     append(effects.append);
   }
   for (protocol::Message& message : effects.send_now) {
+    if (can_wait(message)) {
+      message.flags |= protocol::kFlagCanWait;
+    }
     outbox_.send(message);
   }
   for (const protocol::DelayedMessage& delayed : effects.send_after_durable) {
@@ -77,6 +83,13 @@ void Replica::Impl::execute(protocol::Effects& effects) {
   }
 }
 
+// Without load nothing waits, so that a lone write commits with whichever follower is faster.
+bool Replica::Impl::can_wait(const protocol::Message& message) const {
+  return !message.entries.empty() && parts_.group_commit != nullptr &&
+         parts_.group_commit->is_loaded(time_.now()) && cluster_version() >= kVersionOfCanWait &&
+         parts_.protocol->can_commit_without(message.to);
+}
+
 void Replica::Impl::note_proposals(const protocol::Effects& effects) {
   for (const protocol::Proposed& proposed : effects.proposed) {
     OSTRAKA_ASSERT(proposed.id == proposing_.id, "a proposal is answered in its step");
@@ -88,6 +101,7 @@ void Replica::Impl::append(protocol::Append& append) {
   ++counters_.appends;
   port::LogWrite write;
   write.truncate_from = append.truncate_from;
+  write.can_wait = received_can_wait_ && !append.hard_state.has_value();
   if (append.truncate_from.has_value()) {
     OSTRAKA_ASSERT(*append.truncate_from > apply_upto_, "committed entries are never truncated");
   }

@@ -5,6 +5,7 @@
 #include "codec/log/configuration.h"
 #include "model/replication_descriptor.h"
 #include "model/shard.h"
+#include "replica/driver/borrowed_effects.h"
 #include "replica/initial_log.h"
 #include "replica/proposals/primary_backup_commands.h"
 #include "replica/quiescence/node_promises.h"
@@ -34,7 +35,7 @@ Replica::Impl::Impl(Parts parts, const Options& options)
                options_.waiting_messages_max}),
       proposal_queue_({parts_.shard, parts_.executor, *this, clock_, *parts_.state_machine,
                        parts_.scripts, !parts_.protocol->keeps_slots(), counters_, options_,
-                       parts_.proposal_budget, parts_.throttle}),
+                       parts_.proposal_budget, parts_.throttle, parts_.group_commit}),
       apply_loop_({parts_.shard, parts_.executor, parts_.log, cache_, *parts_.state_machine, *this,
                    *this, counters_, options_}),
       reads_({parts_.shard, parts_.executor, *this, parts_.peers, *parts_.protocol, protocol_clock_,
@@ -211,6 +212,8 @@ void Replica::Impl::receive(protocol::Message& message, std::span<const base::Bu
     ++counters_.messages_refused;
     return;
   }
+  const bool can_wait = (message.flags & protocol::kFlagCanWait) != 0;
+  message.flags &= static_cast<std::uint8_t>(~protocol::kFlagCanWait);
   message.configurations.clear();
   for (std::size_t i = 0; i < payloads.size(); ++i) {
     if (message.entries[i].kind != protocol::EntryKind::configuration) {
@@ -241,7 +244,9 @@ void Replica::Impl::receive(protocol::Message& message, std::span<const base::Bu
   if (!must_wait()) {
     received_.emplace(&message, payloads);
     stepping_ = true;
+    received_can_wait_ = can_wait;
     step(protocol::Received{&message});
+    received_can_wait_ = false;
     stepping_ = false;
     drain();
     return;
@@ -417,7 +422,6 @@ bool Replica::Impl::is_idle() const {
 
 void Replica::Impl::release_memory() {
   cache_.release();
-  effects_ = {};
   queue_ = {};
   log_writer_.release_memory();
   parts_.state_machine->release_memory();
@@ -488,9 +492,9 @@ void Replica::Impl::step(const protocol::EventBody& body) {
   if (state_.is_running()) {
     quiescence_.before_step(body);
     time_.advance(parts_.executor.now());
-    effects_.clear();
-    parts_.protocol->step(protocol::Event{protocol_clock_.at(time_.now()), body}, effects_);
-    execute(effects_);
+    const BorrowedEffects effects;
+    parts_.protocol->step(protocol::Event{protocol_clock_.at(time_.now()), body}, *effects);
+    execute(*effects);
   }
   received_.reset();
 }

@@ -165,6 +165,7 @@ class Replica::Impl final : public Driver,
   void execute(protocol::Effects& effects);
   void note_proposals(const protocol::Effects& effects);
   void append(protocol::Append& append);
+  [[nodiscard]] bool can_wait(const protocol::Message& message) const;
   [[nodiscard]] base::Buffer payload_for(const protocol::EntryMeta& meta,
                                          const protocol::Append& append) const;
   [[nodiscard]] const base::Buffer* received_payload(const protocol::EntryMeta& meta) const;
@@ -180,6 +181,7 @@ class Replica::Impl final : public Driver,
   bool started_ = false;
   bool stepping_ = false;
   bool write_stalled_ = false;
+  bool received_can_wait_ = false;  // the message that is being stepped had kFlagCanWait
   LogCache cache_;
   LogClock clock_;
   SuspendDetector suspend_detector_;
@@ -197,7 +199,6 @@ class Replica::Impl final : public Driver,
   Health health_;
   Quiescence quiescence_;
   ReadDispatcher read_dispatcher_;
-  protocol::Effects effects_;
   RingQueue<Queued> queue_;
   // payloads of the message that is being stepped
   std::optional<std::pair<const protocol::Message*, std::span<const base::Buffer>>> received_;

@@ -42,7 +42,11 @@ ProposalQueue::ProposalQueue(const Environment& environment)
       share_(environment.budget),
       flush_later_(environment.executor, [this] { flush_when_due(); }),
       batch_timer_(environment.executor.make_timer([this] { flush(); })),
-      resume_later_(environment.executor.make_timer([this] { resume_scripts(); })) {}
+      resume_later_(environment.executor.make_timer([this] { resume_scripts(); })) {
+  if (environment.group != nullptr) {
+    group_.emplace(*environment.group, [this](GroupCommit::Release how) { on_release(how); });
+  }
+}
 
 base::Status ProposalQueue::add_commands(model::SessionId session, model::Serial first_serial,
                                          model::Serial acknowledged,
@@ -95,7 +99,11 @@ base::Status ProposalQueue::add_commands(model::SessionId session, model::Serial
   model::Serial& accepted = taken_[session].accepted;
   accepted = std::max(accepted, serial.prev());
   env_.counters.commands += commands.size();
-  flush_later_.post_end_of_turn();
+  if (group_.has_value() && may_wait()) {
+    group_->add(commands.size(), size);
+  } else {
+    flush_later_.post_end_of_turn();
+  }
   return {};
 }
 
@@ -149,6 +157,9 @@ void ProposalQueue::end_leadership(base::ErrorCode code) {
   logged_.clear();
   logged_bytes_ = 0;
   logged_commands_ = 0;
+  if (group_.has_value()) {
+    group_->limit_in_flight(0);
+  }
   ++leaderships_;
   for (const std::unique_ptr<Open>& open : open_) {
     refuse(*open, code);
@@ -165,6 +176,9 @@ void ProposalQueue::on_applied(model::LogIndex index) {
     logged_bytes_ -= logged_.front().bytes;
     logged_commands_ -= logged_.front().commands;
     logged_.pop();
+  }
+  if (group_.has_value()) {
+    group_->limit_in_flight(logged_commands_);
   }
   share_.hold(bytes());
   if (expected_.is_timed_within(index)) [[unlikely]] {
@@ -216,6 +230,14 @@ std::optional<base::Instant> ProposalQueue::throttled_until() const {
   return until > env_.executor.now() ? std::optional(until) : std::nullopt;
 }
 
+void ProposalQueue::on_release(GroupCommit::Release how) {
+  if (how == GroupCommit::Release::together && !is_holding() && !throttled_until().has_value()) {
+    flush();
+  } else {
+    flush_when_due();
+  }
+}
+
 void ProposalQueue::flush_when_due() {
   if (is_holding()) [[unlikely]] {
     if (round_ == nullptr) {  // a running round schedules its own turns
@@ -230,12 +252,18 @@ void ProposalQueue::flush_when_due() {
     }
     return;
   }
-  const bool may_wait = !hurry_ && open_bytes_ < env_.options.batch_delay_bytes_max;
-  if (may_wait && open_commands_ < logged_commands_) {
+  if (!may_wait()) {
+    flush();
+    return;
+  }
+  if (group_.has_value() && group_->is_waiting()) {
+    return;
+  }
+  if (open_commands_ < logged_commands_) {
     delay_batch_until(base::Instant::never());
-  } else if (may_wait && is_deferrable_) {
+  } else if (is_deferrable_) {
     delay_batch_until(env_.executor.now() + kDeferrableWait);
-  } else if (const auto end = expected_.wait_until(); may_wait && end.has_value()) {
+  } else if (const auto end = expected_.wait_until(); end.has_value()) {
     delay_batch_until(*end);
   } else {
     flush();
@@ -253,6 +281,9 @@ void ProposalQueue::end_batch_delay() {
   open_commands_ = 0;
   hurry_ = false;
   is_deferrable_ = false;
+  if (group_.has_value()) {
+    group_->withdraw();
+  }
   if (gathering_) {
     gathering_ = false;
     batch_timer_->disarm();
@@ -262,12 +293,18 @@ void ProposalQueue::end_batch_delay() {
 void ProposalQueue::flush() {
   OSTRAKA_ASSERT(flushing_.empty(), "one flush at a time");
   std::swap(open_, flushing_);
+  // No client waits for a deferrable batch, so no other shard should.
+  const bool counts_in_group = !is_deferrable_;
+  const std::uint64_t logged_before = logged_commands_;
   end_batch_delay();
   for (const std::unique_ptr<Open>& open : flushing_) {
     // Stamp the entry now. It may have been opened seconds ago, before a script ran. A command
     // added since would get a time before it was sent, and its key would expire too early.
     open->builder.set_log_time(env_.clock.next(env_.driver.sample_clocks()));
     propose(*open);
+  }
+  if (group_.has_value() && counts_in_group && logged_commands_ > logged_before) {
+    group_->on_proposed(logged_commands_ - logged_before);
   }
   for (std::unique_ptr<Open>& open : flushing_) {
     if (free_.size() < kFreeKept) {

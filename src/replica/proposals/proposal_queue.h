@@ -4,6 +4,7 @@
 // as are in the log and not yet applied. The first command therefore leaves immediately, and under
 // load two batches alternate: one is synced while the other fills. Options::batch_delay_max bounds
 // the wait on links with slow commits. A WriteThrottle may delay a batch for longer.
+// While other shards of the node are busy too, GroupCommit decides for all of them.
 //
 // A script must run on the state in which its entry will be applied. From the first script on,
 // commands are held until all earlier entries are applied, and are proposed once the scripts among
@@ -30,6 +31,7 @@
 #include "replica/listener.h"
 #include "replica/options.h"
 #include "replica/proposals/expected_command.h"
+#include "replica/proposals/group_commit.h"
 #include "replica/proposals/open_entry.h"
 #include "replica/proposals/write_throttle.h"
 #include "replica/replica.h"
@@ -60,6 +62,7 @@ class ProposalQueue {
     const Options& options;
     base::Budget* budget = nullptr;  // the node's limit on bytes(); may be null
     WriteThrottle* throttle = nullptr;
+    GroupCommit* group = nullptr;  // may be null
   };
   explicit ProposalQueue(const Environment& environment);
 
@@ -117,6 +120,10 @@ class ProposalQueue {
   [[nodiscard]] bool has_room(std::size_t size) const;
   // The time until which the node's write throttle delays the next entry, if it does.
   [[nodiscard]] std::optional<base::Instant> throttled_until() const;
+  [[nodiscard]] bool may_wait() const {
+    return !hurry_ && open_bytes_ < env_.options.batch_delay_bytes_max;
+  }
+  void on_release(GroupCommit::Release how);
   void flush_when_due();
   void delay_batch_until(base::Instant end);
   void end_batch_delay();
@@ -161,9 +168,10 @@ class ProposalQueue {
   bool is_deferrable_ = false;  // every open entry can wait for a larger batch
   bool gathering_ = false;      // batch_timer_ is armed
   base::Instant round_due_ = base::Instant::never();  // set while the throttle delays a round
-  std::size_t size_hint_ = 0;   // of the next entry
+  std::size_t size_hint_ = 0;                         // of the next entry
   ExpectedCommand expected_;
   std::vector<Rejection> refusals_;
+  std::optional<GroupCommit::Member> group_;
   Deferred flush_later_;
   std::unique_ptr<port::Timer> batch_timer_;
   std::unique_ptr<port::Timer> resume_later_;  // starts or continues a script round

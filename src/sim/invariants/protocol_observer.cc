@@ -100,6 +100,9 @@ class ObservedProtocol final : public protocol::Protocol {
   [[nodiscard]] std::string describe(const protocol::TraceRecord& record) const override {
     return inner_->describe(record);
   }
+  [[nodiscard]] bool can_commit_without(model::NodeId peer) const override {
+    return inner_->can_commit_without(peer);
+  }
   void set_applied(model::LogIndex index) { applied_ = index; }
 
  private:

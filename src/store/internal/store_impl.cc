@@ -277,6 +277,7 @@ replica::Parts Store::Impl::parts_of(model::ShardId shard,
           .promises = &promises_,
           .leases = &leases_,
           .fence = &fence_,
+          .group_commit = &group_commit_,
           .throttle = &checkpointer_.throttle()};
 }
 
@@ -333,7 +334,7 @@ base::Status Store::Impl::open_shard(model::ShardId shard,
   auto replica = std::make_unique<replica::Replica>(std::move(parts), options_.replica);
   replica::Replica& opened = *replica;
   replicas_.emplace(shard, std::move(replica));
-  by_id_.emplace(shard.value(), &opened);
+  by_id_.insert(shard.value(), opened);
   if (state_options.learns_bounds) {
     data_shards_.insert(shard);
     keyspace_shard_options_ = state_options;
@@ -473,10 +474,7 @@ void Store::Impl::on_disconnected(model::NodeId peer, bool refused) {
   silence_.on_disconnected(peer, refused);
 }
 
-replica::Replica* Store::Impl::find(model::ShardId shard) {
-  const auto found = by_id_.find(shard.value());
-  return found == by_id_.end() ? nullptr : found->second;
-}
+replica::Replica* Store::Impl::find(model::ShardId shard) { return by_id_.find(shard.value()); }
 
 void Store::Impl::on_installed(model::ShardId shard, model::LogIndex index) {
   quarantine_.on_replaced(shard, index);

@@ -1,7 +1,9 @@
 // The implementation of Store, and the host of its replicas.
 #pragma once
 
+#include "base/pointer_index.h"
 #include "replica/listener.h"
+#include "replica/proposals/group_commit.h"
 #include "replica/quiescence/node_leases.h"
 #include "replica/quiescence/node_promises.h"
 #include "store/internal/budgets.h"
@@ -28,7 +30,6 @@
 #include <map>
 #include <memory>
 #include <set>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -163,6 +164,7 @@ class Store::Impl final : public Context, public replica::Host {
   Budgets budgets_;
   replica::NodeClocks clocks_;
   replica::ActiveShards unquiesced_;
+  replica::GroupCommit group_commit_{environment_.executor, options_.replica};
   PeerLink link_;
   replica::NodePromises promises_;
   replica::NodeLeases leases_;
@@ -183,7 +185,7 @@ class Store::Impl final : public Context, public replica::Host {
   replica::SessionListener* sessions_ = nullptr;
   KnownMembers known_members_;
   std::map<model::ShardId, std::unique_ptr<replica::Replica>> replicas_;
-  std::unordered_map<std::uint64_t, replica::Replica*> by_id_;  // looked up for every message
+  base::PointerIndex<replica::Replica> by_id_;  // looked up for every message
   std::set<model::ShardId> data_shards_;  // keyspace shards; their configurations hold only ids
   // (parent, child) pairs whose child is not open yet.
   std::vector<std::pair<model::ShardId, model::ShardId>> new_shards_;

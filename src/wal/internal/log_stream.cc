@@ -15,6 +15,10 @@ constexpr std::uint64_t kSegmentBytesMin = 64U << 10;
 constexpr std::uint64_t kShareOfDisk = 16;
 constexpr std::uint64_t kSpareShareOfDisk = 64;
 constexpr unsigned kBackgroundLane = 0;
+// Limits on writes that wait for a sync to share (LogWrite::can_wait). The time is also what a
+// commit loses if it needs such a write after all.
+constexpr base::Duration kSharedSyncDelayMax = base::Duration::milliseconds(1);
+constexpr std::uint64_t kSharedSyncBytesMax = 64U << 10;
 
 // The requested size, or less on a small disk. Rounded to whole sectors, and so that a restart with
 // slightly less free space gives the same size.
@@ -54,6 +58,7 @@ LogStream::LogStream(Setup setup, SegmentPool::Settings pool)
             {[this] { on_pool_change(); }, [this](const base::Error& error) { fail(error); }}) {
   timers_.seal = executor_.make_timer([this] { on_seal_timer(); });
   timers_.retry = executor_.make_timer([this] { start_io(); });
+  timers_.delay = executor_.make_timer([this] { make_due(); });
   timers_.backoff = options_.retry_min;
 }
 
@@ -108,7 +113,7 @@ base::Status LogStream::adopt(RecoveredStream recovered, const std::string& fold
   OSTRAKA_TRY(files_.sync_directory(folder));
   live_ = std::move(recovered.live);
   for (auto& [shard, log] : recovered.shards) {
-    shards_.emplace(shard, StreamShard(std::move(log)));
+    by_id_.insert(shard.value(), shards_.emplace(shard, StreamShard(std::move(log))).first->second);
   }
   segments_.assign(std::make_move_iterator(recovered.chain.begin()),
                    std::make_move_iterator(recovered.chain.end()));
@@ -157,11 +162,12 @@ std::vector<model::ShardId> LogStream::shards() const {
 }
 
 StreamShard& LogStream::state_of(model::ShardId shard) {
-  const auto found = shards_.find(shard);
-  if (found != shards_.end()) {
-    return found->second;
+  if (StreamShard* const found = by_id_.find(shard.value()); found != nullptr) {
+    return *found;
   }
-  return shards_.emplace(shard, StreamShard(ShardLog(shard, *live_))).first->second;
+  StreamShard& added = shards_.emplace(shard, StreamShard(ShardLog(shard, *live_))).first->second;
+  by_id_.insert(shard.value(), added);
+  return added;
 }
 
 void LogStream::attach(model::ShardId shard, port::DurableListener& listener) {
@@ -232,12 +238,25 @@ void LogStream::enqueue(Pending pending) {
       shard.enqueued == shard.completed ? touches : std::min(shard.unsettled_from, touches);
   ++shard.enqueued;
   queues_.bytes += pending.bytes;
+  const bool can_wait = write.can_wait && queues_.bytes - queues_.in_flight < kSharedSyncBytesMax;
   const bool state_alone = pending.kind == Kind::write && touches == model::LogIndex{UINT64_MAX};
   if (state_alone && shard.bulk_waiting == 0) {
     queues_.urgent.push_back(std::move(pending));
   } else {
     ++shard.bulk_waiting;
     queues_.bulk.push_back(std::move(pending));
+  }
+  if (!can_wait) {
+    make_due();
+  } else if (!flags_.is_due && !std::exchange(flags_.is_delaying, true)) {
+    timers_.delay->arm(executor_.now() + kSharedSyncDelayMax);
+  }
+}
+
+void LogStream::make_due() {
+  flags_.is_due = true;
+  if (std::exchange(flags_.is_delaying, false)) {
+    timers_.delay->disarm();
   }
   schedule_form();
 }
@@ -271,8 +290,8 @@ void LogStream::compact(model::ShardId shard, model::LogIndex index, model::Term
 }
 
 std::uint64_t LogStream::pinned_bytes(model::ShardId shard) const {
-  const auto found = shards_.find(shard);
-  return found == shards_.end() ? 0 : found->second.log.bytes();
+  const StreamShard* const found = by_id_.find(shard.value());
+  return found == nullptr ? 0 : found->log.bytes();
 }
 
 void LogStream::add_stats(port::LogStoreStats& stats) const {

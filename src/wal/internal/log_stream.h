@@ -7,6 +7,7 @@
 // Threads: the reactor; jobs see only the Io object and SegmentFile.
 #pragma once
 
+#include "base/pointer_index.h"
 #include "base/result.h"
 #include "port/executor.h"
 #include "port/file_system.h"
@@ -105,8 +106,10 @@ class LogStream {
   struct Flags {
     bool writable = false;  // the last segment was opened by this process
     bool form_scheduled = false;
-    bool want_batch = false;  // a batch must be written although nothing is queued
-    bool sealed = true;       // the last batch is empty
+    bool is_due = false;       // something in the queues cannot wait any longer
+    bool is_delaying = false;  // Timers::delay is armed
+    bool want_batch = false;   // a batch must be written although nothing is queued
+    bool sealed = true;        // the last batch is empty
     bool failed = false;
     bool is_full_reported = false;
     bool seal_armed = false;
@@ -120,6 +123,7 @@ class LogStream {
 
   StreamShard& state_of(model::ShardId shard);
   void enqueue(Pending pending);
+  void make_due();
   void schedule_form();
 
   // log_stream_batch.cc
@@ -162,7 +166,8 @@ class LogStream {
   SegmentPool pool_;
   std::unique_ptr<LiveTable> live_;
   std::map<model::ShardId, StreamShard> shards_;
-  std::deque<Segment> segments_;  // oldest first; the last is written when flags_.writable
+  base::PointerIndex<StreamShard> by_id_;  // of shards_
+  std::deque<Segment> segments_;           // oldest first; the last is written when flags_.writable
   std::uint64_t next_generation_ = 1;
   Queues queues_;
   std::set<model::ShardId> moved_starts_;  // compactions not yet recorded in a batch
@@ -174,6 +179,7 @@ class LogStream {
   struct Timers {
     std::unique_ptr<port::Timer> seal;
     std::unique_ptr<port::Timer> retry;
+    std::unique_ptr<port::Timer> delay;  // of writes that can wait
     base::Duration backoff;
     base::Instant last_write;
   } timers_;

@@ -24,7 +24,11 @@ std::uint64_t LogStream::overhead_bytes() const {
 }
 
 void LogStream::form_batch() {
-  if (in_flight_.active || flags_.failed || !has_work()) {
+  if (in_flight_.active || flags_.failed) {
+    return;
+  }
+  if (!has_work()) {
+    flags_.is_due = false;
     return;
   }
   const std::uint64_t next = !queues_.urgent.empty() ? queues_.urgent.front().bytes
@@ -49,6 +53,7 @@ void LogStream::form_batch() {
   if (normal) {
     take_from(queues_.bulk, limit, taken);
   }
+  flags_.is_due = flags_.is_due && !(queues_.urgent.empty() && queues_.bulk.empty());
   if (taken > 0 || flags_.want_batch) {
     submit();
   }
@@ -260,7 +265,7 @@ void LogStream::complete_batch() {
   reader_.resume_reads();
   arm_seal();
   maybe_collect();
-  if (has_work()) {
+  if (flags_.is_due || flags_.want_batch) {
     schedule_form();
   }
 }
