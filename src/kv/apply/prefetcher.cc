@@ -7,6 +7,7 @@
 #include "kv/txn/plain_commands.h"
 #include "kv/types/collection/collection.h"
 #include "kv/types/collection/collection_operations.h"
+#include "kv/types/string/string_form.h"
 #include "port/engine_cache.h"
 
 #include <algorithm>
@@ -163,7 +164,8 @@ void Prefetcher::read_for(const Operation& operation) {
 
 bool Prefetcher::reads_nothing(const Operation& operation) const {
   return (operation.code == OpCode::set || operation.code == OpCode::set_for) &&
-         operation.flags == 0 && !reads_old_values_;
+         operation.flags == 0 && operation.value.size() <= kWrittenPlainBytesMax &&
+         !reads_old_values_;
 }
 
 Prefetcher::Record Prefetcher::read_keys(const Operation& operation) {
