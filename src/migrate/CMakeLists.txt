@@ -16,6 +16,7 @@ ostraka_module(
     follow/replication_source.cc
     follow/stream_follower.cc
     load/key_loader.cc
+    load/load_connection.cc
     load/rejections.cc
     load/value_assembler.cc
     source/etcd_source.cc
@@ -34,6 +35,7 @@ ostraka_module(
     follow/live_import.h
     follow/replication_source.h
     load/key_loader.h
+    load/load_connection.h
     load/rejections.h
     load/target_databases.h
     load/value_assembler.h

@@ -56,9 +56,11 @@ def check_busy_cluster(top, source, target):
     empty(source, 1)
 
 
-def break_restore(folder, target, word, *flags):
-    """Kills the tool at its first command that contains the word, before that command runs."""
-    def kill(_):
+def break_restore(folder, target, word, *flags, runs=False):
+    """Kills the tool at its first command that contains the word. That command runs if asked."""
+    def kill(send):
+        if runs:
+            send()
         wait_until(lambda: tools, "the tool is known")[0].kill()
         raise OSError
     tools = None
@@ -82,7 +84,7 @@ def check_strangers_in_the_target(folder, source, target):
 
     # The interrupted run's progress marker does not excuse keys in a database that it never
     # reached.
-    break_restore(folder, target, "second")
+    break_restore(folder, target, "second", runs=True)
     ask(target, 2, ("SET", "third", "a client's"))
     end(restore(folder, target), FAILED, "not empty: database 2")
     assert ask(target, 2, ("GET", "third")) == [b"a client's"]
@@ -90,6 +92,38 @@ def check_strangers_in_the_target(folder, source, target):
     end(restore(folder, target), 0, "resuming", "3 keys")
     for node in (source, target):
         empty(node, 1, 2)
+
+
+def check_strings_that_share_commands(folder, source, target):
+    """Strings are written with MSET, and several pipelines are in flight at a progress marker."""
+    keys = [f"key:{i:05}" for i in range(70_000)]
+    ask(source, 1, *(("MSET", *(word for key in keys[i:i + 1000] for word in (key, key + "v")))
+                     for i in range(0, len(keys), 1000)), ("SET", "timed", 1, "EX", HOUR))
+    end(create(folder, source))
+    reads = (("MGET", *keys), ("PEXPIRETIME", "timed"))
+    expected = ask(source, 1, *reads)
+
+    # The marker must not pass a key that is waiting for its retry.
+    def kill(_):
+        wait_until(lambda: tools, "the tool is known")[0].kill()
+        raise OSError
+
+    def busy_then_kill(_):
+        relay.act = kill
+        return b"-BUSY too much to do\r\n"
+    tools = None
+    with Relay(target, [keys[30_000]], busy_then_kill) as relay:
+        tools = [restore(folder, relay, "--db", 1)]
+        end(tools[0], -9)
+    end(restore(folder, target, "--db", 1), 0, "resuming", "70001 keys")
+    assert ask(target, 1, *reads) == expected
+    empty(target, 1)
+
+    with Relay(target, ["MSET", keys[-1]], lambda _: b"-NOPERM no MSET\r\n") as relay:
+        end(restore(folder, relay, "--db", 1), 0, "70001 keys")
+    assert ask(target, 1, *reads) == expected
+    for node in (source, target):
+        empty(node, 1)
 
 
 def check_key_that_expires_meanwhile(folder, source, target):
@@ -199,6 +233,7 @@ def main():
         source, target = one.nodes[0], other.nodes[0]
         check_busy_cluster(top, source, target)
         check_strangers_in_the_target(top / "strangers", source, target)
+        check_strings_that_share_commands(top / "strings", source, target)
         check_key_that_expires_meanwhile(top / "expiring", source, target)
         check_database_that_moves(top / "moving", source, target)
         check_clock_far_ahead(top / "clocks", target)

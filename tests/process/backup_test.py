@@ -300,7 +300,7 @@ def check_damage(folder, target):
 
 
 def check_broken_restore(folder, source, target):
-    pad(source, 7, 60_000)
+    pad(source, 7, 100_000)
     end(create(folder, source))
     tool = restore(folder, target, "--db", 7)
     with target.client() as client:
@@ -315,8 +315,8 @@ def check_broken_restore(folder, source, target):
         tool.wait()
         client.call("CLIENT", "UNPAUSE")
     end(restore(folder, target, "--db", "7,8"), FAILED, "different interrupted restore")
-    end(restore(folder, target, "--db", 7), 0, "resuming", "60000 keys")
-    keys = [f"pad:{i}" for i in range(60_000)]
+    end(restore(folder, target, "--db", 7), 0, "resuming", "100000 keys")
+    keys = [f"pad:{i}" for i in range(100_000)]
     assert ask(target, 7, ("MGET", *keys)) == ask(source, 7, ("MGET", *keys))
     empty(target, 7)
 

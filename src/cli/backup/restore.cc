@@ -194,6 +194,7 @@ class Restore {
     std::uint32_t database = 0;
     std::uint64_t keys = 0;
     std::uint64_t unnoted = kBytesBetweenNotes;
+    std::optional<std::uint64_t> sent = std::nullopt;  // keys at the last send_all()
   };
 
   [[nodiscard]] const backup::Manifest& point() const { return chain_.front(); }
@@ -233,7 +234,6 @@ class Restore {
 
   // The marker stops advancing after a rejected write, so that the next run retries that write.
   base::Status write_note(std::uint32_t database, std::uint64_t keys) {
-    OSTRAKA_TRY(loader_.finish());
     if (refusals_.count() == 0) {
       OSTRAKA_TRY(client_.call(
           {kBackupCommand, "RESTORING", fmt::format("{}{} {}", name_, database, keys)}));
@@ -361,7 +361,11 @@ class Restore {
       return false;
     }
     if (loading.unnoted >= kBytesBetweenNotes) {
-      OSTRAKA_TRY(write_note(loading.database, before.second));
+      // The marker lags by one interval, so that the cluster has work while it is written. Before
+      // a database's first key, nothing is in flight.
+      OSTRAKA_TRY(loader_.send_all());
+      OSTRAKA_TRY(write_note(loading.database,
+                             std::exchange(loading.sent, before.second).value_or(before.second)));
       loading.unnoted = 0;
     }
     loading.unnoted += kBytesOfAnyKey + bytes;
@@ -455,13 +459,17 @@ class Restore {
   RestoredKeyspaces keyspaces_{client_, options_.http};
   migrate::Rejections refusals_{progress_};
   migrate::KeyLoader loader_{
-      client_.server(), nullptr,
-      [this](const std::string& key, const std::string& reason) { refusals_.add(key, reason); },
-      [this](const std::string& problem) {
-        if (progress_.is_due()) {
-          progress_.show("waiting for the cluster: " + problem);
-        }
-      }};
+      client_.server(),
+      migrate::KeyLoader::KeyOrder::by_position,
+      nullptr,
+      {.on_refused = [this](const std::string& key,
+                            const std::string& reason) { refusals_.add(key, reason); },
+       .on_waiting =
+           [this](const std::string& problem) {
+             if (progress_.is_due()) {
+               progress_.show("waiting for the cluster: " + problem);
+             }
+           }}};
   std::vector<backup::Manifest> chain_;
   codec::Timestamp timestamp_ = 0;
   OpenPart meta_shard_;

@@ -348,15 +348,15 @@ class ImportCommand final : public Command {
     console::Progress progress;
     migrate::Rejections refusals(progress);
     migrate::KeyLoader loader(
-        target_.server(), held,
-        [&refusals](const std::string& key, const std::string& reason) {
-          refusals.add(key, reason);
-        },
-        [&progress](const std::string& problem) {
-          if (progress.is_due()) {
-            progress.show("waiting for the cluster: " + problem);
-          }
-        });
+        target_.server(), migrate::KeyLoader::KeyOrder::arbitrary, held,
+        {.on_refused = [&refusals](const std::string& key,
+                                   const std::string& reason) { refusals.add(key, reason); },
+         .on_waiting =
+             [&progress](const std::string& problem) {
+               if (progress.is_due()) {
+                 progress.show("waiting for the cluster: " + problem);
+               }
+             }});
     base::Status status;
     for (const migrate::SourcePart& part : parts_) {
       if (status.has_value() && part.has_snapshot) {

@@ -1,5 +1,7 @@
 #include "migrate/load/key_loader.h"
 
+#include "base/hash.h"
+#include "codec/cluster/position.h"
 #include "codec/types/score.h"
 #include "rdb/encoding.h"
 #include "rdb/hash_with_expiries.h"
@@ -9,28 +11,25 @@
 
 #include <algorithm>
 #include <array>
-#include <chrono>
 #include <limits>
 #include <span>
-#include <thread>
 #include <utility>
 
 namespace ostraka::migrate {
 namespace {
 
 constexpr std::size_t kUnchunkedBytesMax = std::size_t{1} << 20;
-// The limits of one pipeline.
+// A longer string gains nothing from sharing a command.
+constexpr std::size_t kShortStringBytesMax = std::size_t{64} << 10;
+// A connection commits one log entry at a time, so a single connection leaves the cluster idle.
+constexpr std::size_t kConnections = 4;
+// The limits of one pipeline. Plain strings share their commands, and are counted separately.
+constexpr std::size_t kPlainStringsMax = 8192;
 constexpr std::size_t kRequestsMax = 500;
 constexpr std::size_t kBytesMax = std::size_t{1} << 20;
 // The limits of one command for a large collection.
 constexpr std::size_t kChunkItems = 1000;
 constexpr std::size_t kChunkBytes = std::size_t{256} << 10;
-const base::Duration kAnswerMax = base::Duration::seconds(10);
-constexpr std::chrono::seconds kTimeout{60};
-constexpr std::chrono::milliseconds kPause{100};
-// Longer than any request to a leaderless keyspace lasts. A request whose reply was lost may still
-// be running, and would overwrite the siblings that are sent again.
-constexpr std::chrono::seconds kUntilLeaderlessEnds{6};
 
 // Appends list items unless they are already present. Returns 0 if earlier items are missing.
 constexpr std::string_view kPushOnce =
@@ -49,6 +48,42 @@ constexpr std::string_view kAddOnce =
     "local n=redis.call('XLEN',KEYS[1]) local b=tonumber(ARGV[1]) if n<b then return 0 end "
     "local i=2 while n==b and i<=#ARGV do local m=tonumber(ARGV[i]) "
     "redis.call('XADD',KEYS[1],unpack(ARGV,i+1,i+m)) i=i+m+1 end return 1";
+
+struct StringValue final : rdb::Visitor {
+  void on_item(std::string item) override { value = std::move(item); }
+  void on_expiry(std::int64_t /*ms*/) override {}
+  void on_entry(rdb::StreamEntry /*entry*/) override {}
+  void on_stream(rdb::StreamState /*state*/) override {}
+
+  std::string value;
+};
+
+// Nothing if the value has another type, is long or is damaged.
+std::optional<std::string> short_string_of(const rdb::FileItem& piece) {
+  StringValue string;
+  base::Reader in(piece.value);
+  const bool is_short =
+      piece.value.size() <= kShortStringBytesMax &&
+      rdb::type_of(piece.form, piece.dialect) == codec::DataType::string &&
+      rdb::read_value(piece.form, in, kShortStringBytesMax, string, piece.dialect) && in.finished();
+  return is_short ? std::optional(std::move(string.value)) : std::nullopt;
+}
+
+// The requests for one key keep their order.
+std::vector<LoadRequest> sorted_by_slot(std::vector<LoadRequest> requests) {
+  std::vector<std::pair<std::uint16_t, std::size_t>> order;
+  order.reserve(requests.size());
+  for (const LoadRequest& request : requests) {
+    order.emplace_back(request.slot, order.size());
+  }
+  std::ranges::sort(order);
+  std::vector<LoadRequest> sorted;
+  sorted.reserve(requests.size());
+  for (const auto& [slot, index] : order) {
+    sorted.push_back(std::move(requests[index]));
+  }
+  return sorted;
+}
 
 }  // namespace
 
@@ -182,14 +217,16 @@ class KeyLoader::Pieces final : public rdb::Visitor {
                       std::string_view done_already = {}) {
     if (std::ranges::any_of(words,
                             [](auto word) { return word.size() > client::kArgumentBytesMax; })) {
-      loader_.on_refused_(piece_.key, std::string(client::kArgumentTooLong));
+      loader_.reports_.on_refused(piece_.key, std::string(client::kArgumentTooLong));
       return;
     }
     if (status_.has_value()) {
-      Request request{.database = piece_.database,
-                      .key = piece_.key,
-                      .bytes = {},
-                      .done_already = done_already};
+      LoadRequest request{
+          .kind = words.front() == "EVAL" ? LoadRequest::Kind::chunk : LoadRequest::Kind::commands,
+          .database = piece_.database,
+          .key = piece_.key,
+          .bytes = {},
+          .done_already = done_already};
       client::append_request(request.bytes, words);
       status_ = loader_.push(std::move(request));
     }
@@ -209,12 +246,14 @@ class KeyLoader::Pieces final : public rdb::Visitor {
   base::Status status_;
 };
 
-KeyLoader::KeyLoader(client::RedisServer server, DeferredExpiries* deferred, OnRefused on_refused,
-                     OnWaiting on_waiting)
-    : server_(std::move(server)),
-      deferred_(deferred),
-      on_refused_(std::move(on_refused)),
-      on_waiting_(std::move(on_waiting)) {}
+KeyLoader::KeyLoader(client::RedisServer server, KeyOrder order, DeferredExpiries* deferred,
+                     LoadConnection::Reports reports)
+    : server_(std::move(server)), order_(order), deferred_(deferred), reports_(std::move(reports)) {
+  pipelines_.reserve(kConnections);
+  while (pipelines_.size() < kConnections) {
+    pipelines_.push_back({.connection = LoadConnection(server_, reports_)});
+  }
+}
 
 bool KeyLoader::holds(const rdb::FileItem& piece) const {
   return deferred_ != nullptr && deferred_->databases.takes_commands(piece.database);
@@ -244,9 +283,17 @@ base::Status KeyLoader::add(const rdb::FileItem& piece) {
   if (piece.kind == rdb::FileItem::Kind::library) {
     return push(piece, {"FUNCTION", "LOAD", "REPLACE", piece.code});
   }
-  const std::string expires = std::to_string(piece.expires_ms.has_value() && holds(piece)
-                                                 ? deferred_->defer_key(*piece.expires_ms)
-                                                 : piece.expires_ms.value_or(0));
+  const std::int64_t expires_ms = piece.expires_ms.has_value() && holds(piece)
+                                      ? deferred_->defer_key(*piece.expires_ms)
+                                      : piece.expires_ms.value_or(0);
+  if (std::optional<std::string> value = short_string_of(piece)) {
+    return push({.kind = LoadRequest::Kind::string,
+                 .database = piece.database,
+                 .key = piece.key,
+                 .bytes = *std::move(value),
+                 .expires_ms = expires_ms});
+  }
+  const std::string expires = std::to_string(expires_ms);
   if (const std::optional<std::string> payload = payload_of(piece)) {
     return push(piece, {"RESTORE", piece.key, expires, *payload, "REPLACE", "ABSTTL"});
   }
@@ -267,11 +314,11 @@ base::Status KeyLoader::add(const rdb::FileItem& piece) {
 // SET replaces any siblings left by an earlier attempt, provided that it reads all replicas.
 base::Status KeyLoader::add(std::uint64_t database, std::string_view key,
                             const codec::MergedKey& gathered) {
-  Request request{.database = database,
-                  .key = std::string(key),
-                  .bytes = {},
-                  .commands = gathered.values.size(),
-                  .wants_all_replicas = true};
+  LoadRequest request{.kind = LoadRequest::Kind::leaderless,
+                      .database = database,
+                      .key = std::string(key),
+                      .bytes = {},
+                      .commands = gathered.values.size()};
   const std::string deadline = std::to_string(gathered.expiry_ms);
   for (const std::string& value : gathered.values) {
     std::vector<std::string_view> words{"SET", key, value};
@@ -288,145 +335,61 @@ base::Status KeyLoader::add(std::uint64_t database, std::string_view key,
 
 base::Status KeyLoader::push(const rdb::FileItem& piece,
                              std::initializer_list<std::string_view> words) {
-  Request request{.database = piece.database,
-                  .key = piece.kind == rdb::FileItem::Kind::key ? piece.key : "a function library",
-                  .bytes = {}};
+  LoadRequest request{
+      .database = piece.database,
+      .key = piece.kind == rdb::FileItem::Kind::key ? piece.key : "a function library",
+      .bytes = {}};
   client::append_request(request.bytes,
                          std::span<const std::string_view>(words.begin(), words.size()));
   return push(std::move(request));
 }
 
-base::Status KeyLoader::push(Request request) {
-  bytes_ += request.bytes.size();
-  waiting_.push_back(std::move(request));
-  return waiting_.size() >= kRequestsMax || bytes_ >= kBytesMax ? flush() : base::Status();
+base::Status KeyLoader::push(LoadRequest request) {
+  request.slot = order_ == KeyOrder::arbitrary ? codec::slot_of(request.key) : std::uint16_t{0};
+  Pipeline& pipeline = pipeline_of(request);
+  if (!pipeline.requests.empty() && pipeline.requests.front().database != request.database) {
+    OSTRAKA_TRY(send(pipeline));
+  }
+  pipeline.bytes += request.key.size() + request.bytes.size();
+  pipeline.plain_strings += request.is_plain_string() ? 1U : 0U;
+  pipeline.requests.push_back(std::move(request));
+  const bool is_full = pipeline.bytes >= kBytesMax || pipeline.plain_strings >= kPlainStringsMax ||
+                       pipeline.requests.size() - pipeline.plain_strings >= kRequestsMax;
+  return is_full ? send(pipeline) : base::Status();
 }
 
-base::Status KeyLoader::finish() { return flush(); }
-
-base::Status KeyLoader::flush() {
-  using Clock = std::chrono::steady_clock;
-  Clock::time_point limit = Clock::now() + kTimeout;
-  for (std::size_t settled = 0; settled < waiting_.size();) {
-    OSTRAKA_ASSIGN(const std::size_t more, send(settled));
-    settled += more;
-    if (std::exchange(may_be_in_progress_, false)) {
-      on_waiting_(last_problem_);
-      std::this_thread::sleep_for(kUntilLeaderlessEnds);
-    }
-    if (more > 0) {
-      limit = Clock::now() + kTimeout;
-      continue;
-    }
-    if (Clock::now() >= limit) {
-      return base::fail(base::ErrorCode::deadline_exceeded,
-                        "the cluster accepted no writes for a minute: " + last_problem_);
-    }
-    on_waiting_(last_problem_);
-    std::this_thread::sleep_for(kPause);
+KeyLoader::Pipeline& KeyLoader::pipeline_of(const LoadRequest& request) {
+  // A leaderless keyspace runs all requests of a pipeline at once, so one connection keeps it busy.
+  if (request.kind == LoadRequest::Kind::leaderless) {
+    return pipelines_.front();
   }
-  waiting_.clear();
-  bytes_ = 0;
+  // A range of slots has few shards. Sorted keys would all be in one range, so they are hashed.
+  return pipelines_[order_ == KeyOrder::arbitrary ? request.slot * kConnections / codec::kSlots
+                                                  : base::hash64(request.key) % kConnections];
+}
+
+base::Status KeyLoader::send(Pipeline& pipeline) const {
+  if (order_ == KeyOrder::arbitrary) {
+    pipeline.requests = sorted_by_slot(std::move(pipeline.requests));
+  }
+  pipeline.plain_strings = 0;
+  pipeline.bytes = 0;
+  return pipeline.connection.begin(std::exchange(pipeline.requests, {}));
+}
+
+base::Status KeyLoader::send_all() {
+  for (Pipeline& pipeline : pipelines_) {
+    OSTRAKA_TRY(send(pipeline));
+  }
   return {};
 }
 
-base::Result<std::size_t> KeyLoader::send(std::size_t first) {
-  if (!client_.has_value()) {
-    auto connected = server_.connect(kAnswerMax);
-    if (!connected.has_value() && connected.error().code == base::ErrorCode::unauthenticated) {
-      return std::unexpected(connected.error());
-    }
-    if (!connected.has_value()) {
-      return lose(connected.error());
-    }
-    client_ = std::move(*connected);
-    database_ = 0;
+base::Status KeyLoader::finish() {
+  OSTRAKA_TRY(send_all());
+  for (Pipeline& pipeline : pipelines_) {
+    OSTRAKA_TRY(pipeline.connection.finish());
   }
-  OSTRAKA_ASSIGN(const bool is_selected, select(waiting_[first]));
-  if (!is_selected) {
-    return 0;
-  }
-  const std::span<const Request> left = std::span(waiting_).subspan(first);
-  const auto other = std::ranges::find_if(
-      left, [this](const Request& request) { return request.database != database_; });
-  const std::span<const Request> sent(left.begin(), other);
-  std::string bytes;
-  for (const Request& request : sent) {
-    bytes += request.bytes;
-  }
-  if (const base::Status status = client_->send(bytes); !status.has_value()) {
-    may_be_in_progress_ = sent.front().wants_all_replicas;
-    return lose(status.error());
-  }
-  std::size_t settled = 0;
-  bool goes_on = true;
-  for (const Request& request : sent) {
-    for (std::size_t i = 0; i < request.commands; ++i) {
-      const auto reply = client_->receive();
-      if (request.wants_all_replicas &&
-          (!reply.has_value() || (reply->is_error() && reply->text.starts_with("UNKNOWN")))) {
-        may_be_in_progress_ = true;
-      }
-      if (!reply.has_value()) {
-        lose(reply.error());
-        return settled;
-      }
-      // Everything after a request that must be retried is retried too, because the chunks of a
-      // value are ordered.
-      goes_on = goes_on && classify_reply(request, *reply) != Outcome::again;
-    }
-    settled += goes_on ? 1 : 0;
-  }
-  return settled;
-}
-
-// SELECT is not pipelined: if it failed, the following requests would write to the wrong database.
-base::Result<bool> KeyLoader::select(const Request& next) {
-  if (next.database == database_) {
-    return true;
-  }
-  OSTRAKA_ASSIGN(bool is_set, set_up(next.database, {"SELECT", std::to_string(next.database)}));
-  if (is_set && next.wants_all_replicas) {
-    OSTRAKA_ASSIGN(is_set, set_up(next.database, {"OSTRAKA.CONSISTENCY", "all"}));
-  }
-  database_ = is_set ? next.database : database_;
-  return is_set;
-}
-
-base::Result<bool> KeyLoader::set_up(std::uint64_t database,
-                                     std::initializer_list<std::string_view> words) {
-  const auto reply = client_->call(words);
-  if (!reply.has_value() || (reply->is_error() && client::is_retryable(reply->text))) {
-    lose(reply.has_value() ? base::Error{base::ErrorCode::busy, reply->text} : reply.error());
-    return false;
-  }
-  if (reply->is_error()) {
-    return base::fail(base::ErrorCode::invalid_argument,
-                      fmt::format("database {}: {}", database, reply->text));
-  }
-  return true;
-}
-
-std::size_t KeyLoader::lose(const base::Error& error) {
-  last_problem_ = error.context.empty() ? error.to_string() : error.context;
-  client_.reset();
-  return 0;
-}
-
-KeyLoader::Outcome KeyLoader::classify_reply(const Request& request, const client::Reply& reply) {
-  const bool has_gap = reply.kind == client::Reply::Kind::integer && reply.integer == 0 &&
-                       (request.bytes.contains(kPushOnce) || request.bytes.contains(kAppendOnce) ||
-                        request.bytes.contains(kAddOnce));
-  if (has_gap || (reply.is_error() && client::is_retryable(reply.text))) {
-    last_problem_ = has_gap ? "parts of a value are missing" : reply.text;
-    return Outcome::again;
-  }
-  if (!reply.is_error() ||
-      (!request.done_already.empty() && reply.text.starts_with(request.done_already))) {
-    return Outcome::done;
-  }
-  on_refused_(request.key, reply.text);
-  return Outcome::refused;
+  return {};
 }
 
 }  // namespace ostraka::migrate

@@ -1,20 +1,20 @@
-// Writes the keys of a dump to a cluster with pipelined requests. A request with an unknown outcome
-// is retried, so every request is idempotent.
+// Writes the keys of a dump to a cluster over several connections, each with a pipeline in flight.
+// All requests for a key use one connection, which keeps their order. A request with an unknown
+// outcome is retried, so every request is idempotent.
 //
 // A value of up to 1 MiB is written with one command. A larger value is written in chunks, and
 // other clients can see it while it is incomplete. Threads: one.
 #pragma once
 
 #include "base/result.h"
-#include "base/time.h"
 #include "client/redis_server.h"
 #include "codec/leaderless/backup_rows.h"
 #include "migrate/expiry/deferred_expiry.h"
+#include "migrate/load/load_connection.h"
 #include "rdb/file.h"
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <initializer_list>
 #include <optional>
 #include <string>
@@ -25,32 +25,39 @@ namespace ostraka::migrate {
 
 class KeyLoader {
  public:
-  // Reports a key that cannot be stored, with the server's reason. Loading continues.
-  using OnRefused = std::function<void(const std::string& key, const std::string& reason)>;
-  // Called repeatedly, with the reason, while the cluster accepts no writes.
-  using OnWaiting = std::function<void(const std::string& problem)>;
+  // The order in which the caller adds keys. Consecutive keys of one shard are written much faster
+  // than keys of several shards.
+  enum class KeyOrder : std::uint8_t {
+    by_position,  // the order of the target's shards, which the loader keeps
+    arbitrary,    // the loader sorts each pipeline by hash slot
+  };
 
   // `deferred` must outlive this object. If it is null, expiry times are written unchanged.
-  KeyLoader(client::RedisServer server, DeferredExpiries* deferred, OnRefused on_refused,
-            OnWaiting on_waiting);
+  KeyLoader(client::RedisServer server, KeyOrder order, DeferredExpiries* deferred,
+            LoadConnection::Reports reports);
+  KeyLoader(const KeyLoader&) = delete;
+  KeyLoader& operator=(const KeyLoader&) = delete;
+  ~KeyLoader() = default;
 
   // Errors: the cluster is unreachable or accepts no writes for a minute, or it lacks the database.
+  // An error or a refusal may concern an earlier key.
   [[nodiscard]] base::Status add(const rdb::FileItem& piece);
   // Multiple values require a leaderless keyspace with siblings. The write waits for all replicas.
   [[nodiscard]] base::Status add(std::uint64_t database, std::string_view key,
                                  const codec::MergedKey& gathered);
+  // Sends all keys, but waits only for the keys that were added before the previous call.
+  [[nodiscard]] base::Status send_all();
+  // Waits until every key is written or refused.
   [[nodiscard]] base::Status finish();
 
  private:
-  struct Request {
-    std::uint64_t database = 0;
-    std::string key;
-    std::string bytes;
-    std::string_view done_already = {};  // the prefix of an error that means "already applied"
-    std::size_t commands = 1;            // commands in `bytes`; they are retried together
-    bool wants_all_replicas = false;
+  // A connection, and the requests of its next pipeline.
+  struct Pipeline {
+    LoadConnection connection;
+    std::vector<LoadRequest> requests = {};
+    std::size_t plain_strings = 0;
+    std::size_t bytes = 0;
   };
-  enum class Outcome : std::uint8_t { done, refused, again };
   class Pieces;
 
   [[nodiscard]] bool holds(const rdb::FileItem& piece) const;
@@ -59,30 +66,15 @@ class KeyLoader {
   [[nodiscard]] std::optional<std::string> payload_of(const rdb::FileItem& piece);
   [[nodiscard]] base::Status push(const rdb::FileItem& piece,
                                   std::initializer_list<std::string_view> words);
-  [[nodiscard]] base::Status push(Request request);
-  [[nodiscard]] base::Status flush();
-  // Sends the pending requests from `first` that use the same database, once. Returns how many need
-  // no retry.
-  [[nodiscard]] base::Result<std::size_t> send(std::size_t first);
-  // Returns false after a transient failure.
-  [[nodiscard]] base::Result<bool> select(const Request& next);
-  // Returns false after a transient failure.
-  [[nodiscard]] base::Result<bool> set_up(std::uint64_t database,
-                                          std::initializer_list<std::string_view> words);
-  // Records the error, drops the connection and returns 0.
-  std::size_t lose(const base::Error& error);
-  [[nodiscard]] Outcome classify_reply(const Request& request, const client::Reply& reply);
+  [[nodiscard]] base::Status push(LoadRequest request);
+  [[nodiscard]] Pipeline& pipeline_of(const LoadRequest& request);
+  [[nodiscard]] base::Status send(Pipeline& pipeline) const;
 
-  client::RedisServer server_;
+  const client::RedisServer server_;
+  const KeyOrder order_;
   DeferredExpiries* deferred_;
-  OnRefused on_refused_;
-  OnWaiting on_waiting_;
-  std::optional<client::RedisClient> client_;
-  std::uint64_t database_ = 0;  // selected on the connection
-  std::vector<Request> waiting_;
-  std::size_t bytes_ = 0;
-  bool may_be_in_progress_ = false;  // a request to a leaderless keyspace may still be running
-  std::string last_problem_;
+  const LoadConnection::Reports reports_;
+  std::vector<Pipeline> pipelines_;
 };
 
 }  // namespace ostraka::migrate
