@@ -137,6 +137,7 @@ ostraka_module(
     tests/membership/removed_node_test.cc
     tests/redis/reply_guarantees_test.cc
     tests/placement/last_replica_test.cc
+    tests/txn/script_batches_test.cc
     tests/txn/shard_locks_test.cc
     tests/resharding/shard_faults_test.cc
     tests/resharding/shard_faults_test.h

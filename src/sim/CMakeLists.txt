@@ -141,6 +141,7 @@ set(scenario_names
     txn_mixed_keyspaces
     txn_parallel_commit_late_prepare
     txn_pipelines
+    txn_script_batches
     txn_shard_changes
     txn_shard_locks
     txn_snapshot_isolation

@@ -13,6 +13,7 @@ ostraka_module(
     buffer/keyspace_operations.cc
     buffer/keyspace_scan.cc
     buffer/keyspace_swap.cc
+    buffer/local_reads.cc
     buffer/txn_buffer.cc
     buffer/txn_buffer_commit.cc
     command_run.cc
@@ -27,6 +28,7 @@ ostraka_module(
     locks/lock_acquisition.cc
     locks/shard_lock.cc
     recovery.cc
+    script_queue.cc
     snapshot/shard_broadcast.cc
     snapshot/snapshot.cc
     snapshot/scan_timestamp.cc
@@ -43,6 +45,7 @@ ostraka_module(
     buffer/keyspace_operations.h
     buffer/keyspace_scan.h
     buffer/keyspace_swap.h
+    buffer/local_reads.h
     buffer/txn_buffer.h
     command_run.h
     commit/commit_batcher.h
@@ -58,6 +61,7 @@ ostraka_module(
     locks/lock_acquisition.h
     locks/shard_lock.h
     recovery.h
+    script_queue.h
     snapshot/shard_broadcast.h
     snapshot/snapshot.h
     snapshot/scan_timestamp.h

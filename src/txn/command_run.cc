@@ -3,6 +3,7 @@
 #include "codec/command/result_value.h"
 #include "codec/types/collection.h"
 #include "txn/buffer/buffered_command.h"
+#include "txn/buffer/local_reads.h"
 #include "txn/buffer/txn_buffer.h"
 #include "txn/commit/two_phase_commit.h"
 #include "txn/locks/keyspace_flush.h"
@@ -23,17 +24,37 @@ constexpr unsigned kRetriesWithoutBackoff = 4;
 constexpr base::Duration kIntentWaitMax = base::Duration::milliseconds(5);
 // The timeout of a command.
 constexpr base::Duration kReadLockTimeoutMax = base::Duration::seconds(5);
+// For running all scripts of a batch. A slow script must not use up the time of the others.
+constexpr base::Duration kBatchTimeMax = base::Duration::milliseconds(250);
 
 }  // namespace
 
-CommandRun::CommandRun(Coordinator& coordinator, const router::RoutedCall& routed,
-                       router::OnAnswer done)
+void add_named_keys(const std::vector<codec::Operation>& operations,
+                    std::set<codec::QualifiedKey>& keys) {
+  for (const codec::Operation& operation : operations) {
+    if (operation.code == codec::OpCode::run_script) {
+      for (codec::QualifiedKey& key : codec::decode_qualified_keys(operation.key2)
+                                          .value_or(std::vector<codec::QualifiedKey>())) {
+        keys.insert(std::move(key));
+      }
+    } else if (!codec::has_no_key(operation.code) && !codec::is_range_operation(operation.code)) {
+      codec::visit_keys(operation, [&keys](model::KeyspaceId keyspace, base::ByteView key) {
+        keys.insert({.keyspace = keyspace, .key = std::string(key)});
+        return true;
+      });
+    }
+  }
+}
+
+CommandRun::CommandRun(Coordinator& coordinator, Request request, router::OnAnswer done)
     : coordinator_(coordinator),
-      command_(routed.call->command),
-      read_only_(routed.call->read_only),
-      deadline_(routed.call->deadline),
-      began_(routed.began),
-      is_cross_shard_script_(routed.is_cross_shard_script),
+      command_(std::move(request.command)),
+      read_only_(request.read_only),
+      deadline_(request.deadline),
+      began_(request.began),
+      is_cross_shard_script_(request.is_cross_shard_script),
+      locks_first_(request.locks_first),
+      on_released_(std::move(request.on_released)),
       done_(std::move(done)) {}
 
 void CommandRun::start() {
@@ -49,25 +70,10 @@ void CommandRun::abandon() {
   }
 }
 
-void CommandRun::note_named_keys() {
-  for (const codec::Operation& operation : operations_) {
-    if (operation.code == codec::OpCode::run_script) {
-      for (codec::QualifiedKey& key : codec::decode_qualified_keys(operation.key2)
-                                          .value_or(std::vector<codec::QualifiedKey>())) {
-        keys_.insert(std::move(key));
-      }
-    } else if (!codec::has_no_key(operation.code) && !codec::is_range_operation(operation.code)) {
-      codec::visit_keys(operation, [this](model::KeyspaceId keyspace, base::ByteView key) {
-        keys_.insert({.keyspace = keyspace, .key = std::string(key)});
-        return true;
-      });
-    }
-  }
-}
-
 void CommandRun::retry() {
   router::ShardedContext& context = coordinator_.context;
   if (!done_) {
+    end(base::fail(base::ErrorCode::cancelled));
     return;
   }
   if (const auto reason = coordinator_.async_calls.abort_reason(deadline_)) {
@@ -85,11 +91,12 @@ void CommandRun::retry() {
   }
   only_shard_ =
       route->several || is_cross_shard_script_ ? std::nullopt : std::optional(route->shard);
-  if (!only_shard_.has_value() && conflicts_ < (read_only_ ? kReadAttemptsWithoutLocks : 1)) {
+  if (!only_shard_.has_value() && !locks_first_ &&
+      conflicts_ < (read_only_ ? kReadAttemptsWithoutLocks : 1)) {
     run();
     return;
   }
-  note_named_keys();
+  add_named_keys(operations_, keys_);
   if (!since_.has_value()) {
     since_ = coordinator_.next_priority();
   }
@@ -162,27 +169,66 @@ void CommandRun::run_distributed_commit() {
 }
 
 void CommandRun::run_buffered() {
+  const bool has_script =
+      std::ranges::count(operations_, codec::OpCode::run_script, &codec::Operation::code) > 0;
+  const bool is_batch = has_script && operations_.size() > 1;
+  const auto local_reads =
+      has_script || on_released_ ? std::make_shared<LocalReads>(coordinator_) : nullptr;
   const auto txn_buffer = std::make_shared<TxnBuffer>(
       coordinator_, attempt_,
-      TxnBuffer::TxnOptions{
-          .wait_timeout = kIntentWaitMax, .may_lock_shards = true, .began = began_});
-  // Calls commit() after a failure too: it writes nothing and returns the buffer's error.
-  execute_in_buffer(
-      txn_buffer, command_, [self = shared_from_this(), txn_buffer](router::Answer answer) {
-        if (answer.has_value() && codec::is_sole_failure(*answer, codec::Failure::script_ended)) {
-          // The script wrote nothing, so its reads need no validation.
-          self->on_attempt_finished(std::move(answer));
-          return;
-        }
-        txn_buffer->commit(
-            [self, txn_buffer, results = std::move(answer)](const base::Status& status) mutable {
-              if (!status.has_value()) {
-                txn_buffer->add_keys_to(self->keys_);
-                results = std::unexpected(status.error());
-              }
-              self->on_attempt_finished(std::move(results));
-            });
-      });  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the callback owns its closure
+      TxnBuffer::TxnOptions{.wait_timeout = kIntentWaitMax,
+                            .local_reads = local_reads,
+                            .may_lock_shards = !is_batch,
+                            .may_commit_in_parallel = local_reads != nullptr && conflicts_ == 0,
+                            .is_batch = is_batch,
+                            .began = began_});
+  if (is_batch) {
+    attempt_->deadline = std::min(deadline_, coordinator_.context.executor.now() + kBatchTimeMax);
+  }
+  auto execute = [self = shared_from_this(), txn_buffer] {
+    execute_in_buffer(txn_buffer, self->command_, [self, txn_buffer](router::Answer answer) {
+      self->on_executed(txn_buffer, std::move(answer));
+    });  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the callback owns its closure
+  };
+  if (local_reads == nullptr) {
+    execute();
+    return;
+  }
+  std::set<codec::QualifiedKey> keys = keys_;
+  add_named_keys(operations_, keys);
+  local_reads->fetch_versions(keys, attempt_->deadline, std::move(execute));
+}
+
+// Calls commit() after a failure too: it writes nothing and returns the buffer's error.
+void CommandRun::on_executed(const std::shared_ptr<TxnBuffer>& txn_buffer, router::Answer answer) {
+  const bool is_late =
+      coordinator_.context.executor.now() >= std::exchange(attempt_->deadline, deadline_);
+  if (!answer.has_value() && is_late && txn_buffer->txn_options().is_batch) {
+    on_attempt_finished(base::fail(base::ErrorCode::too_large, "the time for a batch of scripts"));
+    return;
+  }
+  if (answer.has_value() && codec::is_sole_failure(*answer, codec::Failure::script_ended)) {
+    // The script wrote nothing, so its reads need no validation.
+    on_attempt_finished(std::move(answer));
+    return;
+  }
+  if (on_released_) {
+    const Summary summary{.has_written = txn_buffer->has_written(), .had_conflict = conflicts_ > 0};
+    attempt_->on_resolved = [on_released = on_released_, summary] { on_released(summary); };
+  }
+  txn_buffer->commit([self = shared_from_this(), txn_buffer,
+                      results = std::move(answer)](const base::Status& status) mutable {
+    if (!status.has_value()) {
+      txn_buffer->add_keys_to(self->keys_);
+      results = std::unexpected(status.error());
+    } else if (port::Closure on_resolved = std::exchange(self->attempt_->on_resolved, nullptr)) {
+      self->coordinator_.async_calls.soon(std::move(on_resolved));  // it had no write intents
+    }
+    if (status.has_value()) {
+      self->on_released_ = nullptr;
+    }
+    self->on_attempt_finished(std::move(results));
+  });
 }
 
 void CommandRun::on_attempt_finished(router::Answer answer) {
@@ -211,6 +257,9 @@ void CommandRun::on_attempt_finished(router::Answer answer) {
 void CommandRun::end(router::Answer answer) {
   if (router::OnAnswer done = std::exchange(done_, nullptr)) {
     done(std::move(answer));
+  }
+  if (const OnReleased on_released = std::exchange(on_released_, nullptr)) {
+    on_released({.has_written = true, .had_conflict = conflicts_ > 0});
   }
 }
 

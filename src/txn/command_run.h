@@ -9,11 +9,11 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "codec/txn/transaction.h"
-#include "router/sharded/routed_call.h"
 #include "router/transaction_layer.h"
 #include "txn/coordinator.h"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <set>
@@ -21,10 +21,34 @@
 
 namespace ostraka::txn {
 
+class TxnBuffer;  // txn/buffer/txn_buffer.h
+
+// Adds the keys that the operations name, and that their scripts declare.
+void add_named_keys(const std::vector<codec::Operation>& operations,
+                    std::set<codec::QualifiedKey>& keys);
+
 class CommandRun final : public router::CommandTransaction,
                          public std::enable_shared_from_this<CommandRun> {
  public:
-  CommandRun(Coordinator& coordinator, const router::RoutedCall& routed, router::OnAnswer done);
+  struct Summary {
+    bool has_written = false;
+    bool had_conflict = false;
+  };
+  using OnReleased = std::function<void(const Summary&)>;
+  struct Request {
+    base::Buffer command;
+    bool read_only = false;
+    base::Instant deadline;
+    std::optional<base::Instant> began = std::nullopt;  // for the commit wait
+    bool is_cross_shard_script = false;                 // whatever keys it declares
+    bool locks_first = false;                           // skips the optimistic attempt
+    // Called once if set, when the command has ended and its write intents are resolved.
+    OnReleased on_released = nullptr;
+  };
+
+  // A command with several scripts stands for several calls. If it fails with a final error, the
+  // caller must send its scripts one by one: it has less time, and cannot lock shards.
+  CommandRun(Coordinator& coordinator, Request request, router::OnAnswer done);
 
   void start() override;
   void abandon() override;
@@ -35,9 +59,9 @@ class CommandRun final : public router::CommandTransaction,
   void run_in_one_shard(model::ShardId shard);
   void run_distributed_commit();
   void run_buffered();
+  void on_executed(const std::shared_ptr<TxnBuffer>& txn_buffer, router::Answer answer);
   void on_attempt_finished(router::Answer answer);
   void end(router::Answer answer);
-  void note_named_keys();
 
   Coordinator& coordinator_;
   const base::Buffer command_;
@@ -45,6 +69,8 @@ class CommandRun final : public router::CommandTransaction,
   const base::Instant deadline_;
   const std::optional<base::Instant> began_;
   bool is_cross_shard_script_;  // a script that has accessed keys of several shards
+  const bool locks_first_;
+  OnReleased on_released_;
   router::OnAnswer done_;
   std::vector<codec::Operation> operations_;
   std::shared_ptr<TxnAttempt> attempt_;

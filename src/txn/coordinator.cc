@@ -119,9 +119,10 @@ void Coordinator::finish(const codec::TxnMeta& name, std::vector<codec::Qualifie
     forget(name);
     forget_now();
   }
-  // Only a parallel commit, which met no conflict, may resolve late. Hot keys are freed at once.
-  const codec::Resolution resolution{
-      .commits = true, .may_be_delayed = !name.participant_keys.empty(), .timestamp = timestamp};
+  // Only a parallel commit that met no conflict, and for which nothing waits, may resolve late.
+  const codec::Resolution resolution{.commits = true,
+                                     .may_be_delayed = !name.participant_keys.empty() && !done,
+                                     .timestamp = timestamp};
   resolve(name, std::move(keys), resolution,
           [this, name, then = std::move(done)](bool all_acknowledged) mutable {
             if (all_acknowledged) {

@@ -39,6 +39,8 @@ struct TxnAttempt {
   std::int64_t extra_lease_ms = 0;    // grows after an abort by recovery; the retry inherits it
   bool has_returned_results = false;  // the caller has already seen the results of its writes
   bool is_abandoned = false;          // the client has gone, so it need not commit
+  // Called when the write intents of its commit are resolved. The commit takes it, if it has any.
+  port::Closure on_resolved = nullptr;
 };
 
 class Coordinator {
@@ -71,6 +73,7 @@ class Coordinator {
               codec::Timestamp timestamp, port::Closure done = {});
   // Removes the transaction record after a short delay, batched with other records.
   void forget(const codec::TxnMeta& name);
+  void forget_now();
   // The deadline for requests that no client waits for.
   [[nodiscard]] base::Instant background_deadline();
 
@@ -88,7 +91,6 @@ class Coordinator {
   void send_resolution(LockScope scope, codec::Resolution resolution, std::string who,
                        std::vector<codec::QualifiedKey> keys,
                        std::move_only_function<void(bool)> done);
-  void forget_now();
 
   router::NodeRouter& meta_shard_;
   const std::uint64_t process_;  // differs after every restart

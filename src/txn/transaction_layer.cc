@@ -5,6 +5,7 @@
 #include "txn/command_run.h"
 #include "txn/coordinator.h"
 #include "txn/recovery.h"
+#include "txn/script_queue.h"
 #include "txn/snapshot/snapshot.h"
 
 #include <optional>
@@ -19,7 +20,15 @@ class CrossShardTransactions final : public router::TransactionLayer {
 
   std::shared_ptr<router::CommandTransaction> make_command_transaction(
       const router::RoutedCall& routed, router::OnAnswer done) override {
-    return std::make_shared<CommandRun>(coordinator_, routed, std::move(done));
+    CommandRun::Request request{.command = routed.call->command,
+                                .read_only = routed.call->read_only,
+                                .deadline = routed.call->deadline,
+                                .began = routed.began,
+                                .is_cross_shard_script = routed.is_cross_shard_script};
+    if (script_queues_.takes(routed)) {
+      return script_queues_.make_transaction(std::move(request), std::move(done));
+    }
+    return std::make_shared<CommandRun>(coordinator_, std::move(request), std::move(done));
   }
 
   std::unique_ptr<router::Transaction> begin_transaction() override {
@@ -42,6 +51,7 @@ class CrossShardTransactions final : public router::TransactionLayer {
  private:
   Coordinator coordinator_;
   TxnRecovery recovery_{coordinator_};
+  ScriptQueues script_queues_{coordinator_};
 };
 
 }  // namespace

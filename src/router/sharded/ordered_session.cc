@@ -244,6 +244,8 @@ void OrderedSession::start_run(std::size_t length) {
   while (proxy.run.size() < length) {
     codec::CommandReader reader(proxy.run.emplace_back(dequeue()).call->command.view());
     for (codec::Operation operation; reader.next(operation).value_or(false);) {
+      // Even if their shards merge meanwhile: a shard runs one script per command.
+      operation.flags |= operation.code == codec::OpCode::run_script ? codec::kScriptCrossShard : 0;
       command.add(operation);
     }
   }

@@ -5,12 +5,15 @@
 
 #include <algorithm>
 #include <optional>
+#include <vector>
 
 namespace ostraka::router {
 namespace {
 
 constexpr std::size_t kRunOperationsMax = 1024;
 constexpr std::size_t kRunBytesMax = std::size_t{512} << 10;
+// Each access to a key replays the run's earlier writes to it, so the cost grows quadratically.
+constexpr std::size_t kRunScriptsMax = 16;
 // A transaction takes more log entries than a plain write and briefly blocks its keys. With fewer
 // changes of shard than this, sequential plain writes are cheaper.
 constexpr std::size_t kShardChangesForTransaction = 2;
@@ -58,6 +61,46 @@ bool add_to_run(const Call& call, model::KeyspaceId keyspace, RunTotals& totals)
   return true;
 }
 
+// Whether the call is a script that declares keys of several shards, all in this keyspace and all
+// with a leader. A shard without a leader must not fail the other scripts of a run.
+bool may_join_script_run(SessionServices& services, const QueuedCall& queued,
+                         model::KeyspaceId keyspace) {
+  const base::ByteView command = queued.call->command.view();
+  codec::Operation script;
+  if (queued.is_unbatchable || !codec::is_only(command, codec::OpCode::run_script) ||
+      !codec::CommandReader(command).next(script).value_or(false) || script.keyspace != keyspace) {
+    return false;
+  }
+  ShardedContext& context = services.context;
+  model::ShardId first;
+  bool spans_shards = false;
+  for (const codec::QualifiedKey& key :
+       codec::decode_qualified_keys(script.key2).value_or(std::vector<codec::QualifiedKey>())) {
+    const base::Result<CommandRoute> route = context.finder.find(
+        context.map(), {.code = codec::OpCode::exists, .keyspace = key.keyspace, .key = key.key});
+    if (key.keyspace != keyspace || !route.has_value() ||
+        services.shards.at(route->shard).leader().is_none()) {
+      return false;
+    }
+    first = first.is_none() ? route->shard : first;
+    spans_shards = spans_shards || route->shard != first;
+  }
+  return spans_shards;
+}
+
+std::size_t length_of_script_run(SessionServices& services, const std::deque<QueuedCall>& queue,
+                                 model::KeyspaceId keyspace) {
+  std::size_t length = 0;
+  std::size_t bytes = 0;
+  for (; length < std::min(queue.size(), kRunScriptsMax); ++length) {
+    bytes += queue[length].call->command.size();
+    if (bytes > kRunBytesMax || !may_join_script_run(services, queue[length], keyspace)) {
+      break;
+    }
+  }
+  return std::max<std::size_t>(length, 1);
+}
+
 }  // namespace
 
 std::size_t length_of_write_run(SessionServices& services, const std::deque<QueuedCall>& queue,
@@ -65,6 +108,9 @@ std::size_t length_of_write_run(SessionServices& services, const std::deque<Queu
   ShardedContext& context = services.context;
   const base::ByteView first = queue.front().call->command.view();
   const model::KeyspaceId keyspace = codec::first_keyspace(first);
+  if (codec::is_only(first, codec::OpCode::run_script)) {
+    return services.has_transactions() ? length_of_script_run(services, queue, keyspace) : 1;
+  }
   // A full disk still accepts deletes, unless they are combined with other writes.
   const bool only_removes = codec::only_removes(first);
   RunTotals totals;

@@ -148,8 +148,8 @@ class Draw {
     // workloads' demand of progress.
     if (latency_ms_ <= 40 && prng_.chance(2, 3)) {
       line("workload {} clients=2 keys=8 think_ms=400 clocks_differ={:d} databases={}",
-           one_of<std::string_view>({"bank", "appends"}), backs_up_ || has_streams_ || has_standby_,
-           fmt::join(databases_, ","));
+           one_of<std::string_view>({"bank", "appends scripts_percent=50"}),
+           backs_up_ || has_streams_ || has_standby_, fmt::join(databases_, ","));
     }
   }
 

@@ -14,6 +14,9 @@
 namespace ostraka::txn {
 namespace {
 
+// The replies of a batch are held until its commit.
+constexpr std::size_t kBatchResultBytesMax = std::size_t{16} << 20;
+
 bool goes_alone(const codec::Operation& operation) {
   return has_several_keys(operation) || operation.code == codec::OpCode::run_script ||
          codec::is_range_operation(operation.code);
@@ -88,6 +91,11 @@ class BufferedCommand : public std::enable_shared_from_this<BufferedCommand> {
     }
     for (const std::string& answer : *answers) {
       results_ += answer;
+    }
+    if (txn_buffer_->txn_options().is_batch && results_.size() > kBatchResultBytesMax) {
+      txn_buffer_->fail({base::ErrorCode::too_large, "the replies of a batch of scripts"});
+      done_(base::fail(base::ErrorCode::too_large));
+      return;
     }
     proceed();
   }

@@ -67,7 +67,8 @@ class CrossShardScripts::Run final : public port::ScriptState,
   }
 
   bool kill() {
-    is_killed_ = run_ != nullptr && age() >= kKillableAfter;
+    // The scripts of a failed batch run again, so killing one of them would not stop it.
+    is_killed_ = run_ != nullptr && age() >= kKillableAfter && !txn_buffer_->txn_options().is_batch;
     return is_killed_;
   }
 

@@ -4,6 +4,8 @@
 
 #include "codec/command/result_value.h"
 #include "codec/txn/read_steps.h"
+#include "txn/buffer/cross_shard_run.h"
+#include "txn/buffer/local_reads.h"
 #include "txn/commit/two_phase_commit.h"
 #include "txn/locks/key_locks.h"
 #include "txn/snapshot/snapshot.h"
@@ -31,6 +33,16 @@ struct TxnBuffer::Part {
   std::vector<std::size_t> operations;
   std::optional<std::size_t> requested_at;  // index in `request`; unset: no read is needed
   bool is_view = false;
+  std::optional<LeaderVersion> local;  // set if this node's replica evaluates the operations
+  bool ignores_stored_value = false;   // in a local read: the key is absent, or was replaced
+
+  // Whether the result of a local view is the one that the leader would have given.
+  [[nodiscard]] bool accepts_local(base::ByteView view) const {
+    const std::vector<base::ByteView> results = results_in(view);
+    // A view has the size limits of a write, so a failure may not apply to a read on the leader.
+    return !results.empty() && std::ranges::none_of(results, has_failed) &&
+           (ignores_stored_value || integer_in(results.front()) == local->version);
+  }
 };
 
 struct TxnBuffer::BufferedRead {
@@ -39,6 +51,7 @@ struct TxnBuffer::BufferedRead {
   std::vector<std::string> answers;
   std::vector<Part> parts;
   bool ignores_own_writes = false;  // the command is sent unchanged
+  bool is_local = false;
   std::deque<std::string> views;
   std::vector<codec::Operation> request;
   base::Instant wait_deadline;
@@ -161,7 +174,34 @@ base::Status TxnBuffer::plan(BufferedRead& read_op) {
   if (context.load.bytes > context.options.node_bytes_max) {
     return base::fail(base::ErrorCode::busy, "open transactions take too much memory");
   }
+  read_op.is_local = can_read_locally(read_op);
+  return plan_parts(read_op);
+}
+
+// Sets `local` in the parts. If one key needs its leader, the others cost no further round trip.
+bool TxnBuffer::can_read_locally(BufferedRead& read_op) const {
+  if (txn_options_.local_reads == nullptr || attempt_->shard_lock_meta.has_value() ||
+      !flushed_.empty()) {
+    return false;
+  }
   for (Part& part : read_op.parts) {
+    const auto& [name, key] = *part.key;
+    part.local = txn_options_.local_reads->find(name, !key.is_replaced());
+    if (!part.local.has_value()) {
+      return false;
+    }
+    part.ignores_stored_value = key.is_replaced() || part.local->version <= 0;
+  }
+  return true;
+}
+
+base::Status TxnBuffer::plan_parts(BufferedRead& read_op) {
+  read_op.request.clear();
+  read_op.views.clear();
+  for (Part& part : read_op.parts) {
+    if (!read_op.is_local) {
+      part.local.reset();
+    }
     OSTRAKA_TRY(plan_part(read_op, part));
   }
   return {};
@@ -178,13 +218,16 @@ base::Status TxnBuffer::plan_part(BufferedRead& read_op, Part& part) {
     return {};
   }
   part.requested_at = read_op.request.size();
-  part.is_view = !key.writes.empty() ||
+  part.is_view = read_op.is_local || !key.writes.empty() ||
                  !all([](const codec::Operation& each) { return codec::is_read(each.code); });
   if (!part.is_view) {
     read_op.request.push_back(
         {.code = OpCode::key_read_version, .keyspace = name.keyspace, .key = name.key});
     for (const std::size_t i : part.operations) {
       read_op.request.push_back(read_op.operations[i]);
+    }
+    if (txn_options_.local_reads != nullptr) {
+      read_op.request.push_back({.code = OpCode::log_time, .keyspace = name.keyspace});
     }
     return {};
   }
@@ -194,8 +237,14 @@ base::Status TxnBuffer::plan_part(BufferedRead& read_op, Part& part) {
                                                       " times at most");
   }
   codec::CommandBuilder view;
-  const codec::Operation now{.code = OpCode::at_time, .keyspace = name.keyspace, .key = name.key};
+  const codec::Operation now{.code = OpCode::at_time,
+                             .keyspace = name.keyspace,
+                             .expiry_ms = read_op.is_local ? part.local->time_ms : 0,
+                             .key = name.key};
   view.add(now);
+  if (read_op.is_local && part.ignores_stored_value) {  // the replica may have an older value
+    view.add({.code = OpCode::remove, .keyspace = name.keyspace, .key = name.key});
+  }
   for (const std::string& write : key.writes) {
     view.add_all(write);
   }
@@ -213,8 +262,10 @@ base::Status TxnBuffer::plan_part(BufferedRead& read_op, Part& part) {
 }
 
 void TxnBuffer::send(std::shared_ptr<BufferedRead> read_op) {
-  RoundRequest request{
-      .operations = read_op->request, .read_only = true, .deadline = attempt_->deadline};
+  RoundRequest request{.operations = read_op->request,
+                       .read_only = true,
+                       .deadline = attempt_->deadline,
+                       .is_stale_read = read_op->is_local};
   if (attempt_->shard_lock_meta.has_value()) {
     const codec::ScanHorizonStep step{.keyspace = request.operations.front().keyspace,
                                       .version = std::numeric_limits<std::int64_t>::max(),
@@ -222,13 +273,28 @@ void TxnBuffer::send(std::shared_ptr<BufferedRead> read_op) {
     request.first = step.encode();
   }
   auto then = [self = shared_from_this(), read_op = std::move(read_op)](RoundOutcome outcome) {
-    self->on_buffered_read(read_op, std::move(outcome));
+    read_op->is_local ? self->on_local_read(read_op, std::move(outcome))
+                      : self->on_buffered_read(read_op, std::move(outcome));
   };
   if (txn_options_.snapshot == nullptr) {
     run_round(coordinator_, std::move(request), std::move(then));
   } else {
     txn_options_.snapshot->read(std::move(request), std::move(then));
   }
+}
+
+void TxnBuffer::on_local_read(const std::shared_ptr<BufferedRead>& read_op, RoundOutcome outcome) {
+  const auto is_accepted = [&outcome](const Part& part) {
+    return !part.requested_at.has_value() ||
+           part.accepts_local(outcome.answers[*part.requested_at]);
+  };
+  if (outcome.is_complete() && std::ranges::all_of(read_op->parts, is_accepted)) {
+    shard_reads_ += read_op->request.size();  // each key's version may come from another read
+    end(*read_op, take(*read_op, outcome.answers));
+    return;
+  }
+  read_op->is_local = false;
+  execute_read(read_op, plan_parts(*read_op));
 }
 
 // Retries a read that met a write intent. A prepared transaction waits for no other transaction, so
@@ -266,9 +332,14 @@ base::Status TxnBuffer::take(BufferedRead& read_op, std::vector<std::string>& re
       OSTRAKA_TRY(take_view(read_op, part, results[*part.requested_at]));
     } else {
       std::size_t at = *part.requested_at;
-      OSTRAKA_TRY(record_read_version(part.key->second, results[at]));
+      const std::int64_t version = first_value(results[at]).integer;
+      OSTRAKA_TRY(record_read_version(part.key->second, version));
       for (const std::size_t i : part.operations) {
         read_op.answers[i] = std::move(results[++at]);
+      }
+      if (txn_options_.local_reads != nullptr) {
+        txn_options_.local_reads->note(
+            part.key->first, {.version = version, .time_ms = first_value(results[++at]).integer});
       }
     }
   }
@@ -286,31 +357,33 @@ base::Status TxnBuffer::take_view(BufferedRead& read_op, const Part& part, base:
   }
   view.remove_prefix(view.size() - reader.remaining());
   OSTRAKA_ASSIGN(const base::ByteView observed_version, codec::take_value(view));
-  OSTRAKA_TRY(record_read_version(part.key->second, observed_version));
   OSTRAKA_ASSIGN(const base::ByteView time, codec::take_value(view));
-  OSTRAKA_TRY(codec::ResultReader(time).next(value));
+  const LeaderVersion reported = part.local.value_or(LeaderVersion{
+      .version = first_value(observed_version).integer, .time_ms = first_value(time).integer});
+  OSTRAKA_TRY(record_read_version(part.key->second, reported.version));
+  if (txn_options_.local_reads != nullptr && !read_op.is_local) {
+    txn_options_.local_reads->note(part.key->first, reported);
+  }
   for (const std::size_t i : part.operations) {
     OSTRAKA_ASSIGN(const base::ByteView answer, codec::take_value(view));
     read_op.answers[i] = answer;
     const codec::Operation& operation = read_op.operations[i];
     if (!codec::is_read(operation.code) && !codec::is_read_set_check(operation.code) &&
         !codec::sole_failure(answer).has_value()) {
-      add_write(*part.key, operation, value.integer);
+      add_write(*part.key, operation, reported.time_ms);
     }
   }
   return {};
 }
 
-base::Status TxnBuffer::record_read_version(Key& key, base::ByteView observed_version) {
-  codec::ResultValue value;
-  OSTRAKA_TRY(codec::ResultReader(observed_version).next(value));
+base::Status TxnBuffer::record_read_version(Key& key, std::int64_t version) {
   if (key.is_replaced()) {
     return {};
   }
   if (!key.observed_version.has_value()) {
-    key.observed_version = value.integer;
+    key.observed_version = version;
   }
-  if (codec::key_version_from(*key.observed_version) != codec::key_version_from(value.integer)) {
+  if (codec::key_version_from(*key.observed_version) != codec::key_version_from(version)) {
     return base::fail(base::ErrorCode::conflict);
   }
   return {};

@@ -31,8 +31,9 @@
 
 namespace ostraka::txn {
 
-class KeyLocks;  // txn/locks/key_locks.h
-class Snapshot;  // txn/snapshot/snapshot.h
+class KeyLocks;    // txn/locks/key_locks.h
+class LocalReads;  // txn/buffer/local_reads.h
+class Snapshot;    // txn/snapshot/snapshot.h
 
 // One result per operation.
 using Answers = base::Result<std::vector<std::string>>;
@@ -50,8 +51,14 @@ class TxnBuffer : public std::enable_shared_from_this<TxnBuffer> {
     std::shared_ptr<Snapshot> snapshot = nullptr;
     // If set, each key is locked before its first use (pessimistic transaction).
     std::shared_ptr<KeyLocks> locks = nullptr;
+    // If set, this node's replicas evaluate operations when they can. Excludes the two above.
+    std::shared_ptr<LocalReads> local_reads = nullptr;
     // The transaction never waits for its client, so it may lock whole keyspaces.
     bool may_lock_shards = false;
+    // The caller retries after a conflict, without this option.
+    bool may_commit_in_parallel = false;
+    // It holds the scripts of several calls, which run alone if it fails.
+    bool is_batch = false;
     // A keyspace is first used when its commit wait has passed since this time. Unset: no wait.
     std::optional<base::Instant> began = std::nullopt;
   };
@@ -107,14 +114,17 @@ class TxnBuffer : public std::enable_shared_from_this<TxnBuffer> {
 
   [[nodiscard]] base::Status plan(BufferedRead& read_op);
   [[nodiscard]] base::Status plan_part(BufferedRead& read_op, Part& part);
+  [[nodiscard]] bool can_read_locally(BufferedRead& read_op) const;
+  [[nodiscard]] base::Status plan_parts(BufferedRead& read_op);
   [[nodiscard]] std::set<codec::QualifiedKey> unlocked_keys(const BufferedRead& read_op) const;
   void execute_read(std::shared_ptr<BufferedRead> read_op, const base::Status& planned);
   void send(std::shared_ptr<BufferedRead> read_op);
+  void on_local_read(const std::shared_ptr<BufferedRead>& read_op, RoundOutcome outcome);
   void on_buffered_read(const std::shared_ptr<BufferedRead>& read_op, RoundOutcome outcome);
   [[nodiscard]] base::Status take(BufferedRead& read_op, std::vector<std::string>& results);
   [[nodiscard]] base::Status take_view(BufferedRead& read_op, const Part& part,
                                        base::ByteView view);
-  [[nodiscard]] base::Status record_read_version(Key& key, base::ByteView observed_version);
+  [[nodiscard]] base::Status record_read_version(Key& key, std::int64_t version);
   void add_write(Keys::value_type& key, const codec::Operation& operation, std::int64_t time_ms);
   void end(BufferedRead& read_op, const base::Status& status);
   void hold(std::size_t bytes);

@@ -2,6 +2,7 @@
 #include "base/planted_bug.h"
 #include "codec/command/result_value.h"
 #include "txn/buffer/txn_buffer.h"
+#include "txn/commit/parallel_commit.h"
 #include "txn/commit/two_phase_commit.h"
 
 #include <utility>
@@ -123,7 +124,9 @@ void TxnBuffer::commit_writes(std::move_only_function<void(base::Status)> done) 
     }
   }
   attempt_->has_returned_results = has_written_;
-  commit_two_phase(
+  const bool is_parallel =
+      txn_options_.may_commit_in_parallel && !attempt_->shard_lock_meta.has_value();
+  (is_parallel ? commit_parallel_or_two_phase : commit_two_phase)(
       coordinator_, attempt_, std::move(operations),
       [self = shared_from_this(),
        then = std::move(done)](const base::Result<CommitResult>& outcome) mutable {

@@ -53,12 +53,16 @@ std::optional<Plan> plan_parallel_commit(Coordinator& coordinator,
     if (codec::has_no_key(operation.code)) {
       continue;
     }
-    plan.keys.push_back({.keyspace = operation.keyspace, .key = std::string(operation.key)});
-    codec::append_qualified_key(plan.key_list, operation.keyspace, operation.key);
+    // A write buffer has several operations in a row for each key.
+    if (plan.keys.empty() || plan.keys.back().key != operation.key) {
+      plan.keys.push_back({.keyspace = operation.keyspace, .key = std::string(operation.key)});
+      codec::append_qualified_key(plan.key_list, operation.keyspace, operation.key);
+    }
     if (plan.participant_keys.size() < plan.parts.size()) {
       plan.participant_keys.emplace_back(operation.key);
     }
-    if (!model::is_partitioned(operation.keyspace) || codec::is_txn_step(operation.code) ||
+    if (!model::is_partitioned(operation.keyspace) ||
+        (codec::is_txn_step(operation.code) && operation.code != codec::OpCode::at_time) ||
         operation.keyspace != plan.keys.front().keyspace || plan.parts.size() > kPartsMax ||
         plan.participant_keys.back().size() > kParticipantKeyBytesMax ||
         plan.key_list.size() > kKeyListBytesMax) {
@@ -93,6 +97,11 @@ class ParallelCommit : public std::enable_shared_from_this<ParallelCommit> {
     operation_count_ = operations.size();
     OSTRAKA_ASSERT(name_.participant_keys.size() == parts_.size(),
                    "each shard has one participant key");
+    // Releasing the lock of a prepared key would drop its write intent, even if the outcome is
+    // unknown and the transaction has committed.
+    for (const codec::QualifiedKey& key : keys_) {
+      attempt_->locked.erase(key);
+    }
     for (std::size_t part = 0; part < parts_.size(); ++part) {
       name_.primary_key.key = name_.participant_keys[part];
       const std::string name = codec::encode_txn_meta(name_);
@@ -100,7 +109,8 @@ class ParallelCommit : public std::enable_shared_from_this<ParallelCommit> {
           .keyspace = name_.primary_key.keyspace,
           .name = name,
           .all_keys = key_list_,
-          .extra_lease_ms = attempt_->extra_lease_ms + lease_for_size_ms(operations)};
+          .extra_lease_ms = attempt_->extra_lease_ms + lease_for_size_ms(operations),
+          .results_were_seen = attempt_->has_returned_results};
       codec::CommandBuilder command;
       command.add(step.encode());
       for (const std::size_t i : parts_[part].operations) {
@@ -166,7 +176,8 @@ class ParallelCommit : public std::enable_shared_from_this<ParallelCommit> {
     OSTRAKA_ASSERT(open_ == 0 && !is_resolved_,
                    "a transaction commits only when every shard has prepared");
     ++coordinator_.context.counters.transactions;
-    coordinator_.finish(name_, std::move(keys_), timestamp);
+    coordinator_.finish(name_, std::move(keys_), timestamp,
+                        std::exchange(attempt_->on_resolved, nullptr));
     std::vector<base::ByteView> by_operation(operation_count_);
     for (std::size_t part = 0; part < parts_.size(); ++part) {
       base::ByteView results = answers_[part];

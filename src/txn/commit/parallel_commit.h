@@ -48,7 +48,7 @@
 namespace ostraka::txn {
 
 // Like commit_two_phase(), to which it falls back in the cases listed above. The attempt must hold
-// no locks, and the caller must retry after a conflict.
+// no shard locks. The caller releases its locks on other keys, and must retry after a conflict.
 void commit_parallel_or_two_phase(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
                                   std::vector<codec::Operation> operations, OnCommitted done);
 

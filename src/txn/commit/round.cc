@@ -69,11 +69,16 @@ class Round : public std::enable_shared_from_this<Round> {
       command.add(request_.operations[i]);
     }
     ++open_;
+    // A replica that has refused the keys may lag behind the map, so a retry goes to the leader.
+    const router::ConsistencyKind kind = request_.is_stale_read && moves_ == 0
+                                             ? router::ConsistencyKind::stale
+                                             : router::ConsistencyKind::linearizable;
     coordinator_.async_calls.ask(
         {.shard = shard,
          .command = base::Buffer::take(command.take()),
          .read_only = request_.read_only,
-         .deadline = request_.deadline},
+         .deadline = request_.deadline,
+         .consistency = {.kind = kind, .max_staleness = {}}},
         [self = shared_from_this(), shard, asked = std::move(part)](const router::Answer& answer) {
           self->take(shard, asked, answer);
           if (--self->open_ == 0) {
@@ -163,6 +168,13 @@ class Round : public std::enable_shared_from_this<Round> {
 void run_round(Coordinator& coordinator, RoundRequest request,
                std::move_only_function<void(RoundOutcome)> done) {
   std::make_shared<Round>(coordinator, std::move(request), std::move(done))->send();
+}
+
+std::optional<std::int64_t> integer_in(base::ByteView result) {
+  codec::ResultValue value;
+  return codec::ResultReader(result).take(value) && value.kind == codec::ValueKind::integer
+             ? std::optional(value.integer)
+             : std::nullopt;
 }
 
 base::Result<std::vector<model::ShardId>> shards_of(

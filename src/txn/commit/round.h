@@ -11,6 +11,7 @@
 #include "txn/coordinator.h"
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
@@ -28,6 +29,8 @@ struct RoundRequest {
   base::Instant deadline;
   // No client waits for the round: it retries when a shard is busy, and skips dropped keyspaces.
   bool is_background_cleanup = false;
+  // Reads whatever this node's replicas have applied, and ignores write intents.
+  bool is_stale_read = false;
 };
 
 struct RoundOutcome {
@@ -45,6 +48,9 @@ struct RoundOutcome {
 // Calls `done` when no request of the round is in flight any more.
 void run_round(Coordinator& coordinator, RoundRequest request,
                std::move_only_function<void(RoundOutcome)> done);
+
+// Nothing if the result is not an integer, or is missing.
+[[nodiscard]] std::optional<std::int64_t> integer_in(base::ByteView result);
 
 // The shard of each operation according to the current map. Errors: those of RouteFinder.
 [[nodiscard]] base::Result<std::vector<model::ShardId>> shards_of(

@@ -180,7 +180,8 @@ class TwoPhaseCommit : public std::enable_shared_from_this<TwoPhaseCommit> {
     }
     if (!participants().empty()) {
       ++coordinator_.context.counters.transactions;
-      coordinator_.finish(name_, {participants().begin(), participants().end()}, timestamp);
+      coordinator_.finish(name_, {participants().begin(), participants().end()}, timestamp,
+                          std::exchange(attempt_->on_resolved, nullptr));
     }
     attempt_->shard_locks.clear();
     coordinator_.release_locks(*attempt_);

@@ -80,15 +80,39 @@ class LockAcquisition : public std::enable_shared_from_this<LockAcquisition> {
     } else if (now >= renew_at_) {
       ask();
     } else {
-      coordinator_.async_calls.wait_for_lock(keys_[waits_for_.back()], attempt_->id,
-                                             std::min(renew_at_, requester_.waits_until) - now,
-                                             [self = shared_from_this()](bool is_lock_granted) {
-                                               if (is_lock_granted) {
-                                                 self->waits_for_.pop_back();
-                                               }
-                                               self->proceed();
-                                             });
+      coordinator_.async_calls.wait_for_lock(
+          keys_[waits_for_.back()], attempt_->id, std::min(renew_at_, requester_.waits_until) - now,
+          [self = shared_from_this()](bool is_lock_granted) {
+            is_lock_granted ? self->on_granted() : self->proceed();
+          });
     }
+  }
+
+  // One transaction often holds all the keys. Waiting for each would take a round trip per key.
+  void on_granted() {
+    waits_for_.pop_back();
+    if (waits_for_.size() < 2) {
+      proceed();
+      return;
+    }
+    RoundRequest request{.read_only = true,
+                         .deadline = std::min(renew_at_, requester_.waits_until)};
+    for (const std::size_t i : waits_for_) {
+      request.operations.push_back({.code = codec::OpCode::is_lock_granted,
+                                    .keyspace = keys_[i].keyspace,
+                                    .key = keys_[i].key,
+                                    .value = attempt_->id});
+    }
+    run_round(coordinator_, std::move(request),
+              [self = shared_from_this()](const RoundOutcome& outcome) {
+                auto answer = outcome.answers.begin();
+                for (const std::size_t i : std::exchange(self->waits_for_, {})) {
+                  if (integer_in(*answer++) != 1) {
+                    self->waits_for_.push_back(i);
+                  }
+                }
+                self->proceed();
+              });
   }
 
   Coordinator& coordinator_;

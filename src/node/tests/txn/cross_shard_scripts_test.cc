@@ -21,9 +21,10 @@ std::string eval(const std::string& text, const std::string& words = "0") {
   return "EVAL \"" + text + "\" " + words;
 }
 
+// Only the first use of a key takes a round trip, and with it simulated time.
 constexpr const char* kWriteAndHang =
     "redis.call('SET', 'a', 1) redis.call('SET', 'b', 1) "
-    "while true do redis.call('EXISTS', 'a1', 'b1', 'c1', 'd1') end";
+    "for i = 1, 1e9 do redis.call('EXISTS', 'a'..i, 'b'..i, 'c'..i, 'd'..i) end";
 
 using CrossShardScripts = RedisWorldTest;
 
@@ -130,7 +131,7 @@ TEST_F(CrossShardScripts, AnAttemptWithInconsistentReadsLeavesNeitherReplyNorMes
   say(2, "SUBSCRIBE m");
   say(1, "MSET a 1 b 1");
   send(0, {eval("local a = redis.call('GET', 'a') redis.call('PUBLISH', 'm', a) "
-                "for i = 1, 200 do redis.call('MGET', 'c', 'd') end "
+                "for i = 1, 200 do redis.call('MGET', 'a'..i, 'b'..i, 'c'..i, 'd'..i) end "
                 "assert(a == redis.call('GET', 'b')) return redis.call('INCR', 'd')",
                 "2 a b")});
   const std::uint64_t reads = router_status().counters.reads;

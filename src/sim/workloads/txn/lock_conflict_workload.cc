@@ -9,14 +9,18 @@ namespace {
 
 // About one log round trip, so a lock can come and go between two commands in flight.
 constexpr std::int64_t kRivalGapUsMax = 1500;
+constexpr const char* kAppendGetSetScript =
+    "return {redis.call('APPEND', KEYS[1], ARGV[1]), redis.call('GET', KEYS[2]), "
+    "redis.call('SET', KEYS[2], ARGV[1])}";
 
 }  // namespace
 
 ContentionWorkload::ContentionWorkload(World& world, CrossShardOptions options, std::uint32_t depth,
-                                       std::uint32_t flush_one_in)
+                                       std::uint32_t flush_one_in, std::uint32_t scripts_percent)
     : CrossShardWorkload(world, "own", std::move(options)),
       depth_(depth),
       flush_one_in_(flush_one_in),
+      scripts_percent_(scripts_percent),
       owners_(options_.clients + 1) {}
 
 ContentionWorkload::Key ContentionWorkload::key_of(std::size_t owner, std::size_t place) const {
@@ -75,6 +79,10 @@ void ContentionWorkload::send_one(std::size_t at) {
   if (flush_one_in_ != 0 && prng_.chance(1, flush_one_in_)) {
     const Command flush{one.database, {"FLUSHDB"}};
     ask(at, flush, judged_as({flush}));
+  } else if (scripts_percent_ != 0 && one.database == other.database &&
+             prng_.chance(scripts_percent_, 100)) {
+    ask(at, {one.database, {"EVAL", kAppendGetSetScript, "2", one.name, other.name, value}},
+        judged_as({step("APPEND", one), step("GET", other), step("SET", other)}));
   } else if (drawn < 13) {
     const Command plain = step(drawn < 8 ? "APPEND" : (drawn < 12 ? "GET" : "SET"), one);
     ask(at, plain, judged_as({plain}));

@@ -18,7 +18,7 @@ namespace ostraka::sim::internal {
 class ContentionWorkload final : public CrossShardWorkload {
  public:
   ContentionWorkload(World& world, CrossShardOptions options, std::uint32_t depth,
-                     std::uint32_t flush_one_in);
+                     std::uint32_t flush_one_in, std::uint32_t scripts_percent);
 
  private:
   struct Owner {
@@ -43,6 +43,7 @@ class ContentionWorkload final : public CrossShardWorkload {
 
   const std::uint32_t depth_;
   const std::uint32_t flush_one_in_;
+  const std::uint32_t scripts_percent_;
   std::vector<Owner> owners_;  // by client; unused for rivals
   std::uint64_t values_ = 0;
 };
