@@ -21,7 +21,7 @@ ostraka_module(
                    recovery/unsafe_recoveries.h quiescence/wake_queue.h
   DEPS base model port codec protocol/core protocol/engines protocol/quorum replica peer kv
   TESTS repair/absorber_search_test.cc internal/known_members_test.cc cluster_test.cc engines_test.cc
-        initial_state_test.cc many_shards_test.cc
+        initial_state_test.cc many_shards_test.cc shared_costs_test.cc
         empty_replica_test.cc
         repair/repair_test.cc
         recovery/salvage_test.cc scripts_test.cc

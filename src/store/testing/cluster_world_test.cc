@@ -39,6 +39,7 @@ bool TestTransport::send(model::ShardId shard, const protocol::Message& message,
     return false;
   }
   cluster_.count_sent(shard);
+  cluster_.messages_that_can_wait += (message.flags & protocol::kFlagCanWait) != 0 ? 1U : 0U;
   auto received = std::make_shared<peer::ReceivedMessage>();
   received->shard = shard;
   received->message = message;

@@ -145,6 +145,8 @@ class Cluster {
   [[nodiscard]] std::uint64_t sent(model::ShardId shard) { return sent_[shard]; }
   void count_sent(model::ShardId shard) { ++sent_[shard]; }
 
+  std::uint64_t messages_that_can_wait = 0;  // sent with protocol::kFlagCanWait
+
  private:
   struct Session {
     model::SessionId id;
