@@ -25,7 +25,8 @@ ostraka_module(
     read_plan.h
   DEPS base model port codec
   EXTERNAL fmt::fmt lz4::lz4
-  TESTS create_test.cc read_plan_test.cc restore_plan_test.cc ../kv/world_test.cc
+  TESTS create_test.cc read_plan_test.cc restore_plan_test.cc restored_keys_test.h
+        ../kv/world_test.cc
   TEST_DEPS sim_ports engine_memory kv rdb
   FUZZ files_fuzz.cc
   TEST_DATA testdata)

@@ -4,6 +4,7 @@
 #include "backup/directory.h"
 #include "backup/format/file_names.h"
 #include "backup/part_engine.h"
+#include "backup/restored_keys_test.h"
 #include "backup/settings.h"
 #include "codec/standby/steps.h"
 #include "codec/txn/read_steps.h"
@@ -16,6 +17,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <array>
 #include <functional>
 #include <map>
@@ -74,9 +76,8 @@ class ShardedSource final : public Source, public ProgressListener {
     return replicas;
   }
   void raise_version() {
-    for (Replica* const shard : all()) {
-      shard->raise_version(model::kClusterVersionChunkedStrings);
-    }
+    std::ranges::for_each(
+        all(), [](Replica* shard) { shard->raise_version(model::kClusterVersionChunkedStrings); });
   }
   void pass_time(std::int64_t ms) {
     now_ms_ += ms;
@@ -218,25 +219,6 @@ class ShardedSource final : public Source, public ProgressListener {
   Timestamp chosen_ = 0;
 };
 
-// What a restore would write: each key with its expiry and its serialized value.
-class RestoredKeys final : public rdb::KeySink {
- public:
-  base::Status add_key(const rdb::FileItem& key) override {
-    last_ = &keys[fmt::format("{} {}", key.database, key.key)];
-    *last_ = fmt::format("{} {} {}", key.expires_ms.value_or(0), key.form, key.value);
-    return {};
-  }
-  base::Status add_to_value(base::ByteView bytes) override {
-    last_->append(bytes);
-    return {};
-  }
-
-  std::map<std::string, std::string> keys;
-
- private:
-  std::string* last_ = nullptr;
-};
-
 std::map<std::string, std::string> restored_from(port::FileSystem& files, Timestamp at) {
   const Folder folder = read_folder(files).value();
   const std::vector<Manifest> chain = folder.chain(folder.latest()).value();
@@ -317,7 +299,6 @@ class RandomBackups : public StreamedBackups {
     source.raise_version();
     writes_.prefer_long_strings();
   }
-
   // Returns how many databases were read through their streams.
   std::size_t run(int points) {
     std::size_t streamed = 0;
@@ -412,10 +393,9 @@ TEST(StreamedBackup, AChainRestoresWhatAFullBackupRestores) {
 
 TEST(StreamedBackup, AChainRestoresChunkedStrings) {
   for (std::uint64_t seed = 1; seed <= 2; ++seed) {
-    SCOPED_TRACE(seed);
     RandomBackups backups(seed, seed == 1 ? 0 : 300);
     backups.use_chunked_strings();
-    EXPECT_GT(backups.run(8), 8U);
+    EXPECT_GT(backups.run(8), 8U) << seed;
   }
 }
 

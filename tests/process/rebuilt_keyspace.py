@@ -34,6 +34,8 @@ class Copy:
         assert not self.cursor or position(line["id"]) > position(self.cursor), (self.cursor, line)
         if op == "element":
             self.change_item(self.data.setdefault(key, []), line)
+        elif op == "patch":
+            self.patch(key, line)
         elif op != "initial_end":
             assert op in ("put", "remove"), line
             had = self.data.pop(key, None)
@@ -47,10 +49,16 @@ class Copy:
         assert "id" not in line and "last" not in line, line
         assert (key in self.data) == (line.get("chunk", 0) > 0), line
         if line["type"] == "string":
-            self.data[key] = stored(line, "value")
+            self.data[key] = self.data.get(key, b"") + stored(line, "value")
         else:
             self.data.setdefault(key, []).extend(
                 decoded(item, "value_encoding" in line) for item in line["value"])
+
+    def patch(self, key, line):
+        had, new = self.data[key], stored(line, "new")
+        start, end = line["offset"], line["offset"] + len(new)
+        assert "old_omitted" in line or had[start:end] == stored(line, "old"), line
+        self.data[key] = had[:start].ljust(start, b"\0") + new + had[end:]
 
     @staticmethod
     def change_item(items, line):
