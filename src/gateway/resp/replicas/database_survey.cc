@@ -40,7 +40,7 @@ base::Status DatabaseSurvey::start(codec::CommandBuilder& call) {
     return base::fail(base::ErrorCode::stale_epoch, "this node does not know the keyspaces yet");
   }
   OSTRAKA_TRY(selection_.empty() ? add_all() : base::Status());
-  OSTRAKA_ASSIGN(const std::vector<SelectedDatabase> selected, parse_replica_selection(selection_));
+  OSTRAKA_ASSIGN(const std::vector<SelectionEntry> selected, parse_replica_selection(selection_));
   for (const auto& [name, target] : selected) {
     OSTRAKA_TRY(add_selected(name, target));
   }

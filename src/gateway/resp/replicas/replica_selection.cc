@@ -8,8 +8,8 @@
 
 namespace ostraka::gateway::resp {
 
-base::Result<std::vector<SelectedDatabase>> parse_replica_selection(std::string_view selection) {
-  std::vector<SelectedDatabase> selected;
+base::Result<std::vector<SelectionEntry>> parse_replica_selection(std::string_view selection) {
+  std::vector<SelectionEntry> selected;
   for (const auto part : std::views::split(selection, ',')) {
     const std::string_view entry(part);
     const std::size_t colon = entry.find(':');

@@ -12,13 +12,13 @@
 
 namespace ostraka::gateway::resp {
 
-struct SelectedDatabase {
+struct SelectionEntry {
   std::string_view name;                // or number; a view into the selection
   std::optional<std::uint32_t> target;  // the replica's number for it, below 2^31
 };
 
 // The names are not looked up. Empty only for an empty selection. Errors: unsupported.
-[[nodiscard]] base::Result<std::vector<SelectedDatabase>> parse_replica_selection(
+[[nodiscard]] base::Result<std::vector<SelectionEntry>> parse_replica_selection(
     std::string_view selection);
 
 }  // namespace ostraka::gateway::resp
