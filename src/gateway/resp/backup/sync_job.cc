@@ -79,13 +79,12 @@ class SyncJob final : public Job {
     return next.value_or(JobNext::done);
   }
 
-  void wait(port::Closure wake) override { wake_ = std::move(wake); }
-
  private:
-  // Whether `read` had all its data. If not, the job must wait, and then repeats the call.
+  // Whether `read` had all its data. If not, the job repeats the call for its next chunk. After
+  // JobNext::wait, the output would go to a buffer that is sent after all the chunks.
   template <typename Read>
   bool has_read(Read read) {
-    return cold_.attempt(dump_->engine(), read, [this] { std::exchange(wake_, nullptr)(); });
+    return !cold_.is_waiting() && cold_.attempt(dump_->engine(), read, [] {});
   }
 
   base::Result<JobNext> take_dump() {
@@ -106,7 +105,7 @@ class SyncJob final : public Job {
   base::Result<JobNext> begin() {
     base::Result<std::vector<std::string>> found;
     if (!has_read([&] { found = libraries_in(*dump_); })) {
-      return JobNext::wait;
+      return JobNext::more;
     }
     OSTRAKA_ASSIGN(const auto libraries, std::move(found));
     mark_ = draw_replication_secret(*server_);
@@ -127,7 +126,7 @@ class SyncJob final : public Job {
       return JobNext::done;
     }
     if (!has_read([this] { dump_->read_ahead(keyspace_of(database_)); })) {
-      return JobNext::wait;
+      return JobNext::more;
     }
     OSTRAKA_ASSIGN(const bool has_more,
                    dump_->write_more(keyspace_of(database_), database_, file_));
@@ -140,7 +139,6 @@ class SyncJob final : public Job {
   base::Instant deadline_;  // of the request
   std::unique_ptr<kv::Dump> dump_;
   port::ColdRead cold_;
-  port::Closure wake_;  // set while cold_ waits
   std::uint32_t database_ = 0;
   std::string mark_;
   std::string* out_ = nullptr;  // valid during resume()
