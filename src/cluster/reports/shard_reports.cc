@@ -80,6 +80,7 @@ void ShardReports::begin() {
 
 void ShardReports::stop() {
   active_ = false;
+  key_draws_.clear();
   timer_->disarm();
 }
 
@@ -121,6 +122,7 @@ std::vector<ShardReport> ShardReports::local_leader_reports(
     if (shard == model::kMetaShard || found == nullptr || !found->leads()) {
       counted_.erase(shard);
       quiesce_counts_.erase(shard);
+      key_draws_.erase(shard);
       parts_.samples.erase(shard);
       continue;
     }
@@ -175,23 +177,39 @@ bool ShardReports::measure(model::ShardId shard, ShardReport& report, bool draws
         (range.family == port::Family::history && range.lower != change_log.lower);
     report.bytes += has_values ? parts_.engine.approximate_bytes(range) : 0;
   }
-  if (draws && report.bytes >= kDrawnFrom) {
-    codec::CommandBuilder command;
-    command.add({.code = codec::OpCode::random_key,
-                 .keyspace = bounds->keyspace,
-                 .number = static_cast<std::int64_t>(base::hash64(report.split_at, ++draws_))});
-    std::string results;
-    codec::ResultValue key;
-    if (state.read(command.take(), results).has_value() &&
-        codec::ResultReader(results).next(key).value_or(false) &&
-        key.kind == codec::ValueKind::bytes) {
-      sample.note_key(key.bytes, bounds->partition);
-    }
+  if (draws && report.bytes >= kDrawnFrom && !key_draws_.contains(shard)) {
+    draw_key(shard, base::hash64(report.split_at, ++draws_));
   }
   const std::uint64_t bytes_max = split_bytes_[bounds->keyspace];
   const bool is_large = bytes_max != 0 && report.bytes > bytes_max;
   report.split_at = sample.split_key(*bounds, is_large).value_or("");
   return is_large;
+}
+
+void ShardReports::draw_key(model::ShardId shard, std::uint64_t seed) {
+  replica::Replica* const replica = parts_.store.find(shard);
+  if (replica == nullptr || !replica->leads() || !replica->state_machine().bounds().has_value()) {
+    key_draws_.erase(shard);
+    return;
+  }
+  kv::StateMachine& state = replica->state_machine();
+  codec::CommandBuilder command;
+  command.add({.code = codec::OpCode::random_key,
+               .keyspace = state.bounds()->keyspace,
+               .number = static_cast<std::int64_t>(seed)});
+  std::string results;
+  base::Status status;
+  if (!key_draws_[shard].attempt(
+          parts_.engine, [&] { status = state.read(command.take(), results); },
+          [this, shard, seed] { draw_key(shard, seed); })) {
+    return;
+  }
+  key_draws_.erase(shard);
+  codec::ResultValue key;
+  if (status.has_value() && codec::ResultReader(results).next(key).value_or(false) &&
+      key.kind == codec::ValueKind::bytes) {
+    parts_.samples[shard].note_key(key.bytes, state.bounds()->partition);
+  }
 }
 
 std::map<model::ShardId, std::string> ShardReports::hot_keys() const {

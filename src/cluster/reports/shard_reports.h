@@ -16,6 +16,7 @@
 #include "model/directory.h"
 #include "model/ids.h"
 #include "peer/transport.h"
+#include "port/cold_read.h"
 #include "port/engine.h"
 #include "port/executor.h"
 #include "store/store.h"
@@ -96,6 +97,8 @@ class ShardReports {
       const std::vector<model::ShardId>& among);
   // Returns true if the shard exceeds its keyspace's size limit.
   [[nodiscard]] bool measure(model::ShardId shard, ShardReport& report, bool draws);
+  // Adds a random key of the shard to its sample, now or when the disk has delivered it.
+  void draw_key(model::ShardId shard, std::uint64_t seed);
 
   Parts parts_;
   OnLeader on_leader_;
@@ -117,6 +120,7 @@ class ShardReports {
   // The quiesce count at the last report; 0 if the shard was active.
   std::map<model::ShardId, std::uint64_t> quiesce_counts_;
   std::map<model::KeyspaceId, std::uint64_t> split_bytes_;
+  std::map<model::ShardId, port::ColdRead> key_draws_;  // that wait for the disk
   std::set<model::ShardId> changed_;
   model::ShardId next_;      // where the report cycle continues
   base::Instant round_due_;  // when the cycle continues

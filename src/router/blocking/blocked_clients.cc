@@ -11,6 +11,13 @@
 #include <utility>
 
 namespace ostraka::router {
+namespace {
+
+// New clients with keys on disk could delay the earlier clients without end. After this many
+// fetches, the remaining keys are read with blocking reads.
+constexpr int kFetchesPerCheckMax = 8;
+
+}  // namespace
 
 BlockedClients::Queue& BlockedClients::queue_of(const WaitRequest& wait_request, std::size_t key) {
   const auto [place, is_new] = queues_.try_emplace(
@@ -123,6 +130,7 @@ void BlockedClients::open(base::Instant first_wakeup) {
 
 void BlockedClients::close() {
   open_ = false;
+  cold_.cancel();
   for (auto& [id, queue] : queues_) {
     forget(queue);
     queue.needs_check = false;
@@ -163,7 +171,7 @@ void BlockedClients::anticipate_write(base::ByteView command) {
 
 std::vector<Wakeup> BlockedClients::wake_next(base::Instant now) {
   std::vector<Wakeup> wakeups;
-  if (!open_ || now < first_wakeup_) {
+  if (!open_ || now < first_wakeup_ || !has_keys_in_memory()) {
     return wakeups;
   }
   for (const BlockedClientId& id : std::exchange(new_clients_, {})) {
@@ -180,8 +188,33 @@ std::vector<Wakeup> BlockedClients::wake_next(base::Instant now) {
 }
 
 base::Instant BlockedClients::wake_at() const {
-  return open_ && (!queues_to_check_.empty() || !new_clients_.empty()) ? first_wakeup_
-                                                                       : base::Instant::never();
+  const bool has_work = !queues_to_check_.empty() || !new_clients_.empty();
+  return open_ && has_work && !cold_.is_waiting() ? first_wakeup_ : base::Instant::never();
+}
+
+// All checks wait together, because their order decides which of its keys a client is woken for.
+// A new client's keys are always among the queues to check.
+bool BlockedClients::has_keys_in_memory() {
+  if (cold_.is_waiting()) {
+    return false;
+  }
+  kv::StateMachine* const state = queues_to_check_.empty() || !on_fetched_ ? nullptr : state_();
+  const port::EngineCache* const cache = state == nullptr ? nullptr : state->engine().cache();
+  const auto read_keys = [this] {
+    for (const Queue* const queue : queues_to_check_) {
+      if (!queue->waiting.empty()) {
+        static_cast<void>(elements_of(*queue));
+      }
+    }
+  };
+  if (cache != nullptr && cache->may_miss() && fetches_ < kFetchesPerCheckMax &&
+      !cold_.attempt(state->engine(), read_keys, [this] { on_fetched_(); })) {
+    ++fetches_;
+    return false;
+  }
+  cold_.cancel();
+  fetches_ = 0;
+  return true;
 }
 
 std::optional<std::uint64_t> BlockedClients::elements_of(const Queue& queue) const {

@@ -6,13 +6,14 @@
 // first. On a node that does not lead, the queues are closed: clients are recorded but not woken.
 // Design: docs/design/0014.
 //
-// Threads: one reactor. Runs no callbacks: wake_next() returns the clients to notify.
+// Threads: one reactor. Notifies no client: wake_next() returns the clients to notify.
 #pragma once
 
 #include "base/bytes.h"
 #include "base/time.h"
 #include "kv/state_machine.h"
 #include "model/ids.h"
+#include "port/cold_read.h"
 #include "router/blocking/waiter.h"
 
 #include <compare>
@@ -45,7 +46,10 @@ class BlockedClients {
  public:
   // Returns the shard's local state, or null if this node has no replica.
   using State = std::function<kv::StateMachine*()>;
-  explicit BlockedClients(State state) : state_(std::move(state)) {}
+  // With `on_fetched`, wake_next() does not wait for the disk. It wakes nobody instead, and must be
+  // called again after `on_fetched`.
+  explicit BlockedClients(State state, std::function<void()> on_fetched = {})
+      : state_(std::move(state)), on_fetched_(std::move(on_fetched)) {}
 
   // An identifier may enter again only after it has left.
   void enter(const BlockedClientId& id, const WaitRequest& wait_request);
@@ -109,11 +113,16 @@ class BlockedClients {
   void drop(Queue& queue);
   // How many clients the key can serve. nullopt: the key has another type.
   [[nodiscard]] std::optional<std::uint64_t> elements_of(const Queue& queue) const;
+  // Whether the keys to check are in memory. If not, they are being fetched.
+  [[nodiscard]] bool has_keys_in_memory();
   void admit_client(BlockedClient& blocked_client, std::vector<Wakeup>& wakeups);
   void wake_from(Queue& queue, std::vector<Wakeup>& wakeups);
   static void call(BlockedClient& blocked_client, Queue& queue, std::vector<Wakeup>& wakeups);
 
   State state_;
+  std::function<void()> on_fetched_;
+  port::ColdRead cold_;
+  int fetches_ = 0;  // since keys were last checked
   bool open_ = false;
   base::Instant first_wakeup_;
   std::map<BlockedClientId, BlockedClient> blocked_clients_;

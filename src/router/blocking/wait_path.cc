@@ -22,7 +22,8 @@ constexpr base::Duration kNewFor = base::Duration::seconds(1);
 WaitPath::WaitPath(Context& context, ForwardingServer& others)
     : context_(context),
       others_(others),
-      blocked_clients_([&context] { return context.shard.state(); }) {}
+      blocked_clients_([&context] { return context.shard.state(); },
+                       [&context] { context.request_flush(); }) {}
 
 void WaitPath::wait(Waiter& waiter) {
   leave(waiter);

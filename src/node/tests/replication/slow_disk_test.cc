@@ -199,6 +199,24 @@ TEST_F(SlowDiskTest, AHalfDoneWriteOfAScriptIsUndone) {
       ElementsAre("3"));
 }
 
+TEST_F(SlowDiskTest, ABlockedClientIsWokenForItsFirstKeyWithElements) {
+  ASSERT_THAT(pipeline(0, {"RPUSH key-a 1", "RPUSH key-b 2"}), Each("1"));
+  write_cold_keys();  // which displace the lists from the record cache
+  start_measuring();
+  EXPECT_THAT(ask_cold({"LLEN key-b", "BLPOP key-none key-a key-b 0"}),
+              ElementsAre("1", "key-a 1"));
+  send(2, {"BLPOP key-later 0"});
+  read_cached_key_for(Duration::milliseconds(200));
+  EXPECT_THAT(ask_cold({"RPUSH key-later 3"}), ElementsAre("1"));
+  EXPECT_THAT(answers(2, 1), ElementsAre("key-later 3"));
+}
+
+TEST_F(SlowDiskTest, DrawsOfSplitPoints) {
+  write_cold_keys(std::string(20'000, 'v'));  // smaller shards have no draws
+  start_measuring();
+  read_cached_key_for(Duration::seconds(3));
+}
+
 TEST_F(SlowDiskTest, ExpiryAndGarbageCollection) {
   ASSERT_EQ(say(0, large_hash("large")), "200");
   write_cold_keys("10 PX 2000");
