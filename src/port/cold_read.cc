@@ -4,25 +4,60 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <set>
 
 namespace ostraka::port {
 namespace {
 
 // Each attempt starts from the beginning, so the work grows with the square of their number.
 constexpr std::uint16_t kFetchesMax = 256;
-// Data that is gone again before each attempt does not fit in memory.
+// Data that is gone again before the next attempts does not fit in memory. Further attempts would
+// each read much of it again, and might never find all of it.
 constexpr std::uint8_t kRepeatsMax = 3;
+// The misses that a read remembers, to notice that.
+constexpr std::size_t kRememberedMissesMax = 4 * kEngineMissesMax;
 // The read-ahead starts at one block and quadruples up to 16 MiB, so that the failed attempts to
 // read a long range cost about as much as the last attempt.
 constexpr std::size_t kReadAheadBytesFirst = 4096;
 constexpr std::uint8_t kReadAheadStepsMax = 6;
 
+std::uint64_t hash_of(const EngineMiss& miss) {
+  const auto kind = static_cast<std::uint64_t>(miss.kind) * kFamilyCount +
+                    static_cast<std::uint64_t>(miss.family);
+  return (base::hash64(miss.lower) * 31 + base::hash64(miss.upper)) * 31 + kind;
+}
+
 std::uint64_t hash_of(const EngineMisses& misses) {
   std::uint64_t hash = 0;
   for (const EngineMiss& miss : misses) {
-    hash = (hash * 31 + base::hash64(miss.lower)) * 31 + base::hash64(miss.upper);
+    hash = hash * 31 + hash_of(miss);
   }
   return hash;
+}
+
+using MissHashes = std::set<std::uint64_t>;
+
+// A read's second or later fetch, with the misses since the second. Most reads need only one fetch,
+// and do not pay for the set.
+struct LaterFetch final : EngineFetch {
+  LaterFetch(std::unique_ptr<EngineFetch> started, MissHashes hashes)
+      : fetch(std::move(started)), missed(std::move(hashes)) {}
+  [[nodiscard]] Outcome outcome() const override { return fetch->outcome(); }
+
+  std::unique_ptr<EngineFetch> fetch;
+  MissHashes missed;
+};
+
+// Adds the misses, and returns whether any was there before.
+bool remember(MissHashes& missed, const EngineMisses& misses) {
+  const bool is_repeat = std::ranges::any_of(
+      misses, [&missed](const EngineMiss& miss) { return missed.contains(hash_of(miss)); });
+  for (const EngineMiss& miss : misses) {
+    if (missed.size() < kRememberedMissesMax) {
+      missed.insert(hash_of(miss));
+    }
+  }
+  return is_repeat;
 }
 
 bool is_of_range(const EngineMiss& miss) { return miss.kind != EngineMiss::Kind::key; }
@@ -38,13 +73,17 @@ bool ColdRead::must_block() const {
 
 void ColdRead::fetch(EngineCache& cache, EngineMisses misses, Closure retry) {
   const std::uint64_t hash = hash_of(misses);
+  MissHashes missed;
   if (fetch_ == nullptr) {
     fetches_ = 0;
     range_fetches_ = 0;
     repeats_ = 0;
   } else if (!is_waiting()) {  // a fetch that is replaced says nothing about progress
     ++fetches_;
-    if (hash == misses_hash_) {
+    if (auto* const later = dynamic_cast<LaterFetch*>(fetch_.get()); later != nullptr) {
+      missed.swap(later->missed);
+    }
+    if (remember(missed, misses) || hash == misses_hash_) {
       ++repeats_;
     }
   }
@@ -57,6 +96,9 @@ void ColdRead::fetch(EngineCache& cache, EngineMisses misses, Closure retry) {
     ++range_fetches_;
   }
   fetch_ = cache.fetch(std::move(misses), read_ahead, std::move(retry));
+  if (!missed.empty()) {
+    fetch_ = std::make_unique<LaterFetch>(std::move(fetch_), std::move(missed));
+  }
 }
 
 }  // namespace ostraka::port

@@ -228,6 +228,24 @@ TEST_P(CacheTest, DataThatDoesNotFitIsReadByBlocking) {
   EXPECT_GT(blocking_reads(), 0U);
 }
 
+// Each attempt misses other keys, and an attempt without a miss would take very long to come.
+TEST_P(CacheTest, KeysThatKeepBeingEvictedEndTheAttemptsEarly) {
+  files_->miss_one_in = 4;
+  open(/*is_tiny=*/true);
+  if (GetParam() == EngineKind::memory) {
+    engine_.reset();
+    engine_ = engine_memory::open(port_files_, executor_,
+                                  {.cache = {.keys_max = kKeys, .evicts_one_in = 4}})
+                  .value();
+  }
+  const int fetches = until_fetched([&] {
+    for (std::uint64_t i = 0; i < 200; ++i) {
+      get(key(i));
+    }
+  });
+  EXPECT_LE(fetches, 6);
+}
+
 TEST_P(CacheTest, AMissAtAnyStepIsNeitherAResultNorDamage) {
   open(/*is_tiny=*/true);
   scan(0, kKeys, true);  // opens all files
