@@ -70,7 +70,7 @@ class Limit(unittest.TestCase):
             self.assertIn(verdict, lines)
 
     def test_cold_reads_must_reach_the_disk_without_blocking(self):
-        for reads, blocking, count in ((1.0, 0, 0), (1.0, 1, 1), (0.5, 0, 1)):
+        for reads, blocking, count in ((1.0, 3, 0), (1.0, 10, 1), (0.5, 0, 1)):
             cold = {"cold_get": {"disk_reads": reads, "blocking_reads": blocking}}
             self.assertEqual(len(cost.faults(cold)), count)
 

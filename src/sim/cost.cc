@@ -1,12 +1,14 @@
 // The fixed workload that tools/cost.py measures under callgrind.
 //
 // Three simulated nodes run with default options, except for the log segment size. 64 closed-loop
-// clients send SETs and then GETs: to the leader of database 0, to the leader of a single-shard
-// keyspace, and to all nodes of new clusters whose keyspace has many shards. A last cluster has
-// caches that are smaller than its data. The same operation count gives the same run, event for
-// event. Prints the allocations and disk reads as JSON, in the order of the measurements.
+// clients send SETs and then GETs. The same arguments give the same run, event for event. Prints
+// the allocations and disk reads as one JSON object per line, in the order of the measurements.
 //
-//   ostraka_cost OPERATIONS
+//   ostraka_cost OPERATIONS WORKLOAD
+//
+//   leader    at the leader of database 0, and then of a single-shard keyspace
+//   shards6   at all nodes, in a keyspace of 6 shards; likewise shards64
+//   cold      at the leader of database 0, with caches that are smaller than the data
 //
 // Each measurement is one call of ostraka_cost_measured(). Threads: one.
 #include "base/assert.h"
@@ -275,7 +277,6 @@ extern "C" [[gnu::noinline]] void ostraka_cost_measured(void* cluster, const voi
 
 namespace {
 
-// Prints one member of the JSON object.
 void measure(Cluster& cluster, const std::string& kind, const Script& script) {
   const port::EngineCacheCounters reads_before = cluster.disk_reads();
   const Allocated before = allocated;
@@ -285,11 +286,12 @@ void measure(Cluster& cluster, const std::string& kind, const Script& script) {
   const auto each = [&script](std::uint64_t count) {
     return static_cast<double>(count) / static_cast<double>(script.total);
   };
-  std::printf(
-      R"(%s"%s": {"allocations": %.3f, "bytes": %.1f, "disk_reads": %.3f, "blocking_reads": %llu})",
-      kind == "set" ? "{" : ",\n ", kind.c_str(), each(after.times - before.times),
-      each(after.bytes - before.bytes), each(reads.fetched_misses - reads_before.fetched_misses),
-      static_cast<unsigned long long>(reads.blocking_reads - reads_before.blocking_reads));
+  std::printf(R"({"kind": "%s", "allocations": %.3f, "bytes": %.1f, "disk_reads": %.3f, )"
+              R"("blocking_reads": %llu})"
+              "\n",
+              kind.c_str(), each(after.times - before.times), each(after.bytes - before.bytes),
+              each(reads.fetched_misses - reads_before.fetched_misses),
+              static_cast<unsigned long long>(reads.blocking_reads - reads_before.blocking_reads));
 }
 
 void measure_set_and_get(Cluster& cluster, const std::string& prefix, std::uint64_t total) {
@@ -324,18 +326,20 @@ void measure_cold(std::uint64_t total) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  const std::string_view count = argc == 2 ? argv[1] : "";
+  const std::string_view count = argc == 3 ? argv[1] : "";
+  const std::string_view workload = argc == 3 ? argv[2] : "";
   std::uint64_t total = 0;
   const auto end = std::from_chars(count.data(), count.data() + count.size(), total);
-  if (end.ec != std::errc() || total == 0) {
-    std::fputs("usage: ostraka_cost OPERATIONS\n", stderr);
+  const bool has_count = end.ec == std::errc() && total > 0;
+  if (has_count && workload == "leader") {
+    measure_one_shard(total);
+  } else if (has_count && (workload == "shards6" || workload == "shards64")) {
+    measure_shards(workload == "shards6" ? 6 : 64, total);
+  } else if (has_count && workload == "cold") {
+    measure_cold(total);
+  } else {
+    std::fputs("usage: ostraka_cost OPERATIONS leader|shards6|shards64|cold\n", stderr);
     return 2;
   }
-  measure_one_shard(total);
-  for (const std::uint32_t shards : {6U, 64U}) {
-    measure_shards(shards, total);
-  }
-  measure_cold(total);
-  std::puts("}");
   return 0;
 }
