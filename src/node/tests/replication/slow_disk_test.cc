@@ -85,7 +85,7 @@ class SlowDiskTest : public LeaderlessWorldTest {
   void TearDown() override {
     const port::EngineCacheCounters after = reads();
     EXPECT_GT(after.fetches, before_.fetches);
-    EXPECT_EQ(after.blocking_reads, before_.blocking_reads);
+    EXPECT_LE(after.blocking_reads - before_.blocking_reads, blocking_reads_max_);
     EXPECT_LT(slowest_.as_nanoseconds(), (kSlowRead / 4).as_nanoseconds());
     if (!terms_.empty()) {
       EXPECT_EQ(terms(), terms_);
@@ -152,6 +152,7 @@ class SlowDiskTest : public LeaderlessWorldTest {
   port::EngineCacheCounters before_;
   std::map<model::ShardId, model::Term> terms_;
   Duration slowest_;
+  std::uint64_t blocking_reads_max_ = 0;
 };
 
 TEST_F(SlowDiskTest, ReadsAndApply) {
@@ -247,7 +248,8 @@ TEST_F(SlowDiskTest, KeyCounts) {
   ASSERT_EQ(say(0, "SELECT 0"), "OK");
   write_cold_keys();
   start_measuring();
-  read_cached_key_until([this] { return say(0, "INFO keyspace").contains("db0:keys=100,"); });
+  read_cached_key_for(Duration::seconds(6));  // the next count
+  EXPECT_THAT(say(0, "INFO keyspace"), HasSubstr("db0:keys=100,"));
 }
 
 TEST_F(SlowDiskTest, ADumpEqualsThatOfCachedData) {
@@ -284,10 +286,17 @@ TEST_F(SlowDiskTest, LeaderlessReadsWritesAndScans) {
 TEST_F(SlowDiskTest, LeaderlessRepairAndHandoff) {
   select(kCarts);
   ASSERT_EQ(say(3, "SET cached v"), "OK");
+  join(3);
+  wait(Duration::seconds(10));  // opening a shard that has moved would block
+  isolate(2);
+  isolate(3);
+  wait(Duration::seconds(2));
   write_cold_keys();
   start_measuring();
-  terms_.clear();  // the new node gets leaders
-  join(3);
+  terms_.clear();  // the partition has cost some shards their leaders
+  // The control plane reads a few rows of metadata when nodes return. The records are far more.
+  blocking_reads_max_ = 10;
+  fabric_.heal_all();
   ASSERT_TRUE(run_until([this] { return counted(&leaderless::Counters::handed_off) > 0; }));
   ASSERT_TRUE(converges());
   EXPECT_GT(counted(&leaderless::Counters::repair_records), 0U);
