@@ -139,6 +139,7 @@ set(scenario_names
     txn_flush_reserve
     txn_interactive
     txn_mixed_keyspaces
+    txn_parallel_commit_failure
     txn_parallel_commit_late_prepare
     txn_pipelines
     txn_script_batches

@@ -47,12 +47,23 @@ CHANGES = {
 }
 
 
-# The workload, and the operation requested from its client c1.
+class Transaction(NamedTuple):
+    workload: str
+    order: str  # the operation requested from the workload's client c1
+    keyspaces: tuple = ("a 17 range split_at=register3,register6",)
+    third_shard: str = "17 register6"
+
+
 TRANSACTIONS = {
-    "transaction": ("appends clients=1 keys=3 databases=17 think_ms=400", "write"),
-    # Two-phase commit, where the entry above uses parallel commit.
-    "script": ("appends clients=1 keys=3 databases=17 think_ms=400 scripts_percent=100", "write"),
-    "flush": ("twins clients=1 keys=6 database=17 think_ms=400", "remove"),
+    # These two use parallel commit.
+    "transaction": Transaction("appends clients=1 keys=3 databases=17 think_ms=400", "write"),
+    "script": Transaction(
+        "appends clients=1 keys=3 databases=17 think_ms=400 scripts_percent=100", "write"),
+    # A second keyspace rules out parallel commit. If b is created first, n3 has the primary key.
+    "two-phase": Transaction(
+        "appends clients=1 keys=3 databases=17,17,18 think_ms=400", "write",
+        keyspaces=("a 17 range split_at=register3", "b 18 range"), third_shard="18 register6"),
+    "flush": Transaction("twins clients=1 keys=6 database=17 think_ms=400", "remove"),
 }
 FAULTS = ("crash {} process", "crash {} power", "pause {} 2500", "isolate {}")
 FORGOTTEN_MS = 60  # from the beginning of an undisturbed transaction
@@ -82,17 +93,17 @@ def with_crash(change, node, event):
 
 def with_fault(name, node, fault, event):
     """n1 is the coordinator, n2 leads the primary key's shard, and n3 leads the other two."""
-    workload, order = TRANSACTIONS[name]
+    workload, order, keyspaces, third_shard = TRANSACTIONS[name]
     steps = [
         "elect n2", "await settled", "wait 1000", "hand 17 register0 n2", "hand 17 register3 n3",
-        "hand 17 register6 n3", "wait 100", "write c1 n1", "await ok c1", "wait 100",
+        f"hand {third_shard} n3", "wait 100", "write c1 n1", "await ok c1", "wait 100",
         f"after {node} {event} {fault.format(node)}", f"{order} c1 n1",
         f"await marked struck > 0 within {FORGOTTEN_MS}",
         "wait 7000",  # longer than a shard lock's lease and the client's timeout
         f"read c1 {'n2' if node == 'n3' else 'n3'}",
         "demand ok c1 within 1000"]  # while the node is still away
     return "\n".join([
-        "nodes 3", "keyspace a 17 range split_at=register3,register6", f"workload {workload}",
+        "nodes 3", *(f"keyspace {each}" for each in keyspaces), f"workload {workload}",
         *(f"step {step}" for step in steps), "run 10000", ""])
 
 
