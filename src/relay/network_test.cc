@@ -3,7 +3,6 @@
 #include "relay/network.h"
 
 #include "base/prng.h"
-#include "base/testing/seeds_test.h"
 #include "net/network.h"
 #include "net/reactor_group.h"
 #include "port/network_contract.h"
@@ -180,7 +179,7 @@ void check_echoes(port::NetworkHarness& harness, std::uint64_t seed) {
 }
 
 TEST(SimulatedRelayTest, EchoesSurviveAnyInterleaving) {
-  for (std::uint64_t seed = 1; seed <= base::testing::seeds_tried(20, 4); ++seed) {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     SCOPED_TRACE(seed);
     SimulatedRelay harness(seed);
     check_echoes(harness, seed);

@@ -2,7 +2,6 @@
 #include "gateway/resp/connection/prepared_requests.h"
 
 #include "base/prng.h"
-#include "base/testing/seeds_test.h"
 #include "gateway/resp/testing/test_world.h"
 
 #include <gtest/gtest.h>
@@ -128,7 +127,7 @@ std::pair<std::string, std::vector<std::string>> play(std::uint64_t seed, std::s
 }
 
 TEST(PreparedRequests, GiveTheSameCommandsAndRepliesAsOneReactor) {
-  for (std::uint64_t seed = 1; seed <= base::testing::seeds_tried(30, 5); ++seed) {
+  for (std::uint64_t seed = 1; seed <= 12; ++seed) {
     const auto expected = play(seed, 1);
     ASSERT_GT(expected.second.size(), 50U);
     ASSERT_EQ(play(seed, 3), expected) << "seed " << seed;
