@@ -175,6 +175,9 @@ TEST_F(Sync, TwoAtATimeAndWhoDoesNotReadMakesRoom) {
 
 TEST_F(Sync, AFailureIsTheLastThingSent) {
   struct Failing final : kv::Dump {
+    std::unique_ptr<kv::Dump> real;
+    port::Engine& engine() const override { return real->engine(); }
+    void read_ahead(model::KeyspaceId /*keyspace*/) override {}
     model::LogIndex index() const override { return {}; }
     base::Result<std::vector<std::string>> strings(model::KeyspaceId /*keyspace*/,
                                                    base::ByteView /*prefix*/) override {
@@ -185,7 +188,11 @@ TEST_F(Sync, AFailureIsTheLastThingSent) {
       return base::fail(base::ErrorCode::io_error, "a bad disk");
     }
   };
-  world.info.dump = [] { return std::make_unique<Failing>(); };
+  world.info.dump = [this] {
+    auto failing = std::make_unique<Failing>();
+    failing->real = world.router.dump().value();
+    return failing;
+  };
   const std::string sent = fetched();
   EXPECT_TRUE(sent.starts_with("$EOF:") && sent.contains("a bad disk")) << sent;
   EXPECT_EQ(sent.rfind(sent.substr(5, 40)), 5U);
