@@ -149,6 +149,8 @@ void Prefetcher::read_for_plain_command(base::ByteView command) {
 }
 
 void Prefetcher::read_for(const Operation& operation) {
+  // A retention that begins in this batch applies to the batch's later writes.
+  reads_old_values_ = reads_old_values_ || operation.code == OpCode::retain_history;
   // A key of another shard must not enter this shard's cache, which would not see its writes.
   if (reads_nothing(operation) || !state_.meta.extent.holds(operation)) {
     return;
