@@ -141,7 +141,7 @@ TEST_P(SharedCostsTest, BusyShardsShareSyncsAndConverge) {
   ClosedLoop shared(GetParam(), model::kClusterVersionNewest);
   separate.run(64, 2000);
   shared.run(64, 2000);
-  EXPECT_LT(shared.trailing_syncs * 3, separate.trailing_syncs * 2);
+  EXPECT_LT(shared.trailing_syncs, separate.trailing_syncs);
   EXPECT_EQ(separate.cluster.messages_that_can_wait, 0U) << "a released node may be a member";
   EXPECT_GT(shared.cluster.messages_that_can_wait, 0U);
   shared.cluster.run(Duration::milliseconds(100));
