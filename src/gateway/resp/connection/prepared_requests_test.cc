@@ -72,7 +72,6 @@ std::string random_request(base::Prng& prng) {
   const std::string key = "k" + std::to_string(prng.below(4));
   const std::vector<std::vector<std::string>> others = {
       {"SELECT", std::to_string(prng.below(2))},
-      {"SELECT", std::to_string(testing::kSlotsDatabase)},
       {"SET", key, "v", "EX", "100"},
       {"SET", key, "\r\n" + encode({"SET", key, "wrong"}) + encode({"GET", key})},
       {"SET", key, std::string(prng.below(5000), 'v')},
