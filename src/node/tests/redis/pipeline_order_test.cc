@@ -101,9 +101,9 @@ TEST_F(PipelinedWrites, EachCommandOfARunGetsItsOwnReply) {
 
 TEST_F(PipelinedWrites, ALongPipelineTakesFewRoundTrips) {
   slow_links(Duration::milliseconds(20));
-  // The best of three: the first run also opens sessions and wakes shards.
+  // The best of nine, because the first runs on slow links take one more round.
   std::int64_t short_run = milliseconds_of(spread("SET", 100, " v"));
-  for (int again = 0; again < 2; ++again) {
+  for (int again = 0; again < 8; ++again) {
     short_run = std::min(short_run, milliseconds_of(spread("SET", 100, " v")));
   }
   const std::int64_t long_run = milliseconds_of(spread("SET", 1000, " v"));
