@@ -54,6 +54,7 @@ Name name_of(std::string_view path) {
   return kept;
 }
 
+// NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): it loses track of the text in an IOStatus
 class NamedFile final : public rocksdb::FSRandomAccessFileOwnerWrapper {
  public:
   NamedFile(std::unique_ptr<rocksdb::FSRandomAccessFile> file, std::string_view path)
@@ -95,7 +96,6 @@ class NamedFile final : public rocksdb::FSRandomAccessFileOwnerWrapper {
   const CachedFile* const cached_;  // null if the target is not one
 };
 
-// NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): it loses track of the text in an IOStatus
 class CompactionOutput final : public rocksdb::FSWritableFileOwnerWrapper {
  public:
   CompactionOutput(std::unique_ptr<rocksdb::FSWritableFile> file, std::string path,

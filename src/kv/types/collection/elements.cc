@@ -68,8 +68,11 @@ std::unique_ptr<RowIterator> Elements::scan_applied(const RowRange& range) const
 // begins with another.
 bool Elements::is_unwritten(base::ByteView first, base::ByteView last) const {
   auto found = new_collections_.upper_bound(first);
-  return found != new_collections_.begin() && first.starts_with(*--found) &&
-         last.starts_with(*found);
+  if (found == new_collections_.begin()) {
+    return false;
+  }
+  --found;
+  return first.starts_with(*found) && last.starts_with(*found);
 }
 
 RowWrite& Elements::change(RowWrites::iterator found, base::ByteView row, base::ByteView value) {
