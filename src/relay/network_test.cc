@@ -312,8 +312,8 @@ TEST_P(NetworkContract, AClientThatLeavesBeforeTheStartIsReported) {
   EXPECT_TRUE(run_until([&] { return at_server.closed == 1; }));
 }
 
-INSTANTIATE_TEST_SUITE_P(Simulated, NetworkContract, ::testing::Values(&relay::simulated));
-INSTANTIATE_TEST_SUITE_P(Threads, NetworkContract, ::testing::Values(&relay::threaded));
-INSTANTIATE_TEST_SUITE_P(Tls, NetworkContract, ::testing::Values(&relay::threaded_with_tls));
+INSTANTIATE_TEST_SUITE_P(Relayed, NetworkContract, ::testing::Values(&relay::simulated));
+INSTANTIATE_TEST_SUITE_P(RelayedOnThreads, NetworkContract, ::testing::Values(&relay::threaded));
+INSTANTIATE_TEST_SUITE_P(RelayedTls, NetworkContract, ::testing::Values(&relay::threaded_with_tls));
 
 }  // namespace ostraka::port
