@@ -309,7 +309,7 @@ TEST_F(SlowDiskTest, LeaderlessTombstones) {
   write_cold_keys();
   ASSERT_THAT(pipeline(0, numbered("DEL", 0, 20)), Each("1"));
   start_measuring();
-  ASSERT_TRUE(run_until([this] { return counted(&leaderless::Counters::collected) == 3 * 20; },
+  ASSERT_TRUE(run_until([this] { return counted(&leaderless::Counters::collected) == 3 * 20UL; },
                         Duration::seconds(60)));
 }
 

@@ -90,7 +90,7 @@ TEST_F(ScriptBatches, APipelineSharesOneTransactionAndKeepsItsOrder) {
                 numbers(1 + (machine * kScripts), kScripts));
     });
     EXPECT_LE(cost.writes, 3 * 4U);
-    EXPECT_LE(cost.forwarded, (4 * 4U) + kScripts);
+    EXPECT_LE(cost.forwarded, (4 * 4UL) + kScripts);
     EXPECT_EQ(cost.conflicts, 0U);
   }
 }
