@@ -24,7 +24,6 @@ Connection::Connection(ServerContext& server, SlotPool& pool, ConnectionOwner& o
       request_(server.options.connection.requests),
       pipeline_(context(), pool),
       share_(std::in_place, server.memory, *this),
-      long_gets_(context(), pipeline_),
       jobs_(context(), pipeline_),
       blocking_(context(), pipeline_),
       pushes_(context(), pipeline_, jobs_),
@@ -161,7 +160,7 @@ void Connection::send(base::ByteView bytes) {
 
 bool Connection::can_take() const {
   if (!socket_.is_open() || client_.close_after_reply || jobs_.is_running() ||
-      blocking_.is_blocked() || !pipeline_.has_room() || share_->waits() || long_gets_.is_busy()) {
+      blocking_.is_blocked() || !pipeline_.has_room() || share_->waits() || has_long_get()) {
     return false;
   }
   const std::size_t output = socket_.pending_bytes() + pipeline_.output().size();
@@ -401,7 +400,7 @@ void Connection::flush() {
       return;
     }
   } else if (share_->bytes() == 0 && !client_.transaction.active && !jobs_.is_running() &&
-             !long_gets_.is_busy()) {
+             !has_long_get()) {
     return;
   }
   count_memory();
@@ -435,12 +434,22 @@ void Connection::close_if_requested() {
   }
 }
 
+bool Connection::take_long_get(Slot& slot, base::ByteView results) {
+  if (!codec::is_sole_failure(results, codec::Failure::string_too_large)) [[likely]] {
+    return false;
+  }
+  if (long_gets_ == nullptr) {
+    long_gets_ = std::make_unique<LongGets>(context(), pipeline_);
+  }
+  return long_gets_->take(slot, results);
+}
+
 void Connection::on_complete(Slot& slot, const base::Result<base::ByteView>& results) {
   if (!socket_.is_open()) {
     slot.done = true;  // recycled with the pipeline
     return;
   }
-  if (results.has_value() ? long_gets_.take(slot, *results) : retry_.park(slot, results.error())) {
+  if (results.has_value() ? take_long_get(slot, *results) : retry_.park(slot, results.error())) {
     return;
   }
   pipeline_.write_reply(slot, results);

@@ -95,6 +95,8 @@ class Connection final : public port::StreamHandler,
 
   [[nodiscard]] ConnectionContext context();
   [[nodiscard]] bool can_take() const;
+  [[nodiscard]] bool has_long_get() const { return long_gets_ != nullptr && long_gets_->is_busy(); }
+  [[nodiscard]] bool take_long_get(Slot& slot, base::ByteView results);
   void offer_scanner();
   [[nodiscard]] codec::RespRequestParser::Status read_request(base::ByteView bytes,
                                                               std::size_t offset);
@@ -122,7 +124,7 @@ class Connection final : public port::StreamHandler,
   // Each part refers only to members that are declared before it.
   CommandPipeline pipeline_;
   std::optional<MemoryShare> share_;  // reset when the connection closes
-  LongGets long_gets_;
+  std::unique_ptr<LongGets> long_gets_;  // null until needed, to keep idle connections small
   JobRunner jobs_;
   BlockingState blocking_;
   PushSender pushes_;

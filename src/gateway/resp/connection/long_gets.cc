@@ -48,7 +48,7 @@ LongGets::LongGets(const ConnectionContext& context, CommandPipeline& pipeline)
       calls_(server_.executor, server_.router) {}
 
 // An interactive transaction reads its own writes, which no timestamp shows.
-bool LongGets::take_failed(Slot& slot, base::ByteView results) {
+bool LongGets::take(Slot& slot, base::ByteView results) {
   std::optional<codec::LongString> string = codec::read_long_string(results);
   if (!string.has_value() || slot.id != CommandId::get || slot.is_silent ||
       client_.open != nullptr) {

@@ -40,10 +40,7 @@ class LongGets {
   LongGets(const ConnectionContext& context, CommandPipeline& pipeline);
 
   // Returns false unless the slot is a GET whose reply must be streamed.
-  [[nodiscard]] bool take(Slot& slot, base::ByteView results) {
-    return codec::is_sole_failure(results, codec::Failure::string_too_large) &&
-           take_failed(slot, results);
-  }
+  [[nodiscard]] bool take(Slot& slot, base::ByteView results);
   [[nodiscard]] bool is_busy() const { return !waiting_.empty() || transfer_.has_value(); }
 
  private:
@@ -66,7 +63,6 @@ class LongGets {
     base::Instant retry_until = base::Instant::never();
   };
 
-  [[nodiscard]] bool take_failed(Slot& slot, base::ByteView results);
   void tick();
   void begin_first();
   void ask(codec::CommandBuilder command, Step then);
