@@ -13,7 +13,9 @@ from tls_caller import Caller, read_files_again
 
 REACTORS = 8
 CLIENTS = 14
-ROUNDS = 8
+ROUNDS = 16
+# With 2,048 writes in flight, a node on a busy machine may refuse further writes with BUSY.
+PIPELINE_MAX = 2000 // CLIENTS
 
 
 def secure_client(port: int) -> Redis:
@@ -39,7 +41,7 @@ def run_pipelines(client: Redis, number: int) -> None:
         for _ in range(ROUNDS):
             commands: list[tuple[object, ...]] = []
             expected: list[object] = []
-            for _ in range(rng.choice((1, 20, 300))):
+            for _ in range(rng.choice((1, 20, PIPELINE_MAX))):
                 key, draw = f"{number}:{rng.randrange(8)}", rng.random()
                 if draw < 0.05:
                     database = rng.randrange(3)
