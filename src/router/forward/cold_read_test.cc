@@ -27,6 +27,36 @@ class ColdReadTest : public RouterTest {
     from.submit(call);
     return call;
   }
+  std::vector<std::uint64_t> take_forwarded_ids() {
+    run();
+    std::vector<std::uint64_t> ids;
+    for (const auto& [type, body] : std::exchange(transport_.frames, {})) {
+      ForwardRequest request;
+      EXPECT_TRUE(decode_request(body, request).has_value());
+      for (const ForwardedRead& each : request.reads) {
+        ids.push_back(each.id);
+      }
+    }
+    return ids;
+  }
+  void reply(const std::vector<std::uint64_t>& ids) {
+    std::string frame;
+    for (const std::uint64_t id : ids) {
+      encode_reply(frame, {.kind = ReplyKind::read_result, .number = id, .results = "value"});
+    }
+    router_->on_frame(kOtherNode, peer::FrameType::forward_reply, kShard, frame);
+  }
+  // Another node sends three reads that must keep their order.
+  std::vector<replica::Read*> forward_chain() {
+    register_node();
+    std::string frame;
+    begin_reads(frame);
+    for (const std::uint64_t id : {1UL, 2 | kReadFollowsPrevious, 3 | kReadFollowsPrevious}) {
+      add_read(frame, id, touch());
+    }
+    router_->on_frame(kOtherNode, peer::FrameType::forward_request, kShard, frame);
+    return std::exchange(shard_.reads, {});
+  }
   // The first read is answered last, and sees a newer state than the others did.
   void expect_repeated_together(ConsistencyKind kind) {
     Session& client = open();
@@ -81,6 +111,59 @@ TEST_F(ColdReadTest, RepliesThatOvertakeAColdReadShareItsConnection) {
     EXPECT_EQ(transport_.frames.size(), 1U);
     EXPECT_EQ(transport_.last_channel, channel);
   }
+}
+
+// Without the hint, reads that are cold again would advance by one read per round trip.
+TEST_F(ColdReadTest, RepeatedReadsAskTheLeaderToKeepTheirOrder) {
+  shard_.leader_id = kOtherNode;
+  Session& client = open();
+  std::vector<TestCall*> calls;
+  calls.reserve(3);
+  for (int i = 0; i < 3; ++i) {
+    calls.push_back(&read(client, ConsistencyKind::linearizable));
+  }
+  const std::vector<std::uint64_t> first = take_forwarded_ids();
+  ASSERT_EQ(first.size(), 3U);
+  reply({first[2], first[1], first[0]});
+
+  const std::vector<std::uint64_t> repeated = take_forwarded_ids();
+  ASSERT_EQ(repeated.size(), 2U);
+  EXPECT_EQ(repeated[0] & kReadFollowsPrevious, 0U);
+  EXPECT_NE(repeated[1] & kReadFollowsPrevious, 0U);
+  reply(repeated);
+  for (const TestCall* call : calls) {
+    EXPECT_EQ(call->text, "value");
+  }
+}
+
+TEST_F(ColdReadTest, TheLeaderRepeatsAReadThatOvertakesItsPredecessor) {
+  const std::vector<replica::Read*> reads = forward_chain();
+  reads[2]->complete(base::ByteView("old"));
+  reads[1]->complete(base::ByteView("old"));
+  reads[0]->complete(base::ByteView("first"));
+  run();
+  ASSERT_EQ(shard_.reads.size(), 2U);
+  shard_.reads[0]->complete(base::ByteView("second"));
+  shard_.reads[1]->complete(base::ByteView("third"));
+  run();
+
+  std::vector<std::string> answers;
+  for (const auto& [type, body] : transport_.frames) {
+    base::Reader in(body);
+    for (ReplyRecord record; next_reply(in, record).value();) {
+      answers.emplace_back(record.results);
+    }
+  }
+  EXPECT_EQ(answers, (std::vector<std::string>{"first", "second", "third"}));
+}
+
+TEST_F(ColdReadTest, ADisconnectEndsTheRepeatedReads) {
+  const std::vector<replica::Read*> reads = forward_chain();
+  reads[1]->complete(base::ByteView("old"));
+  reads[0]->complete(base::ByteView("first"));
+  router_->on_disconnected(kOtherNode);
+  run();
+  EXPECT_TRUE(shard_.reads.empty());
 }
 
 }  // namespace

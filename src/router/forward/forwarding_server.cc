@@ -117,6 +117,7 @@ void ForwardingServer::take_reads(model::NodeId from, base::ByteView body) {
   const replica::ReadKind kind = request_.kind == RequestKind::reads
                                      ? replica::ReadKind::linearizable
                                      : replica::ReadKind::bounded_staleness;
+  RemoteRead* previous = nullptr;
   for (const ForwardedRead& item : reads) {
     if (free_.empty()) {
       pool_.emplace_back().owner = this;
@@ -124,9 +125,15 @@ void ForwardingServer::take_reads(model::NodeId from, base::ByteView body) {
     }
     RemoteRead& read = *free_.back();
     free_.pop_back();
+    if ((item.id & kReadFollowsPrevious) != 0 && previous != nullptr &&
+        previous->state != RemoteRead::State::free) [[unlikely]] {
+      read.earlier = previous;
+      previous->later = &read;
+    }
+    previous = &read;
     read.from = from;
     read.id = item.id;
-    read.waiting = true;
+    read.state = RemoteRead::State::at_replica;
     read.is_cold = false;
     read.kind = kind;
     read.max_staleness = item.max_staleness;
@@ -137,6 +144,11 @@ void ForwardingServer::take_reads(model::NodeId from, base::ByteView body) {
 }
 
 void ForwardingServer::on_read(RemoteRead& read, const base::Result<base::ByteView>& results) {
+  if (read.earlier != nullptr && results.has_value()) [[unlikely]] {
+    read.state = RemoteRead::State::parked;
+    read.on_cold();  // other reads overtake it in turn
+    return;
+  }
   const model::NodeId from = read.from;
   ReplyRecord record{.kind = ReplyKind::read_result, .session = {}, .number = read.id};
   if (results.has_value()) {
@@ -144,15 +156,42 @@ void ForwardingServer::on_read(RemoteRead& read, const base::Result<base::ByteVi
   } else {
     record.error = number_of(results.error().code);
   }
-  read.command = base::Buffer();
-  read.waiting = false;
-  free_.push_back(&read);
+  if (read.earlier == nullptr) {
+    for (RemoteRead* next = read.later; next != nullptr && next->state == RemoteRead::State::parked;
+         next = next->later) {
+      next->state = RemoteRead::State::repeated;
+      repeated_.push_back(next);
+      context_.request_flush();
+    }
+  }
+  release(read);
   ForwardingNode& to = forwarding_node(from);
   if (read.is_cold) {
     --to.cold_reads;
     to.keeps_order = true;
   }
   add_reply(to, record);
+}
+
+void ForwardingServer::release(RemoteRead& read) {
+  if (read.earlier != nullptr) {
+    read.earlier->later = read.later;
+  }
+  if (read.later != nullptr) {
+    read.later->earlier = read.earlier;
+  }
+  read.earlier = nullptr;
+  read.later = nullptr;
+  read.command = base::Buffer();
+  read.state = RemoteRead::State::free;
+  free_.push_back(&read);
+}
+
+void ForwardingServer::cancel(RemoteRead& read) {
+  if (read.state == RemoteRead::State::at_replica) {
+    context_.shard.cancel_read(read);
+  }
+  release(read);
 }
 
 void ForwardingServer::refuse(ForwardingNode& to, const CommandsHeader& header, std::uint32_t count,
@@ -253,6 +292,12 @@ void ForwardingServer::report_lost_replies(ForwardingNode& to) {
 }
 
 void ForwardingServer::flush() {
+  for (RemoteRead* const read : std::exchange(repeated_, {})) {
+    if (read->state == RemoteRead::State::repeated) {  // unless a disconnect has cancelled it
+      read->state = RemoteRead::State::at_replica;
+      context_.shard.read(*read);
+    }
+  }
   for (ForwardingNode& to : forwarding_nodes_) {
     if (!to.replies.empty()) {
       send(to);
@@ -288,21 +333,16 @@ void ForwardingServer::on_disconnected(model::NodeId peer) {
   gone->cold_reads = 0;
   gone->session = model::SessionId{};
   for (RemoteRead& read : pool_) {
-    if (read.waiting && read.from == peer) {
-      context_.shard.cancel_read(read);
-      read.waiting = false;
-      read.command = base::Buffer();
-      free_.push_back(&read);
+    if (read.state != RemoteRead::State::free && read.from == peer) {
+      cancel(read);
     }
   }
 }
 
 void ForwardingServer::stop() {
   for (RemoteRead& read : pool_) {
-    if (read.waiting) {
-      context_.shard.cancel_read(read);
-      read.waiting = false;
-      free_.push_back(&read);
+    if (read.state != RemoteRead::State::free) {
+      cancel(read);
     }
   }
   flush();

@@ -7,6 +7,8 @@
 // connection: the node then sees which replies have overtaken the read (read_path.h). If replies
 // are lost to a broken connection or a full queue, the sender is notified and resends its requests.
 //
+// A read with kReadFollowsPrevious that overtakes its predecessor is repeated here, not answered.
+//
 // Threads: one reactor. Limits: those of the replica.
 #pragma once
 
@@ -34,7 +36,10 @@ struct RemoteRead final : replica::Read {
   ForwardingServer* owner = nullptr;
   model::NodeId from;
   std::uint64_t id = 0;
-  bool waiting = false;
+  enum class State : std::uint8_t { free, at_replica, parked, repeated } state = State::free;
+  // Unanswered neighbours in a chain of reads with kReadFollowsPrevious.
+  RemoteRead* earlier = nullptr;
+  RemoteRead* later = nullptr;
   bool is_cold = false;  // it has waited for the disk
 };
 
@@ -80,6 +85,8 @@ class ForwardingServer {
   void refuse(ForwardingNode& to, const CommandsHeader& header, std::uint32_t count,
               base::ErrorCode code);
   void on_read(RemoteRead& read, const base::Result<base::ByteView>& results);
+  void release(RemoteRead& read);
+  void cancel(RemoteRead& read);
   [[nodiscard]] bool fits(const ForwardingNode& to, const ReplyRecord& record) const;
   void add_reply(ForwardingNode& to, const ReplyRecord& record);
   void send(ForwardingNode& to);
@@ -91,6 +98,7 @@ class ForwardingServer {
   ForwardRequest request_;
   std::deque<RemoteRead> pool_;
   std::vector<RemoteRead*> free_;
+  std::vector<RemoteRead*> repeated_;  // reads to execute again at the end of the turn
 };
 
 }  // namespace ostraka::router

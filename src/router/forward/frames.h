@@ -35,6 +35,10 @@ enum class ReplyKind : std::uint8_t {
   return kind == ReplyKind::turn || kind == ReplyKind::other_type;
 }
 
+// Set in the identifier of a read that must be executed after the previous read of its frame. It is
+// a hint: an older receiver echoes the identifier, and the sender checks the order of the replies.
+inline constexpr std::uint64_t kReadFollowsPrevious = std::uint64_t{1} << 62U;
+
 struct CommandsHeader {
   model::SessionId session;
   model::Serial first_serial;

@@ -255,6 +255,7 @@ void ReadPath::on_answer(ReadSlot& slot, const base::Result<base::ByteView>& res
   // requires its staleness bound.
   if (slot.session->first_read != &slot && !is_spread) {
     slot.where = ReadSlot::Where::parked;
+    slot.has_overtaken = true;
     return;
   }
   if (slot.call->consistency.mark != nullptr && !takes_for_session(slot)) [[unlikely]] {
@@ -361,7 +362,9 @@ bool ReadPath::send_batch(model::NodeId leader) {
     }
     slot->number = sent_.push(slot);
     slot->where = ReadSlot::Where::sent;
-    add_read(frame_, slot->number, slot->command.view());
+    // Otherwise reads that are cold again would overtake each other in every round trip.
+    const bool follows = slot->has_overtaken && !batch_.empty() && batch_.back() == slot->earlier;
+    add_read(frame_, slot->number | (follows ? kReadFollowsPrevious : 0), slot->command.view());
     batch_.push_back(slot);
   }
   if (batch_.empty()) {
@@ -383,7 +386,8 @@ bool ReadPath::send_batch(model::NodeId leader) {
   return false;
 }
 
-void ReadPath::on_reply(std::uint64_t number, const base::Result<base::ByteView>& results) {
+void ReadPath::on_reply(std::uint64_t id, const base::Result<base::ByteView>& results) {
+  const std::uint64_t number = id & ~kReadFollowsPrevious;
   if (!sent_.contains(number)) {
     return;
   }
@@ -538,6 +542,7 @@ void ReadPath::release(ReadSlot& slot) {
   slot.command = base::Buffer();
   slot.where = ReadSlot::Where::free;
   slot.redirected = false;
+  slot.has_overtaken = false;
   if (!slot.asked.is_none()) [[unlikely]] {
     end_attempt(slot, /*answered=*/true);  // abandoned by its client
   }

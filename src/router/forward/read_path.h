@@ -41,6 +41,7 @@ struct ReadSlot final : replica::Read {
   ReadSlot* later = nullptr;
   Where where = Where::free;
   bool redirected = false;  // sent to the leader because the local replica cannot answer
+  bool has_overtaken = false;  // an earlier answer was dropped
   // For a balanced read: the replica that was asked. None if there is no such request in flight.
   model::NodeId asked = {};
   base::Instant requested_at = {};
@@ -65,7 +66,7 @@ class ReadPath {
   void tick(base::Instant now);
   [[nodiscard]] base::Instant wake_at(base::Instant now) const;
   // The answer to a forwarded read.
-  void on_reply(std::uint64_t number, const base::Result<base::ByteView>& results);
+  void on_reply(std::uint64_t id, const base::Result<base::ByteView>& results);
   // The replica on this node is no longer reachable.
   void on_lost(model::NodeId node);
   // Requests in flight may have been lost: resends them.

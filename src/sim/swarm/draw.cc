@@ -18,11 +18,10 @@ namespace {
 constexpr int kFirstDatabase = 17;
 constexpr int kRunMs = 20'000;
 constexpr std::uint64_t kStandbyOneIn = 4;
-constexpr int kCachedKeysMax = 1024;
 
 // In a third of the runs, the data is larger than the engines' memory.
 int draw_cached_keys(std::uint64_t seed) {
-  constexpr std::array kSizes = {0, 0, 0, 0, 64, kCachedKeysMax};
+  constexpr std::array kSizes = {0, 0, 0, 0, 64, 1024};
   return kSizes.at(base::Prng(seed ^ 0x636f6c64).below(kSizes.size()));
 }
 
@@ -72,11 +71,6 @@ class Draw {
     line("nodes {}\nspares {}\njoiners {}", voters, spares, one_of({0, 1, 2}));
     latency_ms_ = one_of({0, 0, 0, 5, 40, 150});
     line("network link_latency_ms={}", latency_ms_);
-    // If data does not stay cached for a round trip, a forwarded pipeline of reads advances by few
-    // reads per round trip (docs/design/0040), and exceeds its deadline on a long link.
-    if (cached_keys_ > 0 && latency_ms_ > 40) {
-      cached_keys_ = kCachedKeysMax;
-    }
     const int dead_after_ms = one_of({4'000, 10'000, 300'000});
     line("options dead_after_ms={} verify_every_ms={} cached_keys={} reactors={}", dead_after_ms,
          one_of({0, 4'000}), cached_keys_, reactors_);
