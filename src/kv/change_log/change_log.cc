@@ -173,6 +173,11 @@ void ChangeLog::append(model::KeyspaceId keyspace, const codec::Change& change, 
   }
   if (row.count == 0) {
     row.value.assign(kRowHeaderBytes, '\0');
+    // The row stays open until the entry ends. A standby fence later in this entry must already
+    // report the change, or a switchover would not wait for it.
+    if (ChangeStreamState& stream = streams_.at(keyspace); timestamp_ > stream.complete_after) {
+      stream.latest_change = std::max(stream.latest_change, timestamp_);
+    }
   }
   codec::append_change(row.value, change, repeats_key && row.count > 0);
   ++row.count;

@@ -207,6 +207,27 @@ TEST_F(StandbyFenceTest, TheLongerOfTheTwoRetentionsCounts) {
   EXPECT_EQ(Log{*meta}.status().retention_ms, 0);
 }
 
+// A switchover waits only for the reported change, so it would lose the write.
+TEST_F(StandbyFenceTest, ReportsAWriteThatSharesItsEntry) {
+  set_fence(*shard, {.epoch = 1, .mode = StandbyMode::open, .retention_ms = 5000});
+  const codec::StandbyFenceReport report =
+      set_fence(*shard, {.epoch = 2, .mode = StandbyMode::read_only, .retention_ms = 5000},
+                {command({on(OpCode::set)})});
+  EXPECT_GT(report.latest_change, Log{*shard}.status().complete_after);
+  EXPECT_EQ(report.latest_change, Log{*shard}.status().latest_change);
+}
+
+TEST_F(StandbyFenceTest, ClosingATimestampReportsAWriteThatSharesItsEntry) {
+  const Log log{*shard};
+  log.retain(5000);
+  const std::string results = encoded_results_in_log(
+      *shard, codec::CloseTimestampStep{log.keyspace, log.position, 0}.encode(),
+      {command({on(OpCode::set)})});
+  const codec::ChangeLogStatus reported = codec::read_change_log_status(results).value();
+  EXPECT_GT(reported.latest_change, reported.complete_after);
+  EXPECT_EQ(reported.latest_change, log.status().latest_change);
+}
+
 TEST_F(StandbyFenceTest, ASplitCopiesTheFenceAndAMergeRepeatsTheRound) {
   set_fence(*shard, {.epoch = 1, .mode = StandbyMode::loading, .retention_ms = 5000});
   std::unique_ptr<Replica> right;

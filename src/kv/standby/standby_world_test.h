@@ -18,8 +18,9 @@ using codec::StandbyMode;
 
 inline constexpr std::int64_t kStandbyRetentionMs = 3'600'000;
 
-// Returns the encoded results of a command in the log.
-inline std::string encoded_results_in_log(Replica& shard, const Operation& operation) {
+// Returns the encoded results of a command in the log. The `earlier` commands share its entry.
+inline std::string encoded_results_in_log(Replica& shard, const Operation& operation,
+                                          std::vector<std::string> earlier = {}) {
   struct Listener final : ApplyListener {
     void on_result(model::SessionId, model::Serial,
                    const base::Result<base::ByteView>& given) override {
@@ -28,17 +29,21 @@ inline std::string encoded_results_in_log(Replica& shard, const Operation& opera
     void on_state_hash(model::LogIndex, std::uint64_t) override {}
     std::string results;
   } listener;
-  shard.append({}, {command({operation})});
+  earlier.push_back(command({operation}));
+  shard.append({}, earlier);
   EXPECT_TRUE(shard.machine().apply({&shard.log().back(), 1}, listener).has_value());
   return listener.results;
 }
 
 // Fills in the keyspace and the position. Without an epoch, the step only reports.
-inline codec::StandbyFenceReport set_fence(Replica& shard, codec::SetStandbyFenceStep step = {}) {
+inline codec::StandbyFenceReport set_fence(Replica& shard, codec::SetStandbyFenceStep step = {},
+                                           std::vector<std::string> earlier = {}) {
   const Operation where = about(shard, OpCode::touch);
   step.keyspace = where.keyspace;
   step.position = where.key;
-  return codec::read_standby_fence_report(encoded_results_in_log(shard, step.encode())).value();
+  return codec::read_standby_fence_report(
+             encoded_results_in_log(shard, step.encode(), std::move(earlier)))
+      .value();
 }
 
 inline std::string encode_changes(const std::vector<codec::Change>& changes) {
