@@ -62,11 +62,11 @@ _ostraka() {
     'backup create') words='--allow-clock-skew --any-clocks --cacert --cert --changes-memory-mb --compare --endpoint --file-mb --full --help --key --lease --password --password-file --patience --rate-mb --resume-window --retry-timeout --skip-absent --tls --user' ;;
     'backup list') words='--help --json' ;;
     'backup verify') words='--help --point' ;;
-    'backup restore') words='--at --cacert --cert --db --endpoint --help --http --http-password --http-password-file --key --keyspace --password --password-file --point --spool --tls --user' ;;
-    'import') words='--cacert --cert --db --endpoint --finish --follow --help --key --keyspace --one-node --password --password-file --replace --source-cacert --source-cert --source-key --spool --tls --user' ;;
+    'backup restore') words='--all-endpoints --at --cacert --cert --db --endpoint --help --http --http-password --http-password-file --key --keyspace --password --password-file --point --spool --tls --user' ;;
+    'import') words='--all-endpoints --cacert --cert --db --endpoint --finish --follow --help --key --keyspace --one-node --password --password-file --replace --source-cacert --source-cert --source-key --spool --tls --user' ;;
     'export') words='--cacert --cert --db --endpoint --force --format --help --key --lease --parallel --password --password-file --target --tls --user --wait-timeout' ;;
     'bench') words='--age --backlog --balance --cacert --cert --check-writes --clients --cluster --command --compare --consistency --db --distribution --duration --etcd --help --json --key --keys --load --password --password-file --pipeline --random-values --rate --read-ratio --redis --seed --staleness --tls --user --value-size --wait-aof --warmup --watch-prefix --watchers --weights --ycsb --zookeeper' ;;
-    'sim') words='--add --engine --from --help --jobs --json --list --lose --mutant --mutants --nodes --placement --plant --plant-each --replicas --runs --scenario --seconds --seed --shards --to --trace --zipf --zones' ;;
+    'sim') words='--add --engine --from --help --jobs --json --list --lose --mutant --mutants --nodes --placement --plant --plant-each --reactors --replicas --runs --scenario --seconds --seed --shards --to --trace --zipf --zones' ;;
     'check') words='--help --json --level --model' ;;
     'lab') words='--help export list run serve show' ;;
     'lab list') words='--help' ;;

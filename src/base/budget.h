@@ -10,10 +10,12 @@
 // but do not use. Memory that a consumer cannot avoid holding is still reported with hold(), and
 // reduces the allowance of the others.
 //
-// Threads: one. A budget outlives its shares.
+// Threads: a share is used by one thread, and a budget by any. Shares that grow at the same instant
+// may take the same free bytes; their allowances then fall. A budget outlives its shares.
 #pragma once
 
 #include <algorithm>
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <limits>
@@ -35,10 +37,10 @@ class Budget {
   static constexpr std::size_t kReservedPart = 8;
 
   std::size_t limit_;
-  std::size_t used_ = 0;
-  std::size_t shares_ = 0;
-  std::size_t holders_ = 0;  // shares with nonzero usage
-  std::uint64_t asked_ = 0;
+  std::atomic<std::size_t> used_ = 0;
+  std::atomic<std::size_t> shares_ = 0;
+  std::atomic<std::size_t> holders_ = 0;  // shares with nonzero usage
+  std::atomic<std::uint64_t> asked_ = 0;
 };
 
 // One consumer's part of a budget. It is released on destruction.
@@ -64,7 +66,7 @@ class BudgetShare {
     if (bytes == bytes_ || budget_ == nullptr) {
       return;
     }
-    budget_->used_ = others() + bytes;
+    budget_->used_ += bytes - bytes_;  // wraps around for a decrease
     if (bytes_ == 0) {
       ++budget_->holders_;
     } else if (bytes == 0) {
@@ -87,7 +89,8 @@ class BudgetShare {
     // Including this share.
     const std::size_t holders = budget_->holders_ + (bytes_ == 0 ? 1U : 0U);
     const std::size_t fair = budget_->limit_ / (holders + 1);
-    return std::max(free() - std::min(free(), reserved), std::min(free(), fair));
+    const std::size_t left = free();
+    return std::max(left - std::min(left, reserved), std::min(left, fair));
   }
   // Signals that this share needs more than its allowance.
   void ask() {
@@ -98,7 +101,11 @@ class BudgetShare {
   }
   // Whether another share has called ask() since the last call.
   [[nodiscard]] bool others_ask() {
-    return budget_ != nullptr && std::exchange(heard_, budget_->asked_) != budget_->asked_;
+    if (budget_ == nullptr) {
+      return false;
+    }
+    const std::uint64_t asked = budget_->asked_;
+    return std::exchange(heard_, asked) != asked;
   }
 
  private:

@@ -14,6 +14,7 @@ ostraka_module(
     agent/recovery_responder.cc
     agent/replica_manager.cc
     agent/replica_retention.cc
+    agent/replica_shard.cc
     agent/shard_agent.cc
     agent/shard_steps.cc
     agent/shard_version_upgrader.cc

@@ -58,8 +58,8 @@ struct Job {
 
 class PooledCache::Queue : public std::enable_shared_from_this<Queue> {
  public:
-  Queue(port::Executor& executor, Lanes lanes, Reader reader)
-      : executor_(executor), reader_(std::make_shared<const Reader>(std::move(reader))) {
+  Queue(port::Executor& executor, Lanes lanes, std::shared_ptr<const Reader> reader)
+      : executor_(executor), reader_(std::move(reader)) {
     OSTRAKA_ASSERT(lanes.count > 0, "fetches need a lane");
     for (unsigned i = lanes.count; i > 0; --i) {
       idle_lanes_.push_back(lanes.first + i - 1);
@@ -148,19 +148,57 @@ class PooledCache::Queue : public std::enable_shared_from_this<Queue> {
   bool is_closed_ = false;
 };
 
+class PooledCache::OfOtherReactor final : public port::EngineCache {
+ public:
+  OfOtherReactor(PooledCache& cache, port::Executor& executor)
+      : cache_(cache), queue_(std::make_shared<Queue>(executor, cache.lanes_, cache.reader_)) {}
+  ~OfOtherReactor() override { queue_->close(); }
+
+  std::unique_ptr<port::EngineFetch> fetch(port::EngineMisses misses, std::size_t read_ahead_bytes,
+                                           port::Closure on_done) override {
+    return cache_.start_fetch(*queue_, std::move(misses), read_ahead_bytes, std::move(on_done));
+  }
+  [[nodiscard]] bool may_miss() const override { return cache_.may_miss(); }
+  [[nodiscard]] port::EngineCacheCounters counters() const override { return cache_.counters(); }
+  std::unique_ptr<port::EngineCache> for_reactor(port::Executor& executor) override {
+    return cache_.for_reactor(executor);
+  }
+
+ private:
+  PooledCache& cache_;
+  std::shared_ptr<Queue> queue_;
+};
+
 PooledCache::PooledCache(port::Executor& executor, Lanes lanes, Reader reader)
-    : queue_(std::make_shared<Queue>(executor, lanes, std::move(reader))) {}
+    : lanes_(lanes),
+      reader_(std::make_shared<const Reader>(std::move(reader))),
+      queue_(std::make_shared<Queue>(executor, lanes, reader_)) {}
 
 PooledCache::~PooledCache() { queue_->close(); }
 
 std::unique_ptr<port::EngineFetch> PooledCache::fetch(port::EngineMisses misses,
                                                       std::size_t read_ahead_bytes,
                                                       port::Closure on_done) {
+  return start_fetch(*queue_, std::move(misses), read_ahead_bytes, std::move(on_done));
+}
+
+port::EngineCacheCounters PooledCache::counters() const {
+  return {
+      .fetches = fetches_, .fetched_misses = fetched_misses_, .blocking_reads = blocking_reads_};
+}
+
+std::unique_ptr<port::EngineCache> PooledCache::for_reactor(port::Executor& executor) {
+  return std::make_unique<OfOtherReactor>(*this, executor);
+}
+
+std::unique_ptr<port::EngineFetch> PooledCache::start_fetch(Queue& queue, port::EngineMisses misses,
+                                                            std::size_t read_ahead_bytes,
+                                                            port::Closure on_done) {
   OSTRAKA_ASSERT(!misses.empty(), "a fetch of nothing would never end");
-  ++mutable_counters().fetches;
-  mutable_counters().fetched_misses += misses.size();
+  ++fetches_;
+  fetched_misses_ += misses.size();
   auto request = std::make_shared<Request>(std::move(misses), read_ahead_bytes, std::move(on_done));
-  queue_->add(request);
+  queue.add(request);
   return std::make_unique<Fetch>(std::move(request));
 }
 

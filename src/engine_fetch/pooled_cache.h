@@ -5,15 +5,17 @@
 // waiting misses, so a light load reads everything in parallel and a heavy load forms batches.
 // Fetches take turns, so a large fetch does not hold up a small one.
 //
-// Threads: the engine's reactor, except for the Reader. Limits: each lane has one job at a time;
-// the callers bound the waiting fetches.
+// Threads: each reactor has its own queue and lanes. Limits: each lane has one job at a time; the
+// callers bound the waiting fetches.
 #pragma once
 
 #include "base/result.h"
 #include "port/engine_cache.h"
 #include "port/executor.h"
 
+#include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 
@@ -39,13 +41,28 @@ class PooledCache : public port::EngineCache {
                                                          std::size_t read_ahead_bytes,
                                                          port::Closure on_done) final;
 
+  [[nodiscard]] port::EngineCacheCounters counters() const final;
+  [[nodiscard]] std::unique_ptr<port::EngineCache> for_reactor(port::Executor& executor) final;
+
   // Records the miss, and returns the error for the read. Requires is_memory_only().
-  [[nodiscard]] std::unexpected<base::Error> missed(port::EngineMiss miss);
-  void count_blocking_read() { ++mutable_counters().blocking_reads; }
+  [[nodiscard]] static std::unexpected<base::Error> missed(port::EngineMiss miss);
+  void count_blocking_read() { ++blocking_reads_; }
 
  private:
   class Queue;
+  class OfOtherReactor;
+
+  [[nodiscard]] std::unique_ptr<port::EngineFetch> start_fetch(Queue& queue,
+                                                               port::EngineMisses misses,
+                                                               std::size_t read_ahead_bytes,
+                                                               port::Closure on_done);
+
+  const Lanes lanes_;
+  const std::shared_ptr<const Reader> reader_;
   std::shared_ptr<Queue> queue_;
+  std::atomic<std::uint64_t> fetches_ = 0;
+  std::atomic<std::uint64_t> fetched_misses_ = 0;
+  std::atomic<std::uint64_t> blocking_reads_ = 0;
 };
 
 }  // namespace ostraka::engine_fetch

@@ -242,8 +242,9 @@ base::Status MemoryEngine::write(port::WriteBatch& batch) {
 }
 
 std::unique_ptr<port::EngineWrite> MemoryEngine::begin_write(port::WriteBatch& batch) {
+  port::ReactorGroup* const reactors = state_->options.reactors;
   return std::make_unique<engine_write::DeferredWrite>(
-      executor_, state_->options.write_lane,
+      reactors == nullptr ? executor_ : reactors->current_executor(), state_->options.write_lane,
       [state = state_, &from = static_cast<const Batch&>(batch)] {
         return write_now(*state, from);
       });
@@ -255,7 +256,7 @@ base::Result<bool> MemoryEngine::get(port::Family family, base::ByteView key, st
   const auto* view = static_cast<const Snapshot*>(snapshot);
   OSTRAKA_TRY(state_->check_read(view == nullptr ? state_->readable_epoch() : view->epoch()));
   if (cache_ != nullptr) {
-    if (planted(base::PlantedBug::engine_miss_is_absent) && cache_->is_memory_only() &&
+    if (planted(base::PlantedBug::engine_miss_is_absent) && Cache::is_memory_only() &&
         !cache_->holds(family, key)) {
       return false;
     }

@@ -17,6 +17,7 @@
 #include "port/engine.h"
 #include "port/executor.h"
 #include "port/file_system.h"
+#include "port/reactor_group.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -45,6 +46,7 @@ struct Options {
   CacheModel cache = {};
   unsigned first_fetch_lane = 40;  // executor lanes for fetches
   unsigned fetch_lanes = 4;
+  port::ReactorGroup* reactors = nullptr;  // that use the engine; null: only the executor's reactor
 };
 
 // Blocking: reads the last image. `files` and `executor` outlive the engine. Errors: corruption,

@@ -111,15 +111,30 @@ std::unique_ptr<port::EngineWrite> RocksEngine::begin_write(port::WriteBatch& ba
   }
   watch_writes(static_cast<Batch&>(batch));
   return std::make_unique<engine_write::DeferredWrite>(
-      executor_, options_.write_lane, [database = database_, &native = static_cast<Batch&>(batch)] {
+      options_.reactors == nullptr ? executor_ : options_.reactors->current_executor(),
+      options_.write_lane, [database = database_, &native = static_cast<Batch&>(batch)] {
         const Database::Use use(*database);
         return use ? database->write(native) : base::Status(ended());
       });
 }
 
 void RocksEngine::watch_writes(const Batch& batch) {
-  load_.add(batch);
-  removed_ = removed_ || batch.removes();
+  if (options_.reactors == nullptr || options_.reactors->may_use(port::kMainReactor)) {
+    note_write(batch.bytes(), batch.removed_ranges(), batch.removes());
+    return;
+  }
+  executor_.post_remote([lifetime_token = lifetime_token_, bytes = batch.bytes(),
+                         ranges = batch.removed_ranges(), removes = batch.removes()] {
+    if (RocksEngine* const engine = lifetime_token->engine; engine != nullptr && engine->usable()) {
+      engine->note_write(bytes, ranges, removes);
+    }
+  });
+}
+
+void RocksEngine::note_write(std::size_t bytes,
+                             const std::vector<port::FamilyRange>& removed_ranges, bool removes) {
+  load_.add(bytes, removed_ranges);
+  removed_ = removed_ || removes;
   // Raise the rate immediately, but lower it only after a full interval.
   const std::int64_t wanted = load_.wanted_rate();
   if (wanted > pace()) {
@@ -187,10 +202,10 @@ base::Result<bool> RocksEngine::get(port::Family family, base::ByteView key, std
   }
   const rocksdb::ReadOptions& options = then.has_value() ? *then : kNow;
   rocksdb::Status status;
-  if (!cache_.run([&] {
+  if (!cache_.run_lookup([&] {
         status = database_->db().Get(options, database_->handle(family), slice(key), &value);
       })) {
-    return cache_.missed(
+    return Cache::missed(
         {.family = family,
          .lower = std::string(key),
          .snapshot = native == nullptr ? nullptr : snapshot_for_miss(database_, native->native())});
@@ -329,7 +344,7 @@ std::uint64_t RocksEngine::approximate_bytes(const port::FamilyRange& range) {
   std::uint64_t bytes = 0;
   // This needs the index blocks of two tables per level, which nearly every read keeps in memory.
   // An estimate without them would be wrong, so the rare wait is allowed and counted.
-  const port::EngineCache::Mode blocking(cache_, nullptr);
+  const port::EngineCache::Mode blocking(nullptr);
   rocksdb::Status status;
   if (!cache_.run([&] { status = db.GetApproximateSizes(family, &asked, 1, &bytes); }) ||
       !status.ok()) {

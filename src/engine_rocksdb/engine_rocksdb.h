@@ -21,6 +21,7 @@
 #include "port/engine.h"
 #include "port/executor.h"
 #include "port/file_system.h"
+#include "port/reactor_group.h"
 
 #include <cstdint>
 #include <memory>
@@ -59,6 +60,7 @@ struct Options {
   // After this long with few writes the engine compacts; the write rate is measured over it too.
   // Shorter: a brief pause starts compactions. Longer: reads search more files for longer.
   base::Duration idle_interval = base::Duration::seconds(2);
+  port::ReactorGroup* reactors = nullptr;  // that use the engine; null: only the executor's reactor
 };
 
 // Blocking. `files.root()` names the data directory and must not be empty; `files` and `executor`

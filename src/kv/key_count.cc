@@ -101,12 +101,8 @@ void KeyCounter::on_timer() {
 }
 
 std::vector<KeyCount> KeyCounter::counts() {
-  StateMachine* const machine = source_();
   port::EngineMisses misses;  // left to the background scan
-  std::optional<port::EngineCache::Mode> memory_only;
-  if (machine != nullptr && machine->engine().cache() != nullptr) {
-    memory_only.emplace(*machine->engine().cache(), &misses);
-  }
+  const port::EngineCache::Mode memory_only(&misses);
   Scan now = begin();
   if (step(now, kKeysAtOnce)) {
     return now.counts;

@@ -46,6 +46,16 @@ void append_reactor_metrics(std::span<const ReactorStats> reactors, base::Metric
                  "Client connections that the main event loop has handed to this event loop."},
                 r.connections, labels);
   });
+  each([&](const ReactorStats& r, const auto& labels) {
+    out.counter({"ostraka_reactor_stops_total",
+                 "Times that the main event loop has stopped this event loop."},
+                r.stops, labels);
+  });
+  each([&](const ReactorStats& r, const auto& labels) {
+    out.counter({"ostraka_reactor_stopped_seconds_total",
+                 "Time that this event loop was stopped by the main event loop."},
+                seconds(r.stopped), labels);
+  });
 }
 
 }  // namespace ostraka::net

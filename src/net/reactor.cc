@@ -137,8 +137,13 @@ void Reactor::stop() {
 void Reactor::lend(const std::function<void()>& wait) {
   assert_owner();
   const std::thread::id owner = std::exchange(owner_, {});
+  const base::Instant began = now();
   wait();
   owner_ = owner;
+  const base::Duration stopped = now() - began;
+  ++stats_.stops;
+  stats_.stopped = stats_.stopped + stopped;
+  turn_began_ = turn_began_ + stopped;  // the wait is not this reactor's work
 }
 
 void Reactor::on_signals(std::vector<int> signals, std::move_only_function<void(int)> on_signal) {

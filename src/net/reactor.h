@@ -57,6 +57,8 @@ struct ReactorStats {
   base::Duration busy;            // total duration of all turns, excluding waits
   std::uint64_t ring_writes = 0;  // durable writes completed through io_uring
   std::uint64_t connections = 0;  // received from the main reactor; set by ReactorGroup
+  std::uint64_t stops = 0;        // calls of Reactor::lend()
+  base::Duration stopped;         // their total duration; not included in `busy`
 };
 
 struct ReactorOptions {

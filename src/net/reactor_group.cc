@@ -60,40 +60,46 @@ void ReactorGroup::hand_over(std::unique_ptr<port::Stream> accepted, std::size_t
   });
 }
 
-void ReactorGroup::run_exclusively(const std::function<void()>& work) {
+void ReactorGroup::stop_others() {
   OSTRAKA_ASSERT(may_use(port::kMainReactor), "only the main reactor may stop the others");
-  if (is_exclusive_) {
-    work();
+  if (stop_depth_++ > 0) {
     return;
   }
-  std::unique_lock lock(mutex_);
+  // Only this thread changes rounds_done_, so it can read it without the lock.
   for (const std::unique_ptr<Worker>& worker : workers_) {
     worker->reactor.post_remote([this, &reactor = worker->reactor, round = rounds_done_ + 1] {
       reactor.lend([this, round] { wait_for_release(round); });
     });
   }
-  changed_.wait(lock, [this] { return stopped_ == workers_.size(); });
-  is_exclusive_ = true;
-  work();
-  is_exclusive_ = false;
-  stopped_ = 0;
-  ++rounds_done_;
-  lock.unlock();
-  changed_.notify_all();
+  std::unique_lock lock(mutex_);
+  all_stopped_.wait(lock, [this] { return stopped_ == workers_.size(); });
+}
+
+void ReactorGroup::resume_others() {
+  OSTRAKA_ASSERT(stop_depth_ > 0, "the other reactors are stopped");
+  if (--stop_depth_ > 0) {
+    return;
+  }
+  {
+    const std::scoped_lock lock(mutex_);
+    stopped_ = 0;
+    ++rounds_done_;
+  }
+  released_.notify_all();
 }
 
 void ReactorGroup::wait_for_release(std::uint64_t round) {
   std::unique_lock lock(mutex_);
   if (++stopped_ == workers_.size()) {
-    changed_.notify_all();
+    all_stopped_.notify_one();
   }
-  changed_.wait(lock, [this, round] { return rounds_done_ >= round; });
+  released_.wait(lock, [this, round] { return rounds_done_ >= round; });
 }
 
 bool ReactorGroup::may_use(std::size_t reactor) const {
   const std::thread::id caller = std::this_thread::get_id();
   if (caller == main_thread_) {
-    return reactor == port::kMainReactor || is_exclusive_;
+    return reactor == port::kMainReactor || stop_depth_ > 0;
   }
   return reactor != port::kMainReactor && reactor < size() &&
          caller == workers_[reactor - 1]->thread.get_id();

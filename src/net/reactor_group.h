@@ -11,7 +11,6 @@
 #include <condition_variable>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <mutex>
 #include <thread>
@@ -31,7 +30,8 @@ class ReactorGroup final : public port::ReactorGroup {
   void send(std::size_t to, port::Closure message) override;
   void hand_over(std::unique_ptr<port::Stream> accepted, std::size_t to,
                  port::Network::OnAccept on_arrival) override;
-  void run_exclusively(const std::function<void()>& work) override;
+  void stop_others() override;
+  void resume_others() override;
   [[nodiscard]] bool may_use(std::size_t reactor) const override;
 
   // Reactor::open_ring() for all reactors. Returns the result of the main reactor; another reactor
@@ -47,11 +47,12 @@ class ReactorGroup final : public port::ReactorGroup {
   Reactor& main_;
   port::Network& network_;
   const std::thread::id main_thread_ = std::this_thread::get_id();
-  bool is_exclusive_ = false;  // only the main thread uses it
-  std::mutex mutex_;           // for run_exclusively(); guards the two counters
-  std::condition_variable changed_;
+  std::size_t stop_depth_ = 0;  // of nested stop_others(); only the main thread uses it
+  std::mutex mutex_;            // for stop_others(); guards the two counters
+  std::condition_variable all_stopped_;
+  std::condition_variable released_;
   std::size_t stopped_ = 0;        // workers that wait for the end of the current round
-  std::uint64_t rounds_done_ = 0;  // finished calls of run_exclusively()
+  std::uint64_t rounds_done_ = 0;  // finished stops
   std::vector<std::unique_ptr<Worker>> workers_;
 };
 

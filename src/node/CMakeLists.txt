@@ -109,6 +109,7 @@ ostraka_module(
     tests/admin/keyspaces_test.cc
     tests/etcd/etcd_keyspaces_test.cc
     tests/fixtures/host_ports_test.h
+    tests/fixtures/increment_call_test.h
     tests/fixtures/keyspaces_world_test.h
     tests/leaderless/backup_test.cc
     tests/leaderless/faults_test.cc
@@ -151,6 +152,7 @@ ostraka_module(
     tests/fixtures/two_clusters_test.h
     tests/standby/export_test.cc
     tests/replication/slow_disk_test.cc
+    tests/replication/reactors_test.cc
     tests/replication/stale_replica_test.cc
     tests/membership/stale_knowledge_test.cc
     lifecycle/startup_reserve_test.cc

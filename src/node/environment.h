@@ -1,6 +1,6 @@
 // The ports that a node receives from its host program: the real machine or a simulated one.
 //
-// Threads: everything is called on the node's reactor. Ownership: all of it outlives the node.
+// Threads: everything is called on the main reactor. Ownership: all of it outlives the node.
 #pragma once
 
 #include "base/result.h"
@@ -12,6 +12,7 @@
 #include "port/http2.h"
 #include "port/interpreter.h"
 #include "port/network.h"
+#include "port/reactor_group.h"
 #include "port/secrets.h"
 
 #include <functional>
@@ -44,6 +45,7 @@ struct Environment {
   port::Network* lock_network = nullptr;           // TLS to an https failover lock; null: no TLS
   port::Http2* http2 = nullptr;                    // required if there is an etcd listener
   port::Secrets* secrets = nullptr;                // likewise; outlives the executor
+  port::ReactorGroup* reactors = nullptr;          // `executor` is its main reactor; null: alone
   [[nodiscard]] port::Network& to_peers() const {
     return peer_network == nullptr ? network : *peer_network;
   }

@@ -17,7 +17,7 @@
 // Progress is guaranteed: the read-ahead for ranges grows with each attempt, and the code runs with
 // blocking reads after a failed fetch or too many attempts. Design: docs/design/0040.
 //
-// Threads: the engine's reactor. Destruction cancels the callback, and may follow the engine's.
+// Threads: the cache's reactor. Destruction cancels the callback, and may follow the engine's.
 #pragma once
 
 #include "port/engine.h"
@@ -37,14 +37,18 @@ class ColdRead {
   // object. An attempt replaces an earlier one that is still waiting.
   template <typename Run, typename Retry>
   [[nodiscard]] bool attempt(Engine& engine, Run&& run, Retry&& retry) {
-    EngineCache* const cache = engine.cache();
+    return attempt(engine.cache(), std::forward<Run>(run), std::forward<Retry>(retry));
+  }
+  // The same for any reactor, given its cache; null if the engine has none.
+  template <typename Run, typename Retry>
+  [[nodiscard]] bool attempt(EngineCache* cache, Run&& run, Retry&& retry) {
     if (cache == nullptr) {
       std::forward<Run>(run)();
       return true;
     }
     EngineMisses misses;
     {
-      const EngineCache::Mode mode(*cache, fetch_ != nullptr && must_block() ? nullptr : &misses);
+      const EngineCache::Mode mode(fetch_ != nullptr && must_block() ? nullptr : &misses);
       std::forward<Run>(run)();
     }
     if (misses.empty()) [[likely]] {

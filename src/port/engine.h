@@ -5,7 +5,9 @@
 // to the same point, the checkpoint. After a crash the engine holds exactly the state of some
 // completed flush. Keys are ordered bytewise.
 //
-// Threads: one reactor. Methods marked "blocking" run inside Executor::run_blocking jobs.
+// Threads: any reactor of the node may read, write and take snapshots. The other methods belong to
+// the main reactor, and the epoch changes only while the others are stopped. Methods marked
+// "blocking" run inside Executor::run_blocking jobs.
 #pragma once
 
 #include "base/bytes.h"

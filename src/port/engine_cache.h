@@ -5,7 +5,7 @@
 // not_in_memory and records a miss. Such an iterator stays invalid. A fetch returns no data: it
 // only fills the engine's caches, so it cannot make a later read stale.
 //
-// Threads: the engine's reactor.
+// Threads: one reactor for fetches; the mode belongs to the thread.
 #pragma once
 
 #include "port/engine.h"
@@ -69,33 +69,34 @@ class EngineCache {
                                                            Closure on_done) = 0;
   // False while the engine has nothing on disk, so that no read can miss.
   [[nodiscard]] virtual bool may_miss() const = 0;
+  // Of the whole engine.
+  [[nodiscard]] virtual EngineCacheCounters counters() const = 0;
+  // The same cache for another reactor: its fetches run and call back there. Destroy it first.
+  [[nodiscard]] virtual std::unique_ptr<EngineCache> for_reactor(Executor& executor) = 0;
 
-  [[nodiscard]] bool is_memory_only() const { return misses_ != nullptr; }
-  [[nodiscard]] const EngineCacheCounters& counters() const { return counters_; }
+  [[nodiscard]] static bool is_memory_only() { return misses_ != nullptr; }
 
-  // Sets the mode for its lifetime, which must end within the reactor's turn. Scopes may nest.
+  // Sets the calling thread's mode for its lifetime, which must end within the reactor's callback.
+  // Scopes may nest.
   class Mode {
    public:
     // Memory-only, with the misses appended to `misses`. Null: blocking.
-    Mode(EngineCache& cache, EngineMisses* misses)
-        : cache_(cache), outer_(std::exchange(cache.misses_, misses)) {}
+    explicit Mode(EngineMisses* misses) : outer_(std::exchange(misses_, misses)) {}
     Mode(const Mode&) = delete;
     Mode& operator=(const Mode&) = delete;
-    ~Mode() { cache_.misses_ = outer_; }
+    ~Mode() { misses_ = outer_; }
 
    private:
-    EngineCache& cache_;
     EngineMisses* outer_;
   };
 
  protected:
   // Requires is_memory_only().
-  [[nodiscard]] EngineMisses& recorded_misses() const { return *misses_; }
-  [[nodiscard]] EngineCacheCounters& mutable_counters() { return counters_; }
+  [[nodiscard]] static EngineMisses& recorded_misses() { return *misses_; }
 
  private:
-  EngineMisses* misses_ = nullptr;
-  EngineCacheCounters counters_;
+  [[gnu::tls_model("initial-exec")]] inline static constinit thread_local EngineMisses* misses_ =
+      nullptr;
 };
 
 }  // namespace ostraka::port

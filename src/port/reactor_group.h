@@ -4,9 +4,10 @@
 // cooperate in three ways: they send each other messages, the main reactor hands accepted streams
 // to the others, and it can stop the others briefly for rare work on their objects.
 //
-// Threads: size(), executor(), send() and may_use() may be called on any reactor of the group, and
-// the other methods only on the main reactor. Ownership: the main reactor and its network outlive
-// the group. Destroying the group drops undelivered messages without calling them.
+// Threads: size(), executor(), current_executor(), send() and may_use() may be called on any
+// reactor of the group, and the other methods only on the main reactor. Ownership: the main reactor
+// and its network outlive the group. Destroying the group drops undelivered messages without
+// calling them.
 #pragma once
 
 #include "port/executor.h"
@@ -42,12 +43,27 @@ class ReactorGroup {
   // order with send(). network() must have accepted the stream, and nobody may have used it.
   virtual void hand_over(std::unique_ptr<Stream> accepted, std::size_t to,
                          Network::OnAccept on_arrival) = 0;
-  // Calls `work` at once, while all other reactors are stopped between two callbacks. `work` may
-  // use their objects and change state that they read. The caller waits for the longest current
-  // turn, so this is for rare events such as a reload. Calls may be nested.
-  virtual void run_exclusively(const std::function<void()>& work) = 0;
-  // Whether the caller runs on this reactor or inside run_exclusively(). For assertions.
+  // Returns when all other reactors are stopped between two callbacks. Until resume_others(), the
+  // main reactor may use their objects and change state that they read. The caller waits for the
+  // longest current callback, so this is not for the path of a command. Calls may be nested.
+  virtual void stop_others() = 0;
+  virtual void resume_others() = 0;
+  // Whether the caller runs on this reactor, or has stopped it.
   [[nodiscard]] virtual bool may_use(std::size_t reactor) const = 0;
+
+  void run_exclusively(const std::function<void()>& work) {
+    stop_others();
+    work();
+    resume_others();
+  }
+  // The executor of the calling reactor.
+  [[nodiscard]] Executor& current_executor() {
+    std::size_t reactor = kMainReactor;
+    while (!may_use(reactor) && reactor + 1 < size()) {
+      ++reactor;
+    }
+    return executor(reactor);
+  }
 };
 
 }  // namespace ostraka::port

@@ -158,6 +158,27 @@ TEST_P(ReactorGroupContract, ExclusiveWorkSeesBusyReactorsBetweenCallbacks) {
   group.run_exclusively(check);
 }
 
+TEST_P(ReactorGroupContract, AStopLastsUntilItIsEnded) {
+  std::string ran;  // on reactor 1
+  bool is_done = false;
+  on_main([&] {
+    group.stop_others();
+    group.send(1, [&ran] { ran += 'a'; });
+    group.send(1, [&] {
+      ran += 'b';
+      group.send(kMainReactor, [&is_done] { is_done = true; });
+    });
+  });
+  EXPECT_FALSE(harness->run_until([&] { return is_done; }, base::Duration::milliseconds(20)));
+  on_main([&] {
+    EXPECT_EQ(usable_reactors(), "0123");
+    EXPECT_EQ(ran, "");
+    group.resume_others();
+  });
+  ASSERT_TRUE(run_until([&] { return is_done; }));
+  EXPECT_EQ(ran, "ab");
+}
+
 // Records its input and the end of the stream. With `echoes`, it also writes the input back.
 class GroupContractPeer final : public StreamHandler {
  public:

@@ -39,6 +39,7 @@ namespace ostraka::replica {
 
 class ClockFence;
 class GroupCommit;
+class MainReactor;
 class NodeLeases;
 class NodePromises;
 class WriteThrottle;
@@ -70,17 +71,21 @@ struct Parts {
   base::Budget* log_cache_budget = nullptr;
   // Reopened after a restart: stays quiesced until woken or used. Needs Options::quiesce_after.
   bool starts_quiesced = false;
-  // Shared by the node's shards; null: the replica uses its own.
+  // Shared by the reactor's shards; null: the replica uses its own.
   NodeClocks* node_clocks = nullptr;
   ActiveShards* unquiesced = nullptr;
-  // Both or neither. If set, `peers` is `promises`; if not, every read wakes a quiesced shard.
+  // Both or neither. If set, `peers` leads to `promises`; if not, every read wakes a quiesced
+  // shard.
   NodePromises* promises = nullptr;
   NodeLeases* leases = nullptr;
   // Null: a shard with one voter follows its node's wall clock unchecked.
   ClockFence* fence = nullptr;
-  // Shared by the node's shards; null: the replica batches only its own commands.
+  // Shared by the reactor's shards; null: the replica batches only its own commands.
   GroupCommit* group_commit = nullptr;
   WriteThrottle* throttle = nullptr;  // shared by the node's shards; may be null
+  // Both are null on the main reactor. Elsewhere, `engine_cache` is for that reactor.
+  MainReactor* main_reactor = nullptr;
+  port::EngineCache* engine_cache = nullptr;
 };
 
 // This node's estimate of another node's monotonic clock.

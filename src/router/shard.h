@@ -1,7 +1,8 @@
 // What the router needs from the shard's local replica. It is a narrow view of replica::Replica, so
 // that tests can substitute a scripted shard.
 //
-// Threads: the shard's reactor. Errors and guarantees are those of replica/replica.h.
+// Threads: the main reactor. Errors and guarantees are those of replica/replica.h, except that a
+// replica on another reactor refuses commands later, through SessionListener::on_refused().
 #pragma once
 
 #include "base/bytes.h"
@@ -12,6 +13,7 @@
 #include "replica/listener.h"
 #include "replica/replica.h"
 
+#include <optional>
 #include <span>
 
 namespace ostraka::router {
@@ -40,6 +42,15 @@ class Shard {
   virtual void seek_leader() {}
   // The locally applied state, or null without a replica. Used to check awaited keys.
   [[nodiscard]] virtual kv::StateMachine* state() { return nullptr; }
+  // What the local replica has applied, or less; none without a replica. While a local read
+  // completes, it is exactly the state that was read.
+  [[nodiscard]] virtual std::optional<replica::LogPosition> applied() {
+    const kv::StateMachine* const local = state();
+    if (local == nullptr) {
+      return std::nullopt;
+    }
+    return replica::LogPosition{.index = local->applied(), .term = local->applied_term()};
+  }
 };
 
 }  // namespace ostraka::router

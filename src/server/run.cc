@@ -391,9 +391,10 @@ void ignore_harmless_signals() {
   }
 }
 
-base::Result<std::unique_ptr<port::Engine>> open_engine(port::FileSystem& files,
-                                                        port::Executor& executor) {
-  return engine_rocksdb::open(files, executor, {});
+node::EngineFactory engine_factory(port::ReactorGroup& reactors) {
+  return [&reactors](port::FileSystem& files, port::Executor& executor) {
+    return engine_rocksdb::open(files, executor, {.reactors = &reactors});
+  };
 }
 
 std::unique_ptr<port::Interpreter> make_interpreter(node::Log& log) {
@@ -438,12 +439,13 @@ ExitCode run(const RunOptions& options) {
   node::Environment environment{.executor = reactor,
                                 .network = loops.client_network(),
                                 .files = *files,
-                                .open_engine = open_engine,
+                                .open_engine = engine_factory(loops.group()),
                                 .process = process,
                                 .log = log,
                                 .interpreter = interpreter.get(),
                                 .http2 = &http2,
-                                .secrets = &tls::secrets()};
+                                .secrets = &tls::secrets(),
+                                .reactors = &loops.group()};
   encryption.add_networks(environment);
   auto node = std::make_unique<node::Node>(std::move(environment), std::move(*prepared), listener);
   if (const base::Status started = node->start(); !started.has_value()) {

@@ -119,7 +119,8 @@ base::Status Machine::start(node::Options options, OnFatal on_fatal, OnStateHash
   // A hot key would otherwise stay in memory for the whole run.
   constexpr std::uint64_t kEvictsOneIn = 16;
   const engine_memory::Options engine_options{
-      .cache = {.keys_max = cached_keys_, .evicts_one_in = kEvictsOneIn, .seed = options.seed}};
+      .cache = {.keys_max = cached_keys_, .evicts_one_in = kEvictsOneIn, .seed = options.seed},
+      .reactors = &process_->reactors};
   node::Environment environment{
       .executor = process_->executor,
       .network = process_->relayed == nullptr ? process_->network : *process_->relayed,
@@ -135,6 +136,7 @@ base::Status Machine::start(node::Options options, OnFatal on_fatal, OnStateHash
       .peer_network = &process_->network,
       .http2 = &process_->http2,
       .secrets = &process_->secrets,
+      .reactors = &process_->reactors,
   };
   process_->node =
       std::make_unique<node::Node>(std::move(environment), std::move(options), *process_);

@@ -53,8 +53,9 @@ WorldOptions world_options(const Scenario& scenario, const RunOptions& run) {
   options.cached_keys = static_cast<std::size_t>(take_number(more, "cached_keys", 0));
   options.fences_clocks = take_number(more, "fence", 1) != 0;
   options.verify_every = Duration::milliseconds(take_number(more, "verify_every_ms", 0));
+  const std::int64_t reactors = take_number(more, "reactors", 1);
   options.reactors = static_cast<std::uint32_t>(
-      std::clamp<std::int64_t>(take_number(more, "reactors", 1), 1, kReactorsMax));
+      std::clamp<std::int64_t>(run.reactors == 0 ? reactors : run.reactors, 1, kReactorsMax));
   options.dead_after = Duration::milliseconds(take_number(more, "dead_after_ms", 0));
   // Hash request entries would shift exact schedules and the seeds that catch a planted bug.
   const bool is_free =

@@ -22,6 +22,7 @@ struct RunOptions {
   base::PlantedBug bug = base::PlantedBug::none;
   // Null: the scenario's engine, else the planted bug's engine, else Raft.
   const protocol::EngineProbe* engine = nullptr;
+  std::uint32_t reactors = 0;  // of each node; 0: as the scenario says
   // When set: one line for every event (World::trace).
   std::function<void(const std::string&)> trace = {};
   // When set: RunResult::record is this part of the run.

@@ -91,6 +91,7 @@ SimExecutor::SimExecutor(SimExecutor& main, std::uint64_t seed)
       clock_(main.clock_),
       owner_(main.owner_),
       prng_(seed),
+      latency_(main.latency_),
       reactor_(static_cast<std::uint8_t>(main.others_.size() + 1)) {}
 
 SimExecutor::~SimExecutor() { scheduler_.kill(owner_); }

@@ -48,9 +48,21 @@ void SimReactorGroup::hand_over(std::unique_ptr<port::Stream> accepted, std::siz
 }
 
 // Events run one at a time, so the other reactors are already between two callbacks.
-void SimReactorGroup::run_exclusively(const std::function<void()>& work) {
+void SimReactorGroup::stop_others() {
   OSTRAKA_ASSERT(may_use(port::kMainReactor), "only the main reactor may stop the others");
-  executor(port::kMainReactor).scheduler().run_as_every_reactor(work);
+  SimExecutor& main = executor(port::kMainReactor);
+  if (stop_depth_++ == 0) {
+    ++stops_;
+    main.scheduler().stop_other_reactors(main.owner());
+  }
+}
+
+void SimReactorGroup::resume_others() {
+  OSTRAKA_ASSERT(stop_depth_ > 0, "the other reactors are stopped");
+  SimExecutor& main = executor(port::kMainReactor);
+  if (--stop_depth_ == 0) {
+    main.scheduler().resume_other_reactors(main.owner());
+  }
 }
 
 bool SimReactorGroup::may_use(std::size_t reactor) const {

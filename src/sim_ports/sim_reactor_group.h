@@ -12,7 +12,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <vector>
 
@@ -29,8 +28,11 @@ class SimReactorGroup final : public port::ReactorGroup {
   void send(std::size_t to, port::Closure message) override;
   void hand_over(std::unique_ptr<port::Stream> accepted, std::size_t to,
                  port::Network::OnAccept on_arrival) override;
-  void run_exclusively(const std::function<void()>& work) override;
+  void stop_others() override;
+  void resume_others() override;
   [[nodiscard]] bool may_use(std::size_t reactor) const override;
+  // The calls of stop_others() so far that were not nested.
+  [[nodiscard]] std::uint64_t stops() const { return stops_; }
 
  private:
   struct Member {
@@ -41,6 +43,8 @@ class SimReactorGroup final : public port::ReactorGroup {
   SimNetwork& network_;
   base::Prng prng_;
   std::vector<Member> members_;
+  std::size_t stop_depth_ = 0;
+  std::uint64_t stops_ = 0;
 };
 
 }  // namespace ostraka::sim_ports

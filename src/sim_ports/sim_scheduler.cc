@@ -56,10 +56,16 @@ void SimScheduler::schedule(base::Instant at, OwnerId owner, port::Closure closu
   }
 }
 
-void SimScheduler::run_as_every_reactor(const std::function<void()>& work) {
-  const OwnerId running = std::exchange(running_owner_, {});
-  work();
-  running_owner_ = running;
+void SimScheduler::stop_other_reactors(OwnerId owner) {
+  owners_.at(owner.value()).are_others_stopped = true;
+}
+
+void SimScheduler::resume_other_reactors(OwnerId owner) {
+  Owner& stopped = owners_.at(owner.value());
+  stopped.are_others_stopped = false;
+  for (const Due& due : std::exchange(stopped.held, {})) {
+    queue_.push(Due{now_, due.sequence, due.slot});
+  }
 }
 
 SimScheduler::Due SimScheduler::pop() {
@@ -80,7 +86,7 @@ SimScheduler::Event SimScheduler::take() {
 
 bool SimScheduler::pass_over() {
   const Due due = top();
-  const Owner& owner = owners_[events_[due.slot].owner.value()];
+  Owner& owner = owners_[events_[due.slot].owner.value()];
   if (!owner.alive) {
     take();
     return true;
@@ -89,6 +95,10 @@ bool SimScheduler::pass_over() {
     pop();
     events_[due.slot].is_deferred = true;
     queue_.push(Due{owner.paused_until, due.sequence, due.slot});
+    return true;
+  }
+  if (owner.are_others_stopped && events_[due.slot].reactor != 0) {
+    owner.held.push_back(pop());
     return true;
   }
   return false;

@@ -40,10 +40,13 @@ class SimScheduler {
                 std::uint8_t reactor = 0);
   // Whether the current event belongs to this owner, but to another of its reactors.
   [[nodiscard]] bool is_on_other_reactor(OwnerId owner, std::uint8_t reactor) const {
-    return running_reactor_ != reactor && running_owner_ == owner;
+    return running_reactor_ != reactor && running_owner_ == owner &&
+           !owners_[owner.value()].are_others_stopped;
   }
-  // is_on_other_reactor() is false during `work`.
-  void run_as_every_reactor(const std::function<void()>& work);
+  // In between, only the events of the owner's reactor 0 run, and they may use all its reactors.
+  // The other events keep their order.
+  void stop_other_reactors(OwnerId owner);
+  void resume_other_reactors(OwnerId owner);
 
   // Runs the next event. False when there is none.
   bool step();
@@ -81,6 +84,8 @@ class SimScheduler {
   struct Owner {
     bool alive = true;
     base::Instant paused_until;
+    bool are_others_stopped = false;
+    std::vector<Due> held;  // events of the stopped reactors
   };
 
   [[nodiscard]] bool is_idle() const { return queue_.empty() && at_once_.empty(); }
@@ -89,8 +94,8 @@ class SimScheduler {
   }
   [[nodiscard]] Due top() const { return is_next_at_once() ? at_once_.front() : queue_.top(); }
   Due pop();
-  // Drops the top event if its owner is dead, or defers it if its owner is paused. Returns true in
-  // either case.
+  // Drops the top event if its owner is dead, or defers it if its owner is paused or its reactor
+  // is stopped. Returns true in these cases.
   bool pass_over();
   // Pops the top entry and moves its event out of the slot.
   Event take();

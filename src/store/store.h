@@ -4,7 +4,9 @@
 //
 // Crash safety: docs/design/0002 lists every durable step of a snapshot installation and what a
 // restart after it does.
-// Threads: one reactor; blocking file work goes through Executor::run_blocking.
+// Threads: the main reactor; blocking file work goes through Executor::run_blocking. If there are
+// other reactors, they host the keyspace shards. A method that needs such a replica stops them
+// until the end of the turn (docs/design/0044), so the path of a command uses proxy() instead.
 // Ownership: owns the replicas; everything in Environment must outlive the store.
 #pragma once
 
@@ -21,6 +23,7 @@
 #include "port/executor.h"
 #include "port/file_system.h"
 #include "port/log_store.h"
+#include "port/reactor_group.h"
 #include "port/script.h"
 #include "protocol/core/protocol.h"
 #include "protocol/engines/engines.h"
@@ -30,6 +33,7 @@
 #include "replica/replica.h"
 #include "store/integrity_status.h"
 #include "store/options.h"
+#include "store/replica_proxy.h"
 #include "store/shared_bytes.h"
 
 #include <cstdint>
@@ -53,7 +57,8 @@ struct Environment {
   port::LogStore& log;
   port::FileSystem& files;
   peer::Transport& transport;
-  port::ScriptRunner* scripts = nullptr;  // for all replicas; null: scripts are rejected
+  port::ScriptRunner* scripts = nullptr;   // for all replicas; null: scripts are rejected
+  port::ReactorGroup* reactors = nullptr;  // null: `executor` is the only reactor
 };
 
 // Notifies the node of store events. All methods are optional.
@@ -113,6 +118,7 @@ struct StoreStatus {
   SharedBytes shared;  // in use
   SharedBytes shared_max;
   replica::ClockFenceStatus clock;
+  std::vector<std::size_t> replicas_by_reactor;
 };
 
 // A replica's progress, available even if its shard has no leader.
@@ -189,6 +195,12 @@ class Store final {
   // Null when not open here.
   [[nodiscard]] replica::Replica* find(model::ShardId shard);
   [[nodiscard]] std::vector<model::ShardId> shards() const;
+  // Null unless the shard is open on another reactor.
+  [[nodiscard]] ReplicaProxy* proxy(model::ShardId shard) const;
+  // These three work for a replica on any reactor, or none, and stop no reactor.
+  [[nodiscard]] bool leads(model::ShardId shard) const;
+  [[nodiscard]] model::NodeId leader(model::ShardId shard) const;
+  void cancel_read(model::ShardId shard, replica::Read& read);
   // All possible members of any shard, sorted by id: those of every configuration that may be in
   // force, and nodes that introduced themselves. Empty while this node knows no members.
   [[nodiscard]] const std::vector<model::Member>& members() const;
@@ -205,6 +217,9 @@ class Store final {
                         std::move_only_function<void(base::Status)> on_done);
   // Gives up all leaderships and stops the replicas. Only destruction may follow.
   void stop();
+  // Stops the other reactors for good, without any callback. Call it before the store's listeners
+  // are destroyed.
+  void halt_reactors();
 
   // --- Plug into the node's peer::TransportHandler. ---
   void on_protocol_message(peer::ReceivedMessage& received);
@@ -226,6 +241,9 @@ class Store final {
 
  private:
   class Impl;
+  // The implementation, after stopping the other reactors.
+  [[nodiscard]] Impl& exclusive() const;
+
   std::unique_ptr<Impl> impl_;
 };
 

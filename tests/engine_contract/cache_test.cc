@@ -44,6 +44,7 @@ class FickleFiles final : public rocksdb::FileSystemWrapper {
 
   std::uint64_t miss_one_in = 1;
   bool fails = false;
+  std::uint64_t asked = 0;  // for cached bytes
 
  private:
   struct File final : engine_rocksdb::CachedFile {
@@ -52,6 +53,7 @@ class FickleFiles final : public rocksdb::FileSystemWrapper {
     [[nodiscard]] std::optional<std::size_t> read_cached(std::uint64_t offset,
                                                          std::span<char> to) const override {
       rocksdb::Slice got;
+      ++files.asked;
       if (files.prng_.chance(1, files.miss_one_in) ||
           !Read(offset, to.size(), {}, &got, to.data(), nullptr).ok()) {
         return std::nullopt;
@@ -251,7 +253,7 @@ TEST_P(CacheTest, AMissAtAnyStepIsNeitherAResultNorDamage) {
   scan(0, kKeys, true);  // opens all files
   files_->miss_one_in = 8;
   port::EngineMisses misses;
-  const port::EngineCache::Mode memory_only(*engine_->cache(), &misses);
+  const port::EngineCache::Mode memory_only(&misses);
   for (int i = 0; i < 300; ++i) {
     const std::uint64_t first = prng_.below(kKeys);
     get(key(first));
@@ -297,6 +299,24 @@ TEST_P(RocksCacheTest, BytesInThePageCacheNeedNoFetch) {
   scan(0, kKeys, true);  // opens all files
   files_->miss_one_in = UINT64_MAX;
   EXPECT_EQ(until_fetched([&] { scan(0, kKeys, true); }), 0);
+}
+
+TEST_P(RocksCacheTest, ThePageCacheIsRarelyAskedUntilItHasDataAgain) {
+  open(/*is_tiny=*/true);
+  scan(0, kKeys, true);  // opens all files
+  const auto misses_of_lookups = [this] {
+    port::EngineMisses misses;
+    const port::EngineCache::Mode memory_only(&misses);
+    for (const auto& [name, value] : model_) {
+      get(name);
+    }
+    return misses.size();
+  };
+  files_->asked = 0;
+  EXPECT_EQ(misses_of_lookups(), model_.size());
+  EXPECT_LT(files_->asked, model_.size() / 2);
+  files_->miss_one_in = UINT64_MAX;
+  EXPECT_LE(misses_of_lookups(), 16U);
 }
 
 TEST(PageCachedFile, ACachedReadIsShortOnlyAtTheEnd) {

@@ -1,5 +1,6 @@
 """Three nodes with eight reactors each serve concurrent clients, plain and with TLS: pipelines,
-large values, blocked clients, subscribers, half-closed and stalled clients, reloads and a stop."""
+large values, blocked clients, subscribers, half-closed and stalled clients, reloads and a stop.
+The shards on those reactors run scripts, split, merge and fail over."""
 
 import concurrent.futures
 import pathlib
@@ -14,6 +15,8 @@ from tls_caller import Caller, read_files_again
 REACTORS = 8
 CLIENTS = 14
 ROUNDS = 16
+SHARDED = 17  # a database
+SHARDS = 8
 # With 2,048 writes in flight, a node on a busy machine may refuse further writes with BUSY.
 PIPELINE_MAX = 2000 // CLIENTS
 
@@ -44,7 +47,7 @@ def run_pipelines(client: Redis, number: int) -> None:
             for _ in range(rng.choice((1, 20, PIPELINE_MAX))):
                 key, draw = f"{number}:{rng.randrange(8)}", rng.random()
                 if draw < 0.05:
-                    database = rng.randrange(3)
+                    database = rng.choice((0, 1, SHARDED, SHARDED))
                     commands.append(("SELECT", database))
                     expected.append("OK")
                 elif draw < 0.5:
@@ -77,14 +80,46 @@ def check_concurrent_clients(cluster: Cluster, tls_port: int) -> None:
     assert connections[0] == 0 and min(connections[1:]) >= 2, connections
 
 
-def check_clients_that_wait(node: Node) -> None:
+def check_clients_that_wait(node: Node, database: int) -> None:
     with node.client() as blocked, node.client() as subscriber, node.client() as client:
+        blocked.select(database)
+        client.select(database)
         assert subscriber.call("SUBSCRIBE", "news") == [b"subscribe", b"news", 1]
         blocked.socket.sendall(Redis.encode("BLPOP", "queue", 0))
         assert client.call("PUBLISH", "news", "hello") == 1
         assert subscriber.read() == [b"message", b"news", b"hello"]
         client.insist("RPUSH", "queue", "job")
         assert blocked.read() == [b"queue", b"job"]
+
+
+def count_in_scripts(node: Node, key: str, count: int) -> None:
+    with node.client() as client:
+        client.select(SHARDED)
+        for _ in range(count):
+            client.call("EVAL", "return redis.call('SET', KEYS[1], "
+                        "(redis.call('GET', KEYS[1]) or 0) + 1)", 1, key)
+
+
+def check_shards_that_change(cluster: Cluster) -> None:
+    """Scripts, a merge and a split run while the other reactors are stopped."""
+    node, count = cluster.nodes[0], 100
+    keys = [f"count{i}" for i in range(4)]
+    assert metric(node, "ostraka_reactor_replicas") == [1, 2, 1, 1, 1, 1, 1, 1]
+    with concurrent.futures.ThreadPoolExecutor(len(keys) * 3) as pool:
+        running = [pool.submit(count_in_scripts, each, key, count)
+                   for each in cluster.nodes for key in keys]
+        first = node.listed("shards")[0]["id"]
+        node.admin("shard/merge", {"shard": first})
+        wait_until(lambda: len(node.listed("shards")) == SHARDS - 1, "the shards are merged")
+        node.admin("shard/split", {"shard": first, "at": "1000"})
+        wait_until(lambda: len(node.listed("shards")) == SHARDS, "the shard is split")
+        for each in running:
+            each.result()
+    cluster.nodes[1].kill()
+    with node.client() as client:
+        client.select(SHARDED)
+        assert [int(client.insist("GET", key)) for key in keys] == [3 * count] * len(keys)
+    cluster.nodes[1].start()
 
 
 def check_half_close(node: Node) -> None:
@@ -139,8 +174,16 @@ def main() -> None:
         cluster.start_all()
         cluster.wait_for_leader()
         node.wait_until_serving()
+        node.admin("keyspace/create", {"name": "spread", "database": SHARDED, "partition": "slots",
+                                       "shards": SHARDS, "split_ops": 0, "split_bytes": 0})
+        for each in cluster.nodes:
+            with each.client() as client:
+                client.select(SHARDED)
+                client.insist("DBSIZE")  # every shard has a leader
         check_concurrent_clients(cluster, tls_port)
-        check_clients_that_wait(node)
+        check_clients_that_wait(node, 0)
+        check_clients_that_wait(node, SHARDED)
+        check_shards_that_change(cluster)
         check_half_close(node)
         check_reader_that_stalls(node)
         check_stop(node)

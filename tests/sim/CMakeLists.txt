@@ -54,6 +54,11 @@ if(TARGET ostraka AND BUILD_TESTING AND NOT OSTRAKA_FUZZ AND NOT OSTRAKA_SANITIZ
   # The swarm's first seeds, which scripts/test runs, happen to draw no standby; two of these do.
   add_test(NAME sim.swarm_standby COMMAND ostraka sim --scenario swarm --seed 11 --runs 5)
   set_tests_properties(sim.swarm_standby PROPERTIES LABELS sim TIMEOUT 600)
+  # Shards on other reactors than the store's. The traces must not depend on their addresses.
+  foreach(scenario IN ITEMS resharding_random_faults merge_random_faults standby_switchover)
+    add_test(NAME sim.reactors.${scenario} COMMAND ${same_trace} ${scenario} --reactors 3)
+    set_tests_properties(sim.reactors.${scenario} PROPERTIES LABELS sim TIMEOUT 300)
+  endforeach()
   # Resharding under the other engines.
   foreach(engine IN ITEMS multi-paxos zab)
     foreach(scenario IN ITEMS resharding_no_faults resharding_random_faults resharding_controller_failure)

@@ -184,6 +184,12 @@ void storage_metrics(const NodeFacts& facts, MetricsText& out) {
             store->snapshots_installed);
     counter(out, "ostraka_data_replaced_total", "Times that damaged data was replaced",
             store->repairs);
+    for (std::size_t i = 0; i < store->replicas_by_reactor.size(); ++i) {
+      const std::string reactor = std::to_string(i);
+      out.gauge({"ostraka_reactor_replicas", "Shard replicas that this event loop runs"},
+                static_cast<double>(store->replicas_by_reactor[i]),
+                std::array{base::MetricLabel{"reactor", reactor}});
+    }
     gauge(out, "ostraka_clock_fenced",
           "1 while this node's clock is fenced and a corrected time is used",
           store->clock.is_fenced() ? 1.0 : 0.0);

@@ -164,6 +164,7 @@ class Campaign {
     options.seed = seed;
     options.jitter = seed != 1;
     options.engine = engine_;
+    options.reactors = arguments_.reactors;
     if (!arguments_.bug.empty()) {
       const base::Result<base::PlantedBug> bug = sim::parse_bug(arguments_.bug);
       if (!bug.has_value()) {
@@ -211,6 +212,7 @@ class Campaign {
   std::string repeat(const sim::Scenario& scenario, std::uint64_t seed) const {
     return "ostraka sim --scenario " + scenario.name + " --seed " + std::to_string(seed) +
            (arguments_.engine.empty() ? "" : " --engine " + arguments_.engine) +
+           (arguments_.reactors == 0 ? "" : " --reactors " + std::to_string(arguments_.reactors)) +
            (arguments_.bug.empty() ? "" : " --plant " + arguments_.bug);
   }
 
@@ -230,7 +232,11 @@ class Campaign {
       std::string violation;
       const std::uint64_t first = std::max(arguments_.seed, spec.first);
       for (std::uint64_t seed = first; seed < first + spec.seeds && !caught; ++seed) {
-        sim::RunOptions options{.seed = seed, .jitter = seed != 1, .bug = *bug, .engine = engine_};
+        sim::RunOptions options{.seed = seed,
+                                .jitter = seed != 1,
+                                .bug = *bug,
+                                .engine = engine_,
+                                .reactors = arguments_.reactors};
         const base::Result<sim::RunResult> result = sim::run_scenario(scenario, options);
         if (result.has_value()) {
           totals_.simulated += result->simulated_seconds;
@@ -419,6 +425,9 @@ class SimCommand final : public Command {
     app->add_option("--engine", arguments_.engine,
                     "Replication engine (" + protocol::engine_names() +
                         "); incompatible scenarios are skipped");
+    app->add_option("--reactors", arguments_.reactors,
+                    "Event loops of each node, 1 to 64 (default: as the scenario says, or 1)")
+        ->check(CLI::Range(1, 64));
     app->add_option("--seed", arguments_.seed, "First seed")
         ->check(non_negative_number())
         ->capture_default_str();

@@ -9,6 +9,7 @@ namespace ostraka::cli {
 struct SimArguments {
   std::string scenario = "all";  // a file, the name of a built-in scenario, or all
   std::string engine;  // run only compatible scenarios; empty = the scenario's engine, or Raft
+  std::uint32_t reactors = 0;  // of each node; 0 = as the scenario says
   std::uint64_t seed = 1;
   std::uint32_t runs = 0;  // 0 = one run, or as many as fit into the time limit
   std::uint32_t jobs = 1;

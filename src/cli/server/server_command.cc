@@ -59,10 +59,9 @@ class ServerCommand final : public Command {
                     "--http-tls is set (default: 127.0.0.1:8379)");
     declare_etcd(*app);
     declare_tls(*app);
-    app->add_option(
-        "--reactors", flags_.reactors,
-        "Number of event loops, 1 to 64. The first runs commands and shards; the others "
-        "serve the sockets and TLS of clients (default: 1)");
+    app->add_option("--reactors", flags_.reactors,
+                    "Number of event loops, 1 to 64. The first routes commands; the others run "
+                    "the shards of keyspaces and serve the sockets of clients (default: 1)");
     declare_secrets(*app);
     app->add_option("--log-level", flags_.log_level,
                     "debug, info, warning, error or off (default: info)");

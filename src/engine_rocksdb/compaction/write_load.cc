@@ -28,11 +28,11 @@ std::int64_t background_rate(std::size_t written_bytes, base::Duration time) {
   return std::clamp(wanted, kBackgroundRateMin, kBackgroundRateMax);
 }
 
-void WriteLoad::add(const Batch& batch) {
-  written_bytes_ += batch.bytes();
-  removed_quiet_ = batch.removed_ranges().empty() ? removed_quiet_ : 0;
+void WriteLoad::add(std::size_t bytes, const std::vector<port::FamilyRange>& removed_ranges) {
+  written_bytes_ += bytes;
+  removed_quiet_ = removed_ranges.empty() ? removed_quiet_ : 0;
   if (removed_ranges_.size() < kRemovedRangesMax) {
-    std::ranges::copy(batch.removed_ranges(), std::back_inserter(removed_ranges_));
+    std::ranges::copy(removed_ranges, std::back_inserter(removed_ranges_));
   }
 }
 

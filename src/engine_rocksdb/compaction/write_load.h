@@ -9,7 +9,6 @@
 #pragma once
 
 #include "base/time.h"
-#include "engine_rocksdb/internal/batch.h"
 #include "port/engine.h"
 
 #include <cstddef>
@@ -22,7 +21,7 @@ class WriteLoad {
  public:
   explicit WriteLoad(base::Duration interval) : interval_(interval) {}
 
-  void add(const Batch& batch);
+  void add(std::size_t bytes, const std::vector<port::FamilyRange>& removed_ranges);
   void begin_interval() { written_bytes_ = 0; }
   // So little was written that eager compaction is cheap.
   [[nodiscard]] bool is_light() const;

@@ -21,7 +21,11 @@ namespace ostraka::engine_rocksdb {
 // While it exists, the file accesses of this thread that need the disk are noted.
 class DiskWaitScope {
  public:
-  enum class Wait : bool { refused, allowed };
+  enum class Wait : std::uint8_t {
+    allowed,
+    refused,
+    refused_unasked,  // the page cache is not asked either
+  };
 
   explicit DiskWaitScope(Wait wait);
   ~DiskWaitScope();
@@ -29,10 +33,13 @@ class DiskWaitScope {
   DiskWaitScope& operator=(const DiskWaitScope&) = delete;
 
   [[nodiscard]] bool needed_disk() const { return needed_disk_; }
+  [[nodiscard]] bool used_page_cache() const { return used_page_cache_; }
 
   // The thread's scope, or null.
   [[nodiscard]] static DiskWaitScope* current();
-  [[nodiscard]] bool refuses() const { return wait_ == Wait::refused; }
+  [[nodiscard]] bool refuses() const { return wait_ != Wait::allowed; }
+  [[nodiscard]] bool asks_page_cache() const { return wait_ != Wait::refused_unasked; }
+  void note_page_cache_hit() { used_page_cache_ = true; }
   // Notes an access that needs the disk. Fails if the scope refuses to wait.
   [[nodiscard]] rocksdb::IOStatus need_disk();
 
@@ -40,6 +47,7 @@ class DiskWaitScope {
   const Wait wait_;
   DiskWaitScope* const outer_;
   bool needed_disk_ = false;
+  bool used_page_cache_ = false;
 };
 
 // A file that knows which of its bytes are in memory. Of any other file, no byte is.

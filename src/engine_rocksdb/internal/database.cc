@@ -173,6 +173,16 @@ bool Database::stalled() {
   return stopped != 0 || rate_when_delayed != 0;
 }
 
+void Database::add(Iterator& iterator) {
+  const std::scoped_lock lock(iterators_mutex_);
+  iterators_.push_back(&iterator);
+}
+
+void Database::remove(Iterator& iterator) {
+  const std::scoped_lock lock(iterators_mutex_);
+  iterators_.remove(&iterator);
+}
+
 void Database::retire() {
   if (retired_.exchange(true)) {
     return;
@@ -180,6 +190,7 @@ void Database::retire() {
   // Running flushes and compactions end with an error.
   pace_->SetBytesPerSecond(kBackgroundRateMax);
   rocksdb::CancelAllBackgroundWork(db_.get(), false);
+  const std::scoped_lock lock(iterators_mutex_);
   for (Iterator* iterator : iterators_) {
     iterator->end();
   }

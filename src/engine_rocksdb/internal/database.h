@@ -2,7 +2,7 @@
 //
 // Life cycle: open(); use by the reactor and pool jobs; retire() on the reactor, which ends its
 // iterators with io_error; close(), which waits for the jobs. Pool jobs hold a Use while they
-// access db(). The reactor accesses it freely until retire().
+// access db(). The reactors access it freely until retire().
 #pragma once
 
 #include "base/result.h"
@@ -146,14 +146,15 @@ class Database {
   // and a database may open in that state.
   [[nodiscard]] bool stalled();
 
-  // Reactor only.
-  void add(Iterator& iterator) { iterators_.push_back(&iterator); }
-  void remove(Iterator& iterator) { iterators_.remove(&iterator); }
+  // Any reactor.
+  void add(Iterator& iterator);
+  void remove(Iterator& iterator);
+  // The main reactor, while the others are stopped.
   void retire();
   // Any thread. Long-running work stops when this is true.
   [[nodiscard]] bool retired() const { return retired_.load(); }
 
-  // Reactor only. A snapshot is released by release() or by close(), whichever is first.
+  // Any reactor. A snapshot is released by release() or by close(), whichever is first.
   [[nodiscard]] const rocksdb::Snapshot* take_snapshot();
   void release(const rocksdb::Snapshot* snapshot);
 
@@ -175,6 +176,7 @@ class Database {
   std::unique_ptr<rocksdb::DB> db_;
   std::vector<rocksdb::ColumnFamilyHandle*> handles_;
   TableBoundaries boundaries_;
+  std::mutex iterators_mutex_;
   std::list<Iterator*> iterators_;
   std::mutex snapshots_mutex_;
   std::list<const rocksdb::Snapshot*> snapshots_;

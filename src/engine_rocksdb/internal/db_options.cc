@@ -109,7 +109,7 @@ rocksdb::Options make_options(const Location& location, const Options& options,
   to.paranoid_checks = !location.tolerant;
   to.force_consistency_checks = true;
   to.max_bgerror_resume_count = 0;
-  to.allow_concurrent_memtable_write = false;  // there is one writer
+  to.allow_concurrent_memtable_write = false;  // RunMemtable allows one writer at a time
   to.enable_write_thread_adaptive_yield = false;
   to.listeners.push_back(std::move(listener));
   set_table_options(to, options);

@@ -10,6 +10,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -117,6 +118,11 @@ class RocksEngine final : public port::Engine {
   void replacement_built(base::Status status, OnFlushed on_done);
   void retry_later();
   void watch_writes(const Batch& batch);
+  void note_write(std::size_t bytes, const std::vector<port::FamilyRange>& removed_ranges,
+                  bool removes);
+  // Other reactors read database_, epoch_, health_ and failure_, so these change only in here.
+  void change_state(const std::function<void()>& change);
+  void set_failure(base::Error failure);
   void check_write_load();
 
   const Location location_;

@@ -39,7 +39,7 @@ bool Iterator::step(Direction direction, base::ByteView position, Call call) {
   } else if (!position.empty()) {
     miss.upper.assign(position).push_back('\0');
   }
-  std::ignore = cache_.missed(std::move(miss));  // status() reports it
+  std::ignore = Cache::missed(std::move(miss));  // status() reports it
   has_missed_ = true;
   gap_.reset();
   native_.reset();
@@ -47,7 +47,7 @@ bool Iterator::step(Direction direction, base::ByteView position, Call call) {
 }
 
 base::ByteView Iterator::position_for_miss() {
-  return cache_.is_memory_only() ? base::ByteView(position_.assign(key())) : base::ByteView();
+  return Cache::is_memory_only() ? base::ByteView(position_.assign(key())) : base::ByteView();
 }
 
 Iterator::Iterator(std::shared_ptr<Database> database, Cache& cache, const port::FamilyRange& range,

@@ -105,10 +105,24 @@ void RocksEngine::set_compacting(bool compacts) {
       [] {});
 }
 
+void RocksEngine::change_state(const std::function<void()>& change) {
+  if (options_.reactors == nullptr) {
+    change();
+  } else {
+    options_.reactors->run_exclusively(change);
+  }
+}
+
+void RocksEngine::set_failure(base::Error failure) {
+  change_state([&] { failure_ = std::move(failure); });
+}
+
 void RocksEngine::fail(const base::Error& error) {
   if (health_ == Health::good) {
-    health_ = Health::failing;
-    failure_ = error;
+    change_state([&] {
+      health_ = Health::failing;
+      failure_ = error;
+    });
     try_probe();
   }
 }
@@ -134,7 +148,7 @@ void RocksEngine::probed(const base::Status& status) {
     return;  // replaced meanwhile
   }
   if (!status.has_value()) {
-    failure_ = status.error();
+    set_failure(status.error());
     retry_later();
     return;
   }
@@ -143,10 +157,12 @@ void RocksEngine::probed(const base::Status& status) {
 }
 
 void RocksEngine::abandon_database() {
-  health_ = Health::reopening;
-  ++epoch_;
-  database_->retire();
-  database_.reset();
+  change_state([this] {
+    health_ = Health::reopening;
+    ++epoch_;
+    database_->retire();
+    database_.reset();
+  });
 }
 
 void RocksEngine::try_reopen() {
@@ -171,7 +187,7 @@ void RocksEngine::try_reopen() {
 void RocksEngine::reopened(const base::Status& status) {
   opening_ = false;
   if (!status.has_value()) {
-    failure_ = status.error();
+    set_failure(status.error());
     damage_->note(failure_);
     // Retrying does not repair damage; replace_all() reopens the database.
     if (failure_.code != base::ErrorCode::corruption) {
@@ -180,12 +196,12 @@ void RocksEngine::reopened(const base::Status& status) {
     return;
   }
   std::optional<base::Status> replaced;
-  {
+  change_state([&] {
     const std::scoped_lock lock(shared_->mutex);
     database_ = shared_->current;
     replaced = std::exchange(shared_->replaced, std::nullopt);
-  }
-  health_ = Health::good;
+    health_ = Health::good;
+  });
   check_errors();
   if (replaced.has_value() && on_replaced_) {
     std::exchange(on_replaced_, nullptr)(*std::move(replaced));
@@ -217,7 +233,7 @@ void RocksEngine::replacement_built(base::Status status, OnFlushed on_done) {
   }
   on_replaced_ = std::move(on_done);
   if (health_ != Health::reopening) {
-    failure_ = {base::ErrorCode::io_error, "engine: damaged data is being replaced"};
+    set_failure({base::ErrorCode::io_error, "engine: damaged data is being replaced"});
     abandon_database();
   }
   // A reopening in progress was queued after the build, so it will find the replacement.

@@ -94,7 +94,8 @@ void Prefetcher::read_for(std::span<const port::LogEntry> entries) {
   if (cache == nullptr || !cache->may_miss() || !state_.buffer.check_epoch().has_value()) {
     return;
   }
-  const std::uint64_t accesses = cache->counters().fetches + cache->counters().blocking_reads;
+  const port::EngineCacheCounters counters = cache->counters();
+  const std::uint64_t accesses = counters.fetches + counters.blocking_reads;
   if (std::exchange(disk_accesses_, accesses) != accesses) {
     warm_dry_runs_ = 0;
   }

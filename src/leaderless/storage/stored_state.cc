@@ -20,19 +20,6 @@ struct RowChange {
   std::optional<base::ByteView> value;  // unset: delete the row
 };
 
-// For the rare steps that read many rows and cannot be resumed, even within a memory-only request.
-class BlockingReads {
- public:
-  explicit BlockingReads(port::Engine& engine) {
-    if (port::EngineCache* const cache = engine.cache(); cache != nullptr) {
-      mode_.emplace(*cache, nullptr);
-    }
-  }
-
- private:
-  std::optional<port::EngineCache::Mode> mode_;
-};
-
 std::string definition_row(model::KeyspaceId keyspace) {
   return numbered_row({}, RowKind::definition, keyspace.value());
 }
@@ -95,7 +82,7 @@ base::Result<bool> StoredState::load() {
 }
 
 base::Status StoredState::read_checkpoint() {
-  const BlockingReads blocking(engine_);
+  const port::EngineCache::Mode blocking(nullptr);  // many rows, and the step cannot be resumed
   const std::uint64_t epoch = engine_.epoch();
   OSTRAKA_ASSIGN(const Ticket checkpoint, read_ticket(engine_, RowKind::checkpoint));
   OSTRAKA_ASSIGN(const Ticket written, read_ticket(engine_, RowKind::written));
@@ -199,7 +186,7 @@ void StoredState::note(const Change& change) {
 }
 
 base::Status StoredState::rebuild(model::KeyspaceId keyspace) {
-  const BlockingReads blocking(engine_);
+  const port::EngineCache::Mode blocking(nullptr);  // many rows, and the step cannot be resumed
   const std::unique_ptr<port::WriteBatch> batch = engine_.new_batch();
   for (const RowKind kind : {RowKind::due, RowKind::tree}) {
     const port::FamilyRange rows = rows_of(keyspace, kind);

@@ -40,10 +40,9 @@ model::ShardId KeyspaceHost::shard_id() const {
 model::NodeId KeyspaceHost::leader() const {
   const cluster::ShardReports& reports = node_.parts.agent->reports();
   const model::ShardId shard = shard_id();
-  const replica::Replica* const replica = node_.parts.store->find(shard);
-  if (replica != nullptr && !replica->leader().is_none() &&
-      reports.is_connected(replica->leader())) {
-    return replica->leader();
+  if (const model::NodeId known = node_.parts.store->leader(shard);
+      !known.is_none() && reports.is_connected(known)) {
+    return known;
   }
   const cluster::ReceivedShardReport* const report = reports.recent_report(shard);
   const bool is_current = report != nullptr && report->leader != node_.identity.node &&

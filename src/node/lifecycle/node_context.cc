@@ -12,6 +12,9 @@
 namespace ostraka::node {
 
 void Components::destroy() {
+  if (store != nullptr) {
+    store->halt_reactors();
+  }
   http.reset();
   // A front end may use the memory budget of an earlier front end.
   for (const std::unique_ptr<FrontEnd>& front_end : std::views::reverse(front_ends)) {

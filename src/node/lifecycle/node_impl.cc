@@ -320,7 +320,8 @@ void Node::Impl::build_store(const StoreHooks& hooks) {
                                                         .log = *parts.log,
                                                         .files = context_.environment.files,
                                                         .transport = *parts.transport,
-                                                        .scripts = hooks.scripts},
+                                                        .scripts = hooks.scripts,
+                                                        .reactors = context_.environment.reactors},
                                      std::move(store_options));
   parts.store->set_listener(&serving_);
 }

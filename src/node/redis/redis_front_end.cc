@@ -46,16 +46,12 @@ void RedisFrontEnd::watch_keys() {
     }
     return gateway::resp::database_of(keyspace);
   };
-  keyspace_notifier_ = std::make_unique<gateway::resp::KeyspaceNotifier>(
-      gateway::resp::KeyspaceNotifier::Parts{.channels = channels_,
-                                             .tracking = tracking_,
-                                             .leads =
-                                                 [&parts](model::ShardId shard) {
-                                                   const replica::Replica* const replica =
-                                                       parts.store->find(shard);
-                                                   return replica != nullptr && replica->leads();
-                                                 },
-                                             .database = database});
+  keyspace_notifier_ =
+      std::make_unique<gateway::resp::KeyspaceNotifier>(gateway::resp::KeyspaceNotifier::Parts{
+          .channels = channels_,
+          .tracking = tracking_,
+          .leads = [&parts](model::ShardId shard) { return parts.store->leads(shard); },
+          .database = database});
 }
 
 void RedisFrontEnd::attach_to_cluster() {

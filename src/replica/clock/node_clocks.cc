@@ -1,5 +1,7 @@
 #include "replica/clock/node_clocks.h"
 
+#include "replica/reads/read_index_frame.h"
+
 namespace ostraka::replica {
 namespace {
 
@@ -24,6 +26,19 @@ void NodeClocks::add(model::NodeId node, const protocol::clock::OffsetSample& sa
                      base::Instant now, std::int64_t allowed_per_mille) {
   if (requested_at_.contains(node)) {  // ignore unsolicited replies
     rates_[node].add(sample, now, allowed_per_mille);
+  }
+}
+
+void NodeClocks::on_reply(model::NodeId node, const ReadIndexReply& reply, base::Instant now,
+                          std::int64_t allowed_per_mille) {
+  const auto asked = base::Instant::from_nanoseconds(static_cast<std::int64_t>(reply.ticket));
+  if (asked > now || asked < base::Instant()) {
+    return;
+  }
+  const auto sample = protocol::clock::sample_of(
+      {.asked = asked, .was_asked = reply.clock, .answers = reply.clock, .has_answer = now});
+  if (sample) {
+    add(node, *sample, now, allowed_per_mille);
   }
 }
 

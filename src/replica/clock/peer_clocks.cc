@@ -29,16 +29,7 @@ void PeerClocks::ask() {
 }
 
 void PeerClocks::on_reply(model::NodeId from, const ReadIndexReply& reply) {
-  const base::Instant now = env_.executor.now();
-  const auto asked = base::Instant::from_nanoseconds(static_cast<std::int64_t>(reply.ticket));
-  if (asked > now || asked < base::Instant()) {
-    return;
-  }
-  const auto sample = protocol::clock::sample_of(
-      {.asked = asked, .was_asked = reply.clock, .answers = reply.clock, .has_answer = now});
-  if (sample) {
-    clocks_.add(from, *sample, now, env_.options.clock_difference_per_mille);
-  }
+  clocks_.on_reply(from, reply, env_.executor.now(), env_.options.clock_difference_per_mille);
 }
 
 bool PeerClocks::may_rely_on(model::NodeId voter) const {

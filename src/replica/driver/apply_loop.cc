@@ -1,6 +1,7 @@
 #include "replica/driver/apply_loop.h"
 
 #include "base/assert.h"
+#include "codec/log/entry.h"
 
 #include <algorithm>
 #include <utility>
@@ -13,10 +14,23 @@ constexpr base::Duration kBusyRetry = base::Duration::milliseconds(20);
 // A failed engine has this long to be reopened.
 constexpr base::Duration kReopenTimeout = base::Duration::seconds(10);
 
+// Whether applying the entry may call the host, another replica or the consistency checks. Types
+// are listed the other way round, so that a new type is safe by default.
+bool involves_node(const port::LogEntry& entry) {
+  if (entry.meta.kind != protocol::EntryKind::data) {
+    return false;
+  }
+  const base::Result<codec::EntryHeader> header = codec::EntryReader(entry.payload.view()).header();
+  return !header.has_value() || (header->type != codec::EntryType::commands &&
+                                 header->type != codec::EntryType::register_session &&
+                                 header->type != codec::EntryType::advance_time);
+}
+
 }  // namespace
 
 ApplyLoop::ApplyLoop(const Environment& environment)
     : env_(environment),
+      exclusive_(environment.main_reactor),
       run_later_(environment.executor, [this] { run(); }),
       retry_(environment.executor.make_timer([this] { run(); })),
       give_up_(environment.executor.make_timer([this] {
@@ -35,7 +49,7 @@ void ApplyLoop::advance(model::LogIndex index) {
 void ApplyLoop::pause() {
   OSTRAKA_ASSERT(!applying_, "the state is not replaced inside an apply");
   paused_ = true;
-  prefetch_.cancel();
+  cancel_batch();
   reading_ = false;
   ++read_epoch_;
 }
@@ -58,7 +72,7 @@ void ApplyLoop::hold(bool held) {
   OSTRAKA_ASSERT(!applying_, "apply is not stopped in the middle of a batch");
   has_skipped_ = held_ && !held;
   held_ = held;
-  prefetch_.cancel();
+  cancel_batch();
   reading_ = false;
   ++read_epoch_;
   run_later_.post();
@@ -66,7 +80,7 @@ void ApplyLoop::hold(bool held) {
 
 void ApplyLoop::run() {
   if (stopped_ || paused() || suspended_ || reading_ || prefetch_.is_waiting() ||
-      error_.has_value()) {
+      exclusive_.is_waiting() || error_.has_value()) {
     return;
   }
   // A rebuilt state skips entries. If no further entry follows, the protocol would still consider
@@ -103,7 +117,7 @@ void ApplyLoop::run() {
 // The batch does not grow while it waits, or under load it would never be ready.
 void ApplyLoop::prefetch_and_apply() {
   if (prefetch_.attempt(
-          env_.state_machine.engine(), [this] { env_.state_machine.prefetch(batch_); },
+          env_.engine_cache, [this] { env_.state_machine.prefetch(batch_); },
           [this] { prefetch_and_apply(); })) {
     apply_batch();
   } else {
@@ -111,7 +125,16 @@ void ApplyLoop::prefetch_and_apply() {
   }
 }
 
+void ApplyLoop::cancel_batch() {
+  prefetch_.cancel();
+  exclusive_.cancel();
+}
+
 void ApplyLoop::apply_batch() {
+  if (env_.main_reactor != nullptr && std::ranges::any_of(batch_, involves_node) &&
+      exclusive_.defer([this] { apply_batch(); })) {
+    return;
+  }
   const model::LogIndex first = batch_.front().meta.index;
   const model::LogIndex last = batch_.back().meta.index;
   applying_ = true;

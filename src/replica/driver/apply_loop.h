@@ -6,7 +6,8 @@
 // machine stops the loop permanently.
 //
 // Apply cannot stop midway to wait for the disk, so a batch first waits until the data that it will
-// read is in memory. Threads: the shard's reactor.
+// read is in memory. A batch that involves other parts of the node, such as a split, is applied on
+// the main reactor. Threads: the shard's reactor.
 #pragma once
 
 #include "base/result.h"
@@ -16,6 +17,7 @@
 #include "port/executor.h"
 #include "port/log_store.h"
 #include "replica/driver/deferred.h"
+#include "replica/driver/exclusive_step.h"
 #include "replica/log/log_cache.h"
 #include "replica/options.h"
 #include "replica/replica.h"
@@ -56,6 +58,8 @@ class ApplyLoop {
     ApplyObserver& observer;
     Counters& counters;
     const Options& options;
+    MainReactor* main_reactor;        // as in Parts
+    port::EngineCache* engine_cache;  // null: nothing is ever fetched
   };
   explicit ApplyLoop(const Environment& environment);
 
@@ -64,7 +68,7 @@ class ApplyLoop {
   // Permanent, even if a run is already scheduled. May be called inside an apply.
   void stop() {
     stopped_ = true;
-    prefetch_.cancel();
+    cancel_batch();
   }
   // Nothing is applied between pause() and resume(), while the state is being replaced.
   void pause();
@@ -84,6 +88,7 @@ class ApplyLoop {
  private:
   void run();
   void prefetch_and_apply();
+  void cancel_batch();
   void apply_batch();
   void read_log(model::LogIndex first);
   void on_read(base::Result<std::vector<port::LogEntry>> entries);
@@ -94,6 +99,7 @@ class ApplyLoop {
   model::LogIndex target_;
   std::vector<port::LogEntry> batch_;
   port::ColdRead prefetch_;  // for batch_
+  ExclusiveStep exclusive_;  // likewise
   bool held_ = false;
   bool has_skipped_ = false;  // the observer does not know the reloaded state's index yet
   bool paused_ = false;

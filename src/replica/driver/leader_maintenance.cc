@@ -97,8 +97,7 @@ bool LeaderMaintenance::collect_garbage() {
     has_more = env_.state_machine.collect_garbage(env_.options.garbage_keys_max);
   };
   return garbage_read_.is_waiting() ||
-         !garbage_read_.attempt(env_.state_machine.engine(), step,
-                                [this] { arm(kGarbageInterval); }) ||
+         !garbage_read_.attempt(env_.engine_cache, step, [this] { arm(kGarbageInterval); }) ||
          has_more;
 }
 
@@ -113,7 +112,7 @@ void LeaderMaintenance::remove_expired() {
   const auto search = [&] {
     command = env_.state_machine.expired_command(log_time, env_.options.expired_keys_max);
   };
-  if (!expiry_read_.attempt(env_.state_machine.engine(), search, [this] { remove_expired(); })) {
+  if (!expiry_read_.attempt(env_.engine_cache, search, [this] { remove_expired(); })) {
     return;
   }
   // An etcd tick advances the lease clock, so it must meet the same refusals as a renewal. Leases

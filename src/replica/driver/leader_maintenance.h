@@ -43,6 +43,7 @@ class LeaderMaintenance {
     PeerClocks& peer_clocks;
     ClockFence* fence;  // may be null
     const Options& options;
+    port::EngineCache* engine_cache;  // may be null
   };
   explicit LeaderMaintenance(const Environment& environment);
 

@@ -2,6 +2,7 @@
 #include "base/assert.h"
 #include "codec/log/configuration.h"
 #include "replica/driver/replica_impl.h"
+#include "replica/main_reactor.h"
 #include "replica/membership_target.h"
 
 #include <algorithm>
@@ -73,13 +74,23 @@ void Replica::Impl::execute(protocol::Effects& effects) {
     parts_.host.on_members(parts_.shard);
   }
   if (effects.primary_config != nullptr) {
-    housekeeping_.config_authority->on_wanted(parts_.shard, effects.primary_config);
+    request_primary_config(effects.primary_config);
   }
   if (role_changed) {
     if (led) {
       proposal_queue_.end_leadership(base::ErrorCode::not_leader);
     }
     change_role(state_.role);
+  }
+}
+
+void Replica::Impl::request_primary_config(std::shared_ptr<const model::PrimaryConfig> wanted) {
+  auto request = [authority = housekeeping_.config_authority, shard = parts_.shard,
+                  wanted = std::move(wanted)] { authority->on_wanted(shard, wanted); };
+  if (parts_.main_reactor == nullptr) {
+    request();
+  } else {
+    parts_.main_reactor->post(std::move(request));
   }
 }
 

@@ -7,6 +7,7 @@
 #include "model/shard.h"
 #include "replica/driver/borrowed_effects.h"
 #include "replica/initial_log.h"
+#include "replica/main_reactor.h"
 #include "replica/proposals/primary_backup_commands.h"
 #include "replica/quiescence/node_promises.h"
 
@@ -20,10 +21,17 @@ namespace {
 // Limit on queued events while the log is reset. Further messages are dropped.
 constexpr std::size_t kQueueMax = 4096;
 
+Parts with_engine_cache(Parts parts) {
+  if (parts.engine_cache == nullptr) {
+    parts.engine_cache = parts.state_machine->engine().cache();
+  }
+  return parts;
+}
+
 }  // namespace
 
 Replica::Impl::Impl(Parts parts, const Options& options)
-    : parts_(std::move(parts)),
+    : parts_(with_engine_cache(std::move(parts))),
       options_(options),
       cache_(options_.log_cache_bytes, parts_.log_cache_budget),
       clock_(options_.log_time_step_max),
@@ -35,15 +43,18 @@ Replica::Impl::Impl(Parts parts, const Options& options)
                options_.waiting_messages_max}),
       proposal_queue_({parts_.shard, parts_.executor, *this, clock_, *parts_.state_machine,
                        parts_.scripts, !parts_.protocol->keeps_slots(), counters_, options_,
-                       parts_.proposal_budget, parts_.throttle, parts_.group_commit}),
+                       parts_.proposal_budget, parts_.throttle, parts_.group_commit,
+                       parts_.main_reactor, parts_.engine_cache}),
       apply_loop_({parts_.shard, parts_.executor, parts_.log, cache_, *parts_.state_machine, *this,
-                   *this, counters_, options_}),
+                   *this, counters_, options_, parts_.main_reactor, parts_.engine_cache}),
       reads_({parts_.shard, parts_.executor, *this, parts_.peers, *parts_.protocol, protocol_clock_,
-              *parts_.state_machine, proposal_queue_, clock_, counters_, options_}),
+              *parts_.state_machine, proposal_queue_, clock_, counters_, options_,
+              parts_.engine_cache}),
       stale_reads_({parts_.shard, parts_.executor, *this, parts_.peers, *parts_.state_machine,
                     reads_, options_}),
       work_({parts_.shard, parts_.self, parts_.executor, *this, parts_.peers, *parts_.protocol,
-             *parts_.state_machine, proposal_queue_, clock_, peer_clocks_, parts_.fence, options_}),
+             *parts_.state_machine, proposal_queue_, clock_, peer_clocks_, parts_.fence, options_,
+             parts_.engine_cache}),
       timers_({parts_.executor, *this, time_, protocol_clock_, options_}),
       log_writer_({parts_.shard, parts_.log, *parts_.protocol, time_, health_}, parts_.hard_state),
       snapshots_({parts_.shard, parts_.host, *parts_.protocol, *parts_.state_machine, cache_,
@@ -195,6 +206,13 @@ base::Status Replica::Impl::check_writable(std::span<const base::ByteView> comma
 }
 
 void Replica::Impl::request(protocol::EventBody body, protocol::RequestId id, OnDone on_done) {
+  if (MainReactor* const main = parts_.main_reactor; main != nullptr) {
+    on_done = [main, done = std::move(on_done)](base::Status status) mutable {
+      main->post([done = std::move(done), status = std::move(status)]() mutable {
+        done(std::move(status));
+      });
+    };
+  }
   if (!state_.is_running()) {
     on_done(base::fail(base::ErrorCode::shutting_down, "the replica is stopped"));
     return;

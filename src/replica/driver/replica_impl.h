@@ -163,6 +163,7 @@ class Replica::Impl final : public Driver,
   void finish_reset();
   // replica_effects.cc
   void execute(protocol::Effects& effects);
+  void request_primary_config(std::shared_ptr<const model::PrimaryConfig> wanted);
   void note_proposals(const protocol::Effects& effects);
   void append(protocol::Append& append);
   [[nodiscard]] bool can_wait(const protocol::Message& message) const;

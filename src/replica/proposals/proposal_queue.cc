@@ -40,6 +40,7 @@ bool has_script(std::span<const base::ByteView> commands) {
 ProposalQueue::ProposalQueue(const Environment& environment)
     : env_(environment),
       share_(environment.budget),
+      script_step_(environment.main_reactor),
       flush_later_(environment.executor, [this] { flush_when_due(); }),
       batch_timer_(environment.executor.make_timer([this] { flush(); })),
       resume_later_(environment.executor.make_timer([this] { resume_scripts(); })) {

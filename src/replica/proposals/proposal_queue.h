@@ -27,6 +27,7 @@
 #include "replica/clock/log_clock.h"
 #include "replica/driver/deferred.h"
 #include "replica/driver/driver.h"
+#include "replica/driver/exclusive_step.h"
 #include "replica/driver/ring_queue.h"
 #include "replica/listener.h"
 #include "replica/options.h"
@@ -62,7 +63,9 @@ class ProposalQueue {
     const Options& options;
     base::Budget* budget = nullptr;  // the node's limit on bytes(); may be null
     WriteThrottle* throttle = nullptr;
-    GroupCommit* group = nullptr;  // may be null
+    GroupCommit* group = nullptr;         // may be null
+    MainReactor* main_reactor = nullptr;  // as in Parts
+    port::EngineCache* engine_cache = nullptr;
   };
   explicit ProposalQueue(const Environment& environment);
 
@@ -154,6 +157,7 @@ class ProposalQueue {
   Entries held_;   // scripts, and the commands after the first script
   Entries later_;  // the replica's own entries; proposed after held_
   std::unique_ptr<ScriptRound> round_;
+  ExclusiveStep script_step_;   // the interpreter belongs to the main reactor
   model::LogIndex round_base_;  // the last log index when the round began
   std::size_t held_bytes_ = 0;
   std::uint64_t leaderships_ = 0;            // number of ended leaderships

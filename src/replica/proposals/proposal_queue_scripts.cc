@@ -100,6 +100,9 @@ void ProposalQueue::resume_scripts() {
       return;
     }
   }
+  if (script_step_.defer([this] { resume_scripts(); })) {
+    return;
+  }
   const base::Result<bool> over = round_->advance();
   if (!over.has_value()) {
     Entries asked;
@@ -148,7 +151,7 @@ bool ProposalQueue::begin_round() {
   }
   round_ = std::make_unique<ScriptRound>(
       ScriptRound::Environment{env_.executor, *env_.scripts, env_.counters, env_.options},
-      std::make_unique<SuspendingDryRun>(*std::move(dry_run), env_.state_machine.engine(),
+      std::make_unique<SuspendingDryRun>(*std::move(dry_run), env_.engine_cache,
                                          [this] { resume_later_->arm(env_.executor.now()); }),
       log_time);
   // Entries after the last script need no dry run.
@@ -230,6 +233,9 @@ void ProposalQueue::release() {
 
 void ProposalQueue::refuse_held(base::ErrorCode code) {
   if (round_ != nullptr) {
+    if (env_.main_reactor != nullptr) {
+      env_.main_reactor->post([run = round_->take_run()] {});  // destroys it there
+    }
     for (const ScriptRound::Ran& ran : std::exchange(round_, nullptr)->take()) {
       refuse(*ran.asked, code);
     }

@@ -2,12 +2,13 @@
 // behind, so that clients wait a little longer instead of being refused in a write stall.
 //
 // Each entry is charged after it is proposed, and later entries wait until the charge is paid.
-// Threads: one reactor.
+// Threads: any reactor; set_limit() only while the others are stopped.
 #pragma once
 
 #include "base/time.h"
 
 #include <algorithm>
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 
@@ -27,14 +28,17 @@ class WriteThrottle {
   void charge(std::size_t bytes, base::Instant now) {
     const base::Duration cost = base::Duration::nanoseconds(
         static_cast<std::int64_t>(std::uint64_t{bytes} * 1'000'000'000 / bytes_per_second_));
-    paid_at_ = std::min(std::max(paid_at_, now) + cost, now + kDelayMax);
+    base::Instant before = paid_at_;
+    while (!paid_at_.compare_exchange_weak(
+        before, std::min(std::max(before, now) + cost, now + kDelayMax))) {
+    }
   }
   // While is_limited(), the next entry waits until this time.
   [[nodiscard]] base::Instant paid_at() const { return paid_at_; }
 
  private:
   std::uint64_t bytes_per_second_ = 0;
-  base::Instant paid_at_;
+  std::atomic<base::Instant> paid_at_;
 };
 
 }  // namespace ostraka::replica

@@ -242,12 +242,11 @@ void Reads::serve(Read& read) {
         read.command.view(), result, follows_clock(read) ? this : nullptr,
         ignores_intents ? kv::IntentCheck::ignored : kv::IntentCheck::enforced);
   };
-  if (!read.link.cold.attempt(env_.state_machine.engine(), execute,
-                              [this, &read, alive = guard_.token()] {
-                                if (*alive) {
-                                  on_fetched(read);
-                                }
-                              })) [[unlikely]] {
+  if (!read.link.cold.attempt(env_.engine_cache, execute, [this, &read, alive = guard_.token()] {
+        if (*alive) {
+          on_fetched(read);
+        }
+      })) [[unlikely]] {
     result_ = std::move(result);
     wait_for_disk(read);
     return;

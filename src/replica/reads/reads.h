@@ -52,6 +52,7 @@ class Reads final : private kv::ReadClock {
     LogClock& clock;
     Counters& counters;
     const Options& options;
+    port::EngineCache* engine_cache;  // may be null
   };
   explicit Reads(const Environment& environment);
 

@@ -57,6 +57,8 @@ class ScriptRound {
   // False when no script is running.
   bool kill();
   [[nodiscard]] std::vector<Ran> take() { return std::move(entries_); }
+  // The unfinished script, if any. It may only be destroyed.
+  [[nodiscard]] std::unique_ptr<port::ScriptRun> take_run() { return std::move(run_); }
 
  private:
   [[nodiscard]] base::Result<bool> proceed();

@@ -1,7 +1,6 @@
 #include "replica/scripts/suspending_dry_run.h"
 
 #include "base/assert.h"
-#include "port/engine_cache.h"
 
 #include <utility>
 
@@ -16,9 +15,9 @@ constexpr std::size_t kReplayBytesMax = std::size_t{1} << 20;
 
 }  // namespace
 
-SuspendingDryRun::SuspendingDryRun(std::unique_ptr<kv::DryRun> dry_run, port::Engine& engine,
+SuspendingDryRun::SuspendingDryRun(std::unique_ptr<kv::DryRun> dry_run, port::EngineCache* cache,
                                    std::function<void()> on_fetched)
-    : dry_run_(std::move(dry_run)), engine_(engine), on_fetched_(std::move(on_fetched)) {}
+    : dry_run_(std::move(dry_run)), cache_(cache), on_fetched_(std::move(on_fetched)) {}
 
 // Once false, it stays false.
 bool SuspendingDryRun::is_replay_short() const {
@@ -38,7 +37,6 @@ std::optional<model::Serial> SuspendingDryRun::begin_entry(model::SessionId sess
 
 base::Status SuspendingDryRun::execute(base::ByteView command, Access access,
                                        std::string& results) {
-  port::EngineCache* const cache = engine_.cache();
   const bool may_write = access == Access::may_write;
   const bool only_fetches = may_write && !is_replay_short();
   const std::size_t size = results.size();
@@ -47,11 +45,11 @@ base::Status SuspendingDryRun::execute(base::ByteView command, Access access,
     status = needs_replay_ ? replay() : base::Status();
     if (status.has_value() && !only_fetches) {
       status = dry_run_->execute(command, results);
-    } else if (status.has_value() && cache != nullptr && cache->may_miss()) {
+    } else if (status.has_value() && cache_ != nullptr && cache_->may_miss()) {
       dry_run_->try_on_applied_state(command);
     }
   };
-  is_suspended_ = !cold_.attempt(engine_, run, [this] { on_fetched_(); });
+  is_suspended_ = !cold_.attempt(cache_, run, [this] { on_fetched_(); });
   if (is_suspended_) {
     results.resize(size);
     needs_replay_ = needs_replay_ || (may_write && !only_fetches);

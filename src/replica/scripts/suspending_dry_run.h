@@ -14,7 +14,7 @@
 #include "kv/dry_run.h"
 #include "model/ids.h"
 #include "port/cold_read.h"
-#include "port/engine.h"
+#include "port/engine_cache.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -32,7 +32,7 @@ class SuspendingDryRun {
   enum class Access : bool { reads, may_write };
 
   // `on_fetched` tells the owner that the suspended command can be repeated.
-  SuspendingDryRun(std::unique_ptr<kv::DryRun> dry_run, port::Engine& engine,
+  SuspendingDryRun(std::unique_ptr<kv::DryRun> dry_run, port::EngineCache* cache,
                    std::function<void()> on_fetched);
 
   // As kv::DryRun::begin_entry(). Requires !is_suspended().
@@ -61,7 +61,7 @@ class SuspendingDryRun {
   [[nodiscard]] base::Status replay();
 
   std::unique_ptr<kv::DryRun> dry_run_;
-  port::Engine& engine_;
+  port::EngineCache* cache_;  // may be null
   std::function<void()> on_fetched_;
   port::ColdRead cold_;
   // What a replay repeats. No longer extended once a replay would be long.

@@ -40,7 +40,7 @@ struct ReadSlot final : replica::Read {
   ReadSlot* earlier = nullptr;  // in the same session
   ReadSlot* later = nullptr;
   Where where = Where::free;
-  bool redirected = false;  // sent to the leader because the local replica cannot answer
+  bool redirected = false;     // sent to the leader because the local replica cannot answer
   bool has_overtaken = false;  // an earlier answer was dropped
   // For a balanced read: the replica that was asked. None if there is no such request in flight.
   model::NodeId asked = {};

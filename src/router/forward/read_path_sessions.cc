@@ -8,11 +8,11 @@
 namespace ostraka::router {
 
 ReplicaProgress ReadPath::state_here() const {
-  const kv::StateMachine* const state = context_.shard.state();
-  return state == nullptr ? ReplicaProgress()
-                          : ReplicaProgress{.shard = context_.options.shard,
-                                            .term = state->applied_term(),
-                                            .index = state->applied()};
+  const std::optional<replica::LogPosition> applied = context_.shard.applied();
+  if (!applied.has_value()) {
+    return {};
+  }
+  return {.shard = context_.options.shard, .term = applied->term, .index = applied->index};
 }
 
 bool ReadPath::has_last_read(const SessionProgress& mark) const {

@@ -132,10 +132,7 @@ class CorruptingEngine final : public port::Engine {
       return;
     }
     rot_->keys.emplace();
-    std::optional<port::EngineCache::Mode> blocking;
-    if (port::EngineCache* const engine_cache = cache(); engine_cache != nullptr) {
-      blocking.emplace(*engine_cache, nullptr);
-    }
+    const port::EngineCache::Mode blocking(nullptr);
     const auto rows = engine_->iterate({.family = port::Family::data, .lower = {}, .upper = {}});
     for (rows->seek_first(); rows->valid(); rows->next()) {
       if (base::hash64(rows->key()) % 2 == 0) {

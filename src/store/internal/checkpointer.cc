@@ -289,6 +289,7 @@ void Checkpointer::on_written_out() {
   }
   engine.flush([this, alive = alive_](base::Status status) {
     if (*alive) {
+      context_.stop_reactors();
       on_flushed(std::move(status));
     }
   });

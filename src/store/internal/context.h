@@ -21,6 +21,9 @@ class Context {
   virtual ~Context() = default;
   [[nodiscard]] virtual Environment& environment() = 0;
   [[nodiscard]] virtual const Options& options() const = 0;
+  // Callbacks that do not come from environment().executor must call this before they use replicas.
+  // See ShardReactors::stop().
+  virtual void stop_reactors() = 0;
   // Null when the shard is not open here.
   [[nodiscard]] virtual replica::Replica* find(model::ShardId shard) = 0;
   [[nodiscard]] virtual std::vector<model::ShardId> shards() const = 0;

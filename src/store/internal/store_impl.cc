@@ -1,6 +1,6 @@
 #include "store/internal/store_impl.h"
 
-#include "base/hash.h"
+#include "base/assert.h"
 #include "base/planted_bug.h"
 #include "model/replication_descriptor.h"
 #include "protocol/engines/engines.h"
@@ -20,16 +20,30 @@ constexpr base::Duration kSnapshotRequestInterval = base::Duration::seconds(2);
 // Merges within this period share one checkpoint.
 constexpr base::Duration kMergesTogether = base::Duration::seconds(1);
 
+bool has_other_reactors(const Environment& environment) {
+  return environment.reactors != nullptr && environment.reactors->size() > 1;
+}
+
 }  // namespace
 
 Store::Impl::Impl(Environment environment, Options options)
-    : environment_(environment),
+    : main_executor_(environment.executor),
+      stopping_executor_(main_executor_, [this] { stop_reactors(); }),
+      environment_{
+          .executor = has_other_reactors(environment) ? stopping_executor_ : main_executor_,
+          .engine = environment.engine,
+          .log = environment.log,
+          .files = environment.files,
+          .transport = environment.transport,
+          .scripts = environment.scripts,
+          .reactors = environment.reactors},
       options_(std::move(options)),
       budgets_(options_.shared),
       link_(environment_.transport),
-      promises_(environment_.executor, link_, options_.protocol.lease, options_.seed),
-      leases_(environment_.executor, link_, clocks_, options_.protocol),
-      fence_({options_.self, environment_.executor, link_, members_}, options_.clock_offset_max),
+      promises_(main_executor_, link_, options_.protocol.lease, options_.seed),
+      services_({options_.self, main_executor_, link_, members_, options_.replica,
+                 options_.protocol, options_.clock_offset_max}),
+      reactors_(make_reactors()),
       sender_(*this),
       receiver_(*this),
       checkpointer_(
@@ -66,6 +80,31 @@ Store::Impl::Impl(Environment environment, Options options)
                      ? make(parts)
                      : protocol::make_primary_backup(parts);
         };
+  }
+}
+
+std::unique_ptr<ShardReactors> Store::Impl::make_reactors() {
+  if (!has_other_reactors(environment_)) {
+    return nullptr;
+  }
+  return std::make_unique<ShardReactors>(NodeParts{.reactors = *environment_.reactors,
+                                                   .log = environment_.log,
+                                                   .peers = promises_,
+                                                   .host = *this,
+                                                   .fence = services_.fence,
+                                                   .stop_reactors = [this] { stop_reactors(); }},
+                                         environment_.engine, members_, options_);
+}
+
+void Store::Impl::stop_reactors() {
+  if (reactors_ != nullptr) {
+    reactors_->stop();
+  }
+}
+
+void Store::Impl::halt_reactors() {
+  if (reactors_ != nullptr) {
+    reactors_->halt();
   }
 }
 
@@ -167,6 +206,12 @@ bool Store::Impl::is_meant_for_predecessor(const replica::Replica& copy,
          kv::had_replica(environment_.engine, received.shard).value_or(true);
 }
 
+void Store::Impl::deliver(replica::Replica& replica, peer::ReceivedMessage& received) {
+  if (!is_meant_for_predecessor(replica, received)) {
+    replica.on_message(received.message, received.payloads);
+  }
+}
+
 bool Store::Impl::has_lost_state(model::ShardId shard) {
   return model::descriptor_of(shard).uses_consensus_engine &&
          !kv::has_replica_tombstone(environment_.engine, shard).value_or(false) &&
@@ -237,124 +282,6 @@ base::Result<bool> Store::Impl::has_state(model::ShardId shard) {
   return !applied.index.is_none();
 }
 
-std::unique_ptr<protocol::Protocol> Store::Impl::make_protocol(model::ShardId shard,
-                                                               const protocol::Recovered& recovered,
-                                                               bool is_new) {
-  ProtocolParts parts;
-  parts.shard = shard;
-  parts.self = options_.self;
-  parts.settings = options_.protocol;
-  const std::uint64_t id = shard.value();
-  parts.seed = base::hash64({reinterpret_cast<const char*>(&id), sizeof id}, options_.seed);
-  parts.now = environment_.executor.now();
-  if (is_new) {
-    parts.now = parts.now - options_.protocol.lease;  // no earlier promise to wait out
-  }
-  parts.recovered = recovered;
-  return options_.protocol_factory(std::move(parts));
-}
-
-replica::Parts Store::Impl::parts_of(model::ShardId shard,
-                                     std::unique_ptr<protocol::Protocol> protocol,
-                                     std::unique_ptr<kv::StateMachine> state, Recovery& recovery) {
-  return {.shard = shard,
-          .self = options_.self,
-          .executor = environment_.executor,
-          .log = environment_.log,
-          .peers = promises_,
-          .host = *this,
-          .protocol = std::move(protocol),
-          .state_machine = std::move(state),
-          .hard_state = recovery.recovered.hard_state,
-          .recovered_entries = std::move(recovery.unapplied),
-          .reset_log = recovery.reset_log,
-          .first_write = std::move(recovery.first_write),
-          .scripts = environment_.scripts,
-          .proposal_budget = &budgets_.proposals,
-          .log_cache_budget = &budgets_.log_cache,
-          .node_clocks = &clocks_,
-          .unquiesced = &unquiesced_,
-          .promises = &promises_,
-          .leases = &leases_,
-          .fence = &fence_,
-          .group_commit = &group_commit_,
-          .throttle = &checkpointer_.throttle()};
-}
-
-base::Status Store::Impl::open_shard(model::ShardId shard,
-                                     const std::shared_ptr<const model::Configuration>& initial,
-                                     const std::optional<model::ShardBounds>& bounds,
-                                     const kv::StateMachineOptions& state_options) {
-  const bool is_new_shard =
-      std::ranges::find(new_shards_, shard, &std::pair<model::ShardId, model::ShardId>::second) !=
-      new_shards_.end();  // its state may not be in the engine yet
-  if (find(shard) != nullptr || is_new_shard || deletions_.is_deleting(shard) ||
-      unsafe_recoveries_.is_running(shard) || receiver_.absorbs(shard)) {
-    return base::fail(base::ErrorCode::already_exists, "the shard is open, or being deleted");
-  }
-  OSTRAKA_ASSIGN(const bool has_replica_tombstone,
-                 kv::has_replica_tombstone(environment_.engine, shard));
-  if (has_replica_tombstone) {
-    return base::fail(base::ErrorCode::not_found, "the shard was merged into another one");
-  }
-  kv::StateMachineOptions timed_options = state_options;
-  timed_options.now = [&executor = environment_.executor] { return executor.now(); };
-  timed_options.cache_budget = &budgets_.records;
-  timed_options.write_behind_budget = &budgets_.write_behind;
-  auto state = std::make_unique<kv::StateMachine>(shard, environment_.engine, options_.sessions,
-                                                  std::move(timed_options));
-  OSTRAKA_ASSIGN(const kv::AppliedState applied, state->load());
-  OSTRAKA_ASSIGN(port::RecoveredLog log, environment_.log.take_recovered(shard));
-  if (state_options.learns_bounds && applied.index.is_none()) {
-    OSTRAKA_TRY(check_replay_from_start(log, environment_.engine, options_.sessions));
-  }
-  // Without a term, no promise was ever made. After a crash, a child has a term in its log.
-  const bool was_here = log.hard_state != protocol::HardState{};
-  const bool is_new = state_options.learns_bounds && !was_here;
-  const bool keeps_slots = model::descriptor_of(shard).uses_consensus_engine &&
-                           protocol::find_engine(options_.protocol_engine)->keeps_slots;
-  OSTRAKA_ASSIGN(Recovery recovery, recover(applied, std::move(log), initial, keeps_slots, bounds));
-  std::vector<model::ShardId> children;
-  if (state_options.learns_bounds) {
-    OSTRAKA_TRY(bootstrap_shard(*state, recovery));
-    if (!recovery.unapplied.empty()) {
-      OSTRAKA_ASSIGN(children, apply_splits(*state, recovery, [this](model::ShardId child) {
-                       const std::vector<model::ShardId> logged = environment_.log.shards();
-                       return std::ranges::find(logged, child) != logged.end() &&
-                              !has_state(child).value_or(true);
-                     }));
-    }
-  }
-
-  std::unique_ptr<protocol::Protocol> protocol = make_protocol(shard, recovery.recovered, is_new);
-  OSTRAKA_ASSERT(protocol->keeps_slots() == keeps_slots, "the factory makes another engine");
-
-  replica::Parts parts = parts_of(shard, std::move(protocol), std::move(state), recovery);
-  parts.starts_quiesced = was_here;
-  auto replica = std::make_unique<replica::Replica>(std::move(parts), options_.replica);
-  replica::Replica& opened = *replica;
-  replicas_.emplace(shard, std::move(replica));
-  by_id_.insert(shard.value(), opened);
-  if (state_options.learns_bounds) {
-    data_shards_.insert(shard);
-    keyspace_shard_options_ = state_options;
-  }
-  checkpointer_.add(shard, applied.index);
-  on_members(shard);
-  opened.set_sessions(sessions_);
-  opened.start();
-  opened.set_space(checkpointer_.space());
-  quarantine_.on_opened(shard);
-  if (opened.quiesced()) {
-    wake_queue_.add(shard, {});
-  }
-  for (const model::ShardId child : children) {
-    rollback_.note_split(shard, child, opened.applied());
-    expect_child(shard, child);
-  }
-  return {};
-}
-
 std::unique_ptr<replica::Replica> Store::Impl::close(model::ShardId shard) {
   const auto found = replicas_.find(shard);
   if (found == replicas_.end()) {
@@ -373,6 +300,9 @@ std::unique_ptr<replica::Replica> Store::Impl::close(model::ShardId shard) {
   quarantine_.on_closed(shard);
   closed->stop();
   environment_.log.remove_listener(shard);  // or a full disk would call the destroyed replica
+  if (reactors_ != nullptr) {
+    reactors_->remove(shard);
+  }
   if (listener_ != nullptr) {
     listener_->on_closed(*closed);
   }
@@ -390,8 +320,10 @@ void Store::Impl::stop() {
   quarantine_.stop();
   silence_.stop();
   wake_queue_.stop();
-  leases_.stop();
-  fence_.stop();
+  services_.stop();
+  if (reactors_ != nullptr) {
+    reactors_->stop_services();
+  }
   for (auto& [shard, replica] : replicas_) {
     replica->stop();
   }
@@ -399,8 +331,13 @@ void Store::Impl::stop() {
 
 void Store::Impl::set_sessions(replica::SessionListener* sessions) {
   sessions_ = sessions;
+  if (reactors_ != nullptr) {
+    reactors_->set_sessions(sessions);
+  }
   for (auto& [shard, replica] : replicas_) {
-    replica->set_sessions(sessions);
+    if (hosted(shard) == nullptr) {
+      replica->set_sessions(sessions);
+    }
   }
 }
 
@@ -426,13 +363,20 @@ StoreStatus Store::Impl::status() const {
   status.scrub = scrubber_.status();
   status.shared = budgets_.used();
   status.shared_max = options_.shared;
-  status.clock = fence_.status();
+  status.clock = services_.fence.status();
+  if (reactors_ != nullptr) {
+    status.replicas_by_reactor = reactors_->replica_counts();
+  }
+  status.replicas_by_reactor.insert(
+      status.replicas_by_reactor.begin(),
+      replicas_.size() - (reactors_ == nullptr ? 0 : data_shards_.size()));
   return status;
 }
 
 bool Store::Impl::on_frame(model::NodeId from, peer::FrameType type, model::ShardId shard,
                            base::ByteView body) {
   if (type == peer::FrameType::snapshot_chunk) {
+    stop_reactors();
     const base::Result<SnapshotChunk> chunk = decode_snapshot_chunk(body);
     // A damaged engine cannot be exported, and its repair must not wait for that.
     const bool is_unsaved =
@@ -443,6 +387,7 @@ bool Store::Impl::on_frame(model::NodeId from, peer::FrameType type, model::Shar
     return true;
   }
   if (type == peer::FrameType::snapshot_reply) {
+    stop_reactors();
     const base::Result<SnapshotReply> reply = decode_snapshot_reply(body);
     if (reply.has_value() && reply->kind == ReplyKind::wanted) {
       sender_.on_wanted(from, shard, model::LogIndex(reply->sequence));
@@ -454,6 +399,10 @@ bool Store::Impl::on_frame(model::NodeId from, peer::FrameType type, model::Shar
   const bool request = type == peer::FrameType::read_index_request;
   if (!request && type != peer::FrameType::read_index_reply) {
     return false;
+  }
+  if (reactors_ != nullptr && (request ? reactors_->on_read_index_request(from, shard, body)
+                                       : reactors_->on_read_index_reply(from, shard, body))) {
+    return true;
   }
   if (replica::Replica* replica = find(shard); replica != nullptr && request) {
     replica->on_read_index_request(from, body);
@@ -474,7 +423,11 @@ void Store::Impl::on_disconnected(model::NodeId peer, bool refused) {
   silence_.on_disconnected(peer, refused);
 }
 
-replica::Replica* Store::Impl::find(model::ShardId shard) { return by_id_.find(shard.value()); }
+replica::Replica* Store::Impl::find(model::ShardId shard) {
+  OSTRAKA_ASSERT(hosted(shard) == nullptr || reactors_->are_stopped(),
+                 "a replica of another reactor is used only during a stop");
+  return by_id_.find(shard.value());
+}
 
 void Store::Impl::on_installed(model::ShardId shard, model::LogIndex index) {
   quarantine_.on_replaced(shard, index);
@@ -526,6 +479,7 @@ void Store::Impl::on_role(model::ShardId shard, const protocol::RoleChange& chan
 // Keyspace shards name their members by id only.
 void Store::Impl::on_members(model::ShardId shard) {
   if (!data_shards_.contains(shard)) {
+    stop_reactors();  // their clock fences read the members
     report_members();
   }
 }
@@ -535,10 +489,19 @@ void Store::Impl::on_send_snapshot(model::ShardId shard, const protocol::SendSna
 }
 
 void Store::Impl::on_install_snapshot(model::ShardId shard, const protocol::SnapshotMeta& meta) {
+  stop_reactors();
   receiver_.install(shard, meta);
 }
 
-void Store::Impl::on_discard_snapshot(model::ShardId shard) { receiver_.discard(shard); }
+void Store::Impl::on_discard_snapshot(model::ShardId shard) {
+  stop_reactors();
+  receiver_.discard(shard);
+}
+
+void Store::Impl::on_apply_undone(model::ShardId shard) {
+  stop_reactors();
+  rollback_.on_apply_undone(shard);
+}
 
 void Store::Impl::on_removed(model::ShardId shard) {
   if (listener_ != nullptr) {

@@ -3,9 +3,8 @@
 
 #include "base/pointer_index.h"
 #include "replica/listener.h"
-#include "replica/proposals/group_commit.h"
-#include "replica/quiescence/node_leases.h"
 #include "replica/quiescence/node_promises.h"
+#include "replica/reactor_services.h"
 #include "store/internal/budgets.h"
 #include "store/internal/checkpointer.h"
 #include "store/internal/context.h"
@@ -14,6 +13,8 @@
 #include "store/internal/peer_link.h"
 #include "store/quiescence/silent_nodes.h"
 #include "store/quiescence/wake_queue.h"
+#include "store/reactors/shard_reactors.h"
+#include "store/reactors/stopping_executor.h"
 #include "store/recovery/recovery.h"
 #include "store/recovery/rollback.h"
 #include "store/recovery/unsafe_recoveries.h"
@@ -38,6 +39,7 @@ namespace ostraka::store {
 class Store::Impl final : public Context, public replica::Host {
  public:
   Impl(Environment environment, Options options);
+  ~Impl() override { halt_reactors(); }
 
   [[nodiscard]] base::Status start();
   [[nodiscard]] base::Result<bool> has_shard(model::ShardId shard);
@@ -52,12 +54,18 @@ class Store::Impl final : public Context, public replica::Host {
   [[nodiscard]] std::vector<model::ShardId> shards() const override;
   [[nodiscard]] bool is_suspended() const override { return suspended_; }
   [[nodiscard]] const std::vector<model::Member>& members() const { return members_; }
-  [[nodiscard]] replica::ClockFence& fence() { return fence_; }
+  [[nodiscard]] replica::ClockFence& fence() { return services_.fence; }
   [[nodiscard]] MemberStanding introduce(const model::Member& node);
   [[nodiscard]] StoreStatus status() const;
   bool on_frame(model::NodeId from, peer::FrameType type, model::ShardId shard,
                 base::ByteView body);
   void on_disconnected(model::NodeId peer, bool refused);
+  // Null with one reactor.
+  [[nodiscard]] ShardReactors* reactors() const { return reactors_.get(); }
+  [[nodiscard]] HostedReplica* hosted(model::ShardId shard) const {
+    return reactors_ == nullptr ? nullptr : reactors_->find(shard);
+  }
+  void halt_reactors();
   [[nodiscard]] SilentNodes& silence() { return silence_; }
   [[nodiscard]] WakeQueue& wake_queue() { return wake_queue_; }
   [[nodiscard]] Checkpointer& checkpointer() { return checkpointer_; }
@@ -77,13 +85,14 @@ class Store::Impl final : public Context, public replica::Host {
   [[nodiscard]] bool is_departing(model::ShardId shard) const {
     return std::ranges::binary_search(departing_, shard) || rollback_.defers_deletion(shard);
   }
-  [[nodiscard]] bool is_meant_for_predecessor(const replica::Replica& copy,
-                                              const peer::ReceivedMessage& received);
+  // On the replica's reactor.
+  void deliver(replica::Replica& replica, peer::ReceivedMessage& received);
   [[nodiscard]] bool has_lost_state(model::ShardId shard);
 
   // Context
   [[nodiscard]] Environment& environment() override { return environment_; }
   [[nodiscard]] const Options& options() const override { return options_; }
+  void stop_reactors() override;
   [[nodiscard]] replica::Replica* find(model::ShardId shard) override;
   void on_install_waits(model::ShardId shard, const base::Error& reason) override;
   void on_installed(model::ShardId shard, model::LogIndex index) override;
@@ -132,7 +141,7 @@ class Store::Impl final : public Context, public replica::Host {
   [[nodiscard]] base::Status prepare_absorb(model::ShardId shard, model::ShardId right,
                                             model::LogIndex frozen_at) override;
   void on_absorbed(model::ShardId shard, model::ShardId right) override;
-  void on_apply_undone(model::ShardId shard) override { rollback_.on_apply_undone(shard); }
+  void on_apply_undone(model::ShardId shard) override;
   void on_damaged(model::ShardId shard, const base::Error& error) override;
   void on_leader_health(model::ShardId shard, const replica::LeaderHealth& leader_health) override;
   [[nodiscard]] model::ClusterVersion target_cluster_version(model::ShardId shard) const override {
@@ -147,8 +156,14 @@ class Store::Impl final : public Context, public replica::Host {
   // `is_new`: this node has never made a promise for the shard.
   [[nodiscard]] std::unique_ptr<protocol::Protocol> make_protocol(
       model::ShardId shard, const protocol::Recovered& recovered, bool is_new);
-  // Moves the entries out of `recovery`.
-  [[nodiscard]] replica::Parts parts_of(model::ShardId shard,
+  [[nodiscard]] bool is_meant_for_predecessor(const replica::Replica& copy,
+                                              const peer::ReceivedMessage& received);
+  [[nodiscard]] std::unique_ptr<ShardReactors> make_reactors();
+  // For both, a null `reactor` is the main reactor. parts_of() moves the entries out of `recovery`.
+  [[nodiscard]] std::unique_ptr<kv::StateMachine> make_state(model::ShardId shard,
+                                                             ShardReactor* reactor,
+                                                             kv::StateMachineOptions options);
+  [[nodiscard]] replica::Parts parts_of(model::ShardId shard, ShardReactor* reactor,
                                         std::unique_ptr<protocol::Protocol> protocol,
                                         std::unique_ptr<kv::StateMachine> state,
                                         Recovery& recovery);
@@ -159,17 +174,16 @@ class Store::Impl final : public Context, public replica::Host {
   [[nodiscard]] bool is_kept(model::ShardId shard) const;
   [[nodiscard]] base::Result<bool> has_state(model::ShardId shard);
 
-  Environment environment_;
+  port::Executor& main_executor_;  // for the path of a command
+  StoppingExecutor stopping_executor_;
+  Environment environment_;  // with several reactors, its executor is stopping_executor_
   mutable Options options_;
   Budgets budgets_;
-  replica::NodeClocks clocks_;
-  replica::ActiveShards unquiesced_;
-  replica::GroupCommit group_commit_{environment_.executor, options_.replica};
   PeerLink link_;
   replica::NodePromises promises_;
-  replica::NodeLeases leases_;
   std::vector<model::Member> members_;
-  replica::ClockFence fence_;
+  replica::ReactorServices services_;  // of the main reactor
+  std::unique_ptr<ShardReactors> reactors_;
   SnapshotSender sender_;
   SnapshotReceiver receiver_;
   Checkpointer checkpointer_;

@@ -285,6 +285,7 @@ void EngineReplacement::on_exported(const std::shared_ptr<Export>& exported) {
       std::move(ranges), std::move(tables),
       [this, exported, alive = alive_](const base::Status& status) {
         if (*alive) {
+          context_.stop_reactors();
           end_attempt(status);
         }
         if (*alive && status.has_value()) {

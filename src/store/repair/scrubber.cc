@@ -74,6 +74,7 @@ bool Scrubber::read_log() {
           shard, first, now.durable_index.next(), context_.options().scrub_bytes_per_second,
           [this, alive = alive_](const base::Result<std::vector<port::LogEntry>>& read) {
             if (*alive && timer_ != nullptr) {
+              context_.stop_reactors();
               on_log_read(read);
             }
           });

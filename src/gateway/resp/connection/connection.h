@@ -123,7 +123,7 @@ class Connection final : public port::StreamHandler,
   std::size_t request_memory_ = 0;  // needed by a request that has not arrived completely
   // Each part refers only to members that are declared before it.
   CommandPipeline pipeline_;
-  std::optional<MemoryShare> share_;  // reset when the connection closes
+  std::optional<MemoryShare> share_;     // reset when the connection closes
   std::unique_ptr<LongGets> long_gets_;  // null until needed, to keep idle connections small
   JobRunner jobs_;
   BlockingState blocking_;
