@@ -15,6 +15,7 @@ ostraka_module(
     data/export_command.cc
     data/import_command.cc
     data/import_etcd.cc
+    data/load_endpoints.cc
     data/omitted_keyspaces.cc
     admin/admin_client.cc
     backup/backup_client.cc
@@ -69,6 +70,7 @@ ostraka_module(
     changes/change_lines.h
     changes/initial_keys.h
     data/import_etcd.h
+    data/load_endpoints.h
     data/omitted_keyspaces.h
     admin/resharding.h
     demo/demo_cluster.h

@@ -4,13 +4,15 @@ the target, a tool crash, and resharding. Also tests a backup with a clock far a
 import json
 import pathlib
 import random
+import re
 import shutil
 import sys
 import tempfile
+import threading
 import time
 import types
 
-from backups import ask, at, create, empty, restore, running, wait_for_backups
+from backups import ask, at, create, create_keyspace, empty, restore, running, wait_for_backups
 from clock_shift import ClockShift
 from harness import Cluster, wait_until
 from program import FAILED, begin, end, order
@@ -227,6 +229,50 @@ def check_clock_far_ahead(folder, target):
     assert ask(target, SHOP, ("GET", "key")) == [b"later"]
 
 
+def check_all_endpoints(folder, source):
+    """Every node receives a share of the writes, also while one of them restarts."""
+    def all_of(*nodes):
+        return "--all-endpoints", "--endpoint", ",".join(f"127.0.0.1:{n.redis}" for n in nodes)
+
+    def restore_through(*nodes):
+        return begin("backup", "restore", folder, "--db", SHOP, *all_of(*nodes), "--http",
+                     f"127.0.0.1:{nodes[0].http}")
+
+    def msets(node):
+        found = re.search(rb"cmdstat_mset:calls=(\d+)", ask(node, 0, ("INFO", "commandstats"))[0])
+        return int(found[1]) if found else 0
+
+    keys = [f"key:{i}" for i in range(3000)]
+    values = [key.encode() for key in keys]
+    dump = folder.with_suffix(".rdb")
+    write = ("MSET", *(word for key in keys for word in (key, key)))
+    ask(source.nodes[0], 2, write)
+    end(begin("export", dump, *at(source.nodes[0])))
+    create_keyspace(source, "spread", SHOP, "--shards", 3, "--replicas", 1)
+    ask(source.nodes[0], SHOP, write)
+    end(create(folder, source.nodes[0]))
+
+    with running(3) as target:
+        first, second, third = target.nodes
+        end(restore_through(first, source.nodes[0]), 2, "different clusters", "nothing was written")
+        end(restore_through(*target.nodes), 0, "3000 keys")
+        assert ask(first, SHOP, ("MGET", *keys)) == [values]
+        assert all(map(msets, target.nodes))
+
+        def kill(_):
+            third.kill()
+            killed.set()
+            raise OSError
+        before, killed = msets(second), threading.Event()
+        with Relay(third, ["MSET"], kill) as relay:
+            importing = begin("import", dump, *all_of(first, second, relay))
+            wait_until(killed.is_set, "the node is killed")
+            third.start()
+            end(importing, 0, "3000 keys")
+        assert ask(first, 2, ("MGET", *keys)) == [values]
+        assert msets(second) > before and msets(third) > 0
+
+
 def main():
     top = pathlib.Path(tempfile.mkdtemp(prefix="ostraka-backup-"))
     with running(1) as one, running(1) as other:
@@ -237,6 +283,8 @@ def main():
         check_key_that_expires_meanwhile(top / "expiring", source, target)
         check_database_that_moves(top / "moving", source, target)
         check_clock_far_ahead(top / "clocks", target)
+    with running(1) as one:
+        check_all_endpoints(top / "endpoints", one)
     shutil.rmtree(top)
     return 0
 

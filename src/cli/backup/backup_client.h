@@ -34,7 +34,6 @@ class BackupClient final : public backup::Source {
   // the wait timeout.
   [[nodiscard]] base::Status wait(std::chrono::steady_clock::time_point since,
                                   const std::string& problem);
-  [[nodiscard]] const client::RedisServer& server() const { return server_; }
 
   [[nodiscard]] base::Result<std::string> identity() override;
   [[nodiscard]] base::Result<std::uint64_t> meta_shard_history_ms() override;

@@ -139,6 +139,9 @@ class BackupCommand final : public Command {
     if (const int code = choose_http(); code != kExitOk) {
       return code;
     }
+    if (const int code = restoring_.endpoints.choose(server_); code != kExitOk) {
+      return code;
+    }
     BackupClient client(server_.server(), client_options(), progress_);
     return restore_backup(**files, *folder, client, progress_, restoring_);
   }
@@ -204,6 +207,7 @@ class BackupCommand final : public Command {
             "--spool", restoring_.spool,
             "Temporary directory with space for the largest value (default: TMPDIR or /tmp)")
         ->check(CLI::ExistingDirectory);
+    restoring_.endpoints.declare(*restore_);
     restore_->footer(
         "The files are verified before anything is written. With --keyspace or --db, only the\n"
         "selected databases must be empty, and functions and scripts are skipped. To resume an\n"

@@ -339,6 +339,7 @@ class Restore {
           base::ErrorCode::already_exists,
           fmt::format("database {} received keys during the restore", loading.database));
     }
+    OSTRAKA_TRY(options_.endpoints.await_database(loading.database));
     const backup::Part* const part =
         restored.keyspace.has_value() ? point().find(restored.keyspace->id) : nullptr;
     OSTRAKA_TRY(part != nullptr && backup::is_leaderless(part->keyspace)
@@ -459,7 +460,7 @@ class Restore {
   RestoredKeyspaces keyspaces_{client_, options_.http};
   migrate::Rejections refusals_{progress_};
   migrate::KeyLoader loader_{
-      client_.server(),
+      options_.endpoints.servers(),
       migrate::KeyLoader::KeyOrder::by_position,
       nullptr,
       {.on_refused = [this](const std::string& key,

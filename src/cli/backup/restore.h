@@ -17,6 +17,7 @@
 #include "backup/restore_plan.h"
 #include "cli/backup/backup_client.h"
 #include "cli/backup/restore_keyspaces.h"
+#include "cli/data/load_endpoints.h"
 #include "console/progress.h"
 #include "port/file_system.h"
 
@@ -27,6 +28,7 @@ namespace ostraka::cli {
 struct RestoreOptions {
   backup::RestoreRequest request;
   RestoreHttp http;
+  LoadEndpoints endpoints;
   std::string spool;  // a directory for temporary files of large values
 };
 

@@ -1,6 +1,7 @@
 // The subcommand `import`: copies keys into a cluster from Redis files, Redis or etcd.
 #include "cli/commands.h"
 #include "cli/data/import_etcd.h"
+#include "cli/data/load_endpoints.h"
 #include "cli/data/omitted_keyspaces.h"
 #include "cli/flags/number_validators.h"
 #include "cli/flags/redis_flags.h"
@@ -47,6 +48,7 @@ class ImportCommand final : public Command {
                                           "redis[s]://[[USER]:PASSWORD@]HOST:PORT, or "
                                           "etcd[s]://[USER[:PASSWORD]@]HOST:PORT");
     target_.declare(*app);
+    endpoints_.declare(*app);
     source_tls_.declare(*app);
     app->add_option("--db", databases_.only,
                     "Import database 0 of the source into this database or keyspace number")
@@ -122,6 +124,9 @@ class ImportCommand final : public Command {
     if (const int code = inspect_target(); code != kExitOk) {
       return code;
     }
+    if (const int code = endpoints_.choose(target_); code != kExitOk) {
+      return code;
+    }
     for (const std::string& omission : survey_.omissions) {
       print_error("warning: " + omission);
     }
@@ -144,9 +149,10 @@ class ImportCommand final : public Command {
 
   int run_for_etcd() {
     if (databases_.only.has_value() || replaces_ || follows_ || takes_one_node_ ||
-        !spool_.empty()) {
+        endpoints_.uses_all() || !spool_.empty()) {
       print_error(
-          "--db, --replace, --follow, --one-node and --spool do not apply to an etcd source");
+          "--all-endpoints, --db, --replace, --follow, --one-node and --spool do not apply to an "
+          "etcd source");
       return kExitUsage;
     }
     return import_etcd(source_, source_tls_, target_,
@@ -348,7 +354,7 @@ class ImportCommand final : public Command {
     console::Progress progress;
     migrate::Rejections refusals(progress);
     migrate::KeyLoader loader(
-        target_.server(), migrate::KeyLoader::KeyOrder::arbitrary, held,
+        endpoints_.servers(), migrate::KeyLoader::KeyOrder::arbitrary, held,
         {.on_refused = [&refusals](const std::string& key,
                                    const std::string& reason) { refusals.add(key, reason); },
          .on_waiting =
@@ -358,6 +364,9 @@ class ImportCommand final : public Command {
                }
              }});
     base::Status status;
+    for (const std::uint64_t database : written_databases()) {
+      status = status.has_value() ? endpoints_.await_database(database) : status;
+    }
     for (const migrate::SourcePart& part : parts_) {
       if (status.has_value() && part.has_snapshot) {
         status = load_snapshot(part.bytes, loader, progress);
@@ -411,6 +420,7 @@ class ImportCommand final : public Command {
   std::string etcd_keyspace_;
   SourceTlsFlags source_tls_;
   RedisFlags target_;
+  LoadEndpoints endpoints_;
   migrate::TargetDatabases databases_;
   bool takes_one_node_ = false;
   bool replaces_ = false;

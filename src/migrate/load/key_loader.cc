@@ -1,5 +1,6 @@
 #include "migrate/load/key_loader.h"
 
+#include "base/assert.h"
 #include "base/hash.h"
 #include "codec/cluster/position.h"
 #include "codec/types/score.h"
@@ -22,7 +23,7 @@ constexpr std::size_t kUnchunkedBytesMax = std::size_t{1} << 20;
 // A longer string gains nothing from sharing a command.
 constexpr std::size_t kShortStringBytesMax = std::size_t{64} << 10;
 // A connection commits one log entry at a time, so a single connection leaves the cluster idle.
-constexpr std::size_t kConnections = 4;
+constexpr std::size_t kConnectionsMin = 4;
 // The limits of one pipeline. Plain strings share their commands, and are counted separately.
 constexpr std::size_t kPlainStringsMax = 8192;
 constexpr std::size_t kRequestsMax = 500;
@@ -246,12 +247,17 @@ class KeyLoader::Pieces final : public rdb::Visitor {
   base::Status status_;
 };
 
-KeyLoader::KeyLoader(client::RedisServer server, KeyOrder order, DeferredExpiries* deferred,
-                     LoadConnection::Reports reports)
-    : server_(std::move(server)), order_(order), deferred_(deferred), reports_(std::move(reports)) {
-  pipelines_.reserve(kConnections);
-  while (pipelines_.size() < kConnections) {
-    pipelines_.push_back({.connection = LoadConnection(server_, reports_)});
+KeyLoader::KeyLoader(std::vector<client::RedisServer> servers, KeyOrder order,
+                     DeferredExpiries* deferred, LoadConnection::Reports reports)
+    : servers_(std::move(servers)),
+      order_(order),
+      deferred_(deferred),
+      reports_(std::move(reports)) {
+  OSTRAKA_ASSERT(!servers_.empty(), "a load needs a node");
+  while (pipelines_.size() < kConnectionsMin) {
+    for (const client::RedisServer& server : servers_) {
+      pipelines_.push_back({.connection = LoadConnection(server, reports_)});
+    }
   }
 }
 
@@ -364,8 +370,9 @@ KeyLoader::Pipeline& KeyLoader::pipeline_of(const LoadRequest& request) {
     return pipelines_.front();
   }
   // A range of slots has few shards. Sorted keys would all be in one range, so they are hashed.
-  return pipelines_[order_ == KeyOrder::arbitrary ? request.slot * kConnections / codec::kSlots
-                                                  : base::hash64(request.key) % kConnections];
+  const std::size_t count = pipelines_.size();
+  return pipelines_[order_ == KeyOrder::arbitrary ? request.slot * count / codec::kSlots
+                                                  : base::hash64(request.key) % count];
 }
 
 base::Status KeyLoader::send(Pipeline& pipeline) const {

@@ -32,8 +32,10 @@ class KeyLoader {
     arbitrary,    // the loader sorts each pipeline by hash slot
   };
 
+  // `servers` are nodes of one cluster, at least one. A connection never moves to another node: a
+  // paused node could execute its unread requests after their retries, and undo later chunks.
   // `deferred` must outlive this object. If it is null, expiry times are written unchanged.
-  KeyLoader(client::RedisServer server, KeyOrder order, DeferredExpiries* deferred,
+  KeyLoader(std::vector<client::RedisServer> servers, KeyOrder order, DeferredExpiries* deferred,
             LoadConnection::Reports reports);
   KeyLoader(const KeyLoader&) = delete;
   KeyLoader& operator=(const KeyLoader&) = delete;
@@ -70,7 +72,7 @@ class KeyLoader {
   [[nodiscard]] Pipeline& pipeline_of(const LoadRequest& request);
   [[nodiscard]] base::Status send(Pipeline& pipeline) const;
 
-  const client::RedisServer server_;
+  const std::vector<client::RedisServer> servers_;
   const KeyOrder order_;
   DeferredExpiries* deferred_;
   const LoadConnection::Reports reports_;

@@ -51,7 +51,8 @@ base::Status LoadConnection::finish() {
     }
     if (Clock::now() >= limit) {
       return base::fail(base::ErrorCode::deadline_exceeded,
-                        "the cluster accepted no writes for a minute: " + last_problem_);
+                        fmt::format("the cluster accepted no writes for a minute at {}: {}",
+                                    server_.address, last_problem_));
     }
     reports_.on_waiting(last_problem_);
     std::this_thread::sleep_for(kPause);
