@@ -301,6 +301,26 @@ TEST_P(RocksCacheTest, BytesInThePageCacheNeedNoFetch) {
   EXPECT_EQ(until_fetched([&] { scan(0, kKeys, true); }), 0);
 }
 
+// RocksDB opens only two tables at the start. The newest table is open, and
+// has a range tombstone.
+TEST_P(RocksCacheTest, AnIteratorSurvivesATableOfLevel0ThatCannotBeOpened) {
+  engine_.reset();
+  engine_ = engine_rocksdb::open_at(
+                {.env = env_.get(), .root = "/data", .compactions = false, .info_log = nullptr},
+                executor_, {.open_files_max = 20})
+                .value();
+  const auto batch = engine_->new_batch();
+  batch->remove_range(port::Family::data, key(50), key(60));
+  erase_range(model_, key(50), key(60));
+  ASSERT_TRUE(engine_->write(*batch).has_value());
+  engine_->flush([](const base::Status& status) { EXPECT_TRUE(status.has_value()); });
+  executor_.run();
+  files_->fails = true;
+  EXPECT_FALSE(engine_->iterate({.lower = key(0), .upper = key(kKeys)})->status().has_value());
+  files_->fails = false;
+  EXPECT_GE(until_fetched([&] { scan(0, kKeys, true); }), 1);
+}
+
 TEST_P(RocksCacheTest, ThePageCacheIsRarelyAskedUntilItHasDataAgain) {
   open(/*is_tiny=*/true);
   scan(0, kKeys, true);  // opens all files

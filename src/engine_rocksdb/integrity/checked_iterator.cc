@@ -34,7 +34,15 @@ class CheckedIterator final : public rocksdb::Iterator {
       options.snapshot = own_snapshot_.emplace(&db_).snapshot();
     }
     const ReadErrorScope scope(error_);
-    native_.reset(db_.NewIterator(options, family_));
+    // If RocksDB cannot open a table of level 0, it uses the previous table's range tombstones
+    // twice, and frees them twice. An iterator that ignores them is safe. It opens those tables,
+    // and keeps them open until the real iterator has them. After an error it is never moved.
+    rocksdb::ReadOptions opening = options;
+    opening.ignore_range_deletions = true;
+    native_.reset(db_.NewIterator(opening, family_));
+    if (error_.ok()) {
+      native_.reset(db_.NewIterator(options, family_));
+    }
     snapshot_ = options.snapshot;
   }
 
