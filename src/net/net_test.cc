@@ -1,6 +1,7 @@
 // Tests specific to real sockets: host names, IPv6, descriptor exhaustion, threads, signals, and
 // the number of turns that a batch costs.
 #include "net/address.h"
+#include "net/internal/blocking_pool.h"
 #include "net/internal/output_queue.h"
 #include "net/network.h"
 #include "net/reactor.h"
@@ -465,6 +466,13 @@ TEST(ReactorTest, SignalsAreEvents) {
   reactor.post([] { ::raise(SIGTERM); });
   reactor.run();
   EXPECT_EQ(seen, SIGTERM);
+}
+
+TEST(ReactorTest, PoolThreadsHandleOnlyTheirOwnFaults) {
+  sigset_t blocked;
+  internal::start_without_signals([&] { pthread_sigmask(SIG_SETMASK, nullptr, &blocked); }).join();
+  EXPECT_EQ(sigismember(&blocked, SIGTERM), 1);
+  EXPECT_EQ(sigismember(&blocked, SIGSEGV), 0);
 }
 
 TEST(ReactorTest, SlowTurnsAreCounted) {

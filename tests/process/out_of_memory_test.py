@@ -1,6 +1,7 @@
 """A node that runs out of memory reports that, and keeps its data for a restart with more."""
 
 import contextlib
+import resource
 import signal
 import sys
 
@@ -10,7 +11,7 @@ OUT_OF_MEMORY = 7
 LIMITED = ["sh", "-c", 'ulimit -v 500000 && exec "$@"', "sh"]
 
 
-def main():
+def test_values_beyond_the_limit():
     with Cluster(1) as cluster:
         node = cluster.nodes[0]
         node.prefix = LIMITED
@@ -30,7 +31,7 @@ def main():
         wait_until(lambda: node.has_ended() or cluster.leader(), "the node leads or ends")
         if node.is_running():
             node.kill()
-        assert node.process.returncode in (OUT_OF_MEMORY, -signal.SIGKILL), node.last_line()
+        assert node.process.returncode in (OUT_OF_MEMORY, -signal.SIGKILL), node.process.returncode
         assert b"bad_alloc" not in node.output()
 
         node.prefix = []
@@ -38,6 +39,27 @@ def main():
         cluster.wait_for_leader()
         with node.client() as client:
             assert client.insist("GET", "small") == b"kept"
+
+
+def test_failure_outside_of_new():
+    """A script's stack is mapped directly, so the handler of `new` does not see that failure."""
+    with Cluster(1) as cluster:
+        node = cluster.nodes[0]
+        node.start()
+        cluster.wait_for_leader()
+        with node.client() as client:
+            client.insist("SET", "small", "kept")
+            resource.prlimit(node.process.pid, resource.RLIMIT_AS, (1, 1))
+            with contextlib.suppress(OSError):
+                client.call("EVAL", "return 1", 0)
+        wait_until(node.has_ended, "the node ends")
+        assert node.process.returncode == OUT_OF_MEMORY, node.process.returncode
+        assert b"out of memory" in node.output()
+
+
+def main():
+    test_values_beyond_the_limit()
+    test_failure_outside_of_new()
     print("ok")
 
 

@@ -12,6 +12,7 @@ std::thread start_without_signals(port::Closure body) {
   sigset_t all;
   sigset_t before;
   sigfillset(&all);
+  sigdelset(&all, SIGSEGV);  // if it is blocked, a fault kills the process and runs no handler
   pthread_sigmask(SIG_SETMASK, &all, &before);
   std::thread thread(std::move(body));
   pthread_sigmask(SIG_SETMASK, &before, nullptr);

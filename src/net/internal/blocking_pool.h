@@ -19,7 +19,7 @@ namespace ostraka::net::internal {
 // Lanes are small numbers chosen by the composition root (log streams, checkpoints, resolver).
 inline constexpr unsigned kLanesMax = 64;
 
-// Starts a thread that leaves all signals to the main reactor's thread.
+// Starts a thread that leaves all asynchronous signals to the main reactor's thread.
 [[nodiscard]] std::thread start_without_signals(port::Closure body);
 
 class BlockingPool {

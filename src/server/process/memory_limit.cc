@@ -3,11 +3,14 @@
 #include "server/run.h"
 
 #include <fmt/format.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
+#include <csignal>
 #include <filesystem>
 #include <fstream>
 #include <new>
@@ -25,6 +28,50 @@ std::size_t out_of_memory_line_size = 0;
   std::ignore = ::write(STDERR_FILENO, out_of_memory_line.data(), out_of_memory_line_size);
   ::_exit(static_cast<int>(ExitCode::out_of_memory));
 }
+
+// More than a thread's stack or the allocator's tables need, and as much as the largest value.
+constexpr std::size_t kProbeBytes = std::size_t{64} << 20;
+
+bool is_address_space_exhausted() {
+  void* const probe = ::mmap(nullptr, kProbeBytes, PROT_READ | PROT_WRITE,
+                             MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+  if (probe == MAP_FAILED) {
+    return errno == ENOMEM;
+  }
+  ::munmap(probe, kProbeBytes);
+  return false;
+}
+
+// Not every failed allocation reaches the handler of `new`. jemalloc dereferences a null pointer if
+// it cannot create an arena for a new thread, and a stack that cannot be mapped ends in abort().
+template <int kSignal>
+class CrashHandler {
+ public:
+  static void install() {
+    struct sigaction action{};
+    action.sa_sigaction = handle;
+    action.sa_flags = SA_SIGINFO | SA_ONSTACK;
+    struct sigaction replaced{};
+    if (::sigaction(kSignal, &action, &replaced) == 0 && replaced.sa_sigaction != handle) {
+      previous = replaced;
+    }
+  }
+
+ private:
+  static void handle(int /*signal*/, siginfo_t* info, void* /*context*/) {
+    if (is_address_space_exhausted()) {
+      exit_out_of_memory();
+    }
+    // Any other crash keeps its core dump or sanitizer report. A fault recurs on return; a signal
+    // that was sent must be sent again.
+    ::sigaction(kSignal, &previous, nullptr);
+    if (info->si_code <= 0) {
+      std::ignore = ::raise(kSignal);
+    }
+  }
+
+  static inline struct sigaction previous{};
+};
 
 // A container often sees its own cgroup at the mount point and not under its path, so missing files
 // are skipped. A file without a limit holds "max".
@@ -94,6 +141,8 @@ void exit_when_out_of_memory(const MemoryLimit& limit) {
       limit.bytes >> 20U, limit.source, kMemoryBytesMin >> 20U);
   out_of_memory_line_size = line.copy(out_of_memory_line.data(), out_of_memory_line.size());
   std::set_new_handler(exit_out_of_memory);
+  CrashHandler<SIGSEGV>::install();
+  CrashHandler<SIGABRT>::install();
 }
 
 }  // namespace ostraka::server

@@ -33,7 +33,8 @@ struct MemorySizes {
 [[nodiscard]] MemorySizes scale_defaults(MemorySizes full, std::uint64_t limit_bytes);
 
 // From now on a failed `new` in any thread ends the process with ExitCode::out_of_memory and a line
-// that names the limit. Unwinding instead could leave a log entry half applied.
+// that names the limit. Unwinding instead could leave a log entry half applied. A crash while no
+// more memory can be mapped ends the process in the same way.
 void exit_when_out_of_memory(const MemoryLimit& limit);
 
 }  // namespace ostraka::server

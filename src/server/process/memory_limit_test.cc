@@ -1,8 +1,12 @@
 // Tests the detection of the memory limit and the defaults derived from it.
 #include "server/process/memory_limit.h"
 
-#include <gtest/gtest.h>
+#include "server/run.h"
 
+#include <gtest/gtest.h>
+#include <sys/resource.h>
+
+#include <csignal>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
@@ -48,6 +52,26 @@ TEST(MemorySizes, ShrinkWithTheLimit) {
   EXPECT_EQ(scale_defaults(full, 1024 * kMebibyte).cache_bytes, 160 * kMebibyte);
   EXPECT_EQ(scale_defaults(full, 1536 * kMebibyte).client_bytes, 384 * kMebibyte);
   EXPECT_EQ(scale_defaults(full, 100 * kMebibyte).client_bytes, 256 * kMebibyte);
+}
+
+void crash(int signal, bool has_address_space) {
+  exit_when_out_of_memory({.bytes = std::uint64_t{5} << 20, .source = "a test"});
+  const rlimit nothing{};
+  ::setrlimit(RLIMIT_CORE, &nothing);
+  if (!has_address_space) {
+    ::setrlimit(RLIMIT_AS, &nothing);
+  }
+  ASSERT_EQ(::raise(signal), 0);
+}
+
+TEST(OutOfMemory, IsReportedForACrashWithoutAddressSpace) {
+  const ::testing::ExitedWithCode out_of_memory(static_cast<int>(ExitCode::out_of_memory));
+  EXPECT_EXIT(crash(SIGSEGV, false), out_of_memory, "out of memory.*5 MiB available .a test.");
+  EXPECT_EXIT(crash(SIGABRT, false), out_of_memory, "out of memory");
+}
+
+TEST(OutOfMemory, IsNotReportedForOtherCrashes) {
+  EXPECT_EXIT(crash(SIGABRT, true), ::testing::KilledBySignal(SIGABRT), "");
 }
 
 }  // namespace
