@@ -44,6 +44,8 @@ void set_memory(rocksdb::Options& to, const Options& options) {
   to.max_write_buffer_number = kWriteBuffers;
   to.arena_block_size = std::size_t{128} << 10;  // five families, most of them nearly empty
   to.max_open_files = options.open_files_max;
+  // With that limit, startup opens only 16 tables, which is not worth 15 more threads.
+  to.max_file_opening_threads = 1;
   to.table_cache_numshardbits = 2;
 }
 
