@@ -225,11 +225,15 @@ class Operator:
 
     def restore_from(self, rng, folder, *flags):
         """An interrupted restore continues when it is run again."""
+        uses_all = rng.random() < 0.5
+        flags += ("--all-endpoints",) if uses_all else ()
         for _ in range(5):
             node = self.cluster.any_member(rng)
-            if self.cluster.tool("backup", "restore", folder, *flags, "--endpoint",
-                                 f"{node.host}:{node.redis}", "--http",
-                                 f"{node.host}:{node.http}")[0] == 0:
+            others = [other for other in self.cluster.in_state(MEMBER)
+                      if uses_all and other is not node and not other.killed]
+            endpoints = ",".join(f"{each.host}:{each.redis}" for each in (node, *others))
+            if self.cluster.tool("backup", "restore", folder, *flags, "--endpoint", endpoints,
+                                 "--http", f"{node.host}:{node.http}")[0] == 0:
                 return True
             time.sleep(1)
         return False

@@ -29,7 +29,7 @@ std::size_t out_of_memory_line_size = 0;
   ::_exit(static_cast<int>(ExitCode::out_of_memory));
 }
 
-// More than a thread's stack or the allocator's tables need, and as much as the largest value.
+// More than a stack, the allocator's tables or a library's buffer need.
 constexpr std::size_t kProbeBytes = std::size_t{64} << 20;
 
 bool is_address_space_exhausted() {
