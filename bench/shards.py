@@ -9,6 +9,7 @@ of bench/compare also cover them. Needs an idle machine.
   idle     the cost of 1,000 idle shards, and the startup time of a node with them
   busy     database 0 and a one-shard keyspace against database 0 of another build
   cpu      the CPU time per SET with each of --shards, against one shard
+  builds   SET in each of --shards, with this build against others
   reactors one node with --reactors event loops against one loop, with and without pipelines
   redis    SET and GET of three nodes against one Redis that syncs every write, by redis-benchmark
 
@@ -46,6 +47,7 @@ KEYS = 100_000
 IDLE_SHARDS = 1000
 NEVER_CUT = systems.NEVER_CUT
 REACTOR_SHARDS = 8
+QUIESCE_SECONDS = 3
 # A client's cost is per system call, so it sends many small commands with each.
 CHEAP_CLIENT = ("--clients", 8, "--pipeline", 128, "--value-size", 16)
 REDIS_REQUESTS = 50_000  # for each of --seconds; redis-benchmark takes no duration
@@ -299,7 +301,7 @@ def idle(args: argparse.Namespace) -> None:
 def busy(args: argparse.Namespace) -> None:
     def prepare(system: Any) -> None:
         for command in system.commands:
-            command[0] = args.against
+            command[0] = args.against[-1]
             del command[-2:]  # --engine: the first release has one
 
     if args.against is None:
@@ -341,6 +343,32 @@ def cpu(args: argparse.Namespace) -> None:
         ways["1 shard, clients at its leader"] = spread_load(args, clusters[1],
                                                              [clusters[1].ports[leader]])
         in_turn(args, "SET, 64 clients at all nodes", ways)
+
+
+def builds(args: argparse.Namespace) -> None:
+    def run_with(program: str) -> Callable[[Any], None]:
+        def prepare(system: Any) -> None:
+            for command in system.commands:
+                command[0] = program
+        return prepare
+
+    def alone(system: Any) -> Callable[[], Report]:
+        def load() -> Report:
+            report = spread_load(args, system, system.ports)()
+            time.sleep(QUIESCE_SECONDS)  # or its heartbeats would slow down the next build
+            return report
+        return load
+
+    if args.against is None:
+        sys.exit("builds needs --against PROGRAM")
+    for count in args.shards:
+        with contextlib.ExitStack() as stack:
+            ways = {}
+            for program in (*args.against, systems.OSTRAKA):
+                system = stack.enter_context(cluster(args, prepare=run_with(program)))
+                fill(args, system, count)
+                ways[program] = alone(system)
+            in_turn(args, f"SET in {count:,} shard(s), 64 clients at all nodes", ways)
 
 
 def reactors(args: argparse.Namespace) -> None:
@@ -409,7 +437,7 @@ def redis(args: argparse.Namespace) -> None:
 
 
 FIGURES = {figure.__name__: figure
-           for figure in (hop, host, hot, window, idle, busy, cpu, reactors, redis)}
+           for figure in (hop, host, hot, window, idle, busy, cpu, builds, reactors, redis)}
 
 
 def main() -> None:
@@ -419,11 +447,12 @@ def main() -> None:
     parser.add_argument("figures", nargs="+", choices=FIGURES)
     parser.add_argument("--seconds", type=above_zero(float), default=2, help="of each load (2)")
     parser.add_argument("--rounds", type=count, default=5, help="in which loads take turns (5)")
-    parser.add_argument("--against", metavar="PROGRAM", help="busy: another version of `ostraka`")
+    parser.add_argument("--against", metavar="PROGRAM", action="append",
+                        help="busy, builds: another build of `ostraka`; builds takes several")
     parser.add_argument("--keys", type=count, default=KEYS,
-                        help=f"cpu, reactors, redis: the number of keys ({KEYS})")
+                        help=f"cpu, builds, reactors, redis: the number of keys ({KEYS})")
     parser.add_argument("--shards", type=count, nargs="+", default=[6, 64, 1024],
-                        help="cpu: the shard counts to compare with one shard (6 64 1024)")
+                        help="cpu, builds: the shard counts to measure (6 64 1024)")
     parser.add_argument("--reactors", type=count, default=2,
                         help="reactors: the number to compare with one (2)")
     add_common_options(parser)
