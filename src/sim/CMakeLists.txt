@@ -372,4 +372,7 @@ ostraka_module(
 target_sources(ostraka_sim PRIVATE ${generated} ${generated_pages})
 
 # The fixed workload of tools/cost.py. It uses the C library's allocator, which callgrind knows.
-ostraka_binary(NAME ostraka_cost MODULE sim SOURCES cost.cc)
+# It replaces operator new to count allocations, and so does TSan.
+if(NOT "${OSTRAKA_SANITIZE}" STREQUAL "thread")
+  ostraka_binary(NAME ostraka_cost MODULE sim SOURCES cost.cc)
+endif()
