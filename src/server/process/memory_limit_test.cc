@@ -5,6 +5,7 @@
 
 #include <gtest/gtest.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include <csignal>
 #include <cstdlib>
@@ -55,11 +56,16 @@ TEST(MemorySizes, ShrinkWithTheLimit) {
 }
 
 void crash(int signal, bool has_address_space) {
+  constexpr rlim_t kRoomForSanitizers = rlim_t{16} << 20;
   exit_when_out_of_memory({.bytes = std::uint64_t{5} << 20, .source = "a test"});
   const rlimit nothing{};
   ::setrlimit(RLIMIT_CORE, &nothing);
   if (!has_address_space) {
-    ::setrlimit(RLIMIT_AS, &nothing);
+    rlim_t pages = 0;
+    std::ifstream("/proc/self/statm") >> pages;
+    const rlim_t bytes = pages * static_cast<rlim_t>(::sysconf(_SC_PAGESIZE)) + kRoomForSanitizers;
+    const rlimit little{.rlim_cur = bytes, .rlim_max = bytes};
+    ::setrlimit(RLIMIT_AS, &little);
   }
   ASSERT_EQ(::raise(signal), 0);
 }
