@@ -42,36 +42,31 @@ bool is_address_space_exhausted() {
   return false;
 }
 
+std::array<struct sigaction, NSIG> replaced_actions;
+
 // Not every failed allocation reaches the handler of `new`. jemalloc dereferences a null pointer if
 // it cannot create an arena for a new thread, and a stack that cannot be mapped ends in abort().
-template <int kSignal>
-class CrashHandler {
- public:
-  static void install() {
-    struct sigaction action{};
-    action.sa_sigaction = handle;
-    action.sa_flags = SA_SIGINFO | SA_ONSTACK;
-    struct sigaction replaced{};
-    if (::sigaction(kSignal, &action, &replaced) == 0 && replaced.sa_sigaction != handle) {
-      previous = replaced;
-    }
+void handle_crash(int signal, siginfo_t* info, void* /*context*/) {
+  if (is_address_space_exhausted()) {
+    exit_out_of_memory();
   }
-
- private:
-  static void handle(int /*signal*/, siginfo_t* info, void* /*context*/) {
-    if (is_address_space_exhausted()) {
-      exit_out_of_memory();
-    }
-    // Any other crash keeps its core dump or sanitizer report. A fault recurs on return; a signal
-    // that was sent must be sent again.
-    ::sigaction(kSignal, &previous, nullptr);
-    if (info->si_code <= 0) {
-      std::ignore = ::raise(kSignal);
-    }
+  // Any other crash keeps its core dump or sanitizer report. A fault recurs on return; a signal
+  // that was sent must be sent again.
+  ::sigaction(signal, &replaced_actions[static_cast<std::size_t>(signal)], nullptr);
+  if (info->si_code <= 0) {
+    std::ignore = ::raise(signal);
   }
+}
 
-  static inline struct sigaction previous{};
-};
+void install_crash_handler(int signal) {
+  struct sigaction action{};
+  action.sa_sigaction = handle_crash;
+  action.sa_flags = SA_SIGINFO | SA_ONSTACK;
+  struct sigaction replaced{};
+  if (::sigaction(signal, &action, &replaced) == 0 && replaced.sa_sigaction != handle_crash) {
+    replaced_actions[static_cast<std::size_t>(signal)] = replaced;
+  }
+}
 
 // A container often sees its own cgroup at the mount point and not under its path, so missing files
 // are skipped. A file without a limit holds "max".
@@ -141,8 +136,8 @@ void exit_when_out_of_memory(const MemoryLimit& limit) {
       limit.bytes >> 20U, limit.source, kMemoryBytesMin >> 20U);
   out_of_memory_line_size = line.copy(out_of_memory_line.data(), out_of_memory_line.size());
   std::set_new_handler(exit_out_of_memory);
-  CrashHandler<SIGSEGV>::install();
-  CrashHandler<SIGABRT>::install();
+  install_crash_handler(SIGSEGV);
+  install_crash_handler(SIGABRT);
 }
 
 }  // namespace ostraka::server
