@@ -10,6 +10,7 @@ ostraka_module(
     api/node_requests.cc
     api/request_context.cc
     api/request_dispatcher.cc
+    api/settings_requests.cc
     api/shard_poller.cc
     api/shard_requests.cc
     api/standby_guard.cc
@@ -34,6 +35,7 @@ ostraka_module(
     api/node_requests.h
     api/request_context.h
     api/request_dispatcher.h
+    api/settings_requests.h
     api/shard_requests.h
     http_routes.h
     status/change_streams.h

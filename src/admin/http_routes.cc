@@ -125,6 +125,8 @@ void add_keyspace_routes(gateway::http::Server& server, const RouteTargets& node
   for (const Route& route : {Route{"GET", "keyspaces"},
                              Route{"GET", "shards"},
                              Route{"GET", "nodes"},
+                             Route{"GET", "cluster"},
+                             Route{"POST", "cluster/set"},
                              Route{"POST", "keyspace/create"},
                              Route{"POST", "keyspace/drop"},
                              Route{"POST", "keyspace/show"},

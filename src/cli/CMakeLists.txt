@@ -44,6 +44,8 @@ ostraka_module(
     laboratory.cc
     help/manual_command.cc
     admin/node_command.cc
+    admin/settings_command.cc
+    admin/zone_flags.cc
     admin/standby_command.cc
     admin/standby_report.cc
     flags/number_validators.cc
@@ -84,6 +86,7 @@ ostraka_module(
     admin/placement_summary.h
     flags/redis_flags.h
     admin/replication_flags.h
+    admin/zone_flags.h
     backup/restore.h
     backup/restore_etcd.h
     backup/restore_keyspaces.h

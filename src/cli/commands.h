@@ -56,6 +56,7 @@ std::unique_ptr<Command> make_member_command();
 std::unique_ptr<Command> make_recover_command();
 std::unique_ptr<Command> make_keyspace_command();
 std::unique_ptr<Command> make_shard_command();
+std::unique_ptr<Command> make_cluster_command();
 std::unique_ptr<Command> make_node_command();
 std::unique_ptr<Command> make_standby_command();
 std::unique_ptr<Command> make_get_command();

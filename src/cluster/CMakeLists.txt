@@ -18,6 +18,8 @@ ostraka_module(
     agent/shard_agent.cc
     agent/shard_steps.cc
     agent/shard_version_upgrader.cc
+    agent/timeout_sync.cc
+    agent/shard_map_builder.cc
     consistency/check_run.cc
     consistency/check_verdict.cc
     consistency/consistency_checks.cc
@@ -39,6 +41,8 @@ ostraka_module(
     directory/primary_backup_shards.cc
     directory/replication_definition.cc
     directory/reported_bounds.cc
+    directory/settings_definition.cc
+    directory/zone_definition.cc
     membership/clock_skew_monitor.cc
     membership/engine_choice.cc
     membership/member_changes.cc
@@ -55,6 +59,8 @@ ostraka_module(
     rate_limited_log.cc
     reports/load_samples.cc
     reports/node_report.cc
+    reports/node_liveness.cc
+    reports/report_exchange.cc
     reports/node_reports.cc
     reports/shard_report.cc
     reports/shard_reports.cc
@@ -79,6 +85,8 @@ ostraka_module(
     agent/shard_agent.h
     agent/shard_steps.h
     agent/shard_version_upgrader.h
+    agent/timeout_sync.h
+    agent/shard_map_builder.h
     agent/step_observer.h
     consistency/check_run.h
     consistency/check_types.h
@@ -120,6 +128,8 @@ ostraka_module(
     rate_limited_log.h
     reports/load_samples.h
     reports/node_report.h
+    reports/node_liveness.h
+    reports/report_exchange.h
     reports/node_reports.h
     reports/shard_report.h
     reports/shard_reports.h
@@ -130,6 +140,8 @@ ostraka_module(
   INTERNAL_HEADERS
     agent/lost_write_report.h
     directory/reported_bounds.h
+    directory/settings_definition.h
+    directory/zone_definition.h
     membership/removal_guard.h
   TESTS
     agent/replica_retention_test.cc

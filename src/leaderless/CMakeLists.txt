@@ -14,6 +14,7 @@ ostraka_module(
     storage/journal.cc
     storage/record_cache.cc
     requests/key_scan.cc
+    requests/scan_pipeline.cc
     internal/outbox.cc
     repair/tombstone_collector.cc
     requests/responder.cc
@@ -59,6 +60,7 @@ ostraka_module(
     storage/journal.h
     storage/record_cache.h
     requests/key_scan.h
+    requests/scan_pipeline.h
     internal/outbox.h
     repair/tombstone_collector.h
     requests/responder.h

@@ -49,6 +49,18 @@ inline constexpr ClusterVersion kClusterVersionChangeStreams{5};
 inline constexpr ClusterVersion kClusterVersionStandby{5};
 // Large strings are stored in chunks.
 inline constexpr ClusterVersion kClusterVersionChunkedStrings{5};
+// Cluster settings, placement by zone, and reads in the client's zone.
+inline constexpr ClusterVersion kClusterVersionZones{5};
+// A keyspace may choose its consensus engine.
+inline constexpr ClusterVersion kClusterVersionKeyspaceEngines{5};
+// Shard reports carry changes only, and idle nodes exchange fewer messages.
+inline constexpr ClusterVersion kClusterVersionReportDeltas{5};
+// A keyspace may split a slot or a hash tag.
+inline constexpr ClusterVersion kClusterVersionSplitTags{5};
+// Published messages skip the nodes without subscribers.
+inline constexpr ClusterVersion kClusterVersionPubSubInterest{5};
+// Writes may carry an idempotency key.
+inline constexpr ClusterVersion kClusterVersionIdempotency{5};
 // The highest version that this binary supports. Version 2 introduced the entry that raises the
 // version, larger entries and frames, and shards. Versions 3 to 5 introduced the features above.
 inline constexpr ClusterVersion kClusterVersionNewest{5};

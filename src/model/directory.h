@@ -8,10 +8,13 @@
 
 #include "base/time.h"
 #include "model/ids.h"
+#include "model/labels.h"
 #include "model/primary_config.h"
 #include "model/replication.h"
 #include "model/shard.h"
+#include "model/timeouts.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -30,6 +33,7 @@ enum class ReadRouting : std::uint8_t {
   weighted_least_connections = 5,
   source = 6,   // a client host sticks to one replica
   latency = 7,  // the faster of two random replicas, by recent latency
+  zone = 8,     // the local replica, otherwise one in this node's zone, otherwise the leader
 };
 
 // The resharding phase of one of databases 0 to 15, which moves between the meta shard and its own
@@ -85,6 +89,10 @@ struct KeyspaceRecord {
   KeyspaceApi api = KeyspaceApi::redis;
   std::uint64_t compact_after_ms = 0;  // etcd only: the age at which history is compacted; 0: never
   std::uint64_t changes_ms = 0;        // retention of the change stream; 0: no stream
+  std::uint8_t engine = 0;             // the number of its consensus engine; 0: the cluster's
+  ZoneCounts zone_replicas = {};  // the voters of a shard in each zone; empty: `spread` decides
+  ZoneCounts read_replicas = {};  // non-voting replicas, in zones that get no voter
+  bool split_tags = false;        // fixed at creation; copied into the bounds of its shards
   friend bool operator==(const KeyspaceRecord&, const KeyspaceRecord&) = default;
 };
 
@@ -218,6 +226,19 @@ struct StandbyRecord {
   friend bool operator==(const StandbyRecord&, const StandbyRecord&) = default;
 };
 
+// There is only one record.
+struct SettingsId {
+  friend auto operator<=>(const SettingsId&, const SettingsId&) = default;
+};
+
+// A cluster whose settings were never changed stores no record, and has these values.
+struct SettingsRecord {
+  SettingsId id = {};
+  Timeouts timeouts = {};
+  std::string prefer_leader = {};  // LABEL=VALUE of the meta shard's preferred leaders; empty: any
+  friend bool operator==(const SettingsRecord&, const SettingsRecord&) = default;
+};
+
 struct Directory {
   // The next unused identifiers.
   KeyspaceId next_keyspace = kPartitionedFirst;
@@ -228,7 +249,15 @@ struct Directory {
   std::vector<RecoveryRecord> recoveries = {};     // under way; sorted by id
   std::vector<ManualPlacementRecord> orders = {};  // sorted by id
   StandbyRecord standby = {};
+  SettingsRecord settings = {};
   friend bool operator==(const Directory&, const Directory&) = default;
 };
+
+// Empty for a node without a record.
+[[nodiscard]] inline const Labels& labels_of(const Directory& directory, NodeId node) {
+  static const Labels kNone;
+  const auto record = std::ranges::lower_bound(directory.nodes, node, {}, &NodeRecord::id);
+  return record != directory.nodes.end() && record->id == node ? record->labels : kNone;
+}
 
 }  // namespace ostraka::model

@@ -5,6 +5,7 @@
 #include "model/ids.h"
 #include "model/membership.h"
 #include "model/replication.h"
+#include "model/shard_id_ranges.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -12,16 +13,6 @@
 #include <vector>
 
 namespace ostraka::model {
-
-// Added to the ID of such a shard, so that the ID alone determines its replication engine.
-inline constexpr ShardId kFirstPrimaryBackupShard{1'000'000'000};
-
-// The ID without that offset, as Directory::next_shard counts it.
-[[nodiscard]] constexpr ShardId shard_number_of(ShardId shard) {
-  return shard >= kFirstPrimaryBackupShard
-             ? ShardId(shard.value() - kFirstPrimaryBackupShard.value())
-             : shard;
-}
 
 [[nodiscard]] constexpr bool has_mode(const Replication& rules, BackupMode mode) {
   return rules.kind == ReplicationKind::primary_backup && rules.mode == mode;

@@ -13,7 +13,7 @@ struct ReplicationDescriptor {
   bool has_shards = false;
   // Writes have MVCC timestamps, which snapshots and point-in-time restore need.
   bool has_timestamps = false;
-  // The cluster's consensus engine (Raft, Multi-Paxos or Zab) runs the shards. The replicas elect
+  // A consensus engine (Raft, Multi-Paxos or Zab) runs the shards. The replicas elect
   // their leader, and a replica must not forget its votes.
   bool uses_consensus_engine = false;
   // Commits and membership changes need a majority of the voters, so their number is odd.
@@ -66,7 +66,9 @@ inline constexpr ReplicationDescriptor kLeaderlessDescriptor{};
 // The range of a shard's identifier gives the descriptor, so a node can open a replica before it
 // has read the directory.
 [[nodiscard]] constexpr ReplicationDescriptor descriptor_of(ShardId shard) {
-  return shard >= kFirstPrimaryBackupShard ? kPrimaryBackupDescriptor : kConsensusDescriptor;
+  return shard >= kFirstPrimaryBackupShard && chosen_engine_of(shard) == 0
+             ? kPrimaryBackupDescriptor
+             : kConsensusDescriptor;
 }
 
 }  // namespace ostraka::model

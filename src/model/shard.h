@@ -42,9 +42,10 @@ inline constexpr KeyspaceId kStandbyKeyspace{0xffff'0040U};
 struct ShardBounds {
   KeyspaceId keyspace;
   Partition partition = Partition::range;
-  std::string lower;  // position, inclusive; empty: unbounded
-  std::string upper;  // position, exclusive; empty: unbounded
-  Epoch epoch{1};     // increases with each change
+  std::string lower;         // position, inclusive; empty: unbounded
+  std::string upper;         // position, exclusive; empty: unbounded
+  Epoch epoch{1};            // increases with each change
+  bool splits_tags = false;  // a split may separate the keys of one slot or hash tag
   friend bool operator==(const ShardBounds&, const ShardBounds&) = default;
 
   [[nodiscard]] bool holds(std::string_view position) const {

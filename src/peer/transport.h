@@ -17,6 +17,7 @@
 #include "port/network.h"
 #include "protocol/core/message.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -103,6 +104,12 @@ struct TransportOptions {
   std::function<void(std::string_view)> log;
   base::Duration log_interval = base::Duration::seconds(10);
 };
+
+// The seconds between signs of life on an idle link. They grow with the cluster, so that a node
+// has about as many of them to handle as in a cluster of ten.
+[[nodiscard]] constexpr std::uint32_t idle_interval_s(std::size_t members) {
+  return static_cast<std::uint32_t>(std::clamp<std::size_t>(members / 10, 1, 60));
+}
 
 struct PeerConnectionStatus {
   model::NodeId id;

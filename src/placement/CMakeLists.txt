@@ -6,6 +6,7 @@ ostraka_module(
     internal/cluster_model.cc
     internal/shard_planner.cc
     internal/merges.cc
+    internal/read_replicas.cc
     step_validation.cc
     overview.cc
     cluster_info_text.cc
@@ -23,6 +24,7 @@ ostraka_module(
     internal/cluster_model.h
     internal/shard_planner.h
     internal/merges.h
+    internal/read_replicas.h
   DEPS base model
   TESTS cluster_test.h cluster_info_text_test.cc plan_test.cc property_test.cc recorded_test.cc
   FUZZ picture_fuzz.cc

@@ -115,19 +115,42 @@ void add_shared(const ClusterInfo& cluster_info, Cluster& cluster, const Policy&
   }
 }
 
+void add_small_zones(Cluster& cluster, const model::KeyspaceRecord& keyspace,
+                     std::vector<PlacementProblem>& all) {
+  for (const model::ZoneCounts* counts : {&keyspace.zone_replicas, &keyspace.read_replicas}) {
+    for (const auto& [zone, wanted] : *counts) {
+      const auto nodes = static_cast<std::size_t>(
+          std::ranges::count_if(cluster.places(), [&zone](const NodeLoad& place) {
+            return place.stays() && model::zone_in(place.node->labels) == zone;
+          }));
+      if (nodes < wanted) {
+        all.push_back(
+            {Shortage::zone, keyspace.id,
+             keyspace.name + ": zone " + zone + " has " + many(nodes, "node") + " for " +
+                 many(wanted, counts == &keyspace.zone_replicas ? "replica" : "read replica")});
+      }
+    }
+  }
+}
+
 }  // namespace
 
 SpareCapacity spare_capacity_for(const ShardInfo& shard, std::size_t replicas,
                                  const ClusterInfo& cluster_info) {
   SpareCapacity room;
+  const auto keyspace =
+      std::ranges::find(cluster_info.keyspaces, shard.keyspace, &model::KeyspaceRecord::id);
   for (auto node = cluster_info.nodes.begin(); node != cluster_info.nodes.end() && replicas > 0;
        ++node) {
     // Ignores bytes in transit, so that a temporary shortage is not reported as permanent.
     NodeLoad place;
     place.node = &*node;
+    place.is_witness = model::is_witness(node->labels);
+    const bool is_in_read_zone = keyspace != cluster_info.keyspaces.end() &&
+                                 keyspace->read_replicas.contains(model::zone_in(node->labels));
     const auto copy = std::ranges::find(shard.replicas, node->id, &ReplicaInfo::node);
     const bool has_one = copy != shard.replicas.end();
-    if (!place.stays() || (has_one && copy->voter)) {
+    if (!place.stays() || is_in_read_zone || (has_one && copy->voter)) {
       continue;
     }
     if (has_one || !place.is_full(shard.disk_bytes())) {
@@ -175,15 +198,15 @@ std::vector<PlacementProblem> placement_problems(const ClusterInfo& cluster_info
   std::vector<PlacementProblem> all;
   for (const model::KeyspaceRecord& keyspace : cluster_info.keyspaces) {
     const Policy& policy = *cluster.policy_of(keyspace.id);
-    if (cluster.staying() < policy.voters) {
+    if (policy.staying < policy.voters) {
       all.push_back({Shortage::nodes, keyspace.id,
                      keyspace.name + ": " + many(policy.voters, "replica") +
-                         " are wanted, there are " + many(cluster.staying(), "node") +
-                         " for them"});
+                         " are wanted, there are " + many(policy.staying, "node") + " for them"});
     }
+    add_small_zones(cluster, keyspace, all);
     add_lack_of_room(cluster_info, cluster, policy, names, all);
-    const NodeLoads spread = cluster.best_spread(
-        policy, voters_of(std::min(policy.voters, cluster.staying()), keyspace));
+    const NodeLoads spread =
+        cluster.best_spread(policy, voters_of(std::min(policy.voters, policy.staying), keyspace));
     for (const std::size_t label : policy.labels) {
       if (share(spread, label)) {
         all.push_back({Shortage::spread, keyspace.id,

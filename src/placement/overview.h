@@ -37,6 +37,7 @@ enum class Shortage : std::uint8_t {
   spread,  // two replicas of each shard share the value of a label
   room,    // shards need replicas, and the eligible nodes are too full
   shared,  // two replicas of these shards share the value of a label now, avoidable or not
+  zone,    // a zone has fewer nodes than the replicas wanted there
 };
 
 struct PlacementProblem {

@@ -16,9 +16,10 @@ namespace {
 // nodes would always share shards, and only they could re-replicate each other's data.
 class Emptiest {
  public:
-  Emptiest(Cluster& cluster, std::uint64_t seed) : cluster_(cluster), prng_(seed) {
+  Emptiest(Cluster& cluster, const Policy& policy, std::uint64_t seed)
+      : cluster_(cluster), prng_(seed) {
     for (std::size_t i = 0; i < cluster.places().size(); ++i) {
-      if (cluster.places()[i].accepts_replicas()) {
+      if (cluster.places()[i].accepts_replicas() && !policy.excludes(cluster.places()[i])) {
         put(i);
       }
     }
@@ -89,7 +90,10 @@ void spread_leaders(Cluster& cluster, const Policy& policy,
 ClusterInfo with_enough_nodes(const ClusterInfo& cluster_info,
                               const model::KeyspaceRecord& record) {
   ClusterInfo usable = cluster_info;
-  const auto is_up = [](const NodeInfo& node) { return node.alive && !node.declared_dead; };
+  const auto is_up = [&record](const NodeInfo& node) {
+    return node.alive && !node.declared_dead && !model::is_witness(node.labels) &&
+           !record.read_replicas.contains(model::zone_in(node.labels));
+  };
   const auto up = static_cast<std::size_t>(std::ranges::count_if(usable.nodes, is_up));
   const std::size_t wanted = voters_of(std::min<std::size_t>(record.replicas, up), record);
   auto undrained = static_cast<std::size_t>(std::ranges::count_if(
@@ -110,7 +114,7 @@ std::vector<std::vector<model::NodeId>> place(const ClusterInfo& cluster_info,
   const ClusterInfo usable = with_enough_nodes(cluster_info, record);
   Cluster cluster(usable, &record);
   const Policy& policy = *cluster.policy_of(record.id);
-  Emptiest emptiest(cluster, record.id.value());
+  Emptiest emptiest(cluster, policy, record.id.value());
   const std::size_t initial_members = voters_of(std::min(policy.voters, emptiest.size()), record);
   // The least misplacement that each replica must add, given the current labels.
   std::vector<Misplacement> accepted;

@@ -2,6 +2,7 @@
 #include "placement/internal/balance.h"
 #include "placement/internal/cluster_model.h"
 #include "placement/internal/merges.h"
+#include "placement/internal/read_replicas.h"
 #include "placement/internal/shard_planner.h"
 #include "placement/placement.h"
 
@@ -58,14 +59,15 @@ bool can_absorb(const ShardInfo& left, const ShardInfo& right) {
 class Planner {
  public:
   Planner(const ClusterInfo& cluster_info, const Limits& limits)
-      : cluster_info_(cluster_info),
+      : readers_(cluster_info),
+        cluster_info_(readers_.rest()),
         limits_(limits),
-        cluster_(cluster_info),
+        cluster_(cluster_info_),
         evaluator_(cluster_),
         balance_(cluster_, threshold(), limits.copies_to_node),
         has_step_(cluster_info.shards.size()) {
     if (limits.merge) {
-      merging_ = find_merges(cluster_info, cluster_);
+      merging_ = find_merges(cluster_info_, cluster_);
     }
   }
 
@@ -77,6 +79,7 @@ class Planner {
     begin_manual_moves();
     std::ranges::move(changes_, std::back_inserter(plan_.steps));
     begin_rebalancing_moves();
+    change_read_replicas();
     return std::move(plan_);
   }
 
@@ -190,6 +193,17 @@ class Planner {
     if (left.changing || has_step_[right - 1] || !can_absorb(left, shard)) {
       return;
     }
+    // A shard with learners cannot merge. The merged shard gets its read replicas afterwards.
+    for (const std::size_t i : {right - 1, right}) {
+      if (!readers_.of(i).empty()) {
+        Step step = step_for(cluster_info_.shards[i], StepKind::remove_learner, "for a merge");
+        step.node = readers_.of(i).front().node;
+        change(cluster_info_.shards[i], std::move(step));
+      }
+    }
+    if (has_step_[right - 1] || has_step_[right]) {
+      return;
+    }
     if (left.leader != shard.leader) {
       const auto leader_successor =
           std::ranges::find(shard.replicas, left.leader, &ReplicaInfo::node);
@@ -282,6 +296,28 @@ class Planner {
     }
   }
 
+  void change_read_replicas() {
+    readers_.count_copies(cluster_);
+    for (std::size_t i = 0; i < cluster_info_.shards.size(); ++i) {
+      const ShardInfo& shard = cluster_info_.shards[i];
+      const Policy* policy = cluster_.policy_of(shard.keyspace);
+      if (policy == nullptr || policy->keyspace->read_replicas.empty() || has_step_[i] ||
+          shard.changing || !is_led(shard) || merging_of(i) != Merging::no) {
+        continue;
+      }
+      // Without room for another copy, only removals are planned.
+      const Limits limits{.copies_to_node = can_send(shard) ? limits_.copies_to_node : 0};
+      std::optional<Step> step = readers_.next_step(i, *policy, cluster_, limits);
+      if (step.has_value() && step->kind == StepKind::add_learner) {
+        begin_replica_copy(shard, cluster_.at(step->node), std::move(step->reason));
+      } else if (step.has_value() && plan_.steps.size() < limits_.steps) {
+        step->shard = shard.id;
+        step->configuration = shard.configuration;
+        plan_.steps.push_back(*std::move(step));
+      }
+    }
+  }
+
   bool can_send(const ShardInfo& shard) {
     return !has_step_[index_of(shard)] && cluster_.replica_copies() < limits_.replica_copies &&
            cluster_.at(shard.leader).outgoing_transfers < limits_.copies_from_node;
@@ -316,7 +352,8 @@ class Planner {
     return merging_of(i) == Merging::right ? &cluster_info_.shards[i - 1] : nullptr;
   }
 
-  const ClusterInfo& cluster_info_;
+  ReadReplicas readers_;
+  const ClusterInfo& cluster_info_;  // without read replicas
   const Limits& limits_;
   Cluster cluster_;
   ShardPlanner evaluator_;

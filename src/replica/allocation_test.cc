@@ -125,6 +125,7 @@ class LeanProtocol final : public protocol::Protocol {
   const model::Configuration& configuration() const override { return configuration_; }
   std::vector<model::Member> possible_members() const override { return configuration_.voters; }
   model::Term term_at(model::LogIndex) const override { return model::Term(1); }
+  void set_timeouts(const model::Timeouts&) override {}
   bool lease_covers(base::Instant) const override { return true; }
   model::LogIndex commit_index() const override { return last_; }
   std::string describe(const protocol::TraceRecord&) const override { return {}; }

@@ -142,6 +142,8 @@ void Replica::set_space(Space space) { impl_->health().set_space(space); }
 
 void Replica::set_damaged(bool damaged) { impl_->health().set_damaged(damaged); }
 
+void Replica::set_timeouts(const model::Timeouts& timeouts) { impl_->set_timeouts(timeouts); }
+
 void Replica::set_diverged(bool diverged) { impl_->set_diverged(diverged); }
 
 void Replica::set_write_stalled(bool stalled) { impl_->set_write_stalled(stalled); }

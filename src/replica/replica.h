@@ -241,6 +241,8 @@ class Replica final {
   // reads and writes and transfers leadership, but still stores entries and votes. Must not be
   // called from within apply.
   void set_diverged(bool diverged);
+  // Ends this replica's leases; new ones need peers with the same lease (docs/design/0045).
+  void set_timeouts(const model::Timeouts& timeouts);
   // Engine back-pressure: refuse proposals with busy while true.
   void set_write_stalled(bool stalled);
   // A quiesced replica learns of node failures only from the store. Returns whether it must wake

@@ -119,9 +119,18 @@ ClusterRouter::ClusterRouter(port::Executor& executor, ShardAccess& shards,
 
 ClusterRouter::~ClusterRouter() = default;
 
-void ClusterRouter::set_map(std::shared_ptr<const ShardMap> map) {
+void ClusterRouter::set_map(std::shared_ptr<ShardMap> map) {
   impl_->context.set_map(std::move(map));
   impl_->waits.on_map_changed();
+}
+
+void ClusterRouter::patch_map(ShardMapPatch patch) {
+  impl_->context.patch_map(std::move(patch));
+  impl_->waits.on_map_changed();
+}
+
+void ClusterRouter::copy_orders(const model::Directory& directory) {
+  impl_->context.copy_orders(directory);
 }
 
 const ShardMap& ClusterRouter::map() const { return impl_->context.map(); }

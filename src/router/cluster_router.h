@@ -58,7 +58,10 @@ class ClusterRouter final : public Router, public replica::SessionListener {
   ~ClusterRouter() override;
 
   // Installs the current directory. Routers of removed shards stop, and their calls are rerouted.
-  void set_map(std::shared_ptr<const ShardMap> map);
+  void set_map(std::shared_ptr<ShardMap> map);
+  // The same for a few shards, in time that hardly depends on the size of the map.
+  void patch_map(ShardMapPatch patch);
+  void copy_orders(const model::Directory& directory);
   [[nodiscard]] const ShardMap& map() const;
   // Whether a database that is missing from the map is known not to exist.
   void trust_map(bool is_trusted);

@@ -182,7 +182,7 @@ TEST_F(ClusterRouterTest, AShardThatIsGoneKeepsItsCallsForAShortWhile) {
 TEST_F(ClusterRouterTest, AShardThatIsInTheMapAgainKeepsItsCalls) {
   TestCall& write = submit(open(), set("x"));
   register_at(3);
-  const std::shared_ptr<const ShardMap> both =
+  const std::shared_ptr<ShardMap> both =
       map_of({{.shard = 2, .lower = ""}, {.shard = 3, .lower = "m"}});
   router_->set_map(map_of({{.shard = 2, .lower = ""}}));
   router_->set_map(both);

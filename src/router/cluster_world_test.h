@@ -64,8 +64,7 @@ struct ShardBoundary {
   std::string lower;
 };
 
-[[nodiscard]] inline std::shared_ptr<const ShardMap> map_of(
-    const std::vector<ShardBoundary>& cuts) {
+[[nodiscard]] inline std::shared_ptr<ShardMap> map_of(const std::vector<ShardBoundary>& cuts) {
   model::Directory directory;
   if (!cuts.empty()) {
     model::KeyspaceRecord& keyspace = directory.keyspaces.emplace_back();
@@ -80,7 +79,7 @@ struct ShardBoundary {
                     .upper = i + 1 == cuts.size() ? "" : cuts[i + 1].lower};
   }
   codec::sort_directory(directory);
-  return std::make_shared<const ShardMap>(std::move(directory));
+  return std::make_shared<ShardMap>(std::move(directory));
 }
 
 [[nodiscard]] inline std::string command_of(const std::vector<codec::Operation>& operations) {

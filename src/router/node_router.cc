@@ -351,8 +351,8 @@ void NodeRouter::Impl::on_reply_frame(model::NodeId from, base::ByteView body) {
     if (record.error != 0) {
       results = std::unexpected(error_from(record.error));
     }
-    if (record.kind == ReplyKind::read_result) {
-      reads.on_reply(record.number, results);
+    if (is_read_result(record.kind)) {
+      reads.on_reply(record, results);
     } else if (writes.owns(record.session)) {
       if (record.kind == ReplyKind::result) {
         writes.on_result(model::Serial(record.number), results);
@@ -505,9 +505,8 @@ void NodeRouter::on_disconnected(model::NodeId peer) {
   }
 }
 
-void NodeRouter::set_read_routing(std::optional<base::ChoicePolicy> policy,
-                                  std::vector<base::ReplicaWeight> replicas) {
-  impl_->reads.set_routing(policy, std::move(replicas));
+void NodeRouter::set_read_routing(FollowerReads reads) {
+  impl_->reads.set_routing(std::move(reads));
 }
 
 void NodeRouter::read_at(model::NodeId tail) { impl_->reads.set_tail(tail); }

@@ -99,6 +99,18 @@ struct RouterLoad {
   std::size_t bytes = 0;
 };
 
+// Where the follower reads of a shard go.
+struct FollowerReads {
+  // Balances them over `replicas`. None: they go to the local replica, or else to the leader.
+  std::optional<base::ChoicePolicy> policy = {};
+  std::vector<base::ReplicaWeight> replicas = {};
+  // The replicas stand in for a local one, so they also get session reads and unbounded reads.
+  // Since cluster version 5.
+  bool are_near = false;
+  // A read that a replica has not answered by then goes to the leader.
+  base::Duration timeout = base::Duration::milliseconds(100);
+};
+
 class NodeRouter final : public Router, public replica::SessionListener {
  public:
   NodeRouter(port::Executor& executor, Shard& shard, peer::Transport& transport,
@@ -132,10 +144,7 @@ class NodeRouter final : public Router, public replica::SessionListener {
   void on_connected(model::NodeId peer);
   void on_disconnected(model::NodeId peer);
 
-  // Balances follower reads over these nodes. Without a policy they go to the local replica, or to
-  // the leader if there is none.
-  void set_read_routing(std::optional<base::ChoicePolicy> policy,
-                        std::vector<base::ReplicaWeight> replicas);
+  void set_read_routing(FollowerReads reads);
   // For chain replication: the node that serves linearizable reads. None: the leader.
   void read_at(model::NodeId tail);
 

@@ -1,6 +1,7 @@
 #include "router/shard_map.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace ostraka::router {
@@ -18,6 +19,42 @@ ShardMap::ShardMap(model::Directory directory) : directory_(std::move(directory)
     has_commit_waits_ |= directory_.keyspaces[i].commit_wait_ms != 0;
     has_etcd_keyspaces_ |= directory_.keyspaces[i].api == model::KeyspaceApi::etcd;
   }
+}
+
+std::vector<model::ShardRecord> ShardMap::apply(ShardMapPatch patch) {
+  std::vector<model::ShardRecord>& shards = directory_.shards;
+  const auto first = shards.begin() + static_cast<std::ptrdiff_t>(patch.first);
+  const auto last = first + static_cast<std::ptrdiff_t>(patch.count);
+  std::vector<model::ShardRecord> old(std::make_move_iterator(first),
+                                      std::make_move_iterator(last));
+  const bool has_same_ids =
+      std::ranges::equal(old, patch.shards, {}, &model::ShardRecord::id, &model::ShardRecord::id);
+  const std::size_t count = patch.shards.size();
+  if (count > patch.count) {
+    shards.insert(last, count - patch.count, model::ShardRecord());
+  } else {
+    shards.erase(first + static_cast<std::ptrdiff_t>(count), last);
+  }
+  std::ranges::move(patch.shards, shards.begin() + static_cast<std::ptrdiff_t>(patch.first));
+  if (has_same_ids) {
+    return old;
+  }
+  std::erase_if(by_id_, [&patch](const auto& each) {
+    return each.second >= patch.first && each.second < patch.first + patch.count;
+  });
+  for (auto& [id, index] : by_id_) {
+    index = index < patch.first ? index : index + count - patch.count;
+  }
+  for (std::size_t i = patch.first; i < patch.first + count; ++i) {
+    const std::pair entry(shards[i].id, i);
+    by_id_.insert(std::ranges::lower_bound(by_id_, entry), entry);
+  }
+  return old;
+}
+
+void ShardMap::copy_orders(const model::Directory& directory) {
+  directory_.next_shard = directory.next_shard;
+  directory_.orders = directory.orders;
 }
 
 const model::ShardRecord* ShardMap::shard(model::ShardId id) const {

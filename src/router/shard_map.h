@@ -1,6 +1,6 @@
 // This node's view of which shard has which keys: the directory, indexed for lookups.
 //
-// Immutable after construction, and shared by pointer. Threads: any.
+// Threads: one reactor.
 #pragma once
 
 #include "base/bytes.h"
@@ -15,13 +15,25 @@
 
 namespace ostraka::router {
 
+// New records for a run of neighbouring shards, which cover the same keys as the old ones.
+struct ShardMapPatch {
+  std::size_t first = 0;  // index into the map's shards
+  std::size_t count = 0;
+  std::vector<model::ShardRecord> shards = {};
+};
+
 class ShardMap {
  public:
   ShardMap() = default;
   // Requires a sorted directory (codec::sort_directory).
   explicit ShardMap(model::Directory directory);
 
-  // Null if not found. Pointers are valid as long as the map.
+  // Returns the replaced records.
+  std::vector<model::ShardRecord> apply(ShardMapPatch patch);
+  // Copies what changes along with the shards: the operator's orders and the next identifier.
+  void copy_orders(const model::Directory& directory);
+
+  // Null if not found. Pointers are valid until the map changes.
   [[nodiscard]] const model::KeyspaceRecord* keyspace(model::KeyspaceId id) const;
   [[nodiscard]] const model::KeyspaceRecord* database(std::uint32_t number) const;
   [[nodiscard]] const model::KeyspaceRecord* named(std::string_view name) const;

@@ -17,6 +17,7 @@ struct EngineEntry {
   std::uint64_t (*round_of)(model::Term) = nullptr;
 };
 
+// In the order of their stored numbers, which start at 1.
 [[nodiscard]] std::span<const EngineEntry> engines();
 // Looks an engine up by its command-line name; null if unknown.
 [[nodiscard]] const protocol::EngineProbe* engine_named(std::string_view name);

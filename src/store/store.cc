@@ -76,6 +76,8 @@ void Store::set_suspended(std::vector<model::ShardId> sorted) {
   exclusive().set_departing(std::move(sorted));
 }
 
+void Store::set_timeouts(const model::Timeouts& timeouts) { exclusive().set_timeouts(timeouts); }
+
 void Store::wake(model::ShardId shard) {
   if (HostedReplica* const hosted = impl_->hosted(shard); hosted != nullptr) {
     hosted->call([](replica::Replica& replica) { replica.wake(); });

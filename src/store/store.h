@@ -187,6 +187,9 @@ class Store final {
   void set_suspended(bool suspended);
   void set_suspended(
       std::vector<model::ShardId> sorted);  // also suspends these, which are moving to other nodes
+  // For all current and future replicas. After a restart a node must wait out its promises, so the
+  // caller stores a longer lease durably first, and passes it again before any shard is opened.
+  void set_timeouts(const model::Timeouts& timeouts);
   // True while a replica is being deleted: the engine may still hold its keys.
   [[nodiscard]] bool is_deleting() const;
   // A client waits for this shard's leader. A quiesced local replica is woken ahead of the wake

@@ -4,9 +4,11 @@
 #include "admin/views/keyspace_view.h"
 #include "cluster/directory/change_stream_definition.h"
 #include "cluster/directory/keyspace_definition.h"
+#include "cluster/directory/primary_backup_shards.h"
 #include "cluster/json_text.h"
 #include "cluster/migration/migration_run.h"
 #include "codec/cluster/migration_fence.h"
+#include "model/replication_descriptor.h"
 
 #include <fmt/format.h>
 
@@ -59,10 +61,13 @@ base::Result<cluster::KeyspaceDefinition> definition_for(Json order, std::uint32
   order["database"] = router::kDefaultDatabases;
   OSTRAKA_ASSIGN(cluster::KeyspaceDefinition definition,
                  cluster::parse_keyspace(cluster::to_text(order), nodes));
-  if (definition.record.replication.kind != model::ReplicationKind::consensus) {
+  const model::Replication& replication = definition.record.replication;
+  // The switch relies on fences in the shards' logs, which a failover must not lose.
+  if (!model::descriptor_of(replication).has_shards ||
+      model::has_mode(replication, model::BackupMode::performance)) {
     return wrong_order(
-        "databases 0 to 15 always use consensus, even when sharded: for another 'replication' "
-        "create a keyspace");
+        "databases 0 to 15 can be neither leaderless nor in performance mode: create a keyspace "
+        "for that");
   }
   definition.record.database = database;
   definition.record.phase = MigrationPhase::filling;
@@ -143,6 +148,10 @@ base::Result<std::string> DatabaseRequests::request_resharding(
                  definition_for(Json::parse(body, nullptr, /*allow_exceptions=*/false), database,
                                 parts_.store.members().size()));
   OSTRAKA_TRY(context_.adapt_to_version(definition.record, /*is_new=*/true));
+  if (definition.record.replication.kind != model::ReplicationKind::consensus &&
+      meta_shard.cluster_version() < model::kClusterVersionZones) {
+    return wrong_order("databases 0 to 15 use consensus until the cluster has version 5");
+  }
   if (definition.record.history_ms == 0) {
     definition.record.history_ms =
         static_cast<std::uint64_t>(meta_shard.state_machine().history_ms());
@@ -161,6 +170,7 @@ base::Result<std::string> DatabaseRequests::request_resharding(
   OSTRAKA_ASSIGN(const auto initial_members,
                  parts_.controller.choose_initial_members(directory, definition.record,
                                                           definition.split_points.size() + 1));
+  OSTRAKA_TRY(cluster::check_initial_members(definition.record, initial_members.front().size()));
   const cluster::NewKeyspace added = cluster::add_keyspace(directory, definition, initial_members);
   change.put(added.record);
   for (const model::ShardRecord& shard : added.shards) {

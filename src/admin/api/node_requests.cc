@@ -147,6 +147,13 @@ void NodeRequests::list_nodes(const std::string& /*body*/, cluster::ReadDirector
                               OnReply on_reply) {
   Json view = view_of_nodes(parts_.store.members(), now.directory,
                             parts_.controller.cluster_info_of(now.directory), parts_.nodes);
+  for (const model::Member& member : parts_.store.members()) {
+    if (parts_.controller.is_cut_off_from(member.id)) {
+      view["shortcomings"].push_back(member.name +
+                                     " answers other nodes, but not the leader of databases 0 to "
+                                     "15: check the link");
+    }
+  }
   parts_.rings.add_to_nodes(now.directory, view["nodes"]);
   on_reply(cluster::to_text(view));
 }

@@ -3,6 +3,7 @@
 #include "cluster/directory/etcd_definition.h"
 #include "cluster/directory/keyspace_definition.h"
 #include "cluster/directory/replication_definition.h"
+#include "cluster/directory/zone_definition.h"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -136,6 +137,18 @@ base::Status RequestContext::adapt_to_version(model::KeyspaceRecord& keyspace, b
     OSTRAKA_TRY(cluster::check_etcd_version(meta_shard->cluster_version()));
   }
   OSTRAKA_TRY(cluster::check_served(keyspace.replication, meta_shard->cluster_version()));
+  OSTRAKA_TRY(cluster::check_zones_version(keyspace, meta_shard->cluster_version()));
+  if (keyspace.engine != 0 &&
+      meta_shard->cluster_version() < model::kClusterVersionKeyspaceEngines) {
+    return base::fail(base::ErrorCode::unsupported,
+                      "an engine per keyspace needs cluster version 5: upgrade every node, and see "
+                      "--raise-version-after");
+  }
+  if (keyspace.split_tags && meta_shard->cluster_version() < model::kClusterVersionSplitTags) {
+    return base::fail(base::ErrorCode::unsupported,
+                      "'split_tags' needs cluster version 5: upgrade every node, and see "
+                      "--raise-version-after");
+  }
   OSTRAKA_TRY(cluster::resolve_pipeline_order(keyspace, meta_shard->cluster_version(), is_new));
   if (keyspace.commit_wait_ms != 0 &&
       meta_shard->cluster_version() < model::kClusterVersionTransactions) {

@@ -10,10 +10,12 @@ RequestDispatcher::RequestDispatcher(const RequestContext::Parts& parts)
       keyspaces_(context_),
       shards_(context_),
       nodes_(context_),
+      settings_(context_),
       queries_{
           {"keyspaces", std::bind_front(&KeyspaceRequests::list_keyspaces, &keyspaces_)},
           {"shards", std::bind_front(&ShardRequests::list_shards, &shards_)},
           {"nodes", std::bind_front(&NodeRequests::list_nodes, &nodes_)},
+          {"cluster", std::bind_front(&SettingsRequests::show, &settings_)},
           {"keyspace/show", std::bind_front(&KeyspaceRequests::show, &keyspaces_)},
       },
       changes_{
@@ -21,6 +23,7 @@ RequestDispatcher::RequestDispatcher(const RequestContext::Parts& parts)
           {"keyspace/drop", std::bind_front(&KeyspaceRequests::drop, &keyspaces_)},
           {"keyspace/alter", std::bind_front(&KeyspaceRequests::alter, &keyspaces_)},
           {"node/change", std::bind_front(&NodeRequests::change_node, &nodes_)},
+          {"cluster/set", std::bind_front(&SettingsRequests::change, &settings_)},
           {"shard/split", std::bind_front(&ShardRequests::split, &shards_)},
           {"shard/merge", std::bind_front(&ShardRequests::merge, &shards_)},
           {"shard/move", std::bind_front(&ShardRequests::move, &shards_)},

@@ -6,6 +6,7 @@
 #include "admin/api/keyspace_requests.h"
 #include "admin/api/node_requests.h"
 #include "admin/api/request_context.h"
+#include "admin/api/settings_requests.h"
 #include "admin/api/shard_requests.h"
 
 #include <map>
@@ -28,6 +29,7 @@ class RequestDispatcher {
   KeyspaceRequests keyspaces_;
   ShardRequests shards_;
   NodeRequests nodes_;
+  SettingsRequests settings_;
   std::map<std::string_view, RequestContext::Handler> queries_;
   std::map<std::string_view, RequestContext::Handler> changes_;  // may write to the directory
 };

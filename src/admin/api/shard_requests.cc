@@ -22,6 +22,22 @@
 namespace ostraka::admin {
 namespace {
 
+// A number is a slot. Any other text is a key, if the keyspace may split a slot. Empty: neither.
+std::string position_among_slots(const nlohmann::ordered_json& at,
+                                 const model::ShardBounds& bounds) {
+  const std::string text = at.is_string() ? at.get<std::string>() : at.dump();
+  std::uint32_t slot = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), slot);
+  if (error == std::errc() && end == text.data() + text.size()) {
+    return codec::slot_begin(slot);
+  }
+  std::string position;
+  if (const auto key = cluster::key_from_json(at); key.has_value() && bounds.splits_tags) {
+    codec::append_position(position, model::Partition::slots, *key);
+  }
+  return position;
+}
+
 using Json = nlohmann::ordered_json;
 
 base::Status check_can_split(const model::Directory& directory, const model::ShardRecord& shard) {
@@ -42,7 +58,7 @@ std::string ShardRequests::activity_of(model::ShardId shard,
   if (const cluster::ReceivedShardReport* heard = parts_.reports.recent_report(shard);
       heard != nullptr && text.empty()) {
     for (const cluster::ReportedReplica& copy : heard->report.replicas) {
-      if (!copy.votes) {
+      if (!copy.votes && !copy.is_current) {  // a learner that has caught up may be a read replica
         text += (text.empty() ? "copied to " : ",") + context_.name_of(copy.node);
       }
     }
@@ -118,11 +134,7 @@ void ShardRequests::split(const std::string& body, cluster::ReadDirectory now, O
     const auto heard = parts_.reports.heard().find(parent->id);
     position = heard == parts_.reports.heard().end() ? "" : heard->second.report.split_at;
   } else if (parent->bounds.partition == model::Partition::slots) {
-    const std::string text = at->is_string() ? at->get<std::string>() : at->dump();
-    std::uint32_t slot = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), slot);
-    position = error == std::errc() && end == text.data() + text.size() ? codec::slot_begin(slot)
-                                                                        : std::string();
+    position = position_among_slots(*at, parent->bounds);
   } else if (parent->bounds.partition == model::Partition::range) {
     position = cluster::key_from_json(*at).value_or("");
   }
@@ -134,7 +146,7 @@ void ShardRequests::split(const std::string& body, cluster::ReadDirectory now, O
     return;
   }
   if (base::Status whole = cluster::check_split_point(parent->bounds.partition, position);
-      !whole.has_value()) {
+      !whole.has_value() && !parent->bounds.splits_tags) {
     on_reply(std::unexpected(std::move(whole).error()));
     return;
   }

@@ -4,6 +4,7 @@
 #include "cluster/directory/key_text.h"
 #include "cluster/directory/keyspace_definition.h"
 #include "cluster/directory/primary_backup_shards.h"
+#include "cluster/directory/replication_definition.h"
 #include "cluster/migration/migration_run.h"
 #include "codec/cluster/migration_fence.h"
 #include "codec/cluster/position.h"
@@ -134,6 +135,18 @@ Json definition_of(const model::KeyspaceRecord& keyspace) {
   model::for_each_field(keyspace.replication, [&definition](const char* field, const auto& value) {
     definition[field] = value;
   });
+  if (keyspace.engine != 0) {
+    definition["engine"] = cluster::engine_name_of(keyspace);
+  }
+  if (keyspace.split_tags) {
+    definition["split_tags"] = true;
+  }
+  if (!keyspace.zone_replicas.empty()) {
+    definition["zone_replicas"] = keyspace.zone_replicas;
+  }
+  if (!keyspace.read_replicas.empty()) {
+    definition["read_replicas"] = keyspace.read_replicas;
+  }
   if (keyspace.changes_ms != 0) {
     definition["changes_ms"] = keyspace.changes_ms;
   }

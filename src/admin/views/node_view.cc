@@ -2,8 +2,10 @@
 
 #include "cluster/directory/primary_backup_shards.h"
 #include "placement/overview.h"
+#include "router/router.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
@@ -63,6 +65,27 @@ void add_load(const cluster::NodeReport& report, Json& row) {
   row["writes"] = report.writes;
 }
 
+// Every member has a replica of the meta shard, a witness too.
+void add_witness_problems(const std::vector<model::Member>& members,
+                          const model::Directory& directory, Json& problems) {
+  std::vector<std::uint32_t> unsharded;
+  for (std::uint32_t database = 0; database < router::kDefaultDatabases; ++database) {
+    if (std::ranges::none_of(directory.keyspaces, [database](const model::KeyspaceRecord& each) {
+          return each.database == database && each.phase == model::MigrationPhase::serving;
+        })) {
+      unsharded.push_back(database);
+    }
+  }
+  for (const model::Member& member : members) {
+    if (!unsharded.empty() && model::is_witness(model::labels_of(directory, member.id))) {
+      problems.push_back(fmt::format(
+          "the witness {} stores whatever is written to the unsharded databases ({}): 'ostraka "
+          "keyspace alter N --partition slots' moves a database off it",
+          member.name, fmt::join(unsharded, ", ")));
+    }
+  }
+}
+
 }  // namespace
 
 Json view_of_nodes(const std::vector<model::Member>& members, const model::Directory& directory,
@@ -97,6 +120,7 @@ Json view_of_nodes(const std::vector<model::Member>& members, const model::Direc
        placement::placement_problems(cluster_info, names)) {
     lacks.push_back(lack.text);
   }
+  add_witness_problems(members, directory, lacks);
   const placement::Overview overview = placement::overview(cluster_info);
   return {{"nodes", std::move(list)},
           {"shards", overview.shards},

@@ -50,6 +50,7 @@ void print_replicas(const Json& keyspace, const char* unit) {
   fmt::print("replicas per {}: {}{}{}\n", unit, number(keyspace, "replicas"),
              spread.empty() ? "" : ", spread by " + spread,
              leaders.empty() || leaders == "-" ? "" : "; preferred leaders: " + leaders);
+  print_zones(keyspace);
 }
 
 void print_etcd_definition(const Json& keyspace) {
@@ -169,6 +170,7 @@ void KeyspaceChanges::declare_alter() {
   alter_->add_option(
       "--spread", spread_,
       "Labels whose values must differ between replicas, such as zone,host; '' for none");
+  zones_.declare(*alter_);
   alter_->add_option("--prefer-leader", prefer_leader_,
                      "Prefer leaders on nodes with this LABEL=VALUE; '' for no preference");
   alter_
@@ -197,8 +199,7 @@ void KeyspaceChanges::declare_alter() {
       ->needs(partition);
   alter_->add_option("--db", database_,
                      "The database number of an existing keyspace cannot be changed");
-  // Accepted so that the server can explain why they cannot change.
-  replication_.declare(*alter_, "");
+  replication_.declare(*alter_, "Replication, only with --partition");
   alter_->footer(
       "Omitted settings are unchanged. Replicas are added and removed online, a few at a time.\n"
       "Databases 0 to 15 share one history retention: ostraka keyspace alter 0 --history 1h\n"
@@ -266,6 +267,7 @@ int KeyspaceChanges::alter() {
     }
   };
   replication_.add_to(body);
+  zones_.add_to(body);
   put("replicas", replicas_);
   put("prefer_leader", prefer_leader_);
   put("split_bytes", split_bytes_);

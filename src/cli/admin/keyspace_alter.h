@@ -3,6 +3,7 @@
 
 #include "cli/admin/admin_client.h"
 #include "cli/admin/replication_flags.h"
+#include "cli/admin/zone_flags.h"
 
 #include <CLI/CLI.hpp>
 
@@ -15,7 +16,8 @@ namespace ostraka::cli {
 
 inline constexpr const char* kReadsHelp =
     "Policy that selects the replica for reads after READONLY: near (the local replica, otherwise "
-    "the leader), round-robin, weighted, random, least-connections, weighted-least-connections, "
+    "the leader), zone (the local replica, otherwise one in the node's zone), round-robin, "
+    "weighted, random, least-connections, weighted-least-connections, "
     "source, latency";
 
 // A JSON string if the key is UTF-8. Otherwise an array of bytes, which a string cannot represent.
@@ -52,6 +54,7 @@ class KeyspaceChanges {
   std::optional<std::uint32_t> shards_;
   std::vector<std::string> split_at_;
   ReplicationFlags replication_;
+  ZoneFlags zones_;
   bool no_wait_ = false;
   std::optional<std::uint32_t> database_;
   CLI::App* show_ = nullptr;

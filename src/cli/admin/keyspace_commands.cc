@@ -139,6 +139,10 @@ class KeyspaceCommand final : public Command {
     create_->add_option(
         "--split-ops", split_ops_,
         "Split a shard above this many operations per second; 0 = never (default: 5000)");
+    create_->add_flag("--split-tags", split_tags_,
+                      "Let splits separate the keys of one slot or {tag}; commands across such a "
+                      "split stay atomic, as transactions");
+    zones_.declare(*create_);
     create_->add_option("--prefer-leader", prefer_leader_,
                         "Prefer leaders on nodes with this LABEL=VALUE");
     create_->add_option("--read-policy,--reads", reads_, kReadsHelp);
@@ -170,6 +174,10 @@ class KeyspaceCommand final : public Command {
       body["compact_after_ms"] = *compact_after_ms_;
     }
     replication_.add_to(body);
+    zones_.add_to(body);
+    if (split_tags_) {
+      body["split_tags"] = true;
+    }
     if (!partition_.empty()) {
       body["partition"] = partition_;
     }
@@ -287,6 +295,8 @@ class KeyspaceCommand final : public Command {
   std::string reads_;
   std::optional<std::string> pipeline_order_;
   ReplicationFlags replication_;
+  ZoneFlags zones_;
+  bool split_tags_ = false;
   bool confirmed_ = false;
   KeyspaceChanges changes_;
   CLI::App* list_ = nullptr;
@@ -307,7 +317,8 @@ class ShardCommand final : public Command {
     split_->add_option("shard,--shard", shard_, "Shard ID")->required();
     split_->add_option(
         "--at", at_,
-        "First key or slot of the new shard (default: the point that halves the load)");
+        "First key or slot of the new shard; with --split-tags a slots keyspace also takes a key "
+        "(default: the point that halves the load)");
     split_->footer("Examples:\n  ostraka shard split 7\n  ostraka shard split 7 --at orders:m");
     merge_ = app->add_subcommand("merge", "Merge a shard with its right neighbour");
     merge_->add_option("shard,--shard", shard_, "Shard ID")->required();

@@ -26,6 +26,9 @@ void ReplicationFlags::declare(CLI::App& app, const std::string& heading) {
                  "chain: writes enter at the head and are acknowledged by the tail; leaderless: "
                  "read and write quorums on a hash ring")
       ->group(heading);
+  app.add_option("--engine", engine_,
+                 "Consensus: raft, multi-paxos or zab (default: the cluster's engine)")
+      ->group(heading);
   app.add_option("--mode", mode_,
                  "Primary-backup: writes wait for backups always (protection, the default), while "
                  "the backups respond (availability), or never (performance)")
@@ -58,6 +61,7 @@ void ReplicationFlags::add_to(nlohmann::ordered_json& body) const {
     }
   };
   put("replication", kind_);
+  put("engine", engine_);
   put("mode", mode_);
   put("sync", synchronous_);
   put("alone_after_ms", alone_after_ms_);
@@ -71,6 +75,8 @@ std::string replication_cell(const nlohmann::ordered_json& keyspace) {
   std::string text = keyspace.contains("replication") ? cell(keyspace, "replication") : "consensus";
   if (keyspace.contains("mode")) {
     text += fmt::format(" ({})", cell(keyspace, "mode"));
+  } else if (keyspace.contains("engine")) {
+    text += fmt::format(" ({})", cell(keyspace, "engine"));
   } else if (keyspace.contains("conflict")) {
     text += fmt::format(" (R={} W={}, {})", cell(keyspace, "read_quorum"),
                         cell(keyspace, "write_quorum"), cell(keyspace, "conflict"));

@@ -13,13 +13,14 @@ namespace ostraka::cli {
 
 class ReplicationFlags {
  public:
-  // Lists the flags under `heading` in --help. An empty heading hides them.
+  // Lists the flags under `heading` in --help.
   void declare(CLI::App& app, const std::string& heading);
   // Adds the flags that were given as fields of a keyspace definition.
   void add_to(nlohmann::ordered_json& body) const;
 
  private:
   std::optional<std::string> kind_;
+  std::optional<std::string> engine_;
   std::optional<std::string> mode_;
   std::optional<std::uint32_t> synchronous_;
   std::optional<std::uint64_t> alone_after_ms_;

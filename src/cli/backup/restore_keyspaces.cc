@@ -5,6 +5,7 @@
 #include "client/http_client.h"
 #include "model/replication_descriptor.h"
 #include "model/replication_names.h"
+#include "protocol/engines/engines.h"
 
 #include <fmt/format.h>
 
@@ -18,14 +19,10 @@ namespace {
 
 const base::Duration kKeyspaceAnswerMax = base::Duration::seconds(15);
 // Indexed by model::ReadRouting.
-constexpr std::array<const char*, 8> kReadsNames = {"near",
-                                                    "round-robin",
-                                                    "weighted",
-                                                    "random",
-                                                    "least-connections",
-                                                    "weighted-least-connections",
-                                                    "source",
-                                                    "latency"};
+constexpr std::array<const char*, 9> kReadsNames = {
+    "near",   "round-robin",       "weighted",
+    "random", "least-connections", "weighted-least-connections",
+    "source", "latency",           "zone"};
 // Automatic splits add more shards if the data needs them.
 constexpr std::size_t kRestoredShardsMax = 256;
 
@@ -38,6 +35,9 @@ void add_shard_fields(const backup::RestoredDatabase& restored, nlohmann::ordere
   body["split_ops"] = keyspace.split_ops;
   body["reads"] = kReadsNames.at(static_cast<std::size_t>(keyspace.reads));
   body["pipeline_order"] = model::pipeline_order_name(keyspace);
+  if (keyspace.split_tags) {
+    body["split_tags"] = true;
+  }
   if (is_range) {
     body["split_at"] = restored.split_points;
   } else {
@@ -56,6 +56,15 @@ nlohmann::ordered_json definition_of(const backup::RestoredDatabase& restored) {
     body["compact_after_ms"] = keyspace.compact_after_ms;
   } else if (model::descriptor_of(keyspace.replication).has_shards) {
     add_shard_fields(restored, body);
+  }
+  if (!keyspace.zone_replicas.empty()) {
+    body["zone_replicas"] = keyspace.zone_replicas;
+  }
+  if (!keyspace.read_replicas.empty()) {
+    body["read_replicas"] = keyspace.read_replicas;
+  }
+  if (keyspace.engine != 0) {
+    body["engine"] = protocol::find_engine(keyspace.engine)->name;
   }
   if (keyspace.replication.kind != model::ReplicationKind::consensus) {
     model::for_each_field(keyspace.replication,

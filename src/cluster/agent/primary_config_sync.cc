@@ -30,12 +30,16 @@ void PrimaryConfigSync::on_directory(const model::Directory& directory) {
   std::erase_if(known_,
                 [this](const auto& each) { return parts_.store.find(each.first) == nullptr; });
   for (const model::ShardRecord& shard : directory.shards) {
-    if (shard.primary_config &&
-        (parts_.store.find(shard.id) != nullptr ||
-         std::ranges::find(shard.replica_nodes, parts_.self, &model::ReplicaNode::node) !=
-             shard.replica_nodes.end())) {
-      learn(shard.id, shard.primary_config);
-    }
+    on_shard(shard);
+  }
+}
+
+void PrimaryConfigSync::on_shard(const model::ShardRecord& shard) {
+  if (shard.primary_config &&
+      (parts_.store.find(shard.id) != nullptr ||
+       std::ranges::find(shard.replica_nodes, parts_.self, &model::ReplicaNode::node) !=
+           shard.replica_nodes.end())) {
+    learn(shard.id, shard.primary_config);
   }
 }
 

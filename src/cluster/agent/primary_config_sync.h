@@ -36,6 +36,7 @@ class PrimaryConfigSync final : public replica::PrimaryConfigAuthority {
 
   // The directory may be stale.
   void on_directory(const model::Directory& directory);
+  void on_shard(const model::ShardRecord& shard);
   // Includes replicas that were opened since the last call.
   void notify_replicas();
   // The primary-backup shards that are assigned to this node.

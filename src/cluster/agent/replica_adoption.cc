@@ -110,10 +110,9 @@ DirectoryChange adopt_replicas(model::Directory& directory,
     const model::ShardId number = model::shard_number_of(replica.shard);
     directory.next_shard = std::max(directory.next_shard, model::ShardId(number.value() + 1));
     place_replica(directory, replica, self, changed);
-    const std::uint64_t kind = replica.shard.value() - number.value();
     directory.recoveries.push_back(
         {.id = {replica.shard},
-         .successor = model::ShardId(kind + take_shard_id(directory).value()),
+         .successor = model::in_range_of(replica.shard, take_shard_id(directory)),
          .survivor = self});
     change.put(directory.recoveries.back());
   }

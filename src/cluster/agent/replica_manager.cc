@@ -277,7 +277,8 @@ bool ReplicaManager::may_be_reassigned(model::ShardId shard) const {
 
 bool ReplicaManager::is_missing(const model::ShardRecord& record) const {
   return has(record.replica_nodes, parts_.self) && !record.expected && !record.merged &&
-         !is_recovered(directory_, record.id) && parts_.store.find(record.id) == nullptr;
+         !is_recovered(directory_, record.id) && parts_.store.find(record.id) == nullptr &&
+         !parts_.is_witness();
 }
 
 void ReplicaManager::begin_next_batch() {
@@ -426,7 +427,12 @@ void ReplicaManager::on_split(model::ShardId shard, model::ShardId child) {
 
 void ReplicaManager::ask_to_lead(model::ShardId shard) {
   const base::Instant now = parts_.executor.now();
-  campaigns_[shard] = {.until = now + kCampaignLimit, .next = now, .pause = kCampaignPause};
+  // A longer lease means longer round trips, and each campaign discards the replies to the last.
+  const model::Timeouts& timeouts = directory_.settings.timeouts;
+  campaigns_[shard] = {
+      .until = now + kCampaignLimit,
+      .next = now,
+      .pause = timeouts.lease_ms == model::kLeaseMsDefault ? kCampaignPause : timeouts.lease() / 2};
   campaigns_timer_->arm(now);
 }
 

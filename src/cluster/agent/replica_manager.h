@@ -18,6 +18,7 @@
 #include "store/store.h"
 
 #include <cstddef>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -35,6 +36,8 @@ class ReplicaManager {
     Log& log;
     model::ReplicaNode self;
     kv::StateMachineOptions state;  // for each replica
+    // The node was started as a witness, and the controller may not know that yet.
+    std::function<bool()> is_witness;
   };
 
   explicit ReplicaManager(Parts parts);
@@ -51,6 +54,7 @@ class ReplicaManager {
   [[nodiscard]] std::map<model::ShardId, std::string> kept() const;
   // A bounded list of the replicas that have a log but no state. The controller replaces them.
   [[nodiscard]] std::vector<model::ShardId> stateless() const;
+  [[nodiscard]] bool is_stateless(model::ShardId shard) const { return stateless_.contains(shard); }
   // After startup, replicas ignore messages until follow() is called or a timeout expires. This
   // call checks the timeout.
   void listen(base::Instant now);

@@ -1,7 +1,5 @@
 #include "cluster/agent/shard_agent.h"
 
-#include "cluster/directory/keyspace_definition.h"
-#include "cluster/directory/reported_bounds.h"
 #include "cluster/json_text.h"
 #include "cluster/rpc/admin_service.h"
 #include "txn/transaction_layer.h"
@@ -53,7 +51,8 @@ ShardAgent::ShardAgent(const Parts& parts, Listener& listener)
            .report_of = [this](model::ShardId shard) { return reports_.recent_report(shard); },
            .log = log_,
            .self = parts.self,
-           .state = parts.state}),
+           .state = parts.state,
+           .is_witness = [this] { return model::is_witness(parts_.labels); }}),
       adoption_({parts.store, directory_, log_, parts.self}),
       primary_configs_({parts.executor, parts.store, directory_, log_, parts.self.node}),
       diverged_({parts.executor, parts.store, parts.wal, parts.files, directory_, log_,
@@ -94,8 +93,8 @@ void ShardAgent::on_leader(model::ShardId shard) {
   const model::ShardRecord* record = router_.map().shard(shard);
   const bool has_moved =
       record != nullptr && reports_.heard().at(shard).report.epoch > record->bounds.epoch;
-  if (expected_.contains(shard) || has_moved) {
-    route();
+  if (map_builder_.expected(shard) != nullptr || has_moved) {
+    route(routed_bounds(shard));
   }
   router_.on_leader_heard(shard);
   listener_.on_leader_heard(shard);
@@ -143,6 +142,7 @@ void ShardAgent::hand_over() {
 
 void ShardAgent::stop() {
   timer_->disarm();
+  timeouts_.stop();
   checkpoints_.stop();
   frozen_.stop();
   replicas_.stop();
@@ -188,7 +188,8 @@ void ShardAgent::tick() {
   if (may_begin) {
     announce_self(router_.map().directory(), meta_shard->cluster_version());
   }
-  if (may_begin && version != 0) {
+  // Without keyspaces only the voter controller needs reports, for the links between the nodes.
+  if ((may_begin && version != 0) || meta_shard->cluster_version() >= model::kClusterVersionZones) {
     nodes_.tick(replicas_.stateless());
   }
   const bool is_due = version != followed_ || replicas_.waits() ||
@@ -237,35 +238,71 @@ void ShardAgent::announce_self(const model::Directory& directory, model::Cluster
                   });
 }
 
-void ShardAgent::route() {
+// `reported`: keys whose shard has changed according to a report.
+void ShardAgent::route(const std::optional<model::ShardBounds>& reported) {
   const std::shared_ptr<const ReadDirectory> read = local_.read();
   if (read == nullptr) {
     return;
   }
+  const bool was_followed = followed_ != 0 && followed_ == routed_ && !reading_;
   routed_ = read->version;
-  checkpoints_.on_directory(*read);
-  retention_.on_directory(read->directory);
-  primary_configs_.on_directory(read->directory);
-  listener_.on_directory(read->directory);
-  reports_.begin();
-  reports_.keep_only(read->directory);
-  expected_.clear();
-  model::Directory directory = read->directory;
-  std::vector<model::ShardRecord>& shards = directory.shards;
-  take_bounds(shards, reports_.heard());
-  for (model::ShardRecord& shard : shards) {
-    model::ShardRecord* parent = shard.expected ? parent_of(shard, shards) : nullptr;
-    if (parent == nullptr) {
-      continue;
-    }
-    if (reports_.leader_of(shard.id).is_none()) {
-      expected_.insert(shard.id);
-    } else {
-      finish_split(*parent, shard);
-    }
+  const std::optional<ShardChanges> changes = local_.take_changes();
+  if (changes.has_value() && route_changes(*read, *changes) &&
+      (!reported.has_value() || patch_map(read->directory, *reported))) {
+    // Following copies the directory, and would decide nothing new about the local replicas.
+    followed_ = was_followed && !concerns_this_node(*changes) ? routed_ : followed_;
+  } else {
+    checkpoints_.on_directory(*read);
+    retention_.on_directory(read->directory);
+    primary_configs_.on_directory(read->directory);
+    listener_.on_directory(read->directory);
+    reports_.begin();
+    reports_.keep_only(read->directory);
+    router_.set_map(std::make_shared<router::ShardMap>(map_builder_.build(read->directory)));
   }
-  router_.set_map(std::make_shared<const router::ShardMap>(std::move(directory)));
   listener_.on_routed();
+}
+
+// Returns false if the map must be built anew.
+bool ShardAgent::route_changes(const ReadDirectory& read, const ShardChanges& changes) {
+  checkpoints_.on_shards(read.version, changes);
+  router_.copy_orders(read.directory);
+  return std::ranges::all_of(changes, [this, &read](const auto& change) {
+    const auto& [id, record] = change;
+    reports_.on_record(id, record.has_value());
+    if (record.has_value()) {
+      primary_configs_.on_shard(*record);
+      return patch_map(read.directory, record->bounds);
+    }
+    const std::optional<model::ShardBounds> old = routed_bounds(id);
+    return !old.has_value() || patch_map(read.directory, *old);
+  });
+}
+
+bool ShardAgent::patch_map(const model::Directory& directory, const model::ShardBounds& changed) {
+  std::optional<router::ShardMapPatch> patch =
+      map_builder_.patch(router_.map(), directory, changed);
+  if (patch.has_value()) {
+    router_.patch_map(*std::move(patch));
+  }
+  return patch.has_value();
+}
+
+std::optional<model::ShardBounds> ShardAgent::routed_bounds(model::ShardId shard) const {
+  const model::ShardRecord* const record = router_.map().shard(shard);
+  const model::ShardBounds* const bounds =
+      record != nullptr ? &record->bounds : map_builder_.expected(shard);
+  return bounds == nullptr ? std::nullopt : std::optional(*bounds);
+}
+
+bool ShardAgent::concerns_this_node(const ShardChanges& changes) const {
+  return std::ranges::any_of(changes, [this](const auto& change) {
+    const auto& [id, record] = change;
+    // A closed replica on this node may wait for the removal of its record.
+    return !record.has_value() || parts_.store.find(id) != nullptr || replicas_.is_stateless(id) ||
+           std::ranges::count(record->replica_nodes, parts_.self.node, &model::ReplicaNode::node) >
+               0;
+  });
 }
 
 void ShardAgent::follow() {
@@ -283,6 +320,7 @@ void ShardAgent::follow() {
             return each.replication.kind == model::ReplicationKind::leaderless && each.replicas < 2;
           });
       const bool is_new = std::exchange(followed_, read->version) != read->version;
+      timeouts_.follow(read->directory.settings.timeouts);
       adoption_.follow(*read);
       primary_configs_.on_directory(read->directory);
       replicas_.follow(std::move(read->directory));

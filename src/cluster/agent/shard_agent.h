@@ -14,7 +14,9 @@
 #include "cluster/agent/replica_manager.h"
 #include "cluster/agent/replica_shard.h"
 #include "cluster/agent/retention_reconciler.h"
+#include "cluster/agent/shard_map_builder.h"
 #include "cluster/agent/shard_version_upgrader.h"
+#include "cluster/agent/timeout_sync.h"
 #include "cluster/directory/directory_access.h"
 #include "cluster/directory/directory_checkpoints.h"
 #include "cluster/log.h"
@@ -30,7 +32,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <set>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -97,6 +99,7 @@ class ShardAgent {
   [[nodiscard]] NodeReports& node_reports() { return nodes_; }
   [[nodiscard]] DirectoryAccess& directory() { return directory_; }
   [[nodiscard]] RecoveryResponder& replica_inspection() { return recovery_responder_; }
+  [[nodiscard]] const model::Timeouts& timeouts() const { return timeouts_.in_force(); }
   [[nodiscard]] Log& log() { return log_; }
   [[nodiscard]] std::uint64_t lost_writes() const { return diverged_.lost_writes(); }
   // As ReplicaManager::kept().
@@ -131,7 +134,12 @@ class ShardAgent {
 
  private:
   void tick();
-  void route();
+  void route(const std::optional<model::ShardBounds>& reported = std::nullopt);
+  [[nodiscard]] bool route_changes(const ReadDirectory& read, const ShardChanges& changes);
+  [[nodiscard]] bool patch_map(const model::Directory& directory,
+                               const model::ShardBounds& changed);
+  [[nodiscard]] std::optional<model::ShardBounds> routed_bounds(model::ShardId shard) const;
+  [[nodiscard]] bool concerns_this_node(const ShardChanges& changes) const;
   void on_leader(model::ShardId shard);
   void announce_self(const model::Directory& directory, model::ClusterVersion version);
   void follow();
@@ -139,6 +147,7 @@ class ShardAgent {
   Parts parts_;
   Listener& listener_;
   RateLimitedLog log_;  // a blocked step is retried several times a second
+  TimeoutSync timeouts_{{parts_.executor, parts_.store, parts_.files, log_}};
   LoadSamples samples_;
   ShardReports reports_;
   NodeReports nodes_;
@@ -146,6 +155,9 @@ class ShardAgent {
   LeaderlessHost leaderless_host_;
   leaderless::Service leaderless_;
   router::ClusterRouter router_;
+  ShardMapBuilder map_builder_{reports_.heard(), [this](model::ShardId shard) {
+                                 return !reports_.leader_of(shard).is_none();
+                               }};
   LocalDirectory local_;
   DirectoryAccess directory_;
   DirectoryCheckpoints checkpoints_;
@@ -158,9 +170,8 @@ class ShardAgent {
   RecoveryResponder recovery_responder_;
   FrozenShards frozen_;
   std::unique_ptr<port::Timer> timer_;
-  std::uint64_t routed_ = 0;           // directory version of the router's map
-  std::set<model::ShardId> expected_;  // shards that the map expects from splits
-  std::uint64_t followed_ = 0;         // directory version that the local replicas follow
+  std::uint64_t routed_ = 0;    // directory version of the router's map
+  std::uint64_t followed_ = 0;  // directory version that the local replicas follow
   // `followed_` was read under the current leader of the meta shard.
   bool is_followed_recent_ = false;
   bool are_leaderless_keys_replicated_ = false;

@@ -62,7 +62,7 @@ void Controller::tick() {
   if (!leads()) {
     parts_.orders.forget();
     parts_.recovery.forget();
-    reported_nodes_.clear();  // a new leader restarts every node's timeout
+    liveness_.forget();
     arriving_.clear();
     known_.reset();
     announced_.clear();
@@ -72,7 +72,7 @@ void Controller::tick() {
     parts_.merge_controller.forget();
     return;
   }
-  note_nodes();
+  liveness_.observe();
   std::erase_if(changing_, [now](const auto& each) { return each.second <= now; });
   replica::Replica& meta_shard = *parts_.store.find(model::kMetaShard);
   if (working_ || local_directory_version(meta_shard) == 0) {
@@ -93,19 +93,6 @@ void Controller::tick() {
           }
         }
       });
-}
-
-void Controller::note_nodes() {
-  const base::Instant now = parts_.executor.now();
-  for (const model::Member& member : parts_.store.members()) {
-    reported_nodes_.try_emplace(member.id, now);
-  }
-  for (const peer::PeerConnectionStatus& peer : parts_.transport.status()) {
-    if (peer.connected) {
-      reported_nodes_[peer.id] = now;
-    }
-  }
-  reported_nodes_[parts_.self] = now;
 }
 
 void Controller::work(const ReadDirectory& now) {
@@ -401,9 +388,9 @@ base::Result<std::vector<std::vector<model::ReplicaNode>>> Controller::choose_in
   return initial_members;
 }
 
-base::Duration Controller::silence_duration(model::NodeId node) const {
-  const auto heard = reported_nodes_.find(node);
-  return heard == reported_nodes_.end() ? base::Duration() : parts_.executor.now() - heard->second;
+bool Controller::is_cut_off_from(model::NodeId node) const {
+  // The others notice a real failure a few seconds later than this node.
+  return liveness_.silence_of(node) >= kElections && liveness_.absence_of(node) < kSilent;
 }
 
 placement::ClusterInfo Controller::cluster_info_of(const model::Directory& directory) const {
@@ -417,7 +404,7 @@ placement::ClusterInfo Controller::cluster_info_of(const model::Directory& direc
     // A replica cannot be assigned to a node whose incarnation is unknown.
     node.alive = silence < kSilent && !member.incarnation.is_none();
     node.away = silence >= std::min(kRestart, parts_.dead_after);
-    node.declared_dead = silence >= parts_.dead_after;
+    node.declared_dead = liveness_.absence_of(member.id) >= parts_.dead_after;
     const auto record = std::ranges::find(directory.nodes, member.id, &model::NodeRecord::id);
     if (record != directory.nodes.end()) {
       node.labels = record->labels;

@@ -47,6 +47,7 @@
 #include "cluster/controller/unsafe_recovery.h"
 #include "cluster/directory/directory_access.h"
 #include "cluster/log.h"
+#include "cluster/reports/node_liveness.h"
 #include "cluster/reports/node_reports.h"
 #include "cluster/reports/shard_reports.h"
 #include "model/directory.h"
@@ -81,7 +82,7 @@ class Controller {
     ShardRecovery& recovery;
     Log& log;
     model::NodeId self;
-    // A node that is silent for this long is declared dead, and its shards are re-replicated.
+    // A node that is absent for this long is declared dead, and its shards are re-replicated.
     base::Duration dead_after = base::Duration::seconds(300);
   };
 
@@ -96,7 +97,12 @@ class Controller {
   // Sends a step, such as an operator's, to the shard's leader.
   void ask(ShardStep step, std::move_only_function<void(base::Status)> on_done);
   // How long the node has been silent, counted from this node's election at the earliest.
-  [[nodiscard]] base::Duration silence_duration(model::NodeId node) const;
+  [[nodiscard]] base::Duration silence_duration(model::NodeId node) const {
+    return liveness_.silence_of(node);
+  }
+  [[nodiscard]] const NodeLiveness& liveness() const { return liveness_; }
+  // Whether other nodes reach the node, although this node does not.
+  [[nodiscard]] bool is_cut_off_from(model::NodeId node) const;
   // Places the shards of a new keyspace. Errors: no_quorum (no node is available).
   [[nodiscard]] base::Result<std::vector<std::vector<model::ReplicaNode>>> choose_initial_members(
       const model::Directory& directory, const model::KeyspaceRecord& keyspace,
@@ -122,7 +128,6 @@ class Controller {
   [[nodiscard]] const ShardReport* report_of(model::ShardId shard) const;
   void carry_out(const ReadDirectory& now, const std::vector<placement::Step>& steps);
   void send(const ShardStep& step, const std::string& reason);
-  void note_nodes();
   [[nodiscard]] placement::ShardInfo cluster_info_of(const model::ShardRecord& record) const;
   [[nodiscard]] model::ReplicaNode replica_node_of(model::NodeId node) const;
 
@@ -131,8 +136,8 @@ class Controller {
   std::unique_ptr<port::Timer> timer_;
   bool working_ = false;
   std::optional<ReadDirectory> known_;  // the last directory read
-  // When each node was last connected, as this leader has seen it.
-  std::map<model::NodeId, base::Instant> reported_nodes_;
+  NodeLiveness liveness_{
+      {parts_.executor, parts_.store, parts_.transport, parts_.nodes, parts_.self}};
   // Shards with a step in flight, and until when no other step is sent.
   std::map<model::ShardId, base::Instant> changing_;
   // Expected children, and the earliest time at which each split may be requested.

@@ -134,6 +134,10 @@ base::Status ManualPlacement::check_target(model::NodeId node,
     return base::fail(base::ErrorCode::invalid_argument,
                       fmt::format("'{}' does not answer: start it first", name_of(node)));
   }
+  if (model::is_witness(target->labels)) {
+    return base::fail(base::ErrorCode::invalid_argument,
+                      fmt::format("'{}' is a witness and takes no shards", name_of(node)));
+  }
   if (target->draining) {
     return base::fail(base::ErrorCode::invalid_argument,
                       fmt::format("'{0}' is drained and takes no shards: 'ostraka node undrain "
@@ -175,6 +179,15 @@ base::Status ManualPlacement::check_spread(const ShardInfo& shard,
                                     : node->labels.find(label);
     return node == nullptr || at == node->labels.end() ? std::string() : at->second;
   };
+  if (keyspace != cluster_info.keyspaces.end() && !keyspace->zone_replicas.empty()) {
+    std::erase(labels, model::kZoneLabel);
+    if (value_of(move.from, model::kZoneLabel) != value_of(move.to, model::kZoneLabel)) {
+      return base::fail(base::ErrorCode::invalid_argument,
+                        fmt::format("'{}' is in another zone than '{}', and the keyspace fixes its "
+                                    "replicas per zone; --force moves it anyway",
+                                    name_of(move.to), name_of(move.from)));
+    }
+  }
   for (const std::string& label : labels) {
     const std::string there = value_of(move.to, label);
     for (const ReplicaInfo& replica : shard.replicas) {
@@ -347,6 +360,14 @@ base::Status ManualPlacement::check(const ShardInfo& shard, const placement::Rep
         fmt::format("'{}' already has a replica of shard {}", name_of(move.to), shard.id.value()));
   }
   OSTRAKA_TRY(check_target(move.to, cluster_info));
+  const std::string zone = model::zone_in(find_node(cluster_info, move.to)->labels);
+  if (std::ranges::any_of(cluster_info.keyspaces, [&](const model::KeyspaceRecord& keyspace) {
+        return keyspace.id == shard.keyspace && keyspace.read_replicas.contains(zone);
+      })) {
+    return base::fail(base::ErrorCode::invalid_argument,
+                      fmt::format("'{}' is in zone '{}', which has only read replicas of the shard",
+                                  name_of(move.to), zone));
+  }
   return check_others(shard, move, cluster_info);
 }
 

@@ -94,7 +94,7 @@ std::vector<Candidate> RingController::candidates(const model::Directory& direct
                                 .weight = static_cast<std::uint32_t>(std::lround(node.capacity)),
                                 .labels = node.labels},
                        .is_live = parts_.service.is_live(node.id),
-                       .is_draining = node.draining,
+                       .is_draining = node.draining || model::is_witness(node.labels),
                        .is_declared_dead = node.declared_dead});
   }
   return members;

@@ -204,11 +204,9 @@ void ShardRecovery::recover(Search& search, const std::vector<LostShard>& lost) 
       continue;
     }
     model::ShardId& next = search.now.directory.next_shard;
-    const std::uint64_t kind =
-        each.shard.primary_config ? model::kFirstPrimaryBackupShard.value() : 0;
     const model::RecoveryRecord record{
         .id = {each.shard.id},
-        .successor = model::ShardId(kind + next.value()),
+        .successor = model::in_range_of(each.shard.id, next),
         .survivor = {.node = node, .incarnation = member->incarnation}};
     next = model::ShardId(next.value() + 1);
     model::ShardRecord recovered = each.shard;
@@ -244,9 +242,8 @@ bool ShardRecovery::proceed(const model::Directory& directory, DirectoryChange& 
       change.remove(record.id);  // its keyspace was dropped
       continue;
     }
-    const auto heard = parts_.reports.heard().find(record.successor);
     if (created_.contains(record.successor) ||
-        (heard != parts_.reports.heard().end() && now - heard->second.at <= kReportAge)) {
+        parts_.reports.recent_report(record.successor) != nullptr) {
       change.put(successor_of(*old, record));
       change.remove(old->id);
       change.remove(record.id);

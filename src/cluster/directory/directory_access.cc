@@ -11,6 +11,8 @@ namespace ostraka::cluster {
 namespace {
 
 constexpr base::Duration kLimit = base::Duration::seconds(5);
+// Beyond this, patching the shard map is no faster than building a new one.
+constexpr std::size_t kChangesMax = 256;
 constexpr std::int64_t kPageKeys = 1'000;
 
 std::string version_command() {
@@ -315,6 +317,7 @@ std::shared_ptr<const ReadDirectory> LocalDirectory::read() {
   std::optional<ReadDirectory> whole = local_directory(*meta_shard);
   known_ = whole.has_value() ? std::make_shared<ReadDirectory>(*std::move(whole)) : nullptr;
   ++full_reads_;
+  changes_.reset();
   return known_;
 }
 
@@ -357,19 +360,34 @@ bool LocalDirectory::catch_up(replica::Replica& meta_shard) {
   codec::ResultReader reader(records);
   for (const std::string& key : *keys) {
     codec::ResultValue value;
-    if (!reader.next(value).value_or(false) ||
-        !codec::replace_record(key,
-                               value.kind == codec::ValueKind::bytes
-                                   ? std::optional<base::ByteView>(value.bytes)
-                                   : std::nullopt,
-                               known_->directory)
-             .has_value()) {
+    if (!reader.next(value).value_or(false)) {
       return false;
     }
+    const std::optional<base::ByteView> record =
+        value.kind == codec::ValueKind::bytes ? std::optional(value.bytes) : std::nullopt;
+    if (!codec::replace_record(key, record, known_->directory).has_value()) {
+      return false;
+    }
+    note_change(key, record);
   }
   known_->steps = std::move(steps);
   known_->version = local_directory_version(meta_shard);
   return true;
+}
+
+void LocalDirectory::note_change(const std::string& key, std::optional<base::ByteView> value) {
+  const std::optional<model::ShardId> shard = codec::shard_of_key(key);
+  if (!changes_.has_value() || codec::is_order_key(key)) {
+    return;
+  }
+  model::Directory decoded;
+  if (!shard.has_value() || changes_->size() >= kChangesMax ||
+      (value.has_value() && !codec::decode_directory_record(key, *value, decoded).has_value())) {
+    changes_.reset();
+    return;
+  }
+  (*changes_)[*shard] =
+      decoded.shards.empty() ? std::nullopt : std::optional(std::move(decoded.shards.front()));
 }
 
 std::uint64_t local_directory_version(replica::Replica& meta_shard) {

@@ -21,6 +21,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -58,6 +59,9 @@ class DirectoryChange {
   bool frees_space_ = false;
 };
 
+// The latest record of each changed shard; none if the record was removed.
+using ShardChanges = std::map<model::ShardId, std::optional<model::ShardRecord>>;
+
 // The directory in this node's replica of the meta shard. After the first read only changed records
 // are reread, because every node sees every change and there may be 100,000 shards.
 class LocalDirectory {
@@ -66,13 +70,20 @@ class LocalDirectory {
 
   // The directory as applied locally; null if it cannot be read now.
   [[nodiscard]] std::shared_ptr<const ReadDirectory> read();
+  // What read() has found since the last call. None if more than shards and orders may have
+  // changed.
+  [[nodiscard]] std::optional<ShardChanges> take_changes() {
+    return std::exchange(changes_, ShardChanges());
+  }
   // How many times the entire directory was read.
   [[nodiscard]] std::uint64_t full_reads() const { return full_reads_; }
 
  private:
   [[nodiscard]] bool catch_up(replica::Replica& meta_shard);
+  void note_change(const std::string& key, std::optional<base::ByteView> value);
 
   store::Store& store_;
+  std::optional<ShardChanges> changes_;
   std::shared_ptr<ReadDirectory> known_;
   std::uint64_t full_reads_ = 0;
 };

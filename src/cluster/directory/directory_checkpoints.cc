@@ -1,5 +1,6 @@
 #include "cluster/directory/directory_checkpoints.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace ostraka::cluster {
@@ -24,6 +25,30 @@ void DirectoryCheckpoints::on_directory(const ReadDirectory& applied) {
   }
 }
 
+void DirectoryCheckpoints::on_shards(std::uint64_t version, const ShardChanges& changes) {
+  version_ = version;
+  for (const auto& [id, record] : changes) {
+    const auto at = std::ranges::lower_bound(routes_, id, {},
+                                             [](const Route& route) { return std::get<0>(route); });
+    const bool is_known = at != routes_.end() && std::get<0>(*at) == id;
+    if (is_known && !record.has_value()) {
+      routes_.erase(at);
+    } else if (!is_known && record.has_value()) {
+      routes_.insert(at, route_of(*record));
+    } else if (record.has_value() && *at != route_of(*record)) {
+      *at = route_of(*record);
+    } else {
+      continue;
+    }
+    save_by(executor_.now() + kRoutesTogether);
+  }
+}
+
+DirectoryCheckpoints::Route DirectoryCheckpoints::route_of(const model::ShardRecord& shard) {
+  return {shard.id, shard.bounds.epoch, !shard.expected && !shard.merged,
+          shard.primary_config ? shard.primary_config->serial : 0};
+}
+
 base::Instant DirectoryCheckpoints::note(const ReadDirectory& read) {
   std::vector<model::KeyspaceRecord> keyspaces = read.directory.keyspaces;
   for (model::KeyspaceRecord& keyspace : keyspaces) {
@@ -33,9 +58,9 @@ base::Instant DirectoryCheckpoints::note(const ReadDirectory& read) {
   std::vector<Route> routes;
   routes.reserve(read.directory.shards.size());
   for (const model::ShardRecord& shard : read.directory.shards) {
-    routes.emplace_back(shard.id, shard.bounds.epoch, !shard.expected && !shard.merged,
-                        shard.primary_config ? shard.primary_config->serial : 0);
+    routes.push_back(route_of(shard));
   }
+  std::ranges::sort(routes);
   base::Instant due = base::Instant::never();
   if (keyspaces != keyspaces_) {
     due = executor_.now();

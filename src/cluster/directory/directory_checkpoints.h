@@ -27,12 +27,15 @@ class DirectoryCheckpoints {
   void begin(const ReadDirectory& stored) { static_cast<void>(note(stored)); }
   // The directory as applied by the local replica of the meta shard.
   void on_directory(const ReadDirectory& applied);
+  // The same, if only these shards have changed.
+  void on_shards(std::uint64_t version, const ShardChanges& changes);
   void stop();
 
  private:
   // A shard, the epoch of its bounds, whether it serves, and the serial of its PrimaryConfig.
   using Route = std::tuple<model::ShardId, model::Epoch, bool, std::uint64_t>;
 
+  [[nodiscard]] static Route route_of(const model::ShardRecord& shard);
   // Returns the deadline for saving the changes since the last call; never if there are none.
   [[nodiscard]] base::Instant note(const ReadDirectory& read);
   void save_by(base::Instant deadline);
@@ -42,7 +45,7 @@ class DirectoryCheckpoints {
   store::Store& store_;
   std::uint64_t version_ = 0;
   std::vector<model::KeyspaceRecord> keyspaces_;
-  std::vector<Route> routes_;
+  std::vector<Route> routes_;  // sorted
   base::Instant due_ = base::Instant::never();
   std::unique_ptr<port::Timer> timer_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

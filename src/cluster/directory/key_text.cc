@@ -30,7 +30,15 @@ std::string range_text(const model::ShardBounds& bounds) {
                : static_cast<std::uint32_t>(static_cast<unsigned char>(position[0])) << 8U |
                      static_cast<unsigned char>(position[1]);
   };
-  return fmt::format("slots {}-{}", slot(bounds.lower, 0), slot(bounds.upper, codec::kSlots) - 1);
+  const auto key = [](base::ByteView position, const char* preposition) {
+    return position.size() > codec::kSlotBytes
+               ? fmt::format(" {} {}", preposition, printable(position.substr(codec::kSlotBytes)))
+               : std::string();
+  };
+  const std::string until = key(bounds.upper, "before");
+  return fmt::format("slots {}-{}{}{}", slot(bounds.lower, 0),
+                     slot(bounds.upper, codec::kSlots) - (until.empty() ? 1 : 0),
+                     key(bounds.lower, "from"), until);
 }
 
 }  // namespace ostraka::cluster

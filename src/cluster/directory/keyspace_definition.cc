@@ -6,6 +6,7 @@
 #include "cluster/directory/etcd_definition.h"
 #include "cluster/directory/primary_backup_shards.h"
 #include "cluster/directory/replication_definition.h"
+#include "cluster/directory/zone_definition.h"
 #include "cluster/json_text.h"
 #include "cluster/membership/members.h"
 #include "codec/cluster/position.h"
@@ -38,15 +39,17 @@ constexpr std::array kReadSpreads{
     std::pair<std::string_view, ReadRouting>{"weighted-least-connections",
                                              ReadRouting::weighted_least_connections},
     std::pair<std::string_view, ReadRouting>{"source", ReadRouting::source},
-    std::pair<std::string_view, ReadRouting>{"latency", ReadRouting::latency}};
+    std::pair<std::string_view, ReadRouting>{"latency", ReadRouting::latency},
+    std::pair<std::string_view, ReadRouting>{"zone", ReadRouting::zone}};
 
 // An unknown field is probably a typing error, so it is rejected instead of ignored.
 base::Status check_fields(const Json& json) {
-  constexpr std::array<std::string_view, 18> kKnown{
+  constexpr std::array<std::string_view, 21> kKnown{
       "name",          "database",         "partition",      "replicas",       "spread",
       "prefer_leader", "split_bytes",      "split_ops",      "shards",         "split_at",
       "reads",         "history_ms",       "commit_wait_ms", "pipeline_order", "restored",
-      "api",           "compact_after_ms", "changes_ms"};
+      "api",           "compact_after_ms", "changes_ms",     "zone_replicas",  "read_replicas",
+      "split_tags"};
   for (const auto& [key, value] : json.items()) {
     if (std::ranges::find(kKnown, key) == kKnown.end() && !is_replication_field(key)) {
       return invalid_field(fmt::format("'{}' is no field of a keyspace", key));
@@ -134,7 +137,7 @@ base::Status read_policy(const Json& json, model::KeyspaceRecord& record) {
                                                 [](const auto& each) { return each.first; });
     if (known == kReadSpreads.end()) {
       return invalid_field(
-          "'reads' must be near, round-robin, weighted, random, least-connections, "
+          "'reads' must be near, zone, round-robin, weighted, random, least-connections, "
           "weighted-least-connections, source or latency");
     }
     record.reads = known->second;
@@ -149,7 +152,21 @@ base::Status read_policy(const Json& json, model::KeyspaceRecord& record) {
                  number_field(json, "split_bytes", record.split_bytes, 0, kAny));
   OSTRAKA_ASSIGN(record.split_ops, number_field(json, "split_ops", record.split_ops, 0, kAny));
   OSTRAKA_TRY(read_fields_of_api(json, record));
+  OSTRAKA_TRY(check_zones(record));
   return check_never_splits(record);
+}
+
+base::Status read_split_tags(const Json& json, model::KeyspaceRecord& record) {
+  const Json value = json.value("split_tags", Json(false));
+  if (!value.is_boolean()) {
+    return invalid_field("'split_tags' must be true or false");
+  }
+  record.split_tags = value.get<bool>();
+  if (record.split_tags && (record.api != model::KeyspaceApi::redis ||
+                            !model::descriptor_of(record.replication).can_split_and_merge)) {
+    return invalid_field("'split_tags' applies only to Redis keyspaces with consensus replication");
+  }
+  return {};
 }
 
 base::Status read_split_points(const Json& json, std::size_t nodes,
@@ -171,7 +188,8 @@ base::Status read_split_points(const Json& json, std::size_t nodes,
       return invalid_field(fmt::format("'split_at' may be up to {} keys", kFirstShardsMax - 1));
     }
     for (const std::string& cut : definition.split_points) {
-      OSTRAKA_TRY(check_split_point(model::Partition::range, cut));
+      OSTRAKA_TRY(definition.record.split_tags ? base::Status()
+                                               : check_split_point(model::Partition::range, cut));
     }
     return {};
   }
@@ -201,8 +219,10 @@ std::vector<std::string> slot_split_points(std::size_t shards) {
 base::Status check_split_point(model::Partition partition, base::ByteView position) {
   const base::ByteView tag = codec::split_point_before(partition, position);
   if (tag != position) {
-    return invalid_field(fmt::format(
-        "a split at '{0}' would separate keys that begin with {1}: split at '{1}'", position, tag));
+    return invalid_field(
+        fmt::format("a split at '{0}' would separate keys that begin with {1}: split at '{1}', or "
+                    "use a keyspace with --split-tags",
+                    position, tag));
   }
   return {};
 }
@@ -218,7 +238,7 @@ std::string_view text_of(model::ReadRouting reads) {
 }
 
 base::Result<KeyspaceDefinition> parse_keyspace(base::ByteView text, std::size_t nodes) {
-  const Json json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
+  Json json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
   if (!json.is_object()) {
     return invalid_field("the body must be a JSON object");
   }
@@ -246,6 +266,7 @@ base::Result<KeyspaceDefinition> parse_keyspace(base::ByteView text, std::size_t
                     router::kDefaultDatabases, kDatabaseMax));
   }
   record.database = static_cast<std::uint32_t>(database);
+  OSTRAKA_TRY(read_zone_fields(json, record));
   OSTRAKA_TRY(choose_replication(json, record));
   OSTRAKA_ASSIGN(const std::string partition, text_field(json, "partition"));
   if (json.contains("partition") && partition != "range" && partition != "slots") {
@@ -259,6 +280,7 @@ base::Result<KeyspaceDefinition> parse_keyspace(base::ByteView text, std::size_t
     record.split_ops = 0;
   }
   OSTRAKA_TRY(read_policy(json, record));
+  OSTRAKA_TRY(read_split_tags(json, record));
   if (!model::descriptor_of(record.replication).has_shards) {
     record.split_bytes = 0;
     record.split_ops = 0;
@@ -269,7 +291,7 @@ base::Result<KeyspaceDefinition> parse_keyspace(base::ByteView text, std::size_t
 }
 
 base::Result<model::KeyspaceRecord> alter_keyspace(base::ByteView text, model::KeyspaceRecord now) {
-  const Json json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
+  Json json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
   if (!json.is_object()) {
     return invalid_field("the body must be a JSON object");
   }
@@ -283,6 +305,7 @@ base::Result<model::KeyspaceRecord> alter_keyspace(base::ByteView text, model::K
         Fixed{"api", "it determines how keys are stored; create another keyspace"},
         Fixed{"partition",
               "it determines where keys are stored; create another keyspace and copy them"},
+        Fixed{"split_tags", "it determines how renamed keys are stored; create another keyspace"},
         Fixed{"database", "clients use it; drop the keyspace to free the number"},
         Fixed{"shards", "it applies only at creation; use 'ostraka shard split' to add shards"},
         Fixed{"split_at",
@@ -295,6 +318,7 @@ base::Result<model::KeyspaceRecord> alter_keyspace(base::ByteView text, model::K
   if (json.size() < 2) {
     return invalid_field("no setting to change was given");
   }
+  OSTRAKA_TRY(read_zone_fields(json, now));
   OSTRAKA_TRY(alter_replication(json, now));
   OSTRAKA_TRY(read_policy(json, now));
   return now;
@@ -349,13 +373,14 @@ NewKeyspace add_keyspace(model::Directory& directory, const KeyspaceDefinition& 
   directory.next_keyspace = model::KeyspaceId(added.record.id.value() + 1);
   for (std::size_t i = 0; i < initial_members.size(); ++i) {
     model::ShardRecord shard;
-    shard.id = directory.next_shard;
+    shard.id = model::with_engine(directory.next_shard, added.record.engine);
     directory.next_shard = model::ShardId(directory.next_shard.value() + 1);
     shard.bounds = {
         .keyspace = added.record.id,
         .partition = added.record.partition,
         .lower = i == 0 ? std::string() : definition.split_points[i - 1],
-        .upper = i == definition.split_points.size() ? std::string() : definition.split_points[i]};
+        .upper = i == definition.split_points.size() ? std::string() : definition.split_points[i],
+        .splits_tags = added.record.split_tags};
     shard.initial_members = initial_members[i];
     shard.replica_nodes = initial_members[i];
     if (model::descriptor_of(added.record.replication).has_external_configuration) {
@@ -369,7 +394,7 @@ NewKeyspace add_keyspace(model::Directory& directory, const KeyspaceDefinition& 
 model::ShardRecord expect_split(model::Directory& directory, const model::ShardRecord& parent,
                                 std::string position) {
   model::ShardRecord child;
-  child.id = directory.next_shard;
+  child.id = model::in_range_of(parent.id, directory.next_shard);
   child.bounds = parent.bounds;
   child.bounds.lower = std::move(position);
   child.replica_nodes = parent.replica_nodes;

@@ -32,11 +32,11 @@ struct KeyspaceDefinition {
 [[nodiscard]] std::vector<std::string> slot_split_points(std::size_t shards);
 
 // {"name":…,"database":…} with the optional fields "partition":"slots"|"range", "replicas",
-// "spread":[…], "prefer_leader", "split_bytes", "split_ops", "shards" (slots, evenly divided),
-// "split_at":[KEY,…] (range), and those of replication_definition.h. `nodes`: the number of nodes;
-// a slots keyspace has two shards per node by default. A leaderless keyspace has no split points.
-// With "api":"etcd" (etcd_definition.h), "database" is optional: see assign_database(). Errors:
-// invalid_argument.
+// "spread":[…], "prefer_leader", "split_bytes", "split_ops", "split_tags", "shards" (slots, evenly
+// divided), "split_at":[KEY,…] (range), and those of replication_definition.h and
+// zone_definition.h. `nodes`: the number of nodes; a slots keyspace has two shards per node by
+// default. A leaderless keyspace has no split points. With "api":"etcd" (etcd_definition.h),
+// "database" is optional: see assign_database(). Errors: invalid_argument.
 [[nodiscard]] base::Result<KeyspaceDefinition> parse_keyspace(base::ByteView json,
                                                               std::size_t nodes);
 

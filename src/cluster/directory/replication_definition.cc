@@ -3,6 +3,7 @@
 #include "cluster/directory/definition_fields.h"
 #include "model/replication_descriptor.h"
 #include "model/replication_names.h"
+#include "protocol/engines/engines.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -31,6 +32,8 @@ struct FieldOfKind {
   bool may_change;  // after the keyspace is created
 };
 constexpr std::array kFieldsOfKinds{
+    FieldOfKind{"engine", ReplicationKind::consensus, false},
+
     FieldOfKind{"mode", ReplicationKind::primary_backup, false},
     FieldOfKind{"sync", ReplicationKind::primary_backup, false},
     FieldOfKind{"alone_after_ms", ReplicationKind::primary_backup, false},
@@ -41,9 +44,10 @@ constexpr std::array kFieldsOfKinds{
 };
 
 // These fields apply only to keyspaces with shards, leaders and logs.
-constexpr std::array kFieldsOfShards{"partition",      "shards",         "split_at",  "split_bytes",
-                                     "split_ops",      "prefer_leader",  "reads",     "history_ms",
-                                     "commit_wait_ms", "pipeline_order", "changes_ms"};
+constexpr std::array kFieldsOfShards{
+    "partition",     "shards",        "split_at",     "split_bytes",    "split_ops",
+    "prefer_leader", "reads",         "history_ms",   "commit_wait_ms", "pipeline_order",
+    "changes_ms",    "zone_replicas", "read_replicas"};
 
 template <typename Choice>
 base::Status read_choice(const Json& json, const char* key, std::span<const std::string_view> names,
@@ -135,6 +139,19 @@ base::Status read_quorum_field(const Json& json, const char* key, std::uint8_t r
   return {};
 }
 
+base::Status read_engine(const Json& json, model::KeyspaceRecord& record) {
+  if (!json.contains("engine")) {
+    return {};
+  }
+  OSTRAKA_ASSIGN(const std::string name, text_field(json, "engine"));
+  const protocol::Engine* const engine = protocol::find_engine(name);
+  if (engine == nullptr) {
+    return invalid_field("'engine' must be one of " + protocol::engine_names());
+  }
+  record.engine = engine->number;
+  return {};
+}
+
 base::Status read_fields_of_kind(const Json& json, model::KeyspaceRecord& record) {
   model::Replication& chosen = record.replication;
   OSTRAKA_TRY(check_fields_of(chosen.kind, json));
@@ -147,7 +164,7 @@ base::Status read_fields_of_kind(const Json& json, model::KeyspaceRecord& record
     OSTRAKA_TRY(read_quorum_field(json, "write_quorum", record.replicas, chosen.write_quorum));
     return read_choice(json, "conflict", model::kConflictRuleNames, chosen.conflicts);
   }
-  return {};
+  return read_engine(json, record);
 }
 
 }  // namespace
@@ -180,6 +197,10 @@ base::Status alter_replication(const Json& json, model::KeyspaceRecord& record) 
     }
   }
   return read_fields_of_kind(json, record);
+}
+
+std::string_view engine_name_of(const model::KeyspaceRecord& record) {
+  return record.engine == 0 ? std::string_view() : protocol::find_engine(record.engine)->name;
 }
 
 base::Status check_served(const model::Replication& replication, model::ClusterVersion version) {

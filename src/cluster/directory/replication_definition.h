@@ -30,4 +30,7 @@ namespace ostraka::cluster {
 [[nodiscard]] base::Status check_served(const model::Replication& replication,
                                         model::ClusterVersion version);
 
+// The consensus engine that the keyspace has chosen; empty if it uses the cluster's.
+[[nodiscard]] std::string_view engine_name_of(const model::KeyspaceRecord& record);
+
 }  // namespace ostraka::cluster

@@ -4,7 +4,6 @@
 #include "cluster/reports/shard_report.h"
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
-#include "leaderless/membership/layout.h"
 #include "model/cluster_version.h"
 
 #include <fmt/format.h>
@@ -49,8 +48,8 @@ bool has_caught_up(const model::Member& member, const protocol::ProtocolStatus& 
 
 }  // namespace
 
-VoterController::VoterController(Parts parts)
-    : parts_(std::move(parts)),
+VoterController::VoterController(const Parts& parts)
+    : parts_(parts),
       calls_(parts_.executor, parts_.router),
       timer_(parts_.executor.make_timer([this] { tick(); })) {}
 
@@ -63,7 +62,7 @@ bool VoterController::is_active() const {
 void VoterController::tick() {
   timer_->arm(parts_.executor.now() + kVoterCheckInterval);
   replica::Replica* meta_shard = parts_.store.find(model::kMetaShard);
-  if (!is_active() || meta_shard->protocol().configuration().learners.empty()) {
+  if (!is_active()) {
     ready_since_.clear();
     return;
   }
@@ -72,7 +71,13 @@ void VoterController::tick() {
   }
   std::vector<VoterCandidate> members = candidates(*meta_shard);
   note_readiness(members);
-  if (const VoterChange change = plan_voters(members); !change.promoted.empty()) {
+  if (const model::NodeId heir = plan_leader(members); !heir.is_none()) {
+    parts_.log.write(LogLevel::info,
+                     fmt::format("handing the leadership of databases 0 to 15 to node {}, which "
+                                 "the cluster prefers",
+                                 heir.value()));
+    meta_shard->transfer_leadership(heir, [](const base::Status&) {});  // repeated if it fails
+  } else if (const VoterChange change = plan_voters(members); !change.promoted.empty()) {
     propose(*meta_shard, change);
   }
 }
@@ -80,7 +85,8 @@ void VoterController::tick() {
 std::vector<VoterCandidate> VoterController::candidates(replica::Replica& meta_shard) const {
   const model::Configuration& now = meta_shard.protocol().configuration();
   const protocol::ProtocolStatus status = meta_shard.status().protocol;
-  const std::vector<model::NodeRecord>& records = parts_.router.map().directory().nodes;
+  const model::Directory& directory = parts_.router.map().directory();
+  const std::vector<model::NodeRecord>& records = directory.nodes;
   std::vector<VoterCandidate> members;
   for (const model::Member& member : all_members(now)) {
     VoterCandidate& candidate = members.emplace_back();
@@ -88,18 +94,24 @@ std::vector<VoterCandidate> VoterController::candidates(replica::Replica& meta_s
     candidate.votes =
         std::ranges::find(now.voters, member.id, &model::Member::id) != now.voters.end();
     const bool leads = member.id == parts_.self;
-    const base::Duration silence = parts_.silence_duration(member.id);
+    const base::Duration silence = parts_.liveness.silence_of(member.id);
     if (leads || (silence < kUnreadyAfter && has_caught_up(member, status))) {
       candidate.health = MemberHealth::ready;
     } else {
-      const bool is_lost = silence >= std::max(parts_.dead_after, kUnreadyAfter);
+      const bool is_lost =
+          parts_.liveness.absence_of(member.id) >= std::max(parts_.dead_after, kUnreadyAfter);
       candidate.health = is_lost ? MemberHealth::lost : MemberHealth::unready;
     }
+    candidate.leads = leads;
     candidate.must_stay = leads || (candidate.votes && is_pinned_voter(meta_shard, member.id));
     if (const auto record = std::ranges::find(records, member.id, &model::NodeRecord::id);
         record != records.end()) {
-      const auto zone = record->labels.find(leaderless::kZoneLabel);
-      candidate.zone = zone == record->labels.end() ? std::string() : zone->second;
+      candidate.is_witness = model::is_witness(record->labels);
+      candidate.is_preferred = model::has_label(record->labels, directory.settings.prefer_leader);
+      candidate.zone = model::zone_in(record->labels);
+      if (candidate.is_witness && candidate.zone.empty()) {
+        candidate.zone = model::kWitnessLabel;  // it is at a site of its own
+      }
       candidate.is_draining = record->draining;
     }
   }

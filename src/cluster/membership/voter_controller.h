@@ -1,13 +1,13 @@
-// Maintains the voters of the meta shard while this node leads it: observes the members, gets the
-// next change from voter_plan.h and proposes it. Inactive below cluster version 4. Design:
-// docs/design/0030.
-// Threads: one reactor.
+// Maintains the voters and the leader of the meta shard while this node leads it: observes the
+// members, gets the next change from voter_plan.h and proposes it. Inactive below cluster
+// version 4. Design: docs/design/0030. Threads: one reactor.
 #pragma once
 
 #include "base/time.h"
 #include "cluster/log.h"
 #include "cluster/membership/member_changes.h"
 #include "cluster/membership/voter_plan.h"
+#include "cluster/reports/node_liveness.h"
 #include "cluster/router_calls.h"
 #include "model/directory.h"
 #include "port/executor.h"
@@ -32,11 +32,10 @@ class VoterController final : public VoterPolicy {
     Log& log;
     model::NodeId self;
     base::Duration dead_after;
-    // How long a node has been silent, as seen by this leader.
-    std::function<base::Duration(model::NodeId)> silence_duration;
+    const NodeLiveness& liveness;
   };
 
-  explicit VoterController(Parts parts);
+  explicit VoterController(const Parts& parts);
 
   void begin() { tick(); }
   void stop() { timer_->disarm(); }

@@ -90,6 +90,33 @@ VoterChange spread_voters(VoterCandidates members) {
   return change;
 }
 
+bool should_lead(const VoterCandidate& member) {
+  return member.is_preferred && !member.is_witness && !member.is_draining;
+}
+
+// Only a voter can lead. The swap must not worsen the spread, or spread_voters() would undo it.
+VoterChange seat_preferred_leader(VoterCandidates members) {
+  const auto learner = std::ranges::find_if(members, [](const VoterCandidate& each) {
+    return should_lead(each) && each.health == MemberHealth::steady;
+  });
+  if (learner == members.end() ||
+      std::ranges::any_of(members,
+                          [](const auto& each) { return each.votes && should_lead(each); }) ||
+      count_voters(members, MemberHealth::steady) != count_voters(members, MemberHealth::lost)) {
+    return {};
+  }
+  const auto voter = std::ranges::find_if(members, [&](const VoterCandidate& each) {
+    return each.votes && !each.must_stay && !each.is_witness &&
+           (each.zone.empty() || each.zone == learner->zone ||
+            voters_in_zone(members, each.zone) > voters_in_zone(members, learner->zone));
+  });
+  if (voter == members.end()) {
+    return {};
+  }
+  return {
+      .promoted = {learner->id}, .demoted = voter->id, .reason = "no voter is a preferred leader"};
+}
+
 void move_member(model::NodeId node, std::vector<model::Member>& from,
                  std::vector<model::Member>& to) {
   const auto member = std::ranges::find(from, node, &model::Member::id);
@@ -105,12 +132,30 @@ VoterChange plan_voters(const VoterCandidates& members) {
   if (count_voters(members, MemberHealth::ready) <= count_voters(members, MemberHealth::lost) / 2) {
     return {};
   }
-  for (const auto rule : {replace_lost_voter, complete_voters, spread_voters}) {
+  for (const auto rule :
+       {replace_lost_voter, complete_voters, spread_voters, seat_preferred_leader}) {
     if (VoterChange change = rule(members); !change.promoted.empty()) {
       return change;
     }
   }
   return {};
+}
+
+model::NodeId plan_leader(const VoterCandidates& members) {
+  const auto leader = std::ranges::find(members, true, &VoterCandidate::leads);
+  if (leader == members.end() || should_lead(*leader)) {
+    return {};
+  }
+  model::NodeId instead_of_witness;
+  for (const VoterCandidate& voter : members) {
+    if (voter.votes && should_lead(voter) && voter.health == MemberHealth::steady) {
+      return voter.id;
+    }
+    if (voter.votes && !voter.is_witness && voter.health >= MemberHealth::ready) {
+      instead_of_witness = voter.id;
+    }
+  }
+  return leader->is_witness ? instead_of_witness : model::NodeId();
 }
 
 model::NodeId successor_of_voter(VoterCandidates members, model::NodeId removed) {

@@ -29,6 +29,9 @@ struct VoterCandidate {
   std::string zone = {};  // empty: unknown
   bool is_draining = false;
   bool must_stay = false;  // it leads, or an operator promoted it: replaced only when lost
+  bool leads = false;
+  bool is_preferred = false;  // has the label of the cluster's preferred leaders
+  bool is_witness = false;
 };
 
 struct VoterChange {
@@ -39,6 +42,9 @@ struct VoterChange {
 
 // The next change, if any. `members`: all voters and learners, sorted by id.
 [[nodiscard]] VoterChange plan_voters(const std::vector<VoterCandidate>& members);
+
+// The voter to which the leader should transfer leadership; none if it should keep it.
+[[nodiscard]] model::NodeId plan_leader(const std::vector<VoterCandidate>& members);
 
 // The learner that takes over when voter `removed` leaves a cluster with three voters; none when no
 // learner is needed or ready.

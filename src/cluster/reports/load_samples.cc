@@ -8,6 +8,31 @@
 #include <vector>
 
 namespace ostraka::cluster {
+namespace {
+
+// The cut at or before a sampled position that leaves the least on the larger side. None if more
+// than three quarters would stay together. `held` is sorted.
+std::optional<std::string> most_even_cut(const std::vector<base::ByteView>& held,
+                                         const model::ShardBounds& bounds, bool keeps_tags) {
+  std::optional<std::string> best;
+  std::size_t least = held.size() * 3 / 4;
+  for (const base::ByteView candidate : held) {
+    const base::ByteView cut =
+        keeps_tags ? codec::split_point_before(bounds.partition, candidate) : candidate;
+    if (cut <= bounds.lower) {
+      continue;
+    }
+    const auto below = static_cast<std::size_t>(std::ranges::lower_bound(held, cut) - held.begin());
+    const std::size_t larger = std::max(below, held.size() - below);
+    if (below > 0 && larger < least) {
+      least = larger;
+      best = std::string(cut);
+    }
+  }
+  return best;
+}
+
+}  // namespace
 
 void LoadSample::take(base::ByteView command, model::Partition partition) {
   codec::CommandReader reader(command);
@@ -71,6 +96,10 @@ std::optional<std::string> LoadSample::middle_of_keys(const model::ShardBounds& 
   }
   std::ranges::sort(held);
   std::string cut(codec::split_point_before(bounds.partition, held[kDraws / 2]));
+  // Below the first quarter of the keys, a cut between tags would hardly shrink the shard.
+  if (bounds.splits_tags && cut <= held[kDraws / 4]) {
+    cut = held[kDraws / 2];
+  }
   return cut > bounds.lower ? std::optional(std::move(cut)) : std::nullopt;
 }
 
@@ -122,23 +151,10 @@ std::optional<std::string> LoadSample::split_key(const model::ShardBounds& bound
 
 std::optional<std::string> LoadSample::middle(const model::ShardBounds& bounds) const {
   const std::vector<base::ByteView> held = sampled_keys_within(bounds);
-  // Picks the median key or the first key after it, whichever leaves less on the larger side.
-  std::optional<std::string> best;
-  std::size_t least = held.size() * 3 / 4;  // a more uneven split is useless
-  for (const base::ByteView candidate : held) {
-    std::string cut(codec::split_point_before(bounds.partition, candidate));
-    if (cut <= bounds.lower) {
-      continue;
-    }
-    const auto below = static_cast<std::size_t>(
-        std::ranges::lower_bound(held, base::ByteView(cut)) - held.begin());
-    const std::size_t larger = std::max(below, held.size() - below);
-    if (below > 0 && larger < least) {
-      least = larger;
-      best = std::move(cut);
-    }
-  }
-  return best;
+  // A cut inside a tag turns its multi-key commands into transactions, so it is the last resort.
+  std::optional<std::string> cut = most_even_cut(held, bounds, /*keeps_tags=*/true);
+  return cut.has_value() || !bounds.splits_tags ? cut
+                                                : most_even_cut(held, bounds, /*keeps_tags=*/false);
 }
 
 }  // namespace ostraka::cluster

@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -27,6 +28,8 @@ struct NodeReport {
   std::map<model::ShardId, std::string> hot_keys = {};
   // Shards whose replica has a log and no state. The node keeps them closed.
   std::vector<model::ShardId> stateless = {};
+  // The members to which it has no connection. None: not reported, as below cluster version 5.
+  std::optional<std::vector<model::NodeId>> unreachable = {};
   friend bool operator==(const NodeReport&, const NodeReport&) = default;
 };
 

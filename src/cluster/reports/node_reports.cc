@@ -46,7 +46,11 @@ void NodeReports::tick(std::vector<model::ShardId> stateless) {
                     .writes = rate(&Totals::writes),
                     .hot_keys = parts_.shards.hot_keys(),
                     .stateless = std::move(stateless)};
-  const model::NodeId controller = parts_.store.find(model::kMetaShard)->leader();
+  const replica::Replica& meta_shard = *parts_.store.find(model::kMetaShard);
+  if (meta_shard.cluster_version() >= model::kClusterVersionZones) {
+    report.unreachable = parts_.shards.unreachable();
+  }
+  const model::NodeId controller = meta_shard.leader();
   if (controller == parts_.self) {
     heard_[parts_.self] = {now.at, std::move(report)};
   } else if (!controller.is_none()) {

@@ -12,7 +12,10 @@ namespace {
 
 constexpr std::uint8_t kVersion = 1;
 constexpr std::uint8_t kVersionWithUpper = 2;
-constexpr std::uint8_t kVersionWithChangeLog = 5;  // 3 and 4 begin node reports
+constexpr std::uint8_t kVersionWithChangeLog = 5;  // 3, 4 and 6 begin node reports
+constexpr std::uint8_t kVersionOfChanges = 7;
+constexpr std::uint8_t kIsComplete = 1;
+constexpr std::uint8_t kWantsReply = 2;
 constexpr std::uint8_t kVotes = 1;
 constexpr std::uint8_t kIsCurrent = 2;
 constexpr std::uint8_t kAnswers = 4;
@@ -120,6 +123,50 @@ base::Result<std::vector<ShardReport>> decode_shard_reports(base::ByteView body)
     return base::fail(base::ErrorCode::malformed, "report of shards");
   }
   return reports;
+}
+
+bool is_report_changes(base::ByteView body) {
+  return body.starts_with(static_cast<char>(kVersionOfChanges));
+}
+
+std::string encode(const ReportChanges& changes) {
+  std::string out;
+  base::Writer writer(out);
+  writer.u8(kVersionOfChanges);
+  writer.u8(static_cast<std::uint8_t>((changes.is_complete ? kIsComplete : 0) |
+                                      (changes.wants_reply ? kWantsReply : 0)));
+  writer.u16(static_cast<std::uint16_t>(changes.next_within_s));
+  writer.varint(changes.suspects.size());
+  for (const model::NodeId node : changes.suspects) {
+    writer.u32(node.value());
+  }
+  writer.varint(changes.withdrawn.size());
+  for (const model::ShardId shard : changes.withdrawn) {
+    writer.varint(shard.value());
+  }
+  writer.raw(encode(changes.reports));
+  return out;
+}
+
+base::Result<ReportChanges> decode_report_changes(base::ByteView body) {
+  base::Reader in(body);
+  const std::uint8_t version = in.u8();
+  const std::uint8_t flags = in.u8();
+  ReportChanges changes{.is_complete = (flags & kIsComplete) != 0,
+                        .wants_reply = (flags & kWantsReply) != 0,
+                        .next_within_s = in.u16()};
+  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
+    changes.suspects.emplace_back(in.u32());
+  }
+  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
+    changes.withdrawn.emplace_back(in.varint());
+  }
+  if (!in.ok() || version != kVersionOfChanges || flags > (kIsComplete | kWantsReply) ||
+      changes.next_within_s == 0) {
+    return base::fail(base::ErrorCode::malformed, "changes of shard reports");
+  }
+  OSTRAKA_ASSIGN(changes.reports, decode_shard_reports(in.raw(in.remaining())));
+  return changes;
 }
 
 }  // namespace ostraka::cluster

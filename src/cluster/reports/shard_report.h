@@ -43,6 +43,17 @@ struct ShardReport {
   friend bool operator==(const ShardReport&, const ShardReport&) = default;
 };
 
+// From cluster version 5 on, a report stands until its sender replaces or withdraws it.
+struct ReportChanges {
+  bool is_complete = false;                  // replaces all earlier reports of the sender
+  bool wants_reply = false;                  // the sender doubts that the receiver is alive
+  std::uint32_t next_within_s = 1;           // the sender's next frame to this node
+  std::vector<model::NodeId> suspects = {};  // silent to the sender, which leads the meta shard
+  std::vector<model::ShardId> withdrawn = {};
+  std::vector<ShardReport> reports = {};
+  friend bool operator==(const ReportChanges&, const ReportChanges&) = default;
+};
+
 // Whether the peer's lag is within what is normal under load.
 [[nodiscard]] bool is_current(const protocol::PeerStatus& peer,
                               const protocol::ProtocolStatus& leader);
@@ -54,5 +65,9 @@ struct ShardReport {
 [[nodiscard]] std::string encode(const std::vector<ShardReport>& reports,
                                  model::ClusterVersion version = model::kClusterVersionNewest);
 [[nodiscard]] base::Result<std::vector<ShardReport>> decode_shard_reports(base::ByteView body);
+
+[[nodiscard]] bool is_report_changes(base::ByteView body);
+[[nodiscard]] std::string encode(const ReportChanges& changes);
+[[nodiscard]] base::Result<ReportChanges> decode_report_changes(base::ByteView body);
 
 }  // namespace ostraka::cluster

@@ -7,13 +7,12 @@
 #include "kv/change_log_range.h"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 namespace ostraka::cluster {
 namespace {
 
-// Two missed reports.
-constexpr base::Duration kUnheard = base::Duration::milliseconds(2500);
 // Keys are not sampled from smaller shards.
 constexpr std::uint64_t kDrawnFrom = 1U << 20;
 // The number of reports in a shard's average load. A one-second spike is no reason to move a shard.
@@ -230,60 +229,80 @@ std::map<model::ShardId, std::string> ShardReports::hot_keys() const {
   return keys;
 }
 
+std::vector<model::NodeId> ShardReports::unreachable() const {
+  std::vector<model::NodeId> nodes;
+  for (const model::Member& member : parts_.store.members()) {
+    if (!is_connected(member.id) || exchange_.is_silent(member.id)) {
+      nodes.push_back(member.id);
+    }
+  }
+  return nodes;
+}
+
 const ReceivedShardReport* ShardReports::recent_report(model::ShardId shard) const {
   const auto heard = heard_.find(shard);
-  return heard == heard_.end() || parts_.executor.now() - heard->second.at > kReportAge
-             ? nullptr
-             : &heard->second;
+  if (heard == heard_.end()) {
+    return nullptr;
+  }
+  const ReceivedShardReport& known = heard->second;
+  const bool is_recent = parts_.executor.now() - known.at <= kReportAge ||
+                         (known.stands && !exchange_.is_silent(known.leader));
+  return is_recent ? &known : nullptr;
 }
 
 void ShardReports::send_reports() {
   const std::vector<ShardReport> reports = local_leader_reports(take_due());
   timer_->arm(round_due_);
+  std::vector<model::ShardId> settling;
   for (const ShardReport& report : reports) {
-    take(parts_.self, report);
-  }
-  watch_silence();
-  const replica::Replica* meta_shard = parts_.store.find(model::kMetaShard);
-  const std::string frame =  // an empty report is a heartbeat
-      encode(reports,
-             meta_shard == nullptr ? model::kClusterVersionFirst : meta_shard->cluster_version());
-  for (const model::Member& member : parts_.store.members()) {
-    if (member.id != parts_.self) {
-      // A lost report is replaced by the next one.
-      static_cast<void>(parts_.transport.send_frame(member.id, peer::Channel::control,
-                                                    peer::FrameType::shard_report,
-                                                    model::kMetaShard, frame));
+    const auto known = heard_.find(report.shard);
+    if (known != heard_.end() &&
+        known->second.operations != static_cast<double>(report.operations)) {
+      settling.push_back(report.shard);
     }
+    take(parts_.self, report, /*stands=*/false);
   }
-}
-
-void ShardReports::watch_silence() {
-  const base::Instant now = parts_.executor.now();
-  for (auto& [node, voice] : peer_activity_) {
-    if (!voice.silent && now - voice.heard > kUnheard) {
-      voice.silent = true;
-      parts_.store.on_node_silent(node);
-    }
-  }
+  exchange_.send(reports, settling);
 }
 
 void ShardReports::on_frame(model::NodeId from, base::ByteView body) {
+  if (is_report_changes(body)) {
+    if (base::Result<ReportChanges> changes = decode_report_changes(body); changes.has_value()) {
+      exchange_.on_changes(from, *changes);
+      take(from, *std::move(changes));
+    }
+    return;
+  }
   auto reports = decode_shard_reports(body);
   if (!reports.has_value()) {
     return;
   }
-  PeerActivity& voice = peer_activity_[from];
-  voice.heard = parts_.executor.now();
-  if (std::exchange(voice.silent, false)) {
-    parts_.store.on_node_heard(from);
-  }
+  exchange_.on_heard(from);
   for (ShardReport& report : *reports) {
-    take(from, std::move(report));
+    take(from, std::move(report), /*stands=*/false);
   }
 }
 
-void ShardReports::take(model::NodeId from, ShardReport report) {
+// A withdrawn report stays recent for a moment, which bridges a leadership transfer.
+void ShardReports::take(model::NodeId from, ReportChanges changes) {
+  for (const model::ShardId shard : changes.withdrawn) {
+    if (const auto known = heard_.find(shard);
+        known != heard_.end() && known->second.leader == from && known->second.stands) {
+      known->second.stands = false;
+      known->second.at = parts_.executor.now();
+    }
+  }
+  if (changes.is_complete) {
+    for (auto& [shard, known] : heard_) {
+      known.stands = known.stands && known.leader != from;
+    }
+  }
+  for (ShardReport& report : changes.reports) {
+    take(from, std::move(report), /*stands=*/true);
+  }
+}
+
+void ShardReports::take(model::NodeId from, ShardReport report, bool stands) {
   const auto [at, is_new] = heard_.try_emplace(report.shard);
   ReceivedShardReport& known = at->second;
   if (!is_new && report.term < known.report.term) {
@@ -294,6 +313,10 @@ void ShardReports::take(model::NodeId from, ShardReport report) {
   const int counted = known.report.epoch < report.epoch ? 0 : known.counted;
   known.counted = std::min(counted + 1, kMeanOf);
   known.operations += (static_cast<double>(report.operations) - known.operations) / known.counted;
+  if (std::abs(known.operations - static_cast<double>(report.operations)) < 1) {
+    known.operations = static_cast<double>(report.operations);  // or it would settle forever
+  }
+  known.stands = stands;
   known.leader = from;
   known.at = parts_.executor.now();
   known.report = std::move(report);
@@ -307,8 +330,16 @@ void ShardReports::on_peer(model::NodeId peer, bool connected) {
   ++changes_;
   if (connected) {
     connected_.insert(peer);
+    exchange_.on_connected(peer);
   } else {
     connected_.erase(peer);
+  }
+}
+
+void ShardReports::on_record(model::ShardId shard, bool is_listed) {
+  ++changes_;
+  if (!is_listed) {
+    heard_.erase(shard);
   }
 }
 
@@ -325,7 +356,8 @@ void ShardReports::keep_only(const model::Directory& directory) {
   }
   std::ranges::sort(there);
   std::erase_if(heard_, [&there](const auto& each) {
-    return !std::ranges::binary_search(there, each.first);
+    // A standing report is not sent again, and this node's directory may only be late.
+    return !each.second.stands && !std::ranges::binary_search(there, each.first);
   });
 }
 

@@ -3,15 +3,14 @@
 //
 // The reports tell a node without a replica where to forward commands, and give the controller a
 // view of the whole cluster. They are only hints; the leader with the highest term wins. Each shard
-// is reported once a second, in batches if there are many, and immediately after a change.
-//
-// A peer that stays connected but sends nothing for a few seconds is reported to the store, because
-// quiesced replicas would not notice that their leader is gone.
+// is examined once a second, in batches if there are many, and immediately after a change.
+// report_exchange.h decides what is sent.
 // Threads: one reactor.
 #pragma once
 
 #include "base/time.h"
 #include "cluster/reports/load_samples.h"
+#include "cluster/reports/report_exchange.h"
 #include "cluster/reports/shard_report.h"
 #include "model/directory.h"
 #include "model/ids.h"
@@ -42,6 +41,7 @@ struct ReceivedShardReport {
   // Reads and writes per second, averaged over recent reports since the bounds last changed.
   double operations = 0;
   int counted = 0;
+  bool stands = false;  // holds for as long as its sender is heard, whatever `at` is
 };
 
 class ShardReports {
@@ -70,6 +70,8 @@ class ShardReports {
   void on_peer(model::NodeId peer, bool connected);
   // Drops the reports of shards that the directory no longer lists.
   void keep_only(const model::Directory& directory);
+  // The same for one changed record.
+  void on_record(model::ShardId shard, bool is_listed);
 
   // Increases when a leader or the directory changes, or a peer connects or disconnects.
   [[nodiscard]] std::uint64_t changes() const { return changes_; }
@@ -84,6 +86,8 @@ class ShardReports {
   }
   // Null if no leader has reported the shard recently.
   [[nodiscard]] const ReceivedShardReport* recent_report(model::ShardId shard) const;
+  // For NodeReport::unreachable.
+  [[nodiscard]] std::vector<model::NodeId> unreachable() const;
   // For NodeReport::hot_keys.
   [[nodiscard]] std::map<model::ShardId, std::string> hot_keys() const;
 
@@ -91,8 +95,8 @@ class ShardReports {
   void send_reports();
   // The shards whose report is due.
   [[nodiscard]] std::vector<model::ShardId> take_due();
-  void watch_silence();
-  void take(model::NodeId from, ShardReport report);
+  void take(model::NodeId from, ShardReport report, bool stands);
+  void take(model::NodeId from, ReportChanges changes);
   [[nodiscard]] std::vector<ShardReport> local_leader_reports(
       const std::vector<model::ShardId>& among);
   // Returns true if the shard exceeds its keyspace's size limit.
@@ -104,13 +108,7 @@ class ShardReports {
   OnLeader on_leader_;
   std::map<model::ShardId, ReceivedShardReport> heard_;
   std::set<model::NodeId> connected_;
-  // When each node last sent a report, and whether it now counts as silent.
-  struct PeerActivity {
-    base::Instant heard;
-    bool silent = false;
-  };
-
-  std::map<model::NodeId, PeerActivity> peer_activity_;
+  ReportExchange exchange_{{parts_.executor, parts_.store, parts_.transport, parts_.self}};
   struct Count {
     std::uint64_t operations = 0;
     base::Instant at;

@@ -27,8 +27,12 @@ constexpr std::uint8_t kKeyspaceWithPipelineOrder = 6;
 constexpr std::uint8_t kKeyspaceWithApi = 7;
 // Since cluster version 5: adds the retention of the change stream.
 constexpr std::uint8_t kKeyspaceWithChanges = 8;
+// Since cluster version 5: adds the consensus engine, the replicas by zone and `split_tags`.
+constexpr std::uint8_t kKeyspaceWithZones = 9;
 // Since cluster version 4, and only for a node that serves etcd clients.
 constexpr std::uint8_t kNodeWithEtcdUrls = 2;
+// Since cluster version 5: a flag in the partition byte of a shard's bounds.
+constexpr std::uint8_t kSplitsTags = 0x80;
 // For a shard with primary-backup replication.
 constexpr std::uint8_t kShardWithPrimaryConfig = 2;
 constexpr std::uint8_t kExpected = 1;
@@ -36,6 +40,7 @@ constexpr std::uint8_t kMerged = 2;
 constexpr std::size_t kReplicaNodeBytesMin = 1 + 8;
 
 enum class Kind : char {
+  settings = 'c',
   keyspace = 'k',
   node = 'n',
   order = 'o',
@@ -54,7 +59,8 @@ std::string key_of(Kind kind, std::uint64_t id) {
 
 void write_bounds(const model::ShardBounds& bounds, base::Writer& writer) {
   writer.varint(bounds.keyspace.value());
-  writer.u8(static_cast<std::uint8_t>(bounds.partition));
+  writer.u8(static_cast<std::uint8_t>(static_cast<std::uint8_t>(bounds.partition) |
+                                      (bounds.splits_tags ? kSplitsTags : 0U)));
   writer.bytes(bounds.lower);
   writer.bytes(bounds.upper);
   writer.varint(bounds.epoch.value());
@@ -70,8 +76,7 @@ Id read_id(base::Reader& in) {
   return Id(static_cast<typename Id::rep>(value));
 }
 
-model::Partition read_partition(base::Reader& in) {
-  const std::uint8_t partition = in.u8();
+model::Partition to_partition(std::uint8_t partition, base::Reader& in) {
   if (partition != static_cast<std::uint8_t>(model::Partition::range) &&
       partition != static_cast<std::uint8_t>(model::Partition::slots)) {
     in.mark_bad();
@@ -81,7 +86,10 @@ model::Partition read_partition(base::Reader& in) {
 
 void read_bounds(base::Reader& in, model::ShardBounds& bounds) {
   bounds.keyspace = read_id<model::KeyspaceId>(in);
-  bounds.partition = read_partition(in);
+  const std::uint8_t partition = in.u8();
+  bounds.partition =
+      to_partition(static_cast<std::uint8_t>(partition & ~unsigned{kSplitsTags}), in);
+  bounds.splits_tags = (partition & kSplitsTags) != 0;
   bounds.lower = in.bytes();
   bounds.upper = in.bytes();
   bounds.epoch = model::Epoch(in.varint());
@@ -141,9 +149,28 @@ void write_replication(const model::Replication& replication, base::Writer& writ
   writer.u8(static_cast<std::uint8_t>(replication.conflicts));
 }
 
+void write_zone_counts(const model::ZoneCounts& counts, base::Writer& writer) {
+  writer.varint(counts.size());
+  for (const auto& [zone, count] : counts) {
+    writer.bytes(zone);
+    writer.u8(count);
+  }
+}
+
+void read_zone_counts(base::Reader& in, model::ZoneCounts& counts) {
+  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
+    const std::string zone(in.bytes());
+    counts[zone] = in.u8();
+  }
+}
+
 // The lowest format that can express the record, so that older members can read as much as
 // possible.
 std::uint8_t format_of_keyspace(const model::KeyspaceRecord& record) {
+  if (record.engine != 0 || !record.zone_replicas.empty() || !record.read_replicas.empty() ||
+      record.reads == model::ReadRouting::zone || record.split_tags) {
+    return kKeyspaceWithZones;
+  }
   if (record.changes_ms != 0) {
     return kKeyspaceWithChanges;
   }
@@ -170,7 +197,7 @@ void read_keyspace(base::Reader& in, std::uint8_t version, model::KeyspaceRecord
   record.id = read_id<model::KeyspaceId>(in);
   record.name = in.bytes();
   record.database = in.u32();
-  record.partition = read_partition(in);
+  record.partition = to_partition(in.u8(), in);
   record.replicas = in.u8();
   for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
     record.spread.emplace_back(in.bytes());
@@ -179,19 +206,12 @@ void read_keyspace(base::Reader& in, std::uint8_t version, model::KeyspaceRecord
   record.split_bytes = in.varint();
   record.split_ops = in.varint();
   if (version >= kKeyspaceWithReads) {
-    const std::uint8_t reads = in.u8();
-    if (reads > static_cast<std::uint8_t>(model::ReadRouting::latency)) {
-      in.mark_bad();
-    }
-    record.reads = static_cast<model::ReadRouting>(reads);
+    record.reads = read_choice_up_to(
+        in, version >= kKeyspaceWithZones ? model::ReadRouting::zone : model::ReadRouting::latency);
   }
   if (version >= kKeyspaceWithHistory) {
     record.history_ms = in.varint();
-    const std::uint8_t phase = in.u8();
-    if (phase > static_cast<std::uint8_t>(model::MigrationPhase::handing_back)) {
-      in.mark_bad();
-    }
-    record.phase = static_cast<model::MigrationPhase>(phase);
+    record.phase = read_choice_up_to(in, model::MigrationPhase::handing_back);
     record.progress = in.bytes();
   }
   if (version >= kKeyspaceWithCommitWait) {
@@ -215,9 +235,15 @@ void read_keyspace(base::Reader& in, std::uint8_t version, model::KeyspaceRecord
   }
   if (version >= kKeyspaceWithChanges) {
     record.changes_ms = in.varint();
-    if (record.changes_ms == 0) {
+    if (record.changes_ms == 0 && version < kKeyspaceWithZones) {
       in.mark_bad();
     }
+  }
+  if (version >= kKeyspaceWithZones) {
+    record.engine = read_choice_up_to(in, model::kEngineNumberMax);
+    read_zone_counts(in, record.zone_replicas);
+    read_zone_counts(in, record.read_replicas);
+    record.split_tags = read_choice_up_to(in, std::uint8_t{1}) != 0;
   }
   if (version == kKeyspaceWithReplication || (version >= kKeyspaceWithCommitWait && in.u8() != 0)) {
     read_replication(in, record.replication);
@@ -356,6 +382,15 @@ void read_order(base::Reader& in, model::ManualPlacementRecord& record) {
   record.reason = in.bytes();
 }
 
+void read_settings(base::Reader& in, model::SettingsRecord& record) {
+  record.timeouts.lease_ms = in.u32();
+  record.timeouts.election_ms = in.u32();
+  record.prefer_leader = in.bytes();
+  if (!record.timeouts.is_valid()) {
+    in.mark_bad();
+  }
+}
+
 }  // namespace
 
 std::string directory_key(model::KeyspaceId keyspace) {
@@ -409,6 +444,12 @@ std::string encode(const model::KeyspaceRecord& record) {
     }
     if (version >= kKeyspaceWithChanges) {
       writer.varint(record.changes_ms);
+    }
+    if (version >= kKeyspaceWithZones) {
+      writer.u8(record.engine);
+      write_zone_counts(record.zone_replicas, writer);
+      write_zone_counts(record.read_replicas, writer);
+      writer.u8(record.split_tags ? 1 : 0);
     }
     writer.u8(has_replication ? 1 : 0);
   }
@@ -490,6 +531,18 @@ std::string encode(const model::StandbyRecord& record) {
   return out;
 }
 
+std::string directory_key(model::SettingsId /*settings*/) { return key_of(Kind::settings, 0); }
+
+std::string encode(const model::SettingsRecord& record) {
+  std::string out;
+  base::Writer writer(out);
+  writer.u8(kDirectoryFormat);
+  writer.u32(record.timeouts.lease_ms);
+  writer.u32(record.timeouts.election_ms);
+  writer.bytes(record.prefer_leader);
+  return out;
+}
+
 std::string encode_directory_head(const model::Directory& directory) {
   std::string out;
   base::Writer writer(out);
@@ -506,17 +559,12 @@ base::Status decode_directory_record(base::ByteView key, base::ByteView value,
   const bool is_keyspace = key.starts_with(static_cast<char>(Kind::keyspace));
   const bool is_shard = key.starts_with(static_cast<char>(Kind::shard));
   const bool is_node = key.starts_with(static_cast<char>(Kind::node));
-  const bool is_known = version == kDirectoryFormat ||
-                        (version == kKeyspaceWithReads && is_keyspace) ||
-                        (version == kKeyspaceWithHistory && is_keyspace) ||
-                        (version == kKeyspaceWithReplication && is_keyspace) ||
-                        (version == kKeyspaceWithCommitWait && is_keyspace) ||
-                        (version == kKeyspaceWithPipelineOrder && is_keyspace) ||
-                        (version == kKeyspaceWithApi && is_keyspace) ||
-                        (version == kKeyspaceWithChanges && is_keyspace) ||
-                        (version == kNodeWithEtcdUrls && is_node) ||
-                        (version == kShardWithPrimaryConfig && is_shard) ||
-                        (version == kHeadWithSteps && key == kDirectoryHead);
+  const bool is_known =
+      version == kDirectoryFormat ||
+      (version >= kKeyspaceWithReads && version <= kKeyspaceWithZones && is_keyspace) ||
+      (version == kNodeWithEtcdUrls && is_node) ||
+      (version == kShardWithPrimaryConfig && is_shard) ||
+      (version == kHeadWithSteps && key == kDirectoryHead);
   if (in.ok() && !is_known) {
     return base::fail(base::ErrorCode::format_unknown, "record of the directory");
   }
@@ -546,6 +594,8 @@ base::Status decode_directory_record(base::ByteView key, base::ByteView value,
     directory.standby = {.role = static_cast<model::ClusterRole>(in.u8()),
                          .pairing = std::string(in.bytes())};
     known = directory.standby.role <= model::ClusterRole::fenced;
+  } else if (key == directory_key(model::SettingsId())) {
+    read_settings(in, directory.settings);
   } else {
     known = false;
   }

@@ -34,11 +34,15 @@ std::uint64_t id_in(base::ByteView key) {
 
 template <typename Record, typename Id, typename Place>
 void replace(std::vector<Record>& records, const Id& id, std::vector<Record>& now, Place place) {
-  if (const auto old = std::ranges::find(records, id, &Record::id); old != records.end()) {
-    if (!now.empty() && place(*old) == place(now.front())) {
+  // Most changes leave the record in its place, where a binary search finds it.
+  if (!now.empty()) {
+    const auto there = std::ranges::equal_range(records, place(now.front()), {}, place);
+    if (const auto old = std::ranges::find(there, id, &Record::id); old != there.end()) {
       *old = std::move(now.front());
       return;
     }
+  }
+  if (const auto old = std::ranges::find(records, id, &Record::id); old != records.end()) {
     records.erase(old);
   }
   if (!now.empty()) {
@@ -115,6 +119,12 @@ std::optional<std::vector<std::string>> changed_since(const std::vector<Director
   return keys;
 }
 
+std::optional<model::ShardId> shard_of_key(base::ByteView key) {
+  return key.starts_with('s') ? std::optional(model::ShardId(id_in(key))) : std::nullopt;
+}
+
+bool is_order_key(base::ByteView key) { return key.starts_with('o'); }
+
 base::Status replace_record(base::ByteView key, std::optional<base::ByteView> value,
                             model::Directory& directory) {
   model::Directory now;
@@ -137,6 +147,9 @@ base::Status replace_record(base::ByteView key, std::optional<base::ByteView> va
       replace(directory.shards, model::ShardId(id), now.shards, [](const auto& shard) {
         return std::pair(shard.bounds.keyspace, base::ByteView(shard.bounds.lower));
       });
+      return {};
+    case 'c':
+      directory.settings = std::move(now.settings);
       return {};
     case 'p':
       directory.standby = std::move(now.standby);

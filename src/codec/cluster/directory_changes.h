@@ -38,6 +38,10 @@ void add_step(std::vector<DirectoryStep>& steps, DirectoryStep next);
 [[nodiscard]] std::optional<std::vector<std::string>> changed_since(
     const std::vector<DirectoryStep>& steps, std::uint64_t version);
 
+// None if the key is not that of a shard's record.
+[[nodiscard]] std::optional<model::ShardId> shard_of_key(base::ByteView key);
+[[nodiscard]] bool is_order_key(base::ByteView key);
+
 // Replaces the directory's record for `key` with `value`, or removes it if `value` is nullopt.
 // Requires a sorted directory and keeps it sorted. Errors: see decode_directory_record().
 [[nodiscard]] base::Status replace_record(base::ByteView key, std::optional<base::ByteView> value,

@@ -17,7 +17,7 @@ inline constexpr std::size_t kSlotBytes = 2;
 inline constexpr std::size_t kRingHashBytes = 7;
 
 // The hash tag: the text between the first '{' and the next '}', or the whole key if there is no
-// such text. Keys with the same tag are never separated.
+// such text. Only a keyspace with `split_tags` separates keys with the same tag.
 [[nodiscard]] base::ByteView hash_tag_of(base::ByteView key);
 // The Redis Cluster hash slot: CRC16 (XMODEM) of the tag, modulo 16,384.
 [[nodiscard]] std::uint16_t slot_of(base::ByteView key);
@@ -33,8 +33,8 @@ void append_position(std::string& out, model::Partition partition, base::ByteVie
                                                : position;
 }
 
-// Whether both keys stay in one shard however the keyspace is split. That requires the same slot
-// or, with `range` partitioning, the same key or the same leading {tag}.
+// Whether both keys stay in one shard however a keyspace without `split_tags` is split. That
+// requires the same slot or, with `range` partitioning, the same key or the same leading {tag}.
 [[nodiscard]] bool are_colocated(model::Partition partition, base::ByteView a, base::ByteView b);
 // The nearest split point at or before a position that does not separate colocated keys.
 [[nodiscard]] base::ByteView split_point_before(model::Partition partition,

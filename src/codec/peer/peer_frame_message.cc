@@ -26,7 +26,8 @@ constexpr std::uint64_t kContext = 1U << 8;
 constexpr std::uint64_t kStamp = 1U << 9;
 constexpr std::uint64_t kEntries = 1U << 10;
 constexpr std::uint64_t kConfigurations = 1U << 11;
-constexpr std::uint64_t kAll = (1U << 12) - 1;
+constexpr std::uint64_t kLease = 1U << 12;  // since cluster version 5
+constexpr std::uint64_t kAll = (1U << 13) - 1;
 
 // Flags before each entry.
 constexpr std::uint8_t kIndexGiven = 1;  // otherwise the previous index (or message.index) plus one
@@ -43,7 +44,8 @@ std::uint64_t fields_of(const protocol::Message& m) {
          present_if(!m.hint_index.is_none(), kHintIndex) |
          present_if(!m.hint_term.is_none(), kHintTerm) | present_if(m.context != 0, kContext) |
          present_if(m.stamp != base::Instant(), kStamp) | present_if(!m.entries.empty(), kEntries) |
-         present_if(!m.configurations.empty(), kConfigurations);
+         present_if(!m.configurations.empty(), kConfigurations) |
+         present_if(m.lease_ms != 0, kLease);
 }
 
 void encode_entries(const protocol::Message& message, base::Writer& writer) {
@@ -152,6 +154,7 @@ base::Status decode_fields(base::Reader& reader, std::uint64_t fields, protocol:
   if ((fields & kStamp) != 0) {
     m.stamp = base::Instant::from_nanoseconds(reader.i64());
   }
+  m.lease_ms = (fields & kLease) != 0 ? reader.u32() : 0;
   return {};
 }
 
@@ -187,6 +190,9 @@ void encode_message(const protocol::Message& m, std::string& out) {
   }
   if ((fields & kStamp) != 0) {
     writer.i64(m.stamp.as_nanoseconds());
+  }
+  if ((fields & kLease) != 0) {
+    writer.u32(m.lease_ms);
   }
   if ((fields & kEntries) != 0) {
     encode_entries(m, writer);

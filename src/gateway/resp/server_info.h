@@ -144,7 +144,9 @@ class ServerInfo {
   [[nodiscard]] virtual bool is_catching_up() { return false; }
   [[nodiscard]] virtual ProcessNames process_names() { return {}; }
   [[nodiscard]] virtual StandbyFacts standby() { return {}; }
-  [[nodiscard]] virtual std::string_view consensus_engine() { return "raft"; }
+  [[nodiscard]] virtual std::string_view consensus_engine(model::KeyspaceId /*keyspace*/) {
+    return "raft";
+  }
   // Returns nullopt if there is no such keyspace.
   [[nodiscard]] virtual std::optional<model::Replication> replication_of(
       model::KeyspaceId /*keyspace*/) {

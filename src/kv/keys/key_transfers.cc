@@ -151,7 +151,8 @@ base::Result<bool> KeyTransfers::move_value(const Operation& operation, Slot& fr
   }
   const auto& bounds = state_.meta.extent.bounds();
   if (bounds.has_value() &&
-      !codec::are_colocated(bounds->partition, operation.key, operation.key2)) {
+      (bounds->splits_tags ||
+       !codec::are_colocated(bounds->partition, operation.key, operation.key2))) {
     OSTRAKA_ASSIGN(const bool copied, copy_value(from, to, value));
     if (copied) {
       keys_.release(from);

@@ -25,7 +25,8 @@ RingStep step_of(const Candidate& member, const model::KeyspaceRecord& keyspace)
   RingStep step = member.step;
   step.weight = std::clamp(step.weight, 1U, kWeightMax);
   std::erase_if(step.labels, [spread = labels_to_spread(keyspace)](const auto& label) {
-    return label.first != kZoneLabel && std::ranges::find(spread, label.first) == spread.end();
+    return label.first != model::kZoneLabel &&
+           std::ranges::find(spread, label.first) == spread.end();
   });
   return step;
 }

@@ -37,8 +37,6 @@
 namespace ostraka::leaderless {
 
 inline constexpr std::uint32_t kWeightMax = 16;
-// The node label that defines a local quorum.
-inline constexpr const char* kZoneLabel = "zone";
 
 // A node joins, changes or, with weight 0, leaves.
 struct RingStep {

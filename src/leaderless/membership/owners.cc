@@ -43,8 +43,7 @@ Owners::Owners(const Layout& layout) {
   for (std::size_t i = 0; i < layout.steps.size(); ++i) {
     const RingStep& step = layout.steps[i];
     ring_.set_weight(step.node, step.weight);
-    const auto zone = step.labels.find(kZoneLabel);
-    zones_[step.node] = zone == step.labels.end() ? std::string() : zone->second;
+    zones_[step.node] = model::zone_in(step.labels);
     if (i + 1 == layout.now.steps) {
       now_ = make_table(layout, layout.now);
     }

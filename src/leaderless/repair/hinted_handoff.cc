@@ -13,6 +13,10 @@ namespace {
 
 constexpr std::size_t kOfferedRecordsMax = 512;
 constexpr std::size_t kOfferedBytesUsual = 256U << 10;
+// Enough for the rate limit at a round trip of 300 ms.
+constexpr std::size_t kOffersMax = 256;
+constexpr std::size_t kBytesInFlightUsual = 4U << 20;
+constexpr base::Duration kWindowPoll = base::Duration::milliseconds(10);
 // Pauses between passes. The longer pause applies if too few owners were live to take all hints.
 constexpr base::Duration kPassPause = base::Duration::milliseconds(200);
 constexpr base::Duration kIdlePassDelay = base::Duration::seconds(5);
@@ -46,20 +50,27 @@ HintedHandoff::HintedHandoff(Context& context)
 
 void HintedHandoff::tick() {
   const base::Instant now = context_.now();
-  if (offer_.id != 0) {
-    std::erase_if(offer_.awaited,
-                  [this](model::NodeId node) { return !context_.liveness.is_live(node); });
-    if (offer_.awaited.empty() || now - offer_.at >= kBackgroundTimeout) {
-      conclude();
-    }
-  } else if (!is_passing_ && now >= retry_at_) {
+  for (auto& [id, offer] : offers_) {
+    std::erase_if(offer.awaited, [&](model::NodeId node) {
+      return !context_.liveness.is_live(node) || now - offer.at >= kBackgroundTimeout;
+    });
+  }
+  conclude_answered();
+  const base::Duration pause = pass_.has_remaining ? kIdlePassDelay : kPassPause;
+  if (!is_passing_ && offers_.empty() && (is_hurried_ || now - pass_.ended_at >= pause)) {
     is_passing_ = true;
+    is_hurried_ = false;
     pass_ = {};
     step();
   }
 }
 
+// Makes one offer. The timer paces the offers.
 void HintedHandoff::step() {
+  if (offers_.size() >= kOffersMax || offered_bytes_ >= kBytesInFlightUsual) {
+    timer_->arm(context_.now() + kWindowPoll);
+    return;
+  }
   for (auto at = context_.keyspaces.lower_bound(pass_.keyspace); at != context_.keyspaces.end();
        ++at) {
     if (pass_.keyspace != at->first) {
@@ -67,7 +78,7 @@ void HintedHandoff::step() {
     }
     if (find_hints(at->second)) {
       base::Status offered;
-      if (!cold_.attempt(
+      if (!cold_offer_.attempt(
               context_.environment.engine, [&] { offered = offer(at->second); },
               [this] { step(); }) ||
           offered.has_value()) {
@@ -78,7 +89,7 @@ void HintedHandoff::step() {
     }
   }
   is_passing_ = false;
-  retry_at_ = context_.now() + (pass_.has_remaining ? kIdlePassDelay : kPassPause);
+  pass_.ended_at = context_.now();
 }
 
 // Advances the pass to a partition that has hints and a live owner.
@@ -96,7 +107,8 @@ bool HintedHandoff::find_hints(const Keyspace& keyspace) {
 
 base::Status HintedHandoff::offer(const Keyspace& keyspace) {
   OSTRAKA_TRY(context_.local_store.write_out());
-  Offer next{.id = context_.next_id(Requester::hand_off),
+  const std::uint64_t id = context_.next_id(Requester::hand_off);
+  Offer next{.keyspace = keyspace.id(),
              .epoch = keyspace.epoch(),
              .partition = pass_.partition,
              .at = context_.now()};
@@ -118,37 +130,48 @@ base::Status HintedHandoff::offer(const Keyspace& keyspace) {
     if (context_.liveness.is_live(owner)) {
       next.awaited.insert(owner);
       next.bytes += pairs.size();
-      context_.send(owner, keyspace, {.kind = Kind::offer, .id = next.id, .body = pairs});
+      context_.send(owner, keyspace, {.kind = Kind::offer, .id = id, .body = pairs});
     }
   }
-  offer_ = std::move(next);
+  offered_bytes_ += next.bytes;
+  timer_->arm(context_.now() + context_.throttle_delay(next.bytes));
+  offers_.emplace(id, std::move(next));
   return {};
 }
 
 void HintedHandoff::on_answer(model::NodeId from, const Message& answer) {
-  if (answer.id != offer_.id || offer_.awaited.erase(from) == 0) {
+  const auto offer = offers_.find(answer.id);
+  if (offer == offers_.end() || offer->second.awaited.erase(from) == 0) {
     return;
   }
   if (answer.kind == Kind::done) {
-    offer_.taken_by.insert(from);
+    offer->second.taken_by.insert(from);
   }
-  if (offer_.awaited.empty()) {
-    conclude();
+  if (offer->second.awaited.empty()) {
+    conclude_answered();
   }
 }
 
-void HintedHandoff::conclude() {
-  const auto load = [this] {
-    // forget() meets any error itself.
-    static_cast<void>(context_.local_store.load_all(pass_.keyspace, offer_.records));
-  };
-  if (cold_.is_waiting() ||
-      !cold_.attempt(context_.environment.engine, load, [this] { conclude(); })) {
-    return;
+void HintedHandoff::conclude_answered() {
+  for (auto at = offers_.begin(); at != offers_.end() && !cold_hints_.is_waiting();) {
+    const Offer& offer = at->second;
+    const auto load = [&] {
+      // forget() meets any error itself.
+      static_cast<void>(context_.local_store.load_all(offer.keyspace, offer.records));
+    };
+    if (offer.awaited.empty() &&
+        cold_hints_.attempt(context_.environment.engine, load, [this] { conclude_answered(); })) {
+      conclude(offer);
+      offered_bytes_ -= offer.bytes;
+      at = offers_.erase(at);
+    } else {
+      ++at;
+    }
   }
-  const Offer over = std::exchange(offer_, {});
-  timer_->arm(context_.now() + context_.throttle_delay(over.bytes));
-  Keyspace* const keyspace = context_.find(pass_.keyspace);
+}
+
+void HintedHandoff::conclude(const Offer& over) {
+  Keyspace* const keyspace = context_.find(over.keyspace);
   if (keyspace == nullptr || keyspace->epoch() != over.epoch) {
     return;
   }

@@ -3,7 +3,8 @@
 //
 // Hints are offered to all live owners. Invariant: a hint is deleted only after a quorum of the
 // owners has stored it durably (during a ring change, of both the old and the new owners), and only
-// if it is unchanged since the offer. Otherwise it stays, and a later pass offers it again.
+// if it is unchanged since the offer. Otherwise it stays, and a later pass offers it again. Many
+// offers are in flight at once, because each holds records of only one partition.
 // Threads: one reactor.
 #pragma once
 
@@ -14,6 +15,7 @@
 #include "port/executor.h"
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -32,10 +34,11 @@ class HintedHandoff {
   void tick();
   void on_answer(model::NodeId from, const Message& answer);
   // Starts the next pass early, because nodes or epochs have changed.
-  void hurry() { retry_at_ = {}; }
+  void hurry() { is_hurried_ = true; }
   void stop() {
     timer_->disarm();
-    cold_.cancel();
+    cold_offer_.cancel();
+    cold_hints_.cancel();
   }
 
  private:
@@ -45,13 +48,14 @@ class HintedHandoff {
     std::uint32_t partition = 0;
     std::string resume_from = {};  // position within the partition
     bool has_remaining = false;
+    base::Instant ended_at = {};
   };
   struct Hint {
     std::string key;
     std::uint64_t hash = 0;
   };
   struct Offer {
-    std::uint64_t id = 0;  // 0: no offer is in flight
+    model::KeyspaceId keyspace;
     std::uint64_t epoch = 0;
     std::uint32_t partition = 0;
     std::vector<Hint> records = {};
@@ -64,14 +68,17 @@ class HintedHandoff {
   void step();
   [[nodiscard]] bool find_hints(const Keyspace& keyspace);
   [[nodiscard]] base::Status offer(const Keyspace& keyspace);
-  void conclude();
+  void conclude_answered();
+  void conclude(const Offer& over);
 
   Context& context_;
-  bool is_passing_ = false;
+  bool is_passing_ = false;  // the pass has more to offer
   Pass pass_;
-  Offer offer_;
-  base::Instant retry_at_;
-  port::ColdRead cold_;  // of the next offer, or of the records that the last offer will delete
+  std::map<std::uint64_t, Offer> offers_;  // in flight, by request
+  std::size_t offered_bytes_ = 0;
+  bool is_hurried_ = true;
+  port::ColdRead cold_offer_;
+  port::ColdRead cold_hints_;  // of the records that an answered offer will delete
   std::unique_ptr<port::Timer> timer_;
 };
 

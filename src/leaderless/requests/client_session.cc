@@ -5,6 +5,7 @@
 #include "base/planted_bug.h"
 #include "codec/command/result_value.h"
 #include "leaderless/requests/key_scan.h"
+#include "leaderless/requests/scan_pipeline.h"
 
 #include <algorithm>
 #include <utility>
@@ -89,22 +90,26 @@ void ClientSession::begin_next(Calls::iterator pending, std::uint64_t key) {
   }
   busy_keys_.push_back(key);
   const router::Call& call = *pending->call;
-  coordinator_.start({.command = call.command,
-                      .operation = operation,
-                      .level = level_of(call.consistency),
-                      .deadline = call.deadline},
-                     [this, alive = alive_, pending, index, key](base::Result<std::string> results,
-                                                                 router::QuorumAcks reached) {
-                       if (*alive) {
-                         std::erase(busy_keys_, key);
-                         pending->has_partial_effect =
-                             pending->has_partial_effect || results.has_value();
-                         on_done(pending, index, std::move(results), reached);
-                       }
-                       if (*alive) {
-                         begin_next_batch();
-                       }
-                     });
+  Request request{.command = call.command,
+                  .operation = operation,
+                  .level = level_of(call.consistency),
+                  .deadline = call.deadline};
+  auto on_ended = [this, alive = alive_, pending, index, key](base::Result<std::string> results,
+                                                              router::QuorumAcks reached) {
+    if (*alive) {
+      std::erase(busy_keys_, key);
+      pending->has_partial_effect = pending->has_partial_effect || results.has_value();
+      on_done(pending, index, std::move(results), reached);
+    }
+    if (*alive) {
+      begin_next_batch();
+    }
+  };
+  if (is_scan(operation)) {
+    start_scan(context_, coordinator_, std::move(request), std::move(on_ended));
+  } else {
+    coordinator_.start(std::move(request), std::move(on_ended));
+  }
 }
 
 void ClientSession::on_done(Calls::iterator pending, std::size_t index,

@@ -15,18 +15,20 @@ constexpr std::int64_t kPageKeysMax = 10'000;
 // With many tombstones or large values, a page becomes short instead of slow.
 constexpr std::size_t kPageBytesUsual = 1U << 20;
 
+bool is_listed_by(const codec::Operation& scan, base::ByteView key) {
+  return ((scan.flags & codec::kScanOfType) == 0 ||
+          scan.number2 == static_cast<std::int64_t>(codec::DataType::string)) &&
+         (scan.value.empty() || base::glob_matches(scan.value, key));
+}
+
+}  // namespace
+
 std::string end_of_own(const Context& context, const Keyspace& keyspace, base::ByteView from) {
   std::uint32_t partition = leaf_at(from) / kLeavesOfPartition;
   while (partition < kPartitions && is_among(keyspace.owners.now(partition), context.self())) {
     ++partition;
   }
   return partition_begin(partition);
-}
-
-bool is_listed_by(const codec::Operation& scan, base::ByteView key) {
-  return ((scan.flags & codec::kScanOfType) == 0 ||
-          scan.number2 == static_cast<std::int64_t>(codec::DataType::string)) &&
-         (scan.value.empty() || base::glob_matches(scan.value, key));
 }
 
 std::string page_of(const codec::Operation& operation, base::ByteView goes_on, std::uint32_t found,
@@ -49,8 +51,6 @@ std::string page_of(const codec::Operation& operation, base::ByteView goes_on, s
   }
   return page;
 }
-
-}  // namespace
 
 bool is_scan(const codec::Operation& operation) {
   return (operation.code == codec::OpCode::scan || operation.code == codec::OpCode::count) &&

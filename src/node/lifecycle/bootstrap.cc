@@ -14,7 +14,8 @@ namespace ostraka::node {
 namespace {
 
 const base::Duration kRoundPause = base::Duration::milliseconds(100);
-const base::Duration kGreetLimit = base::Duration::seconds(1);
+// A greeting takes up to five round trips, with the connection and its handshakes.
+const base::Duration kGreetLimit = base::Duration::seconds(2);
 // Longer than one round, so that a cluster that forms at once logs no notice.
 const base::Duration kNoticeFirst = base::Duration::milliseconds(1200);
 const base::Duration kNoticePause = base::Duration::seconds(30);

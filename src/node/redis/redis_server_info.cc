@@ -153,6 +153,12 @@ std::optional<model::Replication> RedisServerInfo::replication_of(model::Keyspac
   return record == nullptr ? std::nullopt : std::optional(record->replication);
 }
 
+std::string_view RedisServerInfo::consensus_engine(model::KeyspaceId keyspace) {
+  const model::KeyspaceRecord* const record = node_.parts.router()->map().keyspace(keyspace);
+  return record == nullptr || record->engine == 0 ? node_.engine->name
+                                                  : protocol::find_engine(record->engine)->name;
+}
+
 bool RedisServerInfo::kill_scripts() {
   bool any = node_.parts.router()->kill_scripts();
   for (const model::ShardId shard : node_.parts.store->shards()) {

@@ -35,7 +35,7 @@ class RedisServerInfo final : public gateway::resp::ServerInfo {
   [[nodiscard]] gateway::resp::ProcessNames process_names() override;
   [[nodiscard]] gateway::resp::StandbyFacts standby() override;
   [[nodiscard]] base::Status check_access(model::KeyspaceId keyspace, bool is_write) override;
-  [[nodiscard]] std::string_view consensus_engine() override { return node_.engine->name; }
+  [[nodiscard]] std::string_view consensus_engine(model::KeyspaceId keyspace) override;
   [[nodiscard]] std::optional<model::Replication> replication_of(
       model::KeyspaceId keyspace) override;
   [[nodiscard]] std::unique_ptr<gateway::resp::WriteTracker> track_writes() override {

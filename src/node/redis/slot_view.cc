@@ -18,11 +18,15 @@ namespace {
 // A node name in Redis Cluster's format. A node that rejoins with a new disk gets a new identifier.
 std::string identifier_of(model::NodeId node) { return fmt::format("{:040x}", node.value()); }
 
+// The first slot that begins at or after a shard's bound. A slot that is split between shards is
+// advertised only for the shard that holds its beginning.
 std::uint16_t slot_at(base::ByteView position, std::uint32_t otherwise) {
-  return position.size() < codec::kSlotBytes
-             ? static_cast<std::uint16_t>(otherwise)
-             : static_cast<std::uint16_t>(static_cast<unsigned char>(position[0]) << 8U |
-                                          static_cast<unsigned char>(position[1]));
+  if (position.size() < codec::kSlotBytes) {
+    return static_cast<std::uint16_t>(otherwise);
+  }
+  const unsigned slot = unsigned{static_cast<unsigned char>(position[0])} << 8U |
+                        static_cast<unsigned char>(position[1]);
+  return static_cast<std::uint16_t>(position.size() > codec::kSlotBytes ? slot + 1 : slot);
 }
 
 }  // namespace
@@ -89,9 +93,14 @@ void SlotView::make() const {
     return;
   }
   for (const model::ShardRecord& shard : parts_.router.map().shards(keyspace->id)) {
+    const std::uint16_t first = slot_at(shard.bounds.lower, 0);
+    const std::uint16_t end = slot_at(shard.bounds.upper, codec::kSlots);
+    if (first == end) {
+      continue;
+    }
     gateway::resp::SlotRange& range = map_.ranges.emplace_back();
-    range.first = slot_at(shard.bounds.lower, 0);
-    range.last = static_cast<std::uint16_t>(slot_at(shard.bounds.upper, codec::kSlots) - 1);
+    range.first = first;
+    range.last = static_cast<std::uint16_t>(end - 1);
     const model::NodeId leader = parts_.reports.leader_of(shard.id);
     for (const model::ReplicaNode& replica_node : shard.replica_nodes) {
       const auto place = places.find(replica_node.node);

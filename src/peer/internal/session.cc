@@ -119,6 +119,7 @@ std::string& Session::begin_frame() {
 void Session::send_frame(std::uint8_t type, model::ShardId shard,
                          std::span<const base::Buffer> attached) {
   OSTRAKA_ASSERT(state_ != State::ended, "sending on a session that has ended");
+  has_sent_ = true;
   send_delayed();
   if (size_of(attached) <= kAttachmentsCopiedMax) {
     append_all(scratch_, std::exchange(attached, {}));
@@ -143,6 +144,7 @@ void Session::send_frame_soon(std::uint8_t type, model::ShardId shard,
     send_frame(type, shard, attached);
     return;
   }
+  has_sent_ = true;
   append_all(scratch_, attached);
   writer_.finish(scratch_, 0, {.body_bytes = 0, .type = type, .shard = shard});
   if (delayed_.empty()) {
@@ -185,7 +187,8 @@ void Session::fail(base::Error reason) {  // NOLINT(performance-unnecessary-valu
   }
 }
 
-base::Duration Session::tick(base::Instant now, base::Duration ping_interval) {
+base::Duration Session::tick(base::Instant now, base::Duration ping_interval,
+                             base::Duration idle_interval) {
   // A draining queue is a sign of life, since a pong is delayed by queued data. An empty queue is
   // not: the kernel also accepts bytes for a dead peer.
   const std::size_t pending = pending_bytes();
@@ -194,11 +197,16 @@ base::Duration Session::tick(base::Instant now, base::Duration ping_interval) {
     last_progress_ = now;
   }
   last_sent_ = sent;
-  if (dialled_ && is_ready() && channel_ != kCall && now - last_ping_ >= ping_interval) {
+  const bool pings = dialled_ && is_ready() && channel_ != kCall;
+  const bool is_idle = !has_sent_ && last_progress_ > last_ping_ && idle_interval > ping_interval;
+  if (pings && is_idle && now - last_ping_ < idle_interval) {
+    last_progress_ = now;  // nothing is owed to this side
+  } else if (pings && now - last_ping_ >= ping_interval) {
     last_ping_ = now;
     std::string body;
     base::Writer(body).i64(now.as_nanoseconds());
     send_session_frame(SessionFrame::ping, body);
+    has_sent_ = false;
   }
   return now - last_progress_;
 }

@@ -112,9 +112,11 @@ class Session final : public port::StreamHandler {
 
   // Ends the session, and closes the stream after the queued data. No callback follows.
   void end();
-  // On a dialled link, sends a ping every `ping_interval`. Returns the time since the last
-  // progress, that is, since a byte was received or a queued byte was sent.
-  [[nodiscard]] base::Duration tick(base::Instant now, base::Duration ping_interval);
+  // On a dialled link, sends a ping every `ping_interval`, or every `idle_interval` while it sends
+  // nothing else. Returns the time since the last progress, that is, since a byte was received or a
+  // queued byte was sent.
+  [[nodiscard]] base::Duration tick(base::Instant now, base::Duration ping_interval,
+                                    base::Duration idle_interval);
 
   std::size_t on_bytes(base::ByteView bytes) override;
   void on_closed(const base::Error& reason) override;
@@ -153,6 +155,7 @@ class Session final : public port::StreamHandler {
   base::Instant since_;
   base::Instant last_progress_;
   base::Instant last_ping_;
+  bool has_sent_ = false;      // a frame since the last ping
   std::uint64_t written_ = 0;  // total bytes
   std::uint64_t last_sent_ = 0;
   base::Duration round_trip_;

@@ -322,13 +322,19 @@ void TransportImpl::set_cluster_version(model::ClusterVersion version) {
 void TransportImpl::tick() {
   tick_->arm(executor_.now() + kTick);
   const base::Instant now = executor_.now();
+  const base::Duration idle = base::Duration::seconds(idle_interval_s(members_.size()));
+  const bool may_idle = local_.cluster_version >= model::kClusterVersionReportDeltas;
   std::vector<std::uint64_t> late;
   for (const auto& [number, session] : sessions_) {
-    const base::Duration silent = session->tick(now, kPingInterval);
+    const base::Duration silent =
+        session->tick(now, kPingInterval, may_idle ? idle : kPingInterval);
+    // The other side of an accepted link pings, and may be idle.
+    const base::Duration silence_max =
+        kSilenceMax + (session->is_dialled() ? base::Duration() : idle - kPingInterval);
     const base::Duration age = now - session->since();
     const bool is_call = session->channel() == kCall && session->is_ready();
     if (!session->is_ready() ? age > kGreetingTimeout
-                             : (is_call ? age > kCallMax : silent > kSilenceMax)) {
+                             : (is_call ? age > kCallMax : silent > silence_max)) {
       late.push_back(number);
     }
   }

@@ -10,9 +10,10 @@
 namespace ostraka::placement {
 namespace {
 
-// A shared host is worse than all other penalties together, and a shared label is worse than a
-// leader outside the preferred nodes.
-constexpr Misplacement kSameHost = 100'000;
+// From the worst to the least: each outweighs all that a shard can collect of the later ones.
+constexpr Misplacement kInReadZone = 100'000'000;
+constexpr Misplacement kSameHost = 2'000'000;
+constexpr Misplacement kOverZoneCount = 100'000;
 constexpr Misplacement kSameLabel = 1'000;
 constexpr Misplacement kLeadsElsewhere = 100;
 
@@ -59,11 +60,15 @@ double capacity_of(const NodeInfo& node) {
   return node.capacity > 0 ? std::clamp(node.capacity, 0.01, 1e6) : 1;
 }
 
-bool is_preferred(const NodeInfo& node, const std::string& wanted) {
-  const std::size_t equals = wanted.find('=');
-  const auto label = node.labels.find(wanted.substr(0, equals));
-  return label != node.labels.end() && equals != std::string::npos &&
-         label->second == wanted.substr(equals + 1);
+// Each further replica costs more, so the replicas of a lost zone are spread over the others.
+Misplacement zone_excess(const Policy& policy, std::size_t label,
+                         std::span<NodeLoad* const> replicas, const NodeLoad& more) {
+  const std::uint32_t zone = more.domains[label];
+  const auto count = policy.zone_counts.find(zone);
+  const std::size_t wanted = count == policy.zone_counts.end() ? 0 : count->second;
+  const auto there = static_cast<std::size_t>(std::ranges::count(
+      replicas, zone, [label](const NodeLoad* copy) { return copy->domains[label]; }));
+  return there < wanted ? 0 : kOverZoneCount * static_cast<Misplacement>(there - wanted + 1);
 }
 
 }  // namespace
@@ -88,7 +93,10 @@ std::size_t voters_of(std::size_t count, const model::KeyspaceRecord& keyspace) 
 
 Misplacement joining(const Policy& policy, std::span<NodeLoad* const> replicas,
                      const NodeLoad& more) {
-  Misplacement sum = 0;
+  Misplacement sum = policy.excludes(more) ? kInReadZone : 0;
+  if (policy.zone_label.has_value()) {
+    sum += zone_excess(policy, *policy.zone_label, replicas, more);
+  }
   for (const NodeLoad* copy : replicas) {
     for (const std::size_t label : policy.labels) {
       if (copy->domains[label] == more.domains[label]) {
@@ -162,6 +170,7 @@ void Cluster::add_nodes() {
     NodeLoad& place = places_[i];
     place.node = i < removed_.size() ? &removed_[i] : &cluster_info_.nodes[i - removed_.size()];
     place.capacity = capacity_of(*place.node);
+    place.is_witness = model::is_witness(place.node->labels);
     staying_ += place.stays() ? 1 : 0;
     if (const std::uint32_t id = place.node->id.value(); id <= kNodeIdMax) {
       index_.resize(std::max<std::size_t>(index_.size(), id + 1));
@@ -171,7 +180,11 @@ void Cluster::add_nodes() {
 }
 
 void Cluster::add_labels(const model::KeyspaceRecord& keyspace) {
-  for (const std::string& label : keyspace.spread) {
+  std::vector<std::string> used = keyspace.spread;
+  if (!keyspace.zone_replicas.empty()) {
+    used.emplace_back(model::kZoneLabel);
+  }
+  for (const std::string& label : used) {
     if (std::ranges::find(labels_, label) == labels_.end()) {
       add_domains(label);
     }
@@ -201,14 +214,40 @@ void Cluster::add_policy(const model::KeyspaceRecord& keyspace) {
       policy.labels.push_back(found);
     }
   }
+  add_zones(policy);
   if (!keyspace.prefer_leader.empty()) {
     for (const NodeLoad& place : places()) {
-      if (place.stays() && is_preferred(*place.node, keyspace.prefer_leader)) {
+      if (place.stays() && !policy.excludes(place) &&
+          model::has_label(place.node->labels, keyspace.prefer_leader)) {
         policy.leading.push_back(&place);
       }
     }
   }
   policies_.push_back(std::move(policy));
+}
+
+void Cluster::add_zones(Policy& policy) {
+  const model::KeyspaceRecord& keyspace = *policy.keyspace;
+  const auto label =
+      static_cast<std::size_t>(std::ranges::find(labels_, model::kZoneLabel) - labels_.begin());
+  if (!keyspace.zone_replicas.empty()) {
+    policy.zone_label = label;
+    std::erase(policy.labels, label);  // the counts replace the spread over zones
+  }
+  const bool has_zones = !keyspace.zone_replicas.empty() || !keyspace.read_replicas.empty();
+  for (const NodeLoad& place : places()) {
+    const std::string zone = has_zones ? model::zone_in(place.node->labels) : std::string();
+    if (keyspace.read_replicas.contains(zone)) {
+      policy.excluded.push_back(&place);
+      continue;
+    }
+    policy.members += place.is_witness ? 0 : 1;
+    policy.staying += place.stays() ? 1 : 0;
+    if (const auto count = keyspace.zone_replicas.find(zone);
+        count != keyspace.zone_replicas.end()) {
+      policy.zone_counts[place.domains[label]] = count->second;
+    }
+  }
 }
 
 void Cluster::add_up() {
@@ -259,11 +298,12 @@ Policy* Cluster::policy_of(model::KeyspaceId keyspace) {
 
 NodeLoads Cluster::best_spread(const Policy& policy, std::size_t count) {
   NodeLoads chosen;
-  while (chosen.size() < std::min(count, staying_)) {
+  while (chosen.size() < std::min(count, policy.staying)) {
     NodeLoad* best = nullptr;
     Misplacement least = 0;
     for (NodeLoad& place : places()) {
-      if (place.stays() && std::ranges::find(chosen, &place) == chosen.end()) {
+      if (place.stays() && !policy.excludes(place) &&
+          std::ranges::find(chosen, &place) == chosen.end()) {
         const Misplacement added = joining(policy, chosen, place);
         if (best == nullptr || added < least) {
           best = &place;
@@ -278,7 +318,7 @@ NodeLoads Cluster::best_spread(const Policy& policy, std::size_t count) {
 
 Misplacement Cluster::lowest_misplacement(Policy& policy) {
   if (!policy.lowest) {
-    const std::size_t count = voters_of(std::min(policy.voters, staying_), *policy.keyspace);
+    const std::size_t count = voters_of(std::min(policy.voters, policy.staying), *policy.keyspace);
     policy.lowest = misplacement(policy, best_spread(policy, count));
   }
   return *policy.lowest;

@@ -11,9 +11,11 @@
 #include "model/ids.h"
 #include "placement/cluster_info.h"
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -51,9 +53,12 @@ struct NodeLoad {
   std::size_t transfers = 0;           // leadership transfers in this plan
   std::uint64_t incoming_bytes = 0;
   std::vector<std::uint32_t> domains;  // by label: equal numbers mean equal values
+  bool is_witness = false;
 
+  // All its replicas must move to other nodes.
+  [[nodiscard]] bool is_vacated() const { return node->draining || is_witness; }
   // Its replicas count, now or when the node returns.
-  [[nodiscard]] bool stays() const { return !node->declared_dead && !node->draining; }
+  [[nodiscard]] bool stays() const { return !node->declared_dead && !is_vacated(); }
   [[nodiscard]] bool accepts_replicas() const { return stays() && node->alive; }
   // Whether `more` bytes, plus the copies in progress, would make the disk too full.
   [[nodiscard]] bool is_full(std::uint64_t more) const;
@@ -72,8 +77,18 @@ struct Policy {
   // The preferred leader nodes, sorted; empty: any node.
   std::vector<const NodeLoad*> leading = {};
   std::optional<Misplacement> lowest = {};  // Cluster::lowest_misplacement()
+  // With replica counts per zone: the zone's index into NodeLoad::domains, and the counts by
+  // domain.
+  std::optional<std::size_t> zone_label = {};
+  std::map<std::uint32_t, std::size_t> zone_counts = {};
+  std::vector<const NodeLoad*> excluded = {};  // sorted: the nodes in zones with read replicas
+  std::size_t members = 0;                     // nodes that are neither excluded nor witnesses
+  std::size_t staying = 0;                     // those of them that are neither dead nor draining
 
   [[nodiscard]] bool prefers(const NodeLoad& place) const;
+  [[nodiscard]] bool excludes(const NodeLoad& place) const {
+    return std::ranges::binary_search(excluded, &place);
+  }
 };
 
 // The largest valid number of voters that is at most `count`: 1, 3 or 5 under consensus, up to 5
@@ -134,6 +149,7 @@ class Cluster {
   void add_labels(const model::KeyspaceRecord& keyspace);
   void add_domains(const std::string& label);
   void add_policy(const model::KeyspaceRecord& keyspace);
+  void add_zones(Policy& policy);
   void add_up();
   void change(NodeLoad& place, const Amounts& amounts, double sign) const;
   [[nodiscard]] double size_of(const Amounts& amounts) const;

@@ -26,7 +26,7 @@ Fate fate_of(const NodeLoad& place, bool caught_up) {
   if (!place.node->alive || !caught_up) {
     return Fate::silent;
   }
-  return place.node->draining ? Fate::draining : Fate::sound;
+  return place.is_vacated() ? Fate::draining : Fate::sound;
 }
 
 std::string name_of(const NodeLoad& place) {
@@ -64,7 +64,7 @@ void ShardPlanner::select_shard(const ShardInfo& shard, Policy& policy, const Sh
 
 Verdict ShardPlanner::verdict() {
   Verdict verdict;
-  if (leader_->node->draining) {
+  if (leader_->is_vacated()) {
     if (const NodeLoad* to = leader_successor(slots_); to != nullptr) {
       verdict.step = step(StepKind::transfer, to->node->id, name_of(*leader_) + " is drained");
       return verdict;
@@ -99,7 +99,7 @@ std::optional<Verdict> ShardPlanner::verdict_on(const ReplicaMove& move) {
     return std::ranges::find(voters_, &place) != voters_.end();
   };
   if (!others_are_sound || voters_.size() != voters_wanted() || !to.accepts_replicas() ||
-      !votes(from) || votes(to)) {
+      policy_->excludes(to) || !votes(from) || votes(to)) {
     return std::nullopt;
   }
   Verdict verdict;
@@ -131,16 +131,21 @@ std::optional<Verdict> ShardPlanner::verdict_on(const ReplicaMove& move) {
 // raises the quorum: five voters become three when fewer than five members are left.
 std::size_t ShardPlanner::voters_wanted() const {
   constexpr std::size_t kRedundantMin = 3;
-  const std::size_t members = cluster_.places().size();
+  // A voter on a node that should have none keeps its vote until it can be replaced.
+  const auto is_unwanted = [this](const NodeLoad* place) {
+    return place->is_witness || policy_->excludes(*place);
+  };
+  const std::size_t members =
+      policy_->members + static_cast<std::size_t>(std::ranges::count_if(voters_, is_unwanted));
   const std::size_t now = members >= kRedundantMin && members < voters_.size()
                               ? voters_of(members, *policy_->keyspace)
                               : voters_.size();
   if (now >= policy_->voters) {
     return policy_->voters;
   }
-  const auto drained = static_cast<std::size_t>(
-      std::ranges::count_if(voters_, [](const NodeLoad* place) { return place->node->draining; }));
-  const std::size_t possible = std::min(policy_->voters, cluster_.staying() + drained);
+  const auto drained = static_cast<std::size_t>(std::ranges::count_if(
+      voters_, [&](const NodeLoad* place) { return place->node->draining || is_unwanted(place); }));
+  const std::size_t possible = std::min(policy_->voters, policy_->staying + drained);
   return voters_of(std::max(possible, now), *policy_->keyspace);
 }
 
@@ -399,7 +404,7 @@ NodeLoad* ShardPlanner::find_node(const std::vector<Base>& bases, Misplacement b
   double emptiest = 0;
   const Amounts amounts = replica_amounts(*shard_, false);
   for (NodeLoad& place : cluster_.places()) {
-    if (!place.accepts_replicas() ||
+    if (!place.accepts_replicas() || policy_->excludes(place) ||
         std::ranges::find(slots_, &place, &ReplicaSlot::place) != slots_.end()) {
       continue;
     }

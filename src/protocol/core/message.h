@@ -76,6 +76,8 @@ struct Message {
   std::uint64_t context = 0;   // echoed by the reply: read round, probe number
   // The sender's monotonic clock at send time; echoed by the reply, for leases.
   base::Instant stamp;
+  // Set by the driver beside a stamp: the sender's lease; 0 is model::kLeaseMsDefault.
+  std::uint32_t lease_ms = 0;
   std::vector<EntryMeta> entries;  // the driver attaches the payloads
   // The content of the configuration entries among `entries`.
   std::vector<ConfigurationAt> configurations;

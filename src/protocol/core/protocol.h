@@ -8,6 +8,7 @@
 #include "base/time.h"
 #include "model/ids.h"
 #include "model/membership.h"
+#include "model/timeouts.h"
 #include "protocol/core/effects.h"
 #include "protocol/core/event.h"
 
@@ -20,8 +21,8 @@
 
 namespace ostraka::protocol {
 
-// Timeouts and bounds, with the production defaults. Timeouts must be the same on every node: the
-// lease is safe only if each voter promises for as long as its leader assumes.
+// Timeouts and bounds, with the production defaults. The lease is safe only if each voter promises
+// for as long as its leader assumes, so the driver clears the stamps of a node with another lease.
 struct Settings {
   // A longer interval saves messages. The lease must outlast an interval plus the reply, or each
   // read costs a heartbeat round.
@@ -54,6 +55,12 @@ struct Settings {
   // ZAB: entries per epoch. The zxid counter has 32 bits; when it runs out, a new epoch begins.
   std::uint64_t max_epoch_entries = 0xFFFF'FFFF;
   bool trace = false;  // fill Effects::trace
+
+  void set(const model::Timeouts& timeouts) {
+    lease = timeouts.lease();
+    election_timeout_min = timeouts.election();
+    election_timeout_max = timeouts.election() * 8 / 5;
+  }
 };
 
 // The disk's contents when an instance is created.
@@ -113,6 +120,8 @@ class Protocol {
 
   // Takes one event, adds to the outboxes. The caller has cleared `effects`.
   virtual void step(const Event& event, Effects& effects) = 0;
+  // Applies from the next step on, and ends this node's leases. Its promises remain.
+  virtual void set_timeouts(const model::Timeouts& timeouts) = 0;
 
   [[nodiscard]] virtual ProtocolStatus status() const = 0;
   // The configuration in use now (the newest in the log for Raft).

@@ -61,6 +61,7 @@ class MultiPaxos final : public Protocol, private ReadIndexHost {
   [[nodiscard]] std::vector<model::Member> possible_members() const override;
   [[nodiscard]] model::LogIndex commit_index() const override { return commit_; }
   [[nodiscard]] model::Term term_at(model::LogIndex index) const override;
+  void set_timeouts(const model::Timeouts& timeouts) override;
   [[nodiscard]] bool lease_covers(base::Instant now) const override;
   [[nodiscard]] model::LogIndex trim_limit() const override;
   [[nodiscard]] bool keeps_slots() const override { return true; }
@@ -232,7 +233,7 @@ class MultiPaxos final : public Protocol, private ReadIndexHost {
   [[nodiscard]] std::uint64_t quorum_value(Electorate electorate, Phase phase, Of of) const;
 
   const model::NodeId self_;
-  const Settings settings_;
+  Settings settings_;
   const Tuning tuning_;
   base::Prng prng_;
   base::Instant now_;

@@ -36,6 +36,16 @@ base::Instant MultiPaxos::quorum_heard() const {
   return base::Instant::from_nanoseconds(static_cast<std::int64_t>(heard));
 }
 
+void MultiPaxos::set_timeouts(const model::Timeouts& timeouts) {
+  settings_.set(timeouts);
+  for (Peer& peer : peers_) {
+    peer.lease_stamp = {};
+  }
+  if (parts_.leading.lease_until != base::Instant::never()) {  // a sole voter needs no promise
+    parts_.leading.lease_until = {};
+  }
+}
+
 bool MultiPaxos::lease_covers(base::Instant now) const {
   return is_leader() && has_recovered() && now < parts_.leading.lease_until;
 }

@@ -59,6 +59,7 @@ class PrimaryBackup final : public Protocol {
   [[nodiscard]] model::Term term_at(model::LogIndex index) const override {
     return log_.term_at(index);
   }
+  void set_timeouts(const model::Timeouts& timeouts) override;
   [[nodiscard]] bool lease_covers(base::Instant now) const override;
   [[nodiscard]] bool tail_lease_covers(base::Instant now) const override;
   [[nodiscard]] bool acks_before_commit() const override {
@@ -190,7 +191,7 @@ class PrimaryBackup final : public Protocol {
   void end_reads(base::Instant due_by, base::ErrorCode code);
 
   const model::NodeId self_;
-  const Settings settings_;
+  Settings settings_;
   base::Instant now_;
   Effects* out_ = nullptr;  // during a step only
 

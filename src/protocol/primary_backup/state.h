@@ -23,6 +23,7 @@ namespace ostraka::protocol::primary_backup {
 struct ReportedTime {
   model::LogIndex time;  // none if the peer's clock is not trusted
   std::uint64_t round = 0;
+  base::Instant heard = {};  // on this node's clock
 };
 
 // The stable index of one heartbeat round trip ago, measured for one peer. Under load a distant
@@ -53,6 +54,7 @@ struct Peer {
   // A backup in the known configuration or in the requested configuration.
   bool is_in_sync = false;
   std::optional<base::Instant> joining_since;  // commits wait for it, so that it can catch up
+  base::Instant tail_leases_end;               // of those granted before it began to join
   base::Instant joins_again_at;                // backoff after it failed to catch up in time
   CatchUpMark catch_up;
   Progress log;

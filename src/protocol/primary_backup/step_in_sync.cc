@@ -52,8 +52,9 @@ void PrimaryBackup::take_peers() {
       peer.stored_at = now_;
       peer.catch_up = CatchUpMark(stable_);
       if (is_chain()) {
-        peer.reads_until = now_ + settings_.lease;  // the previous head may have granted it
-        watch_.promised_until = std::max(watch_.promised_until, peer.reads_until);
+        // The previous head may have granted it, and with a lease that has been shortened since.
+        watch_.promised_until = std::max(watch_.promised_until, now_ + settings_.lease);
+        peer.reads_until = watch_.promised_until;
       }
       peer.log.begin_probe(log_.last().next(), now_);
     }
@@ -180,6 +181,8 @@ void PrimaryBackup::choose_joiners(const model::Configuration& members) {
     if (serving < wanted && !peer.is_in_sync && !peer.joining_since && is_near && can_serve(peer) &&
         now_ >= peer.joins_again_at) {
       peer.joining_since = now_;
+      peer.tail_leases_end =
+          std::ranges::max_element(leading_.peers, {}, &Peer::reads_until)->reads_until;
       ++serving;
     }
   }
@@ -192,7 +195,10 @@ std::vector<model::NodeId> PrimaryBackup::next_backups(const model::Configuratio
   std::ranges::copy_if(known_->backups, std::back_inserter(next),
                        [&members](model::NodeId backup) { return is_voter(members, backup); });
   for (const Peer& peer : leading_.peers) {
-    if (peer.joining_since && has_caught_up(peer)) {
+    // It may take over, so its promise must outlast the tail leases, even if its lease is shorter.
+    const bool honours_tail_leases =
+        peer.tail_leases_end <= std::max(now_, peer.lease_stamp + settings_.lease);
+    if (peer.joining_since && has_caught_up(peer) && honours_tail_leases) {
       next.push_back(peer.id);
     }
   }

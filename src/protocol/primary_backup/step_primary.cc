@@ -109,9 +109,9 @@ void PrimaryBackup::on_heartbeat_ack(const Message& message) {
   if (message.context >= peer->round) {
     peer->round = message.context;
     peer->serial = message.log_term.value();
-    // The driver clears the stamp if the two clocks run at different rates.
+    // The driver clears the stamp if the two nodes differ in their clock rates or leases.
     peer->told = {message.stamp == base::Instant() ? model::LogIndex{} : message.commit,
-                  leading_.round};
+                  leading_.round, now_};
     peer->unfit = (message.flags & kFlagUnfit) != 0;
     peer->full_since = (message.flags & kFlagDiskFull) != 0
                            ? std::optional(peer->full_since.value_or(now_))

@@ -18,6 +18,17 @@ void PrimaryBackup::update_lease() {
   leading_.lease_until = lease_end(stamp, lease_of_leader(settings_));
 }
 
+void PrimaryBackup::set_timeouts(const model::Timeouts& timeouts) {
+  settings_.set(timeouts);
+  for (Peer& peer : leading_.peers) {
+    peer.lease_stamp = {};
+  }
+  if (leads_) {
+    update_lease();
+  }
+  following_.reads_until = {};
+}
+
 // A new primary does not know the commit index until its own first entry is stable.
 bool PrimaryBackup::has_lease(base::Instant now) const {
   return leads_ && is_settled() && now < leading_.lease_until;
@@ -43,7 +54,12 @@ std::uint64_t PrimaryBackup::confirmed_round() const {
 // The lease counts from a reading of the tail's clock, after which all backups have promised. It
 // therefore ends before any backup can lead, whatever this node's clock does.
 void PrimaryBackup::grant_lease(Peer& peer, Message& heartbeat) {
-  if (peer.id != known_->tail() || confirmed_round() <= peer.to_grant.round) {
+  // A confirmed round is not enough: a node with another lease confirms it without a valid stamp.
+  const auto has_promised = [&peer](const Peer& other) {
+    return (!other.is_in_sync && !other.joining_since) || other.lease_stamp >= peer.to_grant.heard;
+  };
+  if (peer.id != known_->tail() || confirmed_round() <= peer.to_grant.round ||
+      !std::ranges::all_of(leading_.peers, has_promised)) {
     return;
   }
   const model::LogIndex from = std::exchange(peer.to_grant, peer.told).time;
@@ -62,7 +78,9 @@ void PrimaryBackup::grant_lease(Peer& peer, Message& heartbeat) {
 void PrimaryBackup::take_lease(const Message& heartbeat) {
   const auto told =
       base::Instant::from_nanoseconds(static_cast<std::int64_t>(heartbeat.index.value()));
-  if ((heartbeat.flags & kFlagGrant) != 0 && told >= watch_.started && told <= now_) {
+  // The driver clears the stamp if the head has another lease, for which the backups promise.
+  if ((heartbeat.flags & kFlagGrant) != 0 && heartbeat.stamp != base::Instant() &&
+      told >= watch_.started && told <= now_) {
     following_.reads_until = std::max(following_.reads_until, told + lease_of_leader(settings_));
   }
 }

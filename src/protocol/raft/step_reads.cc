@@ -26,6 +26,16 @@ bool Raft::has_committed_in_term() const {
          planted(base::PlantedBug::raft_read_without_own_term_commit);
 }
 
+void Raft::set_timeouts(const model::Timeouts& timeouts) {
+  settings_.set(timeouts);
+  for (Peer& peer : peers_) {
+    peer.lease_stamp = {};
+  }
+  if (parts_.leading.lease_until != base::Instant::never()) {  // a sole voter needs no promise
+    parts_.leading.lease_until = {};
+  }
+}
+
 bool Raft::lease_covers(base::Instant now) const {
   return is_leader() && has_committed_in_term() && now < parts_.leading.lease_until;
 }

@@ -22,6 +22,16 @@ void Zab::update_lease() {
   parts_.leading.lease_until = lease_end(stamp, lease);
 }
 
+void Zab::set_timeouts(const model::Timeouts& timeouts) {
+  settings_.set(timeouts);
+  for (Peer& peer : peers_) {
+    peer.lease_stamp = {};
+  }
+  if (parts_.leading.lease_until != base::Instant::never()) {  // a sole voter needs no promise
+    parts_.leading.lease_until = {};
+  }
+}
+
 bool Zab::lease_covers(base::Instant now) const {
   return is_leader() && now < parts_.leading.lease_until;
 }

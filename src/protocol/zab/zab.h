@@ -55,6 +55,7 @@ class Zab final : public Protocol, private ReadIndexHost {
   [[nodiscard]] std::vector<model::Member> possible_members() const override;
   [[nodiscard]] model::LogIndex commit_index() const override { return commit_; }
   [[nodiscard]] model::Term term_at(model::LogIndex index) const override;
+  void set_timeouts(const model::Timeouts& timeouts) override;
   [[nodiscard]] bool lease_covers(base::Instant now) const override;
   [[nodiscard]] std::string describe(const TraceRecord& record) const override;
   [[nodiscard]] bool can_commit_without(model::NodeId peer) const override;
@@ -226,7 +227,7 @@ class Zab final : public Protocol, private ReadIndexHost {
   [[nodiscard]] bool is_sole_voter() const;
 
   const model::NodeId self_;
-  const Settings settings_;
+  Settings settings_;
   base::Prng prng_;
   base::Instant now_;
   Effects* out_ = nullptr;  // during a step only

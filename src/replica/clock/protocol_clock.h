@@ -18,6 +18,9 @@ class ProtocolClock {
  public:
   explicit ProtocolClock(base::Duration lease) : lease_(lease) {}
 
+  // Requires that the protocol has dropped its leases.
+  void set_lease(base::Duration lease) { lease_ = lease; }
+
   // The protocol's time at the monotonic time `now`. Never decreases unless `now` does.
   [[nodiscard]] base::Instant at(base::Instant now) const {
     return std::min(now, stops_at_) - left_out_;

@@ -18,6 +18,9 @@ class SuspendDetector {
  public:
   explicit SuspendDetector(base::Duration lease) : lease_(lease) {}
 
+  // Requires that no promise requested before now counts any more.
+  void set_lease(base::Duration lease) { lease_ = lease; }
+
   // Whether the monotonic clock has stalled since an earlier sample. Samples may be a second apart.
   [[nodiscard]] bool shows_gap(const ClockSample& sample) const;
   // Pass every sample to note(), or to note_gap() if it shows a gap.

@@ -57,9 +57,11 @@ void Replica::Impl::execute(protocol::Effects& effects) {
     if (can_wait(message)) {
       message.flags |= protocol::kFlagCanWait;
     }
+    lease_stamps_.mark(message);
     outbox_.send(message);
   }
-  for (const protocol::DelayedMessage& delayed : effects.send_after_durable) {
+  for (protocol::DelayedMessage& delayed : effects.send_after_durable) {
+    lease_stamps_.mark(delayed.message);
     outbox_.hold(delayed);
   }
   timers_.arm(effects.timers);

@@ -260,6 +260,7 @@ void Replica::Impl::receive(protocol::Message& message, std::span<const base::Bu
     wake(message.from);
   }
   if (!must_wait()) {
+    lease_stamps_.screen(message, leads());
     received_.emplace(&message, payloads);
     stepping_ = true;
     received_can_wait_ = can_wait;
@@ -361,6 +362,14 @@ void Replica::Impl::set_diverged(bool diverged) {
     reads_.fail_all(base::ErrorCode::not_leader);
   }
   health_.check_soon();
+}
+
+void Replica::Impl::set_timeouts(const model::Timeouts& timeouts) {
+  parts_.protocol->set_timeouts(timeouts);
+  options_.lease = timeouts.lease();
+  protocol_clock_.set_lease(options_.lease);
+  suspend_detector_.set_lease(options_.lease);
+  lease_stamps_.set_lease(options_.lease, protocol_clock_.at(parts_.executor.now()));
 }
 
 Status Replica::Impl::status() const {
@@ -497,6 +506,7 @@ void Replica::Impl::drain() {
     const Queued queued = std::move(queue_.front());
     queue_.pop();
     if (queued.owned != nullptr) {
+      lease_stamps_.screen(queued.owned->message, leads());
       received_.emplace(&queued.owned->message, queued.owned->payloads);
     }
     stepping_ = true;

@@ -10,6 +10,7 @@
 #include "port/log_store.h"
 #include "protocol/core/effects.h"
 #include "protocol/core/event.h"
+#include "replica/clock/lease_stamps.h"
 #include "replica/clock/log_clock.h"
 #include "replica/clock/peer_clocks.h"
 #include "replica/clock/protocol_clock.h"
@@ -69,6 +70,7 @@ class Replica::Impl final : public Driver,
   [[nodiscard]] bool reload_state();
   void pause_apply() { apply_loop_.pause(); }
   void set_diverged(bool diverged);
+  void set_timeouts(const model::Timeouts& timeouts);
   void set_write_stalled(bool stalled) { write_stalled_ = stalled; }
   [[nodiscard]] Status status() const;
   [[nodiscard]] bool quiesced() const { return quiescence_.is_quiesced(); }
@@ -187,6 +189,7 @@ class Replica::Impl final : public Driver,
   LogClock clock_;
   SuspendDetector suspend_detector_;
   ProtocolClock protocol_clock_;
+  LeaseStamps lease_stamps_{options_.lease};
   PeerClocks peer_clocks_;
   Outbox outbox_;
   ProposalQueue proposal_queue_;

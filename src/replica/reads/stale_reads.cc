@@ -8,6 +8,8 @@ namespace {
 
 // Retry interval for an unanswered request.
 constexpr base::Duration kReadIndexRetry = base::Duration::milliseconds(50);
+// A shorter wait for the leader is not worth requests that no read may need.
+constexpr base::Duration kDistantFrom = base::Duration::milliseconds(5);
 // Enough to cover more than a read's timeout. Beyond it the oldest request or reply is dropped.
 constexpr std::size_t kReadIndexesMax = 64;
 
@@ -28,6 +30,7 @@ void StaleReads::read(Read& read) {
   const base::Instant now = env_.executor.now();
   read.link.received = now;
   if (is_fresh_for(read, now)) {
+    refresh_ahead_of(read, now);
     env_.reads.local(read);
     return;
   }
@@ -41,6 +44,16 @@ void StaleReads::read(Read& read) {
     timer_->arm(now + kReadIndexRetry);
   }
   if (first || asked_.empty()) {
+    ask();
+  }
+}
+
+// With a distant leader, a steady reader would otherwise wait a round trip whenever the state
+// reaches its bound.
+void StaleReads::refresh_ahead_of(const Read& read, base::Instant now) {
+  const base::Duration left = read.max_staleness - (now - fresh_as_of_.value_or(now));
+  if (refresh_time_ >= kDistantFrom && refresh_time_ < read.max_staleness &&
+      left < refresh_time_ * 2 && now - asked_at_ >= kReadIndexRetry) {
     ask();
   }
 }
@@ -69,6 +82,7 @@ void StaleReads::on_reply(const ReadIndexReply& reply) {
 void StaleReads::on_progress() {
   while (!confirmed_.empty() && env_.state_machine.applied() >= confirmed_.front().index) {
     fresh_as_of_ = confirmed_.front().stamp;
+    refresh_time_ = env_.executor.now() - confirmed_.front().stamp;
     confirmed_.erase(confirmed_.begin());
   }
   while (true) {
@@ -114,7 +128,8 @@ void StaleReads::ask() {
     return;  // the timer tries again
   }
   // The stamp is taken before the request leaves, so the leader's confirmation is newer.
-  append_bounded(asked_, Asked{next_ticket_++, env_.executor.now()});
+  asked_at_ = env_.executor.now();
+  append_bounded(asked_, Asked{next_ticket_++, asked_at_});
   ReadIndexRequest request;
   request.ticket = asked_.back().ticket;
   frame_.clear();

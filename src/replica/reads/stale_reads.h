@@ -62,6 +62,7 @@ class StaleReads {
 
   [[nodiscard]] bool is_fresh_for(const Read& read, base::Instant now) const;
   void ask();
+  void refresh_ahead_of(const Read& read, base::Instant now);
   void on_timer();
 
   Environment env_;
@@ -69,6 +70,8 @@ class StaleReads {
   std::vector<Asked> asked_;                  // unanswered, oldest first
   std::vector<Confirmed> confirmed_;          // not yet applied, oldest first
   std::optional<base::Instant> fresh_as_of_;  // everything committed by then is applied
+  base::Duration refresh_time_;  // from the last confirmed request until its index was applied
+  base::Instant asked_at_;
   std::uint64_t next_ticket_ = 1;
   std::string frame_;
   std::unique_ptr<port::Timer> timer_;

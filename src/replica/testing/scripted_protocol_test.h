@@ -37,6 +37,7 @@ class ScriptedProtocol final : public protocol::Protocol {
   std::vector<model::Member> possible_members() const override { return configuration_now.voters; }
   model::Term term_at(model::LogIndex) const override { return model::Term(1); }
   // The lease is finite, as with more than one voter.
+  void set_timeouts(const model::Timeouts&) override {}
   bool lease_covers(base::Instant now) const override {
     return lease && now < base::Instant::never() - base::Duration::seconds(1);
   }

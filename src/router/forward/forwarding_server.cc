@@ -36,7 +36,7 @@ base::Status check_readable(std::span<const base::ByteView> commands) {
 
 // Replaces a reply that is too large to send. Reported as lost, it would be requested forever.
 ReplyRecord without_results(ReplyRecord record) {
-  const bool is_read = record.kind == ReplyKind::read_result;
+  const bool is_read = is_read_result(record.kind);
   record.error = number_of(is_read ? base::ErrorCode::too_large : base::ErrorCode::unknown_outcome);
   record.results = {};
   return record;
@@ -89,6 +89,7 @@ void ForwardingServer::on_request(model::NodeId from, base::ByteView body) {
     }
     case RequestKind::reads:
     case RequestKind::bounded_reads:
+    case RequestKind::session_reads:
       take_reads(from, body);
       break;
     case RequestKind::waits:
@@ -114,6 +115,7 @@ void ForwardingServer::take_reads(model::NodeId from, base::ByteView body) {
   const base::Buffer frame = base::Buffer::copy(body);
   // Iterates over a copy, so that reads that complete synchronously do not depend on request_.
   const std::vector<ForwardedRead> reads = request_.reads;
+  const bool are_of_sessions = request_.kind == RequestKind::session_reads;
   const replica::ReadKind kind = request_.kind == RequestKind::reads
                                      ? replica::ReadKind::linearizable
                                      : replica::ReadKind::bounded_staleness;
@@ -137,9 +139,24 @@ void ForwardingServer::take_reads(model::NodeId from, base::ByteView body) {
     read.is_cold = false;
     read.kind = kind;
     read.max_staleness = item.max_staleness;
+    read.is_of_session = are_of_sessions;
+    choose_freshness(read, item);
     read.command = frame.slice(static_cast<std::size_t>(item.command.data() - body.data()),
                                item.command.size());
     context_.shard.read(read);
+  }
+}
+
+// As ReadPath::ask_for_session() does for the local replica.
+void ForwardingServer::choose_freshness(RemoteRead& read, const ForwardedRead& item) {
+  const std::optional<replica::LogPosition> applied =
+      item.index.is_none() ? std::nullopt : context_.shard.applied();
+  read.checks_intents =
+      applied.has_value() && applied->term >= item.term && applied->index >= item.index;
+  if (read.checks_intents) {
+    read.kind = item.bound_if_reached.has_value() ? replica::ReadKind::bounded_staleness
+                                                  : replica::ReadKind::stale;
+    read.max_staleness = item.bound_if_reached.value_or(base::Duration());
   }
 }
 
@@ -155,6 +172,13 @@ void ForwardingServer::on_read(RemoteRead& read, const base::Result<base::ByteVi
     record.results = *results;
   } else {
     record.error = number_of(results.error().code);
+  }
+  if (read.is_of_session) [[unlikely]] {
+    const auto applied = context_.shard.applied().value_or(replica::LogPosition());
+    record.kind = ReplyKind::session_read_result;
+    record.term = applied.term;
+    record.index = applied.index;
+    record.had_reached = read.checks_intents;
   }
   if (read.earlier == nullptr) {
     for (RemoteRead* next = read.later; next != nullptr && next->state == RemoteRead::State::parked;

@@ -40,7 +40,8 @@ struct RemoteRead final : replica::Read {
   // Unanswered neighbours in a chain of reads with kReadFollowsPrevious.
   RemoteRead* earlier = nullptr;
   RemoteRead* later = nullptr;
-  bool is_cold = false;  // it has waited for the disk
+  bool is_cold = false;        // it has waited for the disk
+  bool is_of_session = false;  // the reply names the position of the state that was read
 };
 
 class ForwardingServer {
@@ -82,6 +83,7 @@ class ForwardingServer {
   ForwardingNode* forwarding_node_of(model::SessionId session);
   void take_commands(ForwardingNode& from, const CommandsHeader& header);
   void take_reads(model::NodeId from, base::ByteView body);
+  void choose_freshness(RemoteRead& read, const ForwardedRead& item);
   void refuse(ForwardingNode& to, const CommandsHeader& header, std::uint32_t count,
               base::ErrorCode code);
   void on_read(RemoteRead& read, const base::Result<base::ByteView>& results);

@@ -1,5 +1,7 @@
 #include "router/forward/frames.h"
 
+#include <algorithm>
+
 namespace ostraka::router {
 
 namespace {
@@ -7,6 +9,32 @@ namespace {
 constexpr std::uint64_t kStalenessMsMax = 86'400'000;  // a day
 
 base::Status malformed(const char* what) { return base::fail(base::ErrorCode::malformed, what); }
+
+std::uint64_t staleness_ms_of(base::Duration staleness) {
+  return std::min(static_cast<std::uint64_t>(staleness.as_milliseconds()), kStalenessMsMax);
+}
+
+base::Duration staleness_of(std::uint64_t ms, base::Reader& in) {
+  if (ms > kStalenessMsMax) {
+    in.mark_bad();
+    return {};
+  }
+  return base::Duration::milliseconds(static_cast<std::int64_t>(ms));
+}
+
+ForwardedRead read_bounded(base::Reader& in, bool is_of_session) {
+  ForwardedRead read{.id = in.varint(), .command = {}};
+  read.max_staleness = staleness_of(in.varint(), in);
+  if (is_of_session) {
+    read.term = model::Term(in.varint());
+    read.index = model::LogIndex(in.varint());
+    if (const std::uint64_t bound = in.varint(); bound != 0) {
+      read.bound_if_reached = staleness_of(bound - 1, in);
+    }
+  }
+  read.command = in.bytes();
+  return read;
+}
 
 }  // namespace
 
@@ -38,6 +66,21 @@ void add_bounded_read(std::string& out, std::uint64_t id, base::Duration max_sta
   writer.varint(id);
   writer.varint(static_cast<std::uint64_t>(max_staleness.as_milliseconds()));
   writer.bytes(command);
+}
+
+void begin_session_reads(std::string& out) {
+  base::Writer(out).u8(static_cast<std::uint8_t>(RequestKind::session_reads));
+}
+
+void add_session_read(std::string& out, const ForwardedRead& read) {
+  base::Writer writer(out);
+  writer.varint(read.id);
+  writer.varint(staleness_ms_of(read.max_staleness));
+  writer.varint(read.term.value());
+  writer.varint(read.index.value());
+  writer.varint(read.bound_if_reached.has_value() ? staleness_ms_of(*read.bound_if_reached) + 1
+                                                  : 0);
+  writer.bytes(read.command);
 }
 
 void encode_register(std::string& out, model::SessionId session) {
@@ -81,17 +124,10 @@ base::Status decode_request(base::ByteView body, ForwardRequest& request) {
       }
       break;
     case static_cast<std::uint8_t>(RequestKind::bounded_reads):
-      request.kind = RequestKind::bounded_reads;
+    case static_cast<std::uint8_t>(RequestKind::session_reads):
+      request.kind = static_cast<RequestKind>(kind);
       while (in.ok() && in.remaining() > 0) {
-        const std::uint64_t id = in.varint();
-        const std::uint64_t staleness_ms = in.varint();
-        if (staleness_ms > kStalenessMsMax) {
-          return malformed("staleness of a forwarded read");
-        }
-        request.reads.push_back({.id = id,
-                                 .command = in.bytes(),
-                                 .max_staleness = base::Duration::milliseconds(
-                                     static_cast<std::int64_t>(staleness_ms))});
+        request.reads.push_back(read_bounded(in, request.kind == RequestKind::session_reads));
       }
       break;
     case static_cast<std::uint8_t>(RequestKind::register_session):
@@ -115,12 +151,17 @@ void encode_reply(std::string& out, const ReplyRecord& record) {
     writer.varint(record.count);
     return;
   }
-  if (record.kind != ReplyKind::read_result) {
+  if (!is_read_result(record.kind)) {
     writer.u64(record.session.value());
   }
   writer.varint(record.number);
   if (record.kind == ReplyKind::refused) {
     writer.varint(record.count);
+  }
+  if (record.kind == ReplyKind::session_read_result) {
+    writer.varint(record.term.value());
+    writer.varint(record.index.value());
+    writer.u8(record.had_reached ? 1 : 0);
   }
   writer.u16(record.error);
   if (record.kind != ReplyKind::refused && record.error == 0) {
@@ -135,14 +176,14 @@ base::Result<bool> next_reply(base::Reader& in, ReplyRecord& record) {
   record = ReplyRecord{};
   const std::uint8_t kind = in.u8();
   if (kind < static_cast<std::uint8_t>(ReplyKind::result) ||
-      kind > static_cast<std::uint8_t>(ReplyKind::other_type)) {
+      kind > static_cast<std::uint8_t>(ReplyKind::session_read_result)) {
     return base::fail(base::ErrorCode::malformed, "forwarded reply of an unknown kind");
   }
   record.kind = static_cast<ReplyKind>(kind);
   if (record.kind == ReplyKind::lost || record.kind == ReplyKind::unknown_shard) {
     return true;
   }
-  if (record.kind != ReplyKind::read_result && !is_wakeup(record.kind)) {
+  if (!is_read_result(record.kind) && !is_wakeup(record.kind)) {
     record.session = model::SessionId(in.u64());
   }
   record.number = in.varint();
@@ -156,6 +197,11 @@ base::Result<bool> next_reply(base::Reader& in, ReplyRecord& record) {
   if (is_wakeup(record.kind)) {
     return in.ok() ? base::Result<bool>(true)
                    : base::fail(base::ErrorCode::malformed, "forwarded reply");
+  }
+  if (record.kind == ReplyKind::session_read_result) {
+    record.term = model::Term(in.varint());
+    record.index = model::LogIndex(in.varint());
+    record.had_reached = in.u8() != 0;
   }
   record.error = in.u16();
   if (record.kind != ReplyKind::refused && record.error == 0) {

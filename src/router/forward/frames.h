@@ -9,6 +9,7 @@
 #include "model/ids.h"
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -21,16 +22,21 @@ enum class RequestKind : std::uint8_t {
   register_session = 3,
   bounded_reads = 4,  // served by the receiver's replica; since cluster version 3
   waits = 5,          // blocking/wait_frames.h; since cluster version 3
+  session_reads = 6,  // like bounded_reads, with the session's position; since cluster version 5
 };
 enum class ReplyKind : std::uint8_t {
   result = 1,
   refused = 2,
   read_result = 3,
-  lost = 4,           // earlier replies were lost: resend all unanswered requests
-  turn = 5,           // wakes a waiter
-  unknown_shard = 6,  // the receiver does not know the shard: report the waiters again
-  other_type = 7,     // like `turn`, but the awaited key has another type
+  lost = 4,                 // earlier replies were lost: resend all unanswered requests
+  turn = 5,                 // wakes a waiter
+  unknown_shard = 6,        // the receiver does not know the shard: report the waiters again
+  other_type = 7,           // like `turn`, but the awaited key has another type
+  session_read_result = 8,  // like read_result, with the position of the state that was read
 };
+[[nodiscard]] constexpr bool is_read_result(ReplyKind kind) {
+  return kind == ReplyKind::read_result || kind == ReplyKind::session_read_result;
+}
 [[nodiscard]] constexpr bool is_wakeup(ReplyKind kind) {
   return kind == ReplyKind::turn || kind == ReplyKind::other_type;
 }
@@ -60,13 +66,20 @@ void end_frame(std::string& frame);
 struct ForwardedRead {
   std::uint64_t id = 0;
   base::ByteView command;
-  base::Duration max_staleness = {};  // bounded_reads
+  base::Duration max_staleness = {};  // bounded_reads, session_reads
+  // For session_reads. A replica that has reached this position applies `bound_if_reached` instead
+  // of `max_staleness`; none means any staleness. The position is none if there is no such choice.
+  model::Term term = {};
+  model::LogIndex index = {};
+  std::optional<base::Duration> bound_if_reached = {};
 };
+void begin_session_reads(std::string& out);
+void add_session_read(std::string& out, const ForwardedRead& read);
 struct ForwardRequest {
   RequestKind kind = RequestKind::commands;
   CommandsHeader header;                 // commands; register_session uses header.session
   std::vector<base::ByteView> commands;  // commands
-  std::vector<ForwardedRead> reads;      // reads, bounded_reads
+  std::vector<ForwardedRead> reads;      // reads of any kind
 };
 // Whether the body is decoded by blocking/wait_frames.h.
 [[nodiscard]] inline bool is_wait_request(base::ByteView body) {
@@ -83,6 +96,11 @@ struct ReplyRecord {
   std::uint32_t count = 0;        // refused: number of commands; turn: key index
   std::uint16_t error = 0;        // 0 is success, otherwise a number from the error table
   base::ByteView results = {};    // result, read_result
+  // For session_read_result: what the replica had applied, and whether it had reached the session's
+  // position when the read arrived.
+  model::Term term = {};
+  model::LogIndex index = {};
+  bool had_reached = false;
 };
 void encode_reply(std::string& out, const ReplyRecord& record);
 // The next record; false at the end of the frame.

@@ -11,8 +11,7 @@ namespace ostraka::router {
 namespace {
 
 constexpr std::size_t kReadHeaderBytes = 20;  // upper bound for a read's identifier and length
-// If a replica does not answer within this time, the read goes to the leader.
-constexpr base::Duration kReplicaReadTimeout = base::Duration::milliseconds(100);
+constexpr std::size_t kPositionBytes = 28;    // and for the further fields of a session read
 // A tail that has refused a read is skipped for this long, while the chain is repaired.
 constexpr base::Duration kTailPause = base::Duration::milliseconds(500);
 
@@ -63,13 +62,16 @@ void ReadPath::submit(ClientSession& session, Call& call) {
 void ReadPath::start(ReadSlot& slot) {
   const ConsistencyKind kind = slot.call->consistency.kind;
   if (kind != ConsistencyKind::linearizable) {
+    slot.served_at = {};
+    slot.fresh_for.reset();
     slot.checks_intents = false;
     if (slot.call->consistency.mark != nullptr && ask_for_session(slot)) {
       return;
     }
   }
-  if (kind == ConsistencyKind::bounded_staleness && spread_ != nullptr && !slot.redirected &&
-      ask_any(slot)) {
+  const bool may_spread = kind == ConsistencyKind::bounded_staleness ||
+                          (kind == ConsistencyKind::stale && are_replicas_near_);
+  if (may_spread && spread_ != nullptr && !slot.redirected && ask_any(slot)) {
     return;
   }
   if (kind != ConsistencyKind::linearizable && !slot.redirected) {
@@ -87,9 +89,12 @@ void ReadPath::ask_replica(ReadSlot& slot, replica::ReadKind kind) {
   context_.shard.read(slot);
 }
 
-void ReadPath::set_routing(std::optional<base::ChoicePolicy> policy,
-                           std::vector<base::ReplicaWeight> replicas) {
-  const bool is_same = spread_ != nullptr && policy.has_value() && spread_->policy() == *policy;
+void ReadPath::set_routing(FollowerReads reads) {
+  const std::optional<base::ChoicePolicy>& policy = reads.policy;
+  const bool is_same = spread_ != nullptr && policy.has_value() && spread_->policy() == *policy &&
+                       are_replicas_near_ == reads.are_near;
+  are_replicas_near_ = reads.are_near;
+  replica_timeout_ = reads.timeout;
   if (!is_same && (spread_ != nullptr || policy.has_value())) {
     if (spread_ != nullptr) {
       give_back([](const ReadSlot&) { return true; });
@@ -98,7 +103,7 @@ void ReadPath::set_routing(std::optional<base::ChoicePolicy> policy,
                                  : nullptr;
   }
   if (spread_ != nullptr) {
-    spread_->set_replicas(std::move(replicas));
+    spread_->set_replicas(std::move(reads.replicas));
   }
 }
 
@@ -168,14 +173,19 @@ void ReadPath::send_to(model::NodeId node, std::vector<ReadSlot*>& slots, base::
   for (std::size_t next = 0; next < slots.size();) {
     const std::size_t first = next;
     frame_.clear();
-    begin_bounded_reads(frame_);
+    are_replicas_near_ ? begin_session_reads(frame_) : begin_bounded_reads(frame_);
     while (
         next < slots.size() &&
-        (next == first || frame_.size() + kReadHeaderBytes + slots[next]->command.size() <= room)) {
+        (next == first ||
+         frame_.size() + kReadHeaderBytes + kPositionBytes + slots[next]->command.size() <= room)) {
       ReadSlot& slot = *slots[next++];
       slot.number = sent_.push(&slot);
       slot.where = ReadSlot::Where::sent;
-      add_bounded_read(frame_, slot.number, slot.max_staleness, slot.command.view());
+      if (are_replicas_near_) {
+        add_session_read(frame_, as_session_read(slot));
+      } else {
+        add_bounded_read(frame_, slot.number, slot.max_staleness, slot.command.view());
+      }
     }
     const bool sent =
         context_.transport.send_frame(node, peer::Channel::bulk, peer::FrameType::forward_request,
@@ -183,7 +193,7 @@ void ReadPath::send_to(model::NodeId node, std::vector<ReadSlot*>& slots, base::
     end_frame(frame_);
     if (sent) {
       context_.counters.forwarded += next - first;
-      spread_check_at_ = std::min(spread_check_at_, now + kReplicaReadTimeout);
+      spread_check_at_ = std::min(spread_check_at_, now + replica_timeout_);
       continue;
     }
     for (std::size_t i = first; i < next; ++i) {
@@ -253,7 +263,7 @@ void ReadPath::on_answer(ReadSlot& slot, const base::Result<base::ByteView>& res
   }
   // Balanced reads are exempt: their replicas lag by different amounts anyway, and such a read only
   // requires its staleness bound.
-  if (slot.session->first_read != &slot && !is_spread) {
+  if (slot.session->first_read != &slot && (!is_spread || are_replicas_near_)) {
     slot.where = ReadSlot::Where::parked;
     slot.has_overtaken = true;
     return;
@@ -386,8 +396,8 @@ bool ReadPath::send_batch(model::NodeId leader) {
   return false;
 }
 
-void ReadPath::on_reply(std::uint64_t id, const base::Result<base::ByteView>& results) {
-  const std::uint64_t number = id & ~kReadFollowsPrevious;
+void ReadPath::on_reply(const ReplyRecord& reply, const base::Result<base::ByteView>& results) {
+  const std::uint64_t number = reply.number & ~kReadFollowsPrevious;
   if (!sent_.contains(number)) {
     return;
   }
@@ -395,15 +405,23 @@ void ReadPath::on_reply(std::uint64_t id, const base::Result<base::ByteView>& re
   while (!sent_.empty() && sent_.at(sent_.base()) == nullptr) {
     sent_.pop_front();
   }
-  if (slot != nullptr) {
-    on_answer(*slot, results);
+  if (slot == nullptr) {
+    return;
   }
+  if (reply.kind == ReplyKind::session_read_result) {
+    slot->served_at = {.shard = context_.options.shard, .term = reply.term, .index = reply.index};
+    if (reply.had_reached) {
+      slot->fresh_for.reset();
+    }
+  }
+  on_answer(*slot, results);
 }
 
 void ReadPath::restart() {
   for (std::uint64_t n = sent_.end(); n > sent_.base(); --n) {
     ReadSlot* slot = sent_.at(n - 1);
     if (slot != nullptr) {
+      slot->redirected = slot->redirected || !slot->asked.is_none();  // the leader answers it now
       end_attempt(*slot, /*answered=*/true);
       slot->where = ReadSlot::Where::queued;
       queue_.push_front(slot);
@@ -420,10 +438,10 @@ void ReadPath::tick(base::Instant now) {
   if (now >= spread_check_at_) {
     spread_check_at_ = base::Instant::never();
     give_back(
-        [now](const ReadSlot& slot) { return now - slot.requested_at >= kReplicaReadTimeout; });
+        [this, now](const ReadSlot& slot) { return now - slot.requested_at >= replica_timeout_; });
     for (const ReadSlot* slot : active_) {
       if (!slot->asked.is_none()) {
-        spread_check_at_ = std::min(spread_check_at_, slot->requested_at + kReplicaReadTimeout);
+        spread_check_at_ = std::min(spread_check_at_, slot->requested_at + replica_timeout_);
       }
     }
   }

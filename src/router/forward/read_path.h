@@ -14,6 +14,7 @@
 #include "replica/replica.h"
 #include "router/forward/client_session.h"
 #include "router/forward/forward_context.h"
+#include "router/forward/frames.h"
 #include "router/forward/read_balancer.h"
 #include "router/forward/slot_ring.h"
 
@@ -45,10 +46,11 @@ struct ReadSlot final : replica::Read {
   // For a balanced read: the replica that was asked. None if there is no such request in flight.
   model::NodeId asked = {};
   base::Instant requested_at = {};
-  // For a session read: the local replica must have all commits up to this time.
+  // For a session read: the replica must have all commits up to this time.
   std::optional<base::Instant> fresh_for;
-  std::uint64_t number = 0;  // its number in the ring, once sent
-  std::size_t position = 0;  // index in the list of active slots
+  ReplicaProgress served_at = {};  // what another node's replica had applied when it answered
+  std::uint64_t number = 0;        // its number in the ring, once sent
+  std::size_t position = 0;        // index in the list of active slots
 };
 
 class ReadPath {
@@ -56,9 +58,7 @@ class ReadPath {
   explicit ReadPath(Context& context) : context_(context) {}
 
   void submit(ClientSession& session, Call& call);
-  // Balances follower reads over these replicas. Without a policy they go to the local replica.
-  void set_routing(std::optional<base::ChoicePolicy> policy,
-                   std::vector<base::ReplicaWeight> replicas);
+  void set_routing(FollowerReads reads);
   // Linearizable reads go to this chain tail as long as it serves them. None: to the leader.
   void set_tail(model::NodeId tail);
   void abandon(ClientSession& session);
@@ -66,7 +66,7 @@ class ReadPath {
   void tick(base::Instant now);
   [[nodiscard]] base::Instant wake_at(base::Instant now) const;
   // The answer to a forwarded read.
-  void on_reply(std::uint64_t id, const base::Result<base::ByteView>& results);
+  void on_reply(const ReplyRecord& reply, const base::Result<base::ByteView>& results);
   // The replica on this node is no longer reachable.
   void on_lost(model::NodeId node);
   // Requests in flight may have been lost: resends them.
@@ -89,7 +89,8 @@ class ReadPath {
   void give_back(const std::function<bool(const ReadSlot&)>& is_over);
   // Session consistency (read_path_sessions.cc).
   [[nodiscard]] ReplicaProgress state_here() const;
-  [[nodiscard]] bool has_last_read(const SessionProgress& mark) const;
+  [[nodiscard]] bool has_last_read(const SessionProgress& mark, const ReplicaProgress& state) const;
+  [[nodiscard]] ForwardedRead as_session_read(const ReadSlot& slot) const;
   // Returns false if the read takes the normal path.
   [[nodiscard]] bool ask_for_session(ReadSlot& slot);
   // Updates the session's progress. Returns false if the answer may be older than what the session
@@ -121,9 +122,11 @@ class ReadPath {
   base::Instant earliest_deadline_ = base::Instant::never();
   std::vector<ReadSlot*> batch_;
   std::unique_ptr<ReadRouting> spread_;
+  bool are_replicas_near_ = false;
+  base::Duration replica_timeout_;
   base::Instant spread_check_at_ = base::Instant::never();  // when to check for replica timeouts
   std::string frame_;
-  ReplicaProgress noticed_;   // the local replica's state at the last session read
+  ReplicaProgress noticed_;   // the replica's state at the last session read
   base::Instant noticed_at_;  // when a read first observed that state
 };
 

@@ -6,6 +6,11 @@
 #include <algorithm>
 
 namespace ostraka::router {
+namespace {
+
+constexpr base::Duration kAnyStaleness = base::Duration::seconds(86'400);  // the most in a frame
+
+}  // namespace
 
 ReplicaProgress ReadPath::state_here() const {
   const std::optional<replica::LogPosition> applied = context_.shard.applied();
@@ -15,14 +20,14 @@ ReplicaProgress ReadPath::state_here() const {
   return {.shard = context_.options.shard, .term = applied->term, .index = applied->index};
 }
 
-bool ReadPath::has_last_read(const SessionProgress& mark) const {
+bool ReadPath::has_last_read(const SessionProgress& mark, const ReplicaProgress& state) const {
   if (mark.last_read.shard.is_none()) {
     return false;
   }
   if (planted(base::PlantedBug::router_session_in_any_copy)) {
     return mark.last_read.shard == context_.options.shard;
   }
-  return state_here().has_reached(mark.last_read) ||
+  return state.has_reached(mark.last_read) ||
          (planted(base::PlantedBug::router_session_of_one_shard) &&
           mark.last_read.shard != context_.options.shard);
 }
@@ -39,8 +44,7 @@ bool ReadPath::ask_for_session(ReadSlot& slot) {
     return false;
   }
   const bool is_unbounded = wanted.kind == ConsistencyKind::stale;
-  if (has_last_read(mark)) {
-    slot.fresh_for.reset();
+  if (!are_replicas_near_ && has_last_read(mark, state_here())) {
     // A transaction that the session has seen in another shard may still be a write intent here.
     slot.checks_intents = true;
     ask_replica(slot,
@@ -50,8 +54,26 @@ bool ReadPath::ask_for_session(ReadSlot& slot) {
   const base::Duration since = std::max(now - mark.seen_by, base::Duration());
   slot.fresh_for = mark.seen_by;
   slot.max_staleness = is_unbounded ? since : std::min(since, wanted.max_staleness);
-  ask_replica(slot, replica::ReadKind::bounded_staleness);
+  if (!are_replicas_near_ || !ask_any(slot)) {
+    ask_replica(slot, replica::ReadKind::bounded_staleness);
+  }
   return true;
+}
+
+// The receiver counts `max_staleness` from a later instant, which only makes the bound stricter.
+ForwardedRead ReadPath::as_session_read(const ReadSlot& slot) const {
+  const Consistency& wanted = slot.call->consistency;
+  const bool is_unbounded = wanted.kind == ConsistencyKind::stale;
+  ForwardedRead read{
+      .id = slot.number, .command = slot.command.view(), .max_staleness = slot.max_staleness};
+  if (!slot.fresh_for.has_value()) {  // no session restricts it
+    read.max_staleness = is_unbounded ? kAnyStaleness : wanted.max_staleness;
+  } else if (wanted.mark->last_read.shard == context_.options.shard) {
+    read.term = wanted.mark->last_read.term;
+    read.index = wanted.mark->last_read.index;
+    read.bound_if_reached = is_unbounded ? std::nullopt : std::optional(wanted.max_staleness);
+  }
+  return read;
 }
 
 bool ReadPath::takes_for_session(ReadSlot& slot) {
@@ -64,12 +86,14 @@ bool ReadPath::takes_for_session(ReadSlot& slot) {
     return true;
   }
   // Other calls of a pipeline may have advanced the session while this read waited.
-  if (!has_last_read(mark) && !(slot.fresh_for.has_value() && mark.seen_by <= *slot.fresh_for)) {
+  const ReplicaProgress here = slot.served_at.shard.is_none() ? state_here() : slot.served_at;
+  if (!has_last_read(mark, here) &&
+      !(slot.fresh_for.has_value() && mark.seen_by <= *slot.fresh_for)) {
     return false;
   }
   // Uses the time at which this state was first seen, not the current time, so that a session needs
   // no further contact with a leader while nothing is written.
-  if (const ReplicaProgress here = state_here(); here != noticed_) {
+  if (here != noticed_) {
     noticed_ = here;
     noticed_at_ = context_.executor.now();
   }

@@ -92,7 +92,7 @@ TEST_F(LockConflictTest, AWriteWaitsForAReadThatWasRefused) {
 TEST_F(LockConflictTest, AnEtcdCommandIsResentUntilTheLockEnds) {
   model::Directory directory = map_of({{.shard = 2, .lower = ""}})->directory();
   directory.keyspaces.front().api = model::KeyspaceApi::etcd;
-  router_->set_map(std::make_shared<const ShardMap>(std::move(directory)));
+  router_->set_map(std::make_shared<ShardMap>(std::move(directory)));
   const TestCall& write =
       submit(open(), command_of({{.code = codec::OpCode::etcd_write, .keyspace = kRange}}));
   register_at(2);

@@ -44,7 +44,7 @@ class ScatterTest : public ::testing::Test {
     EXPECT_TRUE(scatter_->take(piece, results).has_value());
   }
 
-  std::shared_ptr<const ShardMap> map_ =
+  std::shared_ptr<ShardMap> map_ =
       map_of({{.shard = 2, .lower = ""}, {.shard = 3, .lower = "h"}, {.shard = 4, .lower = "p"}});
   RouteFinder finder_;
   std::string command_;

@@ -16,6 +16,8 @@ constexpr base::Duration kIdleMax = base::Duration::seconds(300);
 // A merged or removed shard still answers the calls that reached it earlier. A shorter time causes
 // more unknown outcomes; a longer time makes clients wait for answers that never come.
 constexpr base::Duration kEndingMax = base::Duration::seconds(1);
+// Leaves most of a command's deadline for the retry at the leader.
+constexpr base::Duration kReplicaReadTimeoutMax = base::Duration::seconds(1);
 
 void add(RouterCounters& sum, const RouterCounters& more) {
   sum.writes += more.writes;
@@ -45,6 +47,7 @@ std::optional<base::ChoicePolicy> policy_of(model::ReadRouting reads) {
     case model::ReadRouting::weighted_least_connections:
       return base::ChoicePolicy::weighted_least_connections;
     case model::ReadRouting::source:
+    case model::ReadRouting::zone:
       return base::ChoicePolicy::source_hash;
     case model::ReadRouting::latency:
       return base::ChoicePolicy::two_by_latency;
@@ -67,6 +70,32 @@ std::uint32_t weight_of(const ShardMap& map, model::NodeId node) {
   return error == std::errc() && end == text.data() + text.size()
              ? std::clamp<std::uint32_t>(weight, 1, kWeightMax)
              : 1;
+}
+
+FollowerReads follower_reads_of(const ShardMap& map, model::ReadRouting routing,
+                                const model::ShardRecord& shard, model::NodeId self) {
+  FollowerReads reads{.policy = policy_of(routing),
+                      .are_near = routing == model::ReadRouting::zone};
+  if (!reads.policy.has_value()) {
+    return {};
+  }
+  const model::Directory& directory = map.directory();
+  const std::string zone = model::zone_in(model::labels_of(directory, self));
+  for (const auto& [node, incarnation] : shard.replica_nodes) {
+    if (reads.are_near && node == self) {
+      return {};
+    }
+    if (!reads.are_near ||
+        (!zone.empty() && model::zone_in(model::labels_of(directory, node)) == zone)) {
+      reads.replicas.push_back({.id = node.value(), .weight = weight_of(map, node)});
+    }
+  }
+  // The replica may have to ask a distant leader first, and the lease exceeds that round trip.
+  if (const model::Timeouts& timeouts = directory.settings.timeouts;
+      reads.are_near || timeouts.lease_ms != model::kLeaseMsDefault) {
+    reads.timeout = std::min(timeouts.lease(), kReplicaReadTimeoutMax);
+  }
+  return reads;
 }
 
 RouterOptions for_others(RouterOptions options) {
@@ -144,6 +173,12 @@ void ShardRouters::set_replica_map(const ShardMap& now) {
   }
 }
 
+void ShardRouters::on_record_changed(model::ShardId shard) {
+  if (const auto entry = entries_.find(shard); entry != entries_.end()) {
+    set_read_routing(shard, *entry->second.router);
+  }
+}
+
 const model::ShardRecord* ShardRouters::record_of(model::ShardId shard) const {
   return map_ == nullptr ? nullptr : map_->shard(shard);
 }
@@ -152,16 +187,9 @@ void ShardRouters::set_read_routing(model::ShardId shard, NodeRouter& router) co
   const model::ShardRecord* record = record_of(shard);
   const model::KeyspaceRecord* keyspace =
       record == nullptr ? nullptr : map_->keyspace(record->bounds.keyspace);
-  const std::optional<base::ChoicePolicy> policy =
-      keyspace == nullptr ? std::nullopt : policy_of(keyspace->reads);
-  std::vector<base::ReplicaWeight> replicas;
-  if (policy.has_value()) {
-    for (const model::ReplicaNode& replica_node : record->replica_nodes) {
-      replicas.push_back(
-          {.id = replica_node.node.value(), .weight = weight_of(*map_, replica_node.node)});
-    }
-  }
-  router.set_read_routing(policy, std::move(replicas));
+  router.set_read_routing(keyspace == nullptr
+                              ? FollowerReads()
+                              : follower_reads_of(*map_, keyspace->reads, *record, options_.self));
   router.read_at(record != nullptr && record->primary_config ? record->primary_config->tail()
                                                              : model::NodeId{});
 }

@@ -70,6 +70,8 @@ class ShardRouters {
   [[nodiscard]] bool is_known(model::ShardId shard) const { return record_of(shard) != nullptr; }
   // Calls to shards that have left the map get a short grace period to be answered.
   void set_map(const ShardMap& before, const ShardMap& now);
+  // The shard's record in the current map was replaced.
+  void on_record_changed(model::ShardId shard);
   template <typename Action>
   void for_each(Action action) {
     for (auto& [shard, entry] : entries_) {

@@ -10,16 +10,17 @@ namespace ostraka::router {
 
 namespace {
 
+bool has_same_keys(const model::ShardRecord& a, const model::ShardRecord& b) {
+  return a.id == b.id && a.bounds == b.bounds;
+}
+
 // Whether both maps assign every key to the same shard.
 bool has_same_boundaries(const ShardMap& a, const ShardMap& b) {
   const model::Directory& one = a.directory();
   const model::Directory& other = b.directory();
   return std::ranges::equal(one.keyspaces, other.keyspaces, {}, &model::KeyspaceRecord::id,
                             &model::KeyspaceRecord::id) &&
-         std::ranges::equal(one.shards, other.shards,
-                            [](const model::ShardRecord& x, const model::ShardRecord& y) {
-                              return x.id == y.id && x.bounds == y.bounds;
-                            });
+         std::ranges::equal(one.shards, other.shards, has_same_keys);
 }
 
 }  // namespace
@@ -33,14 +34,32 @@ ShardedContext::ShardedContext(port::Executor& executor_ref, ShardRouters& route
       timer_(executor.make_timer([this] { look(); })),
       alive_(std::make_shared<ShardedContext*>(this)) {}
 
-void ShardedContext::set_map(std::shared_ptr<const ShardMap> now) {
-  const std::shared_ptr<const ShardMap> before = std::exchange(map_, std::move(now));
+void ShardedContext::set_map(std::shared_ptr<ShardMap> now) {
+  const std::shared_ptr<ShardMap> before = std::exchange(map_, std::move(now));
   routers.set_replica_map(*map_);
-  if (has_same_boundaries(*before, *map_)) {
-    return;
+  if (!has_same_boundaries(*before, *map_)) {
+    on_boundaries_changed(*before);
   }
+}
+
+void ShardedContext::patch_map(ShardMapPatch patch) {
+  const std::size_t first = patch.first;
+  const std::size_t count = patch.shards.size();
+  model::Directory replaced;
+  replaced.shards = map_->apply(std::move(patch));
+  const auto now = std::span(map_->directory().shards).subspan(first, count);
+  for (const model::ShardRecord& shard : now) {
+    routers.on_record_changed(shard.id);
+  }
+  if (!std::ranges::equal(replaced.shards, now, has_same_keys)) {
+    on_boundaries_changed(ShardMap(std::move(replaced)));
+  }
+}
+
+// `before` needs only the shards that may have ended.
+void ShardedContext::on_boundaries_changed(const ShardMap& before) {
   ++map_generation_;
-  routers.set_map(*before, *map_);
+  routers.set_map(before, *map_);
   if (!scheduled_sessions_.empty()) {
     schedule_pass();
   }

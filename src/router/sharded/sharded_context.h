@@ -29,7 +29,9 @@ class ShardedContext {
   ShardedContext& operator=(const ShardedContext&) = delete;
   ~ShardedContext() { *alive_ = nullptr; }
 
-  void set_map(std::shared_ptr<const ShardMap> now);
+  void set_map(std::shared_ptr<ShardMap> now);
+  void patch_map(ShardMapPatch patch);
+  void copy_orders(const model::Directory& directory) { map_->copy_orders(directory); }
   [[nodiscard]] const ShardMap& map() const { return *map_; }
   [[nodiscard]] bool has_keyspaces() const { return !map_->directory().keyspaces.empty(); }
   // Incremented whenever keys may have moved to another shard.
@@ -53,10 +55,11 @@ class ShardedContext {
   RouterCounters counters;  // for calls that reached no shard
 
  private:
+  void on_boundaries_changed(const ShardMap& before);
   void schedule_pass();
   void look();
 
-  std::shared_ptr<const ShardMap> map_ = std::make_shared<const ShardMap>();
+  std::shared_ptr<ShardMap> map_ = std::make_shared<ShardMap>();
   std::uint64_t map_generation_ = 1;
   bool stopped_ = false;
   std::vector<ShardedSession*> scheduled_sessions_;  // null: the session was destroyed

@@ -2,6 +2,7 @@
 
 #include "model/replication_descriptor.h"
 #include "protocol/primary_backup/probe.h"
+#include "sim/engines.h"
 
 #include <deque>
 #include <utility>
@@ -75,6 +76,7 @@ class ObservedProtocol final : public protocol::Protocol {
     }
   }
 
+  void set_timeouts(const model::Timeouts& timeouts) override { inner_->set_timeouts(timeouts); }
   [[nodiscard]] protocol::ProtocolStatus status() const override { return inner_->status(); }
   [[nodiscard]] const model::Configuration& configuration() const override {
     return inner_->configuration();
@@ -304,6 +306,9 @@ class ObservedProtocol final : public protocol::Protocol {
 
 const protocol::EngineProbe& Observer::engine_of(model::ShardId shard) const {
   static const protocol::EngineProbe kPrimaryBackup = protocol::primary_backup::probe();
+  if (const std::uint8_t chosen = model::chosen_engine_of(shard); chosen != 0) {
+    return *engines()[chosen - 1U].probe;
+  }
   return model::descriptor_of(shard).uses_consensus_engine ? engine_ : kPrimaryBackup;
 }
 

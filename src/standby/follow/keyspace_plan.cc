@@ -192,6 +192,8 @@ cluster::KeyspaceDefinition copy_definition(const FollowedKeyspace& source, std:
   model::KeyspaceRecord& record = definition.record;
   record.spread = {"zone"};
   record.prefer_leader.clear();
+  record.zone_replicas.clear();
+  record.read_replicas.clear();
   record.phase = model::MigrationPhase::serving;
   // The last step of a resharding makes the meta shard refuse the database. This starts it.
   record.progress = record.database < router::kDefaultDatabases

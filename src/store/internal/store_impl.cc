@@ -74,12 +74,11 @@ Store::Impl::Impl(Environment environment, Options options)
       new_shards_timer_(environment_.executor.make_timer([this] { open_new_shards(); })),
       merged_timer_(environment_.executor.make_timer([this] { checkpoint_merges(); })) {
   if (!options_.protocol_factory) {
-    options_.protocol_factory =
-        [make = protocol::find_engine(options_.protocol_engine)->make](const ProtocolParts& parts) {
-          return model::descriptor_of(parts.shard).uses_consensus_engine
-                     ? make(parts)
-                     : protocol::make_primary_backup(parts);
-        };
+    options_.protocol_factory = [this](const ProtocolParts& parts) {
+      return model::descriptor_of(parts.shard).uses_consensus_engine
+                 ? engine_of(parts.shard).make(parts)
+                 : protocol::make_primary_backup(parts);
+    };
   }
 }
 
@@ -195,11 +194,12 @@ bool Store::Impl::is_meant_for_predecessor(const replica::Replica& copy,
                                            const peer::ReceivedMessage& received) {
   const protocol::Message& message = received.message;
   const bool uses_consensus = model::descriptor_of(received.shard).uses_consensus_engine;
+  const protocol::Engine& engine = engine_of(received.shard);
   const bool is_vote_request =
-      uses_consensus && std::ranges::find(engine_.vote_request_kinds, message.kind) !=
-                            engine_.vote_request_kinds.end();
+      uses_consensus &&
+      std::ranges::find(engine.vote_request_kinds, message.kind) != engine.vote_request_kinds.end();
   const bool names_acknowledgement =
-      message.kind == (uses_consensus ? engine_.heartbeat : protocol::primary_backup_heartbeat()) &&
+      message.kind == (uses_consensus ? engine.heartbeat : protocol::primary_backup_heartbeat()) &&
       !message.hint_index.is_none();
   return (is_vote_request || names_acknowledgement) &&
          copy.protocol().configuration().voters.empty() && data_shards_.contains(received.shard) &&

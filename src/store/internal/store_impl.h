@@ -77,6 +77,7 @@ class Store::Impl final : public Context, public replica::Host {
   [[nodiscard]] bool is_deleting() const {
     return deletions_.any() || rollback_.defers_any_deletion();
   }
+  void set_timeouts(const model::Timeouts& timeouts);
   void set_suspended(bool suspended) { suspended_ = suspended; }
   [[nodiscard]] bool is_suspended_for(model::ShardId shard) const {
     return (suspended_ && shard != model::kMetaShard) || is_departing(shard);
@@ -153,6 +154,8 @@ class Store::Impl final : public Context, public replica::Host {
   }
 
  private:
+  // The engine of a consensus shard.
+  [[nodiscard]] const protocol::Engine& engine_of(model::ShardId shard) const;
   // `is_new`: this node has never made a promise for the shard.
   [[nodiscard]] std::unique_ptr<protocol::Protocol> make_protocol(
       model::ShardId shard, const protocol::Recovered& recovered, bool is_new);
@@ -218,6 +221,8 @@ class Store::Impl final : public Context, public replica::Host {
   bool suspended_ = false;
   std::vector<model::ShardId> departing_;
   const protocol::Engine& engine_ = *protocol::find_engine(options_.protocol_engine);
+  model::Timeouts timeouts_;
+  base::Instant old_promises_end_;  // of the promises made under earlier timeouts
 };
 
 }  // namespace ostraka::store

@@ -10,6 +10,21 @@
 
 namespace ostraka::store {
 
+const protocol::Engine& Store::Impl::engine_of(model::ShardId shard) const {
+  const std::uint8_t chosen = model::chosen_engine_of(shard);
+  return chosen == 0 ? engine_ : *protocol::find_engine(chosen);
+}
+
+void Store::Impl::set_timeouts(const model::Timeouts& timeouts) {
+  old_promises_end_ = std::max(old_promises_end_, main_executor_.now() + options_.protocol.lease);
+  timeouts_ = timeouts;
+  options_.protocol.set(timeouts);
+  options_.replica.lease = timeouts.lease();
+  for (auto& [shard, replica] : replicas_) {
+    replica->set_timeouts(timeouts);
+  }
+}
+
 std::unique_ptr<protocol::Protocol> Store::Impl::make_protocol(model::ShardId shard,
                                                                const protocol::Recovered& recovered,
                                                                bool is_new) {
@@ -24,7 +39,17 @@ std::unique_ptr<protocol::Protocol> Store::Impl::make_protocol(model::ShardId sh
     parts.now = parts.now - options_.protocol.lease;  // no earlier promise to wait out
   }
   parts.recovered = recovered;
-  return options_.protocol_factory(std::move(parts));
+  // A new instance waits for one lease. A replica that reopens just after the lease was shortened
+  // has promised for longer.
+  const bool has_old_promise = !is_new && parts.now + parts.settings.lease < old_promises_end_;
+  if (has_old_promise) {
+    parts.settings.lease = old_promises_end_ - parts.now;
+  }
+  std::unique_ptr<protocol::Protocol> made = options_.protocol_factory(std::move(parts));
+  if (has_old_promise) {
+    made->set_timeouts(timeouts_);
+  }
+  return made;
 }
 
 std::unique_ptr<kv::StateMachine> Store::Impl::make_state(model::ShardId shard,
@@ -99,8 +124,8 @@ base::Status Store::Impl::open_shard(model::ShardId shard,
   // Without a term, no promise was ever made. After a crash, a child has a term in its log.
   const bool was_here = log.hard_state != protocol::HardState{};
   const bool is_new = state_options.learns_bounds && !was_here;
-  const bool keeps_slots = model::descriptor_of(shard).uses_consensus_engine &&
-                           protocol::find_engine(options_.protocol_engine)->keeps_slots;
+  const bool keeps_slots =
+      model::descriptor_of(shard).uses_consensus_engine && engine_of(shard).keeps_slots;
   OSTRAKA_ASSIGN(Recovery recovery, recover(applied, std::move(log), initial, keeps_slots, bounds));
   std::vector<model::ShardId> children;
   if (state_options.learns_bounds) {

@@ -217,7 +217,7 @@ void answer_last(LocalContext& context, Arguments /*words*/, codec::RespWriter& 
   }
   const LastGuarantee promise = promise_of_last(context.client, *replication);
   field("engine", model::descriptor_of(*replication).uses_consensus_engine
-                      ? context.server.info.consensus_engine()
+                      ? context.server.info.consensus_engine(last.keyspace)
                       : model::name_of(replication->kind));
   field("quorum", promise.quorum);
   field("consistency", promise.consistency);

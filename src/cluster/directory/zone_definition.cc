@@ -1,0 +1,98 @@
+#include "cluster/directory/zone_definition.h"
+
+#include "cluster/directory/definition_fields.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstddef>
+
+namespace ostraka::cluster {
+namespace {
+
+constexpr std::size_t kZoneReplicasMax = 5;
+// The leader sends its whole log to each of them.
+constexpr std::size_t kReadReplicasMax = 8;
+
+std::size_t total_of(const model::ZoneCounts& counts) {
+  std::size_t total = 0;
+  for (const auto& [zone, count] : counts) {
+    total += count;
+  }
+  return total;
+}
+
+base::Status read_counts(const nlohmann::ordered_json& json, const char* field,
+                         std::size_t total_max, model::ZoneCounts& counts) {
+  const auto given = json.find(field);
+  if (given == json.end()) {
+    return {};
+  }
+  const auto invalid = [&] {
+    return invalid_field(fmt::format(
+        R"('{}' must give each zone one or more replicas, {} in all at most, such as {{"a":2,"b":1}})",
+        field, total_max));
+  };
+  if (!given->is_object()) {
+    return invalid();
+  }
+  counts.clear();
+  for (const auto& [zone, count] : given->items()) {
+    if (zone.empty() || !count.is_number_unsigned() || count == 0 || count > total_max) {
+      return invalid();
+    }
+    counts[zone] = count.get<std::uint8_t>();
+  }
+  return total_of(counts) <= total_max ? base::Status() : invalid();
+}
+
+}  // namespace
+
+base::Status read_zone_fields(nlohmann::ordered_json& json, model::KeyspaceRecord& record) {
+  const bool had_read_replicas = !record.read_replicas.empty();
+  OSTRAKA_TRY(read_counts(json, "zone_replicas", kZoneReplicasMax, record.zone_replicas));
+  OSTRAKA_TRY(read_counts(json, "read_replicas", kReadReplicasMax, record.read_replicas));
+  if (const std::size_t total = total_of(record.zone_replicas); total != 0) {
+    if (json.contains("replicas") && json["replicas"] != total) {
+      return invalid_field(fmt::format(
+          "'replicas' must be {}, the sum of 'zone_replicas': change those instead", total));
+    }
+    json["replicas"] = total;
+  }
+  // Otherwise only the nodes that hold a read replica would use it.
+  if (!had_read_replicas && !record.read_replicas.empty() &&
+      record.reads == model::ReadRouting::near && record.api == model::KeyspaceApi::redis) {
+    record.reads = model::ReadRouting::zone;
+  }
+  return {};
+}
+
+base::Status check_zones(const model::KeyspaceRecord& record) {
+  for (const auto& [zone, count] : record.read_replicas) {
+    if (record.zone_replicas.contains(zone)) {
+      return invalid_field(fmt::format(
+          "zone '{}' is in both 'zone_replicas' and 'read_replicas': its voters serve its reads",
+          zone));
+    }
+  }
+  if (!record.zone_replicas.empty() && record.replication.synchronous != 0) {
+    return invalid_field(
+        "'zone_replicas' needs every backup to be synchronous: with 'sync', a write could be "
+        "acknowledged within one zone");
+  }
+  return {};
+}
+
+base::Status check_zones_version(const model::KeyspaceRecord& record,
+                                 model::ClusterVersion version) {
+  const bool uses_zones = !record.zone_replicas.empty() || !record.read_replicas.empty() ||
+                          record.reads == model::ReadRouting::zone;
+  if (uses_zones && version < model::kClusterVersionZones) {
+    return base::fail(base::ErrorCode::unsupported,
+                      "replicas and reads by zone need cluster version 5: upgrade every node, and "
+                      "see --raise-version-after");
+  }
+  return {};
+}
+
+}  // namespace ostraka::cluster
