@@ -16,12 +16,14 @@ ostraka_module(
     internal/history_formatter.cc
     linearizability.cc
     sessions.cc
+    stale_reads.cc
     transactions.cc
   HEADERS
     elements.h
     history.h
     linearizability.h
     sessions.h
+    stale_reads.h
     transactions.h
   INTERNAL_HEADERS
     internal/accesses.h
@@ -41,5 +43,6 @@ ostraka_module(
     elements_test.cc
     linearizability_test.cc
     sessions_test.cc
+    stale_reads_test.cc
     transactions_property_test.cc
     transactions_test.cc)

@@ -149,6 +149,7 @@ ostraka_module(
     controller/lost_shards_test.cc
     directory/keyspace_definition_test.cc
     directory/reported_bounds_test.cc
+    agent/shard_map_builder_test.cc
     membership/clock_skew_monitor_test.cc
     membership/member_changes_test.cc
     membership/members_test.cc

@@ -77,6 +77,13 @@ ostraka_module(
     tests/replication/primary_backup_test.cc
     tests/txn/batches_test.cc
     tests/redis/pubsub_test.cc
+    tests/redis/idempotency_test.cc
+    tests/regions/round_trips_test.cc
+    tests/regions/timeouts_test.cc
+    tests/regions/zones_test.cc
+    tests/replication/keyspace_engines_test.cc
+    tests/resharding/split_tags_test.cc
+    tests/placement/large_cluster_test.cc
     tests/redis/client_sessions_test.cc
     tests/redis/redis_cluster_address_test.cc
     tests/txn/commit_wait_test.cc
@@ -135,6 +142,7 @@ ostraka_module(
     tests/replication/read_spread_test.cc
     tests/fixtures/redis_client_test.h
     tests/fixtures/redis_world_test.h
+    tests/fixtures/regions_world_test.h
     tests/membership/removed_node_test.cc
     tests/redis/reply_guarantees_test.cc
     tests/placement/last_replica_test.cc

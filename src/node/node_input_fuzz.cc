@@ -8,6 +8,7 @@
 #include "cluster/consistency/check_verdict.h"
 #include "cluster/membership/origin.h"
 #include "cluster/reports/node_report.h"
+#include "cluster/reports/shard_report.h"
 #include "cluster/rpc/admin_frame.h"
 #include "cluster/rpc/log_progress.h"
 #include "sim_ports/sim_disk.h"
@@ -35,7 +36,15 @@ void reply(base::ByteView input) {
   OSTRAKA_ASSERT(!progress.has_value() || input.size() == 8 * (2 + progress->followers.size()),
                  "every byte belongs to a field");
 }
-void report(base::ByteView input) { comes_back(input, cluster::decode_node_report); }
+void report(base::ByteView input) {
+  comes_back(input, cluster::decode_node_report);
+  // Encoding may raise the format of the reports inside, so the first result is the reference.
+  if (const auto changes = cluster::decode_report_changes(input); changes.has_value()) {
+    const std::string once = cluster::encode(*changes);
+    OSTRAKA_ASSERT(cluster::encode(cluster::decode_report_changes(once).value()) == once,
+                   "comes back");
+  }
+}
 void join_reply(base::ByteView input) { comes_back(input, cluster::decode_join_reply); }
 
 // Names and statuses come from peers.

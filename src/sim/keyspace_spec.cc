@@ -15,8 +15,8 @@ std::string definition_of(const KeyspaceSpec& spec) {
   for (const auto& [key, value] : spec.parameters) {
     text += ",\"" + key + "\":";
     if (key != "split_at") {
-      const bool is_text =
-          key == "replication" || key == "mode" || key == "conflict" || key == "pipeline_order";
+      const bool is_text = key == "replication" || key == "mode" || key == "conflict" ||
+                           key == "pipeline_order" || key == "engine";
       text += is_text ? '"' + value + '"' : value;
       continue;
     }

@@ -323,6 +323,7 @@ void SimFabric::deliver(const std::shared_ptr<Connection>& connection, int to_si
                         base::ByteView bytes) {
   Connection::Side& side = connection->sides[to_side];
   side.arrived.append(bytes);
+  delivered_bytes_ += bytes.size();
   if (side.handler == nullptr || side.paused || side.arrived.empty()) {
     return;
   }

@@ -68,6 +68,7 @@ class SimFabric {
   void set_latency(const std::string& a, const std::string& b, base::Duration one_way);
 
   SimNetworkOptions& options() { return options_; }
+  [[nodiscard]] std::uint64_t delivered_bytes() const { return delivered_bytes_; }
 
  private:
   friend class SimStream;
@@ -101,6 +102,7 @@ class SimFabric {
   std::map<Link, base::Duration> latencies_;
   std::vector<std::weak_ptr<Connection>> connections_;
   std::uint32_t next_port_ = 40'000;
+  std::uint64_t delivered_bytes_ = 0;
 };
 
 // One process's endpoint on the fabric. Destroying it ends the process: its connections are reset,

@@ -3,6 +3,7 @@ other and with the faults. Any of them may be refused or fail, but none may lose
 whether the cluster accepted it."""
 
 import itertools
+import random
 import time
 
 from harness import RedisError
@@ -11,7 +12,7 @@ from nemesis_cluster import GONE, HOSTS, LEAVING, MEMBER, REMOVED, Violation
 from program import UNREACHABLE
 
 OPERATIONS = ("split", "merge", "reshard", "move", "pin", "transfer", "drain", "join", "remove",
-              "promote", "alter", "cut", "drop", "backup", "restore")
+              "promote", "alter", "cut", "drop", "backup", "restore", "timeouts")
 MEMBERS_MIN, MEMBERS_MAX = 3, 5
 SHARDS_MAX = 8  # of one keyspace
 SLOT_COUNT = 16384
@@ -160,6 +161,9 @@ class Operator:
         change = rng.choice([("--replicas", 1), ("--replicas", 3), ("--replicas", 5),
                              ("--history", rng.choice(["1m", "off"]))])
         return self.order(rng, "keyspace", "alter", rng.choice([RANGES, SLOTS]).name, *change)
+
+    def timeouts(self, rng: random.Random) -> bool:
+        return bool(self.order(rng, "cluster", "set", "--lease", rng.choice(["250ms", "600ms"])))
 
     def cut(self, rng):
         """Shards or unshards database 0."""

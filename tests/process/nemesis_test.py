@@ -105,8 +105,11 @@ class Run:
     def is_missing(self, keyspace):
         if any(each["name"] == keyspace.name for each in self.cluster.listed("keyspaces")):
             return False
+        # Released programs lack these flags, so the shared table of keyspaces does not have them.
+        newer = {"ranges": ("--engine", "multi-paxos"), "slots": ("--split-tags",)}
         return not self.operator.order(random.Random(0), "keyspace", "create", keyspace.name,
-                                       "--db", keyspace.database, *keyspace.flags)
+                                       "--db", keyspace.database, *keyspace.flags,
+                                       *newer.get(keyspace.name, ()))
 
     def storm(self):
         """Clients, faults and operations at once. Returns when all of them have ended."""

@@ -24,6 +24,7 @@ EXCUSED = {
     "ostraka.consistency": "Redis has none: tests/process/leaderless_test.py",
     "ostraka.get": "the same",
     "ostraka.put": "the same",
+    "ostraka.once": "Redis has none: tests/process/regions_test.py",
     "ostraka.campaign": "Redis has none: tests/process/etcd_redis_test.py",
     "ostraka.leader": "the same",
     "ostraka.lease": "the same",

@@ -1,6 +1,7 @@
 #include "cli/lab/check_command.h"
 
 #include "check/linearizability.h"
+#include "check/stale_reads.h"
 #include "cli/lab/check_sessions.h"
 #include "cli/lab/check_transactions.h"
 #include "cli/lab/commands.h"
@@ -60,6 +61,32 @@ void print_json(const check::Report& report, const RecordedHistory& history, che
   std::printf("%s\n", out.dump().c_str());
 }
 
+int print_verdict(const RecordedHistory& history, check::Model model,
+                  const CheckArguments& arguments) {
+  const check::Report report = check::check_linearizable(model, history.operations);
+  const bool valid = report.verdict == check::Verdict::valid;
+  if (arguments.json) {
+    print_json(report, history, model);
+    return valid ? 0 : 1;
+  }
+  if (valid) {
+    std::printf(
+        "valid: %zu operations are %s (%llu steps)\n", history.operations.size(),
+        arguments.max_staleness_ms.has_value() ? "within the staleness bound" : "linearizable",
+        static_cast<unsigned long long>(report.steps));
+    return 0;
+  }
+  std::printf("%s: key '%s'\n",
+              report.verdict == check::Verdict::invalid
+                  ? "invalid: no order explains these operations"
+                  : "undecided: the search ran out of its budget (counts as a failure)",
+              report.key.c_str());
+  for (const Operation& operation : report.window) {
+    std::printf("  %s\n", describe(operation, model, history.values).c_str());
+  }
+  return 1;
+}
+
 }  // namespace
 
 int refuse_empty_history(const CheckArguments& arguments) {
@@ -69,17 +96,22 @@ int refuse_empty_history(const CheckArguments& arguments) {
 }
 
 int run_check(const CheckArguments& arguments) {
+  const bool is_bounded = arguments.level == "bounded-staleness";
+  if (is_bounded != arguments.max_staleness_ms.has_value()) {
+    print_error("check: --level bounded-staleness and --max-staleness-ms need each other");
+    return kExitUsage;
+  }
   if (const auto isolation = isolation_named(arguments.level)) {
     return check_transactions(*isolation, arguments);
   }
   if (const auto level = check::session_level_named(arguments.level)) {
     return check_session_level(*level, arguments);
   }
-  if (arguments.level != "linearizable") {
+  if (arguments.level != "linearizable" && !is_bounded) {
     print_error("check: --level '" + arguments.level +
                 "' is unknown; known: linearizable, snapshot, serializable, strict-serializable, "
                 "sequential, causal, read-your-writes, monotonic-reads, monotonic-writes, "
-                "writes-follow-reads, eventual");
+                "writes-follow-reads, eventual, bounded-staleness, consistent-prefix");
     return kExitUsage;
   }
   if (arguments.model != "register" && arguments.model != "kv" && arguments.model != "counter") {
@@ -89,7 +121,7 @@ int run_check(const CheckArguments& arguments) {
   }
   const check::Model model =
       arguments.model == "counter" ? check::Model::counter : check::Model::value;
-  const base::Result<RecordedHistory> history = read_history(arguments.file, model);
+  base::Result<RecordedHistory> history = read_history(arguments.file, model);
   if (!history.has_value()) {
     print_error("check: " + arguments.file + ": " + history.error().context);
     return kExitUsage;
@@ -97,26 +129,15 @@ int run_check(const CheckArguments& arguments) {
   if (history->operations.empty()) {
     return refuse_empty_history(arguments);
   }
-  const check::Report report = check::check_linearizable(model, history->operations);
-  const bool valid = report.verdict == check::Verdict::valid;
-  if (arguments.json) {
-    print_json(report, *history, model);
-    return valid ? 0 : 1;
+  if (arguments.max_staleness_ms.has_value() && !history->has_times) {
+    print_error("check: " + arguments.file +
+                ": bounded-staleness needs a \"time\" in nanoseconds on every line");
+    return kExitUsage;
   }
-  if (valid) {
-    std::printf("valid: %zu operations are linearizable (%llu steps)\n", history->operations.size(),
-                static_cast<unsigned long long>(report.steps));
-    return 0;
-  }
-  std::printf("%s: key '%s'\n",
-              report.verdict == check::Verdict::invalid
-                  ? "invalid: no order explains these operations"
-                  : "undecided: the search ran out of its budget (counts as a failure)",
-              report.key.c_str());
-  for (const Operation& operation : report.window) {
-    std::printf("  %s\n", describe(operation, model, history->values).c_str());
-  }
-  return 1;
+  constexpr std::int64_t kNanosecondsPerMs = 1'000'000;
+  check::allow_staleness(history->operations,
+                         arguments.max_staleness_ms.value_or(0) * kNanosecondsPerMs);
+  return print_verdict(*history, model, arguments);
 }
 
 namespace {
@@ -128,10 +149,14 @@ class CheckCommand final : public Command {
     app->add_option("--model", arguments_.model, "Data model: register, kv or counter")
         ->capture_default_str();
     app->add_option("--level", arguments_.level,
-                    "Consistency level: linearizable; for sessions: sequential, causal, "
+                    "Consistency level: linearizable or bounded-staleness; for sessions: "
+                    "sequential, causal, "
                     "read-your-writes, monotonic-reads, monotonic-writes, writes-follow-reads, "
-                    "eventual; for transactions: snapshot, serializable or strict-serializable")
+                    "eventual; for transactions: snapshot, serializable, strict-serializable or "
+                    "consistent-prefix")
         ->capture_default_str();
+    app->add_option("--max-staleness-ms", arguments_.max_staleness_ms,
+                    "With bounded-staleness: how long a read may return an overwritten value");
     app->add_flag("--json", arguments_.json, "Print the verdict as JSON");
     app->add_option("file", arguments_.file, "History file, one JSON object per line")->required();
     app->footer(
@@ -145,6 +170,8 @@ class CheckCommand final : public Command {
         "Exit codes: 0 valid, 1 invalid (prints the smallest failing window found), 2 invalid "
         "input.\n"
         "Example: ostraka check --model register --level linearizable history.jsonl\n"
+        "  bounded-staleness needs a time on every line, and prints reads with their calls moved "
+        "back by the bound.\n"
         "\n"
         "Sessions: the same format, with reads and writes only; each process is a session.\n"
         "  Values written to a key must be unique and not null. Times are ignored.\n"
@@ -163,8 +190,11 @@ class CheckCommand final : public Command {
         "with [\"w\",key,value]\n"
         "  and read as [\"r\",key,value]. Both start empty, which reads as null.\n"
         "  Keys and values are integers or strings; values written to a key must be unique.\n"
-        "  Give a time on every line or on none; only strict-serializable uses it. File size "
+        "  Give a time on every line or on none; only strict-serializable and consistent-prefix "
+        "use it. File size "
         "limit: 512 MiB.\n"
+        "  consistent-prefix is strict-serializable, except that a read-only transaction may see "
+        "any earlier state.\n"
         "  An invalid verdict names the anomaly and its transactions: T7 was invoked in line 7.\n"
         "  An undecided verdict (search budget exhausted) exits with 1. Lists reveal more "
         "anomalies than registers.\n"

@@ -1,6 +1,8 @@
 // `ostraka check`: checks a recorded history against a consistency level.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 
 namespace ostraka::cli {
@@ -8,6 +10,7 @@ namespace ostraka::cli {
 struct CheckArguments {
   std::string model = "register";
   std::string level = "linearizable";
+  std::optional<std::uint32_t> max_staleness_ms;
   std::string file;
   bool json = false;
 };

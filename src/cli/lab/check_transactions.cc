@@ -1,5 +1,6 @@
 #include "cli/lab/check_transactions.h"
 
+#include "check/stale_reads.h"
 #include "cli/commands.h"
 #include "cli/lab/transactions_jsonl.h"
 
@@ -12,6 +13,8 @@
 
 namespace ostraka::cli {
 namespace {
+
+constexpr std::string_view kConsistentPrefix = "consistent-prefix";
 
 // Transactions are identified by the line numbers of their invocations.
 std::string verdict_as_json(const check::IsolationReport& report,
@@ -67,7 +70,7 @@ std::optional<check::Isolation> isolation_named(std::string_view level) {
   if (level == "serializable") {
     return check::Isolation::serializable;
   }
-  if (level == "strict-serializable") {
+  if (level == "strict-serializable" || level == kConsistentPrefix) {
     return check::Isolation::strict_serializable;
   }
   return std::nullopt;
@@ -80,13 +83,16 @@ int check_transactions(check::Isolation level, const CheckArguments& arguments) 
         "which keys are lists and which are registers");
     return kExitUsage;
   }
-  const base::Result<RecordedTransactions> history = read_transactions(arguments.file);
+  base::Result<RecordedTransactions> history = read_transactions(arguments.file);
   if (!history.has_value()) {
     print_error("check: " + arguments.file + ": " + history.error().context);
     return kExitUsage;
   }
   if (history->transactions.empty()) {
     return refuse_empty_history(arguments);
+  }
+  if (arguments.level == kConsistentPrefix) {
+    check::allow_any_prefix(history->transactions);
   }
   const check::IsolationReport report =
       check::check_isolation(level, history->transactions, history->spelling);

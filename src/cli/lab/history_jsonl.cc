@@ -94,6 +94,8 @@ class Parser {
       }
       time = given->is_number_float() ? static_cast<std::int64_t>(given->get<double>())
                                       : given->get<std::int64_t>();
+    } else {
+      history_.has_times = false;
     }
     const auto id = process->get<std::int64_t>();
     const auto& kind = type->get_ref<const std::string&>();

@@ -13,6 +13,7 @@ struct RecordedHistory {
   std::vector<check::Operation> operations;  // without definite failures
   std::vector<std::string> values;           // by check::ValueId; 0 = null
   std::size_t lines = 0;
+  bool has_times = true;  // false: an event has no time, and uses its line number
 };
 
 // Errors: invalid_argument with the line number; io_error when the file cannot be read.

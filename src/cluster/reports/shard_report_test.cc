@@ -32,6 +32,30 @@ TEST(ShardReport, HasTheSizeOfTheChangeLogFromClusterVersion5) {
   EXPECT_EQ(decode_shard_reports(released), reports);
 }
 
+TEST(ReportChanges, RoundTripAndRefuseEveryTruncatedHeader) {
+  ReportChanges changes{.is_complete = true,
+                        .next_within_s = 10,
+                        .suspects = {model::NodeId(4)},
+                        .withdrawn = {model::ShardId(2'000'000'007)}};
+  const std::string header = encode(changes);
+  for (std::size_t size = 0; size < header.size(); ++size) {
+    EXPECT_FALSE(decode_report_changes(header.substr(0, size)).has_value()) << size;
+  }
+  changes.reports.emplace_back().upper = "m";
+  EXPECT_TRUE(is_report_changes(encode(changes)));
+  EXPECT_FALSE(is_node_report(encode(changes)));
+  EXPECT_EQ(decode_report_changes(encode(changes)), changes);
+}
+
+TEST(NodeReport, DistinguishesNoUnreachableNodeFromNoInformation) {
+  for (const std::vector<model::NodeId>& nodes :
+       {std::vector<model::NodeId>(), std::vector{model::NodeId(3)}}) {
+    const NodeReport report{.unreachable = nodes};
+    EXPECT_EQ(decode_node_report(encode(report)), report);
+  }
+  EXPECT_FALSE(decode_node_report(encode(NodeReport())).value().unreachable.has_value());
+}
+
 TEST(NodeReport, KeepsTheOlderFormatUnlessItHasStatelessReplicas) {
   NodeReport report{.memory = 7, .hot_keys = {{model::ShardId(5), "key"}}};
   EXPECT_EQ(encode(report).front(), 3);

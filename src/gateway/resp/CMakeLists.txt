@@ -138,6 +138,7 @@ ostraka_module(
     script/script_client.cc
     script/script_header.cc
     script/script_plan.cc
+    script/idempotency_record.cc
     script/script_request.cc
     script/script_cache.cc
     server/redacted_arguments.cc
@@ -255,6 +256,7 @@ ostraka_module(
     script/script_client.h
     script/script_header.h
     script/script_plan.h
+    script/idempotency_record.h
     script/script_request.h
     script/script_cache.h
     server/server_context.h

@@ -71,6 +71,7 @@ class Server::Impl final : public ConnectionOwner {
   }
 
   void end_forbidden_waits() { blocked_.end_forbidden(); }
+  void on_unmuted() const { context_.pause.on_over(); }
 
   void refresh_databases() {
     if (context_.options.cluster != nullptr) {
@@ -259,6 +260,8 @@ void Server::retire() { impl_->retire(); }
 void Server::refresh_databases() { impl_->refresh_databases(); }
 
 void Server::end_forbidden_waits() { impl_->end_forbidden_waits(); }
+
+void Server::on_unmuted() { impl_->on_unmuted(); }
 
 void Server::change_password(std::string password) { impl_->change_password(std::move(password)); }
 

@@ -53,6 +53,8 @@ class Server {
   void refresh_databases();
   // Call periodically while ServerInfo::check_access() refuses anything. Unblocks those clients.
   void end_forbidden_waits();
+  // Call when Channels::is_muted() has become false. Resumes the waiting subscriptions.
+  void on_unmuted();
   // Applies to later AUTH and HELLO commands. Authenticated clients stay authenticated.
   void change_password(std::string password);
 

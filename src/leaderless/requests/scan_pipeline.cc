@@ -71,7 +71,9 @@ class ScanPipeline : public std::enable_shared_from_this<ScanPipeline> {
       operation.key = i == 0 ? first : ends[i - 1];
       operation.key2 = ends[i];
       operation.number = limit;
-      Request part{.command = base::Buffer::take(codec::command_of({&operation, 1})),
+      codec::CommandBuilder command;
+      command.add(operation);
+      Request part{.command = base::Buffer::take(command.take()),
                    .operation = {},
                    .level = request_.level,
                    .deadline = request_.deadline};

@@ -10,22 +10,38 @@ constexpr std::size_t kFrameBytes = std::size_t{1} << 20;
 // Flags in the first byte of a `listeners` frame.
 constexpr unsigned kAnew = 1;  // replaces all earlier counts
 constexpr unsigned kAsks = 2;  // requests the receiver's counts
+// Since cluster version 5.
+constexpr unsigned kMuted = 4;     // the sender wants no messages
+constexpr unsigned kUnmute = 8;    // the sender wants messages again, and a confirmation
+constexpr unsigned kUnmuted = 16;  // the confirmation
+// Clients that subscribe for one reply at a time should not wait for a round trip each time.
+constexpr base::Duration kMuteAfter = base::Duration::seconds(10);
+// A node that takes longer to confirm counts as unreachable, and its messages may be missed.
+constexpr base::Duration kUnmuteWaitMax = base::Duration::seconds(1);
 
 }  // namespace
 
 PubSubFrames::PubSubFrames(port::Executor& executor, peer::Transport& transport,
-                           gateway::resp::Channels& channels, std::function<bool()> is_supported)
-    : transport_(transport),
+                           gateway::resp::Channels& channels,
+                           std::function<model::ClusterVersion()> version,
+                           std::function<void()> on_unmuted)
+    : executor_(executor),
+      transport_(transport),
       channels_(channels),
-      is_supported_(std::move(is_supported)),
+      version_(std::move(version)),
+      on_unmuted_(std::move(on_unmuted)),
+      last_wanted_(executor.now()),
+      unmute_timer_(executor.make_timer([this] { finish_unmuting(); })),
       turn_end_(executor, [this] { send(); }) {
   channels_.set_peers(this);
 }
 
 PubSubFrames::~PubSubFrames() { channels_.set_peers(nullptr); }
 
+bool PubSubFrames::is_supported() const { return version_() >= model::kClusterVersionCollections; }
+
 bool PubSubFrames::has_begun() {
-  if (!begun_ && is_supported_()) {
+  if (!begun_ && is_supported()) {
     begun_ = true;
     for (const model::NodeId peer : connected_) {
       greet(peer, true);
@@ -35,7 +51,7 @@ bool PubSubFrames::has_begun() {
 }
 
 void PubSubFrames::publish(const codec::PublishedMessage& message) {
-  if (!has_begun()) {
+  if (!has_begun() || muted_peers_.size() == connected_.size()) {
     return;
   }
   codec::append(message, messages_);
@@ -47,6 +63,7 @@ void PubSubFrames::publish(const codec::PublishedMessage& message) {
 }
 
 void PubSubFrames::notify(const codec::ListenerCount& count) {
+  last_wanted_ = executor_.now();
   if (!has_begun()) {
     return;  // a peer gets all counts when it connects
   }
@@ -59,6 +76,58 @@ void PubSubFrames::notify(const codec::ListenerCount& count) {
   } else {
     turn_end_.ask();
   }
+}
+
+void PubSubFrames::tick() {
+  const base::Instant now = executor_.now();
+  if (channels_.has_local_subscribers()) {
+    last_wanted_ = now;
+  } else if (wants_messages_ && now - last_wanted_ >= kMuteAfter && has_begun() &&
+             version_() >= model::kClusterVersionPubSubInterest) {
+    wants_messages_ = false;
+    channels_.set_muted(true);
+    unconfirmed_.clear();
+    unmute_timer_->disarm();
+    for (const model::NodeId peer : connected_) {
+      static_cast<void>(send_flags(peer, kMuted));  // if it is lost, the peer only keeps sending
+    }
+  }
+  // A lost request must not leave the subscribers without that peer's messages.
+  if (!channels_.is_muted()) {
+    ask_unconfirmed();
+  }
+}
+
+void PubSubFrames::unmute() {
+  if (std::exchange(wants_messages_, true)) {
+    return;
+  }
+  last_wanted_ = executor_.now();
+  unconfirmed_ = connected_;
+  ask_unconfirmed();
+  unmute_timer_->arm(unconfirmed_.empty() ? last_wanted_ : last_wanted_ + kUnmuteWaitMax);
+}
+
+void PubSubFrames::ask_unconfirmed() {
+  for (const model::NodeId peer : unconfirmed_) {
+    static_cast<void>(send_flags(peer, kUnmute));
+  }
+}
+
+void PubSubFrames::on_confirmed(model::NodeId peer) {
+  if (unconfirmed_.erase(peer) != 0 && unconfirmed_.empty()) {
+    unmute_timer_->arm(executor_.now());
+  }
+}
+
+void PubSubFrames::finish_unmuting() {
+  channels_.set_muted(false);
+  on_unmuted_();
+}
+
+bool PubSubFrames::send_flags(model::NodeId peer, unsigned flags) {
+  return transport_.send_frame(peer, peer::Channel::bulk, peer::FrameType::listeners,
+                               model::ShardId{}, std::string(1, static_cast<char>(flags)));
 }
 
 void PubSubFrames::send() {
@@ -74,12 +143,15 @@ void PubSubFrames::send() {
     } else if (!give(peer, peer::FrameType::listeners, counts)) {
       outdated_peers_.insert(peer);
     }
-    static_cast<void>(give(peer, peer::FrameType::published, messages));
+    if (!muted_peers_.contains(peer)) {
+      static_cast<void>(give(peer, peer::FrameType::published, messages));
+    }
   }
 }
 
 void PubSubFrames::greet(model::NodeId peer, bool asks) {
-  std::string counts(1, static_cast<char>(kAnew | (asks ? kAsks : 0)));
+  std::string counts(
+      1, static_cast<char>(kAnew | (asks ? kAsks : 0) | (wants_messages_ ? 0 : kMuted)));
   bool sent = true;
   const auto send = [&] {
     sent = sent && transport_.send_frame(peer, peer::Channel::bulk, peer::FrameType::listeners,
@@ -118,21 +190,40 @@ bool PubSubFrames::on_frame(model::NodeId from, peer::FrameType type, base::Byte
   while (const auto count = codec::next_count(in)) {
     channels_.note_remote_subscribers(from, *count);
   }
-  if ((flags & kAsks) != 0 && connected_.contains(from)) {
-    greet(from, false);
+  if (connected_.contains(from)) {
+    on_flags(from, flags);
   }
   return true;
+}
+
+void PubSubFrames::on_flags(model::NodeId from, unsigned flags) {
+  if ((flags & kMuted) != 0) {
+    muted_peers_.insert(from);
+  } else if ((flags & (kAnew | kUnmute)) != 0) {
+    muted_peers_.erase(from);
+  }
+  if ((flags & kUnmute) != 0) {
+    static_cast<void>(send_flags(from, kUnmuted));  // if it is lost, the peer asks again
+  }
+  if ((flags & kUnmuted) != 0) {
+    on_confirmed(from);
+  }
+  if ((flags & kAsks) != 0) {
+    greet(from, false);
+  }
 }
 
 void PubSubFrames::on_peer(model::NodeId peer, bool connected) {
   if (!connected) {
     connected_.erase(peer);
     outdated_peers_.erase(peer);
+    muted_peers_.erase(peer);
+    on_confirmed(peer);
     channels_.forget(peer);
     return;
   }
   connected_.insert(peer);
-  if (begun_ || is_supported_()) {
+  if (begun_ || is_supported()) {
     begun_ = true;
     greet(peer, true);
   }

@@ -60,7 +60,9 @@ void RedisFrontEnd::attach_to_cluster() {
   const auto has_collections = [this] {
     return info_.cluster_version() >= model::kClusterVersionCollections;
   };
-  pubsub_frames_ = std::make_unique<PubSubFrames>(executor, transport, channels_, has_collections);
+  pubsub_frames_ = std::make_unique<PubSubFrames>(
+      executor, transport, channels_, [this] { return info_.cluster_version(); },
+      [this] { resume_subscriptions(); });
   invalidation_frames_ = std::make_unique<InvalidationFrames>(executor, transport, tracking_,
                                                               has_collections, node_.prng.next());
   change_shards_ = std::make_unique<changes::RoutedShards>(
@@ -180,7 +182,17 @@ void RedisFrontEnd::on_routed(bool is_migrating) {
 void RedisFrontEnd::tick() {
   tracking_lag_monitor_.tick(node_.replica(), node_.now());
   invalidation_frames_->tick();
+  pubsub_frames_->tick();
   end_forbidden_waits();
+}
+
+void RedisFrontEnd::resume_subscriptions() {
+  if (server_ != nullptr) {
+    server_->on_unmuted();
+  }
+  for (const ClusterAddress& address : cluster_addresses_) {
+    address.server->on_unmuted();
+  }
 }
 
 // A cluster that has been replaced learns of no more writes, so it would neither wake a blocked

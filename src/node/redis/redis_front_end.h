@@ -55,6 +55,7 @@ class RedisFrontEnd final : public FrontEnd {
   void open_scripts();
   void watch_keys();
   void end_forbidden_waits();
+  void resume_subscriptions();
   [[nodiscard]] gateway::resp::Options server_options();
   [[nodiscard]] base::Status open_cluster_addresses();
 

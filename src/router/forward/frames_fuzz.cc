@@ -33,6 +33,12 @@ std::string encode(const router::ForwardRequest& request) {
         router::add_bounded_read(out, read.id, read.max_staleness, read.command);
       }
       break;
+    case router::RequestKind::session_reads:
+      router::begin_session_reads(out);
+      for (const router::ForwardedRead& read : request.reads) {
+        router::add_session_read(out, read);
+      }
+      break;
     case router::RequestKind::register_session:
       router::encode_register(out, request.header.session);
       break;

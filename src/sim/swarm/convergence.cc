@@ -92,6 +92,13 @@ std::string misplaced_replicas(World& world, const model::Directory& directory) 
     if (keyspace.phase != model::MigrationPhase::serving) {
       return fmt::format("database {} is still being resharded", keyspace.database);
     }
+    // The zones were drawn without regard to the nodes, so there is no placement to expect.
+    if (!keyspace.read_replicas.empty() || !keyspace.zone_replicas.empty()) {
+      send_command(world, "zones", "keyspace/alter",
+                   fmt::format(R"({{"name":"{}","read_replicas":{{}},"zone_replicas":{{}}}})",
+                               keyspace.name));
+      return fmt::format("database {} is still placed by zone", keyspace.database);
+    }
     if (model::descriptor_of(keyspace.replication).has_shards) {
       world.shard_inspector().expect(keyspace.database,
                                      voters_wanted(keyspace, world.present().size()));

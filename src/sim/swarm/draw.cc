@@ -101,6 +101,8 @@ class Draw {
            one_of({2, 3}));
     } else {
       const int most = nodes_ >= 5 ? 5 : 3;
+      partition += prng_.chance(1, 4) ? " split_tags=true" : "";
+      partition += one_of<std::string_view>({"", "", "", " engine=multi-paxos", " engine=zab"});
       line("{} {} replicas={}", start, partition, one_of({loses_data_ ? most : 1, 3, 3, most}));
     }
     single_key_workload(database);
@@ -124,7 +126,7 @@ class Draw {
   void single_key_workload(int database) {
     const std::string_view workload = one_of<std::string_view>(
         {"registers clients=3 keys=10 think_ms=200", "registers clients=3 keys=10 think_ms=200",
-         "counters clients=2 keys=6 think_ms=200 scripts_percent=20",
+         "counters clients=2 keys=6 think_ms=200 scripts_percent=20 once_percent=30",
          "lists clients=2 keys=3 think_ms=200", "pipelines clients=1 gap_ms=150 padding=36840"});
     line("workload {} database={}", workload, database);
   }
@@ -208,9 +210,9 @@ class Draw {
 
   void admin_commands() {
     std::vector<std::string_view> kinds =
-        some_of({"split", "split",  "merge", "merge",   "move",    "transfer", "pin",
-                 "unpin", "drain",  "label", "join",    "remove",  "promote",  "leader",
-                 "alter", "create", "drop",  "reshard", "recover", "verify"},
+        some_of({"split", "split",   "merge",   "merge",  "move",     "transfer", "pin",   "unpin",
+                 "drain", "label",   "join",    "remove", "promote",  "leader",   "alter", "create",
+                 "drop",  "reshard", "recover", "verify", "settings", "zones"},
                 one_of({30U, 50U, 80U}));
     if (loses_data_) {
       const auto loss = one_of<std::string_view>({"lose", "spoil"});

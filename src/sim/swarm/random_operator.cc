@@ -35,6 +35,8 @@ RandomOperator::RandomOperator(World& world)
           {"drain", [this] { members_.drain(); }},
           {"leader", [this] { members_.transfer_leader(); }},
           {"label", [this] { label(); }},
+          {"settings", [this] { change_settings(); }},
+          {"zones", [this] { place_by_zone(); }},
           {"alter", [this] { alter(); }},
           {"create", [this] { create(); }},
           {"drop", [this] { drop(); }},
@@ -134,12 +136,17 @@ void RandomOperator::split(const model::ShardRecord& shard) {
   const bool by_slots = shard.bounds.partition == model::Partition::slots;
   for (int draw = 0; draw < kDraws && directory_.shards.size() < kShardRecordsMax; ++draw) {
     const auto number = static_cast<std::uint32_t>(prng_.below(by_slots ? 16'384 : 10));
-    const std::string key = (prng_.chance(1, 4) ? "counter" : "register") + std::to_string(number);
-    const std::string position = by_slots ? codec::slot_begin(number) : key;
+    const std::string key =
+        (prng_.chance(1, 4) ? "counter" : "register") + std::to_string(number % 10);
+    const bool by_key = !by_slots || (shard.bounds.splits_tags && draw % 2 == 0);
+    std::string position = by_key ? std::string() : codec::slot_begin(number);
+    if (by_key) {
+      codec::append_position(position, shard.bounds.partition, key);
+    }
     if (shard.bounds.holds(position) && position != shard.bounds.lower) {
       send_command(world_, "split", "shard/split",
                    fmt::format(R"({{"shard":{},"at":"{}"}})", shard.id.value(),
-                               by_slots ? std::to_string(number) : key));
+                               by_key ? key : std::to_string(number)));
       return;
     }
   }
@@ -191,6 +198,28 @@ void RandomOperator::reshard() {
   send_command(world_, "reshard", "keyspace/alter",
                fmt::format(R"({{"name":"0","partition":{}}})",
                            partitions.at(prng_.below(partitions.size()))));
+}
+
+void RandomOperator::change_settings() {
+  const std::array<std::string_view, 5> changes{
+      R"({"lease_ms":250})", R"({"lease_ms":600})", R"({"round_trip_ms":300})",
+      R"({"prefer_leader":"zone=b"})", R"({"prefer_leader":""})"};
+  send_command(world_, "settings", "cluster/set",
+               std::string(changes.at(prng_.below(changes.size()))));
+}
+
+// Labels some nodes too, so that the zones exist.
+void RandomOperator::place_by_zone() {
+  if (directory_.keyspaces.empty()) {
+    return;
+  }
+  label();
+  const std::array<std::string_view, 4> changes{
+      R"("read_replicas":{"c":1})", R"("read_replicas":{})", R"("zone_replicas":{"a":2,"b":1})",
+      R"("zone_replicas":{})"};
+  const std::string& name = directory_.keyspaces[prng_.below(directory_.keyspaces.size())].name;
+  send_command(world_, "zones", "keyspace/alter",
+               fmt::format(R"({{"name":"{}",{}}})", name, changes.at(prng_.below(changes.size()))));
 }
 
 void RandomOperator::label() {

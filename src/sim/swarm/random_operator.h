@@ -41,6 +41,8 @@ class RandomOperator {
   void drop();
   void reshard();
   void label();
+  void change_settings();
+  void place_by_zone();
   [[nodiscard]] std::string any_node();
   [[nodiscard]] std::string any_replica_node(const model::ShardRecord& shard);
 

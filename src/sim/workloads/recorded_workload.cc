@@ -127,7 +127,7 @@ std::vector<std::string> RecordedWorkload::command_of(const check::Operation& op
 void RecordedWorkload::issue(std::size_t client, check::Operation operation, OnEnd on_end) {
   operation.call_time = world_.now().as_nanoseconds();
   operation.unknown = true;
-  const std::vector<std::string> command = command_of(operation);
+  std::vector<std::string> command = command_of(operation);
   const std::size_t at = history_.size();
   operation.line = at;
   history_.push_back(std::move(operation));
@@ -136,7 +136,31 @@ void RecordedWorkload::issue(std::size_t client, check::Operation operation, OnE
   if (options_.asks_for_quorum) {
     clients_[client]->send({"OSTRAKA.CONSISTENCY", "quorum"}, [](const Reply&) {});
   }
+  if (history_[at].function == Function::add && options_.once_percent != 0 &&
+      prng_.chance(options_.once_percent, 100)) {
+    command.insert(command.begin(), {"OSTRAKA.ONCE", key_name(at) + ":once", "3600"});
+    send_again(at, std::move(command), 2, std::move(on_end));
+    return;
+  }
   clients_[client]->send(command, [this, at, done = std::move(on_end)](const Reply& reply) mutable {
+    finish(at, reply);
+    done(reply);
+  });
+}
+
+// The history records one increment, so a second application makes it non-linearizable.
+void RecordedWorkload::send_again(std::size_t at, std::vector<std::string> command, int attempts,
+                                  OnEnd on_end) {
+  Client& client = *clients_[history_[at].process - 1];
+  const bool is_last = attempts == 1;
+  client.send(command, [this, at, command, is_last, attempts,
+                        done = std::move(on_end)](Reply reply) mutable {
+    if (!is_last) {
+      send_again(at, std::move(command), attempts - 1, std::move(done));
+      return;
+    }
+    // An earlier attempt may have been applied.
+    reply.outcome = reply.outcome == Outcome::ok ? Outcome::ok : Outcome::unknown;
     finish(at, reply);
     done(reply);
   });

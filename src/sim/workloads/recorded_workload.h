@@ -21,6 +21,8 @@ struct RecordedOptions {
   std::uint32_t crash_one_in = 0;
   // The share of increments that are read-modify-write scripts.
   std::uint32_t scripts_percent = 0;
+  // The share of increments that are sent several times under one idempotency key.
+  std::uint32_t once_percent = 0;
   // The run fails if no write is acknowledged for this long; 0 = not checked.
   std::int64_t progress_ms = 0;
   std::int64_t start_ms = 0;  // when the clients start
@@ -50,6 +52,7 @@ class RecordedWorkload : public ClientWorkload {
  private:
   void begin();
   void next(std::size_t client);
+  void send_again(std::size_t at, std::vector<std::string> command, int attempts, OnEnd on_end);
   void finish(std::size_t at, const Reply& reply);
   [[nodiscard]] std::vector<std::string> command_of(const check::Operation& operation);
   void watch_progress();

@@ -67,6 +67,7 @@ internal::RecordedOptions recorded_options(const std::string& name, Parameters& 
   options.database = take_count(rest, "database", 0);
   options.crash_one_in = take_count(rest, "crash_one_in", options.crash_one_in);
   options.scripts_percent = take_count(rest, "scripts_percent", 0);
+  options.once_percent = take_count(rest, "once_percent", 0);
   options.asks_for_quorum = take_number(rest, "quorum", 0) != 0;
   return options;
 }

@@ -154,6 +154,7 @@ bool encode_sort(const EncodeContext& context, Arguments args, Plan& plan);  // 
 bool encode_at_leader(const EncodeContext& context, Arguments args, Plan& plan);
 // EVAL, EVALSHA, EVAL_RO, EVALSHA_RO
 bool encode_script(const EncodeContext& context, Arguments args, Plan& plan);
+bool encode_once(const EncodeContext& context, Arguments args, Plan& plan);
 
 // Converts the argument of EX, PX, EXAT, PXAT or EXPIRE to milliseconds. A relative time counts
 // from the log time of the entry. An absolute time counts from 1970 and is at least 1, because 0

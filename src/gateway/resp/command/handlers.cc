@@ -485,6 +485,7 @@ bool is_script_known(const ServerContext& server, Arguments args) {
 }
 
 constexpr void add_scripts(Table& table) {
+  table.encode(CommandId::ostraka_once, encode_once);
   table.encode(CommandId::eval, encode_script);
   table.encode(CommandId::eval_ro, encode_script);
   for (const CommandId id : {CommandId::evalsha, CommandId::evalsha_ro}) {

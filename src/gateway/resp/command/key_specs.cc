@@ -38,7 +38,7 @@ constexpr KeyUse kKeyUses[] = {
     {"decr decrby eval evalsha fcall getex getset hincrby hincrbyfloat incr incrby incrbyfloat "
      "move setbit zincrby",
      kKeyReadAndChanged},
-    {"hgetex ostraka.campaign ostraka.lock", kKeyReadAndChanged},
+    {"hgetex ostraka.campaign ostraka.lock ostraka.once", kKeyReadAndChanged},
     {"hgetdel", kKeyTakenFrom},
     {"bitfield set", "RW access update variable_flags"},
     {"blmpop blpop brpop bzmpop bzpopmax bzpopmin getdel lmpop lpop rpop spop zmpop zpopmax "

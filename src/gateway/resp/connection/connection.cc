@@ -110,6 +110,10 @@ std::size_t Connection::on_bytes(base::ByteView bytes) {
         defers_command(request_.arguments(), bytes.size() - used)) {
       break;
     }
+    if (server_.channels.is_muted() &&
+        defers_subscription(request_.arguments(), bytes.size() - used)) {
+      break;
+    }
     request_.bytes = base::ByteView(bytes.data() + used, request_.size());
     used += request_.bytes.size();
     request_.has_more_input = used < bytes.size();
@@ -192,6 +196,20 @@ bool Connection::defers_command(Arguments args, std::size_t held) {
   } else {
     wait_for_pause();
   }
+  return true;
+}
+
+// A confirmed subscription must not miss messages, so it waits until the other nodes send again.
+bool Connection::defers_subscription(Arguments args, std::size_t held) {
+  constexpr std::size_t kShortest = std::string_view("subscribe").size();
+  if (args.empty() || args[0].size() < kShortest || args[0].size() > kShortest + 1 ||
+      !equals_ignoring_case(args[0].substr(args[0].size() - kShortest), "subscribe") ||
+      !client_.authenticated || server_.draining) {
+    return false;
+  }
+  static_cast<void>(reserve_request(held));  // reading stops either way
+  server_.channels.ask_to_unmute();
+  wait_for_pause();
   return true;
 }
 

@@ -102,6 +102,7 @@ class Connection final : public port::StreamHandler,
                                                               std::size_t offset);
   [[nodiscard]] bool reserve_request(std::size_t held);
   [[nodiscard]] bool defers_command(Arguments args, std::size_t held);
+  [[nodiscard]] bool defers_subscription(Arguments args, std::size_t held);
   void take_request(Arguments args);
   void wait_for_pause();
   void resume_reading_next_turn();

@@ -61,9 +61,17 @@ void Channels::notify(ChannelKind kind, base::ByteView name, const Channel& chan
   }
 }
 
+void Channels::ask_to_unmute() {
+  if (is_muted_ && peers_ != nullptr) {
+    peers_->unmute();
+  }
+}
+
 void Channels::subscribe(ChannelKind kind, base::ByteView name, ChannelListener& listener) {
   Channel& there = channel(kind, name);
   there.here.push_back(&listener);
+  ++local_subscriptions_;
+  ask_to_unmute();  // EXEC may run a SUBSCRIBE that was queued before the node muted itself
   has_cluster_listeners_ = has_cluster_listeners_ || listener.cluster != nullptr;
   notify(kind, name, there);
 }
@@ -72,6 +80,7 @@ void Channels::unsubscribe(ChannelKind kind, base::ByteView name, ChannelListene
   const auto found = of(kind).find(name);
   OSTRAKA_ASSERT(found != of(kind).end(), "the subscriber is registered");
   std::erase(found->second.here, &listener);
+  --local_subscriptions_;
   notify(kind, name, found->second);
   drop_if_unused(kind, found);
 }

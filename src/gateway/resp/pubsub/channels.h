@@ -1,9 +1,10 @@
 // Pub/sub: the subscriptions of this node, and the subscriber counts of other nodes.
 //
-// A message is broadcast to every node, and each node delivers it to its own subscribers. A
-// subscription therefore needs no coordination: once confirmed, it receives messages published on
-// any node. The remote counts serve only PUBLISH's reply and PUBSUB, and may be a few milliseconds
-// old. One object serves all Redis addresses of a node. Threads: the node's reactor.
+// A message is broadcast to every node that has not muted itself for lack of subscribers, and each
+// node delivers it to its own subscribers. On a muted node a subscription waits until the other
+// nodes send again. So once confirmed, it receives messages published on any node. The remote
+// counts serve only PUBLISH's reply and PUBSUB, and may be a few milliseconds old. One object
+// serves all Redis addresses of a node. Threads: the node's reactor.
 #pragma once
 
 #include "base/bytes.h"
@@ -65,6 +66,9 @@ class ChannelPeers {
   virtual void publish(const codec::PublishedMessage& message) = 0;
   // Announces a new local subscriber count.
   virtual void notify(const codec::ListenerCount& count) = 0;
+  // Asks the other nodes to send messages again. Channels::set_muted(false) follows in a later
+  // turn.
+  virtual void unmute() {}
 };
 
 class Channels {
@@ -75,6 +79,12 @@ class Channels {
 
   // Null (the default) means that there are no other nodes.
   void set_peers(ChannelPeers* peers) { peers_ = peers; }
+
+  // Whether other nodes may be withholding their messages.
+  [[nodiscard]] bool is_muted() const { return is_muted_; }
+  void set_muted(bool is_muted) { is_muted_ = is_muted; }
+  void ask_to_unmute();
+  [[nodiscard]] bool has_local_subscribers() const { return local_subscriptions_ != 0; }
 
   // subscribe() requires that the listener is not subscribed to the name; unsubscribe() that it is.
   void subscribe(codec::ChannelKind kind, base::ByteView name, ChannelListener& listener);
@@ -145,6 +155,8 @@ class Channels {
   std::uint64_t key_events_ = 0;  // the time of the change in ms, above the 16 setting bits
   ChannelPeers* peers_ = nullptr;
   bool has_cluster_listeners_ = false;
+  bool is_muted_ = false;
+  std::size_t local_subscriptions_ = 0;
 };
 
 }  // namespace ostraka::gateway::resp

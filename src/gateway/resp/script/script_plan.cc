@@ -4,6 +4,7 @@
 #include "codec/command/script_flags.h"
 #include "codec/resp/resp_number.h"
 #include "codec/txn/transaction.h"
+#include "gateway/resp/acl/command_permissions.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/database/colocation.h"
@@ -64,8 +65,12 @@ std::string keys_named_in(const ServerContext& server, const ScriptRequest& requ
       std::ranges::any_of(request.steps, &SelectedDatabase::is_sharded, &ScriptStep::database) ||
       std::ranges::any_of(request.watched, model::is_partitioned, &ScriptWatch::keyspace);
   std::string names;
-  if (!has_sharded || !spans_shards(server)) {
+  // Also on a Redis Cluster address, where one slot may be split between shards.
+  if (!has_sharded || !server.router.has_transactions()) {
     return names;
+  }
+  if (request.once.has_value()) {
+    codec::append_qualified_key(names, request.steps.front().database.keyspace, request.once->key);
   }
   for (const ScriptWatch& watched : request.watched) {
     codec::append_qualified_key(names, watched.keyspace, watched.key);
@@ -141,61 +146,137 @@ PlannedScript plan_script(const ServerContext& server, CommandId id, Arguments a
   return planned;
 }
 
-bool encode_at_leader(const EncodeContext& context, Arguments args, Plan& plan) {
-  const KeyPositions keys = key_positions(spec_of(context.command), args);
-  ScriptStep step;
-  step.database = {.number = context.database_number,
-                   .keyspace = context.keyspace,
-                   .partition = context.partition};
-  step.args.assign(args.begin(), args.end());
+namespace {
+
+SelectedDatabase database_of(const EncodeContext& context) {
+  return {.number = context.database_number,
+          .keyspace = context.keyspace,
+          .partition = context.partition};
+}
+
+// `key` selects the shard on which the step starts.
+bool add_step(const EncodeContext& context, ScriptStep step, base::ByteView key,
+              const std::optional<IdempotencyKey>& once, Plan& plan) {
+  const bool is_read_only =
+      !once.has_value() && (step.is_script ? step.is_read_only : !may_write(context.command));
+  const std::string permissions = step.is_script ? script_permissions(context.user) : "";
+  step.database = database_of(context);
   ScriptRequest request{.protocol = context.protocol,
-                        .has_one_database = context.server.options.cluster != nullptr};
+                        .has_one_database = context.server.options.cluster != nullptr,
+                        .permissions = permissions,
+                        .once = once};
   request.steps.push_back(std::move(step));
   const std::string encoded = encode_script_request(request);
   plan.add({.code = codec::OpCode::run_script,
             .keyspace = context.keyspace,
-            .flags = may_write(context.command) ? 0 : codec::kScriptReadOnly,
-            .number = context.writer,
-            .key = args[keys.first],
-            .key2 = keys_named_in(context.server, request),
-            .value = encoded});
-  plan.render_as(Render::reply);
-  return true;
-}
-
-bool encode_script(const EncodeContext& context, Arguments args, Plan& plan) {
-  std::string digest;
-  PlannedScript planned = plan_script(context.server, context.command, args, digest);
-  if (!planned.error.empty()) {
-    return plan.fail(planned.error);
-  }
-  if (planned.step.is_function) {
-    if (context.partition != model::Partition::unsharded && !spans_shards(context.server)) {
-      return plan.fail("ERR functions work in databases 0 to 15 only: use EVAL");
-    }
-  } else if (!is_evalsha(context.command)) {
-    context.scripts.put(digest, args[1]);
-  }
-  planned.step.database = {.number = context.database_number,
-                           .keyspace = context.keyspace,
-                           .partition = context.partition};
-  // A script without keys can start on any shard.
-  const base::ByteView key = planned.step.keys == 0 ? digest : planned.step.args[0];
-  const std::string permissions = script_permissions(context.user);
-  ScriptRequest request{.protocol = context.protocol,
-                        .has_one_database = context.server.options.cluster != nullptr,
-                        .permissions = permissions};
-  request.steps.push_back(std::move(planned.step));
-  const std::string encoded = encode_script_request(request);
-  plan.add({.code = codec::OpCode::run_script,
-            .keyspace = context.keyspace,
-            .flags = request.steps.front().is_read_only ? codec::kScriptReadOnly : 0,
+            .flags = is_read_only ? codec::kScriptReadOnly : 0,
             .number = context.writer,
             .key = key,
             .key2 = keys_named_in(context.server, request),
             .value = encoded});
   plan.render_as(Render::reply);
   return true;
+}
+
+// As plan_script(), and caches the script of an EVAL.
+PlannedScript plan_call(const EncodeContext& context, CommandId id, Arguments args,
+                        std::string& digest) {
+  PlannedScript planned = plan_script(context.server, id, args, digest);
+  if (!planned.error.empty()) {
+    return planned;
+  }
+  if (planned.step.is_function) {
+    if (context.partition != model::Partition::unsharded && !spans_shards(context.server)) {
+      return refuse("ERR functions work in databases 0 to 15 only: use EVAL");
+    }
+  } else if (!is_evalsha(id)) {
+    context.scripts.put(digest, args[1]);
+  }
+  return planned;
+}
+
+bool runs_script(CommandId id) {
+  return id == CommandId::eval || id == CommandId::evalsha || id == CommandId::fcall;
+}
+
+// The error reply if the command cannot run under the idempotency key; otherwise empty.
+std::string once_error(const EncodeContext& context, base::ByteView key, Arguments command) {
+  const CommandSpec* const spec = resolve_command(command);
+  if (spec == nullptr || !arity_matches(*spec, command.size())) {
+    return "ERR OSTRAKA.ONCE was given an unknown command, or the wrong number of its arguments";
+  }
+  const KeyPositions keys = key_positions(*spec, command);
+  if (!runs_script(spec->id) && (!is_write(spec->id) || !has_keys(*spec) ||
+                                 has_flag(*spec, "noscript") || has_flag(*spec, "blocking"))) {
+    return "ERR OSTRAKA.ONCE runs EVAL, EVALSHA, FCALL and commands that write keys without "
+           "blocking, not '" +
+           std::string(spec->name) + "'";
+  }
+  if (context.user != nullptr) {
+    const auth::MissingPermission missing = missing_permission(*context.user, *spec, command);
+    if (missing.any) {
+      return client_permission_error(missing);
+    }
+  }
+  SameShardCheck together;
+  together.add(database_of(context), key);
+  for (std::size_t i = keys.first; keys.first != 0 && i <= keys.last; i = keys.next(i)) {
+    if (command[i] == key) {
+      return "ERR the idempotency key must not be a key of the command";
+    }
+    together.add(database_of(context), command[i]);
+  }
+  return std::string(spans_shards(context.server) ? std::string_view() : together.refusal(true));
+}
+
+}  // namespace
+
+bool encode_at_leader(const EncodeContext& context, Arguments args, Plan& plan) {
+  const KeyPositions keys = key_positions(spec_of(context.command), args);
+  ScriptStep step;
+  step.args.assign(args.begin(), args.end());
+  return add_step(context, std::move(step), args[keys.first], std::nullopt, plan);
+}
+
+bool encode_script(const EncodeContext& context, Arguments args, Plan& plan) {
+  std::string digest;
+  PlannedScript planned = plan_call(context, context.command, args, digest);
+  if (!planned.error.empty()) {
+    return plan.fail(planned.error);
+  }
+  // A script without keys can start on any shard.
+  const base::ByteView key = planned.step.keys == 0 ? digest : planned.step.args[0];
+  return add_step(context, std::move(planned.step), key, std::nullopt, plan);
+}
+
+// OSTRAKA.ONCE key seconds command argument ...
+bool encode_once(const EncodeContext& context, Arguments args, Plan& plan) {
+  constexpr std::int64_t kSecondsMax = std::int64_t{30} * 24 * 60 * 60;
+  if (context.server.info.cluster_version() < model::kClusterVersionIdempotency) {
+    return plan.fail(version_error(context.server,
+                                   "ERR OSTRAKA.ONCE needs cluster version 5: upgrade every node"));
+  }
+  const std::int64_t seconds = codec::parse_resp_integer(args[2]).value_or(0);
+  if (seconds < 1 || seconds > kSecondsMax) {
+    return plan.fail("ERR the lifetime of an idempotency key must be 1 to 2592000 seconds");
+  }
+  const Arguments command = args.subspan(3);
+  if (const std::string error = once_error(context, args[1], command); !error.empty()) {
+    return plan.fail(error);
+  }
+  std::string digest;
+  PlannedScript planned;
+  if (const CommandId id = resolve_command(command)->id; runs_script(id)) {
+    planned = plan_call(context, id, command, digest);
+  } else {
+    planned.step.args.assign(command.begin(), command.end());
+  }
+  if (!planned.error.empty()) {
+    return plan.fail(planned.error);
+  }
+  return add_step(context, std::move(planned.step), args[1],
+                  IdempotencyKey{.key = args[1], .seconds = static_cast<std::uint32_t>(seconds)},
+                  plan);
 }
 
 }  // namespace ostraka::gateway::resp

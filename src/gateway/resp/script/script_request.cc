@@ -11,7 +11,8 @@ constexpr std::uint8_t kResp3 = 1;
 constexpr std::uint8_t kOneDatabase = 2;
 constexpr std::uint8_t kTransaction = 4;
 constexpr std::uint8_t kPermissions = 8;
-constexpr std::uint8_t kRequestFlags = kResp3 | kOneDatabase | kTransaction | kPermissions;
+constexpr std::uint8_t kOnce = 16;  // since cluster version 5
+constexpr std::uint8_t kRequestFlags = kResp3 | kOneDatabase | kTransaction | kPermissions | kOnce;
 constexpr std::uint8_t kScript = 1;
 constexpr std::uint8_t kReadOnly = 2;
 constexpr std::uint8_t kFunction = 4;
@@ -106,12 +107,16 @@ std::string encode_script_request(const ScriptRequest& request) {
   base::Writer out(encoded);
   out.u8(kVersion);
   const bool is_resp3 = request.protocol == codec::RespProtocol::resp3;
-  out.u8(static_cast<std::uint8_t>((is_resp3 ? kResp3 : 0) |
-                                   (request.has_one_database ? kOneDatabase : 0) |
-                                   (request.is_transaction ? kTransaction : 0) |
-                                   (request.permissions.empty() ? 0 : kPermissions)));
+  out.u8(static_cast<std::uint8_t>(
+      (is_resp3 ? kResp3 : 0) | (request.has_one_database ? kOneDatabase : 0) |
+      (request.is_transaction ? kTransaction : 0) |
+      (request.permissions.empty() ? 0 : kPermissions) | (request.once.has_value() ? kOnce : 0)));
   if (!request.permissions.empty()) {
     out.bytes(request.permissions);
+  }
+  if (request.once.has_value()) {
+    out.bytes(request.once->key);
+    out.varint(request.once->seconds);
   }
   out.varint(request.watched.size());
   for (const ScriptWatch& watched : request.watched) {
@@ -141,6 +146,13 @@ base::Result<ScriptRequest> decode_script_request(base::ByteView encoded) {
     request.permissions = in.bytes();
     if (request.permissions.empty()) {
       in.mark_bad();  // empty would grant all permissions
+    }
+  }
+  if ((flags & kOnce) != 0) {
+    const base::ByteView key = in.bytes();
+    request.once = IdempotencyKey{.key = key, .seconds = read_u32(in)};
+    if (request.is_transaction || request.once->seconds == 0) {
+      in.mark_bad();
     }
   }
   request.watched.resize(read_count(in));

@@ -10,6 +10,7 @@
 #include "gateway/resp/connection/client_state.h"
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -40,6 +41,12 @@ struct ScriptWatch {
   base::ByteView key = {};
 };
 
+// Makes the only step of a request run once for as long as the key lives.
+struct IdempotencyKey {
+  base::ByteView key = {};
+  std::uint32_t seconds = 0;
+};
+
 struct ScriptRequest {
   codec::RespProtocol protocol = codec::RespProtocol::resp2;
   bool has_one_database = false;  // a Redis Cluster address: SELECT is not allowed
@@ -48,6 +55,7 @@ struct ScriptRequest {
   // The permissions of the client's user (permissions_of()), which apply to the commands that
   // scripts call. Empty means all permissions.
   base::ByteView permissions = {};
+  std::optional<IdempotencyKey> once = {};
   std::vector<ScriptWatch> watched = {};
   std::vector<ScriptStep> steps = {};
 };

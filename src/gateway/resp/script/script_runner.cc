@@ -5,6 +5,7 @@
 #include "gateway/resp/acl/command_catalog.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/pubsub/publishing.h"
+#include "gateway/resp/script/idempotency_record.h"
 #include "gateway/resp/script/script_answer.h"
 #include "gateway/resp/script/script_client.h"
 
@@ -13,6 +14,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -150,12 +152,21 @@ class ScriptRunner::Run final : public port::ScriptRun {
     if (!has_begun_ && !are_watched_keys_unchanged()) {
       return !client_.is_waiting();
     }
+    if (!has_begun_ && request_->once.has_value() && !look_up_idempotency_key()) {
+      return false;
+    }
     has_begun_ = true;
     for (std::size_t done = 0; at_ < request_->steps.size(); ++done) {
       if (done == kCommandsPerTurn || !finish_step(request_->steps[at_])) {
         return false;
       }
       ++at_;
+    }
+    if (record_.has_value()) {
+      record_->store_reply(answer_);
+      if (client_.is_waiting()) {
+        return false;
+      }
     }
     if (client_.failure()) {
       fail(*client_.failure());
@@ -194,6 +205,20 @@ class ScriptRunner::Run final : public port::ScriptRun {
           are_unchanged ? TransactionOutcome::done : TransactionOutcome::aborted, answer_);
     }
     return are_unchanged;
+  }
+
+  // Returns false while waiting. A known key ends the request with the reply of its first use.
+  bool look_up_idempotency_key() {
+    if (!record_.has_value()) {
+      record_.emplace(*request_, client_,
+                      shared_.server.options.connection.requests.bulk_bytes_max);
+    }
+    if (std::optional<std::string> reply = record_->find_reply(); reply.has_value()) {
+      answer_ = *std::move(reply);
+      at_ = request_->steps.size();
+      record_.reset();
+    }
+    return !client_.is_waiting();
   }
 
   // Returns false if the step has paused.
@@ -255,6 +280,7 @@ class ScriptRunner::Run final : public port::ScriptRun {
   base::Result<ScriptRequest> request_;
   port::ScriptState& state_;
   ScriptClient client_;
+  std::optional<IdempotencyRecord> record_;
   port::ScriptProgram program_;
   Library library_;       // of the function that runs
   std::string function_;  // its registered name

@@ -80,6 +80,39 @@ TEST_F(ChannelsTest, AMessageReachesWhoListensOnAnyNode) {
   EXPECT_TRUE(hears(*first, "two"));
 }
 
+TEST_F(ChannelsTest, ANodeWithoutSubscribersGetsNoMessagesButItsFirstSubscriberMissesNone) {
+  start_three();
+  wait_for_version();
+  const auto speaker = connect(2);
+  const auto listener = connect(0);
+  scheduler_.run_until(scheduler_.now() + Duration::seconds(12));
+  const std::string large(30'000, 'x');
+  const std::uint64_t before = fabric_.delivered_bytes();
+  EXPECT_EQ(ask(*speaker, "PUBLISH news " + large), ":0\r\n");
+  scheduler_.run_until(scheduler_.now() + Duration::milliseconds(50));
+  EXPECT_LT(fabric_.delivered_bytes() - before, 2 * large.size()) << "only the client sent it";
+
+  fabric_.slow("n1", "n3", Duration::milliseconds(100));
+  EXPECT_TRUE(ask(*listener, "SUBSCRIBE news").contains("subscribe"));
+  ask(*speaker, "PUBLISH news first");
+  EXPECT_TRUE(hears(*listener, "first"));
+}
+
+TEST_F(ChannelsTest, AnUnreachableNodeDelaysTheFirstSubscriptionOnlyBriefly) {
+  start_three();
+  wait_for_version();
+  const auto speaker = connect(2);
+  const auto listener = connect(0);
+  scheduler_.run_until(scheduler_.now() + Duration::seconds(12));
+  fabric_.partition("n1", "n3");
+  const base::Instant began = scheduler_.now();
+  EXPECT_TRUE(ask(*listener, "SUBSCRIBE news").contains("subscribe"));
+  EXPECT_LT(scheduler_.now() - began, Duration::milliseconds(1100));
+  fabric_.heal_all();
+  EXPECT_TRUE(run_until([&] { return ask(*speaker, "PUBLISH news again") == ":1\r\n"; }));
+  EXPECT_TRUE(hears(*listener, "again"));
+}
+
 TEST_F(ChannelsTest, AnEventOfAKeyReachesEveryListenerOnceWhoeverSetAndWroteIt) {
   start_three();
   wait_for_version();
