@@ -37,7 +37,7 @@ class ReplicaManager {
     model::ReplicaNode self;
     kv::StateMachineOptions state;  // for each replica
     // The node was started as a witness, and the controller may not know that yet.
-    std::function<bool()> is_witness;
+    std::function<bool()> is_witness = [] { return false; };
   };
 
   explicit ReplicaManager(Parts parts);

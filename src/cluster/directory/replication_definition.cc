@@ -33,7 +33,6 @@ struct FieldOfKind {
 };
 constexpr std::array kFieldsOfKinds{
     FieldOfKind{"engine", ReplicationKind::consensus, false},
-
     FieldOfKind{"mode", ReplicationKind::primary_backup, false},
     FieldOfKind{"sync", ReplicationKind::primary_backup, false},
     FieldOfKind{"alone_after_ms", ReplicationKind::primary_backup, false},

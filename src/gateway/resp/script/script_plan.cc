@@ -195,10 +195,6 @@ PlannedScript plan_call(const EncodeContext& context, CommandId id, Arguments ar
   return planned;
 }
 
-bool runs_script(CommandId id) {
-  return id == CommandId::eval || id == CommandId::evalsha || id == CommandId::fcall;
-}
-
 // The error reply if the command cannot run under the idempotency key; otherwise empty.
 std::string once_error(const EncodeContext& context, base::ByteView key, Arguments command) {
   const CommandSpec* const spec = resolve_command(command);
