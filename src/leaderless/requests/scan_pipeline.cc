@@ -18,8 +18,6 @@ namespace {
 // One page of any length, and then every other partition in two rounds.
 constexpr unsigned kScanRoundsMax = 3;
 constexpr std::int64_t kPartitionsAtOnceMax = kPartitions / 2;
-// A pattern hides how many keys a page has examined, and so how much work a round causes.
-constexpr std::int64_t kPartitionsWithPatternMax = 64;
 // A count has a small reply, so it may cover more keys than it was asked for. They are spread over
 // the nodes, and each node's share takes a few milliseconds.
 constexpr std::int64_t kCountedAtOnce = 32'000;
@@ -124,16 +122,15 @@ class ScanPipeline : public std::enable_shared_from_this<ScanPipeline> {
     return joined_.found >= wanted_ || joined_.keys.size() >= kListedBytesUsual;
   }
 
-  // As many partitions as should hold the missing keys.
+  // As many partitions as should hold the missing keys. A pattern hides how many keys a page has
+  // examined, but there is never more than one partition for each key that the client asked for.
   [[nodiscard]] std::vector<std::string> next_ends() const {
     const std::uint32_t leaf = leaf_at(joined_.goes_on);
     const std::int64_t covered = leaf - leaf_at(request_.operation.key) + 1;
     const std::int64_t missing = wanted_ - joined_.found;
     const std::int64_t per_partition =
         std::max<std::int64_t>(joined_.found * kLeavesOfPartition / covered, 1);
-    const std::int64_t count = std::min(
-        missing / per_partition + 1,
-        request_.operation.value.empty() ? kPartitionsAtOnceMax : kPartitionsWithPatternMax);
+    const std::int64_t count = std::min(missing / per_partition + 1, kPartitionsAtOnceMax);
     const base::ByteView last = request_.operation.key2;
     std::vector<std::string> ends;
     for (std::uint32_t next = leaf / kLeavesOfPartition + 1; std::ssize(ends) < count; ++next) {

@@ -9,8 +9,8 @@ using base::Instant;
 
 namespace {
 
-// The shortest span. Each further span is four times as long, up to 13 seconds, which is enough to
-// detect a drift of 1 % at delays of 250 ms.
+// The shortest span. Each further span is four times as long, up to 51 seconds. Ruling out a drift
+// of 2 % takes fifty round trips, which is 15 seconds between continents.
 constexpr Duration kFirstSpan = Duration::milliseconds(50);
 constexpr std::int64_t kSpanGrowth = 4;
 // A change of offset above this fraction of the elapsed time is a jump, not drift.
@@ -70,6 +70,9 @@ void RateEstimator::keep(const Point& point) {
     if (level.best && point.at - level.began >= span) {
       level.kept = level.best;
       level.best.reset();
+    }
+    if (!level.kept) {
+      level.kept = point;  // so that the first verdict does not wait for the end of a long span
     }
     if (!level.best) {
       level.began = point.at;

@@ -44,7 +44,7 @@ class RateEstimator {
     std::optional<Point> best;
     base::Instant began;
   };
-  static constexpr std::size_t kLevels = 5;
+  static constexpr std::size_t kLevels = 6;
 
   [[nodiscard]] std::optional<RateVerdict> compare(const Point& earlier, const Point& later,
                                                    std::int64_t allowed_per_mille);

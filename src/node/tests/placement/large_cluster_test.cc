@@ -89,7 +89,7 @@ class LargeCluster : public RegionsTest {
     ASSERT_TRUE(run_until([this] { return is_replicated(); }, Duration::seconds(600)))
         << ask(client, "GET", "nodes");
     EXPECT_THAT(pipeline(client, numbered("GET", 0, kKeys)), Each("kept"));
-    EXPECT_TRUE(run_until([this] { return zones_of(model::kMetaShard).size() == 5; }));
+    EXPECT_TRUE(run_until([this] { return zones_of(model::kMetaShard) == "abc"; }));
   }
 
   static constexpr double kIdleBytesMax = 40'000;

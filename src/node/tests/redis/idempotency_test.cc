@@ -50,14 +50,14 @@ TEST_F(IdempotencyKeys, ConcurrentAndPipelinedRetriesApplyOnce) {
 TEST_F(IdempotencyKeys, ARetryAfterALostReplyAppliesOnceWheneverTheNodeDies) {
   std::size_t client = 2;
   for (int i = 1; i <= 8; ++i) {
-    const std::string line = "OSTRAKA.ONCE a" + std::to_string(i) + " 600 INCR d";
+    const std::string line = "OSTRAKA.ONCE a" + std::to_string(i) + " 600 INCR d1";
     send(client, {line});
     scheduler_.run_until(scheduler_.now() + Duration::microseconds(i * i * 300));
     clients_[client].close();
     client = restart_third(member());
-    ASSERT_TRUE(run_until([&] { return say(0, line) == std::to_string(i); })) << say(0, "GET d");
+    ASSERT_TRUE(run_until([&] { return say(0, line) == std::to_string(i); })) << say(0, "GET d1");
   }
-  EXPECT_EQ(say(1, "GET d"), "8");
+  EXPECT_EQ(say(1, "GET d1"), "8");
 }
 
 TEST_F(IdempotencyKeys, TheKeyExpiresAndALongReplyIsNotKept) {
@@ -99,7 +99,7 @@ TEST_F(IdempotencyKeys, TheUserNeedsThePermissionsOfTheCommandThatRuns) {
   EXPECT_THAT(say(0, "OSTRAKA.ONCE a1 60 INCR d"), StartsWith("-NOPERM"));
   EXPECT_THAT(say(0, "OSTRAKA.ONCE d1 60 INCR a"), StartsWith("-NOPERM"));
   EXPECT_THAT(say(0, R"!(OSTRAKA.ONCE a2 60 EVAL "return redis.call('del', 'a')" 0)!"),
-              HasSubstr("permission"));
+              HasSubstr("can't run this command"));
   EXPECT_EQ(say(0, "OSTRAKA.ONCE a1 60 INCR a"), "1");
 }
 

@@ -1,6 +1,7 @@
 // Measures the table of round trips in docs/guides/regions.md.
 #include "node/tests/fixtures/regions_world_test.h"
 
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -34,7 +35,7 @@ TEST_P(RoundTrips, AreAsDocumented) {
       GetParam().fields +
       (is_leaderless ? "" : R"(,"partition":"range","split_at":["m"],"prefer_leader":"zone=a")"));
   ASSERT_TRUE(run_until([this] { return all_are_led_from('a'); }, Duration::seconds(60)));
-  wait(Duration::seconds(5));
+  wait(Duration::seconds(10));  // leases begin when the nodes have compared their clocks
   std::size_t far = 2;
   if (!is_leaderless && GetParam().fields.contains("chain")) {
     far = directory().shards.front().primary_config->tail().value() - 1;
@@ -53,7 +54,7 @@ TEST_P(RoundTrips, AreAsDocumented) {
       measured += (client == far      ? "/"
                    : measured.empty() ? ""
                                       : " ") +
-                  std::to_string(round_trips_of(client, lines));
+                  fmt::format("{}", round_trips_of(client, lines));
     }
   }
   EXPECT_EQ(measured, GetParam().round_trips);
@@ -67,7 +68,7 @@ INSTANTIATE_TEST_SUITE_P(
                       Row{"PrimaryBackup", R"("replication":"primary-backup","replicas":3)",
                           "1/2 0/1 0/0 1/2 1/2"},
                       Row{"Chain", R"("replication":"chain")", "2/3 0/0 0/0 2/3 2/3"},
-                      Row{"LeaderlessQuorum", R"("replication":"leaderless")", "1/1 1/1"},
+                      Row{"LeaderlessQuorum", R"("replication":"leaderless")", "2/2 1/1"},
                       Row{"LeaderlessOne",
                           R"("replication":"leaderless","read_quorum":1,"write_quorum":1)",
                           "0/0 0/0"}),

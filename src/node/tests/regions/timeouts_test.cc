@@ -33,7 +33,7 @@ class ClusterTimeouts : public RegionsTest {
 TEST_F(ClusterTimeouts, AClusterWithRoundTripsOf300MsKeepsItsLeadersAndSurvivesACrash) {
   begin("abc", 300);
   use_keyspace(R"("shards":3)");
-  wait(Duration::seconds(10));
+  ASSERT_TRUE(run_until([this] { return leader().has_value(); })) << "with a valid lease";
   const std::size_t first = leader().value();
   const model::Term term = replica(first)->protocol().status().term;
   for (int i = 1; i <= 20; ++i) {
@@ -106,7 +106,7 @@ TEST_F(ClusterTimeouts, LeaderlessKeysAreCountedListedAndDrainedAtADistance) {
   EXPECT_LT(scheduler_.now() - began, Duration::seconds(2));
   EXPECT_EQ(std::ranges::count(say(2, "KEYS key*"), ' '), 2998);
 
-  order("node/drain", R"({"name":"n5"})");
+  order("node/change", R"({"draining":true,"name":"n5"})");
   began = scheduler_.now();
   ASSERT_TRUE(run_until(
       [this] {

@@ -14,7 +14,6 @@ namespace {
 
 using ::testing::Each;
 using ::testing::HasSubstr;
-using ::testing::Not;
 
 class Zones : public RegionsTest {
  protected:
@@ -44,7 +43,7 @@ TEST_F(Zones, CountsAndReadReplicasHoldThroughSplitMergeDrainAndAlter) {
   ASSERT_TRUE(settles_as("aab", "c"));
 
   const std::size_t holder = pieces(3).empty() ? 4 : 3;
-  order("node/drain", R"({"name":")" + machines_[holder]->name + "\"}");
+  order("node/change", R"({"draining":true,"name":")" + machines_[holder]->name + "\"}");
   ASSERT_TRUE(run_until([&] { return pieces(holder).empty(); }, Duration::seconds(90)));
   ASSERT_TRUE(settles_as("aab", "c"));
 
@@ -97,10 +96,12 @@ TEST_F(Zones, OneBrokenLinkDoesNotMakeANodeDead) {
     wait(Duration::seconds(5));
     ASSERT_EQ(pieces(far), held) << ask(controller, "GET", "nodes");
   }
-  EXPECT_THAT(ask(controller, "GET", "nodes"), Not(HasSubstr("dead")));
+  EXPECT_THAT(ask(controller, "GET", "nodes"), HasSubstr("check the link"));
 
   isolate(far);
-  EXPECT_TRUE(run_until([&] { return ask(controller, "GET", "nodes").contains("dead"); }));
+  EXPECT_TRUE(run_until([&] {
+    return !ask(controller, "GET", "shards").contains('"' + machines_[far]->name + '"');
+  }));
 }
 
 class Witness : public Zones, public ::testing::WithParamInterface<char> {};
@@ -116,7 +117,7 @@ TEST_P(Witness, TwoDataCentresSurviveTheLossOfEither) {
            keyspaces[0].progress.empty();
   }));
   ASSERT_TRUE(
-      run_until([this] { return zones_of(model::kMetaShard) == "aabbw"; }, Duration::seconds(120)))
+      run_until([this] { return zones_of(model::kMetaShard) == "abw"; }, Duration::seconds(120)))
       << zones_of(model::kMetaShard);
   ASSERT_THAT(pipeline(0, numbered("SET", 0, 50, " kept")), Each("OK"));
   EXPECT_TRUE(pieces(2).empty());

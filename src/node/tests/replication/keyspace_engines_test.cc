@@ -28,7 +28,7 @@ TEST_P(KeyspaceEngines, KeepsItsEngineThroughSplitMoveMergeAndRestart) {
     EXPECT_EQ(model::chosen_engine_of(each.id), directory().keyspaces.front().engine);
   }
   const std::size_t holder = pieces(3).empty() ? 2 : 3;
-  order("node/drain", R"({"name":")" + machines_[holder]->name + "\"}");
+  order("node/change", R"({"draining":true,"name":")" + machines_[holder]->name + "\"}");
   ASSERT_TRUE(run_until([&] { return pieces(holder).empty(); }, Duration::seconds(60)));
   order("shard/merge", R"({"shard":)" + shard + "}");
   ASSERT_TRUE(run_until([this] { return directory().shards.size() == 1; }, Duration::seconds(60)));
