@@ -17,7 +17,7 @@ MARK = b"a value that the witness must never store"
 def configure(cluster: Cluster) -> None:
     first = cluster.nodes[0]
     ostraka(first, "cluster", "set", "--round-trip", "80ms", "--prefer-leader", "zone=a")
-    assert json.loads(ostraka(first, "cluster", "show", "--json"))["lease_ms"] == 320
+    assert json.loads(ostraka(first, "cluster", "show", "--json"))["lease_ms"] == 470
     assert "lease" in ostraka(first, "cluster", "set", "--lease", "11s", code=REFUSED)
     ostraka(first, "keyspace", "create", "bad", "--db", "17", "--zone-replicas", "a", code=USAGE)
     ostraka(first, "keyspace", "alter", "0", "--partition", "slots", "--shards", "2",

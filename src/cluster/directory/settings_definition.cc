@@ -15,8 +15,10 @@ using Json = nlohmann::ordered_json;
 
 // Commands, connections and the failure detectors have fixed limits that allow for this much.
 constexpr std::uint32_t kRoundTripMsMax = 300;
-// A chain's tail gets its lease from a clock reading that is up to three round trips old.
+// A chain's tail gets its lease from a clock reading that is up to three round trips and three
+// heartbeats old before the next one arrives. The fourth round trip allows for jitter.
 constexpr std::uint32_t kLeaseRoundTrips = 4;
+constexpr std::uint32_t kLeaseHeartbeatsMs = 150;
 
 std::uint32_t election_ms_for(std::uint32_t lease_ms) {
   return std::max(lease_ms + model::kElectionMarginMs, lease_ms / 2 * 3);
@@ -48,7 +50,8 @@ base::Status read_timeouts(const Json& json, model::Timeouts& timeouts) {
 }  // namespace
 
 model::Timeouts timeouts_for_round_trip(std::uint32_t round_trip_ms) {
-  const std::uint32_t lease_ms = std::max(model::kLeaseMsDefault, kLeaseRoundTrips * round_trip_ms);
+  const std::uint32_t lease_ms =
+      std::max(model::kLeaseMsDefault, kLeaseRoundTrips * round_trip_ms + kLeaseHeartbeatsMs);
   return {.lease_ms = lease_ms, .election_ms = election_ms_for(lease_ms)};
 }
 

@@ -90,6 +90,15 @@ TEST(RateEstimator, DelaysOnlyMakeItSlower) {
   }
 }
 
+TEST(RateEstimator, FiftyRoundTripsSufficeBetweenContinents) {
+  RateEstimator estimator;
+  Peer peer{.rate_per_mille = 1000,
+            .delay_min = Duration::milliseconds(150),
+            .delay_max = Duration::milliseconds(150)};
+  EXPECT_EQ(peer.ask_for(estimator, Duration::seconds(14)), RateVerdict::unknown);
+  EXPECT_EQ(peer.ask_for(estimator, Duration::seconds(2)), RateVerdict::within);
+}
+
 TEST(RateEstimator, FollowsARateThatChanges) {
   RateEstimator estimator;
   Peer peer = near(1000);

@@ -67,7 +67,7 @@ INSTANTIATE_TEST_SUITE_P(
                       Row{"Zab", R"("engine":"zab")", "1/2 0/1 0/0 1/2 1/2"},
                       Row{"PrimaryBackup", R"("replication":"primary-backup","replicas":3)",
                           "1/2 0/1 0/0 1/2 1/2"},
-                      Row{"Chain", R"("replication":"chain")", "2/3 0/0 0/0 2/3 2/3"},
+                      Row{"Chain", R"("replication":"chain")", "1.5/1.5 1/0 0/0 1.5/1.5 1.5/1.5"},
                       Row{"LeaderlessQuorum", R"("replication":"leaderless")", "2/2 1/1"},
                       Row{"LeaderlessOne",
                           R"("replication":"leaderless","read_quorum":1,"write_quorum":1)",

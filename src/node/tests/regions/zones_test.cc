@@ -71,6 +71,17 @@ TEST_F(Zones, StaleAndSessionReadsStayInTheClientsZone) {
   }
 }
 
+TEST_F(Zones, TheTailOfAChainServesEveryReadLocally) {
+  begin("abc", 200);
+  use_keyspace(R"("replication":"chain","shards":1)");
+  wait(Duration::seconds(15));  // leases begin when the nodes have compared their clocks
+  const std::size_t tail = directory().shards.front().primary_config->tail().value() - 1;
+  for (int i = 0; i < 40; ++i) {
+    EXPECT_EQ(round_trips_of(tail, {"GET k"}), 0) << "read " << i;
+    wait(Duration::milliseconds(35));
+  }
+}
+
 TEST_F(Zones, LeadersOfKeyspacesAndOfTheMetaShardFollowThePreference) {
   begin("abc", 40);
   use_keyspace(R"("shards":4,"prefer_leader":"zone=c")");
