@@ -10,6 +10,7 @@ ostraka_module(
     log/configuration.cc
     cluster/directory.cc
     cluster/directory_changes.cc
+    cluster/keyspace_record.cc
     log/entry.cc
     cluster/migration_fence.cc
     leaderless/backup_rows.cc
@@ -45,6 +46,7 @@ ostraka_module(
     log/configuration.h
     cluster/directory.h
     cluster/directory_changes.h
+    cluster/keyspace_record.h
     types/element_cursor.h
     log/entry.h
     types/field_expiry.h

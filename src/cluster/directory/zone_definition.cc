@@ -29,9 +29,10 @@ base::Status read_counts(const nlohmann::ordered_json& json, const char* field,
     return {};
   }
   const auto invalid = [&] {
-    return invalid_field(fmt::format(
-        R"('{}' must give each zone one or more replicas, {} in all at most, such as {{"a":2,"b":1}})",
-        field, total_max));
+    return invalid_field(
+        fmt::format("'{}' must give each zone one or more replicas, {} in all at most, "
+                    R"(such as {{"a":2,"b":1}})",
+                    field, total_max));
   };
   if (!given->is_object()) {
     return invalid();

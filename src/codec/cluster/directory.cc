@@ -1,34 +1,17 @@
 #include "codec/cluster/directory.h"
 
 #include "codec/cluster/directory_changes.h"
+#include "codec/cluster/keyspace_record.h"
 #include "codec/log/configuration.h"
 #include "model/replication_descriptor.h"
 
 #include <algorithm>
-#include <limits>
 #include <memory>
 #include <tuple>
 
 namespace ostraka::codec {
 namespace {
 
-constexpr std::uint8_t kDirectoryFormat = 1;
-// Since cluster version 3, and only for a keyspace that balances its reads.
-constexpr std::uint8_t kKeyspaceWithReads = 2;
-// Adds MVCC retention and the resharding phase.
-constexpr std::uint8_t kKeyspaceWithHistory = 3;
-// Adds a replication kind other than consensus.
-constexpr std::uint8_t kKeyspaceWithReplication = 4;
-// Adds a commit wait, with any replication kind.
-constexpr std::uint8_t kKeyspaceWithCommitWait = 5;
-// Since cluster version 4: adds the pipeline order.
-constexpr std::uint8_t kKeyspaceWithPipelineOrder = 6;
-// Since cluster version 4: adds the API and its settings.
-constexpr std::uint8_t kKeyspaceWithApi = 7;
-// Since cluster version 5: adds the retention of the change stream.
-constexpr std::uint8_t kKeyspaceWithChanges = 8;
-// Since cluster version 5: adds the consensus engine, the replicas by zone and `split_tags`.
-constexpr std::uint8_t kKeyspaceWithZones = 9;
 // Since cluster version 4, and only for a node that serves etcd clients.
 constexpr std::uint8_t kNodeWithEtcdUrls = 2;
 // Since cluster version 5: a flag in the partition byte of a shard's bounds.
@@ -66,24 +49,6 @@ void write_bounds(const model::ShardBounds& bounds, base::Writer& writer) {
   writer.varint(bounds.epoch.value());
 }
 
-template <typename Id>
-Id read_id(base::Reader& in) {
-  const std::uint64_t value = in.varint();
-  if (value > std::numeric_limits<typename Id::rep>::max()) {
-    in.mark_bad();
-    return Id();
-  }
-  return Id(static_cast<typename Id::rep>(value));
-}
-
-model::Partition to_partition(std::uint8_t partition, base::Reader& in) {
-  if (partition != static_cast<std::uint8_t>(model::Partition::range) &&
-      partition != static_cast<std::uint8_t>(model::Partition::slots)) {
-    in.mark_bad();
-  }
-  return static_cast<model::Partition>(partition);
-}
-
 void read_bounds(base::Reader& in, model::ShardBounds& bounds) {
   bounds.keyspace = read_id<model::KeyspaceId>(in);
   const std::uint8_t partition = in.u8();
@@ -113,143 +78,6 @@ void read_replica_nodes(base::Reader& in, std::vector<model::ReplicaNode>& repli
   for (std::uint64_t i = 0; i < count; ++i) {
     const auto node = read_id<model::NodeId>(in);
     replica_nodes.push_back({.node = node, .incarnation = model::Incarnation(in.u64())});
-  }
-}
-
-template <typename Choice>
-Choice read_choice_up_to(base::Reader& in, Choice last) {
-  const std::uint8_t number = in.u8();
-  if (number > static_cast<std::uint8_t>(last)) {
-    in.mark_bad();
-    return last;
-  }
-  return static_cast<Choice>(number);
-}
-
-void read_replication(base::Reader& in, model::Replication& replication) {
-  replication.kind = read_choice_up_to(in, model::ReplicationKind::leaderless);
-  replication.mode = read_choice_up_to(in, model::BackupMode::performance);
-  replication.synchronous = in.u8();
-  replication.alone_after_ms = in.u32();
-  replication.read_quorum = in.u8();
-  replication.write_quorum = in.u8();
-  replication.conflicts = read_choice_up_to(in, model::ConflictRule::last_writer_wins);
-  if (replication.kind == model::ReplicationKind::consensus) {
-    in.mark_bad();
-  }
-}
-
-void write_replication(const model::Replication& replication, base::Writer& writer) {
-  writer.u8(static_cast<std::uint8_t>(replication.kind));
-  writer.u8(static_cast<std::uint8_t>(replication.mode));
-  writer.u8(replication.synchronous);
-  writer.u32(replication.alone_after_ms);
-  writer.u8(replication.read_quorum);
-  writer.u8(replication.write_quorum);
-  writer.u8(static_cast<std::uint8_t>(replication.conflicts));
-}
-
-void write_zone_counts(const model::ZoneCounts& counts, base::Writer& writer) {
-  writer.varint(counts.size());
-  for (const auto& [zone, count] : counts) {
-    writer.bytes(zone);
-    writer.u8(count);
-  }
-}
-
-void read_zone_counts(base::Reader& in, model::ZoneCounts& counts) {
-  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-    const std::string zone(in.bytes());
-    counts[zone] = in.u8();
-  }
-}
-
-// The lowest format that can express the record, so that older members can read as much as
-// possible.
-std::uint8_t format_of_keyspace(const model::KeyspaceRecord& record) {
-  if (record.engine != 0 || !record.zone_replicas.empty() || !record.read_replicas.empty() ||
-      record.reads == model::ReadRouting::zone || record.split_tags) {
-    return kKeyspaceWithZones;
-  }
-  if (record.changes_ms != 0) {
-    return kKeyspaceWithChanges;
-  }
-  if (record.api != model::KeyspaceApi::redis) {
-    return kKeyspaceWithApi;
-  }
-  if (record.pipeline_order != model::PipelineOrder::implied) {
-    return kKeyspaceWithPipelineOrder;
-  }
-  if (record.commit_wait_ms != 0) {
-    return kKeyspaceWithCommitWait;
-  }
-  if (record.replication.kind != model::ReplicationKind::consensus) {
-    return kKeyspaceWithReplication;
-  }
-  if (record.history_ms != 0 || record.phase != model::MigrationPhase::serving ||
-      !record.progress.empty()) {
-    return kKeyspaceWithHistory;
-  }
-  return record.reads != model::ReadRouting::near ? kKeyspaceWithReads : kDirectoryFormat;
-}
-
-void read_keyspace(base::Reader& in, std::uint8_t version, model::KeyspaceRecord& record) {
-  record.id = read_id<model::KeyspaceId>(in);
-  record.name = in.bytes();
-  record.database = in.u32();
-  record.partition = to_partition(in.u8(), in);
-  record.replicas = in.u8();
-  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-    record.spread.emplace_back(in.bytes());
-  }
-  record.prefer_leader = in.bytes();
-  record.split_bytes = in.varint();
-  record.split_ops = in.varint();
-  if (version >= kKeyspaceWithReads) {
-    record.reads = read_choice_up_to(
-        in, version >= kKeyspaceWithZones ? model::ReadRouting::zone : model::ReadRouting::latency);
-  }
-  if (version >= kKeyspaceWithHistory) {
-    record.history_ms = in.varint();
-    record.phase = read_choice_up_to(in, model::MigrationPhase::handing_back);
-    record.progress = in.bytes();
-  }
-  if (version >= kKeyspaceWithCommitWait) {
-    record.commit_wait_ms = in.varint();
-    if (record.commit_wait_ms > model::kCommitWaitMsMax) {
-      in.mark_bad();
-    }
-  }
-  if (version >= kKeyspaceWithPipelineOrder) {
-    record.pipeline_order = read_choice_up_to(in, model::PipelineOrder::per_key);
-    if (record.pipeline_order == model::PipelineOrder::implied && version < kKeyspaceWithApi) {
-      in.mark_bad();
-    }
-  }
-  if (version >= kKeyspaceWithApi) {
-    record.api = read_choice_up_to(in, model::KeyspaceApi::etcd);
-    record.compact_after_ms = in.varint();
-    if (record.api == model::KeyspaceApi::redis && version < kKeyspaceWithChanges) {
-      in.mark_bad();
-    }
-  }
-  if (version >= kKeyspaceWithChanges) {
-    record.changes_ms = in.varint();
-    if (record.changes_ms == 0 && version < kKeyspaceWithZones) {
-      in.mark_bad();
-    }
-  }
-  if (version >= kKeyspaceWithZones) {
-    record.engine = read_choice_up_to(in, model::kEngineNumberMax);
-    read_zone_counts(in, record.zone_replicas);
-    read_zone_counts(in, record.read_replicas);
-    record.split_tags = read_choice_up_to(in, std::uint8_t{1}) != 0;
-  }
-  if (version == kKeyspaceWithReplication || (version >= kKeyspaceWithCommitWait && in.u8() != 0)) {
-    read_replication(in, record.replication);
-  }
-  if (record.replication.kind == model::ReplicationKind::leaderless) {
-    record.ring = in.raw(in.remaining());
   }
 }
 
@@ -407,61 +235,6 @@ std::string directory_key(model::ManualPlacementId order) {
   return key_of(Kind::order, order.shard.value()) + static_cast<char>(order.kind);
 }
 
-std::string encode(const model::KeyspaceRecord& record) {
-  std::string out;
-  base::Writer writer(out);
-  const std::uint8_t version = format_of_keyspace(record);
-  writer.u8(version);
-  writer.varint(record.id.value());
-  writer.bytes(record.name);
-  writer.u32(record.database);
-  writer.u8(static_cast<std::uint8_t>(record.partition));
-  writer.u8(record.replicas);
-  writer.varint(record.spread.size());
-  for (const std::string& label : record.spread) {
-    writer.bytes(label);
-  }
-  writer.bytes(record.prefer_leader);
-  writer.varint(record.split_bytes);
-  writer.varint(record.split_ops);
-  if (version >= kKeyspaceWithReads) {
-    writer.u8(static_cast<std::uint8_t>(record.reads));
-  }
-  if (version >= kKeyspaceWithHistory) {
-    writer.varint(record.history_ms);
-    writer.u8(static_cast<std::uint8_t>(record.phase));
-    writer.bytes(record.progress);
-  }
-  const bool has_replication = record.replication.kind != model::ReplicationKind::consensus;
-  if (version >= kKeyspaceWithCommitWait) {
-    writer.varint(record.commit_wait_ms);
-    if (version >= kKeyspaceWithPipelineOrder) {
-      writer.u8(static_cast<std::uint8_t>(record.pipeline_order));
-    }
-    if (version >= kKeyspaceWithApi) {
-      writer.u8(static_cast<std::uint8_t>(record.api));
-      writer.varint(record.compact_after_ms);
-    }
-    if (version >= kKeyspaceWithChanges) {
-      writer.varint(record.changes_ms);
-    }
-    if (version >= kKeyspaceWithZones) {
-      writer.u8(record.engine);
-      write_zone_counts(record.zone_replicas, writer);
-      write_zone_counts(record.read_replicas, writer);
-      writer.u8(record.split_tags ? 1 : 0);
-    }
-    writer.u8(has_replication ? 1 : 0);
-  }
-  if (has_replication) {
-    write_replication(record.replication, writer);
-  }
-  if (record.replication.kind == model::ReplicationKind::leaderless) {
-    writer.raw(record.ring);
-  }
-  return out;
-}
-
 std::string encode(const model::ShardRecord& record) {
   std::string out;
   base::Writer writer(out);
@@ -559,12 +332,11 @@ base::Status decode_directory_record(base::ByteView key, base::ByteView value,
   const bool is_keyspace = key.starts_with(static_cast<char>(Kind::keyspace));
   const bool is_shard = key.starts_with(static_cast<char>(Kind::shard));
   const bool is_node = key.starts_with(static_cast<char>(Kind::node));
-  const bool is_known =
-      version == kDirectoryFormat ||
-      (version >= kKeyspaceWithReads && version <= kKeyspaceWithZones && is_keyspace) ||
-      (version == kNodeWithEtcdUrls && is_node) ||
-      (version == kShardWithPrimaryConfig && is_shard) ||
-      (version == kHeadWithSteps && key == kDirectoryHead);
+  const bool is_known = version == kDirectoryFormat ||
+                        (is_keyspace && is_keyspace_format(version)) ||
+                        (version == kNodeWithEtcdUrls && is_node) ||
+                        (version == kShardWithPrimaryConfig && is_shard) ||
+                        (version == kHeadWithSteps && key == kDirectoryHead);
   if (in.ok() && !is_known) {
     return base::fail(base::ErrorCode::format_unknown, "record of the directory");
   }

@@ -313,5 +313,38 @@ TEST(Directory, BoundsComeBack) {
   EXPECT_FALSE(bounds.holds("m"));
 }
 
+TEST(DirectoryRecords, KeepZonesEnginesSplitTagsAndSettings) {
+  model::Directory written;
+  written.keyspaces.push_back(
+      {.id = model::kPartitionedFirst, .name = "k", .partition = model::Partition::slots});
+  model::KeyspaceRecord& keyspace = written.keyspaces.back();
+  EXPECT_EQ(encode(keyspace).front(), 1) << "released programs read a keyspace without them";
+  keyspace.engine = 3;
+  keyspace.zone_replicas = {{"a", 2}, {"b", 1}};
+  keyspace.read_replicas = {{"c", 1}};
+  keyspace.reads = model::ReadRouting::zone;
+  keyspace.split_tags = true;
+  written.settings.timeouts = {.lease_ms = 900, .election_ms = 2000};
+  written.settings.prefer_leader = "zone=a";
+
+  model::Directory read;
+  ASSERT_TRUE(
+      decode_directory_record(directory_key(keyspace.id), encode(keyspace), read).has_value());
+  const std::string key = directory_key(written.settings.id);
+  ASSERT_TRUE(decode_directory_record(key, encode(written.settings), read).has_value());
+  EXPECT_EQ(read, written);
+  written.settings.timeouts.election_ms = 900;
+  EXPECT_FALSE(decode_directory_record(key, encode(written.settings), read).has_value());
+
+  const model::ShardBounds bounds{.keyspace = keyspace.id,
+                                  .partition = model::Partition::slots,
+                                  .lower = "",
+                                  .upper = "",
+                                  .splits_tags = true};
+  std::string encoded;
+  encode_bounds(bounds, encoded);
+  EXPECT_EQ(decode_bounds(encoded), bounds);
+}
+
 }  // namespace
 }  // namespace ostraka::codec
