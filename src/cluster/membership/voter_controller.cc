@@ -103,7 +103,9 @@ std::vector<VoterCandidate> VoterController::candidates(replica::Replica& meta_s
       candidate.health = is_lost ? MemberHealth::lost : MemberHealth::unready;
     }
     candidate.leads = leads;
-    candidate.must_stay = leads || (candidate.votes && is_pinned_voter(meta_shard, member.id));
+    // Without a learner to swap in, the pin would be read from the disk for nothing.
+    candidate.must_stay = leads || (candidate.votes && !now.learners.empty() &&
+                                    is_pinned_voter(meta_shard, member.id));
     if (const auto record = std::ranges::find(records, member.id, &model::NodeRecord::id);
         record != records.end()) {
       candidate.is_witness = model::is_witness(record->labels);

@@ -213,16 +213,17 @@ void ShardReports::draw_key(model::ShardId shard, std::uint64_t seed) {
 
 std::map<model::ShardId, std::string> ShardReports::hot_keys() const {
   std::map<model::ShardId, std::string> keys;
-  for (const auto& [shard, heard] : heard_) {
-    if (heard.leader != parts_.self || heard.operations < kHotFrom) {
+  for (const auto& [shard, sample] : parts_.samples) {
+    const auto heard = heard_.find(shard);
+    if (heard == heard_.end() || heard->second.leader != parts_.self ||
+        heard->second.operations < kHotFrom) {
       continue;
     }
     replica::Replica* const copy = parts_.store.find(shard);
-    const auto sample = parts_.samples.find(shard);
-    if (copy == nullptr || sample == parts_.samples.end() || !copy->state_machine().bounds()) {
+    if (copy == nullptr || !copy->state_machine().bounds()) {
       continue;
     }
-    if (const auto key = sample->second.hot_key(*copy->state_machine().bounds())) {
+    if (const auto key = sample.hot_key(*copy->state_machine().bounds())) {
       keys[shard] = key->substr(0, kHotKeyBytesMax);
     }
   }

@@ -68,7 +68,6 @@ void PeerMonitor::tick() {
   for (const peer::PeerConnectionStatus& peer : peers) {
     const auto [at, added] = reported_.try_emplace(peer.id);
     LogState& told = at->second;
-    const std::string name = node_.name_of(peer.id);
     if (added) {
       told.lost_since = now;
       told.next = now + kAbsenceLogDelay;
@@ -76,9 +75,9 @@ void PeerMonitor::tick() {
       told.quiet = kQuietFirst;
     }
     if (peer.connected != told.connected) {
-      log_change(name, peer, told);
+      log_change(node_.name_of(peer.id), peer, told);
     } else if (!peer.connected && now >= told.next) {
-      log_absence(name, peer, told);
+      log_absence(node_.name_of(peer.id), peer, told);
     }
   }
 }

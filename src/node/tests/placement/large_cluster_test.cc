@@ -92,7 +92,7 @@ class LargeCluster : public RegionsTest {
     EXPECT_TRUE(run_until([this] { return zones_of(model::kMetaShard) == "abc"; }));
   }
 
-  static constexpr double kIdleBytesMax = 40'000;
+  static constexpr double kIdleBytesMax = 8'000;
 };
 
 TEST_F(LargeCluster, TwelveNodesRepairThemselvesAfterFaults) {

@@ -170,7 +170,7 @@ TEST_F(LockingTransactions, AReadThatHasQueuedWaitsForNoLock) {
   const std::string key = leads(2, "b") ? "c" : "b";
   ASSERT_FALSE(leads(2, key));
   send(2, {fmt::format("MSET a 1 {} 1 d 1", key)});
-  run_until_prepared();
+  run_until_prepared(key);
   machines_[2]->crash();
   pass(20);
   say(0, kLocking);
