@@ -12,7 +12,7 @@ _ostraka() {
     --log-level) COMPREPLY=($(compgen -W 'debug info warning error off' -- "$current")); return ;;
   esac
   case $path in
-    '') words='--help --version backup bench changes check completion del demo export get import keyspace lab leader manual member node put recover scan server shard sim standby status txn version' ;;
+    '') words='--help --version backup bench changes check cluster completion del demo export get import keyspace lab leader manual member node put recover scan server shard sim standby status txn version' ;;
     'server') words='--aclfile --advertise --advertise-etcd --advertise-redis-cluster --cache-mb --client-memory-mb --clock-offset-ms --cluster --config --copy-mb --data-dir --dead-after --engine --etcd --etcd-progress-interval --etcd-tls --help --http --http-tls --insecure --join --label --lease --lease-reads --lock-ca-cert-file --lock-password-file --lock-user --log-io --log-level --max-clock-offset-ms --name --peer --peer-secret --peer-tls --raise-version-after --reactors --redis --redis-cluster --redis-cluster-tls --redis-tls --requirepass --requirepass-file --scrub-mb --snapshot-rate-mb --standby-ca-cert-file --standby-password-file --standby-user --tls-auth-clients --tls-ca-cert-file --tls-cert-file --tls-key-file --verify-hours' ;;
     'demo') words='--engine --help --keep --nodes' ;;
     'status') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
@@ -23,6 +23,9 @@ _ostraka() {
     'member add') words='--address --cacert --cert --endpoint --help --json --key --name --password --password-file --peer --tls --user' ;;
     'member promote') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls --user' ;;
     'member remove') words='--cacert --cert --endpoint --force --help --json --key --name --password --password-file --tls --user' ;;
+    'cluster') words='--help set show' ;;
+    'cluster show') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
+    'cluster set') words='--cacert --cert --election-timeout --endpoint --help --json --key --lease --password --password-file --prefer-leader --round-trip --tls --user' ;;
     'node') words='--help drain label list remove undrain' ;;
     'node list') words='--cacert --cert --endpoint --help --json --key --load --password --password-file --tls --user' ;;
     'node drain') words='--cacert --cert --endpoint --help --json --key --name --no-wait --password --password-file --tls --user' ;;
@@ -31,10 +34,10 @@ _ostraka() {
     'node label') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls --user' ;;
     'keyspace') words='--help alter create drop list show' ;;
     'keyspace list') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
-    'keyspace create') words='--alone-after --api --cacert --cert --changes --commit-wait --compact-after --conflict --db --endpoint --help --history --json --key --mode --name --partition --password --password-file --pipeline-order --prefer-leader --read --read-policy --read-quorum --reads --replicas --replication --shards --split-at --split-bytes --split-ops --spread --sync --sync-backups --sync-timeout --tls --user --write --write-quorum' ;;
+    'keyspace create') words='--alone-after --api --cacert --cert --changes --commit-wait --compact-after --conflict --db --endpoint --engine --help --history --json --key --mode --name --partition --password --password-file --pipeline-order --prefer-leader --read --read-policy --read-quorum --read-replicas --reads --replicas --replication --shards --split-at --split-bytes --split-ops --split-tags --spread --sync --sync-backups --sync-timeout --tls --user --write --write-quorum --zone-replicas' ;;
     'keyspace drop') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls --user --yes' ;;
     'keyspace show') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls --user' ;;
-    'keyspace alter') words='--alone-after --as --cacert --cert --changes --commit-wait --compact-after --conflict --db --endpoint --help --history --json --key --mode --name --no-wait --partition --password --password-file --pipeline-order --prefer-leader --read --read-policy --read-quorum --reads --replicas --replication --shards --split-at --split-bytes --split-ops --spread --sync --sync-backups --sync-timeout --tls --user --write --write-quorum' ;;
+    'keyspace alter') words='--alone-after --as --cacert --cert --changes --commit-wait --compact-after --conflict --db --endpoint --engine --help --history --json --key --mode --name --no-wait --partition --password --password-file --pipeline-order --prefer-leader --read --read-policy --read-quorum --read-replicas --reads --replicas --replication --shards --split-at --split-bytes --split-ops --spread --sync --sync-backups --sync-timeout --tls --user --write --write-quorum --zone-replicas' ;;
     'shard') words='--help list merge move recover split transfer unpin verify' ;;
     'shard list') words='--cacert --cert --endpoint --help --json --key --keyspace --node --password --password-file --tls --user' ;;
     'shard split') words='--at --cacert --cert --endpoint --help --json --key --password --password-file --shard --tls --user' ;;
@@ -67,7 +70,7 @@ _ostraka() {
     'export') words='--cacert --cert --db --endpoint --force --format --help --key --lease --parallel --password --password-file --target --tls --user --wait-timeout' ;;
     'bench') words='--age --backlog --balance --cacert --cert --check-writes --clients --cluster --command --compare --consistency --db --distribution --duration --etcd --help --json --key --keys --load --password --password-file --pipeline --random-values --rate --read-ratio --redis --seed --staleness --tls --user --value-size --wait-aof --warmup --watch-prefix --watchers --weights --ycsb --zookeeper' ;;
     'sim') words='--add --engine --from --help --jobs --json --list --lose --mutant --mutants --nodes --placement --plant --plant-each --reactors --replicas --runs --scenario --seconds --seed --shards --to --trace --zipf --zones' ;;
-    'check') words='--help --json --level --model' ;;
+    'check') words='--help --json --level --max-staleness-ms --model' ;;
     'lab') words='--help export list run serve show' ;;
     'lab list') words='--help' ;;
     'lab show') words='--help' ;;

@@ -35,7 +35,8 @@ def main() -> None:
         first = cluster.wait_for_leader()
         for number in range(4, NODES + 1):
             node = cluster.add_node(f"n{number}")
-            node.flags = ["--join", f"127.0.0.1:{first.peer}", "--dead-after", "10"]
+            node.flags = ["--join", f"127.0.0.1:{first.peer}", "--dead-after", "10",
+                          "--peer", f"127.0.0.1:{node.peer}"]
             node.start()
         last = cluster.nodes[-1]
         cluster.wait_until_whole()

@@ -111,6 +111,9 @@ void print_definition(const Json& keyspace) {
                           operations);
   }
   fmt::print("automatic shard split: {}\n", limits.empty() ? "never" : limits);
+  if (keyspace.contains("split_tags")) {
+    fmt::print("splits may separate the keys of one slot or tag\n");
+  }
 }
 
 void print_troubles(const Json& keyspace) {

@@ -282,10 +282,11 @@ bool ShardAgent::route_changes(const ReadDirectory& read, const ShardChanges& ch
 bool ShardAgent::patch_map(const model::Directory& directory, const model::ShardBounds& changed) {
   std::optional<router::ShardMapPatch> patch =
       map_builder_.patch(router_.map(), directory, changed);
-  if (patch.has_value()) {
-    router_.patch_map(*std::move(patch));
+  if (!patch.has_value()) {
+    return false;
   }
-  return patch.has_value();
+  router_.patch_map(*std::move(patch));
+  return true;
 }
 
 std::optional<model::ShardBounds> ShardAgent::routed_bounds(model::ShardId shard) const {

@@ -4,7 +4,7 @@
 // Threads: one reactor. Ownership: the reports outlive it.
 #pragma once
 
-#include "cluster/reports/shard_report.h"
+#include "cluster/reports/shard_reports.h"
 #include "model/directory.h"
 #include "router/shard_map.h"
 

@@ -193,11 +193,13 @@ void RandomOperator::drop() {
 
 // Reshards database 0 into its own shards, or back into the meta shard.
 void RandomOperator::reshard() {
-  const std::array<std::string_view, 3> partitions{
-      R"("whole")", R"("range","split_at":["register3","register6"])", R"("slots","shards":2)"};
+  const std::array<std::string_view, 5> partitions{
+      R"("whole")", R"("range","split_at":["register3","register6"])", R"("slots","shards":2)",
+      R"("slots","shards":2,"split_tags":true,"engine":"zab")",
+      R"("slots","shards":2,"replication":"primary-backup","mode":"availability")"};
   send_command(world_, "reshard", "keyspace/alter",
                fmt::format(R"({{"name":"0","partition":{}}})",
-                           partitions.at(prng_.below(partitions.size()))));
+                           partitions.at(prng_.below(partitions.size() - (loses_data_ ? 1 : 0)))));
 }
 
 void RandomOperator::change_settings() {

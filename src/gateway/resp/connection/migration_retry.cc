@@ -16,7 +16,8 @@ constexpr base::Duration kParkedRetryInterval = base::Duration::milliseconds(50)
 
 bool may_use_other_databases(CommandId id) {
   return id == CommandId::exec || id == CommandId::flushall || id == CommandId::swapdb ||
-         id == CommandId::move || id == CommandId::copy || runs_script(id);
+         id == CommandId::move || id == CommandId::copy || id == CommandId::ostraka_once ||
+         runs_script(id);
 }
 
 // Conservative: may return true for a command that no shard executed.

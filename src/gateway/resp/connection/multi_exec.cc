@@ -65,7 +65,7 @@ void MultiExec::queue(const CommandSpec& spec, Arguments args) {
   const bool listens = (handler.in_turn && !publishes(spec.id)) ||
                        spec.id == CommandId::client_tracking ||
                        spec.id == CommandId::client_caching;
-  if (listens || spec.id == CommandId::client_reply ||
+  if (listens || spec.id == CommandId::client_reply || spec.id == CommandId::ostraka_once ||
       (handler.local != nullptr && has_flag(spec, "no_multi")) ||
       (handler.encode == nullptr && handler.local == nullptr && !handler.is_computed &&
        spec.id != CommandId::script_load)) {

@@ -49,7 +49,7 @@ TEST_F(IdempotencyKeys, ConcurrentAndPipelinedRetriesApplyOnce) {
 
 TEST_F(IdempotencyKeys, ARetryAfterALostReplyAppliesOnceWheneverTheNodeDies) {
   std::size_t client = 2;
-  for (int i = 1; i <= 8; ++i) {
+  for (std::int64_t i = 1; i <= 8; ++i) {
     const std::string line = "OSTRAKA.ONCE a" + std::to_string(i) + " 600 INCR d1";
     send(client, {line});
     scheduler_.run_until(scheduler_.now() + Duration::microseconds(i * i * 300));
@@ -85,6 +85,8 @@ TEST_F(IdempotencyKeys, MisuseIsRefusedAndChangesNothing) {
                                        {"a2 60 OSTRAKA.ONCE a3 60 INCR d", "not 'ostraka.once'"}}) {
     EXPECT_THAT(say(0, std::string("OSTRAKA.ONCE ") + command), HasSubstr(error));
   }
+  EXPECT_THAT(pipeline(0, {"MULTI", "OSTRAKA.ONCE a2 60 INCR d", "EXEC"})[1],
+              HasSubstr("not allowed"));
   EXPECT_EQ(say(0, "MGET d text a2"), "1 v");
 }
 
