@@ -92,13 +92,6 @@ std::string misplaced_replicas(World& world, const model::Directory& directory) 
     if (keyspace.phase != model::MigrationPhase::serving) {
       return fmt::format("database {} is still being resharded", keyspace.database);
     }
-    // The zones were drawn without regard to the nodes, so there is no placement to expect.
-    if (!keyspace.read_replicas.empty() || !keyspace.zone_replicas.empty()) {
-      send_command(world, "zones", "keyspace/alter",
-                   fmt::format(R"({{"name":"{}","read_replicas":{{}},"zone_replicas":{{}}}})",
-                               keyspace.name));
-      return fmt::format("database {} is still placed by zone", keyspace.database);
-    }
     if (model::descriptor_of(keyspace.replication).has_shards) {
       world.shard_inspector().expect(keyspace.database,
                                      voters_wanted(keyspace, world.present().size()));
@@ -118,8 +111,24 @@ std::string misplaced_replicas(World& world, const model::Directory& directory) 
   return world.shard_inspector().unsettled(/*at_rest=*/false);
 }
 
+// The zones were drawn without regard to the nodes, so they may admit no placement, and no merge.
+std::string remove_zone_settings(World& world) {
+  for (const model::KeyspaceRecord& keyspace : directory_at(world, world.leader()).keyspaces) {
+    if (!keyspace.read_replicas.empty() || !keyspace.zone_replicas.empty()) {
+      send_command(world, "zones", "keyspace/alter",
+                   fmt::format(R"({{"name":"{}","read_replicas":{{}},"zone_replicas":{{}}}})",
+                               keyspace.name));
+      return fmt::format("database {} is still placed by zone", keyspace.database);
+    }
+  }
+  return {};
+}
+
 std::string obstacle(World& world, MemberOperator& members, bool is_late) {
   std::string found = members.reconcile();
+  if (found.empty()) {
+    found = remove_zone_settings(world);
+  }
   if (found.empty()) {
     found = unfinished_operations(world, is_late);
   }
