@@ -183,6 +183,9 @@ void RedisFrontEnd::tick() {
   tracking_lag_monitor_.tick(node_.replica(), node_.now());
   invalidation_frames_->tick();
   pubsub_frames_->tick();
+  // Otherwise the first query, however late, would take a write in flight for the backlog of a
+  // start.
+  static_cast<void>(info_.is_catching_up());
   end_forbidden_waits();
 }
 

@@ -105,5 +105,20 @@ TEST_F(ReplyGuarantees, NoQuorumNeverSaysThatTheCommandMayBeDone) {
   EXPECT_THAT(reply, Not(HasSubstr("may or may not")));
 }
 
+using UnknownDatabase = RedisWorldTest;
+
+TEST_F(UnknownDatabase, IsRefusedForGoodEvenIfAWriteIsInFlightAtTheFirstQuestion) {
+  scheduler_.run_until(scheduler_.now() + Duration::seconds(1));
+  const std::size_t leading = leader().value();
+  const std::size_t writer = connect(leading);
+  fabric_.slow(machines_[leading]->name, machines_[(leading + 1) % 3]->name,
+               Duration::milliseconds(50));
+  fabric_.slow(machines_[leading]->name, machines_[(leading + 2) % 3]->name,
+               Duration::milliseconds(50));
+  send(writer, {"SET k v"});
+  scheduler_.run_until(scheduler_.now() + Duration::milliseconds(10));
+  EXPECT_EQ(say(leading, "SELECT 99"), "-ERR DB index is out of range");
+}
+
 }  // namespace
 }  // namespace ostraka::node::testing
