@@ -107,6 +107,8 @@ ostraka_module(
     directory/key_text.h
     directory/change_stream_definition.h
     directory/keyspace_definition.h
+    directory/settings_definition.h
+    directory/zone_definition.h
     directory/etcd_definition.h
     directory/primary_backup_shards.h
     directory/replication_definition.h
@@ -140,8 +142,6 @@ ostraka_module(
   INTERNAL_HEADERS
     agent/lost_write_report.h
     directory/reported_bounds.h
-    directory/settings_definition.h
-    directory/zone_definition.h
     membership/removal_guard.h
   TESTS
     agent/replica_retention_test.cc
