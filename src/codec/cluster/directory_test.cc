@@ -315,9 +315,9 @@ TEST(Directory, BoundsComeBack) {
 
 TEST(DirectoryRecords, KeepZonesEnginesSplitTagsAndSettings) {
   model::Directory written;
-  written.keyspaces.push_back(
-      {.id = model::kPartitionedFirst, .name = "k", .partition = model::Partition::slots});
-  model::KeyspaceRecord& keyspace = written.keyspaces.back();
+  model::KeyspaceRecord& keyspace = written.keyspaces.emplace_back();
+  keyspace.id = model::kPartitionedFirst;
+  keyspace.partition = model::Partition::slots;
   EXPECT_EQ(encode(keyspace).front(), 1) << "released programs read a keyspace without them";
   keyspace.engine = 3;
   keyspace.zone_replicas = {{"a", 2}, {"b", 1}};
