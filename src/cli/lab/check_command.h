@@ -10,7 +10,7 @@ namespace ostraka::cli {
 struct CheckArguments {
   std::string model = "register";
   std::string level = "linearizable";
-  std::optional<std::uint32_t> max_staleness_ms;
+  std::optional<std::uint32_t> max_staleness_ms = {};
   std::string file;
   bool json = false;
 };

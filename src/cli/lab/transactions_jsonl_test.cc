@@ -104,6 +104,9 @@ TEST(TransactionsJsonl, TheCommandPrintsTheVerdictAndSetsTheExitCode) {
   const std::string json = run({.level = "strict-serializable", .file = skew, .json = true});
   EXPECT_THAT(json, StartsWith(R"(1 {"anomaly":"G2-item","cycle":[{"from":1,"kind":"rw",)"));
   EXPECT_THAT(json, HasSubstr(R"("lines":[1,2])"));
+  EXPECT_THAT(run({.level = "consistent-prefix", .file = skew}), StartsWith("1 invalid: G2-item"));
+  EXPECT_EQ(run({.level = "bounded-staleness", .file = skew}), "2 ");
+  EXPECT_EQ(run({.level = "snapshot", .max_staleness_ms = 5, .file = skew}), "2 ");
   EXPECT_EQ(run({.level = "snapshot", .file = "testdata"}), "2 ");
   EXPECT_EQ(run({.level = "snapshot", .file = "testdata/missing"}), "2 ");
   EXPECT_EQ(run({.model = "counter", .level = "snapshot", .file = skew}), "2 ");
