@@ -53,6 +53,7 @@ ostraka_edges(protocol/primary_backup 1b base model protocol/core)
 ostraka_edges(protocol/engines 1b base model protocol/core protocol/raft protocol/multi_paxos
               protocol/zab protocol/primary_backup)
 ostraka_edges(codec 1b base model protocol/core)
+ostraka_edges(crdt 1b base model codec)
 ostraka_edges(rdb 1b base codec)
 ostraka_edges(etcd/api 1b base model codec)
 ostraka_edges(etcd/store 1b base model codec etcd/api)
@@ -76,7 +77,7 @@ ostraka_edges(relay 3a base port)
 ostraka_edges(wal 3a base model port codec protocol/core)
 ostraka_edges(peer 3a base model port codec protocol/core)
 ostraka_edges(versioned 3a base model port protocol/core codec)
-ostraka_edges(kv 3a base model port protocol/core codec rdb versioned etcd/api etcd/store)
+ostraka_edges(kv 3a base model port protocol/core codec rdb versioned etcd/api etcd/store crdt)
 ostraka_edges(replica 3b base model port codec protocol/core protocol/clock kv)
 ostraka_edges(backup 3b base model port codec)
 ostraka_edges(store 3c base model port codec protocol/core protocol/quorum
@@ -100,12 +101,13 @@ ostraka_edges(gateway/http 4b base model port codec router gateway/memory)
 ostraka_edges(cluster 5a base codec kv leaderless model peer placement port protocol/core
               protocol/engines replica router store txn)
 ostraka_edges(standby 5a base model port codec etcd/api router changes gateway/resp cluster)
+ostraka_edges(multi_leader 5a base model port codec router changes standby)
 ostraka_edges(admin 5a base cluster codec gateway/http gateway/memory gateway/resp leaderless model
-              peer placement port replica router store changes standby)
+              peer placement port replica router store changes standby multi_leader)
 ostraka_edges(node 5a base model protocol/core protocol/quorum port protocol/engines codec check
               placement wal peer versioned kv replica store router gateway/memory
               gateway/resp gateway/http leaderless txn cluster admin etcd/api gateway/grpc
-              gateway/etcd changes standby)
+              gateway/etcd changes standby multi_leader)
 ostraka_edges(lab/core 5b base)
 ostraka_edges(lab/testing 5b base)
 ostraka_edges(sim 5b base model protocol/core protocol/quorum port protocol/raft
@@ -121,7 +123,7 @@ ostraka_edges(client 5b base cluster console net tls)
 ostraka_edges(migrate 5b base client codec console rdb etcd/api)
 ostraka_edges(lab/protocols 5b base model protocol/core protocol/clock protocol/ring protocol/swim
               protocol/raft protocol/multi_paxos protocol/zab protocol/primary_backup port codec
-              engine_memory sim_ports peer router leaderless lab/core)
+              engine_memory sim_ports peer router leaderless lab/core crdt)
 ostraka_edges(lab/web 5b base gateway/http lab/core)
 ostraka_edges(cli 5c base model port protocol/engines codec rdb tls file kv backup gateway/resp
               node server bench console client migrate etcd/api etcd/store)
