@@ -11,6 +11,7 @@ ostraka_module(
     api/request_context.cc
     api/request_dispatcher.cc
     api/settings_requests.cc
+    api/site_requests.cc
     api/shard_poller.cc
     api/shard_requests.cc
     api/standby_guard.cc
@@ -36,6 +37,7 @@ ostraka_module(
     api/request_context.h
     api/request_dispatcher.h
     api/settings_requests.h
+    api/site_requests.h
     api/shard_requests.h
     http_routes.h
     status/change_streams.h
@@ -54,6 +56,6 @@ ostraka_module(
     status/node_status_test.cc
     views/replication_guarantees_test.cc
   DEPS base cluster codec gateway/http gateway/memory gateway/resp leaderless model peer placement
-       port replica router store changes standby
+       port replica router store changes standby multi_leader
   EXTERNAL fmt::fmt
   PUBLIC_EXTERNAL nlohmann_json::nlohmann_json)

@@ -150,6 +150,8 @@
   X(standby, switchover_undrained, "a switchover does not wait for pending transactions")          \
   X(standby, acknowledges_early, "a synchronous write does not wait for the standby")              \
   X(standby, serves_without_lock, "a primary serves clients after its lock has expired")           \
+  X(sites, no_relay, "a site of a mesh sends only its own writes, not those they depend on")       \
+  X(sites, collects_early, "tombstones are collected before all sites have seen them")             \
   X(sim, seed_by_address, "runs of one seed differ from process to process")                       \
   X(sim, next_version, "no bug: a node of the next version, with an entry type that others lack")
 

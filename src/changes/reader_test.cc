@@ -393,7 +393,7 @@ TEST(ChangeReader, IdleShardsAreClosedAheadWhichDelaysTheirFirstWrite) {
 
 TEST(ChangeReader, AKeyspaceWithCommitWaitIsNeverClosedAhead) {
   World world;
-  world.shards.record.has_commit_wait = true;
+  world.shards.record.needs_real_time = true;
   const std::unique_ptr<Reader> reader = world.open(Start::oldest());
   EXPECT_THAT(closings_per_second(world),
               ::testing::AllOf(::testing::Gt(600), ::testing::Le(2'100)));

@@ -66,7 +66,7 @@ base::Result<Keyspace> RoutedShards::keyspace(model::KeyspaceId id) {
              .database = record->database,
              .name = record->name,
              .declares_stream = record->changes_ms != 0,
-             .has_commit_wait = record->commit_wait_ms != 0};
+             .needs_real_time = record->commit_wait_ms != 0 || record->sites.is_multi_leader()};
   }
   const std::optional<router::Database> serving = router_.database(found.database);
   if (!serving.has_value() || serving->keyspace != id) {

@@ -33,6 +33,8 @@ class RoutedShards final : public Shards {
   [[nodiscard]] model::ShardId shard_at(model::KeyspaceId keyspace,
                                         base::ByteView position) override;
   [[nodiscard]] base::WallTime log_time() override { return router_.log_time_now(); }
+  [[nodiscard]] codec::LogRowKind wanted_rows() override { return wanted_rows_; }
+  void set_wanted_rows(codec::LogRowKind rows) { wanted_rows_ = rows; }
   void ask(codec::CommandBuilder request, OnResults done) override;
 
  private:
@@ -40,6 +42,7 @@ class RoutedShards final : public Shards {
   router::ClusterRouter& router_;
   std::function<model::ClusterVersion()> cluster_version_;
   router::CallbackClient client_;
+  codec::LogRowKind wanted_rows_ = codec::LogRowKind::changes;
   // The sharded keyspaces that were seen serving one of databases 0 to 15. The directory forgets
   // such a keyspace when its database is resharded, just as it forgets a dropped keyspace.
   std::set<model::KeyspaceId> of_default_databases_;

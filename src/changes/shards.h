@@ -7,6 +7,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/time.h"
+#include "codec/changes/change_log.h"
 #include "codec/command/operation.h"
 #include "model/ids.h"
 
@@ -25,7 +26,8 @@ struct Keyspace {
   std::string name = {};       // the number, for an unsharded database
   // False for an unsharded database, because only the meta shard knows its setting.
   bool declares_stream = false;
-  bool has_commit_wait = false;
+  // Its timestamps must follow real time, so its idle shards are not closed ahead.
+  bool needs_real_time = false;
 };
 
 class Shards {
@@ -54,6 +56,7 @@ class Shards {
   // This node's estimate of the shards' log time. An error in it can delay changes, but cannot lose
   // or reorder them.
   [[nodiscard]] virtual base::WallTime log_time() = 0;
+  [[nodiscard]] virtual codec::LogRowKind wanted_rows() { return codec::LogRowKind::changes; }
   // Executes a request of codec/changes/change_log.h at the shard's leader. `done` is called once,
   // in a later turn.
   virtual void ask(codec::CommandBuilder request, OnResults done) = 0;

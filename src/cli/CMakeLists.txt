@@ -47,6 +47,8 @@ ostraka_module(
     admin/settings_command.cc
     admin/zone_flags.cc
     admin/standby_command.cc
+    admin/site_command.cc
+    admin/site_report.cc
     admin/standby_report.cc
     flags/number_validators.cc
     program.cc
@@ -94,6 +96,7 @@ ostraka_module(
     admin/shard_recover.h
     admin/shard_verify.h
     admin/standby_report.h
+    admin/site_report.h
     flags/tls_flags.h
     scan/json_lines.h
     scan/jsonl_export.h

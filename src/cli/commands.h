@@ -59,6 +59,7 @@ std::unique_ptr<Command> make_shard_command();
 std::unique_ptr<Command> make_cluster_command();
 std::unique_ptr<Command> make_node_command();
 std::unique_ptr<Command> make_standby_command();
+std::unique_ptr<Command> make_site_command();
 std::unique_ptr<Command> make_get_command();
 std::unique_ptr<Command> make_put_command();
 std::unique_ptr<Command> make_del_command();

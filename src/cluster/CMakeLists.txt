@@ -42,6 +42,7 @@ ostraka_module(
     directory/replication_definition.cc
     directory/reported_bounds.cc
     directory/settings_definition.cc
+    directory/sites_definition.cc
     directory/zone_definition.cc
     membership/clock_skew_monitor.cc
     membership/engine_choice.cc
@@ -108,6 +109,7 @@ ostraka_module(
     directory/change_stream_definition.h
     directory/keyspace_definition.h
     directory/settings_definition.h
+    directory/sites_definition.h
     directory/zone_definition.h
     directory/etcd_definition.h
     directory/primary_backup_shards.h

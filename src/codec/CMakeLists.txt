@@ -29,6 +29,8 @@ ostraka_module(
     scan/scan_page.cc
     scan/scan_token.cc
     standby/export_changes.cc
+    multi_leader/sites.cc
+    multi_leader/steps.cc
     standby/link_reply.cc
     time_text.cc
     txn/transaction.cc
@@ -76,6 +78,8 @@ ostraka_module(
     types/stream.h
     scan/scan_page.h
     standby/export_changes.h
+    multi_leader/sites.h
+    multi_leader/steps.h
     standby/link_reply.h
     scan/scan_token.h
     time_text.h

@@ -20,6 +20,14 @@ ostraka_module(
     standby/key_changes_applier.cc
     standby/list_changes.cc
     standby/member_changes.cc
+    multi_leader/admission.cc
+    multi_leader/cell_keys.cc
+    multi_leader/cell_merge.cc
+    multi_leader/cell_scan.cc
+    multi_leader/conflicts.cc
+    multi_leader/key_cells.cc
+    multi_leader/local_writes.cc
+    multi_leader/visible_key.cc
     standby/stream_changes.cc
     changes/awaited_keys.cc
     types/bitmap/bitmap_operations.cc
@@ -151,6 +159,14 @@ ostraka_module(
     standby/admission.h
     standby/apply_changes.h
     standby/collection_edit.h
+    multi_leader/admission.h
+    multi_leader/cell_keys.h
+    multi_leader/cell_merge.h
+    multi_leader/cell_scan.h
+    multi_leader/conflicts.h
+    multi_leader/key_cells.h
+    multi_leader/local_writes.h
+    multi_leader/visible_key.h
     standby/fence.h
     standby/fence_state.h
     standby/key_changes_applier.h
@@ -258,7 +274,7 @@ ostraka_module(
     types/stream/stream_info.h
     types/stream/stream_pending_operations.h
     types/stream/stream_reads.h
-  DEPS base model port protocol/core codec rdb versioned etcd/api etcd/store
+  DEPS base model port protocol/core codec rdb versioned etcd/api etcd/store crdt
   TESTS
     allocation_test.cc
     change_log/change_log_model_test.cc
@@ -270,6 +286,7 @@ ostraka_module(
     standby/etcd_standby_test.cc
     standby/standby_fence_test.cc
     standby/standby_model_test.cc
+    multi_leader/sites_model_test.cc
     standby/standby_world_test.h
     changes/awaited_keys_test.cc
     types/bitmap/bitmap_test.cc

@@ -81,7 +81,8 @@ constexpr std::array kFailureNames = {"",
                                       "no_change_stream",
                                       "read_only",
                                       "loading",
-                                      "string_too_large"};
+                                      "string_too_large",
+                                      "not_mergeable"};
 
 std::string next_text(codec::ResultReader& reader) {
   codec::ResultValue value;

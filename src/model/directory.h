@@ -93,6 +93,7 @@ struct KeyspaceRecord {
   ZoneCounts zone_replicas = {};  // the voters of a shard in each zone; empty: `spread` decides
   ZoneCounts read_replicas = {};  // non-voting replicas, in zones that get no voter
   bool split_tags = false;        // fixed at creation; copied into the bounds of its shards
+  Sites sites = {};               // multi-leader only
   friend bool operator==(const KeyspaceRecord&, const KeyspaceRecord&) = default;
 };
 
@@ -236,6 +237,8 @@ struct SettingsRecord {
   SettingsId id = {};
   Timeouts timeouts = {};
   std::string prefer_leader = {};  // LABEL=VALUE of the meta shard's preferred leaders; empty: any
+  // The other sites of multi-leader keyspaces, each with the Redis addresses of its nodes.
+  std::map<std::string, std::vector<std::string>> sites = {};
   friend bool operator==(const SettingsRecord&, const SettingsRecord&) = default;
 };
 

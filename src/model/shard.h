@@ -6,6 +6,7 @@
 #pragma once
 
 #include "model/ids.h"
+#include "model/sites.h"
 
 #include <cstdint>
 #include <string>
@@ -31,7 +32,7 @@ inline constexpr KeyspaceId kPartitionedEnd{0xffff'0000U};
 inline constexpr KeyspaceId kDirectoryKeyspace{0xffff'0002U};
 // The keyspace in which the meta shard stores the libraries of FUNCTION LOAD.
 inline constexpr KeyspaceId kFunctionKeyspace{0xffff'0004U};
-// The keyspace in which the meta shard stores the progress of standby replication.
+// The keyspace in which the meta shard stores the progress of replication from other clusters.
 inline constexpr KeyspaceId kStandbyKeyspace{0xffff'0040U};
 
 [[nodiscard]] constexpr bool is_partitioned(KeyspaceId keyspace) {
@@ -46,6 +47,7 @@ struct ShardBounds {
   std::string upper;         // position, exclusive; empty: unbounded
   Epoch epoch{1};            // increases with each change
   bool splits_tags = false;  // a split may separate the keys of one slot or hash tag
+  LocalSite site = {};       // of a multi-leader keyspace
   friend bool operator==(const ShardBounds&, const ShardBounds&) = default;
 
   [[nodiscard]] bool holds(std::string_view position) const {

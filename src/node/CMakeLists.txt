@@ -124,6 +124,9 @@ ostraka_module(
     tests/leaderless/guarantees_test.cc
     tests/leaderless/members_test.cc
     tests/leaderless/leaderless_test.cc
+    tests/multi_leader/links_test.cc
+    tests/multi_leader/merging_test.cc
+    tests/multi_leader/sites_world_test.h
     tests/fixtures/leaderless_world_test.h
     tests/lifecycle/limits_test.cc
     tests/txn/locking_transactions_test.cc
@@ -170,7 +173,7 @@ ostraka_module(
     tests/membership/voters_test.cc
   DEPS base model port protocol/core protocol/engines codec placement wal peer kv replica store router
        gateway/memory gateway/resp gateway/http leaderless txn cluster admin
-       etcd/api gateway/grpc gateway/etcd changes standby
+       etcd/api gateway/grpc gateway/etcd changes standby multi_leader
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TEST_DEPS sim_ports engine_memory script http2
   FUZZ node_input_fuzz.cc)

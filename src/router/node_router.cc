@@ -221,6 +221,12 @@ void NodeRouter::Impl::finish(ClientSession& session, Call& call,
     call.complete(base::fail(*refusal));
     return;
   }
+  // As an error, it also ends a transaction or a command that takes several calls.
+  if (codec::is_sole_failure(results.value_or(""), codec::Failure::not_mergeable)) [[unlikely]] {
+    const codec::ResultValue refusal = codec::sole_failure(*results).value_or(codec::ResultValue());
+    call.complete(base::fail(base::ErrorCode::unsupported, std::string(refusal.bytes)));
+    return;
+  }
   call.complete(results);
 }
 

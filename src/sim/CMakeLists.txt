@@ -107,6 +107,8 @@ set(scenario_names
     session_shard_changes
     slow_disk_all_nodes
     slow_disk_leader
+    sites_mesh
+    sites_reseed
     snapshot_concurrent_streams
     snapshot_install
     snapshot_power_loss
@@ -257,6 +259,8 @@ ostraka_module(
     workloads/standby/standby_load.cc
     workloads/standby/standby_operator.cc
     workloads/standby/standby_workload.cc
+    workloads/sites/sites_load.cc
+    workloads/sites/sites_workload.cc
     keyspace_spec.cc
     machine.cc
     schedule/message_control.cc
@@ -352,6 +356,8 @@ ostraka_module(
     workloads/standby/standby_load.h
     workloads/standby/standby_operator.h
     workloads/standby/standby_workload.h
+    workloads/sites/sites_load.h
+    workloads/sites/sites_workload.h
   DEPS base model protocol/core protocol/multi_paxos protocol/raft protocol/zab codec port check
        engine_memory sim_ports script wal peer store replica router node kv gateway/resp lab/core
        protocol/primary_backup

@@ -93,6 +93,7 @@ ostraka_module(
     source/source.h
     sync/mode.h
     sync/sync_service.h
+    versioned_key.h
   INTERNAL_HEADERS
     follow/catalog_match.h
     follow/change_applier.h
@@ -118,7 +119,6 @@ ostraka_module(
     roles/switchover.h
     roles/transitions.h
     roles/waiters.h
-    versioned_key.h
     link/link_connection.h
     lock/etcd_client.h
     lock/http_client.h

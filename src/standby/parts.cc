@@ -11,6 +11,7 @@ namespace ostraka::standby {
 
 bool can_be_followed(const model::KeyspaceRecord& keyspace) {
   return model::descriptor_of(keyspace.replication).has_timestamps &&
+         !keyspace.sites.is_multi_leader() &&
          !model::has_mode(keyspace.replication, model::BackupMode::performance);
 }
 

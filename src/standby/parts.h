@@ -13,7 +13,7 @@ namespace ostraka::standby {
 // Database 0 stands for the unsharded databases and the functions.
 inline constexpr model::KeyspaceId kMetaPart{1};
 
-// False for leaderless keyspaces and those in performance mode.
+// False for leaderless and multi-leader keyspaces, and those in performance mode.
 [[nodiscard]] bool can_be_followed(const model::KeyspaceRecord& keyspace);
 // `local` with the settings that a standby takes from its primary.
 [[nodiscard]] model::KeyspaceRecord with_followed_settings(model::KeyspaceRecord local,

@@ -25,6 +25,7 @@ from nemesis_etcd import EtcdWorkload
 from nemesis_faults import FAULTS, Faults
 from nemesis_operator import OPERATIONS, Operator
 from nemesis_redis import PROGRAM as REDIS_SERVER, RedisReplica
+from nemesis_sites import SecondSite
 from nemesis_standby import Standby
 from slow_disk import slow_disk_library
 
@@ -80,6 +81,7 @@ class Run:
         self.banks = [Bank(cluster, self.checks, RANGES, may_expire=False),
                       Bank(cluster, self.checks, HOME, may_expire="cut" in options.operations)]
         self.standby = None if options.no_standby else Standby(cluster, self.checks, self.banks)
+        self.site = None if options.no_sites else SecondSite(cluster, self.checks)
         self.replicas = [RedisReplica(bank) for bank in self.banks if options.has_redis]
         self.tasks = Tasks()
 
@@ -101,6 +103,8 @@ class Run:
             bank.set_up()
         if self.etcd:
             self.etcd.set_up()
+        if self.site:
+            self.site.set_up()
 
     def is_missing(self, keyspace):
         if any(each["name"] == keyspace.name for each in self.cluster.listed("keyspaces")):
@@ -131,6 +135,8 @@ class Run:
             self.tasks.start(replica.name, replica.run, self.fork(), self.ending)
         if self.standby:
             self.tasks.start("standby", self.standby.run, self.fork(), self.ending, seconds / 2)
+        if self.site:
+            self.tasks.start("second site", self.site.run, self.fork(), self.ending)
         began = time.monotonic()
         for due, name in sorted(events):
             time.sleep(max(0, began + due - time.monotonic()))
@@ -175,6 +181,8 @@ class Run:
             if self.etcd:
                 self.etcd.check(self.fork())
             self.check_banks()
+            if self.site:
+                self.site.check(self.fork())
             self.checks.check_replicas()
             self.check_temporary_keyspaces()
             if self.standby:
@@ -234,6 +242,7 @@ def parse_options():
     parser.add_argument("--no-etcd", action="store_true",
                         help="without an etcd keyspace, as for a release that has none")
     parser.add_argument("--no-standby", action="store_true", help="without a standby cluster")
+    parser.add_argument("--no-sites", action="store_true", help="without a multi-leader keyspace")
     parser.add_argument("--no-redis", dest="has_redis", action="store_false",
                         help="without a redis-server that follows with REPLICAOF")
     return parser.parse_args()
@@ -247,7 +256,7 @@ def passes(network, options, seed):
             run = Run(cluster, options, seed)
             try:
                 with contextlib.ExitStack() as followers:
-                    for follower in filter(None, (run.standby, *run.replicas)):
+                    for follower in filter(None, (run.standby, run.site, *run.replicas)):
                         followers.enter_context(follower)
                     run.play()
             finally:

@@ -25,6 +25,8 @@ EXCUSED = {
     "ostraka.get": "the same",
     "ostraka.put": "the same",
     "ostraka.once": "Redis has none: tests/process/regions_test.py",
+    "ostraka.conflicts": "Redis has none: tests/process/sites_test.py",
+    "ostraka.resolve": "the same",
     "ostraka.campaign": "Redis has none: tests/process/etcd_redis_test.py",
     "ostraka.leader": "the same",
     "ostraka.lease": "the same",

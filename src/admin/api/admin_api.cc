@@ -14,7 +14,8 @@ constexpr base::Duration kDeferLimit = base::Duration::seconds(3);
 }  // namespace
 
 AdminApi::AdminApi(port::Executor& executor, store::Store& store, cluster::ShardAgent& agent,
-                   cluster::ControlPlane& control, standby::Service& standby)
+                   cluster::ControlPlane& control, standby::Service& standby,
+                   const multi_leader::Service& sites)
     : executor_(executor),
       store_(store),
       standby_(standby),
@@ -28,7 +29,8 @@ AdminApi::AdminApi(port::Executor& executor, store::Store& store, cluster::Shard
                  .orders = control.orders(),
                  .controller = control.controller(),
                  .recovery = control.recovery(),
-                 .rings = control.rings()}),
+                 .rings = control.rings()},
+                sites),
       history_requests_({executor, store, agent.router(), agent.directory(), requests_}),
       change_stream_requests_(
           {executor, store, agent.router(), agent.directory(), history_requests_}) {}

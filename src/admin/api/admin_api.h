@@ -26,7 +26,8 @@ namespace ostraka::admin {
 class AdminApi {
  public:
   AdminApi(port::Executor& executor, store::Store& store, cluster::ShardAgent& agent,
-           cluster::ControlPlane& control, standby::Service& standby);
+           cluster::ControlPlane& control, standby::Service& standby,
+           const multi_leader::Service& sites);
 
   // As ChangeStreamRequests::handle().
   void handle(const std::string& what, const std::string& body, OnReply on_reply);

@@ -69,6 +69,9 @@ base::Result<cluster::KeyspaceDefinition> definition_for(Json order, std::uint32
         "databases 0 to 15 can be neither leaderless nor in performance mode: create a keyspace "
         "for that");
   }
+  if (definition.record.sites.is_multi_leader()) {
+    return wrong_order("databases 0 to 15 cannot be multi-leader: create a keyspace for that");
+  }
   definition.record.database = database;
   definition.record.phase = MigrationPhase::filling;
   definition.record.progress = codec::encode_progress({});

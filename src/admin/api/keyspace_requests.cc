@@ -5,6 +5,7 @@
 #include "cluster/directory/keyspace_definition.h"
 #include "cluster/directory/primary_backup_shards.h"
 #include "cluster/directory/replication_definition.h"
+#include "cluster/directory/sites_definition.h"
 #include "cluster/json_text.h"
 #include "gateway/resp/changes/group_state.h"
 #include "model/replication_descriptor.h"
@@ -32,8 +33,7 @@ const model::KeyspaceRecord* find_keyspace(const model::Directory& directory,
   return at == directory.keyspaces.end() ? nullptr : &*at;
 }
 
-base::Status claim_name_and_number(const model::Directory& directory,
-                                   model::KeyspaceRecord& record) {
+base::Status admit_keyspace(const model::Directory& directory, model::KeyspaceRecord& record) {
   for (const model::KeyspaceRecord& other : directory.keyspaces) {
     if (other.name == record.name || other.database == record.database) {
       return base::fail(base::ErrorCode::already_exists,
@@ -42,7 +42,16 @@ base::Status claim_name_and_number(const model::Directory& directory,
                                     other.name, other.database));
     }
   }
+  OSTRAKA_TRY(cluster::check_sites(directory, record));
   return cluster::assign_database(directory, record);
+}
+
+base::Result<model::KeyspaceRecord> altered_keyspace(const std::string& body,
+                                                     const model::KeyspaceRecord& keyspace,
+                                                     const model::Directory& directory) {
+  OSTRAKA_ASSIGN(model::KeyspaceRecord altered, cluster::alter_keyspace(body, keyspace));
+  OSTRAKA_TRY(cluster::check_sites(directory, altered));
+  return altered;
 }
 
 // The directory keeps the records of removed nodes, so the members select among them.
@@ -73,7 +82,8 @@ void KeyspaceRequests::create(const std::string& body, cluster::ReadDirectory no
     on_reply(std::unexpected(allowed.error()));
     return;
   }
-  auto definition = cluster::parse_keyspace(body, parts_.store.members().size());
+  auto definition =
+      cluster::parse_keyspace(body, parts_.store.members().size(), now.directory.settings);
   if (!definition.has_value()) {
     on_reply(std::unexpected(definition.error()));
     return;
@@ -83,7 +93,7 @@ void KeyspaceRequests::create(const std::string& body, cluster::ReadDirectory no
     on_reply(std::unexpected(known.error()));
     return;
   }
-  if (const base::Status is_new = claim_name_and_number(now.directory, definition->record);
+  if (const base::Status is_new = admit_keyspace(now.directory, definition->record);
       !is_new.has_value()) {
     on_reply(std::unexpected(is_new.error()));
     return;
@@ -103,6 +113,9 @@ void KeyspaceRequests::create(const std::string& body, cluster::ReadDirectory no
       !enough.has_value()) {
     on_reply(std::unexpected(enough.error()));
     return;
+  }
+  if (model::Sites& sites = definition->record.sites; sites.is_multi_leader()) {
+    sites.local.created_ms = parts_.router.log_time_now().as_milliseconds();
   }
   const cluster::NewKeyspace added =
       cluster::add_keyspace(now.directory, *definition, *initial_members);
@@ -283,7 +296,7 @@ void KeyspaceRequests::alter(const std::string& body, cluster::ReadDirectory now
   }
   const auto keyspace =
       std::ranges::find(now.directory.keyspaces, found->id, &model::KeyspaceRecord::id);
-  base::Result<model::KeyspaceRecord> altered = cluster::alter_keyspace(body, *keyspace);
+  base::Result<model::KeyspaceRecord> altered = altered_keyspace(body, *keyspace, now.directory);
   if (!altered.has_value()) {
     on_reply(std::unexpected(std::move(altered).error()));
     return;

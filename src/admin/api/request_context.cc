@@ -130,11 +130,23 @@ std::string RequestContext::name_of(model::NodeId node) const {
   return at == members.end() ? fmt::format("node {}", node.value()) : at->name;
 }
 
+base::Status RequestContext::check_multi_leader_version() const {
+  if (parts_.store.find(model::kMetaShard)->cluster_version() < model::kClusterVersionMultiLeader) {
+    return base::fail(base::ErrorCode::unsupported,
+                      "multi-leader replication needs cluster version 5: upgrade every node, and "
+                      "see --raise-version-after");
+  }
+  return {};
+}
+
 // Older members could not read the record.
 base::Status RequestContext::adapt_to_version(model::KeyspaceRecord& keyspace, bool is_new) const {
   const replica::Replica* meta_shard = parts_.store.find(model::kMetaShard);
   if (keyspace.api == model::KeyspaceApi::etcd) {
     OSTRAKA_TRY(cluster::check_etcd_version(meta_shard->cluster_version()));
+  }
+  if (keyspace.sites.is_multi_leader()) {
+    OSTRAKA_TRY(check_multi_leader_version());
   }
   OSTRAKA_TRY(cluster::check_served(keyspace.replication, meta_shard->cluster_version()));
   OSTRAKA_TRY(cluster::check_zones_version(keyspace, meta_shard->cluster_version()));

@@ -74,6 +74,7 @@ class RequestContext {
              std::string answer, OnReply on_reply);
   // Adapts the record to the cluster version. Error: unsupported, if it needs a newer version.
   [[nodiscard]] base::Status adapt_to_version(model::KeyspaceRecord& keyspace, bool is_new) const;
+  [[nodiscard]] base::Status check_multi_leader_version() const;
   [[nodiscard]] std::string name_of(model::NodeId node) const;
 
  private:

@@ -5,17 +5,20 @@
 
 namespace ostraka::admin {
 
-RequestDispatcher::RequestDispatcher(const RequestContext::Parts& parts)
+RequestDispatcher::RequestDispatcher(const RequestContext::Parts& parts,
+                                     const multi_leader::Service& sites)
     : context_(parts),
       keyspaces_(context_),
       shards_(context_),
       nodes_(context_),
       settings_(context_),
+      sites_(context_, sites),
       queries_{
           {"keyspaces", std::bind_front(&KeyspaceRequests::list_keyspaces, &keyspaces_)},
           {"shards", std::bind_front(&ShardRequests::list_shards, &shards_)},
           {"nodes", std::bind_front(&NodeRequests::list_nodes, &nodes_)},
           {"cluster", std::bind_front(&SettingsRequests::show, &settings_)},
+          {"sites", std::bind_front(&SiteRequests::show, &sites_)},
           {"keyspace/show", std::bind_front(&KeyspaceRequests::show, &keyspaces_)},
       },
       changes_{
@@ -24,6 +27,8 @@ RequestDispatcher::RequestDispatcher(const RequestContext::Parts& parts)
           {"keyspace/alter", std::bind_front(&KeyspaceRequests::alter, &keyspaces_)},
           {"node/change", std::bind_front(&NodeRequests::change_node, &nodes_)},
           {"cluster/set", std::bind_front(&SettingsRequests::change, &settings_)},
+          {"site/add", std::bind_front(&SiteRequests::add, &sites_)},
+          {"site/remove", std::bind_front(&SiteRequests::remove, &sites_)},
           {"shard/split", std::bind_front(&ShardRequests::split, &shards_)},
           {"shard/merge", std::bind_front(&ShardRequests::merge, &shards_)},
           {"shard/move", std::bind_front(&ShardRequests::move, &shards_)},

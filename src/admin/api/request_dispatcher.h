@@ -8,6 +8,7 @@
 #include "admin/api/request_context.h"
 #include "admin/api/settings_requests.h"
 #include "admin/api/shard_requests.h"
+#include "admin/api/site_requests.h"
 
 #include <map>
 #include <string>
@@ -17,7 +18,7 @@ namespace ostraka::admin {
 
 class RequestDispatcher {
  public:
-  explicit RequestDispatcher(const RequestContext::Parts& parts);
+  RequestDispatcher(const RequestContext::Parts& parts, const multi_leader::Service& sites);
 
   // `what` is the HTTP path after "/admin/". `body` and the reply are JSON. Requires that this node
   // leads the meta shard. Every request gets a reply within a bounded time.
@@ -30,6 +31,7 @@ class RequestDispatcher {
   ShardRequests shards_;
   NodeRequests nodes_;
   SettingsRequests settings_;
+  SiteRequests sites_;
   std::map<std::string_view, RequestContext::Handler> queries_;
   std::map<std::string_view, RequestContext::Handler> changes_;  // may write to the directory
 };

@@ -135,6 +135,14 @@ Json definition_of(const model::KeyspaceRecord& keyspace) {
   model::for_each_field(keyspace.replication, [&definition](const char* field, const auto& value) {
     definition[field] = value;
   });
+  if (const model::Sites& sites = keyspace.sites; sites.is_multi_leader()) {
+    definition["replication"] = model::kMultiLeaderName;
+    definition["site"] = sites.local.name;
+    definition["sites"] = sites.names;
+    definition["topology"] = model::name_of(sites.topology);
+    definition["conflict"] = model::name_of(sites.local.policy);
+    definition["site_retention_ms"] = std::uint64_t{sites.local.retention_s} * 1000;
+  }
   if (keyspace.engine != 0) {
     definition["engine"] = cluster::engine_name_of(keyspace);
   }

@@ -120,6 +120,15 @@ Guarantees promises_of_quorums(int replicas, const model::Replication& chosen) {
                                       describe_replica_count(spare), spare == 1 ? "is" : "are")};
 }
 
+Guarantees with_other_sites(Guarantees local, const model::Sites& sites) {
+  if (sites.is_multi_leader()) {
+    local.write += " at this site; other sites get it later";
+    local.read = "the latest write at this site, merged with what has arrived from other sites";
+    local.loss += "; the writes that no other site has yet, if this whole site is lost";
+  }
+  return local;
+}
+
 }  // namespace
 
 std::string session_guarantee(const model::KeyspaceRecord& keyspace) {
@@ -151,7 +160,7 @@ Guarantees guarantees_of(const model::KeyspaceRecord& keyspace) {
     case model::ReplicationKind::consensus:
       break;
   }
-  return promises_of_consensus(keyspace.replicas);
+  return with_other_sites(promises_of_consensus(keyspace.replicas), keyspace.sites);
 }
 
 Guarantees guarantees_of(const model::KeyspaceRecord& keyspace, int voters) {
@@ -162,7 +171,9 @@ Guarantees guarantees_of(const model::KeyspaceRecord& keyspace, int voters) {
   as_it_is.replicas = static_cast<std::uint8_t>(voters);
   // A single replica gives the same guarantees under every log-based replication kind.
   const bool has_log = model::descriptor_of(keyspace.replication).has_shards;
-  Guarantees promises = has_log && voters <= 1 ? promises_of_consensus(1) : guarantees_of(as_it_is);
+  Guarantees promises = has_log && voters <= 1
+                            ? with_other_sites(promises_of_consensus(1), keyspace.sites)
+                            : guarantees_of(as_it_is);
   promises.write += fmt::format(" ({} wanted)", keyspace.replicas);
   return promises;
 }

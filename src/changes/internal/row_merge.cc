@@ -21,6 +21,7 @@ RowMerge::RowMerge(const Tracker& tracker, MergedRowId after, const KeyspaceStar
                    std::size_t budget_bytes, std::function<void()> on_ready)
     : until_(tracker.view()->frontier),
       budget_bytes_(budget_bytes),
+      wanted_rows_(tracker.shards().wanted_rows()),
       on_ready_(std::move(on_ready)),
       after_(std::move(after)),
       requests_(tracker.executor(), tracker.shards()) {
@@ -82,7 +83,8 @@ void RowMerge::read_pages() {
         .end = source.upper,
         .after = cursor_of(source),
         .until = until_,
-        .page_bytes = held_bytes_ < budget_bytes_ ? std::max<std::size_t>(share, 1) : 1};
+        .page_bytes = held_bytes_ < budget_bytes_ ? std::max<std::size_t>(share, 1) : 1,
+        .rows = wanted_rows_};
     std::string storage;
     requests_.send(step.encode(storage), [this, &source](const base::Result<std::string>& results) {
       if (error_.has_value()) {

@@ -62,6 +62,7 @@ class RowMerge {
 
   const codec::Timestamp until_;
   const std::size_t budget_bytes_;
+  const codec::LogRowKind wanted_rows_;
   std::function<void()> on_ready_;
   MergedRowId after_;  // the row that was removed last
   std::list<Source> sources_;

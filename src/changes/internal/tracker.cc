@@ -38,6 +38,11 @@ bool is_idle(const ChangeLogStatus& status, Timestamp at) {
   return status.latest_change < at - kIdleAfter;
 }
 
+// The status describes only the changes. A multi-leader keyspace always logs its cells.
+bool has_wanted_rows(Shards& shards, const codec::ChangeLogStatus& status) {
+  return status.retention_ms != 0 || shards.wanted_rows() == codec::LogRowKind::cells;
+}
+
 }  // namespace
 
 Tracker::Tracker(port::Executor& executor, Shards& shards, Keyspace keyspace)
@@ -101,8 +106,8 @@ void Tracker::begin_round() {
     const auto idle = std::ranges::count_if(
         last_survey_, [this](const auto& each) { return is_idle(each.second, wanted_); });
     const Timestamp lead = std::min(idle * kLeadPerIdleShard, kLeadMax);
-    // A commit wait relies on timestamps that are not ahead of real time.
-    const bool has_lead = std::ranges::none_of(keyspaces_, &Keyspace::has_commit_wait) &&
+    // A commit wait, and the causal order between sites, rely on timestamps that follow real time.
+    const bool has_lead = std::ranges::none_of(keyspaces_, &Keyspace::needs_real_time) &&
                           lead > interval().as_microseconds();
     const Timestamp now = std::min(wanted_, timestamp_of(shards_.log_time()));
     idle_closing_ = has_lead ? std::max(wanted_, now + lead) : wanted_;
@@ -210,7 +215,7 @@ void Tracker::end_round() {
   for (const auto& [place, status] : last_survey_) {
     resolved = std::min(resolved, status.resolved());
     latest_clock = std::max(latest_clock, status.now);
-    is_recorded = is_recorded && status.retention_ms != 0;
+    is_recorded = is_recorded && has_wanted_rows(shards_, status);
   }
   if (!is_recorded && !awaits_recording_ && !keyspaces_.front().declares_stream) {
     fail({base::ErrorCode::not_found, "the keyspace has no change stream"});
@@ -362,7 +367,7 @@ std::optional<Holdup> Tracker::holdup() const {
     return Holdup{.shard = shards_.shard_at(place.first, place.second), .reason = reason};
   };
   for (const auto& [place, status] : last_survey_) {
-    if (status.retention_ms == 0) {
+    if (!has_wanted_rows(shards_, status)) {
       return holdup_at(place, "has not started to record changes");
     }
     if (status.complete_after > status.now) {

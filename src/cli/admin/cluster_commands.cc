@@ -2,6 +2,7 @@
 #include "cli/admin/admin_client.h"
 #include "cli/admin/placement_summary.h"
 #include "cli/admin/shard_verify.h"
+#include "cli/admin/site_report.h"
 #include "cli/admin/standby_report.h"
 #include "cli/commands.h"
 
@@ -61,7 +62,11 @@ class StatusCommand final : public Command {
     }
     const Json placement = placement_of(status);
     const std::string summary = placement_summary(placement);
+    const Json sites = sites_of(status);
     if (endpoint_.json) {
+      if (!site_lines(sites).empty()) {
+        status["multi_leader"] = sites["keyspaces"];
+      }
       if (!summary.empty()) {
         status["placement"] = placement;
       }
@@ -81,6 +86,7 @@ class StatusCommand final : public Command {
     if (status.contains("standby")) {
       fmt::print("{}", standby_line(standby_of(status)));
     }
+    fmt::print("{}", site_lines(sites));
     print_table(status["nodes"], {"name", "role", "term", "commit", "applied", "lag", "lease",
                                   "disk", "version", "reachable", "redis", "http", "peer"});
     fmt::print("{}", summary);
@@ -98,6 +104,12 @@ class StatusCommand final : public Command {
     const bool can_ask =
         cell(status, "leader") != "-" && status.value("cluster_version", Json(1)) >= 2;
     return can_ask ? request_quietly(endpoint_, {.path = "/admin/nodes"}).json : Json();
+  }
+
+  [[nodiscard]] Json sites_of(const Json& status) const {
+    const bool can_ask =
+        cell(status, "leader") != "-" && status.value("cluster_version", Json(1)) >= 5;
+    return can_ask ? request_quietly(endpoint_, {.path = "/admin/sites"}).json : Json();
   }
 
   // Likewise, only a leader knows more than the role.

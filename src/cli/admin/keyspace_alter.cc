@@ -90,6 +90,10 @@ void print_definition(const Json& keyspace) {
     return;
   }
   fmt::print("replication: {}\n", replication_cell(keyspace));
+  if (keyspace.contains("sites")) {
+    fmt::print("sites: {}; this is {}; 'ostraka site status' shows the lag\n",
+               console::printable(list_text(keyspace["sites"])), cell(keyspace, "site"));
+  }
   print_guarantees(keyspace);
   if (keyspace.contains("loss_window")) {
     print_loss_window(keyspace["loss_window"]);
@@ -202,7 +206,7 @@ void KeyspaceChanges::declare_alter() {
       ->needs(partition);
   alter_->add_option("--db", database_,
                      "The database number of an existing keyspace cannot be changed");
-  replication_.declare(*alter_, "Replication, only with --partition");
+  replication_.declare(*alter_, "Replication; except for --sites, only with --partition");
   alter_->footer(
       "Omitted settings are unchanged. Replicas are added and removed online, a few at a time.\n"
       "Databases 0 to 15 share one history retention: ostraka keyspace alter 0 --history 1h\n"

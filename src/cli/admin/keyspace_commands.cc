@@ -109,7 +109,8 @@ class KeyspaceCommand final : public Command {
  private:
   void declare_create() {
     create_->add_option("--db", database_,
-                        "Database number for SELECT, 16 to 65535; required except with --api etcd");
+                        "Database number for SELECT, 16 to 65535; required except with --api etcd "
+                        "or multi-leader replication");
     create_
         ->add_option("--api", api_,
                      "redis, or etcd: one shard with revisions, leases and watches, served by "
@@ -159,7 +160,8 @@ class KeyspaceCommand final : public Command {
         "  ostraka keyspace create k8s --api etcd --compact-after 30m\n"
         "  ostraka keyspace create audit --db 21 --replication primary-backup --mode availability\n"
         "  ostraka keyspace create carts --db 23 --replication leaderless \\\n"
-        "    --read-quorum 2 --write-quorum 2");
+        "    --read-quorum 2 --write-quorum 2\n"
+        "  ostraka keyspace create likes --db 24 --replication multi-leader --sites eu,us");
   }
 
   [[nodiscard]] Json definition() const {
@@ -221,7 +223,7 @@ class KeyspaceCommand final : public Command {
   }
 
   int create() {
-    if (!database_.has_value() && api_ != "etcd") {
+    if (!database_.has_value() && api_ != "etcd" && !replication_.is_multi_leader()) {
       print_error("--db is required");
       return kExitUsage;
     }
@@ -245,7 +247,7 @@ class KeyspaceCommand final : public Command {
       fmt::print("{}: {} {} with {} {}{}; clients use SELECT {}\n", name_, shards,
                  shards == "1" ? "shard" : "shards", replicas,
                  replicas == "1" ? "replica" : "replicas", shards == "1" ? "" : " each",
-                 *database_);
+                 cell(answer, "database"));
       if (body.contains("history_ms")) {
         print_history(answer);
       }

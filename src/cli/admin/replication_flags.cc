@@ -9,7 +9,7 @@ namespace ostraka::cli {
 namespace {
 
 // Converts the text to milliseconds. Returns an error message, or an empty string.
-std::string alone_after_to_ms(std::string& text) {
+std::string duration_to_ms(std::string& text) {
   const std::optional<base::Duration> span = codec::parse_span(text);
   if (!span.has_value()) {
     return fmt::format("{} is not a duration such as 500ms, 2s or 1m", text);
@@ -24,7 +24,8 @@ void ReplicationFlags::declare(CLI::App& app, const std::string& heading) {
   app.add_option("--replication", kind_,
                  "consensus (default): majority quorum; primary-backup: one primary with backups; "
                  "chain: writes enter at the head and are acknowledged by the tail; leaderless: "
-                 "read and write quorums on a hash ring")
+                 "read and write quorums on a hash ring; multi-leader: several clusters accept "
+                 "writes and merge them")
       ->group(heading);
   app.add_option("--engine", engine_,
                  "Consensus: raft, multi-paxos or zab (default: the cluster's engine)")
@@ -40,7 +41,7 @@ void ReplicationFlags::declare(CLI::App& app, const std::string& heading) {
                  "Availability mode: how long the primary waits for backups before it continues "
                  "alone (default: 1s)")
       ->type_name("TIME")
-      ->transform(CLI::Validator(alone_after_to_ms, ""))
+      ->transform(CLI::Validator(duration_to_ms, ""))
       ->group(heading);
   app.add_option("--read-quorum,--read", read_quorum_,
                  "Leaderless: read quorum (default: a majority)")
@@ -50,7 +51,24 @@ void ReplicationFlags::declare(CLI::App& app, const std::string& heading) {
       ->group(heading);
   app.add_option("--conflict", conflict_,
                  "Leaderless: conflict resolution for concurrent writes: siblings (keep all, the "
-                 "default) or last-writer-wins")
+                 "default) or last-writer-wins. Multi-leader: merge (the default), "
+                 "last-writer-wins, site-priority or siblings")
+      ->group(heading);
+  app.add_option("--sites", sites_,
+                 "Multi-leader: all sites, in the same order at each; can be altered")
+      ->delimiter(',')
+      ->group(heading);
+  app.add_option("--site", site_,
+                 "Multi-leader: this cluster's name (default: the one site that was not added)")
+      ->group(heading);
+  app.add_option("--topology", topology_,
+                 "Multi-leader: mesh (the default), star (the first site is the hub) or ring")
+      ->group(heading);
+  app.add_option("--site-retention", site_retention_ms_,
+                 "Multi-leader: a site that is away for longer catches up by a full copy "
+                 "(default: 24h)")
+      ->type_name("TIME")
+      ->transform(CLI::Validator(duration_to_ms, ""))
       ->group(heading);
 }
 
@@ -68,6 +86,12 @@ void ReplicationFlags::add_to(nlohmann::ordered_json& body) const {
   put("read_quorum", read_quorum_);
   put("write_quorum", write_quorum_);
   put("conflict", conflict_);
+  put("site", site_);
+  put("topology", topology_);
+  put("site_retention_ms", site_retention_ms_);
+  if (!sites_.empty()) {
+    body["sites"] = sites_;
+  }
 }
 
 std::string replication_cell(const nlohmann::ordered_json& keyspace) {
@@ -75,6 +99,8 @@ std::string replication_cell(const nlohmann::ordered_json& keyspace) {
   std::string text = keyspace.contains("replication") ? cell(keyspace, "replication") : "consensus";
   if (keyspace.contains("mode")) {
     text += fmt::format(" ({})", cell(keyspace, "mode"));
+  } else if (keyspace.contains("topology")) {
+    text += fmt::format(" ({}, {})", cell(keyspace, "topology"), cell(keyspace, "conflict"));
   } else if (keyspace.contains("engine")) {
     text += fmt::format(" ({})", cell(keyspace, "engine"));
   } else if (keyspace.contains("conflict")) {

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace ostraka::cli {
 
@@ -17,6 +18,7 @@ class ReplicationFlags {
   void declare(CLI::App& app, const std::string& heading);
   // Adds the flags that were given as fields of a keyspace definition.
   void add_to(nlohmann::ordered_json& body) const;
+  [[nodiscard]] bool is_multi_leader() const { return kind_ == "multi-leader"; }
 
  private:
   std::optional<std::string> kind_;
@@ -27,6 +29,10 @@ class ReplicationFlags {
   std::optional<std::uint32_t> read_quorum_;
   std::optional<std::uint32_t> write_quorum_;
   std::optional<std::string> conflict_;
+  std::vector<std::string> sites_;
+  std::optional<std::string> site_;
+  std::optional<std::string> topology_;
+  std::optional<std::uint64_t> site_retention_ms_;
 };
 
 // "consensus", "primary-backup (protection)", "leaderless (R=2 W=2, siblings)"

@@ -118,7 +118,7 @@ class StandbyCommand final : public Command {
     follow_->add_flag("--discard", discards_,
                       "Erase this cluster's data and keyspaces if it needs a new copy");
     follow_->add_flag("--skip-unsupported", skips_unsupported_,
-                      "Follow without the leaderless keyspaces and those in performance mode");
+                      "Follow without leaderless, multi-leader and performance-mode keyspaces");
     follow_->add_flag("--no-wait", returns_early_, "Return without waiting for the copy");
     follow_->footer(
         "Run it on the future standby. Nothing is erased before the primary has accepted.\n"

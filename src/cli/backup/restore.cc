@@ -185,6 +185,14 @@ class Restore {
     fmt::print("restored point {} as of {}: {} keys, already expired: {}, function libraries: {}\n",
                point().number, backup::format_timestamp(timestamp_), keys_ - expired_, expired_,
                libraries_);
+    for (const backup::RestoredDatabase& restored : plan_) {
+      if (restored.keyspace.has_value() && restored.keyspace->sites.is_multi_leader()) {
+        fmt::print(
+            "{} was multi-leader: its visible values are restored, and it is linked to other sites "
+            "only if you created it before the restore\n",
+            backup::name_of(*restored.keyspace));
+      }
+    }
     return {};
   }
 

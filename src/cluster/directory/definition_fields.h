@@ -7,11 +7,15 @@
 #include "base/result.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 
 namespace ostraka::cluster {
@@ -63,6 +67,23 @@ namespace ostraka::cluster {
     return invalid_field(fmt::format("'{}' must be a string", key));
   }
   return at->get<std::string>();
+}
+
+// `names` is indexed by the values of the enum. An omitted field leaves `choice` unchanged.
+template <typename Choice>
+[[nodiscard]] base::Status read_choice(const nlohmann::ordered_json& json, const char* key,
+                                       std::span<const std::string_view> names, Choice& choice) {
+  if (!json.contains(key)) {
+    return {};
+  }
+  OSTRAKA_ASSIGN(const std::string name, text_field(json, key));
+  const auto known = std::ranges::find(names, name);
+  if (known == names.end()) {
+    return invalid_field(fmt::format("'{}' must be {} or {}", key,
+                                     fmt::join(names.first(names.size() - 1), ", "), names.back()));
+  }
+  choice = static_cast<Choice>(known - names.begin());
+  return {};
 }
 
 }  // namespace ostraka::cluster

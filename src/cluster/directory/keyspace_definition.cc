@@ -6,6 +6,7 @@
 #include "cluster/directory/etcd_definition.h"
 #include "cluster/directory/primary_backup_shards.h"
 #include "cluster/directory/replication_definition.h"
+#include "cluster/directory/sites_definition.h"
 #include "cluster/directory/zone_definition.h"
 #include "cluster/json_text.h"
 #include "cluster/membership/members.h"
@@ -51,7 +52,8 @@ base::Status check_fields(const Json& json) {
       "api",           "compact_after_ms", "changes_ms",     "zone_replicas",  "read_replicas",
       "split_tags"};
   for (const auto& [key, value] : json.items()) {
-    if (std::ranges::find(kKnown, key) == kKnown.end() && !is_replication_field(key)) {
+    if (std::ranges::find(kKnown, key) == kKnown.end() && !is_replication_field(key) &&
+        !is_site_field(key)) {
       return invalid_field(fmt::format("'{}' is no field of a keyspace", key));
     }
   }
@@ -237,7 +239,8 @@ std::string_view text_of(model::ReadRouting reads) {
   return known == kReadSpreads.end() ? "near" : known->first;
 }
 
-base::Result<KeyspaceDefinition> parse_keyspace(base::ByteView text, std::size_t nodes) {
+base::Result<KeyspaceDefinition> parse_keyspace(base::ByteView text, std::size_t nodes,
+                                                const model::SettingsRecord& settings) {
   Json json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
   if (!json.is_object()) {
     return invalid_field("the body must be a JSON object");
@@ -257,9 +260,10 @@ base::Result<KeyspaceDefinition> parse_keyspace(base::ByteView text, std::size_t
   }
   OSTRAKA_ASSIGN(const std::uint64_t database,
                  number_field(json, "database", 0, router::kDefaultDatabases, kDatabaseMax));
+  OSTRAKA_TRY(take_sites(json, settings, record));
   OSTRAKA_TRY(choose_api(json, record));
   const bool is_etcd = record.api == model::KeyspaceApi::etcd;
-  if (database == 0 && !is_etcd) {
+  if (database == 0 && !is_etcd && !record.sites.is_multi_leader()) {
     return invalid_field(
         fmt::format("'database' is missing: the number from {} to {} by which clients "
                     "SELECT the keyspace",
@@ -318,6 +322,7 @@ base::Result<model::KeyspaceRecord> alter_keyspace(base::ByteView text, model::K
   if (json.size() < 2) {
     return invalid_field("no setting to change was given");
   }
+  OSTRAKA_TRY(take_altered_sites(json, now));
   OSTRAKA_TRY(read_zone_fields(json, now));
   OSTRAKA_TRY(alter_replication(json, now));
   OSTRAKA_TRY(read_policy(json, now));
@@ -380,7 +385,8 @@ NewKeyspace add_keyspace(model::Directory& directory, const KeyspaceDefinition& 
         .partition = added.record.partition,
         .lower = i == 0 ? std::string() : definition.split_points[i - 1],
         .upper = i == definition.split_points.size() ? std::string() : definition.split_points[i],
-        .splits_tags = added.record.split_tags};
+        .splits_tags = added.record.split_tags,
+        .site = added.record.sites.local};
     shard.initial_members = initial_members[i];
     shard.replica_nodes = initial_members[i];
     if (model::descriptor_of(added.record.replication).has_external_configuration) {

@@ -35,10 +35,11 @@ struct KeyspaceDefinition {
 // "spread":[…], "prefer_leader", "split_bytes", "split_ops", "split_tags", "shards" (slots, evenly
 // divided), "split_at":[KEY,…] (range), and those of replication_definition.h and
 // zone_definition.h. `nodes`: the number of nodes; a slots keyspace has two shards per node by
-// default. A leaderless keyspace has no split points. With "api":"etcd" (etcd_definition.h),
-// "database" is optional: see assign_database(). Errors: invalid_argument.
-[[nodiscard]] base::Result<KeyspaceDefinition> parse_keyspace(base::ByteView json,
-                                                              std::size_t nodes);
+// default. A leaderless keyspace has no split points. With "api":"etcd" (etcd_definition.h) or
+// multi-leader replication (sites_definition.h), "database" is optional: see assign_database().
+// Errors: invalid_argument.
+[[nodiscard]] base::Result<KeyspaceDefinition> parse_keyspace(
+    base::ByteView json, std::size_t nodes, const model::SettingsRecord& settings = {});
 
 // Returns the record with the fields in `json` applied; they are those of parse_keyspace(). Errors:
 // invalid_argument, also for a field that cannot change after creation.

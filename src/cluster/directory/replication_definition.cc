@@ -6,12 +6,10 @@
 #include "protocol/engines/engines.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
 #include <cstdint>
-#include <span>
 #include <string>
 
 namespace ostraka::cluster {
@@ -47,22 +45,6 @@ constexpr std::array kFieldsOfShards{
     "partition",     "shards",        "split_at",     "split_bytes",    "split_ops",
     "prefer_leader", "reads",         "history_ms",   "commit_wait_ms", "pipeline_order",
     "changes_ms",    "zone_replicas", "read_replicas"};
-
-template <typename Choice>
-base::Status read_choice(const Json& json, const char* key, std::span<const std::string_view> names,
-                         Choice& choice) {
-  if (!json.contains(key)) {
-    return {};
-  }
-  OSTRAKA_ASSIGN(const std::string name, text_field(json, key));
-  const auto known = std::ranges::find(names, name);
-  if (known == names.end()) {
-    return invalid_field(fmt::format("'{}' must be {} or {}", key,
-                                     fmt::join(names.first(names.size() - 1), ", "), names.back()));
-  }
-  choice = static_cast<Choice>(known - names.begin());
-  return {};
-}
 
 base::Status check_fields_of(ReplicationKind kind, const Json& json) {
   for (const FieldOfKind& each : kFieldsOfKinds) {
@@ -176,7 +158,10 @@ bool is_replication_field(std::string_view field) {
 
 base::Status choose_replication(const Json& json, model::KeyspaceRecord& record) {
   model::Replication& chosen = record.replication;
-  OSTRAKA_TRY(read_choice(json, "replication", model::kReplicationKindNames, chosen.kind));
+  if (!read_choice(json, "replication", model::kReplicationKindNames, chosen.kind).has_value()) {
+    return invalid_field(
+        "'replication' must be consensus, primary-backup, chain, leaderless or multi-leader");
+  }
   if (chosen.kind == ReplicationKind::primary_backup) {
     record.replicas = 2;
   }

@@ -71,6 +71,7 @@ Operation ReadChangesStep::encode(std::string& storage) const {
   write_row_id(after, out);
   return {.code = OpCode::read_changes,
           .keyspace = keyspace,
+          .flags = static_cast<std::uint32_t>(rows),
           .number = until,
           .number2 = static_cast<std::int64_t>(std::min(page_bytes, kChangePageBytesMax)),
           .key = position,
@@ -91,7 +92,8 @@ std::optional<ReadChangesStep> ReadChangesStep::decode(const Operation& step) {
       .end = step.key2,
       .after = std::move(after),
       .until = step.number,
-      .page_bytes = static_cast<std::size_t>(std::clamp<std::int64_t>(step.number2, 1, kBytesMax))};
+      .page_bytes = static_cast<std::size_t>(std::clamp<std::int64_t>(step.number2, 1, kBytesMax)),
+      .rows = step.flags == 0 ? LogRowKind::changes : LogRowKind::cells};
 }
 
 void append_change_row(std::string& rows, const ChangeRow& row) {

@@ -58,6 +58,12 @@ struct ChangeRowId {
   friend auto operator<=>(const ChangeRowId&, const ChangeRowId&) = default;
 };
 
+// The log of a multi-leader keyspace also has rows for its other sites. A reader gets one kind.
+enum class LogRowKind : std::uint8_t {
+  changes = 0,
+  cells = 1,  // in place of changes (codec/multi_leader/steps.h)
+};
+
 struct ChangeRow {
   ChangeRowId id;
   std::uint32_t count = 0;      // of the changes; at least 1
@@ -162,6 +168,7 @@ struct ReadChangesStep {
   ChangeRowId after = {};   // a row that was read, or ChangeRowId::end_of()
   Timestamp until = 0;      // inclusive
   std::size_t page_bytes = kChangePageBytesMax;
+  LogRowKind rows = LogRowKind::changes;
 
   // The operation's `value` points into `storage`, which is overwritten.
   [[nodiscard]] Operation encode(std::string& storage) const;

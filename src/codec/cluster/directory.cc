@@ -3,6 +3,7 @@
 #include "codec/cluster/directory_changes.h"
 #include "codec/cluster/keyspace_record.h"
 #include "codec/log/configuration.h"
+#include "codec/multi_leader/sites.h"
 #include "model/replication_descriptor.h"
 
 #include <algorithm>
@@ -16,6 +17,8 @@ namespace {
 constexpr std::uint8_t kNodeWithEtcdUrls = 2;
 // Since cluster version 5: a flag in the partition byte of a shard's bounds.
 constexpr std::uint8_t kSplitsTags = 0x80;
+// Likewise: the bounds end with the local site of a multi-leader keyspace.
+constexpr std::uint8_t kHasSite = 0x40;
 // For a shard with primary-backup replication.
 constexpr std::uint8_t kShardWithPrimaryConfig = 2;
 constexpr std::uint8_t kExpected = 1;
@@ -43,21 +46,31 @@ std::string key_of(Kind kind, std::uint64_t id) {
 void write_bounds(const model::ShardBounds& bounds, base::Writer& writer) {
   writer.varint(bounds.keyspace.value());
   writer.u8(static_cast<std::uint8_t>(static_cast<std::uint8_t>(bounds.partition) |
-                                      (bounds.splits_tags ? kSplitsTags : 0U)));
+                                      (bounds.splits_tags ? kSplitsTags : 0U) |
+                                      (bounds.site.name.empty() ? 0U : kHasSite)));
   writer.bytes(bounds.lower);
   writer.bytes(bounds.upper);
   writer.varint(bounds.epoch.value());
+  if (!bounds.site.name.empty()) {
+    write_local_site(bounds.site, writer);
+  }
 }
 
 void read_bounds(base::Reader& in, model::ShardBounds& bounds) {
   bounds.keyspace = read_id<model::KeyspaceId>(in);
   const std::uint8_t partition = in.u8();
   bounds.partition =
-      to_partition(static_cast<std::uint8_t>(partition & ~unsigned{kSplitsTags}), in);
+      to_partition(static_cast<std::uint8_t>(partition & ~unsigned{kSplitsTags | kHasSite}), in);
   bounds.splits_tags = (partition & kSplitsTags) != 0;
   bounds.lower = in.bytes();
   bounds.upper = in.bytes();
   bounds.epoch = model::Epoch(in.varint());
+  if ((partition & kHasSite) != 0) {
+    bounds.site = read_local_site(in);
+    if (bounds.partition != model::Partition::slots || bounds.splits_tags) {
+      in.mark_bad();
+    }
+  }
 }
 
 void write_replica_nodes(const std::vector<model::ReplicaNode>& replica_nodes,
@@ -214,6 +227,12 @@ void read_settings(base::Reader& in, model::SettingsRecord& record) {
   record.timeouts.lease_ms = in.u32();
   record.timeouts.election_ms = in.u32();
   record.prefer_leader = in.bytes();
+  while (in.ok() && in.remaining() > 0) {
+    std::vector<std::string>& addresses = record.sites[std::string(in.bytes())];
+    for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
+      addresses.emplace_back(in.bytes());
+    }
+  }
   if (!record.timeouts.is_valid()) {
     in.mark_bad();
   }
@@ -313,6 +332,13 @@ std::string encode(const model::SettingsRecord& record) {
   writer.u32(record.timeouts.lease_ms);
   writer.u32(record.timeouts.election_ms);
   writer.bytes(record.prefer_leader);
+  for (const auto& [site, addresses] : record.sites) {
+    writer.bytes(site);
+    writer.varint(addresses.size());
+    for (const std::string& address : addresses) {
+      writer.bytes(address);
+    }
+  }
   return out;
 }
 

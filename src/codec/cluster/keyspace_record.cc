@@ -1,6 +1,7 @@
 #include "codec/cluster/keyspace_record.h"
 
 #include "codec/cluster/directory.h"
+#include "codec/multi_leader/sites.h"
 #include "model/replication_descriptor.h"
 
 #include <string>
@@ -24,6 +25,8 @@ constexpr std::uint8_t kKeyspaceWithApi = 7;
 constexpr std::uint8_t kKeyspaceWithChanges = 8;
 // Since cluster version 5: adds the consensus engine, the replicas by zone and `split_tags`.
 constexpr std::uint8_t kKeyspaceWithZones = 9;
+// Since cluster version 5: adds the sites of a multi-leader keyspace.
+constexpr std::uint8_t kKeyspaceWithSites = 10;
 
 void write_zone_counts(const model::ZoneCounts& counts, base::Writer& writer) {
   writer.varint(counts.size());
@@ -43,6 +46,9 @@ void read_zone_counts(base::Reader& in, model::ZoneCounts& counts) {
 // The lowest format that can express the record, so that older members can read as much as
 // possible.
 std::uint8_t format_of_keyspace(const model::KeyspaceRecord& record) {
+  if (record.sites.is_multi_leader()) {
+    return kKeyspaceWithSites;
+  }
   if (record.engine != 0 || !record.zone_replicas.empty() || !record.read_replicas.empty() ||
       record.reads == model::ReadRouting::zone || record.split_tags) {
     return kKeyspaceWithZones;
@@ -72,7 +78,7 @@ std::uint8_t format_of_keyspace(const model::KeyspaceRecord& record) {
 }  // namespace
 
 bool is_keyspace_format(std::uint8_t version) {
-  return version >= kDirectoryFormat && version <= kKeyspaceWithZones;
+  return version >= kDirectoryFormat && version <= kKeyspaceWithSites;
 }
 
 model::Partition to_partition(std::uint8_t partition, base::Reader& in) {
@@ -158,6 +164,9 @@ void read_keyspace(base::Reader& in, std::uint8_t version, model::KeyspaceRecord
     read_zone_counts(in, record.read_replicas);
     record.split_tags = read_choice_up_to(in, std::uint8_t{1}) != 0;
   }
+  if (version >= kKeyspaceWithSites) {
+    record.sites = read_sites(in);
+  }
   if (version == kKeyspaceWithReplication || (version >= kKeyspaceWithCommitWait && in.u8() != 0)) {
     read_replication(in, record.replication);
   }
@@ -209,6 +218,9 @@ std::string encode(const model::KeyspaceRecord& record) {
       write_zone_counts(record.zone_replicas, writer);
       write_zone_counts(record.read_replicas, writer);
       writer.u8(record.split_tags ? 1 : 0);
+    }
+    if (version >= kKeyspaceWithSites) {
+      write_sites(record.sites, writer);
     }
     writer.u8(has_replication ? 1 : 0);
   }

@@ -130,6 +130,10 @@ enum class OpCode : std::uint8_t {
   // The keys as of a timestamp, as the changes that build them (codec/standby/export_changes.h).
   // key = a position, key2 = cursor, number = the timestamp, number2 = page size in bytes
   export_changes = 90,
+  // Multi-leader keyspaces (codec/multi_leader/steps.h)
+  scan_cells = 91,  // key = a position -> CellPage
+  // key -> array of the writes in conflict, each [type, member, site, ms, action, value]
+  conflicts_of = 92,
   // Writes
   // key, value, expiry_ms (0 = none), flags -> ok | nil | bytes (kSetGet: old value)
   set = 100,
@@ -243,6 +247,10 @@ enum class OpCode : std::uint8_t {
   // Standby clusters (codec/standby/steps.h)
   apply_changes = 212,      // key, value = changes of that key (codec/changes/change.h) -> ok
   set_standby_fence = 213,  // key = a position -> StandbyFenceReport
+  // Multi-leader keyspaces (codec/multi_leader/steps.h)
+  merge_cells = 214,
+  collect_cells = 215,
+  resolve_conflicts = 216,  // key: discards the values that clients do not see -> ok
   // Alone in its command, and never in a log. key = one of the script's keys, or empty; value = the
   // script for a port::ScriptRunner; key2 = its declared keys (append_qualified_key) in sharded
   // keyspaces; kScriptFollows: number2 as in `follows` -> bytes: its reply

@@ -88,13 +88,13 @@ constexpr std::pair<OpCode, OpCode> kKnown[] = {
     {OpCode::list_range, OpCode::list_find},
     {OpCode::sorted_range, OpCode::sorted_combine},
     {OpCode::stream_range, OpCode::stream_pending},
-    {OpCode::get_bit, OpCode::export_changes},
+    {OpCode::get_bit, OpCode::conflicts_of},
     {OpCode::set, OpCode::check_keys},
     {OpCode::list_push, OpCode::list_insert},
     {OpCode::sorted_put, OpCode::sorted_combine_store},
     {OpCode::run_script, OpCode::shard_lock},
     {OpCode::stream_add, OpCode::stream_claim_idle},
-    {OpCode::set_bit, OpCode::set_standby_fence},
+    {OpCode::set_bit, OpCode::resolve_conflicts},
 };
 
 constexpr std::array<bool, 256> kIsKnown = [] {
@@ -271,7 +271,7 @@ bool is_removal(OpCode code) {
          (code >= OpCode::lock && code <= OpCode::shard_lock) || code == OpCode::retain_history ||
          code == OpCode::choose_snapshot_timestamp || code == OpCode::set_fence ||
          code == OpCode::close_timestamp || code == OpCode::retain_changes ||
-         code == OpCode::set_standby_fence;
+         code == OpCode::set_standby_fence || code == OpCode::collect_cells;
 }
 
 // Such an operation removes the fields' TTLs, or deletes the fields by an expiry in the past.

@@ -43,6 +43,7 @@ bool is_known_failure(std::uint8_t failure) {
     case Failure::read_only:
     case Failure::loading:
     case Failure::string_too_large:
+    case Failure::not_mergeable:
       return true;
   }
   return false;

@@ -64,6 +64,8 @@ enum class Failure : std::uint8_t {
   // The operation would return or copy more of a string than one operation may. For `get`, the
   // detail is a LongString (codec/types/long_string.h).
   string_too_large = 34,
+  // A multi-leader keyspace refuses the whole command, and nothing was done. The detail says why.
+  not_mergeable = 35,
 };
 
 class ResultWriter {

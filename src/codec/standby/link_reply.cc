@@ -57,7 +57,7 @@ base::Error link_error_of(base::ByteView text) {
             link_context_of(rest.substr(std::min(space + 1, rest.size())))};
   }
   if (text.starts_with("ERR unknown command")) {  // the text goes on to quote the request
-    return {ErrorCode::unsupported, "the server does not know OSTRAKA.STANDBY: upgrade it"};
+    return {ErrorCode::unsupported, "the server cannot replicate to another cluster: upgrade it"};
   }
   const auto* const refusal = std::ranges::find_if(
       kLinkRefusals, [text](const auto& each) { return text.starts_with(each.first); });

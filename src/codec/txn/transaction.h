@@ -117,7 +117,13 @@ void write_lock_conflict(const LockConflict& refusal, ResultWriter& out);
   return (code >= OpCode::mvcc_status && code <= OpCode::export_chunks) ||
          (code >= OpCode::retain_history && code <= OpCode::set_fence) ||
          code == OpCode::shard_lock || is_change_log_operation(code) ||
-         code == OpCode::export_changes || code == OpCode::set_standby_fence;
+         code == OpCode::export_changes || code == OpCode::set_standby_fence ||
+         code == OpCode::scan_cells;
+}
+// Whether only a multi-leader keyspace has the operation.
+[[nodiscard]] constexpr bool is_cell_operation(OpCode code) {
+  return code == OpCode::scan_cells || code == OpCode::conflicts_of ||
+         (code >= OpCode::merge_cells && code <= OpCode::resolve_conflicts);
 }
 // Whether the operation covers keys that it does not name.
 [[nodiscard]] constexpr bool is_range_operation(OpCode code) {

@@ -102,6 +102,7 @@ ostraka_module(
     server/latency_events.cc
     types/string/lcs.cc
     consistency/leaderless_commands.cc
+    consistency/conflict_commands.cc
     acl/acl_commands.cc
     server/admin_commands.cc
     client/client_commands.cc
@@ -239,6 +240,7 @@ ostraka_module(
     command/key_specs.h
     server/latency_events.h
     consistency/leaderless_commands.h
+    consistency/conflict_commands.h
     command/local.h
     acl/authentication.h
     server/monitors.h

@@ -102,6 +102,7 @@ struct Options {
   // The change streams that the node reads. Must outlive the server. Null: there are none.
   changes::Streams* changes = nullptr;
   StandbyHandler standby = {};  // unset: OSTRAKA.STANDBY is refused
+  StandbyHandler site = {};     // likewise for OSTRAKA.SITE
   // Size of the tracking table (tracking-table-max-keys); 0: limited only by memory.
   std::size_t tracked_keys_max = 1'000'000;
   std::string password;  // of the default user; empty: no password is required

@@ -197,6 +197,9 @@ base::Status Applier::define_shard(codec::EntryReader& reader) {
   // Only the first definition counts: other bounds would expose another shard's keys or hide ours.
   if (!state_.meta.extent.bounds().has_value()) {
     state_.set_bounds(std::move(bounds));
+    if (state_.meta.extent.is_multi_leader()) {
+      state_.change_log.begin_for_sites(state_.meta.extent.bounds()->keyspace);
+    }
     // Shards with bounds exist only from version 2 on, and a new shard gets no raise entry.
     state_.meta.applied.cluster_version =
         std::max(state_.meta.applied.cluster_version, model::ClusterVersion(2));

@@ -6,6 +6,11 @@
 #include "codec/types/collection.h"
 #include "kv/change_log/change_log_operations.h"
 #include "kv/etcd/etcd_shard.h"
+#include "kv/multi_leader/admission.h"
+#include "kv/multi_leader/cell_merge.h"
+#include "kv/multi_leader/cell_scan.h"
+#include "kv/multi_leader/conflicts.h"
+#include "kv/multi_leader/local_writes.h"
 #include "kv/mvcc/mvcc_operations.h"
 #include "kv/mvcc/mvcc_reads.h"
 #include "kv/reshard/migration_chunks.h"
@@ -32,6 +37,14 @@ base::Status Operations::execute(std::span<const Operation> operations, model::L
 }
 
 base::Result<bool> Operations::check_read_set(std::span<const Operation> operations, Writer& out) {
+  if (state_.meta.extent.is_multi_leader()) [[unlikely]] {
+    for (const Operation& operation : operations) {
+      if (const std::string refusal = multi_leader_refusal(operation); !refusal.empty()) {
+        out.failure(Failure::not_mergeable, refusal);
+        return false;
+      }
+    }
+  }
   OSTRAKA_ASSIGN(const Operation* const guard, first_failed_check(operations));
   if (guard != nullptr) {
     guard->code != OpCode::set_if_absent_all ? out.aborted() : out.integer(0);
@@ -52,10 +65,51 @@ base::Status Operations::perform_all(std::span<const Operation> operations, mode
   if (state_.changes.is_on()) [[unlikely]] {
     return perform_watched(operations, out);
   }
+  const bool is_multi_leader = state_.meta.extent.is_multi_leader();
   for (const Operation& operation : operations) {
-    OSTRAKA_TRY(perform(operation, out));
+    OSTRAKA_TRY(is_multi_leader ? perform_at_site(operation, out) : perform(operation, out));
   }
   return {};
+}
+
+base::Status Operations::perform_at_site(const Operation& operation, Writer& out) {
+  // The commands of a script come here one by one.
+  if (codec::is_read(operation.code) || codec::is_cell_operation(operation.code) ||
+      operation.code == OpCode::script_done) {
+    return perform(operation, out);
+  }
+  OSTRAKA_ASSIGN(const std::string refusal, multi_leader_size_refusal(keys_, operation));
+  if (!refusal.empty()) {
+    out.failure(Failure::refused, "ERR " + refusal);
+    return {};
+  }
+  if (state_.is_dry_run()) {
+    return perform(operation, out);
+  }
+  state_.change_log.begin_capture();
+  const base::Status performed = perform(operation, out);
+  const base::ByteView changes = state_.change_log.end_capture();
+  OSTRAKA_TRY(performed);
+  return record_local_write(keys_, operation, changes, index_);
+}
+
+base::Status Operations::perform_on_cells(const Operation& operation, Writer& out) {
+  if (!state_.meta.extent.is_multi_leader()) {
+    out.failure(Failure::refused, "ERR this command is only for multi-leader keyspaces");
+    return {};
+  }
+  switch (operation.code) {
+    case OpCode::scan_cells:
+      return answer_scan_cells(state_, operation, out);
+    case OpCode::conflicts_of:
+      return answer_conflicts(keys_, operation, out);
+    case OpCode::merge_cells:
+      return merge_cells(keys_, operation, index_, out);
+    case OpCode::collect_cells:
+      return collect_cells(keys_, operation, index_, out);
+    default:
+      return resolve_conflicts(keys_, operation, index_, out);
+  }
 }
 
 base::Status Operations::perform_watched(std::span<const Operation> operations, Writer& out) {
@@ -71,7 +125,8 @@ base::Status Operations::perform_watched(std::span<const Operation> operations, 
     if (looks && overwrites) {
       OSTRAKA_TRY(keys_.edit(operation.keyspace, operation.key));
     }
-    OSTRAKA_TRY(perform(operation, out));
+    OSTRAKA_TRY(state_.meta.extent.is_multi_leader() ? perform_at_site(operation, out)
+                                                     : perform(operation, out));
     changes.end_operation(operation);
   }
   return {};
@@ -119,6 +174,12 @@ base::Result<const codec::Operation*> Operations::first_failed_check(
 
 base::Status Operations::read(const Operation& operation, Writer& out) {
   OSTRAKA_ASSERT(codec::is_read(operation.code), "not a read");
+  if (state_.meta.extent.is_multi_leader()) [[unlikely]] {
+    if (const std::string refusal = multi_leader_refusal(operation); !refusal.empty()) {
+      out.failure(Failure::not_mergeable, refusal);
+      return {};
+    }
+  }
   return perform(operation, out);
 }
 
@@ -235,6 +296,9 @@ base::Status Operations::perform_other(const Operation& operation, Writer& out) 
   }
   if (operation.code == OpCode::set_standby_fence) {
     return set_standby_fence(keys_, operation, index_, out);
+  }
+  if (codec::is_cell_operation(operation.code)) {
+    return perform_on_cells(operation, out);
   }
   if (operation.code == OpCode::value_of) {
     return answer_value_of(keys_, operation, out);

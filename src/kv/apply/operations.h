@@ -105,6 +105,9 @@ class Operations {
       std::span<const Operation> operations);
   // Performs the operations and records key changes and events for the KeyWatcher.
   [[nodiscard]] base::Status perform_watched(std::span<const Operation> operations, Writer& out);
+  // Performs an operation of a multi-leader keyspace, and updates the cells of the keys it writes.
+  [[nodiscard]] base::Status perform_at_site(const Operation& operation, Writer& out);
+  [[nodiscard]] base::Status perform_on_cells(const Operation& operation, Writer& out);
   // The dispatcher for all op codes, which codec defines.
   [[nodiscard]] base::Status perform(const Operation& operation, Writer& out);
   // The operations whose expiry is relative to the log time.

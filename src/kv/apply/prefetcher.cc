@@ -4,6 +4,7 @@
 #include "codec/txn/transaction.h"
 #include "codec/types/collection.h"
 #include "kv/apply/limits.h"
+#include "kv/multi_leader/key_cells.h"
 #include "kv/txn/plain_commands.h"
 #include "kv/types/collection/collection.h"
 #include "kv/types/collection/collection_operations.h"
@@ -156,8 +157,11 @@ void Prefetcher::read_for(const Operation& operation) {
   if (reads_nothing(operation) || !state_.meta.extent.holds(operation)) {
     return;
   }
+  if (state_.meta.extent.is_multi_leader()) {
+    read_member_cells(operation);
+  }
   const bool needs_dry_run =
-      reads_unnamed_keys(operation.code) ||
+      operation.code == OpCode::merge_cells || reads_unnamed_keys(operation.code) ||
       (names_stored_keys(operation) && read_keys(operation) == Record::has_rows);
   // An import writes rows without reading them.
   if (needs_dry_run && operation.code != OpCode::import_chunk && is_dry_run_due()) {
@@ -175,6 +179,9 @@ Prefetcher::Record Prefetcher::read_keys(const Operation& operation) {
   Record worst = Record::complete;
   codec::visit_keys(operation, [&](model::KeyspaceId keyspace, base::ByteView key) {
     LiveRecord live;
+    if (state_.meta.extent.is_multi_leader()) {
+      std::ignore = keys_.find_at(keyspace, position_of({CellKind::head, key}), live);
+    }
     if (!keys_.find(keyspace, key, live).has_value()) {
       worst = Record::unread;
     } else if (live.type != 0 && is_row_encoded(live.value)) {  // even if it has expired
@@ -183,6 +190,25 @@ Prefetcher::Record Prefetcher::read_keys(const Operation& operation) {
     return true;
   });
   return worst;
+}
+
+// A dry run does not update cells, so it would not read them.
+void Prefetcher::read_member_cells(const Operation& operation) {
+  const std::optional<MemberNames> names = member_names_of(operation);
+  if (!names.has_value() || codec::is_read(operation.code)) {
+    return;
+  }
+  const codec::DataType type = operation.code == OpCode::sorted_put
+                                   ? codec::DataType::sorted_set
+                                   : codec::type_in(operation.flags);
+  KeyCells cells(keys_, operation.key);
+  codec::ListReader items(operation.value);
+  base::ByteView item;
+  for (std::size_t i = 0; items.next(item); ++i) {
+    if (i % names->step == names->first && item.size() <= kElementNameMax) {
+      std::ignore = cells.find_member(member_name(type, item));
+    }
+  }
 }
 
 void Prefetcher::read_members(const Operation& operation) {

@@ -48,6 +48,7 @@ class Prefetcher {
   [[nodiscard]] bool reads_nothing(const Operation& operation) const;
   // The worst outcome among the operation's keys.
   [[nodiscard]] Record read_keys(const Operation& operation);
+  void read_member_cells(const Operation& operation);
   void read_members(const Operation& operation);
   [[nodiscard]] bool is_dry_run_due();
   void dry_run(const Operation& operation);

@@ -16,6 +16,7 @@ namespace ostraka::kv {
 namespace {
 
 constexpr std::uint8_t kRowFormat = 1;
+constexpr std::uint8_t kCellRowFormat = 2;
 constexpr std::size_t kRowHeaderBytes = 1 + 4;
 // Scores and counters fit, and cost less than their change's other fields.
 constexpr std::size_t kShortValueBytes = 32;
@@ -31,9 +32,15 @@ std::int64_t standby_retention_ms(const ShardState& state, model::KeyspaceId key
   return is_client_keyspace(keyspace) ? state.standby_fence.retention_ms : 0;
 }
 
+// The retention that a standby or the other sites of a multi-leader keyspace need.
+std::int64_t replication_retention_ms(const ShardState& state, model::KeyspaceId keyspace) {
+  return std::max(standby_retention_ms(state, keyspace),
+                  std::int64_t{bounds_of(state).site.retention_s} * 1000);
+}
+
 std::int64_t trim_due_ms(const ShardState& state, model::KeyspaceId keyspace,
                          const ChangeStreamState& stream) {
-  return stream.trim_due_ms(std::max(stream.setting_ms, standby_retention_ms(state, keyspace)));
+  return stream.trim_due_ms(std::max(stream.setting_ms, replication_retention_ms(state, keyspace)));
 }
 
 void remove_rows(ShardState& state, const port::FamilyRange& rows) {
@@ -42,9 +49,10 @@ void remove_rows(ShardState& state, const port::FamilyRange& rows) {
 
 }  // namespace
 
-base::Status decode_change_row(base::ByteView value, codec::ChangeRow& row) {
+base::Result<codec::LogRowKind> decode_change_row(base::ByteView value, codec::ChangeRow& row) {
   base::Reader in(value);
-  if (in.u8() != kRowFormat && in.ok()) {
+  const std::uint8_t format = in.u8();
+  if (format != kRowFormat && format != kCellRowFormat && in.ok()) {
     return base::fail(base::ErrorCode::format_unknown, "change log row");
   }
   row.count = in.u32();
@@ -52,7 +60,7 @@ base::Status decode_change_row(base::ByteView value, codec::ChangeRow& row) {
   if (row.count == 0 || row.count > row.changes.size()) {
     return base::fail(base::ErrorCode::corruption, "change log row");
   }
-  return {};
+  return format == kCellRowFormat ? codec::LogRowKind::cells : codec::LogRowKind::changes;
 }
 
 const ChangeStreamState* ChangeLog::find(model::KeyspaceId keyspace) const {
@@ -66,11 +74,11 @@ std::int64_t ChangeLog::setting_of(model::KeyspaceId keyspace) const {
 }
 
 std::int64_t ChangeLog::retention_of(model::KeyspaceId keyspace) const {
-  return std::max(setting_of(keyspace), standby_retention_ms(state_, keyspace));
+  return std::max(setting_of(keyspace), replication_retention_ms(state_, keyspace));
 }
 
 void ChangeLog::set_retention(model::KeyspaceId keyspace, std::int64_t setting_ms) {
-  if (setting_ms <= 0 && standby_retention_ms(state_, keyspace) == 0) {
+  if (setting_ms <= 0 && replication_retention_ms(state_, keyspace) == 0) {
     if (streams_.erase(keyspace) > 0) {
       is_dirty_ = true;
       open_rows_.erase(keyspace);
@@ -80,11 +88,21 @@ void ChangeLog::set_retention(model::KeyspaceId keyspace, std::int64_t setting_m
     return;
   }
   const auto [stream, is_new] = streams_.try_emplace(keyspace);
+  // A multi-leader keyspace has logged only cells so far.
+  const bool lacks_changes =
+      state_.meta.extent.is_multi_leader() && stream->second.setting_ms == 0 && setting_ms > 0;
   stream->second.setting_ms = std::clamp<std::int64_t>(setting_ms, 0, codec::kRetentionMsMax);
   is_dirty_ = true;
-  if (is_new) {
+  if (is_new || lacks_changes) {
     restart(keyspace);
   }
+}
+
+void ChangeLog::begin_for_sites(model::KeyspaceId keyspace) {
+  // The entry that defines a shard has no log time.
+  const auto created = base::WallTime::from_milliseconds(bounds_of(state_).site.created_ms);
+  streams_[keyspace].intact_since = std::max<codec::Timestamp>(MvccState::timestamp_of(created), 1);
+  restart(keyspace);
 }
 
 // Unrecorded writes may have the current timestamp, so recorded writes need a later one.
@@ -126,19 +144,41 @@ base::Status ChangeLog::begin_entry() {
       // closed. The survivor's clock may be far behind that, so the bound uses this entry's time.
       stream.complete_after = std::max(
           stream.complete_after, MvccState::bounded(state_.mvcc.now() + codec::kTimestampSkewMax));
+      if (state_.meta.extent.is_multi_leader()) {
+        stream.intact_since = std::max(stream.intact_since + 1, state_.mvcc.now());
+      }
       is_dirty_ = true;
     }
     if (trim_due_ms(state_, keyspace, stream) <= state_.meta.applied.log_time.as_milliseconds()) {
-      OSTRAKA_TRY(trim(keyspace, stream));
+      stream.trim(MvccState::timestamp_of(state_.meta.applied.log_time), retention_of(keyspace));
+      OSTRAKA_TRY(drop_trimmed_rows(keyspace, stream));
     }
   }
   return {};
 }
 
+void ChangeLog::trim_until(model::KeyspaceId keyspace, codec::Timestamp horizon) {
+  const auto found = streams_.find(keyspace);
+  if (found == streams_.end() || !state_.meta.extent.is_multi_leader()) {
+    return;
+  }
+  ChangeStreamState& stream = found->second;
+  // One millisecond back, because this entry may still add rows at the log time.
+  const codec::Timestamp until =
+      std::min(horizon, MvccState::timestamp_of(state_.meta.applied.log_time) -
+                            ((stream.setting_ms + 1) * codec::kTimestampsPerMs));
+  if (stream.oldest_change != 0 && stream.oldest_change <= until) {
+    stream.trim(until, 0);
+    if (const base::Status dropped = drop_trimmed_rows(keyspace, stream); !dropped.has_value()) {
+      fail(dropped.error());
+    }
+  }
+}
+
 // Unwritten rows have the shard's own anchor, and a merge writes everything out first. Every
 // replica therefore finds all anchors that have rows, whatever its engine has received.
-base::Status ChangeLog::trim(model::KeyspaceId keyspace, ChangeStreamState& stream) {
-  stream.trim(MvccState::timestamp_of(state_.meta.applied.log_time), retention_of(keyspace));
+base::Status ChangeLog::drop_trimmed_rows(model::KeyspaceId keyspace,
+                                          const ChangeStreamState& stream) {
   is_dirty_ = true;
   const model::ShardBounds& bounds = bounds_of(state_);
   OSTRAKA_ASSIGN(const std::vector<std::string> anchors,
@@ -163,10 +203,54 @@ void ChangeLog::limit_old_value(codec::Change& change) {
 }
 
 void ChangeLog::append(model::KeyspaceId keyspace, const codec::Change& change, bool repeats_key) {
+  if (state_.meta.extent.is_multi_leader()) {
+    if (is_capturing_) {
+      codec::Change captured = change;
+      captured.old_value.reset();
+      captured.is_old_value_omitted = change.had_value();
+      codec::append_change(captured_, captured, repeats_key && !captured_.empty());
+    }
+    if (setting_of(keyspace) == 0) {
+      return;  // other sites read only the cells
+    }
+  }
   if (row_bytes_ > kEntryChangeBytesMax) [[unlikely]] {
     return;  // end_entry() interrupts the streams
   }
   OpenRow& row = open_rows_[keyspace];
+  extend_row(keyspace, row);
+  codec::append_change(row.value, change, repeats_key && row.count > 1);
+  if (row.value.size() >= codec::kChangeRowBytes) {
+    close_row(keyspace, row);
+  }
+}
+
+void ChangeLog::append_cell(model::KeyspaceId keyspace, base::ByteView cell) {
+  if (row_bytes_ > kEntryChangeBytesMax) [[unlikely]] {
+    return;  // as in append(); the other sites then copy the keyspace
+  }
+  extend_row(keyspace, open_cells_);
+  open_cells_.value.append(cell);
+  if (open_cells_.value.size() >= codec::kChangeRowBytes) {
+    close_row(keyspace, open_cells_);
+  }
+}
+
+void ChangeLog::begin_capture() {
+  if (captured_.capacity() > 2 * codec::kChangeRowBytes) {
+    std::string().swap(captured_);
+  }
+  captured_.clear();
+  is_capturing_ = true;
+}
+
+base::ByteView ChangeLog::end_capture() {
+  is_capturing_ = false;
+  return captured_;
+}
+
+// Prepares the row for one more item, and counts it.
+void ChangeLog::extend_row(model::KeyspaceId keyspace, OpenRow& row) {
   if (row.timestamp != timestamp_) {
     close_row(keyspace, row);
     row.timestamp = timestamp_;
@@ -179,11 +263,7 @@ void ChangeLog::append(model::KeyspaceId keyspace, const codec::Change& change, 
       stream.latest_change = std::max(stream.latest_change, timestamp_);
     }
   }
-  codec::append_change(row.value, change, repeats_key && row.count > 0);
   ++row.count;
-  if (row.value.size() >= codec::kChangeRowBytes) {
-    close_row(keyspace, row);
-  }
 }
 
 void ChangeLog::close_row(model::KeyspaceId keyspace, OpenRow& row) {
@@ -202,7 +282,7 @@ void ChangeLog::close_row(model::KeyspaceId keyspace, OpenRow& row) {
   }
   std::string header;
   base::Writer out(header);
-  out.u8(kRowFormat);
+  out.u8(row.has_cells ? kCellRowFormat : kRowFormat);
   out.u32(count);
   value.replace(0, kRowHeaderBytes, header);
   const model::ShardBounds& bounds = bounds_of(state_);
@@ -222,6 +302,9 @@ void ChangeLog::close_row(model::KeyspaceId keyspace, OpenRow& row) {
 base::Status ChangeLog::end_entry() {
   for (auto& [keyspace, row] : open_rows_) {
     close_row(keyspace, row);
+  }
+  if (open_cells_.count > 0) {
+    close_row(bounds_of(state_).keyspace, open_cells_);
   }
   if (std::exchange(row_bytes_, 0) > kEntryChangeBytesMax) {
     interrupt_all();
@@ -249,6 +332,8 @@ base::Status ChangeLog::load() {
   streams_.clear();
   is_dirty_ = false;
   open_rows_.clear();
+  open_cells_.count = 0;
+  is_capturing_ = false;
   unwritten_.clear();
   row_bytes_ = 0;
   old_value_bytes_ = 0;

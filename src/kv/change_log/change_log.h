@@ -31,6 +31,7 @@
 namespace ostraka::codec {
 struct Change;
 struct ChangeRow;
+enum class LogRowKind : std::uint8_t;
 }  // namespace ostraka::codec
 
 namespace ostraka::kv {
@@ -44,7 +45,8 @@ inline constexpr std::size_t kEntryOldValueBytesMax = std::size_t{64} << 20;
 inline constexpr std::size_t kEntryChangeBytesMax = std::size_t{1} << 30;
 
 // Splits a stored row into `count` and `changes`. Errors: corruption, format_unknown.
-[[nodiscard]] base::Status decode_change_row(base::ByteView value, codec::ChangeRow& row);
+[[nodiscard]] base::Result<codec::LogRowKind> decode_change_row(base::ByteView value,
+                                                                codec::ChangeRow& row);
 
 class ChangeLog {
  public:
@@ -62,12 +64,16 @@ class ChangeLog {
   [[nodiscard]] const ChangeStreamStates& streams() const { return streams_; }
   // Null if the keyspace has no stream.
   [[nodiscard]] const ChangeStreamState* find(model::KeyspaceId keyspace) const;
-  // The keyspace's own retention in ms, and the longer of that and the standby fence's retention.
+  // The keyspace's own retention in ms, and the longest that it, a standby or other sites need.
   [[nodiscard]] std::int64_t setting_of(model::KeyspaceId keyspace) const;
   [[nodiscard]] std::int64_t retention_of(model::KeyspaceId keyspace) const;
   // Changes the keyspace's own retention. The stream exists while retention_of() is not 0, so call
   // this also after the fence has changed. Starting a stream advances the shard's clock.
   void set_retention(model::KeyspaceId keyspace, std::int64_t setting_ms);
+  // Starts the stream of a new shard of a multi-leader keyspace. That stream never ends.
+  void begin_for_sites(model::KeyspaceId keyspace);
+  // Drops the rows that all other sites have, unless the keyspace's own retention keeps them.
+  void trim_until(model::KeyspaceId keyspace, codec::Timestamp horizon);
   // Keys changed without being recorded, so the streams are complete only after the shard's clock.
   void interrupt_all();
   // The same for one keyspace. Also advances the clock, so that the very next write is recorded.
@@ -79,10 +85,17 @@ class ChangeLog {
   [[nodiscard]] base::Status begin_entry();
   // Sets the timestamp of subsequent changes.
   void write_at(codec::Timestamp timestamp) { timestamp_ = timestamp; }
+  [[nodiscard]] codec::Timestamp timestamp() const { return timestamp_; }
   // Applies kEntryOldValueBytesMax. Call once for each change.
   void limit_old_value(codec::Change& change);
   // Requires that the keyspace has a stream. `repeats_key`: the previous call had the same key.
   void append(model::KeyspaceId keyspace, const codec::Change& change, bool repeats_key = false);
+  // Appends one encoded codec::NamedCell for the other sites of a multi-leader keyspace.
+  void append_cell(model::KeyspaceId keyspace, base::ByteView cell);
+  // In a multi-leader keyspace, end_capture() returns the changes since begin_capture(), without
+  // their old values. The result is valid until the next capture.
+  void begin_capture();
+  [[nodiscard]] base::ByteView end_capture();
   // Records an error that the write cannot return itself. end_entry() then returns it.
   void fail(const base::Error& error) { failure_ = failure_.value_or(error); }
   [[nodiscard]] base::Status end_entry();
@@ -104,17 +117,23 @@ class ChangeLog {
     std::string value;
     codec::Timestamp timestamp = 0;
     std::uint32_t count = 0;
+    bool has_cells = false;
   };
 
   void interrupt(model::KeyspaceId keyspace);
+  void extend_row(model::KeyspaceId keyspace, OpenRow& row);
   void close_row(model::KeyspaceId keyspace, OpenRow& row);
-  [[nodiscard]] base::Status trim(model::KeyspaceId keyspace, ChangeStreamState& stream);
+  [[nodiscard]] base::Status drop_trimmed_rows(model::KeyspaceId keyspace,
+                                               const ChangeStreamState& stream);
 
   ShardState& state_;
   ChangeStreamStates streams_;
   bool is_dirty_ = false;
-  std::map<model::KeyspaceId, OpenRow> open_rows_;  // all empty between entries
+  std::map<model::KeyspaceId, OpenRow> open_rows_;      // all empty between entries
+  OpenRow open_cells_{.value = {}, .has_cells = true};  // likewise
   std::deque<UnwrittenRow> unwritten_;
+  bool is_capturing_ = false;
+  std::string captured_;
   // Of the current entry:
   codec::Timestamp timestamp_ = 0;
   std::size_t row_bytes_ = 0;

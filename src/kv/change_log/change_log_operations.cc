@@ -2,6 +2,7 @@
 
 #include "base/planted_bug.h"
 #include "codec/changes/change_log.h"
+#include "codec/multi_leader/steps.h"
 #include "kv/change_log/page_reader.h"
 #include "kv/standby/fence.h"
 
@@ -33,26 +34,14 @@ codec::Timestamp oldest_pending(const LockTable& locks) {
   return planted(base::PlantedBug::kv_frontier_past_intent) ? 0 : oldest;
 }
 
-codec::ChangeLogStatus status_of(const ShardState& state, model::KeyspaceId keyspace) {
-  const std::optional<model::ShardBounds>& bounds = state.meta.extent.bounds();
-  const ChangeStreamState* const found = state.change_log.find(keyspace);
-  const ChangeStreamState stream = found != nullptr ? *found : ChangeStreamState();
-  return {.upper = bounds.has_value() ? bounds->upper : std::string(),
-          .now = state.mvcc.now(),
-          .oldest_pending = oldest_pending(state.locks),
-          .latest_change = stream.latest_change,
-          .complete_after = stream.complete_after,
-          .retention_ms = state.change_log.retention_of(keyspace),
-          .setting_ms = stream.setting_ms};
-}
-
 base::Status read_changes(const ShardState& state, const codec::Operation& operation,
                           codec::ResultWriter& out) {
   const std::optional<codec::ReadChangesStep> step = codec::ReadChangesStep::decode(operation);
-  const codec::ChangeLogStatus status = status_of(state, operation.keyspace);
+  const codec::ChangeLogStatus status = change_log_status_of(state, operation.keyspace);
   if (!step.has_value() || !state.is_reading()) {  // a page in a log entry would fill its session
     out.failure(Failure::bad_arguments);
-  } else if (status.retention_ms == 0) {
+  } else if (step->rows == codec::LogRowKind::cells ? !state.meta.extent.is_multi_leader()
+                                                    : status.retention_ms == 0) {
     out.failure(Failure::no_change_stream);
   } else if (step->after < codec::ChangeRowId::end_of(status.complete_after)) {
     out.failure(Failure::cursor_too_old);
@@ -76,6 +65,8 @@ void write_change_log(ShardState& state, const codec::Operation& operation,
   if (codec::NoteLostChangesStep::matches(operation)) {
     state.change_log.note_lost_writes();
     note_lost_standby_writes(state);
+  } else if (codec::TrimCellLogStep::matches(operation)) {
+    state.change_log.trim_until(operation.keyspace, MvccState::bounded(operation.number));
   } else if (operation.code == OpCode::retain_changes) {
     const auto step = codec::RetainChangesStep::decode(operation);
     state.change_log.set_retention(step.keyspace, step.retention_ms);
@@ -89,10 +80,26 @@ void write_change_log(ShardState& state, const codec::Operation& operation,
     state.mvcc.reach(closed + 1);
   }
   state.write_at(state.mvcc.now());
-  codec::write_change_log_status(status_of(state, operation.keyspace), out);
+  codec::write_change_log_status(change_log_status_of(state, operation.keyspace), out);
 }
 
 }  // namespace
+
+codec::ChangeLogStatus change_log_status_of(const ShardState& state, model::KeyspaceId keyspace) {
+  const std::optional<model::ShardBounds>& bounds = state.meta.extent.bounds();
+  const ChangeStreamState* const found = state.change_log.find(keyspace);
+  const ChangeStreamState stream = found != nullptr ? *found : ChangeStreamState();
+  return {.upper = bounds.has_value() ? bounds->upper : std::string(),
+          .now = state.mvcc.now(),
+          .oldest_pending = oldest_pending(state.locks),
+          .latest_change = stream.latest_change,
+          .complete_after = stream.complete_after,
+          // The log that other sites need has no changes, so it must not pass for a stream.
+          .retention_ms = state.meta.extent.is_multi_leader()
+                              ? stream.setting_ms
+                              : state.change_log.retention_of(keyspace),
+          .setting_ms = stream.setting_ms};
+}
 
 base::Status perform_change_log_operation(ShardState& state, const codec::Operation& operation,
                                           codec::ResultWriter& out) {
@@ -103,7 +110,7 @@ base::Status perform_change_log_operation(ShardState& state, const codec::Operat
   } else if (operation.code == OpCode::read_changes) {
     return read_changes(state, operation, out);
   } else if (operation.code == OpCode::change_log_status) {
-    codec::write_change_log_status(status_of(state, operation.keyspace), out);
+    codec::write_change_log_status(change_log_status_of(state, operation.keyspace), out);
   } else {
     write_change_log(state, operation, out);
   }

@@ -5,6 +5,7 @@
 
 #include "base/result.h"
 #include "base/time.h"
+#include "codec/changes/change_log.h"
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
 #include "kv/state/shard_state.h"
@@ -12,6 +13,9 @@
 #include <string>
 
 namespace ostraka::kv {
+
+[[nodiscard]] codec::ChangeLogStatus change_log_status_of(const ShardState& state,
+                                                          model::KeyspaceId keyspace);
 
 // Requires codec::is_change_log_operation(). Errors: io_error, corruption, format_unknown.
 [[nodiscard]] base::Status perform_change_log_operation(ShardState& state,

@@ -113,8 +113,10 @@ base::Result<bool> read_change_rows(const ShardState& state, const codec::ReadCh
         return true;
       }
       row.id = merger.top().id();
-      OSTRAKA_TRY(decode_change_row(merger.top().value(), row));
-      codec::append_change_row(rows, row);
+      OSTRAKA_ASSIGN(const codec::LogRowKind kind, decode_change_row(merger.top().value(), row));
+      if (kind == step.rows) {
+        codec::append_change_row(rows, row);
+      }
     }
     OSTRAKA_TRY(merger.next());
   }

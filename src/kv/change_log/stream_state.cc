@@ -14,6 +14,8 @@ namespace {
 // reads, and in an idle shard it needs a log entry.
 constexpr std::int64_t kTrimsPerRetention = 8;
 constexpr std::int64_t kTrimIntervalMsMin = 1000;
+constexpr unsigned kIsRecovered = 1;
+constexpr unsigned kHasIntactSince = 2;
 
 }  // namespace
 
@@ -49,6 +51,7 @@ void ChangeStreamState::absorb(const ChangeStreamState& other) {
     note_row(other.oldest_change);
   }
   latest_change = std::max(latest_change, other.latest_change);
+  intact_since = std::max(intact_since, other.intact_since);
 }
 
 std::string encode_change_streams(const ChangeStreamStates& streams) {
@@ -64,7 +67,11 @@ std::string encode_change_streams(const ChangeStreamStates& streams) {
     out.i64(stream.oldest_change);
     out.i64(stream.latest_change);
     out.u64(stream.rows_written);
-    out.u8(stream.is_recovered ? 1 : 0);
+    out.u8(static_cast<std::uint8_t>((stream.is_recovered ? kIsRecovered : 0U) |
+                                     (stream.intact_since != 0 ? kHasIntactSince : 0U)));
+    if (stream.intact_since != 0) {
+      out.i64(stream.intact_since);
+    }
   }
   return record;
 }
@@ -90,12 +97,14 @@ base::Result<ChangeStreamStates> load_change_streams(port::Engine& engine, model
   }
   while (in.ok() && in.remaining() > 0) {
     const model::KeyspaceId keyspace(in.u32());
-    const ChangeStreamState stream{.setting_ms = in.i64(),
-                                   .complete_after = MvccState::bounded(in.i64()),
-                                   .oldest_change = MvccState::bounded(in.i64()),
-                                   .latest_change = MvccState::bounded(in.i64()),
-                                   .rows_written = in.u64(),
-                                   .is_recovered = in.u8() != 0};
+    ChangeStreamState stream{.setting_ms = in.i64(),
+                             .complete_after = MvccState::bounded(in.i64()),
+                             .oldest_change = MvccState::bounded(in.i64()),
+                             .latest_change = MvccState::bounded(in.i64()),
+                             .rows_written = in.u64()};
+    const unsigned flags = in.u8();
+    stream.is_recovered = (flags & kIsRecovered) != 0;
+    stream.intact_since = (flags & kHasIntactSince) != 0 ? MvccState::bounded(in.i64()) : 0;
     if (stream.setting_ms < 0 || stream.setting_ms > codec::kRetentionMsMax ||
         !streams.emplace(keyspace, stream).second) {
       in.mark_bad();

@@ -20,7 +20,9 @@ struct ChangeStreamState {
   codec::Timestamp oldest_change = 0;   // a lower bound for the rows; 0: there are none
   codec::Timestamp latest_change = 0;
   std::uint64_t rows_written = 0;  // gives each row its sequence number
-  bool is_recovered = false;       // by unsafe recovery, and no entry was applied since
+  // Multi-leader only: when the keyspace was created, or the shard last recovered unsafely.
+  codec::Timestamp intact_since = 0;
+  bool is_recovered = false;  // by unsafe recovery, and no entry was applied since
 
   // The log time in ms at which rows are next trimmed; the maximum if there is nothing to trim.
   [[nodiscard]] std::int64_t trim_due_ms(std::int64_t retention_ms) const;

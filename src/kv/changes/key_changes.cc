@@ -1,6 +1,7 @@
 #include "kv/changes/key_changes.h"
 
 #include "codec/command/write_reason.h"
+#include "codec/txn/transaction.h"
 #include "codec/types/collection.h"
 #include "codec/types/field_expiry.h"
 #include "kv/changes/event_names.h"
@@ -146,8 +147,9 @@ void KeyChanges::emit_events(const Operation& operation) {
     return;
   }
   for (const Touched& touched : touched_) {
-    operation.code == OpCode::apply_changes ? emit_noted_events(touched)
-                                            : emit_key_event(operation, touched);
+    operation.code == OpCode::apply_changes || codec::is_cell_operation(operation.code)
+        ? emit_noted_events(touched)
+        : emit_key_event(operation, touched);
   }
 }
 

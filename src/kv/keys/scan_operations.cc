@@ -3,7 +3,9 @@
 #include "base/glob.h"
 #include "base/prng.h"
 #include "codec/cluster/migration_fence.h"
+#include "codec/multi_leader/steps.h"
 #include "codec/txn/transaction.h"
+#include "kv/multi_leader/cell_keys.h"
 #include "kv/types/string/string_form.h"
 
 #include <algorithm>
@@ -36,6 +38,20 @@ bool is_wanted(const codec::Operation& iter, base::ByteView key, const LiveRecor
   const std::uint8_t type = std::to_underlying(data_type_of(live.type));
   return ((iter.flags & codec::kScanOfType) == 0 || type == iter.number2) &&
          (iter.value.empty() || base::glob_matches(iter.value, key));
+}
+
+// The key that a scan returns for the record at the cursor, if any.
+std::optional<base::ByteView> listed_key(const codec::Operation& scan, const Cursor& cursor,
+                                         bool present, const LiveRecord& live) {
+  if ((scan.flags & codec::kScanOfType) == 0 || scan.number2 != codec::kScanConflicts) {
+    return present && is_wanted(scan, cursor.user_key(), live) ? std::optional(cursor.user_key())
+                                                               : std::nullopt;
+  }
+  const std::optional<CellKey> cell =
+      live.type == kCellRecordType ? cell_key_at(cursor.position()) : std::nullopt;
+  const bool is_listed = cell.has_value() && cell->kind == CellKind::conflict &&
+                         (scan.value.empty() || base::glob_matches(scan.value, cell->key));
+  return is_listed ? std::optional(cell->key) : std::nullopt;
 }
 
 // Releases the engine's iterator at the end of a scan.
@@ -107,8 +123,8 @@ base::Status ScanOperations::scan(const Operation& operation, Writer& out) {
     LiveRecord live;
     OSTRAKA_ASSIGN(const bool present, cursor_.read(live));
     bytes += key.size() + live.value.size();
-    if (present && is_wanted(operation, key, live)) {
-      items.bytes(key);
+    if (const auto listed = listed_key(operation, cursor_, present, live); listed.has_value()) {
+      items.bytes(*listed);
       ++item_count;
       if (with_values) {
         live.type == 0 ? items.bytes(live.value) : items.nil();

@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "kv/state/lifetime.h"
+#include "kv/types/string/string_form.h"
 #include "versioned/record.h"
 
 #include <algorithm>
@@ -102,6 +103,19 @@ void Cursor::advance() {
   settle();
 }
 
+void Cursor::skip_to(model::KeyspaceId keyspace, base::ByteView position) {
+  OSTRAKA_ASSERT(forward_, "only a forward cursor skips");
+  std::string target;
+  versioned::append_key(target, state_.prefix(keyspace), position);
+  while (pending_slot() != nullptr && pending_slot()->key < target) {
+    step_pending();
+  }
+  if (engine_->valid() && engine_->key() < target) {
+    engine_->seek(target);
+  }
+  settle();
+}
+
 base::ByteView Cursor::position() const {
   const base::ByteView stored =
       source_ == Source::engine ? engine_->key() : base::ByteView(pending_slot()->key);
@@ -126,7 +140,7 @@ base::Result<bool> Cursor::read(LiveRecord& live) const {
             .version = slot->version,
             .type = slot->type};
   }
-  return !state_.expired(lifetime_of(live).end_ms);
+  return live.type != kCellRecordType && !state_.expired(lifetime_of(live).end_ms);
 }
 
 void Cursor::release() {

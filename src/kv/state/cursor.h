@@ -32,10 +32,13 @@ class Cursor {
   void seek_reverse(model::KeyspaceId keyspace, base::ByteView lower, base::ByteView upper);
   [[nodiscard]] bool valid() const { return source_ != Source::none; }
   void advance();
+  // Moves a forward cursor to the first key at or after a later position.
+  void skip_to(model::KeyspaceId keyspace, base::ByteView position);
   // Both views are valid until the next move.
   [[nodiscard]] base::ByteView position() const;
   [[nodiscard]] base::ByteView user_key() const { return state_.meta.extent.key_at(position()); }
-  // False when the key has expired. Errors: corruption.
+  // False when the key has expired or is hidden from clients; `live` is still set. Errors:
+  // corruption.
   [[nodiscard]] base::Result<bool> read(LiveRecord& live) const;
   // The error that ended the iteration: io_error, corruption.
   [[nodiscard]] base::Status status() const { return engine_->status(); }

@@ -31,8 +31,10 @@ class Extent {
   void set_bounds(std::optional<model::ShardBounds> bounds) {
     bounds_ = std::move(bounds);
     by_slot_ = bounds_.has_value() && bounds_->partition == model::Partition::slots;
+    is_multi_leader_ = bounds_.has_value() && !bounds_->site.name.empty();
   }
   [[nodiscard]] const std::optional<model::ShardBounds>& bounds() const { return bounds_; }
+  [[nodiscard]] bool is_multi_leader() const { return is_multi_leader_; }
   // A shard frozen for a merge serves no keys. Once `absorbed`, it also owns none.
   void set_frozen(bool frozen, bool absorbed) {
     frozen_ = frozen;
@@ -99,6 +101,7 @@ class Extent {
   const StateMachineOptions& options_;
   std::optional<model::ShardBounds> bounds_;
   bool by_slot_ = false;
+  bool is_multi_leader_ = false;
   bool frozen_ = false;
   bool absorbed_ = false;
   codec::StandbyMode standby_mode_ = codec::StandbyMode::open;

@@ -26,6 +26,12 @@ void LiveKeys::select(model::KeyspaceId keyspace, base::ByteView key) {
   hash_ = base::hash64(key_);
 }
 
+void LiveKeys::select_position(model::KeyspaceId keyspace, base::ByteView position) {
+  key_.clear();
+  versioned::append_key(key_, state_.prefix(keyspace), position);
+  hash_ = base::hash64(key_);
+}
+
 base::Result<bool> LiveKeys::load(CachedRecord& record) {
   if (state_.buffer.cache.find(key_, hash_, record)) {
     return true;
@@ -51,6 +57,16 @@ base::Result<bool> LiveKeys::load(CachedRecord& record) {
 base::Result<bool> LiveKeys::find(model::KeyspaceId keyspace, base::ByteView key,
                                   LiveRecord& live) {
   select(keyspace, key);
+  return find_selected(live);
+}
+
+base::Result<bool> LiveKeys::find_at(model::KeyspaceId keyspace, base::ByteView position,
+                                     LiveRecord& live) {
+  select_position(keyspace, position);
+  return find_selected(live);
+}
+
+base::Result<bool> LiveKeys::find_selected(LiveRecord& live) {
   const Slot* slot = state_.buffer.pending.find(key_, hash_);
   if (slot == nullptr) {
     slot = state_.buffer.find_older(key_, hash_);
@@ -73,6 +89,10 @@ base::Result<bool> LiveKeys::find(model::KeyspaceId keyspace, base::ByteView key
 
 base::Result<Slot*> LiveKeys::slot_of(model::KeyspaceId keyspace, base::ByteView key) {
   select(keyspace, key);
+  return selected_slot();
+}
+
+base::Result<Slot*> LiveKeys::selected_slot() {
   if (Slot* slot = state_.buffer.pending.find(key_, hash_); slot != nullptr) {
     return slot;
   }
@@ -119,6 +139,23 @@ Slot& LiveKeys::overwrite(model::KeyspaceId keyspace, base::ByteView key) {
     state_.change_log.fail(slot.error());
   }
   select(keyspace, key);
+  return unread_slot();
+}
+
+Slot& LiveKeys::overwrite_at(model::KeyspaceId keyspace, base::ByteView position) {
+  select_position(keyspace, position);
+  const base::Result<Slot*> slot = selected_slot();
+  if (!slot.has_value()) {
+    state_.change_log.fail(slot.error());
+    return unread_slot();
+  }
+  if (state_.buffer.old_versions.is_on()) {
+    state_.buffer.old_versions.may_change(**slot);
+  }
+  return **slot;
+}
+
+Slot& LiveKeys::unread_slot() {
   if (Slot* slot = state_.buffer.pending.find(key_, hash_); slot != nullptr) {
     return *slot;
   }

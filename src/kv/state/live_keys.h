@@ -39,6 +39,11 @@ class LiveKeys {
   // or the keyspace has a change stream.
   [[nodiscard]] Slot& overwrite(model::KeyspaceId keyspace, base::ByteView key);
 
+  // As find() and overwrite(), for a record whose position does not follow from its name.
+  [[nodiscard]] base::Result<bool> find_at(model::KeyspaceId keyspace, base::ByteView position,
+                                           LiveRecord& live);
+  [[nodiscard]] Slot& overwrite_at(model::KeyspaceId keyspace, base::ByteView position);
+
   [[nodiscard]] bool is_live(const Slot& slot) const {
     return slot.present && !state_.expired(slot.end_ms);
   }
@@ -68,6 +73,12 @@ class LiveKeys {
  private:
   // Sets key_ and hash_.
   void select(model::KeyspaceId keyspace, base::ByteView key);
+  void select_position(model::KeyspaceId keyspace, base::ByteView position);
+  // These act on the selected key.
+  [[nodiscard]] base::Result<bool> find_selected(LiveRecord& live);
+  [[nodiscard]] base::Result<Slot*> selected_slot();
+  [[nodiscard]] Slot& unread_slot();
+
   [[nodiscard]] base::Result<Slot*> slot_of(model::KeyspaceId keyspace, base::ByteView key);
   [[nodiscard]] base::Result<Slot*> edit_saving_old_version(model::KeyspaceId keyspace,
                                                             base::ByteView key);

@@ -1,6 +1,7 @@
 // Shard locks: a transaction's exclusive lock on an entire shard, as used by FLUSHDB and by scans
 // in transactions.
 #include "base/assert.h"
+#include "kv/multi_leader/admission.h"
 #include "kv/txn/participant.h"
 
 #include <algorithm>
@@ -26,6 +27,11 @@ base::Status TxnParticipant::shard_lock(Command command, model::LogIndex version
     for (std::size_t i = 0; i < command.size(); ++i) {
       is_own ? out.ok() : out.nil();
     }
+    return {};
+  }
+  if (step.flushes && state_.meta.extent.is_multi_leader()) {
+    out.failure(codec::Failure::not_mergeable,
+                multi_leader_refusal({.code = codec::OpCode::flush_keyspace}));
     return {};
   }
   if (present.has_value() && !is_own) {

@@ -49,7 +49,8 @@ std::optional<base::ByteView> PlainCommands::conflicting_key(const Operation& op
   // random_key may return a slightly stale answer.
   if (!state_.locks.has_locks() || codec::has_no_key(code) || code == OpCode::random_key ||
       code == OpCode::script_done || code == OpCode::is_lock_granted || is_mvcc_operation(code) ||
-      codec::is_change_log_operation(code) || code == OpCode::set_standby_fence) {
+      codec::is_change_log_operation(code) || code == OpCode::set_standby_fence ||
+      code == OpCode::scan_cells) {
     return std::nullopt;
   }
   if (code == OpCode::set_fence || code == OpCode::export_chunks) {

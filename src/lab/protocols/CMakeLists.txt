@@ -11,6 +11,7 @@ set(protocols
     primary_backup
     chain
     leaderless
+    multi_leader
     fast_paxos
     lamport_clock
     lamport_mutex
@@ -100,6 +101,8 @@ ostraka_module(
     leaderless/ports.cc
     leaderless/properties.cc
     leaderless/wire.cc
+    multi_leader/multi_leader.cc
+    multi_leader/site.cc
     lease/lease.cc
     lease/processes.cc
     multi_paxos/multi_paxos.cc
@@ -171,6 +174,8 @@ ostraka_module(
     leaderless/ports.h
     leaderless/properties.h
     leaderless/wire.h
+    multi_leader/multi_leader.h
+    multi_leader/site.h
     lease/lease.h
     lease/processes.h
     multi_paxos/multi_paxos.h
@@ -200,7 +205,7 @@ ostraka_module(
     zab/zab.h
   DEPS base model protocol/core protocol/clock protocol/multi_paxos protocol/raft protocol/ring
        protocol/zab protocol/primary_backup port codec engine_memory sim_ports peer router leaderless
-       protocol/swim lab/core
+       protocol/swim lab/core crdt
   EXTERNAL fmt::fmt
   TESTS
     primary_backup_test.cc

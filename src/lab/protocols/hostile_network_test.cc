@@ -65,6 +65,7 @@ TEST_P(HostileNetwork, BreaksNoSafetyProperty) {
 INSTANTIATE_TEST_SUITE_P(
     Lab, HostileNetwork,
     testing::Values(Case{"lamport_clock"}, Case{"lamport_mutex"}, Case{"vector_clock"},
+                    Case{"multi_leader", {"eu", "us", "ap"}},
                     Case{"version_vectors", {"s1", "s2"}, "0"},
                     Case{"hybrid_clock", {"p1", "p2", "p3"}}, Case{"ntp"},
                     Case{"lease", {"issuer", "store", "h1", "h2"}}, Case{"broadcast", {"p1", "p2"}},

@@ -26,6 +26,7 @@ void Components::destroy() {
     store->set_sessions(nullptr);
   }
   admin_api.reset();
+  sites.reset();
   standby.reset();
   control_plane.reset();
   agent.reset();

@@ -16,6 +16,7 @@
 #include "cluster/rate_limited_log.h"
 #include "cluster/rpc/admin_service.h"
 #include "gateway/http/server.h"
+#include "multi_leader/service.h"
 #include "node/front_end.h"
 #include "node/node.h"
 #include "peer/transport.h"
@@ -45,6 +46,7 @@ struct Components {
   std::unique_ptr<cluster::ShardAgent> agent;
   std::unique_ptr<cluster::ControlPlane> control_plane;
   std::unique_ptr<standby::Service> standby;
+  std::unique_ptr<multi_leader::Service> sites;
   std::unique_ptr<admin::AdminApi> admin_api;
   std::unique_ptr<cluster::AdminService> admin;
   std::unique_ptr<cluster::ConsistencyChecks> checks;

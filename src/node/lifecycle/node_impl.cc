@@ -364,8 +364,9 @@ void Node::Impl::build_cluster_management(const StoreHooks& hooks) {
                                    .dead_after = context_.options.dead_after,
                                    .merge_after = context_.options.merge_after});
   parts.standby = make_standby_service(context_, reporting_);
-  parts.admin_api = std::make_unique<admin::AdminApi>(executor, *parts.store, *parts.agent,
-                                                      *parts.control_plane, *parts.standby);
+  parts.sites = make_site_service(context_);
+  parts.admin_api = std::make_unique<admin::AdminApi>(
+      executor, *parts.store, *parts.agent, *parts.control_plane, *parts.standby, *parts.sites);
   parts.store->set_sessions(parts.router());
   parts.admin = std::make_unique<cluster::AdminService>(
       cluster::AdminService::Parts{.executor = executor,

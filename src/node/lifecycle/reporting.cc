@@ -115,6 +115,7 @@ void Reporting::append_metrics(base::MetricsText& out) const {
   if (node_.parts.checks != nullptr) {
     node_.parts.checks->append_metrics(out);
     node_.parts.standby->append_metrics(out);
+    node_.parts.sites->append_metrics(out);
   }
   for (const std::unique_ptr<FrontEnd>& front_end : node_.parts.front_ends) {
     front_end->append_metrics(out);

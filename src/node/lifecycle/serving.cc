@@ -153,6 +153,7 @@ void Serving::on_role(model::ShardId shard, const protocol::RoleChange& change) 
   }
   if (node_.parts.standby != nullptr) {
     node_.parts.standby->on_cluster_changed();
+    node_.parts.sites->on_cluster_changed();
   }
   const std::string leader =
       node_.parts.admin == nullptr ? std::string() : node_.parts.admin->name_of(change.leader);
@@ -254,6 +255,7 @@ void Serving::on_directory(const model::Directory& directory) {
 void Serving::on_routed() {
   node_.parts.control_plane->on_routed();
   node_.parts.standby->on_cluster_changed();
+  node_.parts.sites->on_cluster_changed();
   const bool is_migrating = node_.parts.control_plane->is_migrating();
   for (const std::unique_ptr<FrontEnd>& front_end : node_.parts.front_ends) {
     front_end->on_routed(is_migrating);
@@ -280,6 +282,7 @@ void Serving::run_housekeeping() {
     return;
   }
   node_.parts.standby->on_cluster_changed();
+  node_.parts.sites->on_cluster_changed();
   clock_skew_monitor_.tick(replica->status());
   clock_skew_monitor_.tick(node_.parts.store->fence().status());
   look_for_leader(*replica);

@@ -26,11 +26,15 @@ bool has_applied_admission(const NodeContext& node) {
   return true;
 }
 
+port::Network& network_to_other_clusters(const Environment& environment) {
+  return environment.standby_network == nullptr ? environment.network
+                                                : *environment.standby_network;
+}
+
 standby::Host standby_host_of(NodeContext& node) {
   const Environment& environment = node.environment;
   cluster::ShardAgent& agent = *node.parts.agent;
-  port::Network& to_pair =
-      environment.standby_network == nullptr ? environment.network : *environment.standby_network;
+  port::Network& to_pair = network_to_other_clusters(environment);
   return {
       .executor = environment.executor,
       .router = agent.router(),
@@ -86,6 +90,25 @@ std::unique_ptr<standby::Service> make_standby_service(NodeContext& node,
       .has_applied_admission = [&node] { return has_applied_admission(node); },
       .forward_to_leader = forward,
       .find_addresses = find_addresses});
+}
+
+std::unique_ptr<multi_leader::Service> make_site_service(NodeContext& node) {
+  const standby::Host host = standby_host_of(node);
+  const auto make_link = [&node] {
+    return standby::make_resp_link(node.environment.executor,
+                                   network_to_other_clusters(node.environment),
+                                   node.options.standby, multi_leader::kSiteCommand);
+  };
+  const auto warn = [&log = host.log](const std::string& text) {
+    log.write(cluster::LogLevel::warning, text);
+  };
+  return std::make_unique<multi_leader::Service>(
+      multi_leader::Host{.executor = host.executor,
+                         .router = host.router,
+                         .leads_meta_shard = host.leads_meta_shard,
+                         .cluster_version = host.cluster_version,
+                         .make_link = make_link,
+                         .warn = warn});
 }
 
 }  // namespace ostraka::node

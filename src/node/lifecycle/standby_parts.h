@@ -1,4 +1,4 @@
-// Connects standby replication to the other components of a node.
+// Connects standby and multi-leader replication to the other components of a node.
 #pragma once
 
 #include "admin/http_routes.h"
@@ -12,5 +12,6 @@ namespace ostraka::node {
 // Requires the store, the shard agent and the control plane.
 [[nodiscard]] std::unique_ptr<standby::Service> make_standby_service(NodeContext& node,
                                                                      admin::StatusSource& status);
+[[nodiscard]] std::unique_ptr<multi_leader::Service> make_site_service(NodeContext& node);
 
 }  // namespace ostraka::node

@@ -111,6 +111,7 @@ void Stopping::stop_parts() {
   Components& parts = node_.parts;
   parts.http->stop();
   parts.standby->stop();
+  parts.sites->stop();
   parts.checks->stop();
   parts.admin->stop();
   parts.control_plane->stop();

@@ -79,6 +79,7 @@ gateway::resp::Options RedisFrontEnd::server_options() {
   options.tracking = &tracking_;
   options.changes = change_streams_.get();
   options.standby = std::bind_front(&standby::Service::answer, node_.parts.standby.get());
+  options.site = std::bind_front(&multi_leader::Service::answer, node_.parts.sites.get());
   return options;
 }
 

@@ -260,9 +260,10 @@ std::optional<std::uint64_t> BlockedClients::elements_of(const Queue& queue) con
   if (codec::is_sole_failure(results, codec::Failure::locked)) {
     return 1;
   }
-  // The woken clients meet the standby fence themselves, instead of waiting for their timeouts.
+  // The woken clients meet the refusal themselves, instead of waiting for their timeouts.
   if (codec::is_sole_failure(results, codec::Failure::read_only) ||
-      codec::is_sole_failure(results, codec::Failure::loading)) {
+      codec::is_sole_failure(results, codec::Failure::loading) ||
+      codec::is_sole_failure(results, codec::Failure::not_mergeable)) {
     return queue.called + queue.waiting.size();
   }
   const bool is_other_type = value.kind == codec::ValueKind::failure &&

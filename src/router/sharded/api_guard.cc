@@ -50,6 +50,18 @@ base::Status check_not_etcd(const ShardMap& map, model::KeyspaceId keyspace) {
 
 }  // namespace
 
+base::Status check_not_multi_leader(const ShardMap& map, const codec::Operation& operation) {
+  for (const model::KeyspaceId keyspace : {operation.keyspace, operation.keyspace2}) {
+    const model::KeyspaceRecord* const record = map.keyspace(keyspace);
+    if (record != nullptr && record->sites.is_multi_leader()) {
+      return base::fail(base::ErrorCode::unsupported,
+                        "a multi-leader keyspace does not support FLUSHDB, FLUSHALL or SWAPDB: "
+                        "delete the keys instead");
+    }
+  }
+  return {};
+}
+
 base::Status check_api(const ShardMap& map, const codec::Operation& operation) {
   if (is_etcd_operation(operation.code)) {
     const model::KeyspaceRecord* const record = map.keyspace(operation.keyspace);

@@ -17,5 +17,8 @@ namespace ostraka::router {
 
 // Errors: unsupported. A sharded keyspace that the map lacks passes, because routing reports it.
 [[nodiscard]] base::Status check_api(const ShardMap& map, const codec::Operation& operation);
+// For a flush or a swap, which other sites would not learn of. Errors: unsupported.
+[[nodiscard]] base::Status check_not_multi_leader(const ShardMap& map,
+                                                  const codec::Operation& operation);
 
 }  // namespace ostraka::router

@@ -219,6 +219,9 @@ base::Result<CommandRoute> RouteFinder::find(const ShardMap& map,
   if (map.has_etcd_keyspaces() || is_etcd_operation(operation.code)) {
     OSTRAKA_TRY(check_api(map, operation));
   }
+  if (operation.code == OpCode::flush_keyspace || operation.code == OpCode::swap_keyspaces) {
+    OSTRAKA_TRY(check_not_multi_leader(map, operation));
+  }
   if (operation.code == OpCode::swap_keyspaces && model::is_partitioned(operation.keyspace2)) {
     return route_of_scan(map, {.code = operation.code, .keyspace = operation.keyspace2});
   }

@@ -18,6 +18,7 @@ namespace {
 constexpr int kFirstDatabase = 17;
 constexpr int kRunMs = 20'000;
 constexpr std::uint64_t kStandbyOneIn = 4;
+constexpr std::uint64_t kSitesOneIn = 4;
 
 // In a third of the runs, the data is larger than the engines' memory.
 int draw_cached_keys(std::uint64_t seed) {
@@ -58,6 +59,8 @@ class Draw {
     }
     if (has_standby_) {
       standby();
+    } else if (prng_.chance(1, kSitesOneIn)) {
+      sites();
     }
     line("run {}", kRunMs);
     return std::move(text_);
@@ -196,6 +199,31 @@ class Draw {
         "think_ms={} databases={} fault_ms={} faults={} operations={} switch_back=1",
         nodes, spares, link_ms, start_ms, kRunMs, cut_ms, replaces_data ? 300 : 800,
         fmt::join(databases_, ","), one_of({600, 1500}), fmt::join(kinds, ","), operations);
+  }
+
+  // The shortest retention makes a site catch up by a copy after a long cut.
+  void sites() {
+    const int most = nodes_ >= 5 ? 5 : 3;
+    const int sites = one_of({2, 3, 3, 4});
+    const int nodes = sites == 4 ? 1 : one_of({1, 1, 3});
+    const auto topology = one_of<std::string_view>({"mesh", "star", "ring"});
+    const auto policy = one_of<std::string_view>(
+        {"merge", "merge", "siblings", "last-writer-wins", "site-priority"});
+    const int shards = one_of({1, 3});
+    const int retention_ms = one_of({10'000, 3'600'000});
+    const int link_ms = one_of({0, 40, 150});
+    const int cut_ms = one_of({0, 2'000, 6'000});
+    const int cut_max_ms = one_of({1'500, 20'000});
+    const std::vector<std::string_view> kinds =
+        some_of({"crash", "bounce", "power", "power_all", "pause", "slow_disk", "full_disk",
+                 "clock_rate", "shard_split_inside", "shard_merge"},
+                one_of({0U, 30U, 60U}));
+    line(
+        "workload sites sites={} nodes={} topology={} conflict={} shards={} replicas={} "
+        "site_retention_ms={} link_ms={} cut_ms={} cut_max_ms={} until_ms={} think_ms=600 "
+        "fault_ms=2000 faults={}",
+        sites, nodes, topology, policy, shards, loses_data_ ? most : 3, retention_ms, link_ms,
+        cut_ms, cut_max_ms, kRunMs, fmt::join(kinds, ","));
   }
 
   void faults() {

@@ -16,6 +16,7 @@
 #include "sim/workloads/scripted_workload.h"
 #include "sim/workloads/select_workload.h"
 #include "sim/workloads/session_workload.h"
+#include "sim/workloads/sites/sites_workload.h"
 #include "sim/workloads/standby/standby_workload.h"
 #include "sim/workloads/txn/append_workload.h"
 #include "sim/workloads/txn/atomic_pair_workload.h"
@@ -229,6 +230,33 @@ internal::StandbyOptions standby_options(Parameters& rest) {
   return options;
 }
 
+internal::SitesOptions sites_options(Parameters& rest) {
+  const auto take_ms = [&rest](const std::string& name, std::int64_t otherwise) {
+    return base::Duration::milliseconds(take_number(rest, name, otherwise));
+  };
+  internal::SitesOptions options;
+  options.sites = std::clamp(take_count(rest, "sites", 3), 2U, 5U);
+  options.nodes = std::clamp(take_count(rest, "nodes", 1), 1U, 5U);
+  for (const char* field :
+       {"conflict", "shards", "replicas", "commit_wait_ms", "site_retention_ms"}) {
+    options.keyspace.insert(rest.extract(field));
+  }
+  const std::vector<std::string> topology = take_words(rest, "topology");
+  options.topology = topology.empty() ? "mesh" : topology.front();
+  options.latency_max = take_ms("link_ms", 20);
+  options.faults = take_words(rest, "faults");
+  options.fault_every = take_ms("fault_ms", 1000);
+  options.cut_every = take_ms("cut_ms", 0);
+  options.cut_max = std::max(take_ms("cut_max_ms", 1500), base::Duration::milliseconds(50));
+  options.until = take_ms("until_ms", 20'000);
+  const std::string& policy = options.keyspace.try_emplace("conflict", "merge").first->second;
+  options.load = {.database = take_count(rest, "database", 30),
+                  .think_ms_max = take_number(rest, "think_ms", 300),
+                  .adds_increments = policy == "merge" || policy == "siblings",
+                  .is_ordered_across_shards = take_number(rest, "ordered", 0) != 0};
+  return options;
+}
+
 std::unique_ptr<Workload> make_mvcc_workload(World& world, const std::string& name,
                                              Parameters& rest) {
   if (name == "changes") {
@@ -239,6 +267,9 @@ std::unique_ptr<Workload> make_mvcc_workload(World& world, const std::string& na
   }
   if (name == "standby") {
     return std::make_unique<internal::StandbyWorkload>(world, standby_options(rest));
+  }
+  if (name == "sites") {
+    return std::make_unique<internal::SitesWorkload>(world, sites_options(rest));
   }
   if (name == "pasts") {
     const internal::MvccOptions past{.retention_ms = take_number(rest, "kept_ms", 3'600'000),

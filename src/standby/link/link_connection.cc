@@ -37,7 +37,9 @@ LinkConnection::LinkConnection(port::Executor& executor, port::Network& network,
 
 LinkConnection::~LinkConnection() { drop_stream(); }
 
-void LinkConnection::send(std::string request, base::Instant deadline, bool waits_for_progress) {
+void LinkConnection::send(std::string_view command, std::string request, base::Instant deadline,
+                          bool waits_for_progress) {
+  command_ = command;
   request_ = std::move(request);
   deadline_ = deadline;
   waits_for_progress_ = waits_for_progress;
@@ -73,7 +75,7 @@ void LinkConnection::on_connected(base::Result<std::unique_ptr<port::Stream>> st
 }
 
 void LinkConnection::write_request() {
-  stream_->write(link_command({"OSTRAKA.STANDBY", std::exchange(request_, {})}));
+  stream_->write(link_command({command_, std::exchange(request_, {})}));
 }
 
 std::size_t LinkConnection::on_bytes(base::ByteView bytes) {

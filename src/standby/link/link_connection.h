@@ -32,7 +32,8 @@ class LinkConnection final : private port::StreamHandler {
 
   // Requires that the previous request has its reply. With `waits_for_progress`, a reply that is
   // still arriving outlasts the deadline.
-  void send(std::string request, base::Instant deadline, bool waits_for_progress);
+  void send(std::string_view command, std::string request, base::Instant deadline,
+            bool waits_for_progress);
 
   [[nodiscard]] const std::string& address() const { return address_; }
   [[nodiscard]] bool is_reusable() const { return is_open_ && !result_.has_value(); }
@@ -57,7 +58,8 @@ class LinkConnection final : private port::StreamHandler {
   const std::unique_ptr<port::Timer> timer_;  // the deadline, the idle limit, or a pending result
   std::unique_ptr<port::Stream> stream_;
   codec::LinkReplyReader reader_;
-  std::string request_;  // until it is written
+  std::string_view command_;  // a literal
+  std::string request_;       // until it is written
   base::Instant deadline_;
   bool is_open_ = false;
   bool has_received_ = false;

@@ -43,7 +43,7 @@ base::Result<std::string> outcome_of_link_call(const std::string& address,
     return std::move(reply->bytes);
   }
   if (reply->kind == codec::LinkReply::Kind::status) {
-    return base::fail(ErrorCode::malformed, address + ": the reply to OSTRAKA.STANDBY");
+    return base::fail(ErrorCode::malformed, address + ": the reply is not a bulk string");
   }
   base::Error error = codec::link_error_of(reply->bytes);
   return std::unexpected(reply->bytes.starts_with(codec::kLinkErrorPrefix)
@@ -53,8 +53,9 @@ base::Result<std::string> outcome_of_link_call(const std::string& address,
 
 class RespLink final : public Link {
  public:
-  RespLink(port::Executor& executor, port::Network& network, const Options& options)
-      : executor_(executor), network_(network), options_(options) {}
+  RespLink(port::Executor& executor, port::Network& network, const Options& options,
+           std::string_view command)
+      : executor_(executor), network_(network), options_(options), command_(command) {}
 
   void set_addresses(std::vector<std::string> addresses) override {
     if (addresses != addresses_) {
@@ -78,7 +79,8 @@ class RespLink final : public Link {
     Channel& channel = idle_channel();
     channel.on_reply = std::move(on_reply);
     channel.is_control = is_control;
-    channel.connection->send(std::move(request), deadline, /*waits_for_progress=*/!is_control);
+    channel.connection->send(command_, std::move(request), deadline,
+                             /*waits_for_progress=*/!is_control);
   }
 
  private:
@@ -146,6 +148,7 @@ class RespLink final : public Link {
   port::Executor& executor_;
   port::Network& network_;
   const Options& options_;
+  const std::string_view command_;
   std::vector<std::string> addresses_;
   std::size_t address_ = 0;   // the index for new connections
   std::uint64_t choice_ = 0;  // counts the changes of the address
@@ -157,8 +160,8 @@ class RespLink final : public Link {
 }  // namespace
 
 std::unique_ptr<Link> make_resp_link(port::Executor& executor, port::Network& network,
-                                     const Options& options) {
-  return std::make_unique<RespLink>(executor, network, options);
+                                     const Options& options, std::string_view command) {
+  return std::make_unique<RespLink>(executor, network, options, command);
 }
 
 }  // namespace ostraka::standby

@@ -1,4 +1,5 @@
-// The link to the paired cluster over its Redis port: AUTH, then OSTRAKA.STANDBY.
+// The link to the paired cluster over its Redis port: AUTH, then OSTRAKA.STANDBY. The sites of
+// multi-leader keyspaces use it with another command.
 //
 // Each call in flight has a connection of its own, so a long poll or a large reply delays no other
 // call. Idle connections are reused. Threads: one reactor.
@@ -13,6 +14,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <string_view>
 
 namespace ostraka::standby {
 
@@ -30,6 +32,7 @@ inline constexpr base::Duration kLinkReplyPauseMax = base::Duration::seconds(5);
 // All arguments outlive the link. `options` is read at each login, so that a reloaded password
 // applies to new connections. The link may be destroyed from within one of its callbacks.
 [[nodiscard]] std::unique_ptr<Link> make_resp_link(port::Executor& executor, port::Network& network,
-                                                   const Options& options);
+                                                   const Options& options,
+                                                   std::string_view command = "OSTRAKA.STANDBY");
 
 }  // namespace ostraka::standby

@@ -98,10 +98,10 @@ base::Status check_new_pair(const Draft& draft, const ControlRequest& request, b
   }
   const std::vector<std::string> unfollowed = unfollowed_keyspaces(draft.directory);
   if (!unfollowed.empty() && !request.follow.skips_unsupported) {
-    return refuse_step(
-        fmt::format("leaderless keyspaces and those in performance mode cannot be replicated: {}. "
-                    "Pass --skip-unsupported to follow without them",
-                    fmt::join(unfollowed, ", ")));
+    return refuse_step(fmt::format(
+        "leaderless, multi-leader and performance-mode keyspaces cannot be replicated: {}. "
+        "Pass --skip-unsupported to follow without them",
+        fmt::join(unfollowed, ", ")));
   }
   return {};
 }

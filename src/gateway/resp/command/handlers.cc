@@ -1,6 +1,7 @@
 #include "gateway/resp/command/handlers.h"
 
 #include "gateway/resp/command/encoders.h"
+#include "gateway/resp/consistency/conflict_commands.h"
 #include "gateway/resp/consistency/leaderless_commands.h"
 #include "gateway/resp/etcd/etcd_commands.h"
 #include "gateway/resp/replicas/replicas.h"
@@ -62,6 +63,8 @@ constexpr void add_strings(Table& table) {
   table.encode(CommandId::get, encode_get);
   table.encode(CommandId::ostraka_get, encode_get_siblings);
   table.encode(CommandId::ostraka_put, encode_put_sibling);
+  table.encode(CommandId::ostraka_conflicts, encode_conflicts);
+  table.encode(CommandId::ostraka_resolve, encode_conflicts);
   table.local(CommandId::ostraka_consistency, answer_consistency);
   table.encode(CommandId::getdel, encode_getdel);
   table.encode(CommandId::getex, encode_getex);
@@ -232,6 +235,7 @@ constexpr void add_admin(Table& table) {
   table.job(CommandId::sync, make_sync_job);
   table.job(CommandId::ostraka_backup, make_backup_job);
   table.job(CommandId::ostraka_standby, make_standby_job);
+  table.job(CommandId::ostraka_site, make_site_job);
   table.job(CommandId::ostraka_scan, make_parallel_scan_job);
   for (const CommandId id : {CommandId::bgrewriteaof,
                              CommandId::bgsave,

@@ -74,6 +74,7 @@ std::unique_ptr<Job> make_sort_job();
 std::unique_ptr<Job> make_sync_job();
 std::unique_ptr<Job> make_backup_job();
 std::unique_ptr<Job> make_standby_job();
+std::unique_ptr<Job> make_site_job();
 // Runs the client's queued transaction optimistically: reads, computes, writes with read-set
 // checks, and retries on a conflict.
 std::unique_ptr<Job> make_computed_exec_job();

@@ -24,6 +24,10 @@ constexpr std::int64_t kSharedReferences = std::numeric_limits<std::int32_t>::ma
 
 void write_failure(const ResultValue& value, RespWriter& reply) {
   const auto failure = static_cast<codec::Failure>(value.integer);
+  if (failure == codec::Failure::not_mergeable) {
+    reply.error("ERR " + std::string(value.bytes));
+    return;
+  }
   reply.error(failure == codec::Failure::refused ? value.bytes : failure_reply(failure));
 }
 

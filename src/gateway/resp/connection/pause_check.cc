@@ -32,7 +32,8 @@ bool is_held_by_pause(const ServerContext& server, const ClientState& client, Ar
     return false;
   }
   // An operator who pauses the clients before a switchover needs the standby to catch up.
-  if (spec->id == CommandId::ostraka_standby || spec->id == CommandId::auth) {
+  if (spec->id == CommandId::ostraka_standby || spec->id == CommandId::ostraka_site ||
+      spec->id == CommandId::auth) {
     return false;
   }
   const auto& queue = client.transaction.queue;

@@ -39,7 +39,7 @@ std::string request_of(const SlowCommand& command) {
 
 void note_slow_command(ServerContext& server, const ClientState& client,
                        const SlowCommand& command) {
-  if (command.id == CommandId::ostraka_standby) {
+  if (command.id == CommandId::ostraka_standby || command.id == CommandId::ostraka_site) {
     return;  // it waits for changes, and would displace all other entries
   }
   const base::Duration took = command.took;

@@ -1,4 +1,5 @@
-// OSTRAKA.STANDBY: passes a request of the paired cluster to the node, and returns its reply.
+// OSTRAKA.STANDBY and OSTRAKA.SITE: pass a request of another cluster to the node, and return its
+// reply.
 //
 // It makes no router call, so it works while the cluster refuses clients. Format:
 // docs/formats/standby.md.
@@ -18,7 +19,8 @@ namespace {
 constexpr base::Duration kStandbyWaitMax = base::Duration::seconds(600);
 constexpr std::size_t kStandbyPieceBytes = std::size_t{1} << 20;
 
-std::string refusal_of_standby(const ServerContext& server, const ClientState& client) {
+std::string refusal_of_standby(const ServerContext& server, const ClientState& client,
+                               const StandbyHandler& handler) {
   const auto unsupported = [](const char* reason) {
     return codec::link_error_text({base::ErrorCode::unsupported, reason});
   };
@@ -31,15 +33,20 @@ std::string refusal_of_standby(const ServerContext& server, const ClientState& c
   }
   if (server.info.cluster_version() < model::kClusterVersionStandby) {
     return std::string(version_error(
-        server, unsupported("a standby requires cluster version 5: upgrade every node")));
+        server,
+        unsupported(
+            "replication to another cluster requires cluster version 5: upgrade every node")));
   }
-  return server.options.standby ? std::string() : unsupported("this node serves no standby");
+  return handler ? std::string() : unsupported("this node serves no other cluster");
 }
 
 class StandbyJob final : public Job {
  public:
+  explicit StandbyJob(StandbyHandler Options::* handler) : handler_(handler) {}
+
   JobNext start(JobContext& context, Arguments args) override {
-    if (const std::string refusal = refusal_of_standby(context.server, context.client);
+    const StandbyHandler& handler = context.server.options.*handler_;
+    if (const std::string refusal = refusal_of_standby(context.server, context.client, handler);
         !refusal.empty()) {
       context.reply.error(refusal);
       return JobNext::done;
@@ -48,12 +55,11 @@ class StandbyJob final : public Job {
       call->end(base::fail(base::ErrorCode::deadline_exceeded, "the node did not answer"));
     });
     call_->timer->arm(context.server.executor.now() + kStandbyWaitMax);
-    context.server.options.standby(std::string(args[1]),
-                                   [weak = std::weak_ptr(call_)](base::Result<std::string> reply) {
-                                     if (const auto call = weak.lock(); call != nullptr) {
-                                       call->end(std::move(reply));
-                                     }
-                                   });
+    handler(std::string(args[1]), [weak = std::weak_ptr(call_)](base::Result<std::string> reply) {
+      if (const auto call = weak.lock(); call != nullptr) {
+        call->end(std::move(reply));
+      }
+    });
     return JobNext::wait;
   }
 
@@ -120,12 +126,15 @@ class StandbyJob final : public Job {
     return JobNext::done;
   }
 
+  StandbyHandler Options::* const handler_;
   const std::shared_ptr<Call> call_ = std::make_shared<Call>();
   std::optional<std::size_t> sent_;  // of a streamed reply
 };
 
 }  // namespace
 
-std::unique_ptr<Job> make_standby_job() { return std::make_unique<StandbyJob>(); }
+std::unique_ptr<Job> make_standby_job() { return std::make_unique<StandbyJob>(&Options::standby); }
+
+std::unique_ptr<Job> make_site_job() { return std::make_unique<StandbyJob>(&Options::site); }
 
 }  // namespace ostraka::gateway::resp

@@ -12,8 +12,10 @@
 
 namespace ostraka::kv {
 
-// The record type of a chunked string. Every other record type is a codec::DataType.
+// The record type of a chunked string. Every lower record type is a codec::DataType.
 inline constexpr std::uint8_t kChunkedStringType = 8;
+// The type of the hidden records of a multi-leader keyspace (multi_leader/cell_keys.h).
+inline constexpr std::uint8_t kCellRecordType = 9;
 
 inline constexpr std::size_t kStringChunkBytes = 4096;
 // An edit in place that leaves a longer string makes it chunked. Every chunked string is longer,

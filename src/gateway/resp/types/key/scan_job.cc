@@ -3,6 +3,7 @@
 #include "base/glob.h"
 #include "codec/cluster/position.h"
 #include "codec/command/result_value.h"
+#include "codec/multi_leader/steps.h"
 #include "codec/resp/resp_number.h"
 #include "codec/types/collection.h"
 #include "gateway/resp/command/errors.h"
@@ -136,12 +137,19 @@ class ScanJob final : public Job {
   }
 
   void choose_type(const ServerContext& server, base::ByteView name) {
+    if (equals_ignoring_case(name, "conflict") &&
+        server.info.cluster_version() >= model::kClusterVersionMultiLeader) {
+      no_type_fits_ = false;
+      type_ = codec::kScanConflicts;
+      return;
+    }
     const auto* const found = std::ranges::find_if(
         kTypeNames, [name](std::string_view each) { return equals_ignoring_case(name, each); });
     const auto type = static_cast<codec::DataType>(found - kTypeNames.begin());
     const bool any_type = has_collections(server);
     no_type_fits_ = found == kTypeNames.end() || (!any_type && type != codec::DataType::string);
-    type_ = no_type_fits_ || !any_type ? std::nullopt : std::optional(type);
+    type_ =
+        no_type_fits_ || !any_type ? std::nullopt : std::optional(static_cast<std::int64_t>(type));
   }
 
   JobNext resolve(JobContext& context, ResultReader& results) {
@@ -175,7 +183,7 @@ class ScanJob final : public Job {
                       .keyspace = database_.keyspace,
                       .flags = type_ ? codec::kScanOfType : 0,
                       .number = count_,
-                      .number2 = type_ ? static_cast<std::int64_t>(*type_) : 0,
+                      .number2 = type_.value_or(0),
                       .key = from_,
                       .key2 = end_});
     return JobNext::call;
@@ -311,7 +319,7 @@ class ScanJob final : public Job {
   bool has_pattern_ = false;
   std::string pattern_;
   bool no_type_fits_ = false;
-  std::optional<codec::DataType> type_;  // none: any
+  std::optional<std::int64_t> type_;  // a DataType or kScanConflicts; none: any
   std::int64_t count_ = kDefaultCount;
   std::string from_;    // the page's first possible position
   std::string end_;     // end of the requested range; empty: unbounded

@@ -1,0 +1,27 @@
+// Which operations a multi-leader keyspace refuses, because they would lose data when sites merge
+// or would exceed its limits. Threads: the shard's reactor.
+#pragma once
+
+#include "base/result.h"
+#include "codec/command/operation.h"
+#include "kv/state/live_keys.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+namespace ostraka::kv {
+
+// A cell holds a value of every site, and travels whole.
+inline constexpr std::size_t kMultiLeaderValueBytesMax = std::size_t{1} << 20;
+// Removing a collection writes a tombstone for each member within one log entry.
+inline constexpr std::uint64_t kMultiLeaderMembersMax = 100'000;
+
+// Each returns the reason for the client, or an empty string. This one depends only on the
+// operation, so the whole command is refused before it has any effect.
+[[nodiscard]] std::string multi_leader_refusal(const codec::Operation& operation);
+// This one depends on the size of the key. Errors: io_error, corruption.
+[[nodiscard]] base::Result<std::string> multi_leader_size_refusal(
+    LiveKeys& keys, const codec::Operation& operation);
+
+}  // namespace ostraka::kv

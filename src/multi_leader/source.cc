@@ -1,0 +1,214 @@
+#include "multi_leader/source.h"
+
+#include "base/planted_bug.h"
+#include "multi_leader/cell_feed.h"
+#include "multi_leader/messages.h"
+
+#include <algorithm>
+#include <deque>
+
+namespace ostraka::multi_leader {
+namespace {
+
+using base::ErrorCode;
+
+constexpr base::Duration kSessionIdleMax = base::Duration::seconds(15);
+constexpr base::Duration kKnowledgeInterval = base::Duration::seconds(1);
+
+std::string describe(const model::Sites& sites) {
+  std::string names;
+  for (const std::string& name : sites.names) {
+    names += (names.empty() ? "" : ",") + name;
+  }
+  return "--sites " + names + " --topology " + std::string(model::name_of(sites.topology)) +
+         " --conflict " + std::string(model::name_of(sites.local.policy));
+}
+
+// Sites with different policies would show different data, and sites with different lists could
+// collect a tombstone that one of them lacks.
+base::Result<const model::KeyspaceRecord*> keyspace_for(const Host& host,
+                                                        const PullRequest& request) {
+  const model::KeyspaceRecord* const keyspace = host.router.map().named(request.keyspace);
+  if (keyspace == nullptr || !keyspace->sites.is_multi_leader()) {
+    return base::fail(ErrorCode::not_found, "the site has no multi-leader keyspace of this name");
+  }
+  const model::Sites& sites = keyspace->sites;
+  if (sites.local.name != request.source || sites.local.name == request.sites.local.name) {
+    return base::fail(ErrorCode::invalid_argument,
+                      "the address belongs to the site '" + sites.local.name + "'");
+  }
+  if (describe(sites) != describe(request.sites)) {
+    return base::fail(ErrorCode::invalid_argument,
+                      "the keyspace has " + describe(sites) + " there");
+  }
+  return keyspace;
+}
+
+}  // namespace
+
+class Source::Session {
+ public:
+  Session(Source& source, const model::KeyspaceRecord& keyspace, const PullRequest& request)
+      : host_(source.host_),
+        request_(request),
+        sites_(keyspace.sites),
+        local_(host_.executor, host_.router, keyspace.id),
+        timer_(host_.executor.make_timer([this] { run(); })),
+        feed_({.host = host_,
+               .shards = source.shards_,
+               .keyspace = keyspace.id,
+               .neighbour = request.sites.local.name,
+               .relays = sites_.topology != model::Topology::mesh ||
+                         !planted(base::PlantedBug::sites_no_relay),
+               .on_progress = [this] { run_soon(); }},
+              request.start),
+        sent_until_(request.start) {}
+
+  [[nodiscard]] std::uint64_t id() const { return request_.session; }
+
+  void add(OnReply on_reply) {
+    if (waiting_.size() >= kPullWindow) {
+      on_reply(base::fail(ErrorCode::busy, "too many requests of one site"));
+      return;
+    }
+    asked_at_ = host_.executor.now();
+    waiting_.push_back(std::move(on_reply));
+    run_soon();
+  }
+
+  [[nodiscard]] bool is_stale() const {
+    const base::Result<const model::KeyspaceRecord*> keyspace = keyspace_for(host_, request_);
+    return !keyspace.has_value() || (*keyspace)->id != local_.id() || feed_.error().has_value() ||
+           host_.executor.now() > asked_at_ + kSessionIdleMax;
+  }
+
+  void fail(const base::Error& error) {
+    for (OnReply& on_reply : std::exchange(waiting_, {})) {
+      on_reply(std::unexpected(error));
+    }
+  }
+
+ private:
+  void run_soon() { timer_->arm(host_.executor.now()); }
+
+  void run() {
+    const base::Instant now = host_.executor.now();
+    if (now >= next_knowledge_at_ && !waiting_.empty()) {
+      read_knowledge();
+    }
+    for (feed_.fill(); !feed_.error().has_value(); feed_.fill()) {
+      if (waiting_.empty()) {
+        return;
+      }
+      const base::Instant due = sent_at_ + (feed_.has_cells() ? kReplyInterval : kSiteHeartbeat);
+      if (now < due && !feed_.is_full()) {
+        timer_->arm(due);
+        return;
+      }
+      send(now);
+    }
+    fail(*feed_.error());
+  }
+
+  void send(base::Instant now) {
+    const std::optional<base::Instant> complete_as_of = feed_.complete_as_of();
+    const PullReply reply{.sequence = sequence_++,
+                          .after = std::exchange(sent_until_, feed_.position()),
+                          .until = feed_.position(),
+                          .behind_ms = complete_as_of.transform(
+                              [now](base::Instant then) { return (now - then).as_milliseconds(); }),
+                          .knowledge = knowledge_,
+                          .cells = feed_.take()};
+    feed_.advance_to(knowledge_.valid_from);
+    sent_at_ = now;
+    OnReply on_reply = std::move(waiting_.front());
+    waiting_.pop_front();
+    on_reply(encode(reply));
+  }
+
+  // A failure only delays the collection of tombstones.
+  void read_knowledge() {
+    next_knowledge_at_ = base::Instant::never();
+    codec::CommandBuilder command;
+    for (const std::string& neighbour : sites_.neighbours()) {
+      command.add({.code = codec::OpCode::get,
+                   .keyspace = model::kStandbyKeyspace,
+                   .key = progress_key(local_.id(), neighbour)});
+    }
+    local_.ask(std::move(command), [this](const base::Result<std::string>& results) {
+      next_knowledge_at_ = host_.executor.now() + kKnowledgeInterval;
+      codec::ResultReader records(results.has_value() ? *results : base::ByteView());
+      LinksProgress links;
+      for (const std::string& neighbour : sites_.neighbours()) {
+        codec::ResultValue record;
+        if (!records.take(record)) {
+          return;
+        }
+        links[neighbour] = decode_link_progress(record.bytes).value_or(LinkProgress());
+      }
+      knowledge_ = knowledge_of(sites_.local.name, links);
+    });
+  }
+
+  const Host& host_;
+  const PullRequest request_;
+  const model::Sites sites_;
+  LocalKeyspace local_;
+  const std::unique_ptr<port::Timer> timer_;
+  CellFeed feed_;
+  std::deque<OnReply> waiting_;
+  Position sent_until_;
+  std::uint64_t sequence_ = 0;
+  Knowledge knowledge_;
+  base::Instant asked_at_ = host_.executor.now();
+  base::Instant sent_at_ = asked_at_ - kReplyInterval;
+  base::Instant next_knowledge_at_ = asked_at_;
+};
+
+Source::Source(const Host& host)
+    : host_(host), shards_(host.executor, host.router, host.cluster_version) {
+  shards_.set_wanted_rows(codec::LogRowKind::cells);
+}
+
+Source::~Source() = default;
+
+void Source::answer(const std::string& request, OnReply on_reply) {
+  const base::Result<PullRequest> pull = decode_pull_request(request);
+  const base::Result<const model::KeyspaceRecord*> keyspace =
+      pull.has_value() ? keyspace_for(host_, *pull) : std::unexpected(pull.error());
+  if (!keyspace.has_value()) {
+    on_reply(std::unexpected(keyspace.error()));
+    return;
+  }
+  const base::Error replaced{ErrorCode::conflict, "the site has begun a later session"};
+  std::unique_ptr<Session>& session = sessions_[{pull->keyspace, pull->sites.local.name}];
+  if (session != nullptr && session->id() > pull->session) {
+    on_reply(std::unexpected(replaced));
+    return;
+  }
+  if (session == nullptr || session->id() < pull->session) {
+    if (session != nullptr) {
+      session->fail(replaced);
+    }
+    session = std::make_unique<Session>(*this, **keyspace, *pull);
+  }
+  session->add(std::move(on_reply));
+}
+
+void Source::drop_stale_sessions() {
+  std::erase_if(sessions_, [](const auto& each) {
+    const bool is_stale = each.second->is_stale();
+    if (is_stale) {
+      each.second->fail({ErrorCode::cancelled, "the keyspace has changed at the site"});
+    }
+    return is_stale;
+  });
+}
+
+void Source::stop() {
+  for (const auto& [link, session] : std::exchange(sessions_, {})) {
+    session->fail({ErrorCode::shutting_down, {}});
+  }
+}
+
+}  // namespace ostraka::multi_leader

@@ -1,0 +1,43 @@
+// Answers the requests of other sites (messages.h). It runs on every node, and keeps one session
+// for each link while requests arrive.
+//
+// Threads: one reactor. The host outlives it. Destruction runs no callbacks.
+#pragma once
+
+#include "base/result.h"
+#include "changes/routed_shards.h"
+#include "multi_leader/host.h"
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+
+namespace ostraka::multi_leader {
+
+class Source {
+ public:
+  using OnReply = std::move_only_function<void(base::Result<std::string>)>;
+
+  explicit Source(const Host& host);
+  ~Source();
+  Source(const Source&) = delete;
+  Source& operator=(const Source&) = delete;
+
+  void answer(const std::string& request, OnReply on_reply);
+  // Ends the sessions that have failed or are idle, or whose keyspace has changed.
+  void drop_stale_sessions();
+  // Fails the waiting requests.
+  void stop();
+
+ private:
+  class Session;
+
+  const Host& host_;
+  changes::RoutedShards shards_;
+  // By keyspace and requesting site.
+  std::map<std::pair<std::string, std::string>, std::unique_ptr<Session>> sessions_;
+};
+
+}  // namespace ostraka::multi_leader
