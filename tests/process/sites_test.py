@@ -96,6 +96,7 @@ def check_lost_site(sites):
     sites.cut("ap", "eu")
     sites.write_everywhere("before the loss")
     sites.expect(b"6", "GET", "visits", sites=["us"])
+    sites.expect(6, "SCARD", "seen", sites=["us"])
     ap.kill()
     ap.wipe()
     sites.network.heal()
@@ -120,7 +121,8 @@ def check_unsafe_recovery(sites):
     survivor.start()
 
     def is_served():
-        run("shard", "recover", "--yes", "--force", "--endpoint", f"{survivor.host}:{survivor.http}")
+        run("shard", "recover", "--yes", "--force", "--endpoint",
+            f"{survivor.host}:{survivor.http}")
         return all(shard["leader"] == survivor.name for shard in survivor.listed("shards"))
     wait_until(is_served, "the survivor leads all shards")
     sites.write_everywhere("after the recovery")
@@ -139,8 +141,9 @@ def check_restore(cluster, source):
     folder = f"{cluster.folder}/backup"
     ostraka(source, "backup", "create", folder, port=source.redis)
     ostraka(source, "keyspace", "drop", "carts", "--yes")
-    assert "was multi-leader" in ostraka(source, "backup", "restore", folder, "--keyspace", "carts",
-                                         "--http", f"{source.host}:{source.http}", port=source.redis)
+    assert "was multi-leader" in ostraka(
+        source, "backup", "restore", folder, "--keyspace", "carts", "--http",
+        f"{source.host}:{source.http}", port=source.redis)
     assert sorted(call(source, "KEYS", "*")) == [b"cart", b"seen", b"visits"]
     assert call(source, "MGET", "cart", "visits") == [b"milk, eggs", b"12"]
     assert json.loads(ostraka(source, "keyspace", "show", "carts", "--json"))["replication"] == (

@@ -37,13 +37,8 @@ base::Status Operations::execute(std::span<const Operation> operations, model::L
 }
 
 base::Result<bool> Operations::check_read_set(std::span<const Operation> operations, Writer& out) {
-  if (state_.meta.extent.is_multi_leader()) [[unlikely]] {
-    for (const Operation& operation : operations) {
-      if (const std::string refusal = multi_leader_refusal(operation); !refusal.empty()) {
-        out.failure(Failure::not_mergeable, refusal);
-        return false;
-      }
-    }
+  if (refuses_unmergeable(state_, operations, out)) {
+    return false;
   }
   OSTRAKA_ASSIGN(const Operation* const guard, first_failed_check(operations));
   if (guard != nullptr) {
@@ -174,13 +169,8 @@ base::Result<const codec::Operation*> Operations::first_failed_check(
 
 base::Status Operations::read(const Operation& operation, Writer& out) {
   OSTRAKA_ASSERT(codec::is_read(operation.code), "not a read");
-  if (state_.meta.extent.is_multi_leader()) [[unlikely]] {
-    if (const std::string refusal = multi_leader_refusal(operation); !refusal.empty()) {
-      out.failure(Failure::not_mergeable, refusal);
-      return {};
-    }
-  }
-  return perform(operation, out);
+  return refuses_unmergeable(state_, {&operation, 1}, out) ? base::Status()
+                                                           : perform(operation, out);
 }
 
 base::Status Operations::perform(const Operation& operation, Writer& out) {

@@ -4,10 +4,13 @@
 
 #include "base/result.h"
 #include "codec/command/operation.h"
+#include "codec/command/result_value.h"
 #include "kv/state/live_keys.h"
+#include "kv/state/shard_state.h"
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 
 namespace ostraka::kv {
@@ -23,5 +26,21 @@ inline constexpr std::uint64_t kMultiLeaderMembersMax = 100'000;
 // This one depends on the size of the key. Errors: io_error, corruption.
 [[nodiscard]] base::Result<std::string> multi_leader_size_refusal(
     LiveKeys& keys, const codec::Operation& operation);
+
+// Writes the failure for the whole command if the shard is multi-leader and refuses an operation.
+[[nodiscard]] inline bool refuses_unmergeable(const ShardState& state,
+                                              std::span<const codec::Operation> operations,
+                                              codec::ResultWriter& out) {
+  if (!state.meta.extent.is_multi_leader()) [[likely]] {
+    return false;
+  }
+  for (const codec::Operation& operation : operations) {
+    if (const std::string refusal = multi_leader_refusal(operation); !refusal.empty()) {
+      out.failure(codec::Failure::not_mergeable, refusal);
+      return true;
+    }
+  }
+  return false;
+}
 
 }  // namespace ostraka::kv

@@ -4,6 +4,7 @@
 #include "codec/txn/read_steps.h"
 #include "codec/types/collection.h"
 #include "kv/apply/overlay.h"
+#include "kv/multi_leader/admission.h"
 #include "kv/mvcc/mvcc_operations.h"
 
 #include <algorithm>
@@ -206,6 +207,10 @@ base::Status PlainCommands::view(const Operation& operation, Writer& out) {
   if (!inner.has_value() || earlier > inner->size() || !std::ranges::all_of(*inner, can_dry_run) ||
       !operations_.holds_all(*inner)) {
     out.failure(Failure::bad_arguments);
+    return {};
+  }
+  // Up front, because a refusal among the results of several operations could be overlooked.
+  if (refuses_unmergeable(state_, *inner, out)) {
     return {};
   }
   const base::WallTime present = state_.log_time_of_read();

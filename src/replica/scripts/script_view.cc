@@ -74,6 +74,9 @@ base::Status ScriptView::execute(base::ByteView command, std::string& results) {
   } else if (const auto refusal = codec::fence_error_of(answer)) {
     fenced_command_ = command;
     status = base::fail(*refusal);
+  } else if (codec::is_sole_failure(answer, codec::Failure::not_mergeable)) {
+    fenced_command_ = command;
+    status = base::fail(base::ErrorCode::unsupported);
   }
   if (status.has_value() && kind.writes && !is_refused(answer)) {
     codec::append_item(effects_, command);

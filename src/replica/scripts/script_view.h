@@ -34,6 +34,7 @@ class ScriptView final : public port::ScriptState {
   // needed.
   [[nodiscard]] const std::optional<std::string>& locked() const { return locked_; }
   // With the error `database_moves`, `read_only` or `loading`: the command that a fence rejected.
+  // With `unsupported`: the command that a multi-leader shard rejected.
   [[nodiscard]] const std::string& fenced_command() const { return fenced_command_; }
 
  private:

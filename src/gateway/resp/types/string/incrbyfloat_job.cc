@@ -114,6 +114,9 @@ class IncrbyfloatJob final : public Job {
     if (!more.has_value() || !*more) {
       return fail(context, text::kBadResults);
     }
+    if (guard.kind == ValueKind::failure) {
+      return fail(context, failure_reply(static_cast<codec::Failure>(guard.integer)));
+    }
     if (guard.kind != ValueKind::aborted) {
       context.reply.bulk(sum_);
     } else if (++attempts_ < context.server.options.attempts_max) {
