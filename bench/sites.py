@@ -57,7 +57,7 @@ class Sites(contextlib.ExitStack):
     def start(self) -> None:
         for name, nodes in (("a", 3), ("b", 1)):
             self.systems[name] = self.enter_context(shards.cluster(self.args, nodes))
-        for name, other in ("ab", "ba"):
+        for name, other in (("a", "b"), ("b", "a")):
             proxies = [self.enter_context(CutProxy(port, self.args.round_trip_ms / 2e3))
                        for port in self.systems[other].ports]
             for proxy in proxies:
@@ -93,7 +93,7 @@ def rate(args: argparse.Namespace, sites: Sites) -> None:
             load = shards.begin(sites.systems["a"].ports, database, "--duration", args.seconds)
             measured.append(shards.end(load)["throughput"])
     sites.set_cut(False)
-    consensus, shared = map(statistics.median, rates.values())
+    consensus, shared = (statistics.median(measured) for measured in rates.values())
     print(f"SET: {shared:,.0f}/s against {consensus:,.0f}/s, a ratio of {shared / consensus:.2f}")
 
 

@@ -12,7 +12,7 @@ _ostraka() {
     --log-level) COMPREPLY=($(compgen -W 'debug info warning error off' -- "$current")); return ;;
   esac
   case $path in
-    '') words='--help --version backup bench changes check cluster completion del demo export get import keyspace lab leader manual member node put recover scan server shard sim standby status txn version' ;;
+    '') words='--help --version backup bench changes check cluster completion del demo export get import keyspace lab leader manual member node put recover scan server shard sim site standby status txn version' ;;
     'server') words='--aclfile --advertise --advertise-etcd --advertise-redis-cluster --cache-mb --client-memory-mb --clock-offset-ms --cluster --config --copy-mb --data-dir --dead-after --engine --etcd --etcd-progress-interval --etcd-tls --help --http --http-tls --insecure --join --label --lease --lease-reads --lock-ca-cert-file --lock-password-file --lock-user --log-io --log-level --max-clock-offset-ms --name --peer --peer-secret --peer-tls --raise-version-after --reactors --redis --redis-cluster --redis-cluster-tls --redis-tls --requirepass --requirepass-file --scrub-mb --snapshot-rate-mb --standby-ca-cert-file --standby-password-file --standby-user --tls-auth-clients --tls-ca-cert-file --tls-cert-file --tls-key-file --verify-hours' ;;
     'demo') words='--engine --help --keep --nodes' ;;
     'status') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
@@ -34,10 +34,10 @@ _ostraka() {
     'node label') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls --user' ;;
     'keyspace') words='--help alter create drop list show' ;;
     'keyspace list') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
-    'keyspace create') words='--alone-after --api --cacert --cert --changes --commit-wait --compact-after --conflict --db --endpoint --engine --help --history --json --key --mode --name --partition --password --password-file --pipeline-order --prefer-leader --read --read-policy --read-quorum --read-replicas --reads --replicas --replication --shards --split-at --split-bytes --split-ops --split-tags --spread --sync --sync-backups --sync-timeout --tls --user --write --write-quorum --zone-replicas' ;;
+    'keyspace create') words='--alone-after --api --cacert --cert --changes --commit-wait --compact-after --conflict --db --endpoint --engine --help --history --json --key --mode --name --partition --password --password-file --pipeline-order --prefer-leader --read --read-policy --read-quorum --read-replicas --reads --replicas --replication --shards --site --site-retention --sites --split-at --split-bytes --split-ops --split-tags --spread --sync --sync-backups --sync-timeout --tls --topology --user --write --write-quorum --zone-replicas' ;;
     'keyspace drop') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls --user --yes' ;;
     'keyspace show') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls --user' ;;
-    'keyspace alter') words='--alone-after --as --cacert --cert --changes --commit-wait --compact-after --conflict --db --endpoint --engine --help --history --json --key --mode --name --no-wait --partition --password --password-file --pipeline-order --prefer-leader --read --read-policy --read-quorum --read-replicas --reads --replicas --replication --shards --split-at --split-bytes --split-ops --spread --sync --sync-backups --sync-timeout --tls --user --write --write-quorum --zone-replicas' ;;
+    'keyspace alter') words='--alone-after --as --cacert --cert --changes --commit-wait --compact-after --conflict --db --endpoint --engine --help --history --json --key --mode --name --no-wait --partition --password --password-file --pipeline-order --prefer-leader --read --read-policy --read-quorum --read-replicas --reads --replicas --replication --shards --site --site-retention --sites --split-at --split-bytes --split-ops --spread --sync --sync-backups --sync-timeout --tls --topology --user --write --write-quorum --zone-replicas' ;;
     'shard') words='--help list merge move recover split transfer unpin verify' ;;
     'shard list') words='--cacert --cert --endpoint --help --json --key --keyspace --node --password --password-file --tls --user' ;;
     'shard split') words='--at --cacert --cert --endpoint --help --json --key --password --password-file --shard --tls --user' ;;
@@ -54,6 +54,10 @@ _ostraka() {
     'standby promote') words='--cacert --cert --endpoint --force --help --json --key --password --password-file --tls --user --yes' ;;
     'standby detach') words='--cacert --cert --endpoint --force --help --json --key --password --password-file --tls --user' ;;
     'standby mode') words='--cacert --cert --endpoint --force --help --json --key --lock --lock-ttl --password --password-file --tls --user' ;;
+    'site') words='--help add remove status' ;;
+    'site add') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
+    'site remove') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
+    'site status') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
     'recover') words='--contribute --data-dir --engine --help --yes' ;;
     'get') words='--any --cacert --cert --consistency --db --endpoint --help --key --password --password-file --tls --user' ;;
     'put') words='--cacert --cert --db --endpoint --expire-ms --help --key --password --password-file --tls --user' ;;

@@ -54,8 +54,8 @@ class SiteShard {
     const Timestamp until = log.status().now;
     log.close(until);
     const Timestamp after =
-        cursors_.try_emplace(&source, log.status().complete_after).first->second;
-    cursors_[&source] = until;
+        cursors_.try_emplace(source.name_, log.status().complete_after).first->second;
+    cursors_[source.name_] = until;
     std::string storage;
     const codec::ReadChangesStep read{.keyspace = kInPieces,
                                       .after = ChangeRowId::end_of(after),
@@ -126,7 +126,7 @@ class SiteShard {
   static constexpr Timestamp kEndOfTime = Timestamp{1} << 60;
 
   std::string name_;
-  std::map<SiteShard*, Timestamp> cursors_;
+  std::map<std::string, Timestamp> cursors_;
 };
 
 // The views point into `storage`.

@@ -124,9 +124,8 @@ std::string_view failure_reply(codec::Failure failure) {
     case codec::Failure::string_too_large:
       return "ERR this command handles at most 64 MB of a string: use GETRANGE and SETRANGE";
     case codec::Failure::not_mergeable:
-      return "ERR a multi-leader keyspace does not support this command";
     case codec::Failure::refused:
-      break;  // carries its own error text
+      break;  // these carry their own error text
   }
   return "ERR the operation was refused";
 }

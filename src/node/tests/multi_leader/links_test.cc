@@ -171,7 +171,7 @@ TEST_F(SiteLinks, IdleSitesWriteNothing) {
   begin({"a", "b", "c"});
   at("a", "SET key v");
   at("a", "DEL key");
-  run_for(Duration::seconds(200));  // until the logs are trimmed
+  run_for(Duration::seconds(360));  // until the logs are trimmed
   const auto applied = [this] {
     std::uint64_t sum = 0;
     for (const char* node : {"a1", "b1", "c1"}) {
