@@ -13,6 +13,7 @@ from harness import REACTORS, Cluster, free_ports
 from namespaces import mount_tmpfs, run
 from slow_disk import SlowDisk
 
+ZONES = ("east", "west", "north")
 HOSTS = 8
 DISK_MB = 256
 FLAGS = ("--insecure", "--dead-after", "6")
@@ -92,6 +93,7 @@ class NemesisCluster(Cluster):
             node.host, node.prefix = self.network.hosts[node.slot], self.network.prefixes[node.slot]
             node.etcd = free_ports(1)[0]
             node.flags = [*FLAGS, "--peer", f"{node.host}:{node.peer}"]
+            node.flags += ["--label", f"zone={ZONES[node.slot % len(ZONES)]}"]
             node.flags += ["--cache-mb", "0" if self.has_slow_disks else "16"]
             if self.has_slow_disks:
                 SlowDisk(node).set_delay(SLOW_READ)

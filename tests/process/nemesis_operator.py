@@ -8,11 +8,11 @@ import time
 
 from harness import RedisError
 from keyspace_kinds import BY_HAND, KEYSPACES, LETTERS, RANGES, SLOTS, Keyspace, Ledger, connect
-from nemesis_cluster import GONE, HOSTS, LEAVING, MEMBER, REMOVED, Violation
+from nemesis_cluster import GONE, HOSTS, LEAVING, MEMBER, REMOVED, ZONES, Violation
 from program import UNREACHABLE
 
 OPERATIONS = ("split", "merge", "reshard", "move", "pin", "transfer", "drain", "join", "remove",
-              "promote", "alter", "cut", "drop", "backup", "restore", "timeouts")
+              "promote", "alter", "cut", "drop", "backup", "restore", "timeouts", "zones")
 MEMBERS_MIN, MEMBERS_MAX = 3, 5
 SHARDS_MAX = 8  # of one keyspace
 SLOT_COUNT = 16384
@@ -164,6 +164,13 @@ class Operator:
 
     def timeouts(self, rng: random.Random) -> bool:
         return bool(self.order(rng, "cluster", "set", "--lease", rng.choice(["250ms", "600ms"])))
+
+    def zones(self, rng):
+        first, second, third = rng.sample(ZONES, 3)
+        setting = rng.choice([
+            ("--prefer-leader", f"zone={first}"),
+            ("--zone-replicas", f"{first}=2,{second}=1", "--read-replicas", f"{third}=1")])
+        return self.order(rng, "keyspace", "alter", rng.choice([RANGES, SLOTS]).name, *setting)
 
     def cut(self, rng):
         """Shards or unshards database 0."""

@@ -14,7 +14,7 @@ import threading
 import time
 import traceback
 
-from keyspace_kinds import HOME, KEYSPACES, RANGES
+from keyspace_kinds import HOME, KEYSPACES, RANGES, SLOTS
 from namespaces import Network, enter
 from nemesis_changes import Bank
 from nemesis_checks import Checks
@@ -25,6 +25,7 @@ from nemesis_etcd import EtcdWorkload
 from nemesis_faults import FAULTS, Faults
 from nemesis_operator import OPERATIONS, Operator
 from nemesis_redis import PROGRAM as REDIS_SERVER, RedisReplica
+from nemesis_retries import RetryingClient
 from nemesis_sites import SecondSite
 from nemesis_standby import Standby
 from slow_disk import slow_disk_library
@@ -83,6 +84,7 @@ class Run:
         self.standby = None if options.no_standby else Standby(cluster, self.checks, self.banks)
         self.site = None if options.no_sites else SecondSite(cluster, self.checks)
         self.replicas = [RedisReplica(bank) for bank in self.banks if options.has_redis]
+        self.retrying = RetryingClient(cluster, self.checks)
         self.tasks = Tasks()
 
     def fork(self):
@@ -125,6 +127,7 @@ class Run:
         for number in range(CLIENTS):
             self.tasks.start(f"client {number}", self.clients.run, self.fork(), self.ending)
         self.tasks.start("export", self.clients.export, self.fork(), self.ending)
+        self.tasks.start("retrying client", self.retrying.run, self.fork(), self.ending)
         for bank in self.banks:
             name = bank.keyspace.name
             self.tasks.start(f"transfers in {name}", bank.run_transfers, self.fork(), self.ending)
@@ -149,6 +152,10 @@ class Run:
         self.ending.set()
         self.cluster.note("the faults end")
         self.checks.wait(self.tasks.running, "every command has ended")
+        # The drawn zone settings may be impossible with the nodes that are left.
+        for keyspace in (RANGES, SLOTS) if "zones" in operations else ():
+            self.checks.insist("keyspace", "alter", keyspace.name, "--zone-replicas", "",
+                               "--read-replicas", "", "--prefer-leader", "")
 
     def check_temporary_keyspaces(self):
         while self.operator.restored:
@@ -181,6 +188,7 @@ class Run:
             if self.etcd:
                 self.etcd.check(self.fork())
             self.check_banks()
+            self.retrying.check(self.fork())
             if self.site:
                 self.site.check(self.fork())
             self.checks.check_replicas()

@@ -58,7 +58,7 @@ TEST(ReplicationDefinition, WhatIsLeftOutHasItsUsualValue) {
 
 TEST(ReplicationDefinition, WhatDoesNotGoTogetherIsNamed) {
   EXPECT_THAT(refusal_of_kind("gossip", ""),
-              HasSubstr("consensus, primary-backup, chain or leaderless"));
+              HasSubstr("consensus, primary-backup, chain, leaderless or multi-leader"));
   EXPECT_THAT(refusal_of_kind("consensus", R"(,"replicas":2)"), HasSubstr("1, 3 or 5"));
   EXPECT_THAT(refusal_of_kind("consensus", R"(,"mode":"protection")"),
               HasSubstr("'mode' applies to primary-backup replication"));

@@ -269,7 +269,7 @@ TEST(Directory, DamageIsRefused) {
     EXPECT_EQ(decode_directory_record(key, value + "x", read).error().code, ErrorCode::malformed);
     EXPECT_EQ(decode_directory_record(key + "x", value, read).error().code, ErrorCode::malformed);
     std::string later = value;
-    later[0] = 10;
+    later[0] = 99;
     EXPECT_EQ(decode_directory_record(key, later, read).error().code, ErrorCode::format_unknown);
   }
 }

@@ -52,7 +52,7 @@ TEST_F(StandbyCommand, NeedsAllKeysAndTheCommand) {
 TEST_F(StandbyCommand, NeedsItsClusterVersion) {
   world_.info.version = model::ClusterVersion(4);
   EXPECT_THAT(world_.connect()->command("OSTRAKA.STANDBY a"),
-              StartsWith("-STANDBY 5 a standby requires cluster version 5"));
+              StartsWith("-STANDBY 5 replication to another cluster requires cluster version 5"));
 }
 
 TEST_F(StandbyCommand, IsNoPartOfATransactionOrScript) {
