@@ -1,12 +1,13 @@
 """A rolling upgrade from a release to the current program under load. A leader is killed at each
 step, and one node is downgraded midway. Once the cluster version is raised, the released program is
-rejected and reports why.
+rejected and reports why, and the new features work.
 
 OSTRAKA_RELEASED names the released programs, separated by ':'. If a release has keyspaces, clients
 write to a keyspace of every kind meanwhile.
 """
 
 import contextlib
+import itertools
 import os
 import random
 import subprocess
@@ -15,9 +16,11 @@ import threading
 
 from harness import Cluster, RedisError, binary, skip, wait_until
 from keyspace_kinds import KEYSPACES, Ledger, connect
+from program import run
 from workload import Load, seeded
 
 FIRST_VERSION_WITH_ALL_KINDS = 3
+SHARED_DATABASE = 40
 
 
 def released_programs():
@@ -122,6 +125,42 @@ def end_the_way_back(cluster, load):
     wait_until(is_raised, "the cluster version is raised")
 
 
+def admin(node, *words):
+    return run(*words, "--endpoint", f"127.0.0.1:{node.http}")
+
+
+def check_new_features_wait(cluster):
+    """A downgraded node could not read what they store."""
+    for words in (("cluster", "set", "--lease", "500ms"), ("site", "add", "other", "127.0.0.1:1")):
+        done = admin(cluster.wait_for_leader(), *words)
+        assert done.returncode != 0 and "version" in done.stderr, done
+
+
+def use_new_features(cluster, load):
+    node = cluster.wait_for_leader()
+    wait_until(lambda: admin(node, "cluster", "set", "--lease", "500ms").returncode == 0,
+               "the lease is changed")
+    with Cluster(1) as other:
+        other.start_all()
+        sites = {"upgraded": node, "new": other.nodes[0]}
+        for (_, local), (name, remote) in itertools.permutations(sites.items()):
+            for words in (("site", "add", name, f"127.0.0.1:{remote.redis}"),
+                          ("keyspace", "create", "shared", "--db", SHARED_DATABASE,
+                           "--replication", "multi-leader", "--sites", ",".join(sites))):
+                wait_until(lambda: admin(local, *words).returncode == 0, f"{words} is accepted")
+
+        def increment_once():
+            counts = []
+            for name, local in sites.items():
+                with contextlib.suppress(OSError, RedisError), \
+                        connect(local, SHARED_DATABASE) as client:
+                    client.call("OSTRAKA.ONCE", f"request:{name}", 600, "INCR", "count")
+                    counts.append(client.call("GET", "count"))
+            return counts == [b"2", b"2"]
+        wait_until(increment_once, "both sites have each increment once")
+    load.wait_for_progress()
+
+
 def check_refusal(cluster, load, old, new):
     """The released program cannot come back, neither with the data nor as a new node."""
     node = cluster.nodes[0]
@@ -156,7 +195,9 @@ def check_release(old, new, rng):
         with Load(cluster, rng, elements=has_all) as load:
             load.wait_for_progress(200)
             upgrade(cluster, load, writers, rng, (old, new))
+            check_new_features_wait(cluster)
             end_the_way_back(cluster, load)
+            use_new_features(cluster, load)
             check_refusal(cluster, load, old, new)
         writers.judge()
         cluster.wait_until_whole()

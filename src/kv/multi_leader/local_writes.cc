@@ -64,7 +64,7 @@ class LocalWrite {
   }
 
   // Adding an existing member changes nothing here, but must survive a concurrent removal.
-  base::Status add_again(std::span<const Change> changes, std::vector<std::string> names) {
+  base::Status add_again(std::span<const Change> changes, std::span<const std::string> names) {
     std::set<base::ByteView> changed;
     for (const Change& change : changes) {
       changed.insert(change.name);
@@ -175,12 +175,12 @@ class LocalWrite {
 };
 
 base::Status record_key(KeyCells cells, const codec::Operation& operation,
-                        std::span<const Change> changes, std::vector<std::string> added) {
+                        std::span<const Change> changes, std::span<const std::string> added) {
   OSTRAKA_TRY(cells.load());
   LocalWrite write(cells, operation);
   OSTRAKA_TRY(write.record(changes));
   if (!added.empty()) {
-    OSTRAKA_TRY(write.add_again(changes, std::move(added)));
+    OSTRAKA_TRY(write.add_again(changes, added));
   }
   cells.commit();
   return {};
@@ -200,13 +200,13 @@ base::Status record_local_write(LiveKeys& keys, const codec::Operation& operatio
       break;
     }
   }
-  std::vector<std::string> added = added_members_of(operation);
+  const std::vector<std::string> added = added_members_of(operation);
   if (!own.empty() || !added.empty()) {
-    OSTRAKA_TRY(record_key({keys, operation.key, index}, operation, own, std::move(added)));
+    OSTRAKA_TRY(record_key({keys, operation.key, index}, operation, own, added));
   }
   if (operation.code == OpCode::set_move && !own.empty()) {
-    return record_key({keys, operation.key2, index}, operation, others,
-                      {member_name(DataType::set, operation.value)});
+    const std::string moved = member_name(DataType::set, operation.value);
+    return record_key({keys, operation.key2, index}, operation, others, {&moved, 1});
   }
   // ZMPOP may pop from any one of its keys.
   return others.empty() ? base::Status()

@@ -1,5 +1,6 @@
 #include "sim/swarm/convergence.h"
 
+#include "model/labels.h"
 #include "model/replication_descriptor.h"
 #include "sim/client.h"
 #include "sim/operator.h"
@@ -124,10 +125,28 @@ std::string remove_zone_settings(World& world) {
   return {};
 }
 
+// Likewise, the witnesses may leave too few nodes for the replicas.
+std::string remove_witnesses(World& world) {
+  const std::string leader = world.leader();
+  const std::vector<model::NodeRecord>& records = directory_at(world, leader).nodes;
+  for (const model::Member& node : world.machine(leader).node()->store()->members()) {
+    const auto record = std::ranges::find(records, node.id, &model::NodeRecord::id);
+    if (record != records.end() && model::is_witness(record->labels)) {
+      send_command(world, "label", "node/change",
+                   fmt::format(R"({{"name":"{}","labels":{{"witness":"false"}}}})", node.name));
+      return node.name + " is still a witness";
+    }
+  }
+  return {};
+}
+
 std::string obstacle(World& world, MemberOperator& members, bool is_late) {
   std::string found = members.reconcile();
   if (found.empty()) {
     found = remove_zone_settings(world);
+  }
+  if (found.empty()) {
+    found = remove_witnesses(world);
   }
   if (found.empty()) {
     found = unfinished_operations(world, is_late);

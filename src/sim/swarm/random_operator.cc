@@ -226,9 +226,10 @@ void RandomOperator::place_by_zone() {
 
 void RandomOperator::label() {
   const std::string node = any_node();
+  const auto zone = static_cast<char>('a' + prng_.below(3));
   send_command(world_, "label", "node/change",
-               fmt::format(R"({{"name":"{}","labels":{{"zone":"{}"}}}})", node,
-                           static_cast<char>('a' + prng_.below(3))));
+               fmt::format(R"({{"name":"{}","labels":{{"zone":"{}","witness":"{}"}}}})", node, zone,
+                           prng_.chance(1, 4)));
 }
 
 }  // namespace ostraka::sim::internal

@@ -55,6 +55,7 @@ void check_sites(const RunContext& /*context*/, const Record& record, Judge& jud
     }
   }
   std::vector<EventId> ends;
+  ends.reserve(last.size());
   for (const auto& [process, event] : last) {
     ends.push_back(event);
   }

@@ -21,7 +21,7 @@ ProcessId process_of_site(const std::string& name) {
 
 // "blue", or "blue (conflict: eu=red, us=blue)"
 std::string describe_cell(const crdt::Cell& cell, model::ConflictPolicy policy) {
-  const std::string value = crdt::value_of(cell, policy, crdt::Arithmetic::integer).value_or("nil");
+  std::string value = crdt::value_of(cell, policy, crdt::Arithmetic::integer).value_or("nil");
   if (!crdt::has_conflict(cell, policy, crdt::Arithmetic::integer)) {
     return value;
   }

@@ -83,6 +83,35 @@ TEST_F(ClusterTimeouts, RestartedVotersKeepTheirPromiseToAnIsolatedLeader) {
   EXPECT_TRUE(run_until(has_successor, Duration::seconds(60)));
 }
 
+// A node that cannot read its file must assume that it has promised the longest lease.
+TEST_F(ClusterTimeouts, VotersWithADamagedFileKeepTheirPromiseAndWriteItAgain) {
+  begin("abc", 2);
+  order("cluster/set", R"({"lease_ms":8000})");
+  wait(Duration::seconds(15));
+  const std::size_t old = leader().value();
+  const auto file_of = [this](std::size_t node) {
+    return port::read_whole_file(*machines_[node]->files, "timeouts", 64).value();
+  };
+  const std::string intact = file_of(old);
+  std::string flipped = intact;
+  flipped[9] ^= 1;
+  isolate(old);
+  const std::size_t first = (old + 1) % 3;
+  const std::size_t second = (old + 2) % 3;
+  for (const std::size_t other : {first, second}) {
+    const std::string damaged = other == first ? flipped : intact.substr(0, 10);
+    ASSERT_TRUE(port::replace_file(*machines_[other]->files, "timeouts", damaged).has_value());
+    lose_power(other);
+    start(other, options_of(other));
+  }
+  const auto has_successor = [&] { return replica(first)->leads() || replica(second)->leads(); };
+  ASSERT_TRUE(run_until([&] { return has_successor() || !replica(old)->status().lease_valid; }));
+  EXPECT_FALSE(has_successor());
+  EXPECT_TRUE(run_until(has_successor, Duration::seconds(60)));
+  EXPECT_TRUE(run_until([&] { return file_of(first) == intact && file_of(second) == intact; },
+                        Duration::seconds(60)));
+}
+
 TEST_F(ClusterTimeouts, InvalidSettingsAreRefusedByName) {
   begin("abc", 2);
   EXPECT_THAT(post(0, "cluster/set", R"({"lease_ms":10001})"), HasSubstr("'lease_ms'"));

@@ -114,6 +114,7 @@ void SitesLoad::write_note(std::size_t at) {
     }
     check_notes(site, reply.parts.at(0));
     std::vector<std::int64_t> read;
+    read.reserve(views_.size());
     for (std::size_t other = 0; other < views_.size(); ++other) {
       read.push_back(other == site ? ++views_[site].note : number_of_note(reply.parts[0], other));
     }
