@@ -146,7 +146,10 @@ Slot& LiveKeys::overwrite_at(model::KeyspaceId keyspace, base::ByteView position
   select_position(keyspace, position);
   const base::Result<Slot*> slot = selected_slot();
   if (!slot.has_value()) {
-    state_.change_log.fail(slot.error());
+    // A dry run may miss the cache. That must not fail the next entry, and it needs no old record.
+    if (!state_.is_dry_run()) {
+      state_.change_log.fail(slot.error());
+    }
     return unread_slot();
   }
   if (state_.buffer.old_versions.is_on()) {
