@@ -23,6 +23,8 @@
 
 namespace ostraka::port {
 
+class FileCiphers;
+
 // A durable write that is ready for submission to the kernel, for an executor that can await it
 // without a thread (Executor::write_durably).
 struct DirectWrite {
@@ -74,6 +76,8 @@ class File {
   }
   [[nodiscard]] virtual base::Status truncate(std::uint64_t bytes) = 0;
   [[nodiscard]] virtual base::Result<std::uint64_t> size() = 0;
+  // Whether the file is encrypted with a key that has been rotated. It should not be recycled.
+  [[nodiscard]] virtual bool has_old_key() const { return false; }
 };
 
 enum class OpenMode : std::uint8_t {
@@ -109,6 +113,9 @@ class FileSystem {
   // The operating system's path of the data directory, for engines that open files themselves.
   // Empty in the simulator.
   [[nodiscard]] virtual std::string root() const = 0;
+  // Null unless the directory is encrypted. An engine that opens files itself must then encrypt
+  // them with these ciphers (port/file_ciphers.h).
+  [[nodiscard]] virtual std::shared_ptr<const FileCiphers> ciphers() const { return nullptr; }
 };
 
 // Helpers for small files (identity, manifest). replace_file() is atomic: it writes a temporary

@@ -41,6 +41,7 @@ struct Flags {
   std::optional<std::string> requirepass_file = {};
   std::optional<std::string> aclfile = {};
   std::optional<std::string> peer_secret = {};  // a file
+  std::optional<std::string> encryption_key_file = {};
   std::optional<bool> insecure = {};
   std::optional<std::string> log_level = {};
   std::optional<std::string> log_io = {};
@@ -140,6 +141,7 @@ struct Settings {
   std::optional<base::Duration> etcd_progress_interval = {};  // absent: the default
   Login standby_login = {};
   Login lock_login = {};
+  std::string encryption_key_file = {};  // empty: the data directory is not encrypted
   std::size_t reactors = 1;
   bool insecure = false;
 };

@@ -47,6 +47,7 @@ struct Location {
   std::shared_ptr<rocksdb::Logger> info_log;  // null: `env` creates a logger
   // Called on any thread. Tests replace it together with `env`.
   std::function<DiskSpace(const std::string&)> measure_space = disk_space_at;
+  std::shared_ptr<rocksdb::Env> owned_env = nullptr;  // `env`, if it exists only for this engine
 
   [[nodiscard]] DiskSpace space() const { return measure_space(root); }
 };
