@@ -103,11 +103,11 @@ ostraka_edges(cluster 5a base codec kv leaderless model peer placement port prot
 ostraka_edges(standby 5a base model port codec etcd/api router changes gateway/resp cluster)
 ostraka_edges(multi_leader 5a base model port codec router changes standby)
 ostraka_edges(admin 5a base cluster codec gateway/http gateway/memory gateway/resp leaderless model
-              peer placement port replica router store changes standby multi_leader)
+              peer placement port replica router store changes standby multi_leader gateway/auth)
 ostraka_edges(node 5a base model protocol/core protocol/quorum port protocol/engines codec check
               placement wal peer versioned kv replica store router gateway/memory
               gateway/resp gateway/http leaderless txn cluster admin etcd/api gateway/grpc
-              gateway/etcd changes standby multi_leader)
+              gateway/etcd changes standby multi_leader gateway/auth)
 ostraka_edges(lab/core 5b base)
 ostraka_edges(lab/testing 5b base)
 ostraka_edges(sim 5b base model protocol/core protocol/quorum port protocol/raft

@@ -16,6 +16,7 @@ ostraka_module(
     api/shard_requests.cc
     api/standby_guard.cc
     api/standby_requests.cc
+    http_access.cc
     http_routes.cc
     status/change_streams.cc
     status/leaderless_metrics.cc
@@ -39,6 +40,7 @@ ostraka_module(
     api/settings_requests.h
     api/site_requests.h
     api/shard_requests.h
+    http_access.h
     http_routes.h
     status/change_streams.h
     status/leaderless_metrics.h
@@ -56,6 +58,6 @@ ostraka_module(
     status/node_status_test.cc
     views/replication_guarantees_test.cc
   DEPS base cluster codec gateway/http gateway/memory gateway/resp leaderless model peer placement
-       port replica router store changes standby multi_leader
+       port replica router store changes standby multi_leader gateway/auth
   EXTERNAL fmt::fmt
   PUBLIC_EXTERNAL nlohmann_json::nlohmann_json)

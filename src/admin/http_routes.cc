@@ -15,40 +15,13 @@ namespace {
 
 using gateway::http::Request;
 using gateway::http::Responder;
-using gateway::http::Response;
 using Json = nlohmann::ordered_json;
 
 constexpr const char* kJson = "application/json";
 
-void respond_error(Responder& responder, int status, const std::string& code,
-                   const std::string& text) {
-  Response response{.status = status,
-                    .content_type = kJson,
-                    .body = cluster::to_text(Json{{"error", code}, {"text", text}}) + "\n"};
-  if (status == 401) {
-    response.headers.emplace_back("WWW-Authenticate", "Bearer realm=\"ostraka\"");
-  }
-  responder.respond(response);
-}
-
-void respond_error(Responder& responder, const base::Error& error) {
+void respond_failure(Responder& responder, const base::Error& error) {
   respond_error(responder, codec::http_status_of(error.code),
                 std::string(base::name_of(error.code)), error.to_string());
-}
-
-// Compares in constant time, so that timing does not reveal the first differing byte.
-bool is_authorised(const Request& request, const std::string& password) {
-  if (password.empty()) {
-    return true;
-  }
-  const std::string expected = "Bearer " + password;
-  const std::string_view given = request.header("Authorization");
-  unsigned difference = given.size() == expected.size() ? 0U : 1U;
-  for (std::size_t i = 0; i < expected.size(); ++i) {
-    const char other = i < given.size() ? given[i] : '\0';
-    difference |= static_cast<unsigned char>(expected[i] ^ other);
-  }
-  return difference == 0;
 }
 
 // Returns a callback that sends the result of an administrative request as the HTTP response.
@@ -57,7 +30,7 @@ cluster::AdminService::OnReply replying(Responder responder) {
     if (result.has_value()) {
       responder.respond({.status = 200, .content_type = kJson, .body = *result + "\n"});
     } else {
-      respond_error(responder, result.error());
+      respond_failure(responder, result.error());
     }
   };
 }
@@ -77,28 +50,21 @@ std::string member_of(const Json& body, const char* key) {
   return at != body.end() && at->is_string() ? at->get<std::string>() : std::string();
 }
 
-// If it returns false, it has already sent an error response.
-bool may_administer(const RouteTargets& node, const Request& request, Responder& responder) {
-  if (!is_authorised(request, node.password)) {
-    respond_error(responder, 401, "unauthenticated",
-                  "send 'Authorization: Bearer' with the password of --requirepass");
-    return false;
-  }
-  // Prevents cross-site request forgery: any web page can make a browser send this request to a
-  // reachable node. Browsers add an Origin header, and without a password nothing else stops it.
-  if (node.password.empty() && request.method == "POST" && !request.header("Origin").empty()) {
-    respond_error(responder, 403, "permission_denied",
-                  "requests from web pages are accepted only with a password (--requirepass-file)");
-    return false;
-  }
-  return true;
+// A viewer may use GET, and keyspace/show, which is a POST only because it has a body.
+void add_guarded(gateway::http::Server& server, const RouteTargets& node, const std::string& method,
+                 const std::string& path, gateway::http::Handler handler) {
+  const bool only_reads = method == "GET" || path == "/admin/keyspace/show";
+  server.route(
+      method, path,
+      node.access.guard(only_reads ? Role::viewer : Role::admin,
+                        [next = std::move(handler)](const Request& request, Responder responder,
+                                                    const Caller&) mutable {
+                          next(request, std::move(responder));
+                        }));
 }
 
 void handle_admin(const RouteTargets& node, cluster::AdminOp op, const Request& request,
                   Responder responder) {
-  if (!may_administer(node, request, responder)) {
-    return;
-  }
   cluster::AdminRequest order{.id = 0, .op = op};
   if (op != cluster::AdminOp::members) {
     const Json body = Json::parse(request.body, nullptr, /*allow_exceptions=*/false);
@@ -147,18 +113,16 @@ void add_keyspace_routes(gateway::http::Server& server, const RouteTargets& node
                              Route{"POST", "standby/promote"},
                              Route{"POST", "standby/detach"},
                              Route{"POST", "standby/mode"}}) {
-    server.route(route.method, std::string("/admin/") + route.what,
-                 [node, what = route.what](const Request& request, Responder responder) {
-                   if (may_administer(node, request, responder)) {
-                     cluster::AdminService::OnReply reply = replying(std::move(responder));
-                     node.admin.execute({.op = cluster::AdminOp::keyspaces,
-                                         .name = std::string(request.body),
-                                         .address = what},
-                                        std::string_view(what) == "keyspace/show"
-                                            ? as_seen_here(node, std::move(reply))
-                                            : std::move(reply));
-                   }
-                 });
+    add_guarded(server, node, route.method, std::string("/admin/") + route.what,
+                [node, what = route.what](const Request& request, Responder responder) {
+                  cluster::AdminService::OnReply reply = replying(std::move(responder));
+                  node.admin.execute({.op = cluster::AdminOp::keyspaces,
+                                      .name = std::string(request.body),
+                                      .address = what},
+                                     std::string_view(what) == "keyspace/show"
+                                         ? as_seen_here(node, std::move(reply))
+                                         : std::move(reply));
+                });
   }
 }
 
@@ -187,17 +151,24 @@ void add_routes(gateway::http::Server& server, const RouteTargets& node) {
         Route{"POST", "/admin/member/add", cluster::AdminOp::member_add},
         Route{"POST", "/admin/member/promote", cluster::AdminOp::member_promote},
         Route{"POST", "/admin/member/remove", cluster::AdminOp::member_remove}}) {
-    server.route(route.method, route.path,
-                 [node, op = route.op](const Request& request, Responder responder) {
-                   handle_admin(node, op, request, std::move(responder));
-                 });
+    add_guarded(server, node, route.method, route.path,
+                [node, op = route.op](const Request& request, Responder responder) {
+                  handle_admin(node, op, request, std::move(responder));
+                });
   }
   add_keyspace_routes(server, node);
-  server.route("POST", "/admin/shard/verify", [node](const Request& request, Responder responder) {
-    if (may_administer(node, request, responder)) {
-      node.checks.verify(std::string(request.body), replying(std::move(responder)));
-    }
-  });
+  add_guarded(server, node, "POST", "/admin/shard/verify",
+              [node](const Request& request, Responder responder) {
+                node.checks.verify(std::string(request.body), replying(std::move(responder)));
+              });
+  server.route("GET", "/admin/whoami",
+               node.access.guard(Role::viewer, [](const Request&, Responder responder,
+                                                  const Caller& caller) {
+                 const Json who{{"user", caller.user},
+                                {"role", caller.role == Role::admin ? "admin" : "viewer"}};
+                 responder.respond(
+                     {.status = 200, .content_type = kJson, .body = cluster::to_text(who) + "\n"});
+               }));
 }
 
 }  // namespace ostraka::admin

@@ -2,10 +2,10 @@
 //
 // POST /admin/leader/transfer {"to":NAME}, POST /admin/member/{add,promote,remove}
 // {"name":NAME,"address":HOST:PORT}, GET /admin/members. Any node accepts a request and forwards it
-// to the leader if necessary. If a password is set, every path under /admin requires
-// "Authorization: Bearer PASSWORD".
+// to the leader if necessary. Every path under /admin requires a role (http_access.h).
 #pragma once
 
+#include "admin/http_access.h"
 #include "base/metrics_text.h"
 #include "cluster/consistency/consistency_checks.h"
 #include "cluster/rpc/admin_service.h"
@@ -40,8 +40,8 @@ struct RouteTargets {
   store::Store& store;
   leaderless::Service& leaderless;
   StatusSource& status;
-  const std::string& password;  // a reference, because it can change while the node runs
-  std::weak_ptr<bool> alive;    // expires when the node is destroyed
+  HttpAccess access;
+  std::weak_ptr<bool> alive;  // expires when the node is destroyed
 };
 
 void add_routes(gateway::http::Server& server, const RouteTargets& node);

@@ -242,6 +242,21 @@ struct SettingsRecord {
   friend bool operator==(const SettingsRecord&, const SettingsRecord&) = default;
 };
 
+// There is only one record.
+struct AccessId {
+  friend auto operator<=>(const AccessId&, const AccessId&) = default;
+};
+
+// The users and the members' certificates (codec/cluster/access.h). A shared pointer, because
+// directories are copied. Compared by value.
+struct AccessRecord {
+  AccessId id = {};
+  std::shared_ptr<const std::string> contents = {};  // null: there is no record
+  friend bool operator==(const AccessRecord& a, const AccessRecord& b) {
+    return a.contents == b.contents || (a.contents && b.contents && *a.contents == *b.contents);
+  }
+};
+
 struct Directory {
   // The next unused identifiers.
   KeyspaceId next_keyspace = kPartitionedFirst;
@@ -253,6 +268,7 @@ struct Directory {
   std::vector<ManualPlacementRecord> orders = {};  // sorted by id
   StandbyRecord standby = {};
   SettingsRecord settings = {};
+  AccessRecord access = {};
   friend bool operator==(const Directory&, const Directory&) = default;
 };
 

@@ -46,6 +46,7 @@ struct Environment {
   port::Http2* http2 = nullptr;                    // required if there is an etcd listener
   port::Secrets* secrets = nullptr;                // likewise; outlives the executor
   port::ReactorGroup* reactors = nullptr;          // `executor` is its main reactor; null: alone
+  port::FileSystem* audit_files = nullptr;         // the audit log's directory; null: no audit log
   [[nodiscard]] port::Network& to_peers() const {
     return peer_network == nullptr ? network : *peer_network;
   }

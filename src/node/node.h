@@ -65,6 +65,7 @@ struct Options {
   std::string engine;  // replication engine; empty: the stored one, the cluster's, or Raft
   std::string join;    // peer address of any member; empty: do not join
   std::string peer_secret;
+  std::uint64_t audit_bytes_max = 100U << 20;  // of all files of the audit log together
   // The highest cluster version that this binary supports.
   model::ClusterVersion version_known = model::kClusterVersionNewest;
   // How long all members must have supported a new cluster version before it is raised, which ends

@@ -123,7 +123,8 @@ struct PeerConnectionStatus {
   model::ClusterVersion knows;  // the highest version that it announced; none if not connected
   std::size_t queued_bytes = 0;
   base::Duration round_trip;
-  std::uint64_t sent_bytes = 0;  // over the current connections
+  std::uint64_t sent_bytes = 0;          // over the current connections
+  port::Fingerprints fingerprints = {};  // of the control connection to the peer
 };
 
 class Transport {
@@ -169,6 +170,10 @@ class Transport {
                                                              const std::string& /*address*/) const {
     return {};
   }
+  // Returns why a certificate may not be used, or nothing. `member` is none for a node that asks to
+  // join. Applies to future handshakes and to caller_certificate_error().
+  using RevocationCheck = std::function<std::string(model::NodeId, const port::Fingerprints&)>;
+  virtual void set_revocation_check(const RevocationCheck& /*check*/) {}
   // Sends one request to an address that need not be a member's (join): connects, sends, waits for
   // one frame, and closes.
   using OnReply = std::move_only_function<void(base::Result<base::Buffer>)>;

@@ -23,6 +23,13 @@ namespace ostraka::port {
 // contains. It runs on another reactor, so it may use only its arguments and its own captures.
 using InputScanner = std::move_only_function<void(base::ByteView bytes, std::string& notes)>;
 
+// The SHA-256 fingerprints of a connection's certificates, in 64 lowercase hexadecimal digits each.
+// Empty for a side that presented no certificate.
+struct Fingerprints {
+  std::string own = {};
+  std::string peer = {};
+};
+
 class StreamHandler {
  public:
   StreamHandler() = default;
@@ -81,6 +88,7 @@ class Stream {
   [[nodiscard]] virtual const std::vector<std::string>* certified_names() const { return nullptr; }
   // The common name of the peer's verified certificate; empty if there is none.
   [[nodiscard]] virtual std::string certified_common_name() const { return {}; }
+  [[nodiscard]] virtual Fingerprints fingerprints() const { return {}; }
 };
 
 class Listener {

@@ -40,6 +40,8 @@ struct Flags {
   std::optional<std::string> requirepass = {};
   std::optional<std::string> requirepass_file = {};
   std::optional<std::string> aclfile = {};
+  std::optional<std::string> audit_dir = {};
+  std::optional<std::int64_t> audit_mb = {};
   std::optional<std::string> peer_secret = {};  // a file
   std::optional<std::string> encryption_key_file = {};
   std::optional<bool> insecure = {};
@@ -141,7 +143,9 @@ struct Settings {
   std::optional<base::Duration> etcd_progress_interval = {};  // absent: the default
   Login standby_login = {};
   Login lock_login = {};
-  std::string encryption_key_file = {};  // empty: the data directory is not encrypted
+  std::string encryption_key_file = {};           // empty: the data directory is not encrypted
+  std::string audit_dir = {};                     // empty: no audit log
+  std::optional<std::uint64_t> audit_bytes = {};  // absent: the default
   std::size_t reactors = 1;
   bool insecure = false;
 };

@@ -33,6 +33,7 @@ enum class Kind : char {
   standby = 'p',
   recovery = 'r',
   shard = 's',
+  access = 'u',
 };
 
 std::string key_of(Kind kind, std::uint64_t id) {
@@ -342,6 +343,16 @@ std::string encode(const model::SettingsRecord& record) {
   return out;
 }
 
+std::string directory_key(model::AccessId /*access*/) { return key_of(Kind::access, 0); }
+
+std::string encode(const model::AccessRecord& record) {
+  std::string out;
+  base::Writer writer(out);
+  writer.u8(kDirectoryFormat);
+  writer.bytes(record.contents == nullptr ? base::ByteView() : base::ByteView(*record.contents));
+  return out;
+}
+
 std::string encode_directory_head(const model::Directory& directory) {
   std::string out;
   base::Writer writer(out);
@@ -394,6 +405,8 @@ base::Status decode_directory_record(base::ByteView key, base::ByteView value,
     known = directory.standby.role <= model::ClusterRole::fenced;
   } else if (key == directory_key(model::SettingsId())) {
     read_settings(in, directory.settings);
+  } else if (key == directory_key(model::AccessId())) {
+    directory.access.contents = std::make_shared<const std::string>(in.bytes());
   } else {
     known = false;
   }

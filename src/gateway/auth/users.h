@@ -1,4 +1,5 @@
-// Users and their permissions, read from a file in the format of Redis' aclfile.
+// Users and their permissions, in the format of Redis' aclfile. They come from such a file, or
+// from the cluster's directory.
 //
 // One object for all client addresses of a node. Threads: the node's reactor.
 #pragma once
@@ -21,6 +22,9 @@ namespace ostraka::gateway::auth {
 // The user of a connection that has not authenticated.
 inline constexpr std::string_view kDefaultUser = "default";
 
+// What a user may do over HTTP. Each role includes the roles before it.
+enum class Role : std::uint8_t { none, viewer, admin };
+
 struct User {
   std::string name = {};
   bool is_on = false;
@@ -38,12 +42,16 @@ struct User {
   std::vector<std::string> write_only_keys = {};
   bool has_all_channels = false;
   std::vector<std::string> channels = {};
+  bool has_all_databases = true;  // otherwise only those in the two lists
+  std::vector<std::uint32_t> databases = {};
+  std::vector<std::string> keyspaces = {};
+  Role role = Role::none;
   bool is_from_file = false;  // false: the default user, with the node's password
   bool is_removed = false;    // connections keep their user until they close
 
   [[nodiscard]] bool may_run(CommandIndex command) const { return commands.test(command); }
   [[nodiscard]] bool may_run_all() const {
-    return has_all_keys && has_all_channels && has_all_commands;
+    return has_all_keys && has_all_channels && has_all_commands && has_all_databases;
   }
 };
 

@@ -24,7 +24,19 @@ void append_own_metrics(const ServerStats& stats, base::MetricsText& out) {
 
 Responder::~Responder() { respond({.status = 500, .body = "no answer\n"}); }
 
+std::string Responder::peer_address() const {
+  const auto connection = connection_.lock();
+  return connection == nullptr ? std::string() : connection->peer_address();
+}
+
+void Responder::observe(std::move_only_function<void(int status)> observer) {
+  observer_ = std::make_unique<std::move_only_function<void(int)>>(std::move(observer));
+}
+
 void Responder::respond(const Response& response) {
+  if (const auto observer = std::move(observer_); observer != nullptr) {
+    (*observer)(response.status);
+  }
   if (const auto connection = connection_.lock()) {
     connection_.reset();
     connection->respond(response);

@@ -44,9 +44,14 @@ class Responder {
   ~Responder();
   // Call at most once. Does nothing if the client has disconnected.
   void respond(const Response& response);
+  // HOST:PORT of the client; empty if it has disconnected.
+  [[nodiscard]] std::string peer_address() const;
+  // Calls `observer` once with the response's status, even if the client has disconnected.
+  void observe(std::move_only_function<void(int status)> observer);
 
  private:
-  std::weak_ptr<Connection> connection_;  // owned by the server
+  std::weak_ptr<Connection> connection_;                          // owned by the server
+  std::unique_ptr<std::move_only_function<void(int)>> observer_;  // null after a move
 };
 
 using Handler = std::move_only_function<void(const Request&, Responder)>;

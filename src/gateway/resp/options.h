@@ -19,6 +19,11 @@ namespace ostraka::changes {
 class Streams;
 }  // namespace ostraka::changes
 
+namespace ostraka::gateway::auth {
+class Audit;      // audit.h
+class UserStore;  // user_store.h
+}  // namespace ostraka::gateway::auth
+
 namespace ostraka::gateway::resp {
 
 class ClusterView;  // cluster_view.h
@@ -108,6 +113,9 @@ struct Options {
   std::string password;  // of the default user; empty: no password is required
   // Shared by all servers of a node, so a reload affects all of them.
   std::shared_ptr<auth::Users> users = std::make_shared<auth::Users>(command_catalog());
+  // The cluster's users. Must outlive the server. Null: commands cannot change users.
+  auth::UserStore* user_store = nullptr;
+  auth::Audit* audit = nullptr;  // must outlive the server; null: there is no audit log
   // Returns this many cryptographically random bytes, for ACL GENPASS. Unset: GENPASS is
   // unavailable.
   std::function<std::string(std::size_t)> generate_secret = {};

@@ -472,7 +472,7 @@ base::Status Node::Impl::open_front_ends() {
                                   .store = *parts.store,
                                   .leaderless = parts.agent->leaderless(),
                                   .status = reporting_,
-                                  .password = options.redis.password,
+                                  .access = admin::HttpAccess({.password = options.redis.password}),
                                   .alive = context_.alive()});
   OSTRAKA_TRY(listen_for_clients(environment, *parts.http, options.http_listen,
                                  options.http_tls_listen, context_.http_tls));

@@ -30,6 +30,9 @@ class Connection final : public port::StreamHandler,
   // False from the start of a request's handler until its response.
   [[nodiscard]] bool is_idle() const { return !handling_; }
   [[nodiscard]] base::Instant last_active() const { return last_active_; }
+  [[nodiscard]] std::string peer_address() const {
+    return stream_ == nullptr ? std::string() : stream_->peer_address();
+  }
 
   std::size_t on_bytes(base::ByteView bytes) override;
   void on_drained() override;

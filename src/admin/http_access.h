@@ -1,0 +1,49 @@
+// Authentication and roles for HTTP routes.
+//
+// A request carries "Authorization: Basic base64(USER:PASSWORD)", or "Bearer PASSWORD" with the
+// node's password. The answer is 401 without valid credentials, and 403 if the user lacks the role.
+// Denials and the requests that need the admin role go to the audit log.
+// Threads: one reactor.
+#pragma once
+
+#include "gateway/auth/users.h"
+#include "gateway/http/server.h"
+
+#include <functional>
+#include <memory>
+#include <string>
+
+namespace ostraka::admin {
+
+using Role = gateway::auth::Role;
+
+struct Caller {
+  std::string user;
+  Role role = Role::none;
+  // The user's permissions for commands, keys and databases. Null: all, by the node's password.
+  std::shared_ptr<const gateway::auth::User> permissions = {};
+};
+
+// A copyable handle. What it refers to outlives the HTTP server.
+class HttpAccess {
+ public:
+  using Handler = std::move_only_function<void(const gateway::http::Request&,
+                                               gateway::http::Responder, const Caller&)>;
+  struct Parts {
+    const std::string& password;  // a reference, because it can change while the node runs
+  };
+
+  explicit HttpAccess(const Parts& parts) : parts_(parts) {}
+
+  // A route handler that calls `handler` only for a caller who has at least the role `needed`.
+  [[nodiscard]] gateway::http::Handler guard(Role needed, Handler handler) const;
+
+ private:
+  Parts parts_;
+};
+
+// Sends {"error":CODE,"text":TEXT}.
+void respond_error(gateway::http::Responder& responder, int status, const std::string& code,
+                   const std::string& text);
+
+}  // namespace ostraka::admin
