@@ -68,6 +68,8 @@ ostraka_module(
     state/meta_record.cc
     types/string/number.cc
     apply/operations.cc
+    types/collection/member_order.cc
+    types/collection/ordered_member_iterator.cc
     types/collection/packed.cc
     state/pending.cc
     types/list/list_positions.cc
@@ -211,6 +213,8 @@ ostraka_module(
     types/string/number.h
     apply/operation_flags.h
     apply/operations.h
+    types/collection/member_order.h
+    types/collection/ordered_member_iterator.h
     types/collection/packed.h
     state/pending.h
     types/list/list_positions.h
@@ -314,6 +318,7 @@ ostraka_module(
     mvcc/export_page_test.cc
     mvcc/mvcc_world_test.h
     types/list/list_positions_test.cc
+    types/collection/member_order_test.cc
     types/collection/ranks_test.cc
     state/record_cache_test.cc
     types/collection/row_cache_test.cc

@@ -55,6 +55,10 @@ inline constexpr ClusterVersion kClusterVersionZones{5};
 inline constexpr ClusterVersion kClusterVersionKeyspaceEngines{5};
 // Shard reports carry changes only, and idle nodes exchange fewer messages.
 inline constexpr ClusterVersion kClusterVersionReportDeltas{5};
+// Keys, fields and members may be longer than 64 KiB.
+inline constexpr ClusterVersion kClusterVersionLongNames{5};
+// A keyspace may return small hashes and sets in Redis' order.
+inline constexpr ClusterVersion kClusterVersionMemberOrder{5};
 // A keyspace may split a slot or a hash tag.
 inline constexpr ClusterVersion kClusterVersionSplitTags{5};
 // Published messages skip the nodes without subscribers.

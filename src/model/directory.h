@@ -93,7 +93,8 @@ struct KeyspaceRecord {
   ZoneCounts zone_replicas = {};  // the voters of a shard in each zone; empty: `spread` decides
   ZoneCounts read_replicas = {};  // non-voting replicas, in zones that get no voter
   bool split_tags = false;        // fixed at creation; copied into the bounds of its shards
-  Sites sites = {};               // multi-leader only
+  MemberOrder member_order = MemberOrder::storage;  // likewise
+  Sites sites = {};                                 // multi-leader only
   friend bool operator==(const KeyspaceRecord&, const KeyspaceRecord&) = default;
 };
 

@@ -21,6 +21,12 @@ enum class Partition : std::uint8_t {
   ring = 3,       // a leaderless keyspace's hash ring, without shards; never stored
 };
 
+// The order in which a keyspace returns the members of small hashes and sets.
+enum class MemberOrder : std::uint8_t {
+  storage = 0,  // as stored: bytewise or by hash
+  redis = 1,    // hash fields in insertion order, sets of integers in numeric order
+};
+
 // The meta shard is on every member and holds the unsharded databases and the directory. Its
 // membership is the cluster's membership.
 inline constexpr ShardId kMetaShard{1};
@@ -48,6 +54,7 @@ struct ShardBounds {
   Epoch epoch{1};            // increases with each change
   bool splits_tags = false;  // a split may separate the keys of one slot or hash tag
   LocalSite site = {};       // of a multi-leader keyspace
+  MemberOrder member_order = MemberOrder::storage;
   friend bool operator==(const ShardBounds&, const ShardBounds&) = default;
 
   [[nodiscard]] bool holds(std::string_view position) const {

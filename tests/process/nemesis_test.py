@@ -112,7 +112,8 @@ class Run:
         if any(each["name"] == keyspace.name for each in self.cluster.listed("keyspaces")):
             return False
         # Released programs lack these flags, so the shared table of keyspaces does not have them.
-        newer = {"ranges": ("--engine", "multi-paxos"), "slots": ("--split-tags",)}
+        newer = {"ranges": ("--engine", "multi-paxos"),
+                 "slots": ("--split-tags", "--member-order", "redis")}
         return not self.operator.order(random.Random(0), "keyspace", "create", keyspace.name,
                                        "--db", keyspace.database, *keyspace.flags,
                                        *newer.get(keyspace.name, ()))

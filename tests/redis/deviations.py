@@ -37,7 +37,7 @@ NAMES = {
     "monitor": "MONITOR shows commands before they are carried out, and shortens long ones",
     "pause": "CLIENT PAUSE is about one node, and keys expire meanwhile",
     "client-reply-in-multi": "CLIENT REPLY inside MULTI is refused",
-    "limits": "keys up to 64 KB, arguments up to 64 MB",
+    "limits": "keys up to 256 KB, members up to 1 MB, arguments up to 64 MB",
     "protocol-strictness": "a bulk string must end with CRLF, a header line with CRLF",
     "help": "HELP lists the subcommands that exist here",
     "dbsize-expired": "DBSIZE, KEYS and SCAN never count a key that has expired",

@@ -161,6 +161,12 @@ base::Status RequestContext::adapt_to_version(model::KeyspaceRecord& keyspace, b
                       "'split_tags' needs cluster version 5: upgrade every node, and see "
                       "--raise-version-after");
   }
+  if (keyspace.member_order != model::MemberOrder::storage &&
+      meta_shard->cluster_version() < model::kClusterVersionMemberOrder) {
+    return base::fail(base::ErrorCode::unsupported,
+                      "'member_order' needs cluster version 5: upgrade every node, and see "
+                      "--raise-version-after");
+  }
   OSTRAKA_TRY(cluster::resolve_pipeline_order(keyspace, meta_shard->cluster_version(), is_new));
   if (keyspace.commit_wait_ms != 0 &&
       meta_shard->cluster_version() < model::kClusterVersionTransactions) {

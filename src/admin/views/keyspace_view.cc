@@ -146,6 +146,9 @@ Json definition_of(const model::KeyspaceRecord& keyspace) {
   if (keyspace.engine != 0) {
     definition["engine"] = cluster::engine_name_of(keyspace);
   }
+  if (keyspace.member_order == model::MemberOrder::redis) {
+    definition["member_order"] = "redis";
+  }
   if (keyspace.split_tags) {
     definition["split_tags"] = true;
   }

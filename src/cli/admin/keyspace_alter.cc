@@ -115,6 +115,9 @@ void print_definition(const Json& keyspace) {
                           operations);
   }
   fmt::print("automatic shard split: {}\n", limits.empty() ? "never" : limits);
+  if (keyspace.contains("member_order")) {
+    fmt::print("small hashes are in insertion order, and small integer sets in numeric order\n");
+  }
   if (keyspace.contains("split_tags")) {
     fmt::print("splits may separate the keys of one slot or tag\n");
   }
@@ -149,6 +152,14 @@ Json keys_to_json(const std::vector<std::string>& keys) {
     list.push_back(key_to_json(key));
   }
   return list;
+}
+
+CLI::Option* declare_member_order(CLI::App& app, std::optional<std::string>& order) {
+  return app
+      .add_option("--member-order", order,
+                  "redis: small hashes keep their insertion order, and small integer sets are in "
+                  "numeric order; storage: no defined order, which is faster (default: storage)")
+      ->check(CLI::IsMember({"storage", "redis"}));
 }
 
 void declare_pipeline_order(CLI::App& app, std::optional<std::string>& order) {
@@ -202,6 +213,7 @@ void KeyspaceChanges::declare_alter() {
                      "Initial number of shards with --partition slots (default: two per node)");
   alter_->add_option("--split-at", split_at_, "Initial split keys with --partition range")
       ->delimiter(',');
+  declare_member_order(*alter_, member_order_)->needs(partition);
   alter_->add_flag("--no-wait", no_wait_, "Start resharding and return without waiting")
       ->needs(partition);
   alter_->add_option("--db", database_,
@@ -285,6 +297,7 @@ int KeyspaceChanges::alter() {
   put("compact_after_ms", compact_after_ms_);
   put("reads", reads_);
   put("pipeline_order", pipeline_order_);
+  put("member_order", member_order_);
   put("partition", partition_);
   put("database", database_);
   put("new_name", new_name_);

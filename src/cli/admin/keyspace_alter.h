@@ -24,6 +24,7 @@ inline constexpr const char* kReadsHelp =
 [[nodiscard]] nlohmann::ordered_json key_to_json(const std::string& key);
 [[nodiscard]] nlohmann::ordered_json keys_to_json(const std::vector<std::string>& keys);
 
+CLI::Option* declare_member_order(CLI::App& app, std::optional<std::string>& order);
 void declare_pipeline_order(CLI::App& app, std::optional<std::string>& order);
 
 class KeyspaceChanges {
@@ -49,6 +50,7 @@ class KeyspaceChanges {
   std::optional<std::uint64_t> compact_after_ms_;
   std::optional<std::string> reads_;
   std::optional<std::string> pipeline_order_;
+  std::optional<std::string> member_order_;
   std::optional<std::string> partition_;
   std::optional<std::string> new_name_;
   std::optional<std::uint32_t> shards_;

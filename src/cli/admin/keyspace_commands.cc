@@ -152,6 +152,7 @@ class KeyspaceCommand final : public Command {
     declare_commit_wait(*create_, commit_wait_ms_);
     declare_compact_after(*create_, compact_after_ms_);
     declare_pipeline_order(*create_, pipeline_order_);
+    declare_member_order(*create_, member_order_);
     replication_.declare(*create_, "Replication");
     create_->footer(
         "'ostraka keyspace show' prints the guarantees of the chosen replication.\n"
@@ -177,6 +178,9 @@ class KeyspaceCommand final : public Command {
     }
     replication_.add_to(body);
     zones_.add_to(body);
+    if (member_order_.has_value()) {
+      body["member_order"] = *member_order_;
+    }
     if (split_tags_) {
       body["split_tags"] = true;
     }
@@ -296,6 +300,7 @@ class KeyspaceCommand final : public Command {
   std::string prefer_leader_;
   std::string reads_;
   std::optional<std::string> pipeline_order_;
+  std::optional<std::string> member_order_;
   ReplicationFlags replication_;
   ZoneFlags zones_;
   bool split_tags_ = false;

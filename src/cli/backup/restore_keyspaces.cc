@@ -35,6 +35,9 @@ void add_shard_fields(const backup::RestoredDatabase& restored, nlohmann::ordere
   body["split_ops"] = keyspace.split_ops;
   body["reads"] = kReadsNames.at(static_cast<std::size_t>(keyspace.reads));
   body["pipeline_order"] = model::pipeline_order_name(keyspace);
+  if (keyspace.member_order == model::MemberOrder::redis) {
+    body["member_order"] = "redis";
+  }
   if (keyspace.split_tags) {
     body["split_tags"] = true;
   }

@@ -45,12 +45,12 @@ constexpr std::array kReadSpreads{
 
 // An unknown field is probably a typing error, so it is rejected instead of ignored.
 base::Status check_fields(const Json& json) {
-  constexpr std::array<std::string_view, 21> kKnown{
+  constexpr std::array<std::string_view, 22> kKnown{
       "name",          "database",         "partition",      "replicas",       "spread",
       "prefer_leader", "split_bytes",      "split_ops",      "shards",         "split_at",
       "reads",         "history_ms",       "commit_wait_ms", "pipeline_order", "restored",
       "api",           "compact_after_ms", "changes_ms",     "zone_replicas",  "read_replicas",
-      "split_tags"};
+      "split_tags",    "member_order"};
   for (const auto& [key, value] : json.items()) {
     if (std::ranges::find(kKnown, key) == kKnown.end() && !is_replication_field(key) &&
         !is_site_field(key)) {
@@ -171,6 +171,24 @@ base::Status read_split_tags(const Json& json, model::KeyspaceRecord& record) {
   return {};
 }
 
+base::Status read_member_order(const Json& json, model::KeyspaceRecord& record) {
+  const Json value = json.value("member_order", Json("storage"));
+  if (value != "storage" && value != "redis") {
+    return invalid_field("'member_order' must be storage or redis");
+  }
+  if (value == "storage") {
+    return {};
+  }
+  // Sites apply concurrent insertions in different orders, so their hashes would never converge.
+  if (record.api != model::KeyspaceApi::redis || record.sites.is_multi_leader() ||
+      !model::descriptor_of(record.replication).has_shards) {
+    return invalid_field(
+        "'member_order' does not apply to etcd, leaderless or multi-leader keyspaces");
+  }
+  record.member_order = model::MemberOrder::redis;
+  return {};
+}
+
 base::Status read_split_points(const Json& json, std::size_t nodes,
                                KeyspaceDefinition& definition) {
   if (definition.record.partition == model::Partition::range) {
@@ -285,6 +303,7 @@ base::Result<KeyspaceDefinition> parse_keyspace(base::ByteView text, std::size_t
   }
   OSTRAKA_TRY(read_policy(json, record));
   OSTRAKA_TRY(read_split_tags(json, record));
+  OSTRAKA_TRY(read_member_order(json, record));
   if (!model::descriptor_of(record.replication).has_shards) {
     record.split_bytes = 0;
     record.split_ops = 0;
@@ -310,6 +329,7 @@ base::Result<model::KeyspaceRecord> alter_keyspace(base::ByteView text, model::K
         Fixed{"partition",
               "it determines where keys are stored; create another keyspace and copy them"},
         Fixed{"split_tags", "it determines how renamed keys are stored; create another keyspace"},
+        Fixed{"member_order", "it determines how hashes are stored; create another keyspace"},
         Fixed{"database", "clients use it; drop the keyspace to free the number"},
         Fixed{"shards", "it applies only at creation; use 'ostraka shard split' to add shards"},
         Fixed{"split_at",
@@ -386,7 +406,8 @@ NewKeyspace add_keyspace(model::Directory& directory, const KeyspaceDefinition& 
         .lower = i == 0 ? std::string() : definition.split_points[i - 1],
         .upper = i == definition.split_points.size() ? std::string() : definition.split_points[i],
         .splits_tags = added.record.split_tags,
-        .site = added.record.sites.local};
+        .site = added.record.sites.local,
+        .member_order = added.record.member_order};
     shard.initial_members = initial_members[i];
     shard.replica_nodes = initial_members[i];
     if (model::descriptor_of(added.record.replication).has_external_configuration) {

@@ -19,6 +19,8 @@ constexpr std::uint8_t kNodeWithEtcdUrls = 2;
 constexpr std::uint8_t kSplitsTags = 0x80;
 // Likewise: the bounds end with the local site of a multi-leader keyspace.
 constexpr std::uint8_t kHasSite = 0x40;
+// Likewise: the member order is `redis`.
+constexpr std::uint8_t kHasRedisOrder = 0x20;
 // For a shard with primary-backup replication.
 constexpr std::uint8_t kShardWithPrimaryConfig = 2;
 constexpr std::uint8_t kExpected = 1;
@@ -45,10 +47,11 @@ std::string key_of(Kind kind, std::uint64_t id) {
 }
 
 void write_bounds(const model::ShardBounds& bounds, base::Writer& writer) {
+  const bool has_redis_order = bounds.member_order == model::MemberOrder::redis;
   writer.varint(bounds.keyspace.value());
-  writer.u8(static_cast<std::uint8_t>(static_cast<std::uint8_t>(bounds.partition) |
-                                      (bounds.splits_tags ? kSplitsTags : 0U) |
-                                      (bounds.site.name.empty() ? 0U : kHasSite)));
+  writer.u8(static_cast<std::uint8_t>(
+      static_cast<std::uint8_t>(bounds.partition) | (bounds.splits_tags ? kSplitsTags : 0U) |
+      (has_redis_order ? kHasRedisOrder : 0U) | (bounds.site.name.empty() ? 0U : kHasSite)));
   writer.bytes(bounds.lower);
   writer.bytes(bounds.upper);
   writer.varint(bounds.epoch.value());
@@ -60,9 +63,12 @@ void write_bounds(const model::ShardBounds& bounds, base::Writer& writer) {
 void read_bounds(base::Reader& in, model::ShardBounds& bounds) {
   bounds.keyspace = read_id<model::KeyspaceId>(in);
   const std::uint8_t partition = in.u8();
-  bounds.partition =
-      to_partition(static_cast<std::uint8_t>(partition & ~unsigned{kSplitsTags | kHasSite}), in);
+  bounds.partition = to_partition(
+      static_cast<std::uint8_t>(partition & ~unsigned{kSplitsTags | kHasSite | kHasRedisOrder}),
+      in);
   bounds.splits_tags = (partition & kSplitsTags) != 0;
+  bounds.member_order =
+      (partition & kHasRedisOrder) != 0 ? model::MemberOrder::redis : model::MemberOrder::storage;
   bounds.lower = in.bytes();
   bounds.upper = in.bytes();
   bounds.epoch = model::Epoch(in.varint());

@@ -324,6 +324,7 @@ TEST(DirectoryRecords, KeepZonesEnginesSplitTagsAndSettings) {
   keyspace.read_replicas = {{"c", 1}};
   keyspace.reads = model::ReadRouting::zone;
   keyspace.split_tags = true;
+  keyspace.member_order = model::MemberOrder::redis;
   written.settings.timeouts = {.lease_ms = 900, .election_ms = 2000};
   written.settings.prefer_leader = "zone=a";
 
@@ -340,7 +341,8 @@ TEST(DirectoryRecords, KeepZonesEnginesSplitTagsAndSettings) {
                                   .partition = model::Partition::slots,
                                   .lower = "",
                                   .upper = "",
-                                  .splits_tags = true};
+                                  .splits_tags = true,
+                                  .member_order = model::MemberOrder::redis};
   std::string encoded;
   encode_bounds(bounds, encoded);
   EXPECT_EQ(decode_bounds(encoded), bounds);

@@ -23,8 +23,10 @@ constexpr std::uint8_t kKeyspaceWithPipelineOrder = 6;
 constexpr std::uint8_t kKeyspaceWithApi = 7;
 // Since cluster version 5: adds the retention of the change stream.
 constexpr std::uint8_t kKeyspaceWithChanges = 8;
-// Since cluster version 5: adds the consensus engine, the replicas by zone and `split_tags`.
+// Since cluster version 5: adds the consensus engine, the replicas by zone and these flags.
 constexpr std::uint8_t kKeyspaceWithZones = 9;
+constexpr std::uint8_t kSplitTagsFlag = 1;
+constexpr std::uint8_t kRedisOrderFlag = 2;
 // Since cluster version 5: adds the sites of a multi-leader keyspace.
 constexpr std::uint8_t kKeyspaceWithSites = 10;
 
@@ -43,6 +45,19 @@ void read_zone_counts(base::Reader& in, model::ZoneCounts& counts) {
   }
 }
 
+std::uint8_t flags_of(const model::KeyspaceRecord& record) {
+  return static_cast<std::uint8_t>(
+      (record.split_tags ? kSplitTagsFlag : 0U) |
+      (record.member_order == model::MemberOrder::redis ? kRedisOrderFlag : 0U));
+}
+
+void read_flags(base::Reader& in, model::KeyspaceRecord& record) {
+  const std::uint8_t flags = read_choice_up_to(in, std::uint8_t{kSplitTagsFlag | kRedisOrderFlag});
+  record.split_tags = (flags & kSplitTagsFlag) != 0;
+  record.member_order =
+      (flags & kRedisOrderFlag) != 0 ? model::MemberOrder::redis : model::MemberOrder::storage;
+}
+
 // The lowest format that can express the record, so that older members can read as much as
 // possible.
 std::uint8_t format_of_keyspace(const model::KeyspaceRecord& record) {
@@ -50,7 +65,8 @@ std::uint8_t format_of_keyspace(const model::KeyspaceRecord& record) {
     return kKeyspaceWithSites;
   }
   if (record.engine != 0 || !record.zone_replicas.empty() || !record.read_replicas.empty() ||
-      record.reads == model::ReadRouting::zone || record.split_tags) {
+      record.reads == model::ReadRouting::zone || record.split_tags ||
+      record.member_order != model::MemberOrder::storage) {
     return kKeyspaceWithZones;
   }
   if (record.changes_ms != 0) {
@@ -162,7 +178,7 @@ void read_keyspace(base::Reader& in, std::uint8_t version, model::KeyspaceRecord
     record.engine = read_choice_up_to(in, model::kEngineNumberMax);
     read_zone_counts(in, record.zone_replicas);
     read_zone_counts(in, record.read_replicas);
-    record.split_tags = read_choice_up_to(in, std::uint8_t{1}) != 0;
+    read_flags(in, record);
   }
   if (version >= kKeyspaceWithSites) {
     record.sites = read_sites(in);
@@ -217,7 +233,7 @@ std::string encode(const model::KeyspaceRecord& record) {
       writer.u8(record.engine);
       write_zone_counts(record.zone_replicas, writer);
       write_zone_counts(record.read_replicas, writer);
-      writer.u8(record.split_tags ? 1 : 0);
+      writer.u8(flags_of(record));
     }
     if (version >= kKeyspaceWithSites) {
       write_sites(record.sites, writer);

@@ -99,6 +99,7 @@ ostraka_module(
     types/key/keys_job.cc
     txn/watch_job.cc
     command/key_specs.cc
+    command/name_limits.cc
     server/latency_events.cc
     types/string/lcs.cc
     consistency/leaderless_commands.cc
@@ -238,6 +239,7 @@ ostraka_module(
     server/info_constants.h
     command/job.h
     command/key_specs.h
+    command/name_limits.h
     server/latency_events.h
     consistency/leaderless_commands.h
     consistency/conflict_commands.h

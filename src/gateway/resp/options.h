@@ -39,9 +39,8 @@ using StandbyHandler = std::function<void(std::string request, OnStandbyReply on
 // Bounds on one connection.
 struct ConnectionLimits {
   codec::RespLimits requests;
-  // Longest key or channel name; a command with a longer name is rejected. Lower: longer stored
-  // keys become unreachable. Higher: more memory wherever a key is kept.
-  std::size_t key_bytes_max = 64U << 10;
+  // Longest channel name in a subscription.
+  std::size_t channel_bytes_max = 64U << 10;
   // Commands without a sent reply. At this limit no further request is read.
   std::uint32_t in_flight_max = 1024;
   // Extra cheap commands allowed in flight for a connection that is nearly alone, while its replies

@@ -222,6 +222,9 @@ void Prefetcher::read_members(const Operation& operation) {
   if (collection.open(operation.keyspace, operation.key) != Collection::Found::present) {
     return;
   }
+  if (collection.type() == codec::DataType::hash && keys_.state().meta.extent.has_redis_order()) {
+    std::ignore = collection.find(Part::others, {});  // the order list
+  }
   codec::ListReader items(operation.value);
   base::ByteView item;
   for (std::size_t i = 0; items.next(item); ++i) {

@@ -1,5 +1,6 @@
 #include "kv/change_log/collection_changes.h"
 
+#include "kv/types/collection/member_order.h"
 #include "kv/types/hash/field_expiry_index.h"
 #include "kv/types/stream/stream_group.h"
 
@@ -83,7 +84,17 @@ class CollectionDescriber {
       }
       return ++progress_.elements < size;
     };
-    if (progress_.elements < size) {
+    OrderedMembers ordered;
+    if (request_.type == DataType::hash && progress_.elements == 0) {
+      OSTRAKA_ASSIGN(ordered, fields_in_insertion_order(other_));
+    }
+    if (ordered.has_value()) {  // never interrupted, because no row key marks a place in this order
+      for (const OrderedMember& field : *ordered) {
+        add(field.name, field.value);
+      }
+      progress_.row.clear();
+      progress_.stage = next;
+    } else if (progress_.elements < size) {
       OSTRAKA_TRY(read({.part = is_list || is_stream() ? Part::items : Part::members}, next, add));
     } else {
       progress_.stage = next;

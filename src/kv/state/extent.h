@@ -35,6 +35,9 @@ class Extent {
   }
   [[nodiscard]] const std::optional<model::ShardBounds>& bounds() const { return bounds_; }
   [[nodiscard]] bool is_multi_leader() const { return is_multi_leader_; }
+  [[nodiscard]] bool has_redis_order() const {
+    return bounds_.has_value() && bounds_->member_order == model::MemberOrder::redis;
+  }
   // A shard frozen for a merge serves no keys. Once `absorbed`, it also owns none.
   void set_frozen(bool frozen, bool absorbed) {
     frozen_ = frozen;

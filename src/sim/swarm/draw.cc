@@ -95,6 +95,7 @@ class Draw {
     std::string partition(one_of<std::string_view>(
         {"range split_at=register3,register6", "range", "slots shards=3"}));
     partition += prng_.chance(1, 3) ? " pipeline_order=per-key" : "";
+    partition += database % 2 == 0 ? " member_order=redis" : "";
     partition += has_streams_ ? " changes_ms=3600000" : "";
     if (kind == 4) {
       line("{} {} replication=chain replicas=3", start, partition);

@@ -64,7 +64,8 @@ bool encode_dbsize(const EncodeContext& context, Arguments args, Plan& plan);
 bool encode_flush(const EncodeContext& context, Arguments args, Plan& plan);
 
 // hashes and sets
-inline constexpr std::size_t kElementNameMax = std::size_t{64} << 10;
+// Of a stream's consumer group or consumer. For fields and members see name_limits.h.
+inline constexpr std::size_t kGroupNameMax = std::size_t{64} << 10;
 // The most elements that SORT or a geo search processes. The reactor is blocked meanwhile.
 inline constexpr std::size_t kComputedElementsMax = 200'000;
 bool encode_hset(const EncodeContext& context, Arguments args, Plan& plan);  // HMSET, HSETNX

@@ -26,6 +26,8 @@ inline constexpr std::string_view kWrongType =
 inline constexpr std::string_view kInfinite = "ERR value is NaN or Infinity";
 inline constexpr std::string_view kNotFloatInHash = "ERR hash value is not a float";
 inline constexpr std::string_view kNameTooLong = "ERR a field or member is longer than 65536 bytes";
+inline constexpr std::string_view kMemberTooLong =
+    "ERR a field or member is longer than 1048576 bytes";
 inline constexpr std::string_view kNoCollections =
     "ERR only strings until every node runs this release and the cluster version is 3";
 inline constexpr std::string_view kNoScripts =

@@ -119,11 +119,19 @@ TEST(Connection, AProtocolErrorWaitsForEarlierReplies) {
 TEST(Connection, LongKeysAreRefused) {
   World world;
   const auto client = world.connect();
-  const std::string longest(64U << 10U, 'k');
+  const std::string longest(256U << 10U, 'k');
   EXPECT_EQ(client->command(std::vector<std::string>{"SET", longest, "1"}), "+OK\r\n");
   EXPECT_EQ(client->command(std::vector<std::string>{"MSET", "a", "1", longest + "k", "1"}),
-            "-ERR a key is longer than 65536 bytes\r\n");
+            "-ERR a key is longer than 262144 bytes\r\n");
   EXPECT_EQ(client->command("EXISTS a"), ":0\r\n");
+  std::vector<std::string> many(4097, "m");
+  many[0] = "SADD";
+  many[1] = longest;
+  EXPECT_EQ(client->command(many),
+            "-ERR a command with a key of this length has at most 4096 arguments\r\n");
+  world.info.version = model::ClusterVersion(4);
+  EXPECT_EQ(client->command(std::vector<std::string>{"GET", std::string(65'537, 'k')}),
+            "-ERR a key is longer than 65536 bytes\r\n");
 }
 
 TEST(Connection, QuitAnswersAndClosesAfterEarlierReplies) {

@@ -7,6 +7,7 @@
 #include "gateway/resp/cluster/redirect.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
+#include "gateway/resp/command/name_limits.h"
 #include "gateway/resp/consistency/leaderless_commands.h"
 #include "gateway/resp/database/colocation.h"
 #include "gateway/resp/database/databases.h"
@@ -222,10 +223,12 @@ bool Dispatcher::accepts(const CommandSpec& spec, Arguments args) {
   }
   const KeyPositions keys = key_positions(spec, args);
   if (keys.first != 0) {
-    const std::size_t bytes_max = server_.options.connection.key_bytes_max;
     for (std::size_t i = keys.first; i <= keys.last; i = keys.next(i)) {
-      if (args[i].size() > bytes_max) {
-        pipeline_.reject(&spec, "ERR a key is longer than " + std::to_string(bytes_max) + " bytes");
+      if (args[i].size() <= kShortNameBytes) [[likely]] {
+        continue;
+      }
+      if (const std::string error = key_error(server_, args[i], args.size()); !error.empty()) {
+        pipeline_.reject(&spec, error);
         return false;
       }
     }

@@ -80,9 +80,9 @@ void answer_subscribe(LocalContext& context, Arguments args, RespWriter& reply) 
   const ConnectionLimits& limits = context.server.options.connection;
   for (const base::ByteView name : args.subspan(1)) {
     if (!subscriptions.of(family.kind).contains(name)) {
-      if (name.size() > limits.key_bytes_max) {
-        reply.error("ERR a channel's name is longer than " + std::to_string(limits.key_bytes_max) +
-                    " bytes");
+      if (name.size() > limits.channel_bytes_max) {
+        reply.error("ERR a channel's name is longer than " +
+                    std::to_string(limits.channel_bytes_max) + " bytes");
         return;
       }
       if (subscriptions.size() >= limits.subscriptions_max) {

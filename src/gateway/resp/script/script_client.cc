@@ -4,6 +4,7 @@
 #include "gateway/resp/acl/command_catalog.h"
 #include "gateway/resp/acl/command_permissions.h"
 #include "gateway/resp/command/errors.h"
+#include "gateway/resp/command/name_limits.h"
 #include "gateway/resp/database/colocation.h"
 #include "gateway/resp/database/databases.h"
 #include "gateway/resp/pubsub/publishing.h"
@@ -186,10 +187,12 @@ std::string ScriptClient::refusal(const CommandSpec& spec, Arguments args) const
     return std::string(version_error(server_, text::kNoCollections));
   }
   const KeyPositions keys = key_positions(spec, args);
-  const std::size_t bytes_max = server_.options.connection.key_bytes_max;
   for (std::size_t i = keys.first; keys.first != 0 && i <= keys.last; i = keys.next(i)) {
-    if (args[i].size() > bytes_max) {
-      return "ERR a key is longer than " + std::to_string(bytes_max) + " bytes";
+    if (args[i].size() <= kShortNameBytes) {
+      continue;
+    }
+    if (std::string error = key_error(server_, args[i], args.size()); !error.empty()) {
+      return error;
     }
   }
   if (has_one_database_ && spec.id == CommandId::select) {

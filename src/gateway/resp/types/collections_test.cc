@@ -145,7 +145,17 @@ TEST_F(CollectionCommands, SetsInShardsAreCombinedWhenTheyStayTogether) {
         {"COMMAND GETKEYS SINTERCARD 2 a b LIMIT 1", "*2\r\n$1\r\na\r\n$1\r\nb\r\n"}});
 }
 
-TEST_F(CollectionCommands, NamesHaveABound) {
+TEST_F(CollectionCommands, NamesHaveUpToOneMegabyte) {
+  const std::string name(std::size_t{1} << 20, 'n');
+  EXPECT_EQ(client->command(std::vector<std::string>{"SADD", "s", name}), ":1\r\n");
+  EXPECT_EQ(client->command(std::vector<std::string>{"SISMEMBER", "s", name}), ":1\r\n");
+  EXPECT_EQ(client->command(std::vector<std::string>{"ZADD", "z", "1", name + "n"}),
+            "-ERR a field or member is longer than 1048576 bytes\r\n");
+}
+
+// A replica of an older release would refuse the entry that the others apply.
+TEST_F(CollectionCommands, NamesHaveUpTo64KilobytesInAnOlderCluster) {
+  world.info.version = model::ClusterVersion(4);
   const std::string name(65'537, 'n');
   const std::string refused = "-ERR a field or member is longer than 65536 bytes\r\n";
   EXPECT_EQ(client->command(std::vector<std::string>{"SADD", "s", "a", name}), refused);

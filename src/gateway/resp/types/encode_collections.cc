@@ -4,6 +4,7 @@
 #include "codec/types/element_cursor.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
+#include "gateway/resp/command/name_limits.h"
 #include "gateway/resp/command/version_gates.h"
 
 #include <limits>
@@ -47,8 +48,10 @@ bool add_element_operation(const EncodeContext& context, Arguments args, std::si
   constexpr std::size_t kFirst = 2;
   std::string list;
   for (std::size_t i = kFirst; i < args.size(); ++i) {
-    if ((i - kFirst) % step == 0 && args[i].size() > kElementNameMax) {
-      return plan.fail(text::kNameTooLong);
+    if (const auto too_long =
+            (i - kFirst) % step == 0 ? member_error(context.server, args[i]) : std::string_view();
+        !too_long.empty()) {
+      return plan.fail(too_long);
     }
     codec::append_item(list, args[i]);
   }

@@ -5,6 +5,7 @@
 #include "codec/types/element_cursor.h"
 #include "kv/apply/operation_flags.h"
 #include "kv/apply/operations.h"
+#include "kv/types/collection/ordered_member_iterator.h"
 #include "kv/types/string/number.h"
 #include "kv/types/string/string_form.h"
 
@@ -282,9 +283,9 @@ base::Status CollectionOperations::all(const Operation& operation, Writer& out) 
   Writer items(items_);
   std::uint32_t count = 0;
   const bool reports_expiries = has_flag(operation, codec::kElementExpiries);
-  MemberIterator iter(collection, 0,
-                      reports_expiries ? MemberIterator::ExpiryMode::report_expiry
-                                       : MemberIterator::ExpiryMode::hide_expired);
+  OrderedMemberIterator iter(collection, 0,
+                             reports_expiries ? MemberIterator::ExpiryMode::report_expiry
+                                              : MemberIterator::ExpiryMode::hide_expired);
   for (; iter.valid() && items_.size() <= kResultBytesMax; iter.next()) {
     if (iter.has_expired()) {
       continue;
@@ -319,7 +320,8 @@ base::Status CollectionOperations::scan(const Operation& operation, Writer& out)
   std::uint64_t next = 0;
   if (found == Found::present) {
     const std::int64_t examined_max = std::clamp<std::int64_t>(operation.number2, 1, kScannedMax);
-    MemberIterator iter(collection, static_cast<std::uint64_t>(operation.number));
+    OrderedMemberIterator iter(collection, static_cast<std::uint64_t>(operation.number),
+                               MemberIterator::ExpiryMode::hide_expired);
     const unsigned shift =
         has_flag(operation, codec::kElementShortCursor) ? codec::kShortCursorShift : 0;
     std::uint64_t last = 0;

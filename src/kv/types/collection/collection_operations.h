@@ -22,8 +22,9 @@
 
 namespace ostraka::kv {
 
-// Limited because names become part of engine keys.
-inline constexpr std::size_t kElementNameMax = std::size_t{64} << 10;
+// Limited because names become part of engine keys. Released versions stop at 64 KiB, so gateways
+// propose longer names only from kClusterVersionLongNames on.
+inline constexpr std::size_t kElementNameMax = std::size_t{1} << 20;
 
 // False if the key has another type; the error reply is then written.
 [[nodiscard]] bool accepts_type(Collection::Found found, codec::ResultWriter& out);

@@ -9,6 +9,7 @@
 #include "base/result.h"
 #include "kv/state/live_keys.h"
 #include "kv/types/collection/collection.h"
+#include "kv/types/collection/member_order.h"
 #include "kv/types/hash/field_expiry_index.h"
 
 #include <cstdint>
@@ -33,9 +34,16 @@ class LiveMembers {
   [[nodiscard]] base::Result<Found> edit(model::KeyspaceId keyspace, base::ByteView key) {
     base::Result<Found> found = stored_.edit(keyspace, key);
     load_expiries_if_any(found);
+    if (state_.meta.extent.has_redis_order() && stored_.type() == codec::DataType::hash) {
+      order_.emplace(/*is_new_hash=*/found == Found::absent);
+    }
     return found;
   }
   [[nodiscard]] base::Status commit(model::LogIndex index) {
+    // The order list may make the hash row-encoded, which finish_expiries() must see.
+    if (order_.has_value()) [[unlikely]] {
+      OSTRAKA_TRY(order_->store(stored_));
+    }
     if (has_expiries() && stored_.is_changed()) {
       OSTRAKA_TRY(finish_expiries());
     }
@@ -66,11 +74,11 @@ class LiveMembers {
   [[nodiscard]] base::Result<bool> put(base::ByteView name, base::ByteView value,
                                        ExpiryUpdate deadline) {
     OSTRAKA_TRY(prepare(name, deadline));
-    return stored_.put(Part::members, name, value);
+    return note_if_new(name, stored_.put(Part::members, name, value));
   }
   [[nodiscard]] base::Result<bool> add(base::ByteView name, base::ByteView value) {
     OSTRAKA_TRY(prepare(name, ExpiryUpdate::kept));
-    return stored_.add(Part::members, name, value);
+    return note_if_new(name, stored_.add(Part::members, name, value));
   }
   [[nodiscard]] base::Result<bool> remove(base::ByteView name) {
     OSTRAKA_ASSIGN(const bool expired, has_expired(name));
@@ -97,7 +105,14 @@ class LiveMembers {
 
  private:
   friend class MemberIterator;
+  friend class OrderedMemberIterator;
 
+  [[nodiscard]] base::Result<bool> note_if_new(base::ByteView name, base::Result<bool> is_new) {
+    if (order_.has_value() && is_new.value_or(false)) [[unlikely]] {
+      order_->note_inserted(name);
+    }
+    return is_new;
+  }
   void load_expiries_if_any(base::Result<Found>& found) {
     if (stored_.had_attributes() && stored_.type() == codec::DataType::hash) {
       load_expiries(found);
@@ -119,6 +134,7 @@ class LiveMembers {
   ShardState& state_;
   Collection stored_;
   std::optional<FieldExpiryIndex> expiries_;
+  std::optional<InsertionOrder> order_;
   bool has_expired_fields_ = false;  // possibly only by a read's clock
   std::uint64_t given_ = 0;          // fields that got their first expiry
 };

@@ -2,6 +2,7 @@
 
 #include "kv/state/lifetime.h"
 #include "kv/types/collection/live_members.h"
+#include "kv/types/collection/ordered_member_iterator.h"
 #include "kv/types/list/list.h"
 #include "kv/types/string/stored_string.h"
 #include "rdb/encoding.h"
@@ -94,7 +95,7 @@ class MembersDump final : public ValueDump {
       writer_.earliest_ms = summary.count > expired ? summary.first_ms : 0;
     }
     writer_.begin(left_, out);
-    iter_.emplace(members_, 0, MemberIterator::ExpiryMode::report_expiry);
+    iter_.emplace(members_);
     return {};
   }
 
@@ -117,7 +118,7 @@ class MembersDump final : public ValueDump {
  private:
   LiveMembers members_;
   rdb::ValueWriter writer_;
-  std::optional<MemberIterator> iter_;
+  std::optional<OrderedMemberIterator> iter_;
   std::uint64_t left_ = 0;
 };
 

@@ -1,6 +1,7 @@
 // value_of: serializes a key's entire value.
 #include "kv/apply/operations.h"
 #include "kv/types/collection/live_members.h"
+#include "kv/types/collection/ordered_member_iterator.h"
 #include "kv/types/dump/serialized_value.h"
 #include "kv/types/dump/value_operations.h"
 #include "kv/types/list/list.h"
@@ -37,7 +38,7 @@ base::Status export_members(LiveKeys& keys, const codec::Operation& operation, c
                             SerializedValueWriter& out) {
   LiveMembers members(keys, type);
   OSTRAKA_TRY(members.open(operation.keyspace, operation.key));
-  MemberIterator iter(members, 0, MemberIterator::ExpiryMode::report_expiry);
+  OrderedMemberIterator iter(members);
   for (; iter.valid() && !out.is_too_large(); iter.next()) {
     if (!iter.has_expired()) {
       out.add(SerializedValue::Element{

@@ -2,6 +2,7 @@
 
 #include "kv/apply/limits.h"
 #include "kv/types/collection/collection_operations.h"
+#include "kv/types/collection/member_order.h"
 
 #include <algorithm>
 #include <limits>
@@ -127,6 +128,9 @@ base::Status SetOperations::combine(const Operation& operation, Writer& out) {
   } else if ((operation.flags & codec::kCombineCount) != 0) {
     out.integer(static_cast<std::int64_t>(members.size()));
   } else {
+    if (keys_.state().meta.extent.has_redis_order()) {
+      sort_if_small_integer_set(members);
+    }
     out.array(static_cast<std::uint32_t>(members.size()));
     for (const std::string& member : members) {
       out.bytes(member);

@@ -3,6 +3,7 @@
 #include "codec/types/score.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
+#include "gateway/resp/command/name_limits.h"
 #include "gateway/resp/types/geo/geo.h"
 #include "gateway/resp/types/geo/geo_arguments.h"
 #include "gateway/resp/types/geo/geo_search.h"
@@ -68,8 +69,8 @@ bool encode_geoadd(const EncodeContext& context, Arguments args, Plan& plan) {
     if (!error.empty()) {
       return plan.fail(error);
     }
-    if (members[i + 2].size() > kElementNameMax) {
-      return plan.fail(text::kNameTooLong);
+    if (const auto too_long = member_error(context.server, members[i + 2]); !too_long.empty()) {
+      return plan.fail(too_long);
     }
     codec::append_item(scored, codec::encode_score(score_of(place)));
     codec::append_item(scored, members[i + 2]);

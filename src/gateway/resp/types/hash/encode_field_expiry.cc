@@ -5,6 +5,7 @@
 #include "codec/types/field_expiry.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
+#include "gateway/resp/command/name_limits.h"
 
 #include <algorithm>
 #include <iterator>
@@ -92,8 +93,11 @@ class FieldCommand {
       refuse(form.another);
     }
     for (std::size_t i = 0; i < rest.size() && mistake_.empty(); ++i) {
-      if (i % form.arguments_each == 0 && rest[i].size() > kElementNameMax) {
-        refuse(text::kNameTooLong);
+      if (const auto too_long = i % form.arguments_each == 0
+                                    ? member_error(context_.server, rest[i])
+                                    : std::string_view();
+          !too_long.empty()) {
+        refuse(too_long);
       }
       codec::append_item(list_, rest[i]);
     }

@@ -4,6 +4,7 @@
 #include "codec/types/collection.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
+#include "gateway/resp/command/name_limits.h"
 
 #include <cstdint>
 
@@ -26,8 +27,8 @@ bool encode_hincrby(const EncodeContext& context, Arguments args, Plan& plan) {
   if (!number) {
     return plan.fail(text::kNotInteger);
   }
-  if (args[2].size() > kElementNameMax) {
-    return plan.fail(text::kNameTooLong);
+  if (const auto too_long = member_error(context.server, args[2]); !too_long.empty()) {
+    return plan.fail(too_long);
   }
   plan.add({.code = codec::OpCode::hash_increment,
             .keyspace = context.keyspace,

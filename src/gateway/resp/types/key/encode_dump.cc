@@ -6,6 +6,7 @@
 #include "codec/types/stream.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
+#include "gateway/resp/command/name_limits.h"
 #include "gateway/resp/types/stream/dump_stream.h"
 #include "rdb/encoding.h"
 #include "rdb/value.h"
@@ -81,9 +82,9 @@ std::string_view read_payload(base::ByteView payload, DumpedValue& value) {
 
 bool has_long_name(const rdb::StreamState& state) {
   return std::ranges::any_of(state.groups, [](const rdb::StreamGroup& group) {
-    return group.name.size() > kElementNameMax ||
+    return group.name.size() > kGroupNameMax ||
            std::ranges::any_of(group.consumers, [](const rdb::Consumer& consumer) {
-             return consumer.name.size() > kElementNameMax;
+             return consumer.name.size() > kGroupNameMax;
            });
   });
 }
@@ -130,7 +131,8 @@ RestoreOptions read_restore_options(Arguments args) {
 }
 
 // Builds the operation that creates the value. Returns an error reply, or an empty string.
-std::string plan_value(const DumpedValue& value, Operation& put, std::string& list) {
+std::string plan_value(const EncodeContext& context, const DumpedValue& value, Operation& put,
+                       std::string& list) {
   if (value.type == DataType::stream) {
     return has_long_name(value.state) ? std::string(text::kNameTooLong) : std::string();
   }
@@ -143,8 +145,10 @@ std::string plan_value(const DumpedValue& value, Operation& put, std::string& li
       value.type == DataType::hash || value.type == DataType::sorted_set ? 2 : 1;
   for (std::size_t i = 0; i < value.items.size(); i += step) {
     const std::string& name = value.items[i];
-    if (value.type != DataType::list && name.size() > kElementNameMax) {
-      return std::string(text::kNameTooLong);
+    if (const auto too_long =
+            value.type != DataType::list ? member_error(context.server, name) : std::string_view();
+        !too_long.empty()) {
+      return std::string(too_long);
     }
     if (value.type == DataType::sorted_set) {
       codec::append_item(list, value.items[i + 1]);
@@ -246,7 +250,7 @@ bool encode_restore(const EncodeContext& context, Arguments args, Plan& plan) {
   Operation put{.keyspace = context.keyspace, .key = args[1]};
   std::string list;
   if (error.empty()) {
-    error = plan_value(value, put, list);
+    error = plan_value(context, value, put, list);
   }
   if (!error.empty() && options.replaces) {
     return plan.fail(error);

@@ -3,6 +3,7 @@
 #include "codec/types/collection.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
+#include "gateway/resp/command/name_limits.h"
 
 #include <string>
 
@@ -60,8 +61,8 @@ bool encode_spop(const EncodeContext& context, Arguments args, Plan& plan) {
 }
 
 bool encode_smove(const EncodeContext& context, Arguments args, Plan& plan) {
-  if (args[3].size() > kElementNameMax) {
-    return plan.fail(text::kNameTooLong);
+  if (const auto too_long = member_error(context.server, args[3]); !too_long.empty()) {
+    return plan.fail(too_long);
   }
   plan.add({.code = OpCode::set_move,
             .keyspace = context.keyspace,

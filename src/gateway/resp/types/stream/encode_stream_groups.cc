@@ -92,7 +92,7 @@ bool encode_xgroup(const EncodeContext& context, Arguments args, Plan& plan) {
   const CommandId id = context.command;
   const bool names_consumer =
       id == CommandId::xgroup_createconsumer || id == CommandId::xgroup_delconsumer;
-  if (args[3].size() > kElementNameMax || (names_consumer && args[4].size() > kElementNameMax)) {
+  if (args[3].size() > kGroupNameMax || (names_consumer && args[4].size() > kGroupNameMax)) {
     return plan.fail(text::kNameTooLong);
   }
   plan.render_as(Render::stream_group);
@@ -250,7 +250,7 @@ bool encode_xclaim(const EncodeContext& context, Arguments args, Plan& plan) {
     return refuse(context, {.key = args[1], .name = args[2]}, codec::kStreamGroupNeeded, error,
                   plan);
   }
-  if (args[3].size() > kElementNameMax) {
+  if (args[3].size() > kGroupNameMax) {
     return plan.fail(text::kNameTooLong);
   }
   std::string who;
@@ -294,7 +294,7 @@ bool encode_xautoclaim(const EncodeContext& context, Arguments args, Plan& plan)
       return plan.fail(text::kSyntax);
     }
   }
-  if (args[3].size() > kElementNameMax) {
+  if (args[3].size() > kGroupNameMax) {
     return plan.fail(text::kNameTooLong);
   }
   std::string who;

@@ -47,7 +47,7 @@ bool encode(const EncodeContext& context, Arguments args, bool peeks, Plan& plan
   }
   const bool of_group = reading->group.has_value();
   if (of_group &&
-      (reading->group->size() > kElementNameMax || reading->consumer.size() > kElementNameMax)) {
+      (reading->group->size() > kGroupNameMax || reading->consumer.size() > kGroupNameMax)) {
     return plan.fail(text::kNameTooLong);
   }
   std::string marks;

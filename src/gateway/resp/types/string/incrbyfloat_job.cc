@@ -7,6 +7,7 @@
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/job.h"
+#include "gateway/resp/command/name_limits.h"
 #include "gateway/resp/types/string/float_text.h"
 
 #include <cmath>
@@ -36,8 +37,8 @@ class IncrbyfloatJob final : public Job {
       if (std::isinf(*increment_)) {
         return fail(context, text::kInfinite);
       }
-      if (args[2].size() > kElementNameMax) {
-        return fail(context, text::kNameTooLong);
+      if (const auto too_long = member_error(context.server, args[2]); !too_long.empty()) {
+        return fail(context, too_long);
       }
     }
     return ask(context);

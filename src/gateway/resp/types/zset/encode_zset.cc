@@ -5,6 +5,7 @@
 #include "codec/types/score.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
+#include "gateway/resp/command/name_limits.h"
 #include "gateway/resp/types/zset/score_text.h"
 
 #include <algorithm>
@@ -117,8 +118,8 @@ bool set_range(base::ByteView first, base::ByteView last, Operation& range, std:
   const bool reverse = (range.flags & codec::kSortedReverse) != 0;
   const base::ByteView min = reverse ? last : first;
   const base::ByteView max = reverse ? first : last;
-  if (min.size() > kElementNameMax || max.size() > kElementNameMax) {
-    return plan.fail(text::kNameTooLong);
+  if (min.size() > kMemberBytesMax || max.size() > kMemberBytesMax) {
+    return plan.fail(text::kMemberTooLong);
   }
   const auto found = by_score ? score_bounds(min, max) : name_bounds(min, max);
   if (!found) {
@@ -221,8 +222,8 @@ bool encode_zadd(const EncodeContext& context, Arguments args, Plan& plan) {
     if (!score) {
       return plan.fail(text::kNotFloat);
     }
-    if (args[i + 1].size() > kElementNameMax) {
-      return plan.fail(text::kNameTooLong);
+    if (const auto too_long = member_error(context.server, args[i + 1]); !too_long.empty()) {
+      return plan.fail(too_long);
     }
     codec::append_item(members, codec::encode_score(*score));
     codec::append_item(members, args[i + 1]);

@@ -1,0 +1,32 @@
+// The longest keys, hash fields and members. Both become part of storage engine keys.
+//
+// Below kClusterVersionLongNames the limit is 64 KiB: a node of an older release would refuse a
+// longer member in apply, and its clients could not reach a longer key. Threads: the main reactor.
+#pragma once
+
+#include "base/bytes.h"
+#include "gateway/resp/server/server_context.h"
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+namespace ostraka::gateway::resp {
+
+inline constexpr std::size_t kMemberBytesMax = std::size_t{1} << 20;
+// No limit refuses a name of this length, so callers on the hot path check only longer names.
+inline constexpr std::size_t kShortNameBytes = 1024;
+
+// The error reply for a field or member that is too long; otherwise empty.
+[[nodiscard]] std::string_view long_member_error(const ServerContext& server, base::ByteView name);
+[[nodiscard]] inline std::string_view member_error(const ServerContext& server,
+                                                   base::ByteView name) {
+  return name.size() <= kShortNameBytes ? std::string_view() : long_member_error(server, name);
+}
+
+// The error reply for a key that is too long in a command with this many arguments; otherwise
+// empty. Requires a key above kShortNameBytes.
+[[nodiscard]] std::string key_error(const ServerContext& server, base::ByteView key,
+                                    std::size_t arguments);
+
+}  // namespace ostraka::gateway::resp
