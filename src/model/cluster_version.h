@@ -63,6 +63,8 @@ inline constexpr ClusterVersion kClusterVersionMemberOrder{5};
 inline constexpr ClusterVersion kClusterVersionSplitTags{5};
 // Published messages skip the nodes without subscribers.
 inline constexpr ClusterVersion kClusterVersionPubSubInterest{5};
+// List commands may examine more than a million items.
+inline constexpr ClusterVersion kClusterVersionLongLists{5};
 // Writes may carry an idempotency key.
 inline constexpr ClusterVersion kClusterVersionIdempotency{5};
 // Multi-leader keyspaces.

@@ -14,6 +14,8 @@ constexpr std::uint16_t kFetchesMax = 256;
 // Data that is gone again before the next attempts does not fit in memory. Further attempts would
 // each read much of it again, and might never find all of it.
 constexpr std::uint8_t kRepeatsMax = 3;
+// A run that pauses keeps its progress. This bound ends a read whose progress is always undone.
+constexpr std::uint16_t kPausesMax = 4096;
 // The misses that a read remembers, to notice that.
 constexpr std::size_t kRememberedMissesMax = 4 * kEngineMissesMax;
 // The read-ahead starts at one block and quadruples up to 16 MiB, so that the failed attempts to
@@ -68,7 +70,7 @@ bool ColdRead::must_block() const {
   const EngineFetch::Outcome outcome = fetch_->outcome();
   return outcome == EngineFetch::Outcome::failed ||
          (outcome == EngineFetch::Outcome::fetched &&
-          (fetches_ >= kFetchesMax || repeats_ >= kRepeatsMax));
+          (fetches_ >= kFetchesMax || repeats_ >= kRepeatsMax || pauses_ >= kPausesMax));
 }
 
 void ColdRead::fetch(EngineCache& cache, EngineMisses misses, Closure retry) {
@@ -78,6 +80,9 @@ void ColdRead::fetch(EngineCache& cache, EngineMisses misses, Closure retry) {
     fetches_ = 0;
     range_fetches_ = 0;
     repeats_ = 0;
+    pauses_ = 0;
+  } else if (std::ranges::any_of(misses, &EngineMiss::is_pause)) {
+    ++pauses_;
   } else if (!is_waiting()) {  // a fetch that is replaced says nothing about progress
     ++fetches_;
     if (auto* const later = dynamic_cast<LaterFetch*>(fetch_.get()); later != nullptr) {

@@ -73,6 +73,7 @@ class ColdRead {
   std::unique_ptr<EngineFetch> fetch_;  // the latest; null before the first miss of a read
   std::uint64_t misses_hash_ = 0;       // of that fetch
   std::uint16_t fetches_ = 0;
+  std::uint16_t pauses_ = 0;  // EngineCache::pause(); they do not count as fetches
   std::uint8_t range_fetches_ = 0;
   std::uint8_t repeats_ = 0;  // fetches of the same misses as in the fetch before
 };

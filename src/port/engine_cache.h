@@ -33,6 +33,7 @@ struct EngineMiss {
   std::string upper = {};  // empty: no upper bound
   // The engine's own reference to the snapshot that was read. Null: the current state.
   std::shared_ptr<const void> snapshot = {};
+  bool is_pause = false;  // see EngineCache::pause()
 };
 using EngineMisses = std::vector<EngineMiss>;
 
@@ -75,6 +76,12 @@ class EngineCache {
   [[nodiscard]] virtual std::unique_ptr<EngineCache> for_reactor(Executor& executor) = 0;
 
   [[nodiscard]] static bool is_memory_only() { return misses_ != nullptr; }
+  // Ends a long run as a miss of `next` would, so that the reactor does other work before the next
+  // run. The caller must have saved its progress. Requires is_memory_only().
+  static void pause(EngineMiss next) {
+    next.is_pause = true;
+    misses_->push_back(std::move(next));
+  }
 
   // Sets the calling thread's mode for its lifetime, which must end within the reactor's callback.
   // Scopes may nest.

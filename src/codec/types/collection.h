@@ -66,6 +66,8 @@ inline constexpr std::uint32_t kScoreIncrement = 512;
 inline constexpr std::uint32_t kListLeft = 1;
 inline constexpr std::uint32_t kListToLeft = 2;     // list_move: the destination end
 inline constexpr std::uint32_t kListIfPresent = 4;  // list_push
+// The limits for long lists apply (kv::ListLimits). Since cluster version 5.
+inline constexpr std::uint32_t kListLong = 8;
 
 [[nodiscard]] constexpr std::uint32_t flags_for(DataType type, std::uint32_t flags = 0) {
   return static_cast<std::uint32_t>(type) | flags;

@@ -35,6 +35,7 @@
 
 namespace ostraka::kv {
 
+class ListSegments;
 class Sessions;
 
 class ShardState {
@@ -164,6 +165,7 @@ class ShardState {
   ChangeLog change_log{*this};
   StandbyFence standby_fence;
   Orphans orphans;
+  ListSegments* list_segments = nullptr;  // null in a read-only view
   bool is_etcd = false;             // the keys are the rows of an etcd store (etcd/etcd_shard.h)
   bool is_memory_released = false;  // reads do not fill the caches
   // Set in an MVCC view: whether the entry with this version changed the stored key after the

@@ -58,6 +58,9 @@ class WriteBuffer {
   void clear_caches() {
     cache.clear();
     elements.cache().clear();
+    if (elements.watcher != nullptr) {
+      elements.watcher->forget_rows();
+    }
   }
   // Bytes not yet handed to the engine.
   [[nodiscard]] std::size_t waiting_bytes() const {

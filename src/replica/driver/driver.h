@@ -40,6 +40,8 @@ class Driver {
   [[nodiscard]] virtual bool accepts(base::ByteView command) const = 0;
   // The log time is confirmed under this leadership, so commands are accepted from now on.
   virtual void on_clock_ready() = 0;
+  // Whether on_clock_ready() was called under this leadership.
+  [[nodiscard]] virtual bool is_clock_ready() const = 0;
   // The state machine read damaged data. Returns the error for the client: not_leader if another
   // replica may have the data intact, or else the error itself.
   [[nodiscard]] virtual base::ErrorCode on_damage(const base::Error& error) = 0;

@@ -95,6 +95,7 @@ class Replica::Impl final : public Driver,
     return !refusal({&command, 1}, /*into_reserve=*/true).has_value();
   }
   void on_clock_ready() override;
+  [[nodiscard]] bool is_clock_ready() const override { return work_.is_ready(); }
   [[nodiscard]] base::ErrorCode on_damage(const base::Error& error) override {
     return health_.on_damage(error);
   }

@@ -104,6 +104,8 @@ class Collection {
   [[nodiscard]] bool is_changed() const { return changed_; }
   [[nodiscard]] std::uint64_t size() const;
   [[nodiscard]] bool is_row_encoded() const { return spread_; }
+  // The prefix of the part's row keys. Requires is_row_encoded().
+  [[nodiscard]] std::string rows_of(Part part) const { return rows_ + static_cast<char>(part); }
   // A few type-specific bytes in the record itself; initially empty.
   [[nodiscard]] base::ByteView attributes() const;
   void set_attributes(base::ByteView attributes);

@@ -107,6 +107,9 @@ void Elements::put(base::ByteView row, base::ByteView value, bool is_new) {
   if (on_write) [[unlikely]] {
     on_write(row);
   }
+  if (watcher != nullptr && dry_run_ == nullptr) {
+    watcher->on_row_written(row, /*is_removed=*/false);
+  }
   const bool was_absent = (dry_run_ == nullptr && cache_.written(row, value)) || is_new;
   const std::size_t before = top().size();
   RowWrite& write = change(top().lower_bound(row), row, value);
@@ -122,6 +125,9 @@ void Elements::remove(base::ByteView row) {
   }
   if (on_write) [[unlikely]] {
     on_write(row);
+  }
+  if (watcher != nullptr && dry_run_ == nullptr) {
+    watcher->on_row_written(row, /*is_removed=*/true);
   }
   if (dry_run_ == nullptr) {
     cache_.written(row, std::nullopt);
@@ -178,6 +184,9 @@ void Elements::clear_pending() {
 }
 
 void Elements::clear() {
+  if (watcher != nullptr) {
+    watcher->forget_rows();
+  }
   cache_.clear();
   new_collections_.clear();
   pending_.clear();
@@ -193,6 +202,14 @@ void Elements::begin_dry_run(DryRunWrites& tried) {
 void Elements::end_dry_run(DryRunWrites& tried) {
   dry_run_ = nullptr;
   std::swap(pending_bytes_, tried.bytes_);
+}
+
+bool Elements::has_dry_run_write(base::ByteView lower, base::ByteView upper) const {
+  if (dry_run_ == nullptr) {
+    return false;
+  }
+  const auto first = dry_run_->lower_bound(lower);
+  return first != dry_run_->end() && first->first < upper;
 }
 
 }  // namespace ostraka::kv

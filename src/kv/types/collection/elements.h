@@ -27,6 +27,19 @@ namespace ostraka::kv {
 
 inline constexpr port::Family kElementFamily = port::Family::history;
 
+// Keeps data that is derived from the applied rows.
+class RowWatcher {
+ public:
+  RowWatcher() = default;
+  RowWatcher(const RowWatcher&) = delete;
+  RowWatcher& operator=(const RowWatcher&) = delete;
+  virtual ~RowWatcher() = default;
+  // Not called in a dry run.
+  virtual void on_row_written(base::ByteView row, bool is_removed) = 0;
+  // Any row may have changed, or memory is to be released.
+  virtual void forget_rows() = 0;
+};
+
 class Elements final : private RowSource {
  public:
   Elements(port::Engine& engine, OldVersionWriter& old_versions, std::size_t cache_bytes,
@@ -50,6 +63,7 @@ class Elements final : private RowSource {
   void fence(const std::string& rows);
   // Called for every row that is put or removed. Usually empty.
   std::function<void(base::ByteView row)> on_write;
+  RowWatcher* watcher = nullptr;  // may be null
 
   // Memory of the buffered writes that are not in flight.
   [[nodiscard]] std::size_t bytes() const { return pending_bytes_; }
@@ -70,6 +84,8 @@ class Elements final : private RowSource {
   class DryRunWrites;
   void begin_dry_run(DryRunWrites& tried);
   void end_dry_run(DryRunWrites& tried);
+  // Whether the current dry run has written a row in [lower, upper).
+  [[nodiscard]] bool has_dry_run_write(base::ByteView lower, base::ByteView upper) const;
 
  private:
   [[nodiscard]] std::unique_ptr<RowIterator> scan_applied(const RowRange& range) const override;
