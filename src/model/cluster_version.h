@@ -61,6 +61,8 @@ inline constexpr ClusterVersion kClusterVersionLongNames{5};
 inline constexpr ClusterVersion kClusterVersionMemberOrder{5};
 // A keyspace may split a slot or a hash tag.
 inline constexpr ClusterVersion kClusterVersionSplitTags{5};
+// The operations and flags for commands that are newer than Redis 8.0, such as DELEX and XACKDEL.
+inline constexpr ClusterVersion kClusterVersionNewerCommands{5};
 // Published messages skip the nodes without subscribers.
 inline constexpr ClusterVersion kClusterVersionPubSubInterest{5};
 // List commands may examine more than a million items.

@@ -134,6 +134,7 @@ enum class OpCode : std::uint8_t {
   scan_cells = 91,  // key = a position -> CellPage
   // key -> array of the writes in conflict, each [type, member, site, ms, action, value]
   conflicts_of = 92,
+  string_digest = 93,  // key -> bytes: the XXH3 hash of the string, in hexadecimal | nil
   // Writes
   // key, value, expiry_ms (0 = none), flags -> ok | nil | bytes (kSetGet: old value)
   set = 100,
@@ -251,6 +252,9 @@ enum class OpCode : std::uint8_t {
   merge_cells = 214,
   collect_cells = 215,
   resolve_conflicts = 216,  // key: discards the values that clients do not see -> ok
+  // Conditional writes of a string, which is compared with key2 (codec/types/comparison.h)
+  set_if = 217,     // otherwise like set
+  remove_if = 218,  // key -> integer 0/1
   // Alone in its command, and never in a log. key = one of the script's keys, or empty; value = the
   // script for a port::ScriptRunner; key2 = its declared keys (append_qualified_key) in sharded
   // keyspaces; kScriptFollows: number2 as in `follows` -> bytes: its reply

@@ -45,6 +45,7 @@ inline constexpr std::uint32_t kCombineCount = 64;
 inline constexpr std::uint32_t kCombineMin = 128;
 inline constexpr std::uint32_t kCombineMax = 256;
 inline constexpr std::uint32_t kCombineScores = 512;
+inline constexpr std::uint32_t kCombineWeightsOnly = 1024;  // AGGREGATE COUNT: every score is 1
 
 // Ranges of sorted sets. By index: from `number` to `number2` inclusive, negative from the end. By
 // bounds: `value` lists both bounds, of which the exclusive upper bound is optional; `number` is
