@@ -46,7 +46,7 @@ struct User {
   std::vector<std::uint32_t> databases = {};
   std::vector<std::string> keyspaces = {};
   Role role = Role::none;
-  bool is_from_file = false;  // false: the default user, with the node's password
+  bool is_from_file = false;  // false: the default user, while it has the node's password
   bool is_removed = false;    // connections keep their user until they close
 
   [[nodiscard]] bool may_run(CommandIndex command) const { return commands.test(command); }
@@ -74,6 +74,9 @@ struct User {
 [[nodiscard]] std::string keys_of(const User& user);
 [[nodiscard]] std::string channels_of(const User& user);
 
+// Name -> rules, as the cluster stores users (user_changes.h).
+using UserRules = std::map<std::string, std::string, std::less<>>;
+
 class Users {
  public:
   static constexpr std::size_t kFileBytesMax = std::size_t{4} << 20;
@@ -87,15 +90,24 @@ class Users {
   // next command, except that connections of a restricted `nopass` user are closed when the user
   // stops being `nopass`.
   [[nodiscard]] base::Status load(base::ByteView text);
+  // Replaces all users with the cluster's, as load() does. Does nothing after load(). With
+  // `closes_changed`, the connections of every user whose rules change are closed. A user whose
+  // rules this release cannot read is disabled.
+  void follow(const UserRules& stored, bool closes_changed);
+  [[nodiscard]] bool has_file() const { return has_file_; }
   // Returns null if there is no such user.
   [[nodiscard]] std::shared_ptr<const User> find(base::ByteView name) const;
   [[nodiscard]] const ByName& all() const { return users_; }
-  // Changes with each load().
+  // Changes with each load() and follow().
   [[nodiscard]] std::uint64_t version() const { return version_; }
 
  private:
+  void replace(ByName read);
+
   const CommandCatalog& catalog_;
   ByName users_;
+  UserRules followed_;
+  bool has_file_ = false;
   std::uint64_t version_ = 1;
 };
 

@@ -72,6 +72,12 @@ struct StandbyFacts {
   std::uint16_t primary_port = 0;
 };
 
+// How ACL rules refer to a keyspace.
+struct KeyspaceNames {
+  std::uint32_t database = 0;
+  std::string_view name;  // valid until the reactor's next turn
+};
+
 struct DatabaseFacts {
   std::uint64_t keys = 0;
   std::uint64_t expiring = 0;
@@ -151,6 +157,10 @@ class ServerInfo {
   [[nodiscard]] virtual std::optional<model::Replication> replication_of(
       model::KeyspaceId /*keyspace*/) {
     return model::Replication();
+  }
+  // Returns nullopt if the directory has no record of the keyspace.
+  [[nodiscard]] virtual std::optional<KeyspaceNames> names_of(model::KeyspaceId /*keyspace*/) {
+    return std::nullopt;
   }
   // Why the router would refuse a command now because of standby replication. For clients that wait
   // without a call in flight.
