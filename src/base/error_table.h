@@ -33,6 +33,7 @@
   X(read_only, 26, definite, final, "this cluster is not the primary, and accepts no writes")    \
   X(loading, 27, definite, retry, "this cluster has no consistent copy of the keyspace")         \
   X(lock_not_held, 28, definite, retry, "this node cannot confirm its cluster's failover lock")  \
+  X(out_of_memory, 29, definite, final, "command not allowed when used memory > 'maxmemory'.")   \
   X(io_error, 30, indefinite, final, "an input or output operation failed")                      \
   X(disk_full, 31, definite, retry, "the disk is full")                                          \
   X(corruption, 32, definite, final, "stored data is damaged")                                   \

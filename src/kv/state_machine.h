@@ -31,6 +31,7 @@ namespace ostraka::kv {
 
 class ChecksumListener;  // checksum.h
 class KeyWatcher;        // key_watcher.h
+class Evictor;           // evictor.h
 
 // Limits on sessions. They affect results, so they must be equal on all replicas.
 struct SessionLimits {
@@ -232,6 +233,8 @@ class StateMachine {
   [[nodiscard]] const CacheStatus& cache() const;
   // The number of expired keys removed since startup.
   [[nodiscard]] std::uint64_t expired_keys() const;
+  // The size limits of the shard's databases.
+  [[nodiscard]] Evictor& evictor() const;
 
   // For blocking commands: reports every write of the key to the apply listener until forget().
   // Returns the identifier used in on_awaited(), which other keys may share. Not replicated.

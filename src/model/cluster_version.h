@@ -71,6 +71,8 @@ inline constexpr ClusterVersion kClusterVersionLongLists{5};
 inline constexpr ClusterVersion kClusterVersionIdempotency{5};
 // Multi-leader keyspaces.
 inline constexpr ClusterVersion kClusterVersionMultiLeader{5};
+// A database may have a size limit and an eviction policy.
+inline constexpr ClusterVersion kClusterVersionCaches{5};
 // The directory stores users and the certificates of members.
 inline constexpr ClusterVersion kClusterVersionUsers{5};
 // The highest version that this binary supports. Version 2 introduced the entry that raises the

@@ -7,6 +7,7 @@
 #pragma once
 
 #include "base/time.h"
+#include "model/cache_limit.h"
 #include "model/ids.h"
 #include "model/labels.h"
 #include "model/primary_config.h"
@@ -270,6 +271,7 @@ struct Directory {
   StandbyRecord standby = {};
   SettingsRecord settings = {};
   AccessRecord access = {};
+  std::vector<CacheRecord> caches = {};  // sorted by id
   friend bool operator==(const Directory&, const Directory&) = default;
 };
 

@@ -50,6 +50,14 @@ struct NodeFacts {
   const gateway::resp::Statistics* redis = nullptr;
   gateway::ClientMemory::Status client_memory;
   std::vector<changes::StreamStatus> change_streams;  // those that this node is reading
+  // The shards of each database with a size limit that this node leads, summed by database.
+  struct Cache {
+    std::uint64_t limit_bytes = 0;
+    std::uint64_t used_bytes = 0;
+    std::uint64_t evicted_keys = 0;
+    std::uint64_t full_shards = 0;
+  };
+  std::map<std::uint32_t, Cache> caches;
   // The shards of keyspaces, excluding the meta shard.
   struct Shards {
     std::uint64_t replicas = 0;

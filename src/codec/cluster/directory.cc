@@ -30,6 +30,7 @@ constexpr std::size_t kReplicaNodeBytesMin = 1 + 8;
 enum class Kind : char {
   settings = 'c',
   keyspace = 'k',
+  cache = 'm',
   node = 'n',
   order = 'o',
   standby = 'p',
@@ -230,6 +231,13 @@ void read_order(base::Reader& in, model::ManualPlacementRecord& record) {
   record.reason = in.bytes();
 }
 
+void read_cache(base::Reader& in, model::CacheRecord& record) {
+  record.id.keyspace = read_id<model::KeyspaceId>(in);
+  record.version = in.varint();
+  record.limit.bytes = in.varint();
+  record.limit.policy = read_choice_up_to(in, model::EvictionPolicy::volatile_ttl);
+}
+
 void read_settings(base::Reader& in, model::SettingsRecord& record) {
   record.timeouts.lease_ms = in.u32();
   record.timeouts.election_ms = in.u32();
@@ -359,6 +367,21 @@ std::string encode(const model::AccessRecord& record) {
   return out;
 }
 
+std::string directory_key(model::CacheId cache) {
+  return key_of(Kind::cache, cache.keyspace.value());
+}
+
+std::string encode(const model::CacheRecord& record) {
+  std::string out;
+  base::Writer writer(out);
+  writer.u8(kDirectoryFormat);
+  writer.varint(record.id.keyspace.value());
+  writer.varint(record.version);
+  writer.varint(record.limit.bytes);
+  writer.u8(static_cast<std::uint8_t>(record.limit.policy));
+  return out;
+}
+
 std::string encode_directory_head(const model::Directory& directory) {
   std::string out;
   base::Writer writer(out);
@@ -405,6 +428,9 @@ base::Status decode_directory_record(base::ByteView key, base::ByteView value,
   } else if (key.starts_with(static_cast<char>(Kind::order))) {
     read_order(in, directory.orders.emplace_back());
     known = key == directory_key(directory.orders.back().id);
+  } else if (key.starts_with(static_cast<char>(Kind::cache))) {
+    read_cache(in, directory.caches.emplace_back());
+    known = key == directory_key(directory.caches.back().id);
   } else if (key == directory_key(model::StandbyId())) {
     directory.standby = {.role = static_cast<model::ClusterRole>(in.u8()),
                          .pairing = std::string(in.bytes())};
@@ -430,6 +456,7 @@ void sort_directory(model::Directory& directory) {
   std::ranges::sort(directory.nodes, {}, &model::NodeRecord::id);
   std::ranges::sort(directory.recoveries, {}, &model::RecoveryRecord::id);
   std::ranges::sort(directory.orders, {}, &model::ManualPlacementRecord::id);
+  std::ranges::sort(directory.caches, {}, &model::CacheRecord::id);
 }
 
 void encode_bounds(const model::ShardBounds& bounds, std::string& out) {

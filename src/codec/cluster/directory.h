@@ -21,6 +21,7 @@ namespace ostraka::codec {
 [[nodiscard]] std::string directory_key(model::StandbyId standby);
 [[nodiscard]] std::string directory_key(model::SettingsId settings);
 [[nodiscard]] std::string directory_key(model::AccessId access);
+[[nodiscard]] std::string directory_key(model::CacheId cache);
 // The key of the head record, which holds next_keyspace and next_shard. Every directory change
 // writes it, so its version is the version of the whole directory.
 inline constexpr base::ByteView kDirectoryHead = "h";
@@ -34,6 +35,7 @@ inline constexpr base::ByteView kDirectoryHead = "h";
 [[nodiscard]] std::string encode(const model::StandbyRecord& record);
 [[nodiscard]] std::string encode(const model::SettingsRecord& record);
 [[nodiscard]] std::string encode(const model::AccessRecord& record);
+[[nodiscard]] std::string encode(const model::CacheRecord& record);
 [[nodiscard]] std::string encode_directory_head(const model::Directory& directory);
 
 // Adds a record to `directory`. Records may come in any order; call sort_directory() afterwards.

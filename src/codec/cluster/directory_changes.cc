@@ -157,6 +157,11 @@ base::Status replace_record(base::ByteView key, std::optional<base::ByteView> va
     case 'p':
       directory.standby = std::move(now.standby);
       return {};
+    case 'm':
+      replace(directory.caches,
+              model::CacheId{model::KeyspaceId(static_cast<model::KeyspaceId::rep>(id))},
+              now.caches, by_id);
+      return {};
     case 'n':
       replace(directory.nodes, model::NodeId(static_cast<model::NodeId::rep>(id)), now.nodes,
               by_id);

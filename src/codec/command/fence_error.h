@@ -1,5 +1,5 @@
-// Converts the refusal of a command by a migration fence or a standby fence into an error, and
-// marks the operations that a standby fence must treat as writes.
+// Converts the refusal of a command by a migration fence, a standby fence or a full cache into an
+// error, and marks the operations that a standby fence must treat as writes.
 //
 // Threads: a pure function.
 #pragma once
@@ -20,7 +20,7 @@ inline constexpr std::int64_t kCountBeforePop = 1;
 // because it would stall replication.
 inline constexpr std::uint32_t kLockHeldByClient = 2;
 
-// database_moves, read_only or loading; nullopt for any other results.
+// database_moves, read_only, loading or out_of_memory; nullopt for any other results.
 [[nodiscard]] inline std::optional<base::ErrorCode> fence_error_of(base::ByteView results) {
   if (results.empty() || results.front() != static_cast<char>(ValueKind::failure)) [[likely]] {
     return std::nullopt;
@@ -33,6 +33,9 @@ inline constexpr std::uint32_t kLockHeldByClient = 2;
   }
   if (is_sole_failure(results, Failure::loading)) {
     return base::ErrorCode::loading;
+  }
+  if (is_sole_failure(results, Failure::out_of_memory)) {
+    return base::ErrorCode::out_of_memory;
   }
   return std::nullopt;
 }

@@ -135,6 +135,7 @@ enum class OpCode : std::uint8_t {
   // key -> array of the writes in conflict, each [type, member, site, ms, action, value]
   conflicts_of = 92,
   string_digest = 93,  // key -> bytes: the XXH3 hash of the string, in hexadecimal | nil
+  cache_status = 98,  // caches (codec/command/cache_steps.h); key = a position -> CacheStatus
   // Writes
   // key, value, expiry_ms (0 = none), flags -> ok | nil | bytes (kSetGet: old value)
   set = 100,
@@ -285,6 +286,9 @@ enum class OpCode : std::uint8_t {
   // kShardLockEnds unlocks it -> ok; nil if it was not locked. With kResolveCommitted the
   // transaction commits at the timestamp `number`; without, that timestamp is closed
   shard_lock = 179,
+  set_cache_limit = 240,  // caches (codec/command/cache_steps.h); key = a position -> ok
+  set_cache_full = 241,   // the same
+  evict = 242,            // key -> integer 0/1
 };
 
 }  // namespace ostraka::codec

@@ -95,6 +95,8 @@ constexpr std::pair<OpCode, OpCode> kKnown[] = {
     {OpCode::run_script, OpCode::shard_lock},
     {OpCode::stream_add, OpCode::stream_claim_idle},
     {OpCode::set_bit, OpCode::resolve_conflicts},
+    {OpCode::cache_status, OpCode::cache_status},
+    {OpCode::set_cache_limit, OpCode::evict},
 };
 
 constexpr std::array<bool, 256> kIsKnown = [] {
@@ -271,7 +273,8 @@ bool is_removal(OpCode code) {
          (code >= OpCode::lock && code <= OpCode::shard_lock) || code == OpCode::retain_history ||
          code == OpCode::choose_snapshot_timestamp || code == OpCode::set_fence ||
          code == OpCode::close_timestamp || code == OpCode::retain_changes ||
-         code == OpCode::set_standby_fence || code == OpCode::collect_cells;
+         code == OpCode::set_standby_fence || code == OpCode::collect_cells ||
+         (code >= OpCode::set_cache_limit && code <= OpCode::evict);
 }
 
 // Such an operation removes the fields' TTLs, or deletes the fields by an expiry in the past.

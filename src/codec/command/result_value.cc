@@ -44,6 +44,7 @@ bool is_known_failure(std::uint8_t failure) {
     case Failure::loading:
     case Failure::string_too_large:
     case Failure::not_mergeable:
+    case Failure::out_of_memory:
       return true;
   }
   return false;

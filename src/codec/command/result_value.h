@@ -66,6 +66,7 @@ enum class Failure : std::uint8_t {
   string_too_large = 34,
   // A multi-leader keyspace refuses the whole command, and nothing was done. The detail says why.
   not_mergeable = 35,
+  out_of_memory = 36,  // a full cache refuses the whole command, and nothing was done
 };
 
 class ResultWriter {

@@ -112,13 +112,17 @@ void write_lock_conflict(const LockConflict& refusal, ResultWriter& out);
   return code == OpCode::change_log_status || code == OpCode::read_changes ||
          code == OpCode::close_timestamp || code == OpCode::retain_changes;
 }
+[[nodiscard]] constexpr bool is_cache_step(OpCode code) {
+  return code == OpCode::cache_status || code == OpCode::set_cache_limit ||
+         code == OpCode::set_cache_full;
+}
 // Whether the operation concerns a whole shard, which it addresses by a position.
 [[nodiscard]] constexpr bool is_shard_operation(OpCode code) {
   return (code >= OpCode::mvcc_status && code <= OpCode::export_chunks) ||
          (code >= OpCode::retain_history && code <= OpCode::set_fence) ||
          code == OpCode::shard_lock || is_change_log_operation(code) ||
          code == OpCode::export_changes || code == OpCode::set_standby_fence ||
-         code == OpCode::scan_cells;
+         code == OpCode::scan_cells || is_cache_step(code);
 }
 // Whether only a multi-leader keyspace has the operation.
 [[nodiscard]] constexpr bool is_cell_operation(OpCode code) {

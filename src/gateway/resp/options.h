@@ -26,9 +26,10 @@ class UserStore;  // user_store.h
 
 namespace ostraka::gateway::resp {
 
-class ClusterView;  // cluster_view.h
-class Channels;     // channels.h
-class Tracking;     // tracking.h
+class CacheControl;  // cache_control.h
+class ClusterView;   // cluster_view.h
+class Channels;      // channels.h
+class Tracking;      // tracking.h
 
 // Serves a request of the paired cluster (OSTRAKA.STANDBY). The handler calls back at most once,
 // possibly at once, and also if the client or the server is gone. It bounds its own work and time.
@@ -105,6 +106,8 @@ struct Options {
   Tracking* tracking = nullptr;
   // The change streams that the node reads. Must outlive the server. Null: there are none.
   changes::Streams* changes = nullptr;
+  // The size limits of databases. Must outlive the server. Null: there are none.
+  CacheControl* caches = nullptr;
   StandbyHandler standby = {};  // unset: OSTRAKA.STANDBY is refused
   StandbyHandler site = {};     // likewise for OSTRAKA.SITE
   // Size of the tracking table (tracking-table-max-keys); 0: limited only by memory.

@@ -24,6 +24,7 @@ std::string_view definite_prefix(base::ErrorCode code) {
       {ErrorCode::cursor_too_old, "CURSOREXPIRED"},
       {ErrorCode::read_only, "READONLY"},
       {ErrorCode::loading, "LOADING"},
+      {ErrorCode::out_of_memory, "OOM"},
   };
   for (const Row& row : kPrefixes) {
     if (row.code == code) {
@@ -123,6 +124,8 @@ std::string_view failure_reply(codec::Failure failure) {
       return "LOADING this cluster has no consistent copy of the keyspace: see 'standby status'";
     case codec::Failure::string_too_large:
       return "ERR this command handles at most 64 MB of a string: use GETRANGE and SETRANGE";
+    case codec::Failure::out_of_memory:
+      return "OOM command not allowed when used memory > 'maxmemory'.";
     case codec::Failure::not_mergeable:
     case codec::Failure::refused:
       break;  // these carry their own error text
