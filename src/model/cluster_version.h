@@ -69,6 +69,8 @@ inline constexpr ClusterVersion kClusterVersionPubSubInterest{5};
 inline constexpr ClusterVersion kClusterVersionLongLists{5};
 // Writes may carry an idempotency key.
 inline constexpr ClusterVersion kClusterVersionIdempotency{5};
+// A node that lost its disk may ask to replace its old member.
+inline constexpr ClusterVersion kClusterVersionSelfReplacement{5};
 // Multi-leader keyspaces.
 inline constexpr ClusterVersion kClusterVersionMultiLeader{5};
 // A database may have a size limit and an eviction policy.

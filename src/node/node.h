@@ -64,6 +64,8 @@ struct Options {
   std::vector<cluster::InitialMember> cluster;  // sorted by name; empty: a single-node cluster
   std::string engine;  // replication engine; empty: the stored one, the cluster's, or Raft
   std::string join;    // peer address of any member; empty: do not join
+  // The seed nodes of discovery, in the operator's order; empty: use `cluster` or `join`.
+  std::vector<cluster::InitialMember> discover = {};
   std::string peer_secret;
   std::uint64_t audit_bytes_max = 100U << 20;  // of all files of the audit log together
   // The highest cluster version that this binary supports.

@@ -103,6 +103,8 @@ struct TransportOptions {
   // be null.
   std::function<void(std::string_view)> log;
   base::Duration log_interval = base::Duration::seconds(10);
+  // An authenticated node dialled this one and was refused for its identity. May be null.
+  std::function<void()> on_foreign_peer = {};
 };
 
 // The seconds between signs of life on an idle link. They grow with the cluster, so that a node

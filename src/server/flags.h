@@ -26,6 +26,7 @@ struct Flags {
   std::optional<std::string> cluster = {};
   std::optional<std::string> engine = {};
   std::optional<std::string> join = {};
+  std::optional<std::string> discover = {};  // [NAME=]HOST:PORT,…
   std::optional<std::string> redis = {};
   std::optional<std::string> http = {};
   std::optional<std::string> redis_tls = {};
@@ -114,6 +115,7 @@ struct Settings {
   std::vector<cluster::InitialMember> cluster;
   std::string engine;  // empty: not given
   std::string join;
+  std::vector<cluster::InitialMember> discover = {};
   std::string redis;  // empty: only with TLS
   std::string http;
   TlsSettings tls;
@@ -165,6 +167,8 @@ struct Listening {
 [[nodiscard]] Flags merge(const Flags& given, const Flags& otherwise);
 // The etcd part of resolve_flags(), except for TLS.
 [[nodiscard]] base::Status resolve_etcd(const Flags& flags, Settings& out);
+// The part of resolve_flags() for --discover. Requires a valid name.
+[[nodiscard]] base::Status resolve_discovery(const Flags& flags, Settings& out);
 // The logins of resolve_flags().
 [[nodiscard]] base::Status resolve_standby(const Flags& flags, Settings& out);
 // The TLS part of resolve_flags(). Requires that the other addresses are resolved.

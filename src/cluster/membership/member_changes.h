@@ -85,6 +85,8 @@ class MemberChanges {
   // Records a member's incarnation in the membership if it is missing.
   void announce(model::NodeId node, model::Incarnation incarnation);
   void set_dependency_check(DependencyCheck need) { dependency_check_ = std::move(need); }
+  // Takes the place of the dependency check for member_replace.
+  void set_replacement_check(DependencyCheck need) { replacement_check_ = std::move(need); }
   // Must stay valid while requests are handled.
   void set_voter_policy(VoterPolicy& policy) { voters_ = &policy; }
   void stop();
@@ -110,6 +112,7 @@ class MemberChanges {
   Ask ask_;
   ApplyConfirmations::Send confirm_;
   DependencyCheck dependency_check_;
+  DependencyCheck replacement_check_;
   VoterPolicy* voters_ = nullptr;
   std::vector<std::shared_ptr<Pending>> delayed_;  // blocked by an obstacle that may be temporary
   std::unique_ptr<port::Timer> recheck_timer_;

@@ -14,19 +14,21 @@ namespace ostraka::cluster {
 
 // The numbers are part of the wire format and are never reused.
 enum class AdminOp : std::uint8_t {
-  status = 1,          // this node's own status
-  members = 2,         // the membership as the leader has it
-  transfer = 3,        // transfers leadership to `name`
-  member_add = 4,      // adds `name` at `address` as a learner
-  member_promote = 5,  // promotes the learner `name`
-  member_remove = 6,   // removes `name`
-  join = 7,            // as member_add, from the new node itself with its incarnation
-  greet = 8,           // is `name` with this incarnation a member?
-  keyspaces = 9,       // admin API request: `address` is the path, `name` is JSON
-  shard_step = 10,     // `name` is a ShardStep for the shard's leader
-  replicas = 11,       // unsafe recovery: `name` is JSON (agent/recovery_responder.h)
-  checksum = 12,       // a consistency check polls a replica or sends its verdict: `name` is JSON
-  verify = 13,         // starts or follows a consistency check at its coordinator: `name` is JSON
+  status = 1,           // this node's own status
+  members = 2,          // the membership as the leader has it
+  transfer = 3,         // transfers leadership to `name`
+  member_add = 4,       // adds `name` at `address` as a learner
+  member_promote = 5,   // promotes the learner `name`
+  member_remove = 6,    // removes `name`
+  join = 7,             // as member_add, from the new node itself with its incarnation
+  greet = 8,            // is `name` with this incarnation a member?
+  keyspaces = 9,        // admin API request: `address` is the path, `name` is JSON
+  shard_step = 10,      // `name` is a ShardStep for the shard's leader
+  replicas = 11,        // unsafe recovery: `name` is JSON (agent/recovery_responder.h)
+  checksum = 12,        // a consistency check polls a replica or sends its verdict: `name` is JSON
+  verify = 13,          // starts or follows a consistency check at its coordinator: `name` is JSON
+  discover = 14,        // a node without state asks whether the receiver belongs to a cluster
+  member_replace = 15,  // as join, but first removes a lost member of the same name
 };
 
 // The reply to a greeting from a node that was permanently removed.

@@ -225,6 +225,8 @@ void AdminService::run_here(const AdminRequest& request, OnReply on_reply) {
       break;
     case AdminOp::status:
     case AdminOp::greet:
+    case AdminOp::discover:
+    case AdminOp::member_replace:
     case AdminOp::shard_step:
     case AdminOp::replicas:
     case AdminOp::checksum:

@@ -71,6 +71,9 @@ class AdminService {
   void set_dependency_check(MemberChanges::DependencyCheck need) {
     changes_.set_dependency_check(std::move(need));
   }
+  void set_replacement_check(MemberChanges::DependencyCheck need) {
+    changes_.set_replacement_check(std::move(need));
+  }
   void set_voter_policy(VoterPolicy& policy) { changes_.set_voter_policy(policy); }
   // Sets the handler for AdminOp::keyspaces, which runs on the leader of the meta shard.
   void set_keyspaces(OnKeyspaces on_keyspaces) { on_keyspaces_ = std::move(on_keyspaces); }
@@ -110,6 +113,8 @@ class AdminService {
   void on_reply(model::NodeId from, base::ByteView body);
   void transfer(const AdminRequest& request, OnReply on_reply);
   void change(const AdminRequest& request, OnReply on_reply);
+  void admit(const AdminRequest& request, std::move_only_function<void(std::string)> answer);
+  void replace(AdminRequest request, std::move_only_function<void(std::string)> answer);
   void step(const AdminRequest& request, OnReply on_reply);
   void request_confirmation(const ShardStep& confirmation, OnReply on_reply);
   void expire();

@@ -281,6 +281,10 @@ void TransportImpl::on_ended(Session& session, const base::Error& reason) {
   if (!was_peer_gone) {
     log_.report(executor_.now(), reason);
   }
+  if (!session.is_dialled() && reason.code == base::ErrorCode::identity_mismatch &&
+      options_.on_foreign_peer) {
+    options_.on_foreign_peer();
+  }
   const CallNumber number = session.is_dialled() ? calls_.call_of(session) : 0;
   Peer* peer = session.channel() == kCall ? nullptr : find(session.peer());
   if (number != 0) {
