@@ -18,6 +18,10 @@
 #include <functional>
 #include <memory>
 
+namespace ostraka::web_console {
+class BackupRunner;
+}  // namespace ostraka::web_console
+
 namespace ostraka::node {
 
 using cluster::Log;
@@ -47,6 +51,7 @@ struct Environment {
   port::Secrets* secrets = nullptr;                // likewise; outlives the executor
   port::ReactorGroup* reactors = nullptr;          // `executor` is its main reactor; null: alone
   port::FileSystem* audit_files = nullptr;         // the audit log's directory; null: no audit log
+  web_console::BackupRunner* backups = nullptr;    // null: the console cannot create backups
   [[nodiscard]] port::Network& to_peers() const {
     return peer_network == nullptr ? network : *peer_network;
   }

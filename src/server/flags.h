@@ -64,6 +64,7 @@ struct Flags {
   std::optional<std::string> advertise_etcd = {};  // [NAME=]URL,…
   std::optional<std::string> etcd_tls = {};
   std::optional<std::string> etcd_progress_interval = {};  // as 5s, 10m
+  std::optional<std::string> backup_dir = {};
   std::optional<std::string> standby_user = {};
   std::optional<std::string> standby_password_file = {};
   std::optional<std::string> standby_ca_cert_file = {};
@@ -143,6 +144,7 @@ struct Settings {
   std::map<std::string, std::string> etcd = {};               // keyspace -> HOST:PORT
   std::map<std::string, std::string> advertise_etcd = {};     // keyspace -> URL
   std::optional<base::Duration> etcd_progress_interval = {};  // absent: the default
+  std::string backup_dir = {};  // empty: the console cannot create backups
   Login standby_login = {};
   Login lock_login = {};
   std::string encryption_key_file = {};           // empty: the data directory is not encrypted

@@ -98,6 +98,8 @@ class ShardAgent {
   [[nodiscard]] leaderless::Service& leaderless() { return leaderless_; }
   [[nodiscard]] NodeReports& node_reports() { return nodes_; }
   [[nodiscard]] DirectoryAccess& directory() { return directory_; }
+  // As LocalDirectory::read(). It needs no quorum, and may be stale.
+  [[nodiscard]] std::shared_ptr<const ReadDirectory> local_copy() { return local_.read(); }
   [[nodiscard]] RecoveryResponder& replica_inspection() { return recovery_responder_; }
   [[nodiscard]] const model::Timeouts& timeouts() const { return timeouts_.in_force(); }
   [[nodiscard]] Log& log() { return log_; }

@@ -29,6 +29,11 @@ std::string Responder::peer_address() const {
   return connection == nullptr ? std::string() : connection->peer_address();
 }
 
+bool Responder::is_encrypted() const {
+  const auto connection = connection_.lock();
+  return connection != nullptr && connection->is_encrypted();
+}
+
 void Responder::observe(std::move_only_function<void(int status)> observer) {
   observer_ = std::make_unique<std::move_only_function<void(int)>>(std::move(observer));
 }
@@ -110,6 +115,9 @@ void Server::remove(std::uint64_t id) {
 }
 
 void Server::dispatch(const Request& request, Responder responder) {
+  if (filter_ && !filter_(request, responder)) {
+    return;
+  }
   const std::string path(request.path);
   auto found = routes_.find(path);
   for (std::size_t end = path.rfind('/'); found == routes_.end() && end != std::string::npos;

@@ -46,6 +46,8 @@ class Responder {
   void respond(const Response& response);
   // HOST:PORT of the client; empty if it has disconnected.
   [[nodiscard]] std::string peer_address() const;
+  // Whether the client uses TLS; false if it has disconnected.
+  [[nodiscard]] bool is_encrypted() const;
   // Calls `observer` once with the response's status, even if the client has disconnected.
   void observe(std::move_only_function<void(int status)> observer);
 
@@ -55,6 +57,8 @@ class Responder {
 };
 
 using Handler = std::move_only_function<void(const Request&, Responder)>;
+// Returns true to let the request pass. Otherwise it has responded.
+using Filter = std::move_only_function<bool(const Request&, Responder&)>;
 
 struct ServerOptions {
   codec::HttpLimits limits = {};
@@ -90,6 +94,8 @@ class Server {
   // everything below it. The GET handler also serves HEAD. The method and path must not be
   // registered yet.
   void route(const std::string& method, const std::string& path, Handler handler);
+  // The filter sees every request before it is routed.
+  void set_filter(Filter filter) { filter_ = std::move(filter); }
 
   // Errors as port::Network::listen.
   [[nodiscard]] base::Status start(const std::string& address);
@@ -114,6 +120,7 @@ class Server {
   port::Network& network_;
   ServerOptions options_;
   std::map<std::string, std::map<std::string, Handler>> routes_;  // path, method
+  Filter filter_;
   std::vector<std::unique_ptr<port::Listener>> listeners_;
   std::map<std::uint64_t, std::shared_ptr<Connection>> connections_;
   std::uint64_t next_id_ = 1;

@@ -30,6 +30,9 @@ class Connection final : public port::StreamHandler,
   // False from the start of a request's handler until its response.
   [[nodiscard]] bool is_idle() const { return !handling_; }
   [[nodiscard]] base::Instant last_active() const { return last_active_; }
+  [[nodiscard]] bool is_encrypted() const {
+    return stream_ != nullptr && stream_->certified_names() != nullptr;
+  }
   [[nodiscard]] std::string peer_address() const {
     return stream_ == nullptr ? std::string() : stream_->peer_address();
   }
