@@ -29,6 +29,8 @@ class StatusSource {
 
   [[nodiscard]] virtual bool is_ready() const = 0;
   virtual void append_metrics(base::MetricsText& out) const = 0;
+  // The node's name and the flags that it was started with, without secrets.
+  [[nodiscard]] virtual std::string flags_json() const { return "{}"; }
   // Asks every member for its own status and combines the answers into one JSON object.
   virtual void cluster_status(std::move_only_function<void(std::string)> on_done) = 0;
 };

@@ -86,9 +86,12 @@ struct Options {
   std::map<std::string, std::string> redis_cluster;
   // Keyspace name -> the address advertised to those clients; absent: the listen address.
   std::map<std::string, std::string> advertise_redis_cluster;
-  std::string config_file;  // for INFO
-  std::string executable;   // for INFO
-  std::uint64_t seed = 0;   // new for every process start
+  std::vector<std::string> sentinel_names;  // the master names for Sentinel clients; empty: off
+  std::string sentinel_announce;  // HOST[:PORT] for those clients; empty: the listen address
+  std::string flags_json = "{}";  // for GET /admin/flags; holds no secret
+  std::string config_file;        // for INFO
+  std::string executable;         // for INFO
+  std::uint64_t seed = 0;         // new for every process start
   gateway::resp::Options redis;
   EtcdOptions etcd;
   standby::Options standby;

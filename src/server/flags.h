@@ -48,6 +48,9 @@ struct Flags {
   std::optional<bool> insecure = {};
   std::optional<std::string> log_level = {};
   std::optional<std::string> log_io = {};
+  std::optional<std::string> log_format = {};
+  std::optional<std::string> sentinel_name = {};      // NAME,…
+  std::optional<std::string> sentinel_announce = {};  // HOST[:PORT]
   std::optional<std::string> lease = {};
   std::optional<std::int64_t> cache_mb = {};
   std::optional<std::int64_t> client_memory_mb = {};
@@ -145,6 +148,9 @@ struct Settings {
   std::map<std::string, std::string> advertise_etcd = {};     // keyspace -> URL
   std::optional<base::Duration> etcd_progress_interval = {};  // absent: the default
   std::string backup_dir = {};  // empty: the console cannot create backups
+  bool logs_json = false;
+  std::vector<std::string> sentinel_names = {};
+  std::string sentinel_announce = {};
   Login standby_login = {};
   Login lock_login = {};
   std::string encryption_key_file = {};           // empty: the data directory is not encrypted
@@ -164,6 +170,8 @@ struct Listening {
 // Parses a configuration file. Errors: invalid_argument; the context names file, line and key.
 [[nodiscard]] base::Result<Flags> parse_config(const std::string& text,
                                                const std::string& file_name);
+// The given flags as a JSON object whose keys are their names. Passwords are redacted.
+[[nodiscard]] std::string describe_flags(const Flags& flags);
 // Takes each value from `given` if present, else from `otherwise`: a flag overrides the file. A
 // password in `given` overrides one in `otherwise`, whether either is inline or a file.
 [[nodiscard]] Flags merge(const Flags& given, const Flags& otherwise);
@@ -171,6 +179,8 @@ struct Listening {
 [[nodiscard]] base::Status resolve_etcd(const Flags& flags, Settings& out);
 // The part of resolve_flags() for --discover. Requires a valid name.
 [[nodiscard]] base::Status resolve_discovery(const Flags& flags, Settings& out);
+// The Sentinel part of resolve_flags(). Requires that the Redis addresses are resolved.
+[[nodiscard]] base::Status resolve_sentinel(const Flags& flags, Settings& out);
 // The logins of resolve_flags().
 [[nodiscard]] base::Status resolve_standby(const Flags& flags, Settings& out);
 // The TLS part of resolve_flags(). Requires that the other addresses are resolved.

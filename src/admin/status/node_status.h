@@ -39,6 +39,7 @@ struct NodeFacts {
   std::string http_address;
   std::string redis_tls_address;  // empty: no TLS listener
   std::string http_tls_address;
+  std::string sentinel_announce = {};                 // as node::Options::sentinel_announce
   std::map<std::string, std::string> etcd_addresses;  // by keyspace
   double uptime_seconds = 0;
   std::optional<replica::Status> replica;  // of the meta shard

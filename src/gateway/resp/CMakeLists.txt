@@ -105,6 +105,7 @@ ostraka_module(
     consistency/leaderless_commands.cc
     consistency/conflict_commands.cc
     acl/acl_commands.cc
+    sentinel/sentinel_commands.cc
     server/admin_commands.cc
     client/client_commands.cc
     client/client_control_commands.cc
@@ -236,6 +237,7 @@ ostraka_module(
     types/geo/geo_arguments.h
     consistency/client_session.h
     command/handlers.h
+    sentinel/sentinel_commands.h
     server/info_constants.h
     command/job.h
     command/key_specs.h

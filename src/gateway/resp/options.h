@@ -28,6 +28,7 @@ namespace ostraka::gateway::resp {
 
 class CacheControl;  // cache_control.h
 class ClusterView;   // cluster_view.h
+class SentinelView;  // sentinel_view.h
 class Channels;      // channels.h
 class Tracking;      // tracking.h
 
@@ -97,6 +98,8 @@ struct Options {
   // Makes this a Redis Cluster address, with one keyspace. Must outlive the server. Null: an
   // ordinary address, with numbered databases.
   const ClusterView* cluster = nullptr;
+  // What SENTINEL reports. Must outlive the server. Null: SENTINEL is refused.
+  const SentinelView* sentinel = nullptr;
   // The script interpreter. Must outlive the server. Null: scripts are disabled.
   port::Interpreter* interpreter = nullptr;
   // Pub/sub state shared by all servers of a node and connected to the other nodes. Must outlive

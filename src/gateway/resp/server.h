@@ -49,6 +49,9 @@ class Server {
   // from now on every command is answered with TRYAGAIN and the reason.
   void retire();
 
+  // Closes every connection. Commands in flight get no reply.
+  void disconnect_clients();
+
   // Call whenever the router's view of databases 0 to 15 may have changed.
   void refresh_databases();
   // Call periodically while ServerInfo::check_access() refuses anything. Unblocks those clients.

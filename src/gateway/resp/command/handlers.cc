@@ -7,6 +7,7 @@
 #include "gateway/resp/replicas/replicas.h"
 #include "gateway/resp/scan/scan_action.h"
 #include "gateway/resp/script/script_plan.h"
+#include "gateway/resp/sentinel/sentinel_commands.h"
 #include "gateway/resp/txn/interactive_commands.h"
 #include "gateway/resp/types/geo/geo_search.h"
 #include "gateway/resp/types/key/sorting.h"
@@ -221,6 +222,16 @@ constexpr void add_operators(Table& table) {
   table.local(CommandId::slowlog_help, answer_help);
   table.local(CommandId::slowlog_len, answer_slowlog_len);
   table.local(CommandId::slowlog_reset, answer_slowlog_reset);
+}
+
+constexpr void add_sentinel(Table& table) {
+  for (const CommandId id :
+       {CommandId::sentinel_ckquorum, CommandId::sentinel_get_master_addr_by_name,
+        CommandId::sentinel_master, CommandId::sentinel_masters, CommandId::sentinel_myid,
+        CommandId::sentinel_replicas, CommandId::sentinel_sentinels, CommandId::sentinel_slaves}) {
+    table.local(id, answer_sentinel);
+  }
+  table.local(CommandId::sentinel_help, answer_help);
 }
 
 constexpr void add_admin(Table& table) {
@@ -561,6 +572,7 @@ constexpr Handlers make_handlers() {
   add_local(table);
   add_users(table);
   add_operators(table);
+  add_sentinel(table);
   add_admin(table);
   add_etcd(table);
   return table.handlers();

@@ -22,6 +22,7 @@ class ClientSocket {
   void start(port::StreamHandler& handler) { stream_->start(handler); }
   void scan_input(port::InputScanner scanner) { stream_->scan_input(std::move(scanner)); }
   [[nodiscard]] std::string peer_address() const { return stream_->peer_address(); }
+  [[nodiscard]] bool uses_tls() const { return stream_->certified_names() != nullptr; }
 
   // False once the connection has ended. Calls and timers may still complete afterwards.
   [[nodiscard]] bool is_open() const { return is_open_; }

@@ -54,6 +54,7 @@ class ChannelListener {
 
   // Set for a client of a Redis Cluster address, which gets different keyspace notifications.
   const ClusterView* cluster = nullptr;
+  bool uses_tls = false;  // Sentinel names different ports to clients with and without TLS
 };
 
 // The transport to the other nodes. Messages may be lost when a connection breaks.
@@ -98,6 +99,9 @@ class Channels {
   void deliver_to_cluster(model::KeyspaceId keyspace, const codec::PublishedMessage& message);
   // False while no client of a cluster address has ever subscribed.
   [[nodiscard]] bool has_cluster_listeners() const { return has_cluster_listeners_; }
+
+  // Delivers a Sentinel event to this node's subscribers with TLS, or to those without.
+  void deliver_sentinel_event(const codec::PublishedMessage& message, bool uses_tls);
 
   // Delivers a message from another node.
   void deliver(const codec::PublishedMessage& message);
