@@ -88,19 +88,27 @@ base::Result<etcd::Outcome> execute_write(ShardState& state, etcd::Store& store,
   return outcome;
 }
 
+// Only the remaining time of a lease depends on the clock. Asking for it would make other reads
+// wait while a new leader confirms the log time.
+base::WallTime time_for(const ShardState& state, etcd::CommandKind kind) {
+  const bool reads_leases =
+      kind == etcd::CommandKind::lease_time_to_live || kind == etcd::CommandKind::lease_step;
+  return reads_leases ? state.log_time_of_read() : state.meta.applied.log_time;
+}
+
 base::Result<etcd::Outcome> execute_read(ShardState& state, etcd::Store& store,
                                          const etcd::Command& command) {
   if (was_recovered_empty(state)) {
     return etcd::Outcome{.error = etcd::Error::no_leader};  // as after Store::note_recovery()
   }
   if (!awaits_load(state)) {
-    return store.execute(command, state.log_time_of_read());
+    return store.execute(command, time_for(state, command.kind));
   }
   // A read cannot call close_for_load(), so it answers as the closed store would.
   if (command.kind != etcd::CommandKind::status) {
     return etcd::Outcome{.error = etcd::Error::loading};
   }
-  OSTRAKA_ASSIGN(const etcd::Outcome empty, store.execute(command, state.log_time_of_read()));
+  OSTRAKA_ASSIGN(const etcd::Outcome empty, store.execute(command, time_for(state, command.kind)));
   OSTRAKA_ASSIGN(etcd::StoreStatus status, etcd::decode<etcd::StoreStatus>(empty.body));
   status.is_loading = true;
   return etcd::Outcome{.body = etcd::encode(status)};

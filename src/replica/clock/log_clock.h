@@ -47,12 +47,8 @@ class LogClock {
   void observe(base::WallTime log_time, base::Instant now);
   // A majority of the voters' clocks has reached some time within `majority`.
   void confirm(const WallRange& majority, base::Instant now);
-  // The log time for an entry proposed now. Never decreases.
+  // The log time for an entry proposed now, or for a read on the leader. Never decreases.
   [[nodiscard]] base::WallTime next(const ClockSample& sample);
-  // The log time for a read on the leader. No entry proposed later has an earlier log time.
-  [[nodiscard]] base::WallTime for_read(const ClockSample& sample) {
-    return is_ready(sample) ? next(sample) : last_;
-  }
   // Approximates next() on any replica.
   [[nodiscard]] base::WallTime estimate(const ClockSample& sample) const;
   // Relative to this node's wall clock; negative if the log time is behind.

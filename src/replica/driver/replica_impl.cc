@@ -49,7 +49,7 @@ Replica::Impl::Impl(Parts parts, const Options& options)
                    *this, counters_, options_, parts_.main_reactor, parts_.engine_cache}),
       reads_({parts_.shard, parts_.executor, *this, parts_.peers, *parts_.protocol, protocol_clock_,
               *parts_.state_machine, proposal_queue_, clock_, counters_, options_,
-              parts_.engine_cache}),
+              parts_.engine_cache, parts_.fence}),
       stale_reads_({parts_.shard, parts_.executor, *this, parts_.peers, *parts_.state_machine,
                     reads_, options_}),
       work_({parts_.shard, parts_.self, parts_.executor, *this, parts_.peers, *parts_.protocol,
@@ -480,6 +480,7 @@ void Replica::Impl::on_clock_ready() {
   if (housekeeping_.sessions != nullptr) {
     housekeeping_.sessions->on_leadership(parts_.shard, leads(), leader());
   }
+  reads_.on_clock_ready();
 }
 
 void Replica::Impl::trim_caches() {

@@ -105,7 +105,8 @@ void Reads::remote(model::NodeId from, std::uint64_t ticket) {
 
 bool Reads::cancel(Read& read) {
   std::size_t erased = std::erase(waiting_, &read) + std::erase(gathering_.reads, &read) +
-                       std::erase(overdue_, &read) + (remove_cold(read) ? 1 : 0);
+                       std::erase(overdue_, &read) + std::erase(unconfirmed_, &read) +
+                       (remove_cold(read) ? 1 : 0);
   for (Barrier& barrier : barriers_) {
     erased += std::erase(barrier.reads, &read);
   }
@@ -163,6 +164,9 @@ bool Reads::on_barrier_failed(protocol::RequestId id, base::ErrorCode code) {
 }
 
 void Reads::on_progress() {
+  if (!has_seen_recent_entry_ && !env_.driver.leads()) {
+    has_seen_recent_entry_ = is_last_entry_recent();
+  }
   // complete() may start, cancel or destroy reads, so the search restarts after each read. The
   // first read is almost always ready.
   while (env_.driver.can_read()) {
@@ -182,6 +186,14 @@ void Reads::on_progress() {
   }
 }
 
+void Reads::on_clock_ready() {
+  if (!unconfirmed_.empty()) {
+    waiting_.insert(waiting_.begin(), unconfirmed_.begin(), unconfirmed_.end());
+    unconfirmed_.clear();
+    on_progress();
+  }
+}
+
 void Reads::fail_all(base::ErrorCode code) {
   for (const Remote& remote : gathering_.remotes) {
     answer(remote, false, {});
@@ -190,6 +202,8 @@ void Reads::fail_all(base::ErrorCode code) {
   std::vector<Read*>& all = waiting_;
   all.insert(all.end(), overdue_.begin(), overdue_.end());
   overdue_.clear();
+  all.insert(all.end(), unconfirmed_.begin(), unconfirmed_.end());
+  unconfirmed_.clear();
   all.insert(all.end(), cold_.begin(), cold_.end());
   cold_.clear();
   all.insert(all.end(), gathering_.reads.begin(), gathering_.reads.end());
@@ -235,6 +249,7 @@ void Reads::serve(Read& read) {
   std::string result = std::exchange(result_, {});
   result.clear();
   serving_ = &read;
+  is_time_estimated_ = false;
   base::Status status;
   const auto execute = [&] {
     const bool ignores_intents = read.kind == ReadKind::stale && !read.checks_intents;
@@ -242,17 +257,29 @@ void Reads::serve(Read& read) {
         read.command.view(), result, follows_clock(read) ? this : nullptr,
         ignores_intents ? kv::IntentCheck::ignored : kv::IntentCheck::enforced);
   };
-  if (!read.link.cold.attempt(env_.engine_cache, execute, [this, &read, alive = guard_.token()] {
+  const bool is_in_memory =
+      read.link.cold.attempt(env_.engine_cache, execute, [this, &read, alive = guard_.token()] {
         if (*alive) {
           on_fetched(read);
         }
-      })) [[unlikely]] {
+      });
+  if (is_time_estimated_) {
+    read.link.log_time = {};  // the log must never be advanced to an estimate
+  }
+  if (!is_in_memory) [[unlikely]] {
     result_ = std::move(result);
     wait_for_disk(read);
     return;
   }
-  if (!status.has_value() && status.error().code == base::ErrorCode::too_stale &&
-      env_.driver.leads()) {
+  const bool saw_expired = !status.has_value() && status.error().code == base::ErrorCode::too_stale;
+  // A bounded-staleness read accepts the estimate, as it does on a follower.
+  if (is_time_estimated_ && env_.driver.leads() &&
+      (saw_expired || read.kind == ReadKind::linearizable)) [[unlikely]] {
+    result_ = std::move(result);
+    wait_for_clock(read);
+    return;
+  }
+  if (saw_expired && env_.driver.leads()) {
     result_ = std::move(result);
     wait_for_expiry(read);
     return;
@@ -310,14 +337,46 @@ base::WallTime Reads::log_time() {
     return time;
   }
   const ClockSample sample = env_.driver.sample_clocks();
-  if (env_.driver.leads()) {
-    time = env_.clock.for_read(sample);
+  if (env_.driver.is_clock_ready()) {
+    time = env_.clock.next(sample);
   } else {
+    is_time_estimated_ = true;
     // May lag by as much as the read allows.
-    time = base::WallTime::from_milliseconds(env_.clock.estimate(sample).as_milliseconds() -
+    time = base::WallTime::from_milliseconds(estimate_log_time(sample).as_milliseconds() -
                                              serving_->max_staleness.as_milliseconds());
   }
   return time;
+}
+
+// Replayed entries anchor the log clock before the outage, so until a recent entry arrives, this
+// node's clock is the better estimate. If that clock is fast, the leader corrects the read.
+base::WallTime Reads::estimate_log_time(ClockSample sample) {
+  const base::WallTime applied = env_.state_machine.log_time();
+  if (!caught_up_at_.has_value()) {
+    caught_up_at_ = applied;
+  }
+  // A replica serves this read only after it has caught up, so any later entry is recent, even if
+  // this node's clock disagrees.
+  if (has_seen_recent_entry_ || applied > *caught_up_at_) {
+    return env_.clock.estimate(sample);
+  }
+  if (env_.fence != nullptr) {
+    sample.wall = base::WallTime::from_milliseconds(sample.wall.as_milliseconds() +
+                                                    env_.fence->status().correction_ms);
+  }
+  return std::max(env_.clock.estimate(sample), sample.wall);
+}
+
+bool Reads::is_last_entry_recent() const {
+  const std::int64_t age_ms =
+      env_.executor.wall_now().as_milliseconds() - env_.state_machine.log_time().as_milliseconds();
+  return age_ms <= env_.options.log_time_step_max.as_milliseconds() / 2;
+}
+
+// As in wait_for_disk(), the read keeps the index that it has reached.
+void Reads::wait_for_clock(Read& read) {
+  read.link.wait_for = env_.state_machine.applied();
+  unconfirmed_.push_back(&read);
 }
 
 void Reads::wait_for_expiry(Read& read) {
@@ -355,6 +414,8 @@ void Reads::serve_expired() {
 
 void Reads::end_leadership() {
   moving_to_ = {};
+  overdue_.insert(overdue_.end(), unconfirmed_.begin(), unconfirmed_.end());
+  unconfirmed_.clear();
   while (!overdue_.empty()) {
     Read* read = overdue_.back();
     overdue_.pop_back();

@@ -10,6 +10,10 @@
 // proposes an entry that advances the log time (one at a time, shared by all such reads) and is
 // served after that entry is applied.
 //
+// A new leader may not know the log time until it has compared clocks with a majority, because an
+// outage of any length may lie behind its last entry. A read that needs the time waits for that, as
+// writes do. Any other replica redirects a read whose key has expired by its estimate of the time.
+//
 // A read that needs the disk waits for a fetch, and is then served again from the start. Any later
 // applied state is as good as the state that it was admitted for. Later reads do not wait for it.
 // Threads: the shard's reactor.
@@ -21,6 +25,7 @@
 #include "model/ids.h"
 #include "port/executor.h"
 #include "protocol/core/protocol.h"
+#include "replica/clock/clock_fence.h"
 #include "replica/clock/log_clock.h"
 #include "replica/clock/protocol_clock.h"
 #include "replica/driver/deferred.h"
@@ -33,6 +38,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -53,6 +59,7 @@ class Reads final : private kv::ReadClock {
     Counters& counters;
     const Options& options;
     port::EngineCache* engine_cache;  // may be null
+    const ClockFence* fence;          // may be null
   };
   explicit Reads(const Environment& environment);
 
@@ -72,13 +79,15 @@ class Reads final : private kv::ReadClock {
   bool on_barrier_failed(protocol::RequestId id, base::ErrorCode code);
   // An entry was applied, or the state machine is readable again.
   void on_progress();
-  // Fails the reads that wait for an entry of this leader, so that they retry on the next leader.
+  // As Driver::on_clock_ready().
+  void on_clock_ready();
+  // Fails the reads that wait for this leader's log time, so that they retry on the next leader.
   void end_leadership();
   // Fails all waiting reads with `code`.
   void fail_all(base::ErrorCode code);
   [[nodiscard]] bool idle() const {
-    return waiting_.empty() && overdue_.empty() && cold_.empty() && gathering_.empty() &&
-           barriers_.empty();
+    return waiting_.empty() && overdue_.empty() && unconfirmed_.empty() && cold_.empty() &&
+           gathering_.empty() && barriers_.empty();
   }
 
  private:
@@ -107,6 +116,9 @@ class Reads final : private kv::ReadClock {
   [[nodiscard]] bool follows_clock(const Read& read) const;
   // kv::ReadClock, for the read that is being served.
   [[nodiscard]] base::WallTime log_time() override;
+  [[nodiscard]] base::WallTime estimate_log_time(ClockSample sample);
+  [[nodiscard]] bool is_last_entry_recent() const;
+  void wait_for_clock(Read& read);
   void wait_for_expiry(Read& read);
   void serve_expired();
   void advance_log_time();
@@ -115,13 +127,17 @@ class Reads final : private kv::ReadClock {
   void issue_barrier();
 
   Environment env_;
-  Barrier gathering_;              // joins the next barrier
-  std::vector<Barrier> barriers_;  // issued to the protocol
-  std::vector<Read*> waiting_;     // for an applied index, in order of arrival
-  std::vector<Read*> overdue_;     // wait for the log time to reach theirs
-  std::vector<Read*> cold_;        // wait for the disk; Link::ticket is the position
-  base::WallTime moving_to_;       // log time of the entry in flight, if any
+  Barrier gathering_;               // joins the next barrier
+  std::vector<Barrier> barriers_;   // issued to the protocol
+  std::vector<Read*> waiting_;      // for an applied index, in order of arrival
+  std::vector<Read*> overdue_;      // wait for the log time to reach theirs
+  std::vector<Read*> unconfirmed_;  // wait for a majority's clocks
+  std::vector<Read*> cold_;         // wait for the disk; Link::ticket is the position
+  base::WallTime moving_to_;        // log time of the entry in flight, if any
   Read* serving_ = nullptr;
+  bool is_time_estimated_ = false;              // for serving_
+  bool has_seen_recent_entry_ = false;          // as a follower, by this node's clock
+  std::optional<base::WallTime> caught_up_at_;  // the applied log time at the first estimate
   std::size_t waiting_bytes_ = 0;
   std::string result_;
   std::string frame_;

@@ -41,6 +41,7 @@ class ScriptedProtocol final : public protocol::Protocol {
   bool lease_covers(base::Instant now) const override {
     return lease && now < base::Instant::never() - base::Duration::seconds(1);
   }
+  bool tail_lease_covers(base::Instant) const override { return tail_lease; }
   std::string describe(const protocol::TraceRecord&) const override { return {}; }
   model::LogIndex commit_index() const override { return status_now.commit; }
 
@@ -60,6 +61,7 @@ class ScriptedProtocol final : public protocol::Protocol {
   protocol::ProtocolStatus status_now;
   model::Configuration configuration_now;
   bool lease = false;
+  bool tail_lease = false;
 
  private:
   bool inside_ = false;
