@@ -56,6 +56,7 @@ ostraka_module(
     scan/jsonl_export.cc
     scan/scan_client.cc
     scan/scan_commands.cc
+    server/master_key_command.cc
     server/recover_command.cc
     server/server_command.cc
     data/txn_command.cc
@@ -102,7 +103,7 @@ ostraka_module(
     scan/jsonl_export.h
     scan/scan_client.h
     scan/scan_commands.h
-  DEPS backup base bench client codec console etcd/api etcd/store file gateway/resp kv migrate model port protocol/engines rdb server tls
+  DEPS backup base bench client codec console encryption etcd/api etcd/store file gateway/resp kv migrate model port protocol/engines rdb server tls
   TESTS
     changes/change_lines_test.cc
     flags/aliases_test.cc

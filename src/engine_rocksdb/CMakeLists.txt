@@ -5,6 +5,8 @@ ostraka_module(
           compaction/compaction_debt.cc
           compaction/compaction_tuner.cc
           compaction/write_load.cc
+          encryption/encrypted_files.cc
+          encryption/encrypted_writer.cc
           fetch/cache.cc
           fetch/disk_wait.cc
           internal/batch.cc
@@ -31,6 +33,8 @@ ostraka_module(
   INTERNAL_HEADERS compaction/compaction_debt.h
                    compaction/compaction_tuner.h
                    compaction/write_load.h
+                   encryption/encrypted_files.h
+                   encryption/encrypted_writer.h
                    fetch/cache.h
                    fetch/disk_wait.h
                    internal/batch.h

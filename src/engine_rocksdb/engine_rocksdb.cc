@@ -405,9 +405,13 @@ base::Result<std::unique_ptr<port::Engine>> open(port::FileSystem& files, port::
                       "engine: RocksDB needs a real data directory");
   }
   OSTRAKA_TRY(files.make_directory(options.folder));
-  return open_at({.env = &environment(),
+  const std::shared_ptr<const port::FileCiphers> ciphers = files.ciphers();
+  const std::shared_ptr<rocksdb::Env> encrypting =
+      ciphers == nullptr ? nullptr : make_encrypting_environment(ciphers);
+  return open_at({.env = encrypting == nullptr ? &environment() : encrypting.get(),
                   .root = files.root(),
-                  .info_log = make_info_log(files.root() + "/" + options.folder + "/LOG")},
+                  .info_log = make_info_log(files.root() + "/" + options.folder + "/LOG", ciphers),
+                  .owned_env = encrypting},
                  executor, options);
 }
 

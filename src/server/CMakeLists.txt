@@ -5,6 +5,7 @@ ostraka_module(
     config_file.cc
     etcd_settings.cc
     flags.cc
+    security/data_directory.cc
     security/encryption.cc
     security/exposure.cc
     process/linux_process.cc
@@ -23,6 +24,7 @@ ostraka_module(
     run.h
     secrets.h
   INTERNAL_HEADERS
+    security/data_directory.h
     security/encryption.h
     security/exposure.h
     process/event_loops.h
@@ -31,7 +33,7 @@ ostraka_module(
     process/service_manager.h
     process/stderr_log.h
     process/stop_limit.h
-  DEPS base model port net tls file engine_rocksdb gateway/auth gateway/resp cluster node script
+  DEPS base model port net tls file encryption engine_rocksdb gateway/auth gateway/resp cluster node script
        protocol/engines codec http2 relay
   EXTERNAL fmt::fmt spdlog::spdlog tomlplusplus::tomlplusplus
   TESTS security/exposure_test.cc flags_test.cc lanes_test.cc process/memory_limit_test.cc secrets_test.cc

@@ -116,6 +116,7 @@ base::Result<Flags> flags_of(const toml::table& parsed, const std::string& file_
   table.text("requirepass-file", out.requirepass_file);
   table.text("aclfile", out.aclfile);
   table.text("peer-secret", out.peer_secret);
+  table.text("encryption-key-file", out.encryption_key_file);
   table.flag("insecure", out.insecure);
   table.text("log-level", out.log_level);
   table.text("log-io", out.log_io);

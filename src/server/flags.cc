@@ -285,6 +285,15 @@ base::Status check_log(const Settings& settings) {
   return {};
 }
 
+// An unset shell variable must not turn encryption off.
+base::Status resolve_encryption(const Flags& flags, Settings& out) {
+  if (flags.encryption_key_file == "") {
+    return std::unexpected(bad("--encryption-key-file is empty: specify a file, or omit the flag"));
+  }
+  out.encryption_key_file = flags.encryption_key_file.value_or("");
+  return {};
+}
+
 }  // namespace
 
 std::vector<Listening> listening(const Settings& settings) {
@@ -333,6 +342,7 @@ Flags merge(const Flags& given, const Flags& otherwise) {
   }
   take(out.aclfile, given.aclfile);
   take(out.peer_secret, given.peer_secret);
+  take(out.encryption_key_file, given.encryption_key_file);
   take(out.insecure, given.insecure);
   take(out.log_level, given.log_level);
   take(out.log_io, given.log_io);
@@ -391,6 +401,7 @@ base::Result<Settings> resolve_flags(const Flags& flags) {
                .dead_after = {},
                .redis_cluster = {},
                .insecure = flags.insecure.value_or(false)};
+  OSTRAKA_TRY(resolve_encryption(flags, out));
   OSTRAKA_TRY(resolve_membership(flags, out));
   OSTRAKA_TRY(resolve_etcd(flags, out));
   OSTRAKA_TRY(resolve_standby(flags, out));

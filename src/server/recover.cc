@@ -1,5 +1,6 @@
 #include "server/recover.h"
 
+#include "encryption/directory.h"
 #include "engine_rocksdb/engine_rocksdb.h"
 #include "file/posix_file_system.h"
 #include "net/reactor.h"
@@ -46,13 +47,22 @@ base::Result<bool> recover(const RecoverOptions& options,
     return std::unexpected(
         explained(options.data_dir, {base::ErrorCode::not_found, "no such directory"}));
   }
+  OSTRAKA_ASSIGN(const auto masters,
+                 encryption::read_master_keys(options.encryption_key_file, options.data_dir));
   net::Reactor reactor;
   auto files = file::open_file_system(options.data_dir);
   if (!files.has_value()) {
     return std::unexpected(explained(options.data_dir, std::move(files).error()));
   }
+  auto directory = encryption::open_directory(*std::move(files), masters, encryption::Content::node,
+                                              encryption::Access::write);
+  if (!directory.has_value()) {
+    return std::unexpected(directory.error().code == base::ErrorCode::busy
+                               ? explained(options.data_dir, directory.error())
+                               : directory.error());
+  }
   auto survivor = node::Survivor::open(
-      reactor, **files,
+      reactor, *directory->files,
       [](port::FileSystem& fs, port::Executor& executor) {
         return engine_rocksdb::open(fs, executor, {});
       },

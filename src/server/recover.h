@@ -14,7 +14,8 @@ namespace ostraka::server {
 
 struct RecoverOptions {
   std::string data_dir;
-  std::string engine;       // the required replication engine; may be empty
+  std::string engine;                    // the required replication engine; may be empty
+  std::string encryption_key_file = {};  // empty: the directory is not encrypted
   bool contribute = false;  // prepare the directory to join a cluster that was recovered already
 };
 

@@ -15,6 +15,7 @@
 #include "server/process/stderr_log.h"
 #include "server/process/stop_limit.h"
 #include "server/secrets.h"
+#include "server/security/data_directory.h"
 #include "server/security/encryption.h"
 #include "server/security/exposure.h"
 #include "tls/secrets.h"
@@ -81,6 +82,7 @@ const char* advice_for(base::ErrorCode code) {
 std::string start_line(const base::Error& error) {
   const bool is_context_sufficient = error.context.starts_with("--") ||
                                      error.code == base::ErrorCode::busy ||
+                                     error.code == base::ErrorCode::unauthenticated ||
                                      error.code == base::ErrorCode::identity_mismatch ||
                                      error.code == base::ErrorCode::already_exists;
   return (is_context_sufficient ? error.context : error.to_string()) + advice_for(error.code);
@@ -170,21 +172,25 @@ const char* directory_advice(const base::Error& error) {
                                                           : "; choose another --data-dir";
 }
 
-// On failure, logs the reason and returns null.
-std::unique_ptr<port::FileSystem> check_addresses_and_open_directory(const Settings& settings,
-                                                                     port::Network& network) {
+// On failure, logs the reason and returns false.
+bool check_addresses_and_open_directory(const Settings& settings, port::Network& network,
+                                        DataDirectory& directory) {
   if (const std::string problem = problem_of_addresses(settings, network); !problem.empty()) {
     last_line(problem);
-    return nullptr;
+    return false;
   }
   const std::string& path = settings.data_dir;
   auto opened = file::open_file_system(path);
   if (!opened.has_value()) {
     last_line(fmt::format("data directory {}: {}{}", path, opened.error().context,
                           directory_advice(opened.error())));
-    return nullptr;
+    return false;
   }
-  return *std::move(opened);
+  if (const base::Status keyed = directory.open(*std::move(opened)); !keyed.has_value()) {
+    last_line(start_line(keyed.error()));
+    return false;
+  }
+  return true;
 }
 
 class Listener final : public node::NodeListener {
@@ -319,8 +325,12 @@ void end_at_fatal(const Listener& listener) {
 }
 
 // On failure, logs the reason and returns false.
-bool open_encryption(Encryption& encryption, std::size_t client_bytes) {
-  if (const base::Status read = encryption.read_files(); !read.has_value()) {
+bool open_encryption(Encryption& encryption, DataDirectory& directory, std::size_t client_bytes) {
+  base::Status read = encryption.read_files();
+  if (read.has_value()) {
+    read = directory.read_keys();
+  }
+  if (!read.has_value()) {
     last_line(read.error().context);
     return false;
   }
@@ -419,17 +429,16 @@ ExitCode run(const RunOptions& options) {
     return ExitCode::usage;
   }
   warn_of_few_files(raise_open_files_limit(), log);
-  std::unique_ptr<port::FileSystem> files;  // outlives the reactor, whose jobs may still write
+  DataDirectory directory(options.settings, log);  // outlives the reactor, whose jobs may write
   EventLoops loops(options.settings.reactors);
   net::Reactor& reactor = loops.main();
   prepared->redis.turn_began = [&reactor] { return reactor.turn_began(); };
   Encryption encryption(loops.group(), options.settings.tls, log);
-  if (!open_encryption(encryption, prepared->redis.memory_bytes_max)) {
+  if (!open_encryption(encryption, directory, prepared->redis.memory_bytes_max)) {
     return ExitCode::usage;
   }
   LinuxProcess process(loops.group(), encryption);
-  files = check_addresses_and_open_directory(options.settings, loops.group().network());
-  if (files == nullptr) {
+  if (!check_addresses_and_open_directory(options.settings, loops.group().network(), directory)) {
     return ExitCode::failed;
   }
   const std::unique_ptr<port::Interpreter> interpreter = make_interpreter(log);
@@ -438,7 +447,7 @@ ExitCode run(const RunOptions& options) {
   Listener listener(reactor, manager, options.settings);
   node::Environment environment{.executor = reactor,
                                 .network = loops.client_network(),
-                                .files = *files,
+                                .files = directory.files(),
                                 .open_engine = engine_factory(loops.group()),
                                 .process = process,
                                 .log = log,
@@ -462,6 +471,7 @@ ExitCode run(const RunOptions& options) {
     if (signal == SIGHUP) {
       manager.reloading();
       read_files_again(options.settings, encryption, *node, log);
+      directory.reload_keys(reactor);
       listener.ready_again();
       return;
     }

@@ -33,9 +33,10 @@ ostraka_module(
     data_directory_test.cc
     wal_crash_test.cc
     wal_damage_test.cc
+    wal_encrypted_test.cc
     wal_real_files_test.cc
     wal_space_test.cc
     wal_test.cc
     wal_world_test.h
-  TEST_DEPS file net sim_ports
+  TEST_DEPS encryption file net sim_ports
   FUZZ data_directory_fuzz.cc wal_recovery_fuzz.cc)

@@ -24,18 +24,25 @@ constexpr std::uint64_t kDisabledBytesMax = 4096;
 constexpr std::uint64_t kMagic = 0x5249444b'5254534fULL;  // "OSTRKDIR"
 constexpr std::uint16_t kVersion = 1;
 constexpr std::uint16_t kVersionWithEngine = 2;  // for every engine except Raft
+// Releases without encryption must refuse the directory: its log would look unused to them.
+constexpr std::uint16_t kVersionEncrypted = 3;
 constexpr std::size_t kChecksummedBytes = 56;
 constexpr std::size_t kBytes = 64;
 
-std::string encode(const Identity& identity) {
+bool is_encrypted(const port::FileSystem& files) { return files.ciphers() != nullptr; }
+
+std::string encode(const Identity& identity, bool encrypted) {
+  const std::uint16_t version = encrypted                  ? kVersionEncrypted
+                                : identity.engine == kRaft ? kVersion
+                                                           : kVersionWithEngine;
   std::string out;
   base::Writer w(out);
   w.u64(kMagic);
-  w.u16(identity.engine == kRaft ? kVersion : kVersionWithEngine);
+  w.u16(version);
   out.resize(16, '\0');
   w.u64(identity.cluster.value());
   w.u32(identity.node.value());
-  w.u32(identity.engine == kRaft ? 0 : identity.engine);
+  w.u32(version == kVersion ? 0 : identity.engine);
   w.u64(identity.incarnation.value());
   w.u16(identity.bootstrap_version.value());
   out.resize(kChecksummedBytes, '\0');
@@ -44,7 +51,7 @@ std::string encode(const Identity& identity) {
   return out;
 }
 
-base::Result<Identity> decode(base::ByteView bytes) {
+base::Result<Identity> decode(base::ByteView bytes, bool encrypted) {
   const auto damaged = [] {
     return base::fail(
         base::ErrorCode::corruption,
@@ -67,12 +74,20 @@ base::Result<Identity> decode(base::ByteView bytes) {
   if (!ours || in.u64() != base::hash64(bytes.substr(0, kChecksummedBytes))) {
     return damaged();
   }
-  if (version != kVersion && version != kVersionWithEngine) {
+  if (version != kVersion && version != kVersionWithEngine && version != kVersionEncrypted) {
     return base::fail(base::ErrorCode::format_unknown,
                       fmt::format("{}: format {} of the data directory", kName, version));
   }
-  if (version == kVersionWithEngine) {
-    if (engine <= kRaft || engine > std::numeric_limits<std::uint8_t>::max()) {
+  if (encrypted != (version == kVersionEncrypted)) {
+    return base::fail(base::ErrorCode::unauthenticated,
+                      encrypted ? "the data directory is not encrypted, but has the file KEYRING "
+                                  "of another directory; remove that file"
+                                : "the data directory is encrypted, but its file KEYRING is "
+                                  "missing; restore that file and specify --encryption-key-file");
+  }
+  if (version != kVersion) {
+    if (engine < (encrypted ? kRaft : kRaft + 1U) ||
+        engine > std::numeric_limits<std::uint8_t>::max()) {
       return damaged();  // never written in this format
     }
     identity.engine = static_cast<std::uint8_t>(engine);
@@ -85,7 +100,7 @@ base::Result<Identity> read_identity_file(port::FileSystem& files, const char* n
   if (!bytes.has_value() && bytes.error().code != base::ErrorCode::too_large) {
     return std::unexpected(bytes.error());
   }
-  return decode(bytes.value_or(std::string()));
+  return decode(bytes.value_or(std::string()), is_encrypted(files));
 }
 
 base::Result<std::optional<Identity>> read_identity(port::FileSystem& files) {
@@ -140,7 +155,7 @@ base::Result<std::optional<DirectoryState>> examine_data_directory(port::FileSys
 }
 
 base::Status begin_identity_change(port::FileSystem& files, const Identity& next) {
-  OSTRAKA_TRY(port::replace_file(files, kNextName, encode(next)));
+  OSTRAKA_TRY(port::replace_file(files, kNextName, encode(next, is_encrypted(files))));
   return disable_data_directory(files, kBeingChanged);
 }
 
@@ -170,7 +185,7 @@ base::Status initialise_data_directory(port::FileSystem& files, const Identity& 
   if (found) {
     return base::fail(base::ErrorCode::already_exists, kName);
   }
-  return port::replace_file(files, kName, encode(identity));
+  return port::replace_file(files, kName, encode(identity, is_encrypted(files)));
 }
 
 base::Status disable_data_directory(port::FileSystem& files, const std::string& why) {

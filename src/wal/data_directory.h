@@ -32,7 +32,8 @@ struct Identity {
 
 // Locks the directory and reads its identity; empty for a fresh directory. Errors: busy (another
 // process uses it), corruption (damaged, or a log without an identity), format_unknown, log_lost
-// (disabled), already_exists (an identity change is in progress), io_error, permission_denied.
+// (disabled), already_exists (an identity change is in progress), unauthenticated (`files` is
+// encrypted and the directory is not, or the reverse), io_error, permission_denied.
 [[nodiscard]] base::Result<std::optional<Identity>> open_data_directory(port::FileSystem& files);
 
 // Durably assigns a fresh directory to this node. Errors: already_exists, disk_full, io_error.

@@ -106,7 +106,7 @@ TEST(DataDirectory, KeepsTheEngineAndTheVersionThatItBeganWith) {
     EXPECT_EQ(open_data_directory(*files).error().code, ErrorCode::corruption);
   }
   std::string later = good;
-  later[8] = 3;
+  later[8] = 4;
   disk.set_contents("IDENTITY", with_checksum(later));
   EXPECT_EQ(open_data_directory(*files).error().code, ErrorCode::format_unknown);
 }

@@ -11,6 +11,7 @@ import time
 
 from harness import REACTORS, Cluster, free_ports
 from namespaces import mount_tmpfs, run
+from nemesis_encryption import Encryption
 from slow_disk import SlowDisk
 
 ZONES = ("east", "west", "north")
@@ -48,6 +49,7 @@ class NemesisCluster(Cluster):
         self.seed = seed
         self.network, self.serves_etcd = network, serves_etcd
         self.has_slow_disks = has_slow_disks  # and no record cache
+        self.encryption = Encryption(self)
         self.lock = threading.RLock()
         self.began = time.monotonic()
         self.commands = set()  # command-line tools that are running
@@ -95,6 +97,7 @@ class NemesisCluster(Cluster):
             node.flags = [*FLAGS, "--peer", f"{node.host}:{node.peer}"]
             node.flags += ["--label", f"zone={ZONES[node.slot % len(ZONES)]}"]
             node.flags += ["--cache-mb", "0" if self.has_slow_disks else "16"]
+            node.flags += self.encryption.flags(node.folder)
             if self.has_slow_disks:
                 SlowDisk(node).set_delay(SLOW_READ)
             reactors = REACTORS or random.Random(f"{self.seed} {node.name}").choice(REACTOR_CHOICES)

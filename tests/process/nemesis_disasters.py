@@ -99,7 +99,8 @@ class Disasters:
         assert set(held) - {HOME}, f"no node holds a whole keyspace: {shards}"
         self.destroy([node for node in self.cluster.members() if node is not survivor])
         self.cluster.kill(survivor)
-        code, output = self.cluster.tool("recover", "--data-dir", survivor.folder, "--yes")
+        code, output = self.cluster.tool("recover", "--data-dir", survivor.folder, "--yes",
+                                         *self.cluster.encryption.flags(survivor.folder))
         if code != 0:
             raise Violation(f"ostraka recover: {output}")
         survivor.flags = survivor.flags[:-2]  # without --cluster or --join

@@ -12,6 +12,7 @@ from nemesis_cluster import GONE, HOSTS, LEAVING, MEMBER, REMOVED, ZONES, Violat
 from program import UNREACHABLE
 
 OPERATIONS = ("split", "merge", "reshard", "move", "pin", "transfer", "drain", "join", "remove",
+              "rotate",
               "promote", "alter", "cut", "drop", "backup", "restore", "timeouts", "zones")
 MEMBERS_MIN, MEMBERS_MAX = 3, 5
 SHARDS_MAX = 8  # of one keyspace
@@ -201,11 +202,15 @@ class Operator:
         return ledger is not None and self.order(rng, "keyspace", "drop", ledger.keyspace.name,
                                                  "--yes")
 
+    def rotate(self, rng):
+        return self.cluster.encryption.rotate(rng)
+
     def add_restore_point(self, rng, folder):
         """Returns when it began, or None if it failed."""
         node, began = self.cluster.any_member(rng), time.monotonic()
         code = self.cluster.tool("backup", "create", folder, "--patience", 15, "--endpoint",
-                                 f"{node.host}:{node.redis}")[0]
+                                 f"{node.host}:{node.redis}",
+                                 *self.cluster.encryption.flags(folder))[0]
         return began if code == 0 else None
 
     def backup(self, rng):
@@ -217,7 +222,8 @@ class Operator:
             return None
         self.ending.wait(rng.uniform(0, 2))
         began = self.add_restore_point(rng, folder) or began
-        code, output = self.cluster.tool("backup", "verify", folder)
+        code, output = self.cluster.tool("backup", "verify", folder,
+                                         *self.cluster.encryption.flags(folder))
         if code != 0:
             raise Violation(f"a finished backup is damaged: {output}")
         self.backups.append((folder, began))
@@ -238,6 +244,7 @@ class Operator:
         """An interrupted restore continues when it is run again."""
         uses_all = rng.random() < 0.5
         flags += ("--all-endpoints",) if uses_all else ()
+        flags += tuple(self.cluster.encryption.flags(folder))
         for _ in range(5):
             node = self.cluster.any_member(rng)
             others = [other for other in self.cluster.in_state(MEMBER)

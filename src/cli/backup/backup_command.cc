@@ -10,6 +10,7 @@
 #include "cli/flags/redis_flags.h"
 #include "client/endpoint_list.h"
 #include "codec/time_text.h"
+#include "encryption/directory.h"
 #include "file/posix_file_system.h"
 
 #include <CLI/CLI.hpp>
@@ -81,6 +82,10 @@ class BackupCommand final : public Command {
     restore_ = app->add_subcommand("restore", "Restore a backup into an empty cluster of any size");
     for (CLI::App* each : {create_, list_, verify_, restore_}) {
       each->add_option("folder", path_, "Backup directory (one per cluster)")->required();
+      each->add_option("--encryption-key-file", key_file_,
+                       each == create_ ? "Encrypt the backup with the master key in this file"
+                                       : "File with the master keys, if the backup is encrypted")
+          ->check(CLI::ExistingPath);
     }
     server_.declare(*create_);
     server_.declare(*restore_);
@@ -110,6 +115,12 @@ class BackupCommand final : public Command {
   }
 
   int run() override {
+    if (const auto masters = encryption::read_master_keys(key_file_, path_); masters.has_value()) {
+      masters_ = *masters;
+    } else {
+      print_error(masters.error().context);
+      return kExitUsage;
+    }
     if (create_->parsed()) {
       return create();
     }
@@ -120,7 +131,7 @@ class BackupCommand final : public Command {
       print_error(fmt::format("{} is not a directory", path_));
       return kExitUsage;
     }
-    const auto files = file::open_file_system(path_);
+    const auto files = open_for_reading();
     const auto folder =
         files.has_value() ? backup::read_folder(**files) : std::unexpected(files.error());
     if (!folder.has_value()) {
@@ -147,6 +158,26 @@ class BackupCommand final : public Command {
   }
 
  private:
+  [[nodiscard]] base::Result<std::unique_ptr<port::FileSystem>> open_for_reading() const {
+    OSTRAKA_ASSIGN(auto stored, file::open_file_system(path_));
+    OSTRAKA_ASSIGN(auto directory, encryption::open_directory(std::move(stored), masters_,
+                                                              encryption::Content::backup,
+                                                              encryption::Access::read));
+    return std::move(directory.files);
+  }
+
+  // `stored` is locked. Rotates the keys if the key file has a new master key.
+  [[nodiscard]] base::Result<std::unique_ptr<port::FileSystem>> open_for_writing(
+      std::unique_ptr<port::FileSystem> stored) const {
+    OSTRAKA_ASSIGN(auto directory, encryption::open_directory(std::move(stored), masters_,
+                                                              encryption::Content::backup,
+                                                              encryption::Access::create));
+    if (masters_.has_value()) {
+      OSTRAKA_TRY(directory.keyring->rotate(*directory.files, *masters_));
+    }
+    return std::move(directory.files);
+  }
+
   void declare_create() {
     create_->add_flag("--full", creating_.is_full,
                       "Create a full backup instead of an incremental backup");
@@ -203,9 +234,9 @@ class BackupCommand final : public Command {
         ->delimiter(',')
         ->allow_extra_args(false);
     restore_
-        ->add_option(
-            "--spool", restoring_.spool,
-            "Temporary directory with space for the largest value (default: TMPDIR or /tmp)")
+        ->add_option("--spool", restoring_.spool,
+                     "Temporary directory with space for the largest value (default: TMPDIR or "
+                     "/tmp; for an encrypted backup, memory)")
         ->check(CLI::ExistingDirectory);
     restoring_.endpoints.declare(*restore_);
     restore_->footer(
@@ -228,7 +259,10 @@ class BackupCommand final : public Command {
       }
       http_endpoint_ = listed->front();
     }
-    if (const char* const folder = std::getenv("TMPDIR"); restoring_.spool.empty()) {
+    // A temporary file would not be encrypted, so it is used for an encrypted backup only on
+    // request.
+    if (const char* const folder = std::getenv("TMPDIR");
+        restoring_.spool.empty() && !masters_.has_value()) {
       restoring_.spool = folder != nullptr ? folder : "/tmp";
     }
     if (!at_.has_value()) {
@@ -279,7 +313,7 @@ class BackupCommand final : public Command {
     if (const int code = reach(); code != kExitOk) {
       return code;
     }
-    const auto files = file::open_file_system(path_);
+    auto files = file::open_file_system(path_);
     if (!files.has_value()) {
       print_error(files.error().context);
       return kExitUsage;
@@ -288,6 +322,11 @@ class BackupCommand final : public Command {
       print_error(locked.error().code == base::ErrorCode::busy
                       ? fmt::format("{} is locked: another backup is writing to it", path_)
                       : locked.error().context);
+      return kExitFailed;
+    }
+    files = open_for_writing(*std::move(files));
+    if (!files.has_value()) {
+      print_error(files.error().context);
       return kExitFailed;
     }
     creating_.file_bytes = static_cast<std::uint64_t>(file_mb_ * kBytesOfMb);
@@ -342,6 +381,8 @@ class BackupCommand final : public Command {
   }
 
   std::string path_;
+  std::string key_file_;
+  std::optional<encryption::MasterKeys> masters_;
   RedisFlags server_;
   console::Progress progress_;
   backup::CreateOptions creating_;

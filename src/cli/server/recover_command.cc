@@ -154,6 +154,8 @@ class RecoverCommand final : public Command {
     app->add_option("--engine", options_.engine,
                     "Reject a data directory that does not use this replication engine: " +
                         protocol::engine_names());
+    app->add_option("--encryption-key-file", options_.encryption_key_file,
+                    "File with the master keys, if the directory is encrypted");
     app->add_flag("--contribute", options_.contribute,
                   "Prepare this member to contribute its replicas to a recovered cluster");
     app->add_flag("--yes", yes_, "Skip the confirmation prompt");

@@ -19,7 +19,7 @@ namespace {
 constexpr const char* kServerHelp =
     "Flags override the keys of --config. SIGTERM and Ctrl-C stop the node cleanly; SIGHUP "
     "reloads\n"
-    "the secret, ACL and certificate files.\n"
+    "the secret, ACL, certificate and encryption key files.\n"
     "Exit codes: 0 stopped, 1 could not start, 2 invalid flags, 5 a write or sync of the data\n"
     "directory failed, 6 the cluster rejected this data directory, 7 out of memory.\n"
     "Examples:\n"
@@ -190,6 +190,9 @@ class ServerCommand final : public Command {
                    "ACL file with users and permissions, in the Redis format");
     app.add_option("--peer-secret", flags_.peer_secret,
                    "File with the secret that all nodes share (at least 16 characters)");
+    app.add_option("--encryption-key-file", flags_.encryption_key_file,
+                   "File with the master keys for encryption at rest, from 'ostraka key generate'; "
+                   "set it from the first start of a data directory (default: no encryption)");
     app.add_flag_callback(
         "--insecure", [this] { flags_.insecure = true; },
         "Allow listening on non-loopback addresses without a password and a peer secret, and for "

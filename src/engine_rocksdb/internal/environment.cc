@@ -1,5 +1,6 @@
 #include "engine_rocksdb/internal/environment.h"
 
+#include "engine_rocksdb/encryption/encrypted_files.h"
 #include "engine_rocksdb/fetch/disk_wait.h"
 #include "engine_rocksdb/integrity/read_errors.h"
 
@@ -240,6 +241,12 @@ std::string last_file_read() { return last_read.data(); }
 
 std::unique_ptr<rocksdb::Env> make_environment(const std::shared_ptr<rocksdb::FileSystem>& files) {
   return rocksdb::NewCompositeEnv(std::make_shared<Files>(files));
+}
+
+std::unique_ptr<rocksdb::Env> make_encrypting_environment(
+    std::shared_ptr<const port::FileCiphers> ciphers) {
+  return make_environment(
+      with_encryption(with_page_cache(rocksdb::FileSystem::Default()), std::move(ciphers)));
 }
 
 rocksdb::Env& environment() {

@@ -12,6 +12,8 @@
 // - The manifest that CURRENT names cannot be deleted.
 #pragma once
 
+#include "port/file_ciphers.h"
+
 #include <rocksdb/env.h>
 
 #include <atomic>
@@ -26,6 +28,9 @@ namespace ostraka::engine_rocksdb {
 // The same on top of another file system.
 [[nodiscard]] std::unique_ptr<rocksdb::Env> make_environment(
     const std::shared_ptr<rocksdb::FileSystem>& files);
+// Like environment(), for an encrypted data directory.
+[[nodiscard]] std::unique_ptr<rocksdb::Env> make_encrypting_environment(
+    std::shared_ptr<const port::FileCiphers> ciphers);
 
 // The space on the file system that contains a path. Unlimited if the path does not exist.
 struct DiskSpace {

@@ -19,7 +19,8 @@ constexpr std::size_t kMessageBytesMax = 2048;  // longer messages are truncated
 
 class InfoLog final : public rocksdb::Logger {
  public:
-  explicit InfoLog(std::string path) : Logger(rocksdb::WARN_LEVEL), path_(std::move(path)) {
+  InfoLog(std::string path, std::shared_ptr<const port::FileCiphers> ciphers)
+      : Logger(rocksdb::WARN_LEVEL), path_(std::move(path)), ciphers_(std::move(ciphers)) {
     open();
   }
   InfoLog(const InfoLog&) = delete;
@@ -53,14 +54,42 @@ class InfoLog final : public rocksdb::Logger {
   void write(std::string_view line) {
     const std::scoped_lock lock(mutex_);
     if (size_ + line.size() > kFileBytesMax) {
-      close();
-      // If this fails the file keeps growing, and the next message retries.
-      std::ignore = std::rename(path_.c_str(), (path_ + ".old").c_str());
-      open();
+      rotate();
     }
     if (file_ == nullptr) {
       return;
     }
+    if (ciphers_ == nullptr) {
+      append(line);
+    } else {
+      append_encrypted(std::string(line));
+    }
+  }
+  void rotate() {
+    close();
+    // If this fails the file keeps growing, and the next message retries.
+    std::ignore = std::rename(path_.c_str(), (path_ + ".old").c_str());
+    open();
+  }
+  void append_encrypted(std::string line) {
+    // The keystream of an earlier process's file must not be continued.
+    if (stream_.cipher == nullptr && size_ > 0) {
+      rotate();
+    }
+    if (stream_.cipher == nullptr) {
+      if (file_ == nullptr || size_ > 0) {
+        return;
+      }
+      stream_ = ciphers_->new_stream();
+    }
+    const std::string_view header = stream_.header;
+    append(header.substr(std::min(size_, header.size())));
+    if (size_ >= header.size()) {
+      stream_.cipher->apply(size_ - header.size(), line, line.data());
+      append(line);
+    }
+  }
+  void append(std::string_view line) {
     // Unbuffered; on a full disk the message is lost.
     size_ += std::fwrite(line.data(), 1, line.size(), file_);
     std::clearerr(file_);
@@ -68,6 +97,7 @@ class InfoLog final : public rocksdb::Logger {
   void open() {
     file_ = std::fopen(path_.c_str(), "ae");
     size_ = 0;
+    stream_ = {};
     if (file_ == nullptr) {
       return;
     }
@@ -83,6 +113,8 @@ class InfoLog final : public rocksdb::Logger {
   }
 
   const std::string path_;
+  const std::shared_ptr<const port::FileCiphers> ciphers_;
+  port::FileCiphers::NewFile stream_ = {};  // of the file, once this object has written to it
   mutable std::mutex mutex_;
   std::FILE* file_ = nullptr;
   std::size_t size_ = 0;
@@ -90,8 +122,9 @@ class InfoLog final : public rocksdb::Logger {
 
 }  // namespace
 
-std::shared_ptr<rocksdb::Logger> make_info_log(std::string path) {
-  return std::make_shared<InfoLog>(std::move(path));
+std::shared_ptr<rocksdb::Logger> make_info_log(std::string path,
+                                               std::shared_ptr<const port::FileCiphers> ciphers) {
+  return std::make_shared<InfoLog>(std::move(path), std::move(ciphers));
 }
 
 }  // namespace ostraka::engine_rocksdb

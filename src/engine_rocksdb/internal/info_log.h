@@ -5,6 +5,8 @@
 // message that cannot be written is dropped.
 #pragma once
 
+#include "port/file_ciphers.h"
+
 #include <rocksdb/env.h>
 
 #include <memory>
@@ -13,7 +15,9 @@
 namespace ostraka::engine_rocksdb {
 
 // Logs to `path`, and rotates it to `path`.old at 1 MiB. Any thread may write. Never fails: without
-// a file, every message is dropped.
-[[nodiscard]] std::shared_ptr<rocksdb::Logger> make_info_log(std::string path);
+// a file, every message is dropped. Messages can quote keys, so they are encrypted with `ciphers`
+// unless it is null.
+[[nodiscard]] std::shared_ptr<rocksdb::Logger> make_info_log(
+    std::string path, std::shared_ptr<const port::FileCiphers> ciphers = nullptr);
 
 }  // namespace ostraka::engine_rocksdb

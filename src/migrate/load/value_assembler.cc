@@ -15,7 +15,8 @@ base::Status ValueAssembler::add_key(const rdb::FileItem& key) {
 }
 
 base::Status ValueAssembler::add_to_value(base::ByteView bytes) {
-  if (!spool_.has_value() && value_.size() + bytes.size() > kValueInMemoryMax) {
+  if (!spool_.has_value() && !spool_folder_.empty() &&
+      value_.size() + bytes.size() > kValueInMemoryMax) {
     OSTRAKA_ASSIGN(spool_, DumpFile::make_temporary(spool_folder_));
     OSTRAKA_TRY(spool_->write(value_));
   }

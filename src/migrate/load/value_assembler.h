@@ -17,6 +17,7 @@ namespace ostraka::migrate {
 class ValueAssembler final : public rdb::KeySink {
  public:
   using OnKey = std::function<base::Status(const rdb::FileItem&)>;
+  // If `spool_folder` is empty, every value stays in memory.
   ValueAssembler(std::string spool_folder, OnKey on_key)
       : spool_folder_(std::move(spool_folder)), on_key_(std::move(on_key)) {}
 

@@ -94,6 +94,9 @@ base::Status SegmentPool::adopt(const std::string& path, std::uint64_t bytes) {
   file->path = path;
   file->bytes = bytes;
   OSTRAKA_ASSIGN(file->writer, files_.open(path, port::OpenMode::read_write));
+  if (file->writer->has_old_key()) {
+    return files_.remove(path);
+  }
   spares_.push_back(std::move(file));
   return {};
 }
@@ -142,7 +145,7 @@ void SegmentPool::hurry() {
 
 void SegmentPool::give_back(std::shared_ptr<SegmentFile> file) {
   const bool fits = file->bytes == settings_.segment_bytes && file->writer != nullptr &&
-                    spares_.size() < wanted_spares();
+                    !file->writer->has_old_key() && spares_.size() < wanted_spares();
   if (fits) {
     spares_.push_back(std::move(file));
     full_ = false;

@@ -1,0 +1,276 @@
+// The subcommand `key`: creates and rotates the master keys for encryption at rest, and inspects
+// encrypted directories. It works on local files and contacts no server.
+#include "cli/commands.h"
+#include "encryption/directory.h"
+#include "encryption/key_file.h"
+#include "file/posix_file_system.h"
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
+
+#include <cstdio>
+#include <filesystem>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace ostraka::cli {
+namespace {
+
+using encryption::Access;
+using encryption::MasterKeys;
+
+std::string current_id(const MasterKeys& masters) {
+  return encryption::id_text(encryption::id_of(masters.current()));
+}
+
+base::Result<encryption::Directory> open_with_keys(const std::string& path,
+                                                   const MasterKeys& masters, Access access) {
+  OSTRAKA_ASSIGN(auto stored, file::open_file_system(path));
+  return encryption::open_directory(std::move(stored), masters, std::nullopt, access);
+}
+
+// Prints the keys of a directory, and returns whether the current master key protects it.
+base::Result<bool> report_keys(const std::string& path, const MasterKeys& masters) {
+  OSTRAKA_ASSIGN(const auto directory, open_with_keys(path, masters, Access::read));
+  const encryption::Keyring& keyring = *directory.keyring;
+  const bool is_current = keyring.master_key() == encryption::id_of(masters.current());
+  if (is_current) {
+    // Until the new keyring is durable, a power cut can bring back the old master key's.
+    OSTRAKA_TRY(directory.files->sync_directory("."));
+  }
+  fmt::print("{}: {}, master key {} ({})\n", path,
+             keyring.content() == encryption::Content::node ? "data directory" : "backup",
+             encryption::id_text(keyring.master_key()), is_current ? "current" : "old");
+  for (const auto& [id, usage] : directory.usage) {
+    fmt::print("  data key {} ({}): {} files, {} bytes\n", encryption::id_text(id),
+               id == keyring.data_key() ? "current" : "old", usage.files, usage.bytes);
+  }
+  return is_current;
+}
+
+base::Status copy_to_stdout(port::FileSystem& files, const std::string& path) {
+  OSTRAKA_ASSIGN(const auto file, files.open(path, port::OpenMode::read_only));
+  std::string piece(std::size_t{1} << 20, '\0');
+  for (std::uint64_t offset = 0;; offset += piece.size()) {
+    OSTRAKA_ASSIGN(const std::size_t count, file->read_at(offset, piece));
+    if (std::fwrite(piece.data(), 1, count, stdout) != count || std::fflush(stdout) != 0) {
+      return base::fail(base::ErrorCode::io_error, "the output cannot be written");
+    }
+    if (count < piece.size()) {
+      return {};
+    }
+  }
+}
+
+class MasterKeyCommand final : public Command {
+ public:
+  CLI::App* declare(CLI::App& root) override {
+    CLI::App* app = root.add_subcommand("key", "Manage the keys for encryption at rest");
+    app->require_subcommand(1);
+    generate_ = add(*app, "generate", "Create a key file with a new master key", "");
+    rotate_ = add(*app, "rotate", "Add a new master key to a key file and make it current", "");
+    rewrap_ = add(*app, "rewrap", "Switch backups or stopped nodes to the current master key",
+                  " /backups/shop");
+    status_ =
+        add(*app, "status", "Show the keys of directories; exits with 1 if one is not current",
+            " /var/lib/ostraka");
+    retire_ = add(*app, "retire", "Remove the old master keys if the directories do not need them",
+                  " /var/lib/ostraka /backups/shop");
+    decrypt_ = add(*app, "decrypt", "Print the plaintext of one encrypted file",
+                   " /var/lib/ostraka engine/LOG");
+    for (CLI::App* each : {rewrap_, status_, retire_}) {
+      each->add_option("directories", directories_,
+                       each == retire_ ? "Every data directory and backup that uses the key file"
+                                       : "Data directories and backup directories")
+          ->required()
+          ->check(CLI::ExistingDirectory);
+    }
+    retire_->add_flag("--yes", yes_, "Remove the keys; without it, only report what would happen");
+    decrypt_->add_option("directory", directory_, "Data directory or backup directory")
+        ->required()
+        ->check(CLI::ExistingDirectory);
+    decrypt_->add_option("file", file_, "Path of the file, relative to the directory")->required();
+    app->footer(
+        "To rotate: run 'key rotate', send SIGHUP to the nodes, run 'key rewrap' for the backups,\n"
+        "and then 'key retire'.\n"
+        "Exit codes: 0 success, 1 failed or rejected, 2 invalid flags or key file.\n"
+        "Example: ostraka key generate --encryption-key-file /etc/ostraka/master.key");
+    return app;
+  }
+
+  int run() override {
+    if (generate_->parsed()) {
+      return generate();
+    }
+    const base::Result<MasterKeys> masters = encryption::read_key_file(key_file_);
+    if (!masters.has_value()) {
+      print_key_file_error(masters.error());
+      return kExitUsage;
+    }
+    if (rotate_->parsed()) {
+      return rotate();
+    }
+    if (rewrap_->parsed()) {
+      return rewrap(*masters);
+    }
+    if (decrypt_->parsed()) {
+      return decrypt(*masters);
+    }
+    if (!are_all_current(*masters)) {
+      return kExitFailed;
+    }
+    if (masters->keys.size() == 1) {
+      fmt::print("The key file has no old master key.\n");
+      return kExitOk;
+    }
+    fmt::print("These directories do not need the old master keys.\n");
+    return retire_->parsed() ? retire(*masters) : kExitOk;
+  }
+
+ private:
+  CLI::App* add(CLI::App& app, const char* name, const char* summary, const char* operands) {
+    CLI::App* added = app.add_subcommand(name, summary);
+    added->add_option("--encryption-key-file", key_file_, "File with the master keys")->required();
+    added->footer(
+        fmt::format("Exit codes: 0 success, 1 failed or rejected, 2 invalid flags or key file.\n"
+                    "Example: ostraka key {} --encryption-key-file master.key{}",
+                    name, operands));
+    return added;
+  }
+
+  void print_key_file_error(const base::Error& error) const {
+    print_error(fmt::format("--encryption-key-file {}: {}", key_file_, error.context));
+  }
+
+  [[nodiscard]] int generate() const {
+    const base::Result<MasterKeys> masters = encryption::create_key_file(key_file_);
+    if (!masters.has_value()) {
+      print_key_file_error(masters.error());
+      return kExitFailed;
+    }
+    fmt::print(
+        "Created {} with master key {}.\n"
+        "Keep a copy apart from the data: without this key, the data cannot be read.\n",
+        key_file_, current_id(*masters));
+    return kExitOk;
+  }
+
+  [[nodiscard]] int rotate() const {
+    const auto masters =
+        encryption::change_key_file(key_file_, [](MasterKeys& old) -> base::Status {
+          if (old.keys.size() >= encryption::kMasterKeysMax) {
+            return base::fail(base::ErrorCode::too_large,
+                              "has no room for another key; run 'ostraka key retire' first");
+          }
+          old.keys.insert(old.keys.begin(), encryption::generate_key());
+          return {};
+        });
+    if (!masters.has_value()) {
+      print_key_file_error(masters.error());
+      return kExitFailed;
+    }
+    fmt::print(
+        "Added master key {} to {}. The old keys are still needed. Next:\n"
+        "  1. Update your copy of the key file.\n"
+        "  2. Send SIGHUP to each node that uses it, and run 'ostraka key rewrap' for backups.\n"
+        "  3. Run 'ostraka key retire' to check the directories and remove the old keys.\n",
+        current_id(*masters), key_file_);
+    return kExitOk;
+  }
+
+  [[nodiscard]] int rewrap(const MasterKeys& masters) const {
+    int code = kExitOk;
+    for (const std::string& path : directories_) {
+      const auto directory = open_with_keys(path, masters, Access::write);
+      const base::Result<bool> rotated =
+          directory.has_value() ? directory->keyring->rotate(*directory->files, masters)
+                                : std::unexpected(directory.error());
+      if (rotated.has_value()) {
+        fmt::print("{}: {} master key {}\n", path, *rotated ? "switched to" : "already uses",
+                   current_id(masters));
+        continue;
+      }
+      const bool is_in_use = rotated.error().code == base::ErrorCode::busy;
+      print_error(
+          rotated.error().context +
+          (is_in_use ? "; send SIGHUP to a running node, or wait for a backup to end" : ""));
+      code = kExitFailed;
+    }
+    return code;
+  }
+
+  [[nodiscard]] bool are_all_current(const MasterKeys& masters) const {
+    bool all = true;
+    for (const std::string& path : directories_) {
+      const base::Result<bool> is_current = report_keys(path, masters);
+      if (is_current != true) {
+        print_error(is_current.has_value()
+                        ? path +
+                              " still needs an old master key; send SIGHUP to its node, or run "
+                              "'ostraka key rewrap'"
+                        : is_current.error().context);
+        all = false;
+      }
+    }
+    return all;
+  }
+
+  [[nodiscard]] int retire(const MasterKeys& checked) const {
+    if (!yes_) {
+      print_error(
+          "nothing was changed. Any other directory or copy that needs an old master key would "
+          "become unreadable; if there is none, add --yes");
+      return kExitFailed;
+    }
+    const auto masters =
+        encryption::change_key_file(key_file_, [&](MasterKeys& now) -> base::Status {
+          if (now.keys != checked.keys) {
+            return base::fail(base::ErrorCode::conflict,
+                              "has just changed; run this command again");
+          }
+          now.keys.resize(1);
+          return {};
+        });
+    if (!masters.has_value()) {
+      print_key_file_error(masters.error());
+      return kExitFailed;
+    }
+    fmt::print("{} now has only master key {}. Copies of the old keys can be destroyed.\n",
+               key_file_, current_id(*masters));
+    return kExitOk;
+  }
+
+  [[nodiscard]] int decrypt(const MasterKeys& masters) const {
+    // The path determines the cipher, so it must be spelled as the node spells it.
+    const std::string path = std::filesystem::path(file_).lexically_normal();
+    const auto directory = open_with_keys(directory_, masters, Access::read);
+    const base::Status copied = directory.has_value() ? copy_to_stdout(*directory->files, path)
+                                                      : std::unexpected(directory.error());
+    if (!copied.has_value()) {
+      const bool is_outside = copied.error().code == base::ErrorCode::invalid_argument;
+      print_error(is_outside ? file_ + " must be a path inside the directory, and relative to it"
+                             : copied.error().context);
+      return is_outside ? kExitUsage : kExitFailed;
+    }
+    return kExitOk;
+  }
+
+  std::string key_file_;
+  std::vector<std::string> directories_;
+  std::string directory_;
+  std::string file_;
+  bool yes_ = false;
+  CLI::App* generate_ = nullptr;
+  CLI::App* rotate_ = nullptr;
+  CLI::App* rewrap_ = nullptr;
+  CLI::App* status_ = nullptr;
+  CLI::App* retire_ = nullptr;
+  CLI::App* decrypt_ = nullptr;
+};
+
+}  // namespace
+
+std::unique_ptr<Command> make_key_command() { return std::make_unique<MasterKeyCommand>(); }
+
+}  // namespace ostraka::cli
