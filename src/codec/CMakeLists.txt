@@ -38,6 +38,8 @@ ostraka_module(
     txn/mvcc.cc
   HEADERS
     types/bitmap.h
+    types/comparison.h
+    types/stream_options.h
     types/long_string.h
     changes/change.h
     changes/change_log.h

@@ -132,6 +132,9 @@ ostraka_module(
     types/stream/stream_info.cc
     types/stream/stream_pending_operations.cc
     types/stream/stream_reads.cc
+    types/stream/stream_references.cc
+    types/string/comparison_operations.cc
+    types/bitmap/bit_tally.cc
     key_count.cc
     dump.cc
     deleted_replicas.cc
@@ -278,6 +281,9 @@ ostraka_module(
     types/stream/stream_info.h
     types/stream/stream_pending_operations.h
     types/stream/stream_reads.h
+    types/stream/stream_references.h
+    types/string/comparison_operations.h
+    types/bitmap/bit_tally.h
   DEPS base model port protocol/core codec rdb versioned etcd/api etcd/store crdt
   TESTS
     allocation_test.cc

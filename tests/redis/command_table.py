@@ -43,8 +43,8 @@ def plain(reply: Reply) -> Any:
 def description(server: Connection, name: bytes) -> Any:
     """Arity, flags, keys, categories and key specifications."""
     info = plain(server.ask("COMMAND", "INFO", name))[0]
-    if info and name == b"readonly":
-        info[1] = abs(info[1])  # it takes a bound here
+    if info and name in (b"readonly", b"zrank", b"zrevrank"):
+        info[1] = abs(info[1])  # they take one more argument here
     return info and ([info[1], info[6]] if name in WITHOUT_KEYS else info[1:7] + info[8])
 
 

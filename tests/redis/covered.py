@@ -55,7 +55,8 @@ def commands_of(test: str, version: tuple[int, ...]) -> list[bytes]:
                 name.encode() in CONTAINERS or row["summary"].startswith("Refused")):
             continue
         since = tuple(map(int, row["since"].split(".")[:2]))
-        its_test = "later" if since > (7, 0) else TESTS_OF_GROUPS.get(row["group"], "keys")
+        its_test = ("newer" if since > (8, 0) else "later" if since > (7, 0) else
+                    TESTS_OF_GROUPS.get(row["group"], "keys"))
         if test == its_test and since <= version:
             found.append(name.encode())
     return found

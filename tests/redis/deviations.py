@@ -10,6 +10,7 @@ NAMES = {
     "readonly": "READONLY and READWRITE choose the consistency of reads",
     "cluster-keyslot": "CLUSTER KEYSLOT and HELP work outside cluster mode",
     "setinfo": "CLIENT SETINFO is taken, as Redis 7.2 does",
+    "newer-commands": "commands and options of later Redis and Valkey versions are accepted",
     "object-encoding": "OBJECT ENCODING and REFCOUNT follow from the value alone",
     "object-idletime": "OBJECT IDLETIME is always 0, and FREQ is refused",
     "scan-order": "SCAN and KEYS give keys in their bytewise order; a cursor is a position",

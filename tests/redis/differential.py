@@ -200,6 +200,9 @@ def is_excluded(pair, index, words):
         return True  # random-members: what is left would differ
     if name == b"client|reply" and pair.queued[index] is not None:
         return True  # client-reply-in-multi
+    if ((name == b"bitcount" and len(words) == 3) or (name == b"xread" and b"+" in words) or
+            (name in (b"zrank", b"zrevrank") and len(words) > 3)):
+        return True  # newer-commands
     return name in (b"readonly", b"readwrite", b"client|setinfo", b"cluster|keyslot",
                     b"cluster|help")
 

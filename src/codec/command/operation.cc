@@ -88,13 +88,13 @@ constexpr std::pair<OpCode, OpCode> kKnown[] = {
     {OpCode::list_range, OpCode::list_find},
     {OpCode::sorted_range, OpCode::sorted_combine},
     {OpCode::stream_range, OpCode::stream_pending},
-    {OpCode::get_bit, OpCode::conflicts_of},
+    {OpCode::get_bit, OpCode::string_digest},
     {OpCode::set, OpCode::check_keys},
     {OpCode::list_push, OpCode::list_insert},
     {OpCode::sorted_put, OpCode::sorted_combine_store},
     {OpCode::run_script, OpCode::shard_lock},
     {OpCode::stream_add, OpCode::stream_claim_idle},
-    {OpCode::set_bit, OpCode::resolve_conflicts},
+    {OpCode::set_bit, OpCode::remove_if},
     {OpCode::cache_status, OpCode::cache_status},
     {OpCode::set_cache_limit, OpCode::evict},
 };
@@ -249,6 +249,7 @@ namespace {
 bool is_removal(OpCode code) {
   constexpr OpCode kRemovals[] = {OpCode::remove,
                                   OpCode::get_remove,
+                                  OpCode::remove_if,
                                   OpCode::flush_keyspace,
                                   OpCode::remove_expired,
                                   OpCode::check_version,

@@ -22,6 +22,12 @@ inline constexpr std::uint32_t kBitsOpenEnd = 4;  // find_bit: zeros follow afte
 inline constexpr std::uint32_t kBitsOr = 1;
 inline constexpr std::uint32_t kBitsXor = 2;
 inline constexpr std::uint32_t kBitsNot = 4;  // takes one key
+// From model::kClusterVersionNewerCommands. The first three relate the first key to the union of
+// the other keys.
+inline constexpr std::uint32_t kBitsDiff = 8;    // only in the first
+inline constexpr std::uint32_t kBitsDiff1 = 16;  // only in the others
+inline constexpr std::uint32_t kBitsAndOr = 32;  // in both
+inline constexpr std::uint32_t kBitsOne = 64;    // in exactly one key
 
 struct BitField {
   enum class Change : std::uint8_t { none = 0, set = 1, increment = 2 };

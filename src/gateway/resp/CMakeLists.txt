@@ -149,6 +149,10 @@ ostraka_module(
     server/slow_log.cc
     types/key/sorting.cc
     types/stream/stream_arguments.cc
+    types/stream/encode_entry_removal.cc
+    types/string/conditional_strings.cc
+    types/string/increx_job.cc
+    types/key/key_condition.cc
     database/colocation.cc
     tracking/tracked_client.cc
     txn/transaction_plan.cc
@@ -271,6 +275,10 @@ ostraka_module(
     server/slow_log.h
     types/key/sorting.h
     types/stream/stream_arguments.h
+    types/stream/encode_entry_removal.h
+    types/string/conditional_strings.h
+    types/key/key_condition.h
+    command/handler_table.h
     pubsub/subscriptions.h
     database/colocation.h
     txn/transaction_plan.h
@@ -311,6 +319,7 @@ ostraka_module(
     types/zset/zset_test.cc
     types/stream/streams_test.cc
     types/string/string_limit_test.cc
+    types/newer_commands_test.cc
     backup/sync_test.cc
     replicas/snapshot_encoder_test.cc
     replicas/timestamp_writer_test.cc

@@ -80,8 +80,8 @@ constexpr TypeGroup kTypeGroups[] = {
 
 // Commands of older groups that also require the collections cluster version.
 constexpr std::string_view kOthersWithCollections[] = {
-    "client|tracking", "dump",           "lcs",  "memory|usage", "move",
-    "restore",         "restore-asking", "sort", "sort_ro",      "swapdb"};
+    "client|tracking", "dump", "lcs",     "memory|usage", "move",   "restore",
+    "restore-asking",  "sort", "sort_ro", "swapdb",       "increx", "msetex"};
 
 // In the order in which Redis lists them.
 constexpr std::string_view kCategories[] = {
@@ -276,6 +276,15 @@ KeyPositions counted_keys(Arguments args, bool has_destination, bool has_leading
           .numkeys_after_first = has_destination};
 }
 
+// MSETEX: `numkeys`, then a key and a value for each.
+KeyPositions counted_pairs(Arguments args) {
+  const std::int64_t count = codec::parse_resp_integer(args[1]).value_or(0);
+  if (count < 1 || static_cast<std::uint64_t>(count) > (args.size() - 2) / 2) {
+    return {};
+  }
+  return {.first = 2, .last = 2 * static_cast<std::size_t>(count), .step = 2};
+}
+
 // The keys after the STREAMS keyword, followed by one id for each key. An option's value, such as a
 // consumer name, may also be "STREAMS".
 KeyPositions streams_read(Arguments args) {
@@ -285,7 +294,8 @@ KeyPositions streams_read(Arguments args) {
     }
     if (equals_ignoring_case(args[i], "group")) {
       i += 2;
-    } else if (equals_ignoring_case(args[i], "count") || equals_ignoring_case(args[i], "block")) {
+    } else if (equals_ignoring_case(args[i], "count") || equals_ignoring_case(args[i], "block") ||
+               equals_ignoring_case(args[i], "claim")) {
       ++i;
     }
   }
@@ -329,6 +339,9 @@ KeyPositions key_positions(const CommandSpec& spec, Arguments args) {
   }
   if (spec.id == CommandId::sort) {
     return stored_by_option(spec, args, 2);
+  }
+  if (spec.id == CommandId::msetex) {
+    return counted_pairs(args);
   }
   if (spec.id == CommandId::sort_ro) {
     return {.first = 1, .last = 1};

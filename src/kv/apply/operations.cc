@@ -17,6 +17,7 @@
 #include "kv/standby/apply_changes.h"
 #include "kv/standby/fence.h"
 #include "kv/types/dump/value_operations.h"
+#include "kv/types/string/comparison_operations.h"
 
 // The op codes of collections are dispatched by their own classes.
 #pragma GCC diagnostic ignored "-Wswitch-enum"
@@ -306,6 +307,9 @@ base::Status Operations::perform_other(const Operation& operation, Writer& out) 
   if (operation.code == OpCode::swap_keyspaces) {
     key_operations_.swap_keyspaces(operation, index_, out);
     return {};
+  }
+  if (is_comparison_operation(operation.code)) {
+    return perform_comparison_operation(keys_, operation, index_, out);
   }
   if (BitOperations::has(operation.code)) {
     return bits_.perform(operation, index_, out);

@@ -4,10 +4,12 @@
 #include "base/prng.h"
 #include "codec/types/bitmap.h"
 #include "codec/types/collection.h"
+#include "codec/types/comparison.h"
 #include "codec/types/field_expiry.h"
 #include "codec/types/hyperloglog.h"
 #include "codec/types/score.h"
 #include "codec/types/stream.h"
+#include "codec/types/stream_options.h"
 #include "kv/test_world.h"
 
 #include <array>
@@ -46,8 +48,10 @@ class RandomWrites {
     constexpr std::array<Draw, 6> kByType = {
         &RandomWrites::draw_string,     &RandomWrites::draw_hash, &RandomWrites::draw_set,
         &RandomWrites::draw_sorted_set, &RandomWrites::draw_list, &RandomWrites::draw_stream};
-    prng_.chance(1, 6) ? draw_any_type()
-                       : (this->*kByType.at(static_cast<std::size_t>(target.type)))();
+    const bool compares = target.type == DataType::string && prng_.chance(1, 10);
+    const Draw draw = compares ? &RandomWrites::draw_comparison
+                               : kByType.at(static_cast<std::size_t>(target.type));
+    prng_.chance(1, 6) ? draw_any_type() : (this->*draw)();
     operation_.key2 = key2_;
     operation_.value = value_;
     return command({operation_});
@@ -66,6 +70,9 @@ class RandomWrites {
   std::string bytes() { return prng_.chance(1, 14) ? name() + std::string(4200, 'v') : name(); }
   std::int64_t some_ms() { return prng_.between(-300, 4000); }
   std::string stream_id() { return codec::encode_stream_id({1, prng_.below(8)}); }
+  std::uint32_t references() {
+    return one_of<std::uint32_t>({0, codec::kStreamDropPending, codec::kStreamOnlyAcknowledged});
+  }
   void add(base::ByteView item) { codec::append_item(value_, item); }
   template <typename Add>
   void repeat(Add add_one) {
@@ -103,6 +110,17 @@ class RandomWrites {
     }
   }
 
+  void draw_comparison() {
+    operation_.code = one_of({OpCode::set_if, OpCode::set_if, OpCode::remove_if});
+    operation_.number = prng_.between(1, 4);  // a codec::Comparison
+    key2_ = prng_.chance(1, 2) ? name() : std::string(codec::kDigestDigits, '0');
+    if (is({OpCode::set_if})) {
+      value_ = bytes();
+      operation_.flags = one_of({codec::kSetGet, codec::kSetKeepTtl, codec::kSetRelative});
+      operation_.expiry_ms = operation_.flags == codec::kSetRelative ? some_ms() : 0;
+    }
+  }
+
   void draw_string() {
     operation_.code =
         one_of({OpCode::set, OpCode::set_for, OpCode::increment, OpCode::append, OpCode::set_range,
@@ -130,6 +148,11 @@ class RandomWrites {
       });
     } else if (is({OpCode::combine_bits, OpCode::hll_merge})) {
       add(target_->other_key);
+      if (is({OpCode::combine_bits}) && prng_.chance(1, 2)) {
+        add(target_->key);
+        operation_.flags =
+            one_of({codec::kBitsDiff, codec::kBitsDiff1, codec::kBitsAndOr, codec::kBitsOne});
+      }
     } else {
       operation_.flags = one_of<std::uint32_t>({1, 2});  // kBitOne, or the flags of GETEX
     }
@@ -224,6 +247,13 @@ class RandomWrites {
       operation_.flags = maybe(codec::kStreamSetAdded);
       (is({OpCode::stream_remove}) ? value_ : key2_) = stream_id();
     }
+    if (is({OpCode::stream_remove}) && prng_.chance(2, 3)) {
+      operation_.flags = codec::kStreamEachResult | maybe(codec::kStreamAcknowledge) | references();
+      key2_ = "g";
+      value_ += stream_id();
+    } else if (is({OpCode::stream_add, OpCode::stream_trim})) {
+      operation_.flags |= references();
+    }
   }
 
   void draw_group() {
@@ -253,6 +283,7 @@ class RandomWrites {
       codec::append_item(key2_, consumer);
       codec::append_item(key2_, is({OpCode::stream_read_group}) ? start : first);
       operation_.flags = is({OpCode::stream_claim}) ? codec::kClaimForce : 0;
+      operation_.flags |= is({OpCode::stream_read_group}) ? maybe(codec::kStreamClaimFirst) : 0;
       operation_.number2 = 2;
     }
   }

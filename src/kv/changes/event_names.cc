@@ -27,6 +27,7 @@ struct Row {
 constexpr Row kRows[] = {
     {OpCode::set, {EventKind::string, "set"}},
     {OpCode::set_for, {EventKind::string, "set"}},
+    {OpCode::set_if, {EventKind::string, "set"}},
     {OpCode::increment, {EventKind::string, "incrby"}},
     {OpCode::append, {EventKind::string, "append"}},
     {OpCode::set_range, {EventKind::string, "setrange"}},

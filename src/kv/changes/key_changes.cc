@@ -4,6 +4,7 @@
 #include "codec/txn/transaction.h"
 #include "codec/types/collection.h"
 #include "codec/types/field_expiry.h"
+#include "codec/types/stream_options.h"
 #include "kv/changes/event_names.h"
 #include "versioned/key.h"
 
@@ -215,8 +216,13 @@ void KeyChanges::emit_key_event(const Operation& operation, const Touched& touch
   if (operation.code == OpCode::remove_expired) {
     return;  // already reported
   }
+  if (operation.code == OpCode::stream_remove &&
+      (operation.flags & codec::kStreamEachResult) != 0 && !trimmed_) {
+    return;  // it only changed consumer groups
+  }
   const EventName event = event_name(operation);
-  const bool sets = operation.code == OpCode::set || operation.code == OpCode::set_for;
+  const bool sets = operation.code == OpCode::set || operation.code == OpCode::set_for ||
+                    operation.code == OpCode::set_if;
   if (touched.is_there || event.may_precede_removal || sets) {
     add_event(keyspace, key, event.kind, event.name);
   }

@@ -69,6 +69,9 @@ std::string_view name_of_unmergeable(OpCode code) {
   if (code == OpCode::field_expire || code == OpCode::field_put) {
     return kNoFieldTtls;
   }
+  if (code == OpCode::set_if || code == OpCode::remove_if) {
+    return "writes that compare the value: two sites could both succeed";
+  }
   if (code == OpCode::hll_add || code == OpCode::hll_merge) {
     return "HyperLogLogs: concurrent additions would be lost";
   }

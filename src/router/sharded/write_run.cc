@@ -21,7 +21,8 @@ constexpr std::size_t kShardChangesForTransaction = 2;
 // Whether the result is a number or a status, whatever the key holds.
 bool has_short_result(const codec::Operation& operation) {
   using codec::OpCode;
-  if (operation.code == OpCode::set || operation.code == OpCode::set_for) {
+  if (operation.code == OpCode::set || operation.code == OpCode::set_for ||
+      operation.code == OpCode::set_if) {
     return (operation.flags & codec::kSetGet) == 0;
   }
   constexpr OpCode kShort[] = {

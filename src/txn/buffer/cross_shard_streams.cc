@@ -1,6 +1,7 @@
 // Cross-shard reads of several streams: each stream is read separately and the results are joined.
 #include "codec/types/collection.h"
 #include "codec/types/stream.h"
+#include "codec/types/stream_options.h"
 #include "txn/buffer/cross_shard_run.h"
 
 #include <algorithm>
@@ -96,7 +97,7 @@ void read_streams_cross_shard(CrossShardRun& run) {
   codec::Operation read = run.operation;
   if (read.code == codec::OpCode::stream_read_group) {
     read.code = codec::OpCode::stream_peek;
-    read.flags = codec::kStreamOfGroup;
+    read.flags = codec::kStreamOfGroup | (read.flags & codec::kStreamClaimFirst);
     read_each_stream(run, read, deliver_entries);
   } else {
     read_each_stream(run, read,

@@ -120,6 +120,9 @@ void BlockedCommand::wait() {
   if (!all_.server_.info.check_access(wait_request.keyspace, may_write(id_)).has_value()) {
     retry_at_ = all_.server_.executor.now();
   }
+  if (peek_interval_.has_value()) {
+    peek_at_ = std::min(peek_at_, all_.server_.executor.now() + *peek_interval_);
+  }
   state_ = State::waiting;
   arm();
   all_.server_.router.wait(*this);
@@ -311,7 +314,7 @@ void BlockedCommand::end() {
   client.on_unblocked(as_error ? "UNBLOCKED client unblocked via CLIENT UNBLOCK" : "");
 }
 
-void BlockedCommand::arm() { timer_->arm(std::min(ends_at_, retry_at_)); }
+void BlockedCommand::arm() { timer_->arm(std::min({ends_at_, retry_at_, peek_at_})); }
 
 void BlockedCommand::on_time() {
   const base::Instant now = all_.server_.executor.now();
@@ -329,6 +332,13 @@ void BlockedCommand::on_time() {
   if (state_ != State::backing_off && now >= retry_at_) {
     retry_at_ = base::Instant::never();
     if (state_ == State::waiting && end_if_forbidden()) {
+      return;
+    }
+  }
+  if (now >= peek_at_) {
+    peek_at_ = base::Instant::never();
+    if (state_ == State::waiting) {
+      peek_again();
       return;
     }
   }

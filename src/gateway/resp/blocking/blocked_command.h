@@ -125,6 +125,7 @@ class BlockedCommand final : public WaitingCommand, public router::Waiter, publi
   // Whether the client's database has moved to another keyspace.
   [[nodiscard]] bool has_database_migrated() const;
   void peek_streams();
+  void peek_again();
   void on_peeked(base::ByteView results);
   void take(Arguments args);
   void on_refused(const base::Error& error);
@@ -156,6 +157,10 @@ class BlockedCommand final : public WaitingCommand, public router::Waiter, publi
   base::Instant ends_at_ = base::Instant::never();
   base::Instant began_;
   base::Instant retry_at_ = base::Instant::never();
+  // XREADGROUP with CLAIM: no write marks the time at which a pending entry has been idle long
+  // enough, so the command peeks again at this interval.
+  std::optional<base::Duration> peek_interval_;
+  base::Instant peek_at_ = base::Instant::never();
   bool returns_ = false;  // during a backoff: the retry is a put-back, not a pop
   Render render_ = Render::value;
   std::unique_ptr<port::Timer> timer_;

@@ -7,6 +7,7 @@
 #include "gateway/resp/txn/transaction_plan.h"
 #include "gateway/resp/types/stream/stream_arguments.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace ostraka::gateway::resp {
@@ -28,6 +29,13 @@ void BlockedCommand::peek_streams() {
   submit(builder, State::peeking);
 }
 
+void BlockedCommand::peek_again() {
+  all_.server_.router.leave(*this);
+  has_peeked_ = false;
+  wait_request.marks.clear();
+  proceed();
+}
+
 // The results are an error, or whether entries exist and the ids after which to wait otherwise.
 void BlockedCommand::on_peeked(base::ByteView results) {
   ResultReader reader(results);
@@ -46,6 +54,12 @@ void BlockedCommand::on_peeked(base::ByteView results) {
   codec::CommandBuilder unused;
   Plan plan(unused);
   const auto reading = parse_xread_options(id_, args, plan);
+  if (reading->claim_idle_ms.has_value()) {
+    constexpr std::int64_t kIntervalMsMin = 100;
+    constexpr std::int64_t kIntervalMsMax = 1000;
+    peek_interval_ = base::Duration::milliseconds(
+        std::clamp(*reading->claim_idle_ms / 4, kIntervalMsMin, kIntervalMsMax));
+  }
   std::size_t id = reading->first_key + reading->keys;
   while (reader.next(mark).value_or(false)) {
     if (reading->group) {

@@ -1,6 +1,7 @@
 #include "gateway/resp/changes/tasks.h"
 
 #include "base/assert.h"
+#include "codec/types/stream_options.h"
 #include "gateway/resp/changes/change_entry.h"
 #include "gateway/resp/changes/group_state.h"
 #include "gateway/resp/command/errors.h"
@@ -159,6 +160,12 @@ std::optional<ChangeRead> change_read_of(ChangeCommand& command) {
   codec::ListReader items(command.operation().key2);
   for (base::ByteView item; items.next(item);) {
     mark = item;
+  }
+  if (options->claim_idle_ms.has_value() || mark == codec::kStreamStartAtLast) {
+    command.fail(mark == codec::kStreamStartAtLast
+                     ? "ERR a change stream can only be read forwards: use $ instead of +"
+                     : "ERR CLAIM does not work on a change stream: use XAUTOCLAIM");
+    return std::nullopt;
   }
   ChangeRead read{.start = static_cast<codec::StreamStart>(mark.front()),
                   .group = options->group.value_or(""),

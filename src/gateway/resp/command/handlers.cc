@@ -1,6 +1,7 @@
 #include "gateway/resp/command/handlers.h"
 
 #include "gateway/resp/command/encoders.h"
+#include "gateway/resp/command/handler_table.h"
 #include "gateway/resp/consistency/conflict_commands.h"
 #include "gateway/resp/consistency/leaderless_commands.h"
 #include "gateway/resp/etcd/etcd_commands.h"
@@ -10,52 +11,16 @@
 #include "gateway/resp/sentinel/sentinel_commands.h"
 #include "gateway/resp/txn/interactive_commands.h"
 #include "gateway/resp/types/geo/geo_search.h"
+#include "gateway/resp/types/key/key_condition.h"
 #include "gateway/resp/types/key/sorting.h"
+#include "gateway/resp/types/stream/encode_entry_removal.h"
 #include "gateway/resp/types/stream/stream_arguments.h"
-
-#include <array>
+#include "gateway/resp/types/string/conditional_strings.h"
 
 namespace ostraka::gateway::resp {
 namespace {
 
-using Handlers = std::array<Handler, kCommandCount>;
-
-class Table {
- public:
-  constexpr void encode(CommandId id, EncodeFunction function) { at(id).encode = function; }
-  constexpr void local(CommandId id, LocalFunction function) { at(id).local = function; }
-  constexpr void job(CommandId id, JobFactory factory) { at(id).job = factory; }
-  constexpr void job_unless(CommandId id, bool (*needs_no_job)(const ServerContext&, Arguments)) {
-    at(id).needs_no_job = needs_no_job;
-  }
-  constexpr void at_leader_if(CommandId id, bool (*function)(Arguments, bool)) {
-    at(id).needs_atomic_steps = function;
-  }
-  constexpr void computed(CommandId id) { at(id).is_computed = true; }
-  constexpr void blocking(CommandId id, EncodeFunction function) {
-    at(id).encode = function;
-    at(id).blocks = true;
-  }
-  constexpr void blocking_with(CommandId id, EncodeFunction function, bool (*blocks)(Arguments)) {
-    blocking(id, function);
-    at(id).blocks_with = blocks;
-  }
-  constexpr void local_in_turn(CommandId id, LocalFunction function) {
-    local(id, function);
-    at(id).in_turn = true;
-  }
-  constexpr void local_alone(CommandId id, LocalFunction function) {
-    local_in_turn(id, function);
-    at(id).is_barrier = true;
-  }
-  // Takes effect only if the connection postpones the command.
-  constexpr void is_barrier(CommandId id) { at(id).is_barrier = true; }
-  [[nodiscard]] constexpr const Handlers& handlers() const { return handlers_; }
-
- private:
-  constexpr Handler& at(CommandId id) { return handlers_[static_cast<std::size_t>(id)]; }
-  Handlers handlers_{};
-};
+using Table = HandlerTable;
 
 constexpr void add_strings(Table& table) {
   table.encode(CommandId::append, encode_append);
@@ -441,6 +406,25 @@ constexpr void add_sorting(Table& table) {
   }
 }
 
+bool is_always_atomic(Arguments /*args*/, bool /*in_transaction*/) { return true; }
+
+constexpr void add_conditional_writes(Table& table) {
+  table.encode(CommandId::delex, encode_delex);
+  table.encode(CommandId::delifeq, encode_delex);
+  table.encode(CommandId::digest, encode_digest);
+  table.encode(CommandId::increx, encode_at_leader);
+  table.job(CommandId::increx, make_increx_job);
+  table.at_leader_if(CommandId::increx, is_always_atomic);
+  table.encode(CommandId::msetex, encode_msetex);
+  for (const CommandId id : {CommandId::hsetex, CommandId::msetex}) {
+    table.job(id, make_key_condition_job);
+    table.job_unless(id, is_enough);
+    table.at_leader_if(id, has_key_condition);
+  }
+  table.encode(CommandId::xackdel, encode_entry_removal);
+  table.encode(CommandId::xdelex, encode_entry_removal);
+}
+
 constexpr void add_dumps(Table& table) {
   table.encode(CommandId::dump, encode_dump);
   for (const CommandId id : {CommandId::restore, CommandId::restore_asking}) {
@@ -558,6 +542,7 @@ constexpr Handlers make_handlers() {
   add_sorted_sets(table);
   add_geo(table);
   add_sorting(table);
+  add_conditional_writes(table);
   add_dumps(table);
   add_lists(table);
   add_hashes(table);

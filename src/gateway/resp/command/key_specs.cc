@@ -1,6 +1,7 @@
 #include "gateway/resp/command/key_specs.h"
 
 #include "gateway/auth/users.h"
+#include "gateway/resp/types/string/conditional_strings.h"
 
 #include <algorithm>
 #include <initializer_list>
@@ -39,6 +40,12 @@ constexpr KeyUse kKeyUses[] = {
      "move setbit zincrby",
      kKeyReadAndChanged},
     {"hgetex ostraka.campaign ostraka.lock ostraka.once", kKeyReadAndChanged},
+    {"increx", kKeyReadAndChanged},
+    {"delex", "RW delete variable_flags"},
+    {"delifeq", "RM delete"},
+    {"msetex", kKeyReplaced},
+    {"xackdel", "RW update delete"},
+    {"xdelex", "RW delete"},
     {"hgetdel", kKeyTakenFrom},
     {"bitfield set", "RW access update variable_flags"},
     {"blmpop blpop brpop bzmpop bzpopmax bzpopmin getdel lmpop lpop rpop spop zmpop zpopmax "
@@ -99,6 +106,9 @@ std::vector<KeySpec> specs_of_movable(const CommandSpec& spec, const KeyUse& use
   if (spec.id == CommandId::sort_ro) {
     return {first, {.flags = kKeyRead, .keys = unknown}};
   }
+  if (spec.id == CommandId::msetex) {
+    return {{.flags = use.first, .at = 1, .keys = counted, .step = 2}};
+  }
   if (spec.first_key != 0) {
     return {first, {.flags = use.others, .at = 2, .keys = counted}};
   }
@@ -135,7 +145,12 @@ std::string_view flags_of_key(const CommandSpec& spec, Arguments args, bool is_f
   const KeyUse use = key_use_of(spec);
   std::string_view flags = is_first_key || use.others.empty() ? use.first : use.others;
   if (spec.id == CommandId::set) {
-    flags = has_option(3, "get") ? kKeyReadAndChanged : kKeyReplaced;
+    const bool compares = std::ranges::any_of(
+        args.subspan(3), [](auto word) { return comparison_named(word).has_value(); });
+    const std::string_view without_get = compares ? kKeyChanged : kKeyReplaced;
+    flags = has_option(3, "get") ? kKeyReadAndChanged : without_get;
+  } else if (spec.id == CommandId::delex) {
+    flags = args.size() > 2 ? "RW delete" : "RM delete";
   } else if (spec.id == CommandId::bitfield) {
     flags = has_option(2, "set") || has_option(2, "incrby") ? kKeyReadAndChanged : kKeyRead;
   }
@@ -184,7 +199,7 @@ void write_key_spec(const KeySpec& spec, RespWriter& reply) {
   if (spec.keys == KeySpec::Keys::unknown) {
     write_method("unknown", {}, {}, reply);
   } else if (spec.keys == KeySpec::Keys::counted) {
-    write_method("keynum", {}, {{"keynumidx", 0}, {"firstkey", 1}, {"keystep", 1}}, reply);
+    write_method("keynum", {}, {{"keynumidx", 0}, {"firstkey", 1}, {"keystep", spec.step}}, reply);
   } else {
     write_method("range", {},
                  {{"lastkey", spec.last}, {"keystep", spec.step}, {"limit", spec.share}}, reply);

@@ -47,6 +47,7 @@ enum class Render : std::uint8_t {
   scored_page,        // ZSCAN: cursor, array
   scored_of_key,      // ZMPOP: key, members and scores
   scored_one_of_key,  // BZPOPMIN: key, member, score
+  ranked,             // ZRANK WITHSCORE: a rank, then a score
   popped,             // an array, or nil -> the null array
   popped_one,         // BLPOP: key, item; nil -> the null array
   list_set,           // ok; nil -> the index is out of range
@@ -68,6 +69,7 @@ enum class Render : std::uint8_t {
   idle_time,         // integer 1 -> 0, 0 -> nil
   access_frequency,  // integer 1 -> error, 0 -> nil
   too_long,          // SETRANGE beyond the size limit: integer -> the error
+  removed_if,        // DELEX: like `value`, with its own error for another type
   // GETEX with a bad time: bytes -> the error, nil -> nil
   not_integer_if_present,
   bad_expiry_if_present,

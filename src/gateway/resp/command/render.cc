@@ -307,6 +307,10 @@ bool write_one(Render render, ResultReader& results, RespWriter& reply) {
     reply.integer(1);
     return true;
   }
+  if (render == Render::removed_if && is_wrong_type(value)) {
+    reply.error("ERR Key should be of string type if conditions are specified");
+    return true;
+  }
   if (value.kind == ValueKind::failure) {
     write_failure(value, reply);
     return true;
@@ -325,7 +329,7 @@ bool write_one(Render render, ResultReader& results, RespWriter& reply) {
   if (render == Render::not_integer_if_present || render == Render::bad_expiry_if_present) {
     return write_refusal_of_time(render, value, reply);
   }
-  if (render != Render::value) {
+  if (render != Render::value && render != Render::removed_if) {
     return write_of_presence(render, value, reply);
   }
   return write_value(value, results, reply);
@@ -337,9 +341,8 @@ bool render_reply(Render render, std::uint32_t operations, ResultReader& results
                   RespWriter& reply) {
   switch (render) {
     case Render::sum:
-      return write_sum(operations, results, reply);
     case Render::list:
-      return write_list(operations, results, reply);
+      return (render == Render::sum ? write_sum : write_list)(operations, results, reply);
     case Render::all_ok:
       return write_all_ok(operations, results, reply);
     case Render::all_if_absent:
@@ -349,9 +352,8 @@ bool render_reply(Render render, std::uint32_t operations, ResultReader& results
     case Render::expiry_s:
       return write_time(render, results, reply);
     case Render::keys:
-      return write_keys(results, reply);
     case Render::total:
-      return write_total(results, reply);
+      return (render == Render::keys ? write_keys : write_total)(results, reply);
     case Render::fixed:
       return skip(operations, results);
     case Render::encoding:
@@ -381,6 +383,7 @@ bool render_reply(Render render, std::uint32_t operations, ResultReader& results
     case Render::scored_page:
     case Render::scored_of_key:
     case Render::scored_one_of_key:
+    case Render::ranked:
       return render_scores(render, results, reply);
     case Render::stream:
     case Render::stream_read:
@@ -398,6 +401,7 @@ bool render_reply(Render render, std::uint32_t operations, ResultReader& results
     case Render::idle_time:
     case Render::access_frequency:
     case Render::too_long:
+    case Render::removed_if:
     case Render::not_integer_if_present:
     case Render::bad_expiry_if_present:
       return write_one(render, results, reply);

@@ -27,8 +27,9 @@ constexpr std::array<std::string_view, 5> kConsistencyLevelNames{"default", "one
                                                                  "local-quorum"};
 
 bool is_condition(base::ByteView word) {
-  return std::ranges::any_of(std::array{"nx", "xx", "get", "gt", "lt"},
-                             [word](const char* each) { return equals_ignoring_case(word, each); });
+  return std::ranges::any_of(
+      std::array{"nx", "xx", "get", "gt", "lt", "ifeq", "ifne", "ifdeq", "ifdne"},
+      [word](const char* each) { return equals_ignoring_case(word, each); });
 }
 
 // The argument that makes the command conditional; empty if there is none.

@@ -1,6 +1,7 @@
 // The string and key commands of an etcd keyspace.
 #include "codec/resp/resp_number.h"
 #include "gateway/resp/etcd/etcd_job.h"
+#include "gateway/resp/types/string/conditional_strings.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -132,6 +133,8 @@ class EtcdSetJob final : public EtcdJob {
         if (lease_ == 0) {
           return kBadLease;
         }
+      } else if (comparison_named(args[i]).has_value()) {
+        return "ERR SET cannot compare values in an etcd keyspace: use Txn of the etcd API";
       } else if (is("ex") || is("px") || is("exat") || is("pxat") || is("keepttl")) {
         return "ERR keys of an etcd keyspace expire only with a lease: use OSTRAKA.LEASE GRANT, "
                "and "

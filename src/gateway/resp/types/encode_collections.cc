@@ -171,7 +171,8 @@ bool encode_element_scan(const EncodeContext& context, Arguments args, Plan& pla
     return true;
   };
   for (std::size_t i = 3; i < args.size(); ++i) {
-    if (type == DataType::hash && equals_ignoring_case(args[i], "novalues")) {
+    if (type != DataType::set &&
+        equals_ignoring_case(args[i], type == DataType::hash ? "novalues" : "noscores")) {
       scan.flags &= ~codec::kElementValues;
       continue;
     }
@@ -192,7 +193,8 @@ bool encode_element_scan(const EncodeContext& context, Arguments args, Plan& pla
     }
   }
   plan.add(scan);
-  plan.render_as(type == DataType::sorted_set ? Render::scored_page : Render::element_page);
+  const bool has_scores = type == DataType::sorted_set && (scan.flags & codec::kElementValues) != 0;
+  plan.render_as(has_scores ? Render::scored_page : Render::element_page);
   return true;
 }
 

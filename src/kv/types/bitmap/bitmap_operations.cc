@@ -4,6 +4,7 @@
 #include "codec/types/collection.h"
 #include "kv/apply/operation_flags.h"
 #include "kv/apply/operations.h"
+#include "kv/types/bitmap/bit_tally.h"
 #include "kv/types/bitmap/bitmap.h"
 #include "kv/types/bitmap/combine_chunks.h"
 
@@ -238,6 +239,8 @@ base::Status BitOperations::set(const Operation& operation, Writer& out) {
 
 base::Status BitOperations::combine(const Operation& operation, Writer& out) {
   std::string combined;
+  BitTally tally;
+  const bool tallies = BitTally::handles(operation.flags);
   std::size_t looked_at = 0;
   codec::ListReader sources(operation.value);
   bool is_first = true;
@@ -252,16 +255,21 @@ base::Status BitOperations::combine(const Operation& operation, Writer& out) {
       return {};
     }
     const base::ByteView bytes = present ? live.value : base::ByteView();
-    looked_at += std::max(bytes.size(), combined.size());
+    looked_at += std::max({bytes.size(), combined.size(), tally.size()});
     if (looked_at > kEntryBytesMax) {
       out.failure(Failure::too_long);
       return {};
     }
-    if (is_first) {
+    if (tallies) {
+      tally.add(operation.flags, bytes, is_first);
+    } else if (is_first) {
       combined.assign(bytes);
     } else {
       join_bits(operation.flags, combined, bytes);
     }
+  }
+  if (tallies) {
+    combined = tally.take_result(operation.flags);
   }
   if (!may_write(keys_.state(), combined.size())) {
     out.failure(Failure::too_long);

@@ -7,6 +7,7 @@
 #include "kv/apply/operation_flags.h"
 #include "kv/change_log/recorder.h"
 #include "kv/change_log/whole_value.h"
+#include "kv/types/bitmap/bit_tally.h"
 #include "kv/types/bitmap/bitmap.h"
 #include "kv/types/string/stored_string.h"
 
@@ -28,7 +29,8 @@ class CombinedChunks {
 
   [[nodiscard]] base::Result<bool> add(const StoredString& source) {
     const bool is_and = (flags_ & (codec::kBitsOr | codec::kBitsXor)) == 0;
-    const bool intersects = std::exchange(has_source_, true) && is_and;
+    const bool is_first = !std::exchange(has_source_, true);
+    const bool intersects = !is_first && is_and;
     Chunks before;
     if (intersects) {
       before.swap(chunks_);
@@ -38,7 +40,9 @@ class CombinedChunks {
       // A plain source comes in one piece.
       for (std::size_t at = 0; at < bytes.size() && fits(); at += kStringChunkBytes) {
         const base::ByteView chunk = bytes.substr(at, kStringChunkBytes);
-        if (!intersects) {
+        if (BitTally::handles(flags_)) {
+          tallies_[offset + at].add(flags_, chunk, is_first);
+        } else if (!intersects) {
           join_bits(is_and ? codec::kBitsOr : flags_, chunks_[offset + at], chunk);
         } else if (auto kept = before.extract(offset + at); !kept.empty()) {
           join_bits(flags_, kept.mapped(), chunk);
@@ -48,6 +52,14 @@ class CombinedChunks {
       return fits();
     }));
     return fits();
+  }
+
+  // Call after the last source.
+  void finish_tallies() {
+    for (auto& [offset, tally] : tallies_) {
+      chunks_[offset] = tally.take_result(flags_);
+    }
+    tallies_.clear();
   }
 
   [[nodiscard]] bool invert() {
@@ -74,12 +86,13 @@ class CombinedChunks {
  private:
   using Chunks = std::map<std::uint64_t, std::string>;  // by offset
 
-  [[nodiscard]] bool fits() const { return chunks_.size() <= kCombinedChunksMax; }
+  [[nodiscard]] bool fits() const { return chunks_.size() + tallies_.size() <= kCombinedChunksMax; }
 
   const std::uint32_t flags_;
   bool has_source_ = false;
   std::uint64_t size_ = 0;
   Chunks chunks_;
+  std::map<std::uint64_t, BitTally> tallies_;  // by offset
 };
 
 // Returns the failure that stops the operation, if any.
@@ -102,6 +115,7 @@ base::Result<std::optional<codec::Failure>> combine_sources(LiveKeys& keys,
       return codec::Failure::string_too_large;
     }
   }
+  combined.finish_tallies();
   if (has_flag(operation, codec::kBitsNot) && !combined.invert()) {
     return codec::Failure::string_too_large;
   }

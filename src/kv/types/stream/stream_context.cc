@@ -8,15 +8,33 @@ namespace ostraka::kv {
 using codec::Failure;
 using codec::StreamId;
 
-void EntryList::add(StreamId id, base::ByteView fields) {
-  codec::ResultWriter out(encoded_);
-  out.array(2);
+namespace {
+
+void write_id_and_fields(StreamId id, base::ByteView fields, codec::ResultWriter& out) {
   out.bytes(codec::text_of(id));
   out.array(codec::count_items(fields));
   codec::ListReader items(fields);
   for (base::ByteView item; items.next(item);) {
     out.bytes(item);
   }
+}
+
+}  // namespace
+
+void EntryList::add(StreamId id, base::ByteView fields) {
+  codec::ResultWriter out(encoded_);
+  out.array(2);
+  write_id_and_fields(id, fields, out);
+  ++count_;
+}
+
+void EntryList::add_with_history(StreamId id, base::ByteView fields, std::int64_t idle_ms,
+                                 std::uint64_t deliveries) {
+  codec::ResultWriter out(encoded_);
+  out.array(4);
+  write_id_and_fields(id, fields, out);
+  out.integer(idle_ms);
+  out.integer(static_cast<std::int64_t>(deliveries));
   ++count_;
 }
 

@@ -37,6 +37,9 @@ struct StreamContext {
 class EntryList {
  public:
   void add(codec::StreamId id, base::ByteView fields);
+  // With the time since the previous delivery, and the number of earlier deliveries.
+  void add_with_history(codec::StreamId id, base::ByteView fields, std::int64_t idle_ms,
+                        std::uint64_t deliveries);
   void add_id(codec::StreamId id);
   // Adds a pending entry that was deleted from the stream.
   void add_removed(codec::StreamId id);

@@ -2,7 +2,9 @@
 
 #include "base/assert.h"
 #include "codec/types/collection.h"
+#include "codec/types/stream_options.h"
 #include "kv/apply/limits.h"
+#include "kv/types/stream/stream_references.h"
 
 #include <algorithm>
 #include <iterator>
@@ -76,6 +78,18 @@ base::Result<std::uint64_t> excess_of(const Stream& stream, const codec::Operati
   return std::min(count, kElementsMax);
 }
 
+// Returns the number of entries removed.
+base::Result<std::uint64_t> trim_entries(Stream& stream, const codec::Operation& operation) {
+  if (has_option(operation, codec::kStreamReferences)) {
+    return trim_with_references(stream, operation);
+  }
+  OSTRAKA_ASSIGN(const std::uint64_t excess, excess_of(stream, operation));
+  if (excess > 0) {
+    OSTRAKA_TRY(stream.remove_oldest(excess));
+  }
+  return excess;
+}
+
 }  // namespace
 
 base::Status StreamEntryOperations::add(const Operation& operation, Writer& out) {
@@ -104,8 +118,7 @@ base::Status StreamEntryOperations::add(const Operation& operation, Writer& out)
     return {};
   }
   OSTRAKA_TRY(stream.append(*id, operation.value));
-  OSTRAKA_ASSIGN(const std::uint64_t excess, excess_of(stream, operation));
-  OSTRAKA_TRY(stream.remove_oldest(excess));
+  OSTRAKA_ASSIGN(const std::uint64_t excess, trim_entries(stream, operation));
   OSTRAKA_TRY(context_.commit(stream));
   context_.keys.state().changes.note_trimmed(excess > 0);
   out.bytes(codec::text_of(*id));
@@ -126,10 +139,9 @@ base::Status StreamEntryOperations::trim(const Operation& operation, Writer& out
   }
   std::uint64_t excess = 0;
   if (found == Found::present) {
-    OSTRAKA_ASSIGN(excess, excess_of(stream, operation));
+    OSTRAKA_ASSIGN(excess, trim_entries(stream, operation));
   }
   if (excess > 0) {
-    OSTRAKA_TRY(stream.remove_oldest(excess));
     OSTRAKA_TRY(context_.commit(stream));
   }
   out.integer(static_cast<std::int64_t>(excess));
@@ -140,6 +152,9 @@ base::Status StreamEntryOperations::remove(const Operation& operation, Writer& o
   if (!are_stream_ids(operation.value)) {
     out.failure(Failure::bad_arguments);
     return {};
+  }
+  if (has_option(operation, codec::kStreamEachResult)) {
+    return remove_each_entry(context_, operation, out);
   }
   Stream stream(context_.keys);
   OSTRAKA_ASSIGN(const Found found, stream.edit(operation.keyspace, operation.key));

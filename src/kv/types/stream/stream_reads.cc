@@ -2,11 +2,14 @@
 
 #include "base/planted_bug.h"
 #include "codec/types/collection.h"
+#include "codec/types/stream_options.h"
 #include "kv/apply/limits.h"
 #include "kv/types/collection/collection_operations.h"
 
 #include <algorithm>
 #include <limits>
+#include <utility>
+#include <vector>
 
 namespace ostraka::kv {
 
@@ -33,6 +36,9 @@ using Found = Stream::Found;
 // Entries delivered per stream and operation. Each costs several writes while other commands wait;
 // the reader gets the rest with its next read.
 constexpr std::uint64_t kDeliveredMax = 10'000;
+// Pending entries are not indexed by delivery time, so CLAIM examines only those with the lowest
+// IDs.
+constexpr std::uint64_t kClaimExaminedMax = 100'000;
 
 StreamStart kind_of(base::ByteView mark) { return static_cast<StreamStart>(mark.front()); }
 
@@ -77,6 +83,60 @@ base::Result<std::uint64_t> count_after(const Stream& stream, StreamId id, std::
     OSTRAKA_TRY(iter->status());
   }
   return count;
+}
+
+// The ID after which a read without a group starts.
+base::Result<StreamId> read_start_of(const Stream& stream, base::ByteView mark) {
+  if (kind_of(mark) == StreamStart::behind) {
+    return id_in(mark);
+  }
+  if (mark != codec::kStreamStartAtLast || stream.size() == 0) {
+    return stream.head().last;
+  }
+  const ElementIterator last = stream.iter({}, codec::kStreamIdMax, Stream::Direction::reverse);
+  OSTRAKA_TRY(last.status());
+  return last.valid() ? codec::previous_id(codec::decode_stream_id(last.key())).value_or(StreamId())
+                      : stream.head().last;
+}
+
+struct IdleEntry {
+  StreamId id;
+  PendingEntry pending;
+};
+
+// Up to `enough` pending entries that are idle long enough and still in the stream, the longest
+// idle first.
+base::Result<std::vector<IdleEntry>> claimable_entries(Stream& stream, const StreamGroup& group,
+                                                       std::int64_t delivered_by_ms,
+                                                       std::uint64_t enough) {
+  std::vector<IdleEntry> idle;
+  if (group.head().pending == 0) {
+    return idle;
+  }
+  StreamGroup::Scan iter = group.iter({}, std::nullopt);
+  for (std::uint64_t seen = 0; iter.valid() && seen < kClaimExaminedMax; iter.next(), ++seen) {
+    OSTRAKA_ASSIGN(const PendingEntry pending, iter.entry());
+    if (pending.delivered_ms <= delivered_by_ms) {
+      idle.push_back({.id = iter.id(), .pending = pending});
+    }
+  }
+  OSTRAKA_TRY(iter.status());
+  std::ranges::sort(idle, {}, [](const IdleEntry& entry) {
+    return std::pair(entry.pending.delivered_ms, entry.id);
+  });
+  std::vector<IdleEntry> claimable;
+  for (auto entry = idle.begin(); entry != idle.end() && claimable.size() < enough; ++entry) {
+    OSTRAKA_ASSIGN(const auto fields, stream.find(entry->id));
+    if (fields.has_value()) {
+      claimable.push_back(*entry);
+    }
+  }
+  return claimable;
+}
+
+// The latest delivery time of an entry that CLAIM takes.
+std::int64_t claim_threshold_of(const codec::Operation& operation, std::int64_t now_ms) {
+  return std::max<std::int64_t>(now_ms, 0) - std::max<std::int64_t>(operation.number2, 0);
 }
 
 template <typename Reading>
@@ -147,11 +207,12 @@ base::Status StreamReads::read(const Operation& operation, Writer& out) {
     if (!is_admitted) {
       return {};
     }
-    if (kind_of(place.mark) != StreamStart::behind || answer.size() > kResultBytesMax) {
+    if (answer.size() > kResultBytesMax) {
       continue;
     }
     EntryList entries;
-    std::optional<ElementIterator> iter = entries_after(stream, id_in(place.mark));
+    OSTRAKA_ASSIGN(const StreamId start, read_start_of(stream, place.mark));
+    std::optional<ElementIterator> iter = entries_after(stream, start);
     if (iter.has_value()) {
       for (; iter->valid() && entries.count() < enough_of(operation) && !entries.is_full();
            iter->next()) {
@@ -193,15 +254,21 @@ base::Status StreamReads::peek(const Operation& operation, Writer& out) {
       return {};
     }
     const bool is_newest = kind_of(place.mark) == StreamStart::newest;
-    marks.bytes(is_newest ? codec::make_stream_start(StreamStart::behind,
-                                                     codec::encode_stream_id(stream.head().last))
-                          : place.mark);
+    OSTRAKA_ASSIGN(const StreamId start, read_start_of(stream, place.mark));
+    marks.bytes(is_newest
+                    ? codec::make_stream_start(StreamStart::behind, codec::encode_stream_id(start))
+                    : place.mark);
     if (of_group && kind_of(place.mark) == StreamStart::behind) {
       finds = true;  // the consumer's pending entries, even if there are none
-    } else if (!is_newest) {
-      const StreamId id = of_group ? group.head().last : id_in(place.mark);
+    } else {
+      const StreamId id = of_group && !is_newest ? group.head().last : start;
       OSTRAKA_ASSIGN(const std::uint64_t count, count_after(stream, id, 1));
       finds = finds || count > 0;
+    }
+    if (!finds && of_group && has_option(operation, codec::kStreamClaimFirst)) {
+      const std::int64_t threshold = claim_threshold_of(operation, context_.now_ms());
+      OSTRAKA_ASSIGN(const auto claimable, claimable_entries(stream, group, threshold, 1));
+      finds = !claimable.empty();
     }
   }
   out.array(static_cast<std::uint32_t>(reading->places.size()) + 1);
@@ -287,10 +354,38 @@ base::Status StreamReads::read_group(const Operation& operation, Writer& out) {
 base::Result<bool> StreamReads::deliver(const Reading& reading, base::ByteView mark,
                                         StreamGroup& group, Stream& stream, EntryList& entries) {
   if (kind_of(mark) != StreamStart::behind) {
-    return deliver_new(reading, group, stream, entries);
+    if (has_option(*reading.operation, codec::kStreamClaimFirst)) {
+      OSTRAKA_TRY(claim_idle(reading, group, stream, entries));
+    }
+    OSTRAKA_ASSIGN(const bool has_new, deliver_new(reading, group, stream, entries));
+    return has_new || entries.count() > 0;
   }
   OSTRAKA_TRY(redeliver(reading, id_in(mark), group, stream, entries));
   return true;
+}
+
+base::Status StreamReads::claim_idle(const Reading& reading, StreamGroup& group, Stream& stream,
+                                     EntryList& entries) {
+  const std::int64_t now_ms = context_.now_ms();
+  OSTRAKA_ASSIGN(const std::vector<IdleEntry> claimable,
+                 claimable_entries(stream, group, claim_threshold_of(*reading.operation, now_ms),
+                                   std::min(enough_of(*reading.operation), kDeliveredMax)));
+  if (claimable.empty()) {
+    return {};
+  }
+  OSTRAKA_ASSIGN(const std::uint64_t consumer, group.touch_consumer(reading.consumer, now_ms));
+  for (const auto& [id, pending] : claimable) {
+    if (entries.is_full()) {
+      break;
+    }
+    OSTRAKA_ASSIGN(const auto fields, stream.find(id));
+    entries.add_with_history(id, fields.value_or(base::ByteView()),
+                             now_ms - std::max<std::int64_t>(pending.delivered_ms, 0),
+                             pending.times);
+    OSTRAKA_TRY(group.assign(
+        id, pending, {.consumer = consumer, .delivered_ms = now_ms, .times = pending.times + 1}));
+  }
+  return {};
 }
 
 base::Result<bool> StreamReads::deliver_new(const Reading& reading, StreamGroup& group,
@@ -299,9 +394,11 @@ base::Result<bool> StreamReads::deliver_new(const Reading& reading, StreamGroup&
   std::optional<ElementIterator> iter = entries_after(stream, group.head().last);
   if (iter.has_value()) {
     const std::uint64_t enough = std::min(enough_of(*reading.operation), kDeliveredMax);
-    for (; iter->valid() && ids.size() < enough && !entries.is_full(); iter->next()) {
+    for (; iter->valid() && entries.count() < enough && !entries.is_full(); iter->next()) {
       ids.push_back(codec::decode_stream_id(iter->key()));
-      entries.add(ids.back(), iter->value());
+      has_option(*reading.operation, codec::kStreamClaimFirst)
+          ? entries.add_with_history(ids.back(), iter->value(), 0, 0)
+          : entries.add(ids.back(), iter->value());
     }
     OSTRAKA_TRY(iter->status());
   }

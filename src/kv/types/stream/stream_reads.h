@@ -31,6 +31,8 @@ class StreamReads {
                                            StreamGroup& group, Stream& stream, EntryList& entries);
   [[nodiscard]] base::Result<bool> deliver_new(const Reading& reading, StreamGroup& group,
                                                Stream& stream, EntryList& entries);
+  [[nodiscard]] base::Status claim_idle(const Reading& reading, StreamGroup& group, Stream& stream,
+                                        EntryList& entries);
   [[nodiscard]] base::Status redeliver(const Reading& reading, codec::StreamId behind,
                                        StreamGroup& group, Stream& stream, EntryList& entries);
 

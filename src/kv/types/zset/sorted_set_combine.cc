@@ -94,7 +94,7 @@ class Combination {
       Found found = Found::absent;
       for (const DataType type : {DataType::sorted_set, DataType::set}) {
         input.members = std::make_unique<Collection>(keys_, type);
-        input.has_scores = type == DataType::sorted_set;
+        input.has_scores = type == DataType::sorted_set && !has(codec::kCombineWeightsOnly);
         OSTRAKA_ASSIGN(found, input.members->open(operation_.keyspace, keys[i]));
         if (found != Found::other_type) {
           break;

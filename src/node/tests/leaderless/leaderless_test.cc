@@ -37,7 +37,9 @@ TEST_F(Leaderless, ServesStringsCountersAndExpiryInTheOrderOfAConnection) {
 TEST_F(Leaderless, RefusesByNameWhatNeedsAgreementOrOtherTypes) {
   begin(3);
   for (const char* line : {"SETNX a 1", "SET a 1 NX", "EXPIRE a 1 GT", "MSET a 1 b 2", "WATCH a",
-                           "HSET a f v", "BLPOP a 1", "EVAL return 0", "FLUSHDB", "WAIT 1 0"}) {
+                           "HSET a f v", "BLPOP a 1", "EVAL return 0", "FLUSHDB", "WAIT 1 0",
+                           "SET a 1 IFEQ 2", "SET a 1 IFDNE 2", "DELEX a IFEQ 1", "DELIFEQ a 1",
+                           "DIGEST a", "MSETEX 1 a 1", "INCREX a", "XDELEX a IDS 1 1"}) {
     EXPECT_THAT(say(0, line), HasSubstr("is refused in a leaderless keyspace")) << line;
   }
   const auto apart = HasSubstr("takes no part in transactions");

@@ -63,7 +63,7 @@ TEST_F(BitCommands, CountsAndPositions) {
         {"BITCOUNT a 5 30 BIT", ":17\r\n"},
         {"BITCOUNT a 0 0 byte", ":4\r\n"},
         {"BITCOUNT a -1 -2 x", ":0\r\n"},
-        {"BITCOUNT a 0", kSyntax},
+        {"BITCOUNT a 1", ":22\r\n"},
         {"BITCOUNT a 0 1 x", kSyntax},
         {"BITCOUNT a 0 1 BIT x", kSyntax},
         {"BITCOUNT a 0 x", kNotInteger},

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <iterator>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -187,11 +188,11 @@ bool encode_bitcount(const EncodeContext& context, Arguments args, Plan& plan) {
   Operation count{
       .code = OpCode::count_bits, .keyspace = context.keyspace, .number2 = -1, .key = args[1]};
   if (args.size() > 2) {
-    if (args.size() == 3 || args.size() > 5) {
+    if (args.size() > 5) {
       return refuse_if_present(context, args[1], text::kSyntax, 0, plan);
     }
     const auto start = codec::parse_resp_integer(args[2]);
-    const auto end = codec::parse_resp_integer(args[3]);
+    const auto end = codec::parse_resp_integer(args.size() > 3 ? args[3] : "-1");
     if (!start || !end) {
       return refuse_if_present(context, args[1], text::kNotInteger, 0, plan);
     }
@@ -250,15 +251,32 @@ bool encode_bitpos(const EncodeContext& context, Arguments args, Plan& plan) {
 }
 
 bool encode_bitop(const EncodeContext& context, Arguments args, Plan& plan) {
-  std::uint32_t flags = 0;
-  if (equals_ignoring_case(args[1], "or")) {
-    flags = codec::kBitsOr;
-  } else if (equals_ignoring_case(args[1], "xor")) {
-    flags = codec::kBitsXor;
-  } else if (equals_ignoring_case(args[1], "not")) {
-    flags = codec::kBitsNot;
-  } else if (!equals_ignoring_case(args[1], "and")) {
+  struct Operator {
+    std::string_view name;
+    std::uint32_t flags;
+  };
+  static constexpr Operator kOperators[] = {{"AND", 0},
+                                            {"OR", codec::kBitsOr},
+                                            {"XOR", codec::kBitsXor},
+                                            {"NOT", codec::kBitsNot},
+                                            {"DIFF", codec::kBitsDiff},
+                                            {"DIFF1", codec::kBitsDiff1},
+                                            {"ANDOR", codec::kBitsAndOr},
+                                            {"ONE", codec::kBitsOne}};
+  const Operator* const chosen = std::ranges::find_if(kOperators, [args](const Operator& each) {
+    return equals_ignoring_case(args[1], each.name);
+  });
+  if (chosen == std::end(kOperators)) {
     return plan.fail(text::kSyntax);
+  }
+  const std::uint32_t flags = chosen->flags;
+  const std::string feature = "BITOP " + std::string(chosen->name);
+  const bool needs_two = (flags & (codec::kBitsDiff | codec::kBitsDiff1 | codec::kBitsAndOr)) != 0;
+  if ((needs_two || flags == codec::kBitsOne) && !allows_newer_command(context, feature, plan)) {
+    return false;
+  }
+  if (needs_two && args.size() == 4) {
+    return plan.fail("ERR " + feature + " must be called with at least two source keys.");
   }
   if (flags == codec::kBitsNot && args.size() != 4) {
     return plan.fail("ERR BITOP NOT must be called with a single source key.");

@@ -131,6 +131,44 @@ double distance_along_meridian(double latitude, double other) {
   return kEarthRadius * std::abs(radians(other) - radians(latitude));
 }
 
+// The even-odd rule, with a ray towards the east.
+bool is_in_polygon(const std::vector<GeoPoint>& vertices, GeoPoint place) {
+  bool is_inside = false;
+  GeoPoint from = vertices.back();
+  for (const GeoPoint to : vertices) {
+    if ((to.latitude > place.latitude) != (from.latitude > place.latitude)) {
+      const double crossing =
+          to.longitude + ((from.longitude - to.longitude) * (place.latitude - to.latitude) /
+                          (from.latitude - to.latitude));
+      is_inside = is_inside != (place.longitude < crossing);
+    }
+    from = to;
+  }
+  return is_inside;
+}
+
+// The smallest cells of which three columns and three rows cover the bounding box.
+std::vector<ScoreRange> ranges_of_polygon(const std::vector<GeoPoint>& vertices) {
+  const auto [west, east] = std::ranges::minmax(vertices, {}, &GeoPoint::longitude);
+  const auto [south, north] = std::ranges::minmax(vertices, {}, &GeoPoint::latitude);
+  Cell first;
+  Cell last;
+  for (unsigned steps = kStepsMax; steps > 0; --steps) {
+    first = cell_of({.longitude = west.longitude, .latitude = south.latitude}, steps);
+    last = cell_of({.longitude = east.longitude, .latitude = north.latitude}, steps);
+    if (last.column - first.column <= 2 && last.row - first.row <= 2) {
+      break;
+    }
+  }
+  std::vector<ScoreRange> ranges;
+  for (Cell cell = first; cell.column <= last.column; ++cell.column) {
+    for (cell.row = first.row; cell.row <= last.row; ++cell.row) {
+      ranges.push_back(cell.scores());
+    }
+  }
+  return ranges;
+}
+
 }  // namespace
 
 double score_of(GeoPoint place) { return cell_of(place, kStepsMax).scores().first; }
@@ -173,8 +211,25 @@ double distance_between(GeoPoint a, GeoPoint b) {
   return 2.0 * kEarthRadius * std::asin(std::sqrt(square));
 }
 
+GeoPoint center_of_polygon(const std::vector<GeoPoint>& vertices) {
+  double x = 0;
+  double y = 0;
+  double z = 0;
+  for (const GeoPoint vertex : vertices) {
+    x += std::cos(radians(vertex.latitude)) * std::cos(radians(vertex.longitude));
+    y += std::cos(radians(vertex.latitude)) * std::sin(radians(vertex.longitude));
+    z += std::sin(radians(vertex.latitude));
+  }
+  return {.longitude = degrees(std::atan2(y, x)),
+          .latitude = degrees(std::atan2(z, std::hypot(x, y)))};
+}
+
 std::optional<double> distance_inside(const GeoShape& shape, GeoPoint place) {
   const GeoPoint center = shape.center;
+  if (!shape.vertices.empty()) {
+    return is_in_polygon(shape.vertices, place) ? std::optional(distance_between(center, place))
+                                                : std::nullopt;
+  }
   if (shape.is_box) {
     const GeoPoint abeam{.longitude = center.longitude, .latitude = place.latitude};
     if (distance_along_meridian(place.latitude, center.latitude) > shape.height / 2 ||
@@ -188,6 +243,9 @@ std::optional<double> distance_inside(const GeoShape& shape, GeoPoint place) {
 }
 
 std::vector<ScoreRange> ranges_around(const GeoShape& shape) {
+  if (!shape.vertices.empty()) {
+    return ranges_of_polygon(shape.vertices);
+  }
   const Bounds bounds = bounds_of(shape);
   const double half_width = shape.width / 2;
   const double half_height = shape.height / 2;

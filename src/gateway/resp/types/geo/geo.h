@@ -5,6 +5,7 @@
 // cell, and a cell is a contiguous range of scores. Threads: pure functions.
 #pragma once
 
+#include <cstddef>
 #include <optional>
 #include <string>
 #include <vector>
@@ -28,14 +29,22 @@ struct GeoPoint {
 // In metres.
 [[nodiscard]] double distance_between(GeoPoint a, GeoPoint b);
 
-// A circle, or a box with edges along the meridians and parallels; lengths in metres.
+// A circle, a box with edges along the meridians and parallels, or a polygon; lengths in metres.
 struct GeoShape {
   GeoPoint center;
   bool is_box = false;
   double radius = 0;
   double width = 0;
   double height = 0;
+  // Empty unless it is a polygon. Its edges are straight in the plane of longitude and latitude, so
+  // they do not cross the 180th meridian.
+  std::vector<GeoPoint> vertices = {};
 };
+
+// Each member near a polygon is tested against each edge while the reactor is blocked.
+inline constexpr std::size_t kPolygonVerticesMax = 1000;
+// The direction of the sum of the vertices as unit vectors. Distances are measured from there.
+[[nodiscard]] GeoPoint center_of_polygon(const std::vector<GeoPoint>& vertices);
 
 // The distance from the centre, or nullopt if the point is outside the shape.
 [[nodiscard]] std::optional<double> distance_inside(const GeoShape& shape, GeoPoint place);

@@ -154,6 +154,10 @@ std::string encode_geo_search(const GeoSearch& search) {
         search.shape.radius, search.shape.width, search.shape.height}) {
     write_double(number, out);
   }
+  for (const GeoPoint vertex : search.shape.vertices) {
+    write_double(vertex.longitude, out);
+    write_double(vertex.latitude, out);
+  }
   return encoded;
 }
 
@@ -171,6 +175,9 @@ bool decode_geo_search(base::ByteView encoded, GeoSearch& search) {
        {&search.unit, &search.shape.center.longitude, &search.shape.center.latitude,
         &search.shape.radius, &search.shape.width, &search.shape.height}) {
     *number = read_double(in);
+  }
+  while (in.ok() && in.remaining() > 0) {
+    search.shape.vertices.push_back({.longitude = read_double(in), .latitude = read_double(in)});
   }
   if (!in.finished() || order > static_cast<unsigned>(GeoSearch::Order::farthest)) {
     return false;

@@ -106,6 +106,30 @@ class Words {
     return true;
   }
 
+  bool read_polygon() {
+    const auto count = codec::parse_resp_integer(args_[++at_]);
+    if (!count) {
+      return fail("ERR invalid number of vertices");
+    }
+    if (*count < 3 || static_cast<std::uint64_t>(*count) > left() / 2) {
+      return fail("ERR GEOSEARCH BYPOLYGON must have at least 3 vertices");
+    }
+    if (static_cast<std::uint64_t>(*count) > kPolygonVerticesMax) {
+      return fail("ERR a polygon has at most " + std::to_string(kPolygonVerticesMax) + " vertices");
+    }
+    search_.shape.vertices.resize(static_cast<std::size_t>(*count));
+    for (GeoPoint& vertex : search_.shape.vertices) {
+      error_ = parse_geo_point(args_[at_ + 1], args_[at_ + 2], vertex);
+      if (!error_.empty()) {
+        return false;
+      }
+      at_ += 2;
+    }
+    search_.shape.center = center_of_polygon(search_.shape.vertices);
+    return true;
+  }
+  [[nodiscard]] bool has_polygon() const { return !search_.shape.vertices.empty(); }
+
   // The positional arguments of GEORADIUS and GEORADIUSBYMEMBER.
   bool read_circle() {
     if (is_search(command_)) {
@@ -160,6 +184,13 @@ class Words {
   }
 
   bool read_shape() {
+    if (is("bypolygon") && left() >= 2 && !has_member_ && !has_place_ && !has_radius_ &&
+        !has_box_) {
+      return read_polygon();
+    }
+    if (has_polygon()) {
+      return fail(text::kSyntax);
+    }
     if (is("frommember") && left() >= 1 && !has_place_) {
       has_member_ = true;
       return read_member(at_ + 1) && pass(1);
@@ -214,10 +245,10 @@ class Words {
                                   : "ERR STORE option in GEORADIUS") +
                   " is not compatible with WITHDIST, WITHHASH and WITHCOORD options");
     }
-    if (is_search(command_) && !has_member_ && !has_place_) {
+    if (is_search(command_) && !has_polygon() && !has_member_ && !has_place_) {
       return fail("ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for " + name);
     }
-    if (is_search(command_) && !has_radius_ && !has_box_) {
+    if (is_search(command_) && !has_polygon() && !has_radius_ && !has_box_) {
       return fail("ERR exactly one of BYRADIUS and BYBOX can be specified for " + name);
     }
     if (search_.any && search_.count == 0) {

@@ -1,8 +1,10 @@
 // Encoders for the non-blocking part of XREAD and XREADGROUP.
 #include "codec/types/collection.h"
 #include "codec/types/stream.h"
+#include "codec/types/stream_options.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
+#include "gateway/resp/command/version_gates.h"
 #include "gateway/resp/types/stream/stream_arguments.h"
 
 #include <string>
@@ -31,6 +33,9 @@ std::string mark_of(base::ByteView word, bool of_group) {
                           "ERR The > ID can be specified only when calling XREADGROUP "
                           "using the GROUP <group> <consumer> option.");
   }
+  if (word == "+" && !of_group) {
+    return std::string(codec::kStreamStartAtLast);
+  }
   const auto id = parse_stream_id(word);
   if (!id) {
     return codec::make_stream_start(StreamStart::refusal, kBadStreamId);
@@ -50,6 +55,10 @@ bool encode(const EncodeContext& context, Arguments args, bool peeks, Plan& plan
       (reading->group->size() > kGroupNameMax || reading->consumer.size() > kGroupNameMax)) {
     return plan.fail(text::kNameTooLong);
   }
+  const bool claims = reading->claim_idle_ms.has_value();
+  if (claims && !allows_newer_command(context, "XREADGROUP with CLAIM", plan)) {
+    return false;
+  }
   std::string marks;
   if (of_group) {
     codec::append_item(marks, *reading->group);
@@ -59,6 +68,9 @@ bool encode(const EncodeContext& context, Arguments args, bool peeks, Plan& plan
   for (std::size_t i = 0; i < reading->keys; ++i) {
     const std::size_t at = reading->first_key + i;
     const std::string mark = mark_of(args[at + reading->keys], of_group);
+    if (mark == codec::kStreamStartAtLast && !allows_newer_command(context, "XREAD with +", plan)) {
+      return false;
+    }
     peeks = peeks || (of_group && mark.front() == static_cast<char>(StreamStart::refusal));
     codec::append_item(marks, mark);
     if (i > 0) {
@@ -69,8 +81,10 @@ bool encode(const EncodeContext& context, Arguments args, bool peeks, Plan& plan
   plan.add({.code = peeks ? OpCode::stream_peek : read,
             .keyspace = context.keyspace,
             .flags = (reading->no_pending ? codec::kStreamNoAck : 0) |
-                     (of_group && peeks ? codec::kStreamOfGroup : 0),
+                     (of_group && peeks ? codec::kStreamOfGroup : 0) |
+                     (claims ? codec::kStreamClaimFirst : 0),
             .number = reading->count,
+            .number2 = reading->claim_idle_ms.value_or(0),
             .key = args[reading->first_key],
             .key2 = marks,
             .value = others});

@@ -5,6 +5,8 @@
 #include "codec/types/stream.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
+#include "gateway/resp/command/version_gates.h"
+#include "gateway/resp/types/stream/encode_entry_removal.h"
 #include "gateway/resp/types/stream/stream_arguments.h"
 
 #include <algorithm>
@@ -21,13 +23,14 @@ using codec::StreamId;
 // Redis' default LIMIT for approximate trimming (`~`).
 constexpr std::int64_t kTrimmedAtOnce = 10'000;
 
-// MAXLEN, MINID, LIMIT and NOMKSTREAM, as XADD and XTRIM have them.
+// The options of XADD and XTRIM.
 struct TrimOptions {
   std::uint32_t flags = 0;
   std::int64_t length = 0;
   std::int64_t limit = 0;
   bool has_limit = false;
   StreamId lowest;
+  std::optional<std::uint32_t> references;  // KEEPREF, DELREF or ACKED
 
   [[nodiscard]] bool trims() const {
     return (flags & (codec::kStreamTrimLength | codec::kStreamTrimId)) != 0;
@@ -88,6 +91,12 @@ bool read_trimming(Arguments args, bool adds, std::size_t& at, TrimOptions& trim
       }
     } else if (adds && equals_ignoring_case(args[at], "nomkstream")) {
       trimming.flags |= codec::kStreamIfPresent;
+    } else if (const auto references = reference_flags_named(args[at]);
+               references.has_value() && !trimming.references.has_value()) {
+      trimming.references = references;
+    } else if (adds && (equals_ignoring_case(args[at], "idmp") ||
+                        equals_ignoring_case(args[at], "idmpauto"))) {
+      return plan.fail("ERR IDMP and IDMPAUTO are not supported: run XADD through OSTRAKA.ONCE");
     } else {
       return true;
     }
@@ -95,7 +104,12 @@ bool read_trimming(Arguments args, bool adds, std::size_t& at, TrimOptions& trim
   return true;
 }
 
-bool judge(TrimOptions& trimming, bool adds, Plan& plan) {
+bool judge(const EncodeContext& context, TrimOptions& trimming, Plan& plan) {
+  const bool adds = context.command == CommandId::xadd;
+  if (trimming.references.value_or(0) != 0 &&
+      !allows_newer_command(context, "trimming with DELREF or ACKED", plan)) {
+    return false;
+  }
   if (trimming.limit != 0 && !trimming.trims()) {
     return plan.fail(
         "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy");
@@ -116,7 +130,7 @@ void add_trimming(const TrimOptions& trimming, std::string& key2, Operation& ope
   if ((trimming.flags & codec::kStreamTrimId) != 0) {
     codec::append_stream_id(key2, trimming.lowest);
   }
-  operation.flags |= trimming.flags;
+  operation.flags |= trimming.flags | trimming.references.value_or(0);
   operation.number = trimming.length;
   operation.number2 = trimming.limit;
   operation.key2 = key2;
@@ -145,7 +159,7 @@ bool encode_xadd(const EncodeContext& context, Arguments args, Plan& plan) {
     }
     codec::append_stream_id(key2, *id);
   }
-  if (!judge(trimming, true, plan)) {
+  if (!judge(context, trimming, plan)) {
     return false;
   }
   if (at + 2 >= args.size() || (args.size() - at) % 2 == 0) {
@@ -173,7 +187,7 @@ bool encode_xtrim(const EncodeContext& context, Arguments args, Plan& plan) {
   if (at < args.size()) {
     return plan.fail(text::kSyntax);
   }
-  if (!judge(trimming, false, plan)) {
+  if (!judge(context, trimming, plan)) {
     return false;
   }
   Operation trim{.code = OpCode::stream_trim, .keyspace = context.keyspace, .key = args[1]};

@@ -47,6 +47,18 @@ bool read_count(base::ByteView word, XreadOptions& reading, Plan& plan) {
   return true;
 }
 
+bool read_claim(CommandId id, base::ByteView word, XreadOptions& reading, Plan& plan) {
+  if (id != CommandId::xreadgroup) {
+    return plan.fail(
+        "ERR The CLAIM option is only supported by XREADGROUP. You called XREAD instead.");
+  }
+  reading.claim_idle_ms = codec::parse_resp_integer(word);
+  if (!reading.claim_idle_ms.has_value()) {
+    return plan.fail("ERR min-idle-time is not an integer or out of range");
+  }
+  return *reading.claim_idle_ms >= 0 || plan.fail("ERR min-idle-time must be a positive integer");
+}
+
 }  // namespace
 
 std::optional<StreamId> parse_stream_id(base::ByteView word, std::uint64_t missing_number) {
@@ -101,6 +113,10 @@ std::optional<XreadOptions> parse_xread_options(CommandId id, Arguments args, Pl
       if (!read_count(args[++i], reading, plan)) {
         return std::nullopt;
       }
+    } else if (equals_ignoring_case(args[i], "claim") && more > 0) {
+      if (!read_claim(id, args[++i], reading, plan)) {
+        return std::nullopt;
+      }
     } else if (equals_ignoring_case(args[i], "streams") && more > 0) {
       reading.first_key = i + 1;
     } else if (equals_ignoring_case(args[i], "group") && more >= 2) {
@@ -143,7 +159,7 @@ bool may_wait_for_streams(Arguments args) {
     }
     if (equals_ignoring_case(args[i], "group")) {
       i += 2;
-    } else if (equals_ignoring_case(args[i], "count")) {
+    } else if (equals_ignoring_case(args[i], "count") || equals_ignoring_case(args[i], "claim")) {
       ++i;
     }
   }

@@ -33,6 +33,7 @@ struct XreadOptions {
   std::optional<base::ByteView> group;
   base::ByteView consumer;
   bool no_pending = false;
+  std::optional<std::int64_t> claim_idle_ms;
   std::size_t first_key = 0;
   std::size_t keys = 0;  // the keys are followed by one id for each key
 };

@@ -4,6 +4,7 @@
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/version_gates.h"
+#include "gateway/resp/types/string/conditional_strings.h"
 
 #include <limits>
 
@@ -20,6 +21,8 @@ struct SetOptions {
   bool has_expire_time = false;
   TimeBase base = TimeBase::absolute;
   std::int64_t expiry_ms = 0;
+  std::optional<codec::Comparison> comparison;
+  base::ByteView compared;
 };
 
 std::string_view name_of(CommandId id) { return spec_of(id).name; }
@@ -98,11 +101,22 @@ bool read_set_options(const EncodeContext& context, Arguments args, bool is_set,
       seen.expiry = expiry;
       seen.expiry_number = args[i + 1];
       ++i;
+    } else if (const auto comparison = comparison_named(args[i]);
+               comparison.has_value() && context.command == CommandId::set && i + 1 < args.size() &&
+               options.comparison.value_or(*comparison) == comparison) {
+      options.comparison = comparison;
+      options.compared = args[++i];
     } else if (!is_set && equals_ignoring_case(args[i], "persist") && seen.expiry == nullptr) {
       seen.persist = true;
     } else if (!is_set || !see_set_option(args[i], seen)) {
       return plan.fail(text::kSyntax);
     }
+  }
+  // MSETEX has no GET, and its NX and XX have been taken out of the arguments.
+  const bool has_condition = (seen.flags & (codec::kSetIfAbsent | codec::kSetIfPresent)) != 0;
+  if ((has_condition && options.comparison.has_value()) ||
+      (seen.flags != 0 && context.command == CommandId::msetex)) {
+    return plan.fail(text::kSyntax);
   }
   options.flags = seen.flags | (seen.keep ? codec::kSetKeepTtl : 0);
   options.persist = seen.persist;
@@ -115,6 +129,23 @@ bool read_set_options(const EncodeContext& context, Arguments args, bool is_set,
       read_expiry(context, seen.expiry_number, seen.expiry->unit, seen.expiry->base, plan);
   options.expiry_ms = deadline.value_or(0);
   return deadline.has_value();
+}
+
+bool add_compared_set(const EncodeContext& context, Arguments args, const SetOptions& options,
+                      Plan& plan) {
+  if (!allows_newer_command(context, "SET with a comparison", plan)) {
+    return false;
+  }
+  plan.add(
+      {.code = OpCode::set_if,
+       .keyspace = context.keyspace,
+       .flags = options.flags | (options.base == TimeBase::relative ? codec::kSetRelative : 0),
+       .number = static_cast<std::int64_t>(options.comparison.value_or(codec::Comparison::equal)),
+       .expiry_ms = options.expiry_ms,
+       .key = args[1],
+       .key2 = options.compared,
+       .value = args[2]});
+  return true;
 }
 
 }  // namespace
@@ -143,6 +174,9 @@ bool encode_set(const EncodeContext& context, Arguments args, Plan& plan) {
   SetOptions options;
   if (!read_set_options(context, args.subspan(3), true, options, plan)) {
     return false;
+  }
+  if (options.comparison.has_value()) [[unlikely]] {
+    return add_compared_set(context, args, options, plan);
   }
   plan.add({.code = options.base == TimeBase::relative ? OpCode::set_for : OpCode::set,
             .keyspace = context.keyspace,
@@ -278,6 +312,31 @@ bool encode_msetnx(const EncodeContext& context, Arguments args, Plan& plan) {
     plan.add({.code = OpCode::set_if_absent_all, .keyspace = context.keyspace, .key = args[i]});
   }
   static_cast<void>(encode_mset(context, args, plan));
+  plan.render_as(Render::all_if_absent);
+  return true;
+}
+
+bool encode_msetex(const EncodeContext& context, Arguments args, Plan& plan) {
+  const std::int64_t count = codec::parse_resp_integer(args[1]).value_or(0);
+  if (count < 1 || count > std::numeric_limits<std::int32_t>::max()) {
+    return plan.fail("ERR invalid numkeys value");
+  }
+  const std::size_t end = 2 + (2 * static_cast<std::size_t>(count));
+  if (end > args.size()) {
+    return plan.fail("ERR wrong number of key-value pairs");
+  }
+  SetOptions options;
+  if (!read_set_options(context, args.subspan(end), true, options, plan)) {
+    return false;
+  }
+  for (std::size_t i = 2; i < end; i += 2) {
+    plan.add({.code = options.base == TimeBase::relative ? OpCode::set_for : OpCode::set,
+              .keyspace = context.keyspace,
+              .flags = options.flags,
+              .expiry_ms = options.expiry_ms,
+              .key = args[i],
+              .value = args[i + 1]});
+  }
   plan.render_as(Render::all_if_absent);
   return true;
 }

@@ -283,11 +283,28 @@ bool encode_zcount(const EncodeContext& context, Arguments args, Plan& plan) {
 }
 
 bool encode_zrank(const EncodeContext& context, Arguments args, Plan& plan) {
+  if (args.size() > 4) {
+    return plan.fail(wrong_arity(spec_of(context.command).name));
+  }
+  const bool with_score = args.size() == 4;
+  if (with_score && !equals_ignoring_case(args[3], "withscore")) {
+    return plan.fail(text::kSyntax);
+  }
   plan.add({.code = OpCode::sorted_rank,
             .keyspace = context.keyspace,
             .flags = context.command == CommandId::zrevrank ? codec::kSortedReverse : 0,
             .key = args[1],
             .key2 = args[2]});
+  if (with_score) {
+    std::string member;
+    codec::append_item(member, args[2]);
+    plan.add({.code = OpCode::element_get,
+              .keyspace = context.keyspace,
+              .flags = codec::flags_for(codec::DataType::sorted_set, codec::kElementSingle),
+              .key = args[1],
+              .value = member});
+    plan.render_as(Render::ranked);
+  }
   return true;
 }
 

@@ -4,6 +4,7 @@
 #include "codec/types/score.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
+#include "gateway/resp/command/version_gates.h"
 #include "gateway/resp/types/zset/score_text.h"
 
 #include <cstdint>
@@ -40,11 +41,13 @@ std::uint32_t combination_of(CommandId command) {
 }
 
 bool read_aggregate(base::ByteView word, Combine& combine) {
-  combine.flags &= ~(codec::kCombineMin | codec::kCombineMax);
+  combine.flags &= ~(codec::kCombineMin | codec::kCombineMax | codec::kCombineWeightsOnly);
   if (equals_ignoring_case(word, "min")) {
     combine.flags |= codec::kCombineMin;
   } else if (equals_ignoring_case(word, "max")) {
     combine.flags |= codec::kCombineMax;
+  } else if (equals_ignoring_case(word, "count")) {
+    combine.flags |= codec::kCombineWeightsOnly;
   } else {
     return equals_ignoring_case(word, "sum");
   }
@@ -116,6 +119,10 @@ bool encode_zcombine(const EncodeContext& context, Arguments args, Plan& plan) {
   const auto keys = static_cast<std::size_t>(*number);
   Combine combine{.flags = combination_of(context.command)};
   if (!read_combine_options(context.command, args.subspan(first + keys), keys, combine, plan)) {
+    return false;
+  }
+  if ((combine.flags & codec::kCombineWeightsOnly) != 0 &&
+      !allows_newer_command(context, "AGGREGATE COUNT", plan)) {
     return false;
   }
   const std::string list =

@@ -95,9 +95,31 @@ bool write_one_of_key(std::int64_t items, ResultReader& results, RespWriter& rep
   return write_score(score, reply);
 }
 
+bool write_ranked(ResultReader& results, RespWriter& reply) {
+  ResultValue rank;
+  ResultValue score;
+  if (!results.take(rank) || !results.take(score)) {
+    return false;
+  }
+  if (rank.kind == ValueKind::failure) {
+    reply.error(failure_reply(static_cast<codec::Failure>(rank.integer)));
+    return true;
+  }
+  if (rank.kind == ValueKind::nil) {
+    reply.null_array();
+    return true;
+  }
+  reply.array(2);
+  reply.integer(rank.integer);
+  return rank.kind == ValueKind::integer && write_score(score, reply);
+}
+
 }  // namespace
 
 bool render_scores(Render render, ResultReader& results, RespWriter& reply) {
+  if (render == Render::ranked) {
+    return write_ranked(results, reply);
+  }
   ResultValue value;
   if (!results.take(value)) {
     return false;
