@@ -19,6 +19,8 @@ install(FILES packaging/completion/ostraka.bash RENAME ostraka
 install(FILES packaging/completion/_ostraka
         DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/vendor-completions)
 install(FILES packaging/grafana/ostraka.json DESTINATION ${CMAKE_INSTALL_DATADIR}/ostraka/grafana)
+install(FILES packaging/prometheus/alerts.yml
+        DESTINATION ${CMAKE_INSTALL_DATADIR}/ostraka/prometheus)
 install(FILES README.md DESTINATION ${CMAKE_INSTALL_DOCDIR})
 
 # Generates the manual pages from the programs' flags at install time.

@@ -12,8 +12,8 @@ _ostraka() {
     --log-level) COMPREPLY=($(compgen -W 'debug info warning error off' -- "$current")); return ;;
   esac
   case $path in
-    '') words='--help --version backup bench changes check cluster completion del demo export get import key keyspace lab leader manual member node put recover scan server shard sim site standby status txn version' ;;
-    'server') words='--aclfile --advertise --advertise-etcd --advertise-redis-cluster --cache-mb --client-memory-mb --clock-offset-ms --cluster --config --copy-mb --data-dir --dead-after --encryption-key-file --engine --etcd --etcd-progress-interval --etcd-tls --help --http --http-tls --insecure --join --label --lease --lease-reads --lock-ca-cert-file --lock-password-file --lock-user --log-io --log-level --max-clock-offset-ms --name --peer --peer-secret --peer-tls --raise-version-after --reactors --redis --redis-cluster --redis-cluster-tls --redis-tls --requirepass --requirepass-file --scrub-mb --snapshot-rate-mb --standby-ca-cert-file --standby-password-file --standby-user --tls-auth-clients --tls-ca-cert-file --tls-cert-file --tls-key-file --verify-hours' ;;
+    '') words='--help --version backup bench cert changes check cluster completion debug del demo export get import key keyspace lab leader manual member node put recover scan server shard sim site standby status txn version' ;;
+    'server') words='--aclfile --advertise --advertise-etcd --advertise-redis-cluster --cache-mb --client-memory-mb --clock-offset-ms --cluster --config --copy-mb --data-dir --dead-after --encryption-key-file --engine --etcd --etcd-progress-interval --etcd-tls --help --http --http-tls --insecure --join --label --lease --lease-reads --lock-ca-cert-file --lock-password-file --lock-user --log-format --log-io --log-level --max-clock-offset-ms --name --peer --peer-secret --peer-tls --raise-version-after --reactors --redis --redis-cluster --redis-cluster-tls --redis-tls --requirepass --requirepass-file --scrub-mb --sentinel-announce --sentinel-name --snapshot-rate-mb --standby-ca-cert-file --standby-password-file --standby-user --tls-auth-clients --tls-ca-cert-file --tls-cert-file --tls-key-file --verify-hours' ;;
     'demo') words='--engine --help --keep --nodes' ;;
     'status') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
     'leader') words='--help transfer' ;;
@@ -80,6 +80,12 @@ _ostraka() {
     'import') words='--all-endpoints --cacert --cert --db --endpoint --finish --follow --help --key --keyspace --one-node --password --password-file --replace --source-cacert --source-cert --source-key --spool --tls --user' ;;
     'export') words='--cacert --cert --db --endpoint --force --format --help --key --lease --parallel --password --password-file --target --tls --user --wait-timeout' ;;
     'bench') words='--age --backlog --balance --cacert --cert --check-writes --clients --cluster --command --compare --consistency --db --distribution --duration --etcd --help --json --key --keys --load --password --password-file --pipeline --random-values --rate --read-ratio --redis --seed --staleness --tls --user --value-size --wait-aof --warmup --watch-prefix --watchers --weights --ycsb --zookeeper' ;;
+    'cert') words='--help ca client node' ;;
+    'cert ca') words='--days --dir --help' ;;
+    'cert node') words='--days --dir --help --host' ;;
+    'cert client') words='--days --dir --help' ;;
+    'debug') words='--help bundle' ;;
+    'debug bundle') words='--cacert --cert --endpoint --help --json --key --output --password --password-file --tls --user' ;;
     'sim') words='--help' ;;
     'check') words='--help' ;;
     'lab') words='--help' ;;

@@ -156,6 +156,9 @@ void add_routes(gateway::http::Server& server, const RouteTargets& node) {
                   handle_admin(node, op, request, std::move(responder));
                 });
   }
+  add_guarded(server, node, "GET", "/admin/flags", [node](const Request&, Responder responder) {
+    replying(std::move(responder))(node.status.flags_json());
+  });
   add_keyspace_routes(server, node);
   add_guarded(server, node, "POST", "/admin/shard/verify",
               [node](const Request& request, Responder responder) {

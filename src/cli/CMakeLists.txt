@@ -59,6 +59,11 @@ ostraka_module(
     server/master_key_command.cc
     server/recover_command.cc
     server/server_command.cc
+    tools/bundle_collector.cc
+    tools/cert_command.cc
+    tools/debug_command.cc
+    tools/exclusive_file.cc
+    tools/tar_archive.cc
     data/txn_command.cc
     help/version_command.cc
   HEADERS
@@ -103,6 +108,9 @@ ostraka_module(
     scan/jsonl_export.h
     scan/scan_client.h
     scan/scan_commands.h
+    tools/bundle_collector.h
+    tools/exclusive_file.h
+    tools/tar_archive.h
   DEPS backup base bench client codec console encryption etcd/api etcd/store file gateway/resp kv migrate model port protocol/engines rdb server tls
   TESTS
     changes/change_lines_test.cc

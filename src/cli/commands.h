@@ -71,6 +71,8 @@ std::unique_ptr<Command> make_import_command();
 std::unique_ptr<Command> make_export_command();
 std::unique_ptr<Command> make_backup_command();
 std::unique_ptr<Command> make_bench_command();
+std::unique_ptr<Command> make_cert_command();
+std::unique_ptr<Command> make_debug_command();
 std::unique_ptr<Command> name_sim_command();
 std::unique_ptr<Command> name_check_command();
 std::unique_ptr<Command> name_lab_command();

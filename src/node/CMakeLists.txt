@@ -22,6 +22,7 @@ ostraka_module(
     peers/peer_monitor.cc
     lifecycle/reporting.cc
     lifecycle/serving.cc
+    redis/sentinel_monitor.cc
     redis/slot_view.cc
     lifecycle/standby_parts.cc
     lifecycle/startup_reserve.cc
@@ -61,6 +62,7 @@ ostraka_module(
     peers/peer_monitor.h
     lifecycle/reporting.h
     lifecycle/serving.h
+    redis/sentinel_monitor.h
     redis/slot_view.h
     lifecycle/standby_parts.h
     lifecycle/startup_reserve.h

@@ -6,6 +6,7 @@ ostraka_module(
     etcd_settings.cc
     flags.cc
     security/data_directory.cc
+    json_log.cc
     security/encryption.cc
     security/exposure.cc
     process/linux_process.cc
@@ -16,10 +17,12 @@ ostraka_module(
     process/stop_limit.cc
     run.cc
     secrets.cc
+    sentinel_settings.cc
     standby_settings.cc
     tls_settings.cc
   HEADERS
     flags.h
+    json_log.h
     recover.h
     run.h
     secrets.h
@@ -35,6 +38,6 @@ ostraka_module(
     process/stop_limit.h
   DEPS base model port net tls file encryption engine_rocksdb gateway/auth gateway/resp cluster node script
        protocol/engines codec http2 relay
-  EXTERNAL fmt::fmt spdlog::spdlog tomlplusplus::tomlplusplus
+  EXTERNAL fmt::fmt nlohmann_json::nlohmann_json spdlog::spdlog tomlplusplus::tomlplusplus
   TESTS security/exposure_test.cc flags_test.cc lanes_test.cc process/memory_limit_test.cc secrets_test.cc
   FUZZ config_fuzz.cc)

@@ -1,5 +1,6 @@
-// Parses the TOML configuration file into Flags.
+// Parses the TOML configuration file into Flags, and describes Flags under the same names.
 #include "base/text_encoding.h"
+#include "cluster/json_text.h"
 #include "server/flags.h"
 
 #include <fmt/format.h>
@@ -91,9 +92,40 @@ class Table {
   std::string problem_;
 };
 
-base::Result<Flags> flags_of(const toml::table& parsed, const std::string& file_name) {
-  Flags out;
-  Table table(parsed, file_name);
+// Has the interface of Table, but collects the values that are set.
+class FlagDescription {
+ public:
+  void text(std::string_view key, const std::optional<std::string>& value) {
+    // By name, so that a future flag with a secret is covered too.
+    const bool is_secret = (key.contains("pass") || key.contains("secret") ||
+                            key.contains("token") || key.contains("key")) &&
+                           !key.ends_with("-file");
+    add(key, is_secret && value.has_value() ? std::optional<std::string>("(redacted)") : value);
+  }
+  void text_or_number(std::string_view key, const std::optional<std::string>& value) {
+    text(key, value);
+  }
+  void number(std::string_view key, std::optional<std::int64_t> value) { add(key, value); }
+  void flag(std::string_view key, std::optional<bool> value) { add(key, value); }
+  [[nodiscard]] static std::string_view either(std::string_view key, std::string_view /*alias*/) {
+    return key;
+  }
+  [[nodiscard]] std::string json() const { return cluster::to_text(values_); }
+
+ private:
+  template <typename Value>
+  void add(std::string_view key, const std::optional<Value>& value) {
+    if (value.has_value()) {
+      values_[std::string(key)] = *value;
+    }
+  }
+
+  nlohmann::ordered_json values_ = nlohmann::ordered_json::object();
+};
+
+// Passes every flag and its name to `table`.
+template <typename Visitor>
+void visit_flags(Visitor& table, Flags& out) {
   table.text("name", out.name);
   table.text("data-dir", out.data_dir);
   table.text("peer", out.peer);
@@ -120,6 +152,9 @@ base::Result<Flags> flags_of(const toml::table& parsed, const std::string& file_
   table.flag("insecure", out.insecure);
   table.text("log-level", out.log_level);
   table.text("log-io", out.log_io);
+  table.text("log-format", out.log_format);
+  table.text("sentinel-name", out.sentinel_name);
+  table.text("sentinel-announce", out.sentinel_announce);
   table.text(table.either("lease-reads", "lease"), out.lease);
   table.number("cache-mb", out.cache_mb);
   table.number("client-memory-mb", out.client_memory_mb);
@@ -142,6 +177,12 @@ base::Result<Flags> flags_of(const toml::table& parsed, const std::string& file_
   table.text("lock-user", out.lock_user);
   table.text("lock-password-file", out.lock_password_file);
   table.text("lock-ca-cert-file", out.lock_ca_cert_file);
+}
+
+base::Result<Flags> flags_of(const toml::table& parsed, const std::string& file_name) {
+  Flags out;
+  Table table(parsed, file_name);
+  visit_flags(table, out);
   if (std::string problem = table.problem(); !problem.empty()) {
     return base::fail(base::ErrorCode::invalid_argument, std::move(problem));
   }
@@ -149,6 +190,13 @@ base::Result<Flags> flags_of(const toml::table& parsed, const std::string& file_
 }
 
 }  // namespace
+
+std::string describe_flags(const Flags& flags) {
+  Flags copy = flags;
+  FlagDescription description;
+  visit_flags(description, copy);
+  return description.json();
+}
 
 base::Result<Flags> parse_config(const std::string& text, const std::string& file_name) {
   const base::Result<std::string> decoded = base::to_utf8(text);

@@ -272,7 +272,13 @@ base::Status check_lease_reads(const Flags& flags) {
   return {};
 }
 
-base::Status check_log(const Settings& settings) {
+base::Status resolve_log(const Flags& flags, Settings& settings) {
+  const std::string format = flags.log_format.value_or("text");
+  if (format != "text" && format != "json") {
+    return std::unexpected(
+        bad(fmt::format("--log-format '{}': expected one of text, json", format)));
+  }
+  settings.logs_json = format == "json";
   constexpr std::array<std::string_view, 5> kLevels{"debug", "info", "warning", "error", "off"};
   if (std::ranges::find(kLevels, settings.log_level) == kLevels.end()) {
     return std::unexpected(bad(fmt::format(
@@ -346,6 +352,9 @@ Flags merge(const Flags& given, const Flags& otherwise) {
   take(out.insecure, given.insecure);
   take(out.log_level, given.log_level);
   take(out.log_io, given.log_io);
+  take(out.log_format, given.log_format);
+  take(out.sentinel_name, given.sentinel_name);
+  take(out.sentinel_announce, given.sentinel_announce);
   take(out.lease, given.lease);
   take(out.cache_mb, given.cache_mb);
   take(out.client_memory_mb, given.client_memory_mb);
@@ -428,7 +437,8 @@ base::Result<Settings> resolve_flags(const Flags& flags) {
     return std::unexpected(bad("--data-dir is empty"));
   }
   OSTRAKA_TRY(resolve_reactors(flags, out));
-  OSTRAKA_TRY(check_log(out));
+  OSTRAKA_TRY(resolve_log(flags, out));
+  OSTRAKA_TRY(resolve_sentinel(flags, out));
   OSTRAKA_TRY(check_lease_reads(flags));
   OSTRAKA_TRY(resolve_amounts(flags, out));
   OSTRAKA_TRY(check_distinct(out));

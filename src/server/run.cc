@@ -8,6 +8,7 @@
 #include "net/reactor.h"
 #include "node/node.h"
 #include "script/lua_interpreter.h"
+#include "server/json_log.h"
 #include "server/process/event_loops.h"
 #include "server/process/linux_process.h"
 #include "server/process/memory_limit.h"
@@ -46,7 +47,11 @@ void notify(std::FILE* stream, const std::string& text) {
 
 void last_line(const std::string& text) {
   std::fflush(stdout);
-  notify(stderr, "ostraka: " + text + "\n");
+  if (is_json_log()) {
+    write_json_record("error", text);
+  } else {
+    notify(stderr, "ostraka: " + text + "\n");
+  }
 }
 
 struct Advice {
@@ -210,8 +215,10 @@ class Listener final : public node::NodeListener {
     for (const auto& [keyspace, address] : addresses.etcd) {
       where += fmt::format("etcd {}={}, ", keyspace, address);
     }
-    notify(stdout, fmt::format("ready to serve: {}peers {}, node {}, data {}\n", where,
-                               addresses.peer, settings_.name, settings_.data_dir));
+    const std::string line = fmt::format("ready to serve: {}peers {}, node {}, data {}", where,
+                                         addresses.peer, settings_.name, settings_.data_dir);
+    // Container runtimes merge both streams into one log.
+    notify(stdout, settings_.logs_json ? json_record("info", line) : line + "\n");
     manager_.ready(serving_ = fmt::format("serving redis on {}", addresses.redis.empty()
                                                                      ? addresses.redis_tls
                                                                      : addresses.redis));
@@ -282,6 +289,9 @@ node::Options node_options(const RunOptions& options, Secrets secrets, const Mem
   out.store.clock_offset_max = settings.clock_offset_max.value_or(out.store.clock_offset_max);
   out.dead_after = settings.dead_after.value_or(out.dead_after);
   out.config_file = options.config_file;
+  out.flags_json = options.flags_json;
+  out.sentinel_names = settings.sentinel_names;
+  out.sentinel_announce = settings.sentinel_announce;
   out.executable = options.executable;
   out.seed = random_seed();
   out.redis.password = std::move(secrets.password);

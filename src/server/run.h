@@ -25,6 +25,7 @@ struct RunOptions {
   std::string version;
   std::string executable;
   std::string config_file;
+  std::string flags_json = "{}";  // from describe_flags()
 };
 
 [[nodiscard]] ExitCode run(const RunOptions& options);

@@ -7,11 +7,12 @@ ostraka_module(
     internal/certificate.cc
     internal/connection.cc
     internal/encryption_batch.cc
+    issuing.cc
     mixed_network.cc
     network.cc
     secrets.cc
     session.cc
-  HEADERS credentials.h mixed_network.h network.h secrets.h session.h
+  HEADERS credentials.h issuing.h mixed_network.h network.h secrets.h session.h
   INTERNAL_HEADERS
     internal/alpn.h
     internal/certificate.h

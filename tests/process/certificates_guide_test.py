@@ -11,7 +11,7 @@ import socket
 import ssl
 import subprocess
 
-from harness import Cluster, binary, die_with_parent, skip, wait_until
+from harness import Cluster, binary, die_with_parent, wait_until
 
 GUIDE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "guides" / "certificates.md"
 SECONDS = 60
@@ -30,6 +30,7 @@ class Guide:
         self.folder = pathlib.Path(cluster.folder) / "ca"
         self.folder.mkdir()
         self.steps = read_steps()
+        self.ca = self.folder / "ca1"  # the CA of the newest certificates
         self.unused = set(self.steps)
         programs = self.folder / "bin"
         programs.mkdir()
@@ -47,7 +48,8 @@ class Guide:
         text = text.replace("10.0.0.1:6380", f"127.0.0.1:{node.redis}")
         text = text.replace("10.0.0.1:8380", f"127.0.0.1:{node.http}")
         text = text.replace("-h 10.0.0.1 -p 6380", f"-h 127.0.0.1 -p {node.redis}")
-        assert not re.search(r"(?<!IP:)10\.0\.0\.", text), f"{step} would leave loopback: {text}"
+        addresses = re.sub(r"ostraka cert .*", "", text)  # that command connects to nothing
+        assert "10.0.0." not in addresses, f"{step} would leave loopback: {text}"
         return text
 
     def shell(self, step, node):
@@ -80,7 +82,8 @@ class Guide:
     def install(self, node):
         etc = node.folder.with_suffix(".etc")
         etc.mkdir(exist_ok=True)
-        for source, target in ((f"{node.name}.crt", "node.crt"), (f"{node.name}.key", "node.key"),
+        for source, target in ((self.ca / f"{node.name}.crt", "node.crt"),
+                               (self.ca / f"{node.name}.key", "node.key"),
                                ("trusted.crt", "trusted.crt"), ("password", "password")):
             # A rename, because the node may still be handling the previous SIGHUP.
             shutil.copy(self.folder / source, etc / "incoming")
@@ -115,7 +118,7 @@ class Guide:
 
     def expect_current_certificates(self, client):
         for node in self.nodes:
-            issued = ssl.PEM_cert_to_DER_cert((self.folder / f"{node.name}.crt").read_text())
+            issued = ssl.PEM_cert_to_DER_cert((self.ca / f"{node.name}.crt").read_text())
             wait_until(lambda: served_certificate(node, client) == issued,
                        f"{node.name} accepts the client and presents its newest certificate")
 
@@ -140,7 +143,7 @@ def served_certificate(node, client):
 
 
 def check_setup(guide):
-    guide.run("ca", "script", "nodes", "client")
+    guide.run("ca", "nodes", "client")
     for node in guide.nodes:
         guide.start(node)
     guide.expect_service()
@@ -154,9 +157,9 @@ def check_setup(guide):
 
 
 def check_renewal(guide):
-    before = (guide.folder / "n1.crt").read_text()
+    before = (guide.ca / "n1.crt").read_text()
     guide.run("renew")
-    assert (guide.folder / "n1.crt").read_text() != before
+    assert (guide.ca / "n1.crt").read_text() != before
     guide.reload(guide.nodes[:1])
     guide.expect_current_certificates(guide.client("app"))
 
@@ -166,6 +169,7 @@ def check_ca_rotation(guide):
     guide.reload(guide.nodes)
     old_client = guide.client("app")
     guide.run("reissue")
+    guide.ca = guide.folder / "ca2"
     new_client = guide.client("app")
     for node in guide.nodes:
         wait_until(lambda: served_certificate(node, new_client),
@@ -184,8 +188,6 @@ def check_ca_rotation(guide):
 
 
 def main():
-    if shutil.which("openssl") is None:
-        skip("the command openssl is not installed")
     with Cluster(3) as cluster:
         guide = Guide(cluster)
         check_setup(guide)

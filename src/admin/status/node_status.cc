@@ -407,6 +407,9 @@ std::string local_status_json(const NodeFacts& facts) {
   if (!facts.http_tls_address.empty()) {
     out["http_tls"] = facts.http_tls_address;
   }
+  if (!facts.sentinel_announce.empty()) {
+    out["sentinel_announce"] = facts.sentinel_announce;
+  }
   if (!facts.etcd_addresses.empty()) {
     out["etcd"] = facts.etcd_addresses;
   }

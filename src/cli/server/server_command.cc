@@ -2,6 +2,7 @@
 #include "cli/commands.h"
 #include "protocol/engines/engines.h"
 #include "server/flags.h"
+#include "server/json_log.h"
 #include "server/run.h"
 
 #include <CLI/CLI.hpp>
@@ -59,12 +60,12 @@ class ServerCommand final : public Command {
                     "--http-tls is set (default: 127.0.0.1:8379)");
     declare_etcd(*app);
     declare_tls(*app);
+    declare_sentinel(*app);
     app->add_option("--reactors", flags_.reactors,
                     "Number of event loops, 1 to 64. The first routes commands; the others run "
                     "the shards of keyspaces and serve the sockets of clients (default: 1)");
     declare_secrets(*app);
-    app->add_option("--log-level", flags_.log_level,
-                    "debug, info, warning, error or off (default: info)");
+    declare_log(*app);
     app->add_option("--log-io", flags_.log_io,
                     "I/O method for the write-ahead log: auto (io_uring if the kernel allows it, "
                     "also for sockets) or thread (no io_uring) (default: auto)");
@@ -111,6 +112,7 @@ class ServerCommand final : public Command {
         return kExitUsage;
       }
       flags = server::merge(flags_, *from_file);
+      apply_log_format(flags.log_format.value_or(""));
     }
     if (const char* password = std::getenv("OSTRAKA_REQUIREPASS");
         password != nullptr && *password != '\0') {
@@ -125,7 +127,8 @@ class ServerCommand final : public Command {
     return static_cast<int>(server::run({.settings = *settings,
                                          .version = std::string(version()),
                                          .executable = own_path(),
-                                         .config_file = config_}));
+                                         .config_file = config_,
+                                         .flags_json = server::describe_flags(flags)}));
   }
 
  private:
@@ -163,6 +166,31 @@ class ServerCommand final : public Command {
                    "File that contains the password of --lock-user on a single line");
     app.add_option("--lock-ca-cert-file", flags_.lock_ca_cert_file,
                    "File with the trusted CA certificates for a failover lock with https URLs");
+  }
+
+  void declare_log(CLI::App& app) {
+    app.add_option("--log-level", flags_.log_level,
+                   "debug, info, warning, error or off (default: info)");
+    // Applied while parsing, so that an error about another flag has this format too.
+    app.add_option("--log-format", flags_.log_format,
+                   "text, or json for one JSON object per line (default: text)")
+        ->each(apply_log_format)
+        ->trigger_on_parse();
+  }
+
+  static void apply_log_format(const std::string& format) {
+    if (format == "json") {
+      server::use_json_log();
+    }
+  }
+
+  void declare_sentinel(CLI::App& app) {
+    app.add_option("--sentinel-name", flags_.sentinel_name,
+                   "NAME,…: act as a Redis Sentinel for these master names on the Redis ports; set "
+                   "it on all nodes (default: off)");
+    app.add_option("--sentinel-announce", flags_.sentinel_announce,
+                   "HOST or HOST:PORT at which Sentinel clients reach this node (default: from "
+                   "--redis and --redis-tls)");
   }
 
   void declare_etcd(CLI::App& app) {

@@ -168,6 +168,7 @@ ostraka_module(
     changes/change_json.h
     changes/group_state.h
     cluster/cluster_view.h
+    sentinel/sentinel_view.h
     command_table.h
     pubsub/keyspace_notifications.h
     pubsub/keyspace_notifier.h

@@ -121,6 +121,10 @@ class Server::Impl final : public ConnectionOwner {
     each_connection([](Connection& connection) { connection.end_if_drained(/*grace_over=*/true); });
   }
 
+  void disconnect_clients() {
+    each_connection([](Connection& connection) { connection.kill(); });
+  }
+
   void on_ended(std::uint64_t id) override {
     // The connection is on the call stack, so it is destroyed in a later turn.
     const auto found = connections_.find(id);
@@ -256,6 +260,8 @@ void Server::drain(base::Instant until, port::Closure on_drained) {
 }
 
 void Server::retire() { impl_->retire(); }
+
+void Server::disconnect_clients() { impl_->disconnect_clients(); }
 
 void Server::refresh_databases() { impl_->refresh_databases(); }
 

@@ -51,6 +51,7 @@ admin::NodeFacts Reporting::node_facts() const {
   facts.http_address = where.http;
   facts.redis_tls_address = where.redis_tls;
   facts.http_tls_address = where.http_tls;
+  facts.sentinel_announce = node_.options.sentinel_announce;
   facts.etcd_addresses = where.etcd;
   facts.process = node_.environment.process.sample();
   facts.free_disk_bytes = node_.environment.files.free_bytes().value_or(0);

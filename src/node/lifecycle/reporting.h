@@ -25,6 +25,7 @@ class Reporting final : public admin::StatusSource {
   // admin::StatusSource
   [[nodiscard]] bool is_ready() const override { return node_.is_ready(); }
   void append_metrics(base::MetricsText& out) const override;
+  [[nodiscard]] std::string flags_json() const override { return node_.options.flags_json; }
   void cluster_status(std::move_only_function<void(std::string)> on_done) override;
 
  private:

@@ -85,9 +85,15 @@ gateway::resp::Options RedisFrontEnd::server_options() {
 
 base::Status RedisFrontEnd::open() {
   const Environment& environment = node_.environment;
-  server_ =
-      std::make_unique<gateway::resp::Server>(environment.executor, environment.network,
-                                              node_.parts.standby->gate(), server_options(), info_);
+  gateway::resp::Options options = server_options();
+  if (!node_.options.sentinel_names.empty()) {
+    sentinel_ = std::make_unique<SentinelMonitor>(node_, channels_,
+                                                  [this] { server_->disconnect_clients(); });
+    options.sentinel = sentinel_.get();
+  }
+  server_ = std::make_unique<gateway::resp::Server>(environment.executor, environment.network,
+                                                    node_.parts.standby->gate(), std::move(options),
+                                                    info_);
   OSTRAKA_TRY(listen_for_clients(environment, *server_, node_.options.redis_listen,
                                  node_.options.redis_tls_listen, tls_address_));
   return open_cluster_addresses();
@@ -132,6 +138,7 @@ void RedisFrontEnd::drain(base::Instant deadline, std::move_only_function<void()
 void RedisFrontEnd::close() {
   cluster_addresses_.clear();
   server_.reset();
+  sentinel_.reset();
   change_streams_.reset();
   change_shards_.reset();
   invalidation_frames_.reset();
@@ -165,6 +172,9 @@ bool RedisFrontEnd::on_frame(model::NodeId from, peer::FrameType type, base::Byt
 void RedisFrontEnd::on_peer(model::NodeId peer, bool is_connected) {
   pubsub_frames_->on_peer(peer, is_connected);
   invalidation_frames_->on_peer(peer, is_connected);
+  if (sentinel_ != nullptr) {
+    sentinel_->on_peer(peer, is_connected);
+  }
 }
 
 void RedisFrontEnd::on_role(model::ShardId shard, bool is_leader) {
@@ -184,6 +194,9 @@ void RedisFrontEnd::tick() {
   tracking_lag_monitor_.tick(node_.replica(), node_.now());
   invalidation_frames_->tick();
   pubsub_frames_->tick();
+  if (sentinel_ != nullptr) {
+    sentinel_->tick();
+  }
   // Otherwise the first query, however late, would take a write in flight for the backlog of a
   // start.
   static_cast<void>(info_.is_catching_up());

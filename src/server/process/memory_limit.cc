@@ -1,5 +1,6 @@
 #include "server/process/memory_limit.h"
 
+#include "server/json_log.h"
 #include "server/run.h"
 
 #include <fmt/format.h>
@@ -130,10 +131,10 @@ MemorySizes scale_defaults(MemorySizes full, std::uint64_t limit_bytes) {
 }
 
 void exit_when_out_of_memory(const MemoryLimit& limit) {
-  const std::string line = fmt::format(
+  const std::string line = prepare_last_line(fmt::format(
       "ostraka: out of memory: an allocation failed with {} MiB available ({}); give the node more "
-      "memory (at least {} MiB) or lower --cache-mb, then start it again\n",
-      limit.bytes >> 20U, limit.source, kMemoryBytesMin >> 20U);
+      "memory (at least {} MiB) or lower --cache-mb, then start it again",
+      limit.bytes >> 20U, limit.source, kMemoryBytesMin >> 20U));
   out_of_memory_line_size = line.copy(out_of_memory_line.data(), out_of_memory_line.size());
   std::set_new_handler(exit_out_of_memory);
   install_crash_handler(SIGSEGV);

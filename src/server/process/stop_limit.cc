@@ -1,28 +1,35 @@
 #include "server/process/stop_limit.h"
 
+#include "server/json_log.h"
 #include "server/run.h"
 
 #include <unistd.h>
 
+#include <array>
 #include <csignal>
-#include <string_view>
+#include <string>
 #include <tuple>
 
 namespace ostraka::server {
 namespace {
 
+// Formatted in advance, and without a destructor: the alarm may come while the process exits.
+std::array<char, 256> late_stop_line;
+std::size_t late_stop_line_size = 0;
+
 // Uses only async-signal-safe calls.
 void end_now(int /*signal*/) {
-  constexpr std::string_view kLine =
-      "stopped without a final checkpoint: the disk did not respond in time; the write-ahead log "
-      "holds the same data\n";
-  std::ignore = ::write(STDERR_FILENO, kLine.data(), kLine.size());
+  std::ignore = ::write(STDERR_FILENO, late_stop_line.data(), late_stop_line_size);
   ::_exit(static_cast<int>(ExitCode::stopped));
 }
 
 }  // namespace
 
 void limit_shutdown_time(unsigned seconds) {
+  const std::string line = prepare_last_line(
+      "stopped without a final checkpoint: the disk did not respond in time; the write-ahead log "
+      "holds the same data");
+  late_stop_line_size = line.copy(late_stop_line.data(), late_stop_line.size());
   std::ignore = std::signal(SIGALRM, end_now);
   ::alarm(seconds);
 }

@@ -36,6 +36,7 @@ Connection::Connection(ServerContext& server, SlotPool& pool, ConnectionOwner& o
   client_.local_address = server_.address;
   become_default_user(server_, client_);
   client_.subscriptions.listener = &pushes_;
+  client_.subscriptions.listener->uses_tls = socket_.uses_tls();
   client_.watcher = &pushes_;
   client_.subscriber = &tracker_;
   client_.replica_link = this;

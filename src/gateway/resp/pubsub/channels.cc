@@ -124,6 +124,12 @@ std::uint64_t Channels::deliver_locally(const codec::PublishedMessage& message) 
   });
 }
 
+void Channels::deliver_sentinel_event(const codec::PublishedMessage& message, bool uses_tls) {
+  deliver_to(message, [uses_tls](const ChannelListener& listener, bool /*by_pattern*/) {
+    return listener.cluster == nullptr && listener.uses_tls == uses_tls;
+  });
+}
+
 void Channels::deliver_to_cluster(model::KeyspaceId keyspace,
                                   const codec::PublishedMessage& message) {
   deliver_to(message, [keyspace](const ChannelListener& listener, bool /*by_pattern*/) {

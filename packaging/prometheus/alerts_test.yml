@@ -1,0 +1,372 @@
+# Run with: promtool test rules alerts_test.yml
+# In each test, only the instance "broken" must fire, and not before the rule's `for` has passed.
+rule_files: [alerts.yml]
+evaluation_interval: 1m
+tests:
+  - name: OstrakaNodeDown
+    interval: 1m
+    input_series:
+      - series: 'up{job="ostraka-other", instance="healthy"}'
+        values: 1+0x40
+      - series: 'up{job="ostraka", instance="broken"}'
+        values: 0+0x40
+    alert_rule_test:
+      - {eval_time: 1m, alertname: OstrakaNodeDown}
+      - eval_time: 8m
+        alertname: OstrakaNodeDown
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ostraka, instance: broken}
+            exp_annotations:
+              summary: Prometheus cannot scrape broken
+              runbook: docs/guides/troubleshooting.md#node-down
+
+  - name: OstrakaNoLeader
+    interval: 1m
+    input_series:
+      - series: 'ostraka_leader_known{job="ostraka-other", instance="healthy"}'
+        values: 1+0x40
+      - series: 'ostraka_leader_known{job="ostraka", instance="broken"}'
+        values: 0+0x40
+    alert_rule_test:
+      - {eval_time: 0m, alertname: OstrakaNoLeader}
+      - eval_time: 7m
+        alertname: OstrakaNoLeader
+        exp_alerts:
+          - exp_labels: {severity: critical, job: ostraka, instance: broken}
+            exp_annotations:
+              summary: broken knows no leader of the meta shard
+              runbook: docs/guides/troubleshooting.md#no-leader
+
+  - name: OstrakaShardsWithoutLeader
+    interval: 1m
+    input_series:
+      - series: 'ostraka_shards_without_leader{job="ostraka-other", instance="healthy"}'
+        values: 0+0x40
+      - series: 'ostraka_shards_without_leader{job="ostraka", instance="broken"}'
+        values: 2+0x40
+    alert_rule_test:
+      - {eval_time: 1m, alertname: OstrakaShardsWithoutLeader}
+      - eval_time: 8m
+        alertname: OstrakaShardsWithoutLeader
+        exp_alerts:
+          - exp_labels: {severity: critical, job: ostraka}
+            exp_annotations:
+              summary: Shards of ostraka have no leader
+              runbook: docs/guides/troubleshooting.md#shards-without-a-leader
+
+  - name: OstrakaShardsUnderReplicated
+    interval: 1m
+    input_series:
+      - series: 'ostraka_shards_under_replicated{job="ostraka-other", instance="healthy"}'
+        values: 0+0x40
+      - series: 'ostraka_shards_under_replicated{job="ostraka", instance="broken"}'
+        values: 2+0x40
+    alert_rule_test:
+      - {eval_time: 14m, alertname: OstrakaShardsUnderReplicated}
+      - eval_time: 21m
+        alertname: OstrakaShardsUnderReplicated
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ostraka}
+            exp_annotations:
+              summary: Shards of ostraka have too few replicas
+              runbook: docs/guides/troubleshooting.md#under-replicated-shards
+
+  - name: OstrakaShardsShortOfBackups
+    interval: 1m
+    input_series:
+      - series: 'ostraka_shards_short_of_backups{job="ostraka-other", instance="healthy"}'
+        values: 0+0x40
+      - series: 'ostraka_shards_short_of_backups{job="ostraka", instance="broken"}'
+        values: 1+0x40
+    alert_rule_test:
+      - {eval_time: 4m, alertname: OstrakaShardsShortOfBackups}
+      - eval_time: 11m
+        alertname: OstrakaShardsShortOfBackups
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ostraka}
+            exp_annotations:
+              summary: Shards of ostraka have too few in-sync backups
+              runbook: docs/guides/troubleshooting.md#shards-short-of-backups
+
+  - name: OstrakaWritesLost
+    interval: 1m
+    input_series:
+      - series: 'ostraka_lost_writes_total{job="ostraka-other", instance="healthy"}'
+        values: 7+0x40
+      - series: 'ostraka_lost_writes_total{job="ostraka", instance="broken"}'
+        values: 7+1x40
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: OstrakaWritesLost
+        exp_alerts:
+          - exp_labels: {severity: critical, job: ostraka, instance: broken}
+            exp_annotations:
+              summary: A failover lost writes that broken had acknowledged
+              runbook: docs/guides/troubleshooting.md#lost-writes
+
+  - name: OstrakaDiskFull
+    interval: 1m
+    input_series:
+      - series: 'ostraka_disk_full{job="ostraka-other", instance="healthy"}'
+        values: 0+0x40
+      - series: 'ostraka_disk_full{job="ostraka", instance="broken"}'
+        values: 1+0x40
+    alert_rule_test:
+      - {eval_time: 0m, alertname: OstrakaDiskFull}
+      - eval_time: 7m
+        alertname: OstrakaDiskFull
+        exp_alerts:
+          - exp_labels: {severity: critical, job: ostraka, instance: broken}
+            exp_annotations:
+              summary: The disk of broken is full
+              runbook: docs/guides/troubleshooting.md#disk-full
+
+  - name: OstrakaDiskFillingUp
+    interval: 1m
+    input_series:
+      - series: 'ostraka_disk_free_bytes{job="ostraka-other", instance="healthy"}'
+        values: 100000-100x40
+      - series: 'ostraka_disk_free_bytes{job="ostraka", instance="broken"}'
+        values: 100000-500x40
+    alert_rule_test:
+      - {eval_time: 29m, alertname: OstrakaDiskFillingUp}
+      - eval_time: 36m
+        alertname: OstrakaDiskFillingUp
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ostraka, instance: broken}
+            exp_annotations:
+              summary: The disk of broken will be full within six hours
+              runbook: docs/guides/troubleshooting.md#disk-filling-up
+
+  - name: OstrakaDiskSlow
+    interval: 1m
+    input_series:
+      - series: 'ostraka_disk_slow{job="ostraka-other", instance="healthy"}'
+        values: 0+0x40
+      - series: 'ostraka_disk_slow{job="ostraka", instance="broken"}'
+        values: 1+0x40
+    alert_rule_test:
+      - {eval_time: 4m, alertname: OstrakaDiskSlow}
+      - eval_time: 11m
+        alertname: OstrakaDiskSlow
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ostraka, instance: broken}
+            exp_annotations:
+              summary: The disk of broken is too slow for it to lead
+              runbook: docs/guides/troubleshooting.md#disk-slow
+
+  - name: OstrakaDataDamaged by ostraka_data_damaged
+    interval: 1m
+    input_series:
+      - series: 'ostraka_data_damaged{job="ostraka-other", instance="healthy"}'
+        values: 0+0x40
+      - series: 'ostraka_data_damaged{job="ostraka", instance="broken"}'
+        values: 1+0x40
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: OstrakaDataDamaged
+        exp_alerts:
+          - exp_labels: {severity: critical, job: ostraka, instance: broken}
+            exp_annotations:
+              summary: broken has found damaged data
+              runbook: docs/guides/troubleshooting.md#data-damaged
+
+  - name: OstrakaDataDamaged by ostraka_scrub_damages_total
+    interval: 1m
+    input_series:
+      - series: 'ostraka_scrub_damages_total{job="ostraka-other", instance="healthy"}'
+        values: 3+0x40
+      - series: 'ostraka_scrub_damages_total{job="ostraka", instance="broken"}'
+        values: 3+1x40
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: OstrakaDataDamaged
+        exp_alerts:
+          - exp_labels: {severity: critical, job: ostraka, instance: broken}
+            exp_annotations:
+              summary: broken has found damaged data
+              runbook: docs/guides/troubleshooting.md#data-damaged
+
+  - name: OstrakaReplicasDiffer by ostraka_replicas_diverged
+    interval: 1m
+    input_series:
+      - series: 'ostraka_replicas_diverged{job="ostraka-other", instance="healthy"}'
+        values: 0+0x40
+      - series: 'ostraka_replicas_diverged{job="ostraka", instance="broken"}'
+        values: 1+0x40
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: OstrakaReplicasDiffer
+        exp_alerts:
+          - exp_labels: {severity: critical, job: ostraka, instance: broken}
+            exp_annotations:
+              summary: Replicas on broken differ from the other replicas
+              runbook: docs/guides/troubleshooting.md#replicas-differ
+
+  - name: OstrakaReplicasDiffer by ostraka_replicas_disputed
+    interval: 1m
+    input_series:
+      - series: 'ostraka_replicas_disputed{job="ostraka-other", instance="healthy"}'
+        values: 0+0x40
+      - series: 'ostraka_replicas_disputed{job="ostraka", instance="broken"}'
+        values: 1+0x40
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: OstrakaReplicasDiffer
+        exp_alerts:
+          - exp_labels: {severity: critical, job: ostraka, instance: broken}
+            exp_annotations:
+              summary: Replicas on broken differ from the other replicas
+              runbook: docs/guides/troubleshooting.md#replicas-differ
+
+  - name: OstrakaReplicaRetained
+    interval: 1m
+    input_series:
+      - series: 'ostraka_replicas_kept{job="ostraka-other", instance="healthy"}'
+        values: 0+0x40
+      - series: 'ostraka_replicas_kept{job="ostraka", instance="broken"}'
+        values: 1+0x40
+    alert_rule_test:
+      - {eval_time: 14m, alertname: OstrakaReplicaRetained}
+      - eval_time: 21m
+        alertname: OstrakaReplicaRetained
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ostraka, instance: broken}
+            exp_annotations:
+              summary: broken retains what may be the last replica of a shard
+              runbook: docs/guides/troubleshooting.md#replica-retained
+
+  - name: OstrakaClockWrong
+    interval: 1m
+    input_series:
+      - series: 'ostraka_clock_fenced{job="ostraka-other", instance="healthy"}'
+        values: 0+0x40
+      - series: 'ostraka_clock_fenced{job="ostraka", instance="broken"}'
+        values: 1+0x40
+    alert_rule_test:
+      - {eval_time: 4m, alertname: OstrakaClockWrong}
+      - eval_time: 11m
+        alertname: OstrakaClockWrong
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ostraka, instance: broken}
+            exp_annotations:
+              summary: The clock of broken differs from the majority
+              runbook: docs/guides/troubleshooting.md#clock-wrong
+
+  - name: OstrakaCertificateExpiring
+    interval: 1m
+    input_series:
+      - series: 'ostraka_tls_certificate_end_seconds{job="ostraka-other", instance="healthy"}'
+        values: 2700000+0x40
+      - series: 'ostraka_tls_certificate_end_seconds{job="ostraka", instance="broken"}'
+        values: 2500000+0x40
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: OstrakaCertificateExpiring
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ostraka, instance: broken}
+            exp_annotations:
+              summary: The certificate of broken expires within 30 days
+              runbook: docs/guides/troubleshooting.md#certificate-expiring
+
+  - name: OstrakaOverloaded
+    interval: 1m
+    input_series:
+      - series: 'ostraka_router_busy_total{job="ostraka-other", instance="healthy"}'
+        values: 50+0x40
+      - series: 'ostraka_router_busy_total{job="ostraka", instance="broken"}'
+        values: 50+10x40
+    alert_rule_test:
+      - {eval_time: 9m, alertname: OstrakaOverloaded}
+      - eval_time: 16m
+        alertname: OstrakaOverloaded
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ostraka, instance: broken}
+            exp_annotations:
+              summary: broken keeps rejecting requests with BUSY
+              runbook: docs/guides/troubleshooting.md#overloaded
+
+  - name: OstrakaEventLoopSaturated
+    interval: 1m
+    input_series:
+      - series: 'ostraka_reactor_busy_seconds_total{job="ostraka-other", instance="healthy"}'
+        values: 0+40x40
+      - series: 'ostraka_reactor_busy_seconds_total{job="ostraka", instance="broken"}'
+        values: 0+58x40
+    alert_rule_test:
+      - {eval_time: 14m, alertname: OstrakaEventLoopSaturated}
+      - eval_time: 21m
+        alertname: OstrakaEventLoopSaturated
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ostraka, instance: broken}
+            exp_annotations:
+              summary: An event loop of broken is saturated
+              runbook: docs/guides/troubleshooting.md#event-loop-saturated
+
+  - name: OstrakaStandbyFailing
+    interval: 1m
+    input_series:
+      - series: 'ostraka_standby_error{job="ostraka-other", instance="healthy"}'
+        values: 0+0x40
+      - series: 'ostraka_standby_error{job="ostraka", instance="broken"}'
+        values: 1+0x40
+    alert_rule_test:
+      - {eval_time: 4m, alertname: OstrakaStandbyFailing}
+      - eval_time: 11m
+        alertname: OstrakaStandbyFailing
+        exp_alerts:
+          - exp_labels: {severity: critical, job: ostraka, instance: broken}
+            exp_annotations:
+              summary: Standby replication of ostraka reports an error
+              runbook: docs/guides/troubleshooting.md#standby-failing
+
+  - name: OstrakaStandbyLagging
+    interval: 1m
+    input_series:
+      - series: 'ostraka_standby_lag_seconds{job="ostraka-other", instance="healthy"}'
+        values: 5+0x40
+      - series: 'ostraka_standby_lag_seconds{job="ostraka", instance="broken"}'
+        values: 90+0x40
+    alert_rule_test:
+      - {eval_time: 9m, alertname: OstrakaStandbyLagging}
+      - eval_time: 16m
+        alertname: OstrakaStandbyLagging
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ostraka, instance: broken}
+            exp_annotations:
+              summary: The standby of ostraka is over a minute behind
+              runbook: docs/guides/troubleshooting.md#standby-lagging
+
+  - name: OstrakaSiteLagging
+    interval: 1m
+    input_series:
+      - series: 'ostraka_site_lag_seconds{job="ostraka-other", instance="healthy"}'
+        values: 5+0x40
+      - series: 'ostraka_site_lag_seconds{job="ostraka", instance="broken"}'
+        values: 90+0x40
+    alert_rule_test:
+      - {eval_time: 9m, alertname: OstrakaSiteLagging}
+      - eval_time: 16m
+        alertname: OstrakaSiteLagging
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ostraka, instance: broken}
+            exp_annotations:
+              summary: A keyspace of ostraka is over a minute behind another site
+              runbook: docs/guides/troubleshooting.md#site-lagging
+
+  - name: OstrakaAntiEntropyStalled
+    interval: 1m
+    input_series:
+      - series: 'ostraka_leaderless_unrepaired_seconds{job="ostraka-other", instance="healthy"}'
+        values: 5+0x40
+      - series: 'ostraka_leaderless_unrepaired_seconds{job="ostraka", instance="broken"}'
+        values: 900+0x40
+    alert_rule_test:
+      - {eval_time: 9m, alertname: OstrakaAntiEntropyStalled}
+      - eval_time: 16m
+        alertname: OstrakaAntiEntropyStalled
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ostraka, instance: broken}
+            exp_annotations:
+              summary: A leaderless keyspace on broken is not being repaired
+              runbook: docs/guides/troubleshooting.md#anti-entropy-stalled

@@ -1,0 +1,37 @@
+// Runs ioredis with Sentinel: sentinel.js PASSWORD PORT... For each line on stdin, it writes that
+// key, reads it at a replica, and prints the port of the node that took the write.
+"use strict";
+const assert = require("node:assert/strict");
+const readline = require("node:readline");
+const Redis = require("ioredis");
+
+async function main() {
+  const [password, ...ports] = process.argv.slice(2);
+  const options = {
+    name: "mymaster",
+    sentinels: ports.map((port) => ({host: "127.0.0.1", port: Number(port)})),
+    password,
+    sentinelPassword: password,
+    maxRetriesPerRequest: null,
+  };
+  const master = new Redis({...options, failoverDetector: true});
+  const replica = new Redis({...options, role: "slave", enableReadyCheck: false});
+  for (const client of [master, replica]) {
+    client.on("error", () => {});  // a broken connection; the client reconnects
+  }
+  for await (const key of readline.createInterface({input: process.stdin})) {
+    try {
+      await master.set(key, "ioredis");
+      assert.equal(await replica.get(key), "ioredis");
+      console.log((await master.info("server")).match(/tcp_port:(\d+)/)[1]);
+    } catch (error) {
+      if (error instanceof assert.AssertionError) {
+        throw error;
+      }
+      console.log(error.message);
+    }
+  }
+  process.exit(0);
+}
+
+main();
