@@ -102,7 +102,10 @@ ostraka_module(
     state/lifetime.cc
     types/list/list.cc
     types/list/list_operations.cc
+    types/list/list_scan.cc
     types/list/list_search.cc
+    types/list/list_segments.cc
+    types/list/segment_cursor.cc
     state/live_keys.cc
     types/collection/live_members.cc
     types/stream/stream.cc
@@ -246,6 +249,9 @@ ostraka_module(
     types/list/list.h
     types/list/list_arguments.h
     types/list/list_operations.h
+    types/list/list_scan.h
+    types/list/list_segments.h
+    types/list/segment_cursor.h
     state/live_keys.h
     types/collection/live_members.h
     state/stored_keys.h
@@ -307,6 +313,7 @@ ostraka_module(
     key_count_test.cc
     changes/key_changes_test.cc
     types/list/list_test.cc
+    types/list/long_list_test.cc
     reshard/merge_test.cc
     state/cluster_version_test.cc
     types/collection/collection_model_test.cc

@@ -21,6 +21,7 @@
 #include "kv/state/state_hash.h"
 #include "kv/state/stored_keys.h"
 #include "kv/txn/participant.h"
+#include "kv/types/list/list_segments.h"
 
 #include <algorithm>
 #include <optional>
@@ -129,6 +130,7 @@ class StateMachine::Impl {
   }
 
   ShardState state;
+  ListSegments list_segments{state};
   Operations operations;
   TxnParticipant steps;
   Sessions sessions;
@@ -167,6 +169,7 @@ void StateMachine::prefetch(std::span<const port::LogEntry> entries) {
 base::Status StateMachine::read(base::ByteView encoded_command, std::string& results,
                                 ReadClock* clock, IntentCheck locked) {
   const std::size_t size = results.size();
+  const std::uint64_t segment_uses = impl_->list_segments.uses();
   base::Status status = impl_->read(encoded_command, results, clock, locked);
   if (!status.has_value()) {
     results.resize(size);
@@ -176,6 +179,10 @@ base::Status StateMachine::read(base::ByteView encoded_command, std::string& res
   }
   if (impl_->state.is_memory_released) [[unlikely]] {
     impl_->state.buffer.elements.cache().clear();
+    // Only the read that filled them may drop the segments, because it continues from them.
+    if (status.has_value() && impl_->list_segments.uses() != segment_uses) {
+      impl_->list_segments.forget_rows();
+    }
   }
   return status;
 }
@@ -316,6 +323,7 @@ std::size_t StateMachine::waiting_bytes() const { return impl_->state.buffer.wai
 void StateMachine::trim_to_budget() {
   impl_->state.buffer.cache.shrink_to_budget();
   impl_->state.buffer.elements.cache().shrink_to_budget();
+  impl_->list_segments.trim();
 }
 
 bool StateMachine::collect_garbage(std::size_t max_keys) {

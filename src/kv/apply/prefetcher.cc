@@ -8,6 +8,7 @@
 #include "kv/txn/plain_commands.h"
 #include "kv/types/collection/collection.h"
 #include "kv/types/collection/collection_operations.h"
+#include "kv/types/list/list_segments.h"
 #include "kv/types/string/string_form.h"
 #include "port/engine_cache.h"
 
@@ -92,9 +93,12 @@ void visit_operations(base::ByteView command, Visit visit) {
 
 void Prefetcher::read_for(std::span<const port::LogEntry> entries) {
   const port::EngineCache* const cache = state_.engine.cache();
-  if (cache == nullptr || !cache->may_miss() || !state_.buffer.check_epoch().has_value()) {
+  may_miss_ = cache != nullptr && cache->may_miss();
+  if (cache == nullptr || (!may_miss_ && !state_.list_segments->has_long_list) ||
+      !state_.buffer.check_epoch().has_value()) {
     return;
   }
+  has_unfinished_list_ = false;
   const port::EngineCacheCounters counters = cache->counters();
   const std::uint64_t accesses = counters.fetches + counters.blocking_reads;
   if (std::exchange(disk_accesses_, accesses) != accesses) {
@@ -155,6 +159,16 @@ void Prefetcher::read_for(const Operation& operation) {
   reads_old_values_ = reads_old_values_ || operation.code == OpCode::retain_history;
   // A key of another shard must not enter this shard's cache, which would not see its writes.
   if (reads_nothing(operation) || !state_.meta.extent.holds(operation)) {
+    return;
+  }
+  // Never sampled, because apply cannot pause in a long scan.
+  if (scans_long_list(operation)) {
+    state_.list_segments->is_prefetching = true;
+    has_unfinished_list_ = has_unfinished_list_ || !dry_run(operation);
+    state_.list_segments->is_prefetching = false;
+    return;
+  }
+  if (!may_miss_) {
     return;
   }
   if (state_.meta.extent.is_multi_leader()) {
@@ -242,8 +256,20 @@ bool Prefetcher::is_dry_run_due() {
   return !is_sampling_ || warm_dry_runs_ % kWarmDryRunInterval == 0;
 }
 
+bool Prefetcher::scans_long_list(const Operation& operation) {
+  LiveRecord live;
+  if (!codec::is_on_lists(operation.code) || (operation.flags & codec::kListLong) == 0 ||
+      !keys_.find(operation.keyspace, operation.key, live).value_or(false) ||
+      live.type != static_cast<std::uint8_t>(codec::DataType::list) ||
+      !is_row_encoded(live.value)) {
+    return false;
+  }
+  const base::Result<CollectionHeader> header = decode_collection_header(live.value);
+  return header.has_value() && header->size > state_.options.lists.segmented_above;
+}
+
 // The operations of a batch share the overlay, so that each pop of a queue reaches further.
-void Prefetcher::dry_run(const Operation& operation) {
+bool Prefetcher::dry_run(const Operation& operation) {
   Overlay& overlay = overlay_.has_value() ? *overlay_ : overlay_.emplace(state_);
   Elements& elements = state_.buffer.elements;
   // A dry run saves no old versions and records no changes, so it would not read the old rows.
@@ -272,6 +298,7 @@ void Prefetcher::dry_run(const Operation& operation) {
     overlay_.reset();  // it holds half of an operation
     read_members(operation);
   }
+  return status.has_value();
 }
 
 void Prefetcher::read_named(base::ByteView command) {

@@ -3,6 +3,7 @@
 //
 // The keys of an operation are looked up directly. Its other reads, such as the rows of a large
 // collection, are found by a dry run. A read that is not foreseen is still correct; it blocks.
+// The scan of a long list also runs here, where it can pause (types/list/segment_cursor.h).
 // Design: docs/design/0040.
 //
 // Invariant: no effect except on caches. Replicas prefetch at different times, or not at all.
@@ -51,17 +52,21 @@ class Prefetcher {
   void read_member_cells(const Operation& operation);
   void read_members(const Operation& operation);
   [[nodiscard]] bool is_dry_run_due();
-  void dry_run(const Operation& operation);
+  [[nodiscard]] bool scans_long_list(const Operation& operation);
+  // Returns false if the operation did not reach its end.
+  bool dry_run(const Operation& operation);
 
   ShardState& state_;
   Operations& operations_;
   Sessions& sessions_;
   LiveKeys keys_;
-  bool reads_old_values_ = false;    // even a blind write reads its key
-  std::optional<Overlay> overlay_;   // only within read_for()
-  std::uint64_t disk_accesses_ = 0;  // of the engine, at the last read_for()
-  std::uint64_t warm_dry_runs_ = 0;  // that were due since the engine last needed the disk
-  bool is_sampling_ = false;         // for a whole batch, however many dry runs it needs
+  bool reads_old_values_ = false;     // even a blind write reads its key
+  std::optional<Overlay> overlay_;    // only within read_for()
+  std::uint64_t disk_accesses_ = 0;   // of the engine, at the last read_for()
+  std::uint64_t warm_dry_runs_ = 0;   // that were due since the engine last needed the disk
+  bool is_sampling_ = false;          // for a whole batch, however many dry runs it needs
+  bool may_miss_ = false;             // otherwise only long lists are read
+  bool has_unfinished_list_ = false;  // the batch needs another run anyway
   std::string scratch_;
 };
 

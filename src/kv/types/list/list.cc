@@ -1,12 +1,16 @@
 #include "kv/types/list/list.h"
 
 #include "base/assert.h"
-#include "kv/apply/operations.h"
 
-#include <algorithm>
-#include <utility>
+#include <cstddef>
 
 namespace ostraka::kv {
+namespace {
+
+// A removal of more items does not read each again, which would take most of its time.
+constexpr std::size_t kCheckedRemovalsMax = 4096;
+
+}  // namespace
 
 base::Result<List::Found> List::open(model::KeyspaceId keyspace, base::ByteView key) {
   OSTRAKA_ASSIGN(const Found found, items_.open(keyspace, key));
@@ -57,16 +61,18 @@ ElementIterator List::iter(Direction direction) const {
   return {items_, Part::items, direction, list_positions::at(first_), list_positions::at(end_)};
 }
 
-base::Result<std::optional<std::string>> List::position_at(std::uint64_t index) const {
-  OSTRAKA_ASSERT(index < size(), "the item exists");
-  const std::uint64_t steps = std::min(index, size() - 1 - index);
-  if (!is_dense() && steps > kElementsMax) {
-    return std::optional<std::string>();
-  }
-  return find_position(index);
+ElementIterator List::iter(base::ByteView lower, base::ByteView upper, Direction direction) const {
+  return {items_, Part::items, direction, lower, upper};
+}
+
+RowRange List::row_range(Direction direction) const {
+  return {.lower = rows() + list_positions::at(first_),
+          .upper = rows() + list_positions::at(end_),
+          .forward = direction == Direction::forward};
 }
 
 base::Result<std::string> List::find_position(std::uint64_t index) const {
+  OSTRAKA_ASSERT(index < size(), "the item exists");
   if (is_dense()) {
     return list_positions::at(first_ + index);
   }
@@ -125,9 +131,13 @@ base::Status List::remove(const std::vector<Item>& items) {
   for (const auto& [place, index] : items) {
     items_.set_list_index(index);
     const bool was_dense = is_dense();
-    OSTRAKA_ASSIGN(const bool was_there, items_.remove(Part::items, place));
-    if (!was_there) {
-      return base::fail(base::ErrorCode::corruption, "an item of a list is missing");
+    if (items.size() > kCheckedRemovalsMax) {
+      items_.remove_known(Part::items, place);
+    } else {
+      OSTRAKA_ASSIGN(const bool was_there, items_.remove(Part::items, place));
+      if (!was_there) {
+        return base::fail(base::ErrorCode::corruption, "an item of a list is missing");
+      }
     }
     ends_changed_ = true;
     if (list_positions::is_inserted(place)) {

@@ -39,9 +39,11 @@ class List {
   [[nodiscard]] base::Status commit(model::LogIndex index);
 
   [[nodiscard]] std::uint64_t size() const { return items_.size(); }
-  // Requires index < size(). None if the search would take too many steps.
-  [[nodiscard]] base::Result<std::optional<std::string>> position_at(std::uint64_t index) const;
-  // As position_at(), however many steps it takes.
+  [[nodiscard]] bool is_row_encoded() const { return items_.is_row_encoded(); }
+  // The prefix of the items' rows, and their range. Both require is_row_encoded().
+  [[nodiscard]] std::string rows() const { return items_.rows_of(Part::items); }
+  [[nodiscard]] RowRange row_range(Direction direction) const;
+  // Requires index < size(). Takes any number of steps; ListScan::position_at() has a limit.
   [[nodiscard]] base::Result<std::string> find_position(std::uint64_t index) const;
   // The position that the iterator reaches after `steps`. Requires that the item exists.
   [[nodiscard]] static base::Result<std::string> position_after(ElementIterator iter,
@@ -53,6 +55,9 @@ class List {
   // Iterates from an item in either direction. A write invalidates the iterator.
   [[nodiscard]] ElementIterator iter(base::ByteView place, Direction direction) const;
   [[nodiscard]] ElementIterator iter(Direction direction) const;
+  // The positions [lower, upper).
+  [[nodiscard]] ElementIterator iter(base::ByteView lower, base::ByteView upper,
+                                     Direction direction) const;
 
   [[nodiscard]] base::Status push(Side side, base::ByteView value);
   [[nodiscard]] base::Status set(const Item& item, base::ByteView value);

@@ -5,6 +5,8 @@
 #include "kv/apply/operation_flags.h"
 #include "kv/apply/operations.h"
 #include "kv/types/list/list_arguments.h"
+#include "kv/types/list/list_scan.h"
+#include "kv/types/list/list_segments.h"
 
 #include <algorithm>
 #include <iterator>
@@ -35,7 +37,7 @@ base::Result<std::vector<List::Item>> outermost(const List& list, Direction dire
   return places;
 }
 
-// The values from `place` on. None if they exceed the limits of one operation.
+// The values from `place` on. None if they exceed the limit in bytes.
 base::Result<std::optional<std::vector<std::string>>> values_from(const List& list,
                                                                   base::ByteView place,
                                                                   std::uint64_t count) {
@@ -44,7 +46,7 @@ base::Result<std::optional<std::vector<std::string>>> values_from(const List& li
   ElementIterator iter = list.iter(place, Direction::forward);
   for (; values.size() < count && iter.valid(); iter.next()) {
     bytes += values.emplace_back(iter.value()).size();
-    if (bytes > kResultBytesMax || values.size() > kElementsMax) {
+    if (bytes > kResultBytesMax) {
       return std::optional<std::vector<std::string>>();
     }
   }
@@ -90,26 +92,18 @@ base::Status ListOperations::range(const Operation& operation, Writer& out) {
     out.array(0);
     return {};
   }
-  OSTRAKA_ASSIGN(const auto place, list.position_at(span.first));
-  if (!place.has_value() || span.count > kElementsMax) {
-    out.failure(Failure::too_many_elements);
-    return {};
-  }
   items_.clear();
-  Writer items(items_);
-  std::uint32_t count = 0;
-  ElementIterator iter = list.iter(*place, Direction::forward);
-  for (; count < span.count && iter.valid() && items_.size() <= kResultBytesMax; iter.next()) {
-    items.bytes(iter.value());
-    ++count;
-  }
-  OSTRAKA_TRY(iter.status());
-  if (items_.size() > kResultBytesMax) {
+  ListScan scan(keys_.state(), list, operation);
+  OSTRAKA_ASSIGN(const bool fits, scan.append_values(span, items_));
+  if (fits) {
+    out.array(static_cast<std::uint32_t>(span.count));
+    out.raw(items_);
+  } else {
     out.failure(Failure::too_many_elements);
-    return {};
   }
-  out.array(count);
-  out.raw(items_);
+  if (items_.capacity() > kScanBytesMax) {
+    std::string().swap(items_);
+  }
   return {};
 }
 
@@ -124,7 +118,8 @@ base::Status ListOperations::at_index(const Operation& operation, Writer& out) {
     out.nil();
     return {};
   }
-  OSTRAKA_ASSIGN(const auto place, list.position_at(*index));
+  ListScan scan(keys_.state(), list, operation);
+  OSTRAKA_ASSIGN(const auto place, scan.position_at(*index));
   if (!place.has_value()) {
     out.failure(Failure::too_many_elements);
     return {};
@@ -149,6 +144,10 @@ base::Status ListOperations::push(const Operation& operation, Writer& out) {
   for (base::ByteView value; values.next(value);) {
     OSTRAKA_TRY(list.push(side_of(operation), value));
   }
+  if (ListSegments* const segments = keys_.state().list_segments;
+      list.size() > limits().segmented_above && segments != nullptr) {
+    segments->has_long_list = true;
+  }
   out.integer(static_cast<std::int64_t>(list.size()));
   return list.commit(index_);
 }
@@ -157,7 +156,7 @@ base::Result<std::optional<std::uint32_t>> ListOperations::take(List& list, Side
                                                                 std::uint64_t count) {
   count = std::min(count, list.size());
   items_.clear();
-  if (count > kElementsMax) {
+  if (count > limits().items_max) {
     return std::optional<std::uint32_t>();
   }
   Writer items(items_);
@@ -165,11 +164,10 @@ base::Result<std::optional<std::uint32_t>> ListOperations::take(List& list, Side
   const Direction direction = side == Side::left ? Direction::forward : Direction::reverse;
   if (count == 1) {  // the position is known, so no scan is needed
     const std::uint64_t index = index_at_end(list, direction, 0);
-    OSTRAKA_ASSIGN(auto place, list.position_at(index));
-    OSTRAKA_ASSERT(place.has_value(), "an end of the list is reached in zero steps");
-    OSTRAKA_ASSIGN(const base::ByteView value, list.value_at(*place));
+    OSTRAKA_ASSIGN(std::string place, list.find_position(index));
+    OSTRAKA_ASSIGN(const base::ByteView value, list.value_at(place));
     items.bytes(value);
-    places.push_back({*std::move(place), index});
+    places.push_back({std::move(place), index});
   } else {
     ElementIterator iter = list.iter(direction);
     for (; places.size() < count && iter.valid(); iter.next()) {
@@ -277,10 +275,18 @@ base::Status ListOperations::trim(const Operation& operation, Writer& out) {
   }
   const Span kept = span_of(operation, list.size());
   const std::uint64_t removed = list.size() - kept.count;
+  if (std::min(kept.count, removed) > limits().items_max) {
+    out.failure(Failure::too_many_elements);
+    return {};
+  }
   if (kept.count < removed) {
     std::optional<std::vector<std::string>> values(std::in_place);
     if (kept.count > 0) {
-      OSTRAKA_ASSIGN(const auto place, list.position_at(kept.first));
+      ListScan scan(keys_.state(), list, operation);
+      OSTRAKA_ASSIGN(const auto place, scan.position_at(kept.first));
+      if (scan.has_prefetched()) {
+        return {};
+      }
       values.reset();
       if (place.has_value()) {
         OSTRAKA_ASSIGN(values, values_from(list, *place, kept.count));
@@ -291,9 +297,6 @@ base::Status ListOperations::trim(const Operation& operation, Writer& out) {
       return {};
     }
     OSTRAKA_TRY(list.assign(*values));
-  } else if (removed > kElementsMax) {
-    out.failure(Failure::too_many_elements);
-    return {};
   } else {
     const std::uint64_t right = removed - kept.first;
     OSTRAKA_ASSIGN(const auto first, outermost(list, Direction::forward, kept.first));
@@ -321,9 +324,13 @@ base::Status ListOperations::set(const Operation& operation, Writer& out) {
     out.nil();
     return {};
   }
-  OSTRAKA_ASSIGN(const auto place, list.position_at(*index));
+  ListScan scan(keys_.state(), list, operation);
+  OSTRAKA_ASSIGN(const auto place, scan.position_at(*index));
   if (!place.has_value()) {
     out.failure(Failure::too_many_elements);
+    return {};
+  }
+  if (scan.has_prefetched()) {
     return {};
   }
   OSTRAKA_TRY(list.set({*place, *index}, operation.value));

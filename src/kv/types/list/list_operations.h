@@ -52,6 +52,8 @@ class ListOperations {
   [[nodiscard]] static base::Result<bool> insert_renumbering(List& list, base::ByteView behind,
                                                              base::ByteView value);
 
+  [[nodiscard]] const ListLimits& limits() const { return keys_.state().options.lists; }
+
   LiveKeys& keys_;
   model::LogIndex index_;
   std::string items_;

@@ -4,10 +4,13 @@
 #include "kv/apply/operations.h"
 #include "kv/types/list/list_arguments.h"
 #include "kv/types/list/list_operations.h"
+#include "kv/types/list/list_scan.h"
 #include "kv/types/string/number.h"
 
+#include <algorithm>
 #include <limits>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace ostraka::kv {
@@ -15,37 +18,87 @@ namespace ostraka::kv {
 using codec::Failure;
 using Direction = List::Direction;
 
+namespace {
+
+// LREM rewrites a list only if it removes more than this fraction of ListLimits::items_max.
+constexpr std::uint64_t kRewriteDivisor = 16;
+
+// Removes the matches, or writes the other items as a new list if that is much less work. Returns
+// false and changes nothing if both exceed the limits.
+base::Result<bool> remove_matches(List& list, ListScan& scan, ListScan::Query query,
+                                  ListScan::Matches matches, bool may_rewrite) {
+  if (may_rewrite) {
+    query.wanted = matches.count;
+    OSTRAKA_ASSIGN(const auto values, scan.values_without(query));
+    if (values.has_value()) {
+      scan.prepare_removal(matches.count);
+      OSTRAKA_TRY(list.assign(*values));
+      return true;
+    }
+  }
+  if (matches.items.size() < matches.count) {
+    return false;
+  }
+  if (query.direction == Direction::forward) {
+    for (std::size_t i = 0; i < matches.items.size(); ++i) {
+      matches.items[i].index -= i;
+    }
+  }
+  scan.prepare_removal(matches.count);
+  OSTRAKA_TRY(list.remove(matches.items));
+  return true;
+}
+
+}  // namespace
+
 base::Status ListOperations::remove(const Operation& operation, Writer& out) {
   List list(keys_);
   OSTRAKA_ASSIGN(const Found found, list.edit(operation.keyspace, operation.key));
   if (!is_there(found, out, [&out] { out.integer(0); })) {
     return {};
   }
-  const std::uint64_t wanted = operation.number == 0 ? std::numeric_limits<std::uint64_t>::max()
-                                                     : magnitude(operation.number);
-  std::vector<List::Item> places;
-  std::uint64_t looks = 0;
-  ElementIterator iter = list.iter(direction_of(operation.number));
-  for (; iter.valid() && places.size() < wanted; iter.next()) {
-    if (++looks > kElementsMax) {
-      out.failure(Failure::too_many_elements);
-      return {};
-    }
-    if (iter.value() == operation.value) {
-      const std::uint64_t index =
-          operation.number < 0 ? list.size() - looks : looks - 1 - places.size();
-      places.push_back({std::string(iter.key()), index});
-    }
+  ListScan scan(keys_.state(), list, operation);
+  const ListScan::Query query{
+      .value = operation.value,
+      .direction = direction_of(operation.number),
+      .wanted = operation.number == 0 ? list.size() : magnitude(operation.number),
+      .examined = scan.examined_max()};
+  const bool is_cut_off = list.size() > query.examined;
+  ListScan::Matches matches;
+  if (!is_cut_off || query.wanted <= query.examined) {
+    OSTRAKA_ASSIGN(matches, scan.search(query));
   }
-  OSTRAKA_TRY(iter.status());
-  OSTRAKA_TRY(list.remove(places));
+  const std::uint64_t count = matches.count;
+  if (scan.has_prefetched()) {
+    return {};
+  }
+  if (is_cut_off && count < query.wanted) {
+    out.failure(Failure::too_many_elements);
+    return {};
+  }
+  const std::uint64_t items_max = limits().items_max;
+  const bool may_rewrite = has_flag(operation, codec::kListLong) &&
+                           count > items_max / kRewriteDivisor &&
+                           list.size() - count <= std::min(count / 2, items_max);
+  const bool must_rewrite = count > items_max && list.size() - count <= items_max;
+  OSTRAKA_ASSIGN(const bool is_done, remove_matches(list, scan, query, std::move(matches),
+                                                    may_rewrite || must_rewrite));
+  if (!is_done) {
+    out.failure(Failure::refused, "ERR LREM would remove more than " + std::to_string(items_max) +
+                                      " elements and keep too many: remove them in parts, with a "
+                                      "count");
+    return {};
+  }
   OSTRAKA_TRY(list.commit(index_));
-  out.integer(static_cast<std::int64_t>(places.size()));
+  out.integer(static_cast<std::int64_t>(count));
   return {};
 }
 
 base::Result<bool> ListOperations::insert_renumbering(List& list, base::ByteView behind,
                                                       base::ByteView value) {
+  if (list.size() >= kElementsMax) {
+    return false;
+  }
   std::vector<std::string> values;
   std::size_t bytes = 0;
   ElementIterator iter = list.iter(Direction::forward);
@@ -54,7 +107,7 @@ base::Result<bool> ListOperations::insert_renumbering(List& list, base::ByteView
       values.emplace_back(value);
     }
     bytes += values.emplace_back(iter.value()).size();
-    if (bytes > kResultBytesMax || values.size() > kElementsMax) {
+    if (bytes > kResultBytesMax) {
       return false;
     }
   }
@@ -69,31 +122,25 @@ base::Status ListOperations::insert(const Operation& operation, Writer& out) {
   if (!is_there(found, out, [&out] { out.integer(0); })) {
     return {};
   }
-  const bool in_front = has_flag(operation, codec::kListLeft);
-  std::string before;  // the new item's neighbours; empty if there is none
-  std::string behind;
-  std::uint64_t looks = 0;
-  ElementIterator iter = list.iter(Direction::forward);
-  for (; iter.valid() && iter.value() != operation.key2; iter.next()) {
-    if (++looks > kElementsMax) {
-      out.failure(Failure::too_many_elements);
-      return {};
-    }
-    before = iter.key();
-  }
-  OSTRAKA_TRY(iter.status());
-  if (!iter.valid()) {
-    out.integer(-1);
+  ListScan scan(keys_.state(), list, operation);
+  OSTRAKA_ASSIGN(const ListScan::Matches pivots,
+                 scan.search({.value = operation.key2, .examined = scan.examined_max() + 1}));
+  if (scan.has_prefetched()) {
     return {};
   }
-  if (in_front) {
-    behind = iter.key();
-  } else {
-    before = iter.key();
-    iter.next();
-    OSTRAKA_TRY(iter.status());
-    behind = iter.valid() ? std::string(iter.key()) : std::string();
+  if (pivots.count == 0) {
+    list.size() > scan.examined_max() ? out.failure(Failure::too_many_elements) : out.integer(-1);
+    return {};
   }
+  const auto& [pivot, looks] = pivots.items.front();
+  const bool in_front = has_flag(operation, codec::kListLeft);
+  std::string neighbour;  // empty if there is none
+  if (in_front ? looks > 0 : looks + 1 < list.size()) {
+    const Direction direction = in_front ? Direction::reverse : Direction::forward;
+    OSTRAKA_ASSIGN(neighbour, List::position_after(list.iter(pivot, direction), 1));
+  }
+  const std::string& before = in_front ? neighbour : pivot;
+  const std::string& behind = in_front ? pivot : neighbour;
   if (before.empty() || behind.empty()) {
     OSTRAKA_TRY(list.push(before.empty() ? Side::left : Side::right, operation.value));
   } else {
@@ -121,34 +168,32 @@ base::Status ListOperations::find(const Operation& operation, Writer& out) {
   const std::uint64_t examined_max = operation.key2.empty()
                                          ? std::numeric_limits<std::uint64_t>::max()
                                          : magnitude(parse_integer(operation.key2).value_or(0));
-  const std::uint64_t rank = magnitude(operation.number);
-  const std::uint64_t wanted = alone                    ? 1
-                               : operation.number2 == 0 ? list.size()
-                                                        : magnitude(operation.number2);
-  items_.clear();
-  Writer items(items_);
-  std::uint64_t matches = 0;
-  std::uint64_t looks = 0;
-  std::uint32_t count = 0;
-  ElementIterator iter = list.iter(direction_of(operation.number));
-  for (; iter.valid() && count < wanted && looks < examined_max; iter.next(), ++looks) {
-    if (looks == kElementsMax) {
-      out.failure(Failure::too_many_elements);
-      return {};
-    }
-    if (iter.value() == operation.value && ++matches >= rank) {
-      const std::uint64_t index = operation.number < 0 ? list.size() - 1 - looks : looks;
-      items.integer(static_cast<std::int64_t>(index));
-      ++count;
-    }
+  ListScan scan(keys_.state(), list, operation);
+  const ListScan::Query query{
+      .value = operation.value,
+      .direction = direction_of(operation.number),
+      .skipped = std::max<std::uint64_t>(magnitude(operation.number), 1) - 1,
+      .wanted = alone                    ? 1
+                : operation.number2 == 0 ? list.size()
+                                         : magnitude(operation.number2),
+      .examined = std::min(examined_max, scan.examined_max())};
+  const bool is_cut_off = std::min(examined_max, list.size()) > query.examined;
+  ListScan::Matches matches;
+  if (!is_cut_off || query.wanted <= query.examined) {
+    OSTRAKA_ASSIGN(matches, scan.search(query));
   }
-  OSTRAKA_TRY(iter.status());
+  if ((is_cut_off && matches.count < query.wanted) || matches.count > limits().items_max) {
+    out.failure(Failure::too_many_elements);
+    return {};
+  }
   if (!alone) {
-    out.array(count);
-  } else if (count == 0) {
+    out.array(static_cast<std::uint32_t>(matches.count));
+  } else if (matches.count == 0) {
     out.nil();
   }
-  out.raw(items_);
+  for (const List::Item& item : matches.items) {
+    out.integer(static_cast<std::int64_t>(item.index));
+  }
   return {};
 }
 

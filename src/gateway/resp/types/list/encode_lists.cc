@@ -4,6 +4,8 @@
 #include "codec/types/collection.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
+#include "gateway/resp/server/server_context.h"
+#include "model/cluster_version.h"
 
 #include <limits>
 #include <optional>
@@ -17,6 +19,12 @@ using codec::OpCode;
 using codec::Operation;
 
 constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max();
+
+// An older release would ignore the flag, and refuse what other replicas execute.
+std::uint32_t long_list_flag(const EncodeContext& context) {
+  return context.server.info.cluster_version() >= model::kClusterVersionLongLists ? codec::kListLong
+                                                                                  : 0;
+}
 
 // The flag for a LEFT or RIGHT argument.
 std::optional<std::uint32_t> side_in(base::ByteView word, std::uint32_t left) {
@@ -98,7 +106,10 @@ bool encode_llen(const EncodeContext& context, Arguments args, Plan& plan) {
 }
 
 bool encode_lrange(const EncodeContext& context, Arguments args, Plan& plan) {
-  Operation range{.code = OpCode::list_range, .keyspace = context.keyspace, .key = args[1]};
+  Operation range{.code = OpCode::list_range,
+                  .keyspace = context.keyspace,
+                  .flags = long_list_flag(context),
+                  .key = args[1]};
   if (!read_span(args, range, plan)) {
     return false;
   }
@@ -107,7 +118,10 @@ bool encode_lrange(const EncodeContext& context, Arguments args, Plan& plan) {
 }
 
 bool encode_ltrim(const EncodeContext& context, Arguments args, Plan& plan) {
-  Operation trim{.code = OpCode::list_trim, .keyspace = context.keyspace, .key = args[1]};
+  Operation trim{.code = OpCode::list_trim,
+                 .keyspace = context.keyspace,
+                 .flags = long_list_flag(context),
+                 .key = args[1]};
   if (!read_span(args, trim, plan)) {
     return false;
   }
@@ -119,6 +133,7 @@ bool encode_lindex(const EncodeContext& context, Arguments args, Plan& plan) {
   const auto index = codec::parse_resp_integer(args[2]);
   plan.add({.code = OpCode::list_index,
             .keyspace = context.keyspace,
+            .flags = long_list_flag(context),
             .number = index.value_or(0),
             .key = args[1]});
   plan.render_as(index ? Render::value : Render::not_integer_if_present);
@@ -133,6 +148,7 @@ bool encode_lset(const EncodeContext& context, Arguments args, Plan& plan) {
   }
   plan.add({.code = OpCode::list_set,
             .keyspace = context.keyspace,
+            .flags = long_list_flag(context),
             .number = *index,
             .key = args[1],
             .value = args[3]});
@@ -166,6 +182,7 @@ bool encode_lrem(const EncodeContext& context, Arguments args, Plan& plan) {
   }
   plan.add({.code = OpCode::list_remove,
             .keyspace = context.keyspace,
+            .flags = long_list_flag(context),
             .number = *count,
             .key = args[1],
             .value = args[3]});
@@ -179,7 +196,7 @@ bool encode_linsert(const EncodeContext& context, Arguments args, Plan& plan) {
   }
   plan.add({.code = OpCode::list_insert,
             .keyspace = context.keyspace,
-            .flags = in_front ? codec::kListLeft : 0,
+            .flags = (in_front ? codec::kListLeft : 0) | long_list_flag(context),
             .key = args[1],
             .key2 = args[3],
             .value = args[4]});
@@ -221,6 +238,7 @@ bool encode_lpos(const EncodeContext& context, Arguments args, Plan& plan) {
     }
   }
   const std::string looks = comparisons_max == 0 ? std::string() : std::to_string(comparisons_max);
+  find.flags |= long_list_flag(context);
   find.key2 = looks;
   plan.add(find);
   return true;
