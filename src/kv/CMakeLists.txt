@@ -148,6 +148,7 @@ ostraka_module(
     key_count.h
     dump.h
     key_watcher.h
+    list_limits.h
     deleted_replicas.h
     state_machine.h
     dry_run.h

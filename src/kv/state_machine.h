@@ -11,6 +11,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/time.h"
+#include "kv/list_limits.h"
 #include "model/cluster_version.h"
 #include "model/ids.h"
 #include "model/membership.h"
@@ -42,18 +43,6 @@ struct SessionLimits {
   // Above this, the least recently used session ends, and its retries get unknown outcomes. A
   // higher limit costs state on every replica.
   std::uint32_t sessions_max = 4096;
-};
-
-// Limits on list operations. Only tests change them.
-struct ListLimits {
-  // These two affect results, so they must be equal on all replicas.
-  std::uint64_t items_max = 1'000'000;  // removed or rewritten; without kListLong, also examined
-  std::uint64_t examined_max = 20'000'000;  // with codec::kListLong
-  // A longer list is searched through its segments (types/list/list_segments.h).
-  std::uint64_t segmented_above = 50'000;
-  std::size_t segment_items = 1024;                        // at most 65,536
-  std::size_t step_items = 32'768;                         // read between two pauses
-  std::size_t segments_bytes_max = std::size_t{96} << 20;  // kept between operations
 };
 
 // What the shard holds, and how it uses the engine and memory.

@@ -10,9 +10,10 @@
 #include <utility>
 
 namespace ostraka::kv {
-namespace {
 
 using Direction = List::Direction;
+
+namespace {
 
 // Most searches end near their start, where a segment would be dropped by the next push or pop.
 // They first try this fraction of a segment.
