@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Measures the cost of encryption at rest; see "Encryption at rest" in docs/benchmarks.md. Two
-clusters run side by side, one of them encrypted, and their loads take turns. Needs an idle machine.
+clusters run side by side, one of them encrypted, and their loads take turns. Needs an idle machine
+and about eight minutes.
 
   set      SET of 256-byte values by 64 clients
   get      GET by 64 clients, from the record cache
@@ -50,19 +51,17 @@ def restart_without_cache(system: Any) -> None:
         system.restart(i)
 
 
-def load(args: argparse.Namespace, both: dict[str, Any], name: str,
-         figure: str) -> Callable[[], shards.Report]:
+def load(args: argparse.Namespace, system: Any, figure: str) -> Callable[[], shards.Report]:
     flags = {"set": (), "large": LARGE}.get(figure, READ)
     keys = min(args.keys, LARGE_KEYS) if figure == "large" else args.keys
-    system = both[name]
 
     def run() -> shards.Report:
-        # Otherwise one cluster's compactions would slow down the other cluster's load.
-        for each in both.values():
-            each.rest()
         ports = [system.ports[system.leader()]]
-        return shards.measure(system, lambda: [shards.begin(
+        report = shards.measure(system, lambda: [shards.begin(
             ports, 0, "--duration", args.seconds, *flags, keys=keys)], finds_all=flags == READ)
+        if flags != READ:
+            system.rest()  # or its compactions would slow down the other cluster's load
+        return report
     return run
 
 
@@ -78,12 +77,13 @@ def main() -> None:
     for figures in ([name for name in FIGURES if name != "engine"], ["engine"]):
         if chosen := [name for name in figures if name in args.figures]:
             with clusters(args) as both:
-                if chosen == ["engine"]:
-                    for system in both.values():
+                for system in both.values():
+                    if chosen == ["engine"]:
                         restart_without_cache(system)
+                    system.rest()
                 for figure in chosen:
                     shards.in_turn(args, FIGURES[figure],
-                                   {name: load(args, both, name, figure) for name in both})
+                                   {name: load(args, each, figure) for name, each in both.items()})
 
 
 if __name__ == "__main__":
