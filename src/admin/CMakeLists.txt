@@ -3,6 +3,7 @@ ostraka_module(
   LAYER 5a
   SOURCES
     api/admin_api.cc
+    api/cache_requests.cc
     api/database_requests.cc
     api/change_stream_requests.cc
     api/history_requests.cc
@@ -18,6 +19,7 @@ ostraka_module(
     api/standby_requests.cc
     http_access.cc
     http_routes.cc
+    status/cache_metrics.cc
     status/change_streams.cc
     status/leaderless_metrics.cc
     status/node_status.cc
@@ -29,6 +31,7 @@ ostraka_module(
     views/standby_view.cc
   HEADERS
     api/admin_api.h
+    api/cache_requests.h
     api/database_requests.h
     api/change_stream_requests.h
     api/history_requests.h
@@ -50,6 +53,7 @@ ostraka_module(
   INTERNAL_HEADERS
     api/standby_guard.h
     api/standby_requests.h
+    status/cache_metrics.h
     status/restore_status.h
     views/keyspace_view.h
     views/node_view.h

@@ -31,6 +31,7 @@ struct RestoredDatabase {
   std::size_t shards = 0;  // at the time of the backup
   // For a database in the meta shard: the retention of its change stream. See settings.h.
   std::uint64_t changes_ms = 0;
+  model::CacheLimit size_limit = {};
 };
 
 [[nodiscard]] base::Result<std::uint32_t> choose_point(const Folder& folder,

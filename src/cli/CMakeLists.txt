@@ -28,6 +28,7 @@ ostraka_module(
     demo/demo_load.cc
     demo/demo_shards.cc
     admin/keyspace_alter.cc
+    admin/cache_flags.cc
     admin/keyspace_retention.cc
     flags/password_flags.cc
     admin/placement_summary.cc
@@ -35,6 +36,7 @@ ostraka_module(
     admin/replication_flags.cc
     backup/restore.cc
     backup/restore_etcd.cc
+    backup/restore_caches.cc
     backup/restore_keyspaces.cc
     admin/shard_moves.cc
     admin/shard_recover.cc
@@ -89,6 +91,7 @@ ostraka_module(
     demo/demo_load.h
     demo/demo_shards.h
     admin/keyspace_alter.h
+    admin/cache_flags.h
     admin/keyspace_retention.h
     flags/password_flags.h
     admin/placement_summary.h
@@ -97,6 +100,7 @@ ostraka_module(
     admin/zone_flags.h
     backup/restore.h
     backup/restore_etcd.h
+    backup/restore_caches.h
     backup/restore_keyspaces.h
     admin/shard_moves.h
     admin/shard_recover.h

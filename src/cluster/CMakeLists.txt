@@ -20,6 +20,9 @@ ostraka_module(
     agent/shard_version_upgrader.cc
     agent/timeout_sync.cc
     agent/shard_map_builder.cc
+    caches/cache_limits.cc
+    caches/cache_reconciler.cc
+    caches/cache_rules.cc
     consistency/check_run.cc
     consistency/check_verdict.cc
     consistency/consistency_checks.cc
@@ -89,6 +92,9 @@ ostraka_module(
     agent/timeout_sync.h
     agent/shard_map_builder.h
     agent/step_observer.h
+    caches/cache_limits.h
+    caches/cache_reconciler.h
+    caches/cache_rules.h
     consistency/check_run.h
     consistency/check_types.h
     consistency/check_verdict.h

@@ -16,6 +16,7 @@ ostraka_module(
     leaderless/backup_rows.cc
     http/http.cc
     log/log_record.cc
+    command/cache_text.cc
     command/operation.cc
     peer/peer_frame.cc
     peer/peer_frame_greeting.cc
@@ -45,6 +46,8 @@ ostraka_module(
     changes/change_log.h
     changes/changed_rows.h
     standby/steps.h
+    command/cache_steps.h
+    command/cache_text.h
     command/fence_error.h
     types/collection.h
     log/configuration.h

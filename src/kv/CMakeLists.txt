@@ -3,6 +3,12 @@ ostraka_module(
   LAYER 3a
   SOURCES
     apply/applier.cc
+    cache/access_table.cc
+    cache/cache_operations.cc
+    cache/caches.cc
+    cache/size_meter.cc
+    cache/victim_search.cc
+    evictor.cc
     change_log/change_log.cc
     change_log/change_log_operations.cc
     change_log/change_log_part.cc
@@ -152,9 +158,16 @@ ostraka_module(
     deleted_replicas.h
     state_machine.h
     dry_run.h
+    evictor.h
     unresolved_txns.h
   INTERNAL_HEADERS
     apply/applier.h
+    cache/access_table.h
+    cache/cache.h
+    cache/cache_operations.h
+    cache/caches.h
+    cache/size_meter.h
+    cache/victim_search.h
     change_log/change_log.h
     change_log/change_log_operations.h
     change_log/change_log_part.h
@@ -294,6 +307,7 @@ ostraka_module(
   DEPS base model port protocol/core codec rdb versioned etcd/api etcd/store crdt
   TESTS
     allocation_test.cc
+    cache/cache_test.cc
     change_log/change_log_model_test.cc
     change_log/change_log_test.cc
     change_log/change_log_world_test.h

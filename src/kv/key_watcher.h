@@ -22,7 +22,7 @@ enum class EventKind : std::uint16_t {
   hash = 16,        // h
   sorted_set = 32,  // z
   expired = 64,     // x
-  evicted = 128,    // e: never emitted
+  evicted = 128,    // e
   stream = 256,     // t
   missed = 512,     // m: a read found no key
   module = 1024,    // d: never emitted

@@ -11,6 +11,7 @@
 #include "kv/change_log/change_log_operations.h"
 #include "kv/change_log_range.h"
 #include "kv/etcd/etcd_shard.h"
+#include "kv/evictor.h"
 #include "kv/mvcc/mvcc_reads.h"
 #include "kv/reshard/split.h"
 #include "kv/standby/fence.h"
@@ -138,6 +139,7 @@ class StateMachine::Impl {
   Prefetcher prefetcher;
   Maintenance maintenance;
   MvccReads mvcc_reads;
+  Evictor evictor{state};
   std::optional<base::Error> failure;
   std::uint64_t loads = 0;
   // The engine may reopen at a state older than the raise, but a committed raise stays in force.
@@ -269,6 +271,7 @@ std::uint64_t StateMachine::newest_version() const {
 }
 
 std::uint64_t StateMachine::expired_keys() const { return impl_->state.expired_keys; }
+Evictor& StateMachine::evictor() const { return impl_->evictor; }
 const CacheStatus& StateMachine::cache() const { return impl_->state.buffer.cache.status(); }
 
 std::uint64_t StateMachine::await(model::KeyspaceId keyspace, base::ByteView key) {
@@ -327,7 +330,8 @@ void StateMachine::trim_to_budget() {
 }
 
 bool StateMachine::collect_garbage(std::size_t max_keys) {
-  return impl_->maintenance.collect_garbage(max_keys).value_or(false);
+  const bool is_measuring = impl_->evictor.measure().value_or(false);
+  return impl_->maintenance.collect_garbage(max_keys).value_or(false) || is_measuring;
 }
 
 std::uint64_t StateMachine::state_hash() {

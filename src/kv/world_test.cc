@@ -82,7 +82,8 @@ constexpr std::array kFailureNames = {"",
                                       "read_only",
                                       "loading",
                                       "string_too_large",
-                                      "not_mergeable"};
+                                      "not_mergeable",
+                                      "out_of_memory"};
 
 std::string next_text(codec::ResultReader& reader) {
   codec::ResultValue value;

@@ -3,6 +3,6 @@ ostraka_module(
   LAYER 0
   HEADERS primary_config.h cluster_version.h directory.h etcd_keyspace_id.h ids.h membership.h
           replication.h replication_descriptor.h replication_names.h shard.h
-          labels.h shard_id_ranges.h cache_limit.h sites.h timeouts.h
+          labels.h shard_id_ranges.h cache_limit.h cache_lookup.h sites.h timeouts.h
   DEPS base
   TESTS replication_descriptor_test.cc)

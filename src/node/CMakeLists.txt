@@ -71,6 +71,7 @@ ostraka_module(
     redis/end_of_turn_task.h
     redis/written_shards.h
     redis/log_progress_queries.h
+    redis/node_caches.h
     redis/redis_front_end.h
     redis/redis_server_info.h
   TESTS
@@ -79,6 +80,7 @@ ostraka_module(
     tests/replication/primary_backup_test.cc
     tests/txn/batches_test.cc
     tests/redis/pubsub_test.cc
+    tests/redis/caches_test.cc
     tests/redis/idempotency_test.cc
     tests/regions/round_trips_test.cc
     tests/regions/timeouts_test.cc

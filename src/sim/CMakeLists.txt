@@ -1,6 +1,7 @@
 # The scenarios are compiled into the program.
 set(scenario_names
     ack_power_loss
+    cache_eviction
     chain_repair
     chain_transactions
     change_stream
@@ -247,6 +248,7 @@ ostraka_module(
     workloads/txn/cross_shard_workload.cc
     faults/topologies.cc
     node_settings.cc
+    workloads/cache_workload.cc
     workloads/select_workload.cc
     swarm/convergence.cc
     swarm/draw.cc
@@ -343,6 +345,7 @@ ostraka_module(
     workloads/txn/cross_shard_workload.h
     faults/topologies.h
     node_settings.h
+    workloads/cache_workload.h
     workloads/select_workload.h
     swarm/convergence.h
     swarm/draw.h

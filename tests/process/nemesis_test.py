@@ -16,6 +16,7 @@ import traceback
 
 from keyspace_kinds import HOME, KEYSPACES, RANGES, SLOTS
 from namespaces import Network, enter
+from nemesis_caches import CacheClient
 from nemesis_changes import Bank
 from nemesis_checks import Checks
 from nemesis_clients import Clients
@@ -85,6 +86,7 @@ class Run:
         self.site = None if options.no_sites else SecondSite(cluster, self.checks)
         self.replicas = [RedisReplica(bank) for bank in self.banks if options.has_redis]
         self.retrying = RetryingClient(cluster, self.checks)
+        self.cache = CacheClient(cluster, self.checks)
         self.tasks = Tasks()
 
     def fork(self):
@@ -129,6 +131,7 @@ class Run:
             self.tasks.start(f"client {number}", self.clients.run, self.fork(), self.ending)
         self.tasks.start("export", self.clients.export, self.fork(), self.ending)
         self.tasks.start("retrying client", self.retrying.run, self.fork(), self.ending)
+        self.tasks.start("cache client", self.cache.run, self.fork(), self.ending)
         for bank in self.banks:
             name = bank.keyspace.name
             self.tasks.start(f"transfers in {name}", bank.run_transfers, self.fork(), self.ending)
@@ -190,6 +193,7 @@ class Run:
                 self.etcd.check(self.fork())
             self.check_banks()
             self.retrying.check(self.fork())
+            self.cache.check(self.fork())
             if self.site:
                 self.site.check(self.fork())
             self.checks.check_replicas()

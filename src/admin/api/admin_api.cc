@@ -1,5 +1,6 @@
 #include "admin/api/admin_api.h"
 
+#include "admin/api/cache_requests.h"
 #include "admin/api/standby_requests.h"
 
 #include <cstddef>
@@ -33,7 +34,12 @@ AdminApi::AdminApi(port::Executor& executor, store::Store& store, cluster::Shard
                 sites),
       history_requests_({executor, store, agent.router(), agent.directory(), requests_}),
       change_stream_requests_(
-          {executor, store, agent.router(), agent.directory(), history_requests_}) {}
+          {executor, store, agent.router(), agent.directory(), history_requests_}),
+      cache_requests_(std::make_unique<CacheRequests>(
+          cluster::CacheLimits::Parts{executor, store, agent.router(), agent.directory()},
+          change_stream_requests_)) {}
+
+AdminApi::~AdminApi() = default;
 
 void AdminApi::handle(const std::string& what, const std::string& body, OnReply on_reply) {
   if (store_.find(model::kMetaShard)->cluster_version() >= cluster::kKeyspacesVersion) {
@@ -47,7 +53,7 @@ void AdminApi::dispatch(const std::string& what, const std::string& body, OnRepl
   if (is_standby_request(what)) {
     handle_standby_request(standby_, what, body, std::move(on_reply));
   } else {
-    change_stream_requests_.handle(what, body, std::move(on_reply));
+    cache_requests_->handle(what, body, std::move(on_reply));
   }
 }
 

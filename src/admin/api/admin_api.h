@@ -14,6 +14,7 @@
 #include "port/executor.h"
 #include "store/store.h"
 
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -23,13 +24,16 @@ class Service;
 
 namespace ostraka::admin {
 
+class CacheRequests;  // cache_requests.h
+
 class AdminApi {
  public:
   AdminApi(port::Executor& executor, store::Store& store, cluster::ShardAgent& agent,
            cluster::ControlPlane& control, standby::Service& standby,
            const multi_leader::Service& sites);
+  ~AdminApi();
 
-  // As ChangeStreamRequests::handle().
+  // As CacheRequests::handle().
   void handle(const std::string& what, const std::string& body, OnReply on_reply);
   // Runs the deferred requests if the cluster version allows keyspaces. Otherwise fails those whose
   // deadline has passed.
@@ -52,6 +56,7 @@ class AdminApi {
   RequestDispatcher requests_;
   HistoryRequests history_requests_;
   ChangeStreamRequests change_stream_requests_;
+  std::unique_ptr<CacheRequests> cache_requests_;
   std::vector<Deferred> deferred_;
 };
 

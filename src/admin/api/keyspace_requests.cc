@@ -8,6 +8,7 @@
 #include "cluster/directory/sites_definition.h"
 #include "cluster/json_text.h"
 #include "gateway/resp/changes/group_state.h"
+#include "model/cache_lookup.h"
 #include "model/replication_descriptor.h"
 
 #include <fmt/format.h>
@@ -224,6 +225,10 @@ void KeyspaceRequests::drop(const std::string& body, cluster::ReadDirectory now,
   const changes::Keyspace dropped{.id = keyspace->id, .database = keyspace->database};
   change.set_frees_space();
   change.remove(keyspace->id);
+  if (const model::CacheId cache = model::cache_id_of(*keyspace);
+      model::cache_record_of(now.directory, cache).version != 0) {
+    change.remove(cache);
+  }
   std::size_t shards = 0;
   for (const model::ShardRecord& shard : now.directory.shards) {
     if (shard.bounds.keyspace == keyspace->id) {

@@ -1,5 +1,6 @@
 #include "admin/status/node_status.h"
 
+#include "admin/status/cache_metrics.h"
 #include "admin/status/change_streams.h"
 #include "base/metrics_text.h"
 #include "cluster/json_text.h"
@@ -489,6 +490,7 @@ void add_metrics(const NodeFacts& facts, base::MetricsText& out) {
   storage_metrics(facts, out);
   router_metrics(facts, out);
   add_change_stream_metrics(facts.change_streams, out);
+  add_cache_metrics(facts, out);
   if (facts.redis != nullptr) {
     command_metrics(*facts.redis, out);
     memory_metrics(facts.client_memory, out);

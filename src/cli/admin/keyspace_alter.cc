@@ -85,6 +85,7 @@ void print_definition(const Json& keyspace) {
     print_history(keyspace);
     print_change_stream(keyspace);
     print_commit_wait(keyspace);
+    print_size_limit(keyspace);
   }
   if (cell(keyspace, "partition") == "whole") {
     return;
@@ -201,6 +202,7 @@ void KeyspaceChanges::declare_alter() {
   declare_changes(*alter_, changes_ms_);
   declare_commit_wait(*alter_, commit_wait_ms_);
   declare_compact_after(*alter_, compact_after_ms_);
+  cache_.declare(*alter_);
   alter_->add_option("--read-policy,--reads", reads_, kReadsHelp);
   declare_pipeline_order(*alter_, pipeline_order_);
   CLI::Option* const partition = alter_->add_option(
@@ -228,6 +230,7 @@ void KeyspaceChanges::declare_alter() {
       "Examples:\n"
       "  ostraka keyspace alter sessions --replicas 5 --spread zone\n"
       "  ostraka keyspace alter orders --changes 24h\n"
+      "  ostraka keyspace alter 1 --maxmemory 2gb --maxmemory-policy allkeys-lru\n"
       "  ostraka keyspace alter 0 --partition range\n"
       "  ostraka keyspace alter 0 --partition whole");
 }
@@ -252,6 +255,7 @@ int KeyspaceChanges::run() {
     fmt::print("{}\n", database_line(answer));
     print_history(answer);
     print_change_stream(answer);
+    print_size_limit(answer);
     return code;
   }
   print_definition(answer);
@@ -287,6 +291,7 @@ int KeyspaceChanges::alter() {
   };
   replication_.add_to(body);
   zones_.add_to(body);
+  cache_.add_to(body);
   put("replicas", replicas_);
   put("prefer_leader", prefer_leader_);
   put("split_bytes", split_bytes_);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cli/admin/admin_client.h"
+#include "cli/admin/cache_flags.h"
 #include "cli/admin/replication_flags.h"
 #include "cli/admin/zone_flags.h"
 
@@ -57,6 +58,7 @@ class KeyspaceChanges {
   std::vector<std::string> split_at_;
   ReplicationFlags replication_;
   ZoneFlags zones_;
+  CacheFlags cache_;
   bool no_wait_ = false;
   std::optional<std::uint32_t> database_;
   CLI::App* show_ = nullptr;

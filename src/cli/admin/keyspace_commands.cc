@@ -151,6 +151,7 @@ class KeyspaceCommand final : public Command {
     declare_changes(*create_, changes_ms_);
     declare_commit_wait(*create_, commit_wait_ms_);
     declare_compact_after(*create_, compact_after_ms_);
+    cache_.declare(*create_);
     declare_pipeline_order(*create_, pipeline_order_);
     declare_member_order(*create_, member_order_);
     replication_.declare(*create_, "Replication");
@@ -178,6 +179,7 @@ class KeyspaceCommand final : public Command {
     }
     replication_.add_to(body);
     zones_.add_to(body);
+    cache_.add_to(body);
     if (member_order_.has_value()) {
       body["member_order"] = *member_order_;
     }
@@ -305,6 +307,7 @@ class KeyspaceCommand final : public Command {
   ZoneFlags zones_;
   bool split_tags_ = false;
   bool confirmed_ = false;
+  CacheFlags cache_;
   KeyspaceChanges changes_;
   CLI::App* list_ = nullptr;
   CLI::App* create_ = nullptr;

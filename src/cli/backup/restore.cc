@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "cli/backup/backup_report.h"
 #include "cli/backup/etcd_loader.h"
+#include "cli/backup/restore_caches.h"
 #include "cli/backup/restore_etcd.h"
 #include "cli/backup/restore_keyspaces.h"
 #include "cli/commands.h"
@@ -68,6 +69,7 @@ class Restore {
                    open(std::nullopt, backup::meta_shard_timestamp_of(point(), options_.request)));
     OSTRAKA_ASSIGN(const model::Directory directory, directory_in(*meta_shard_.dump));
     OSTRAKA_ASSIGN(plan_, backup::plan_restore(point(), directory, options_.request));
+    OSTRAKA_TRY(read_size_limits(*meta_shard_.dump, plan_));
     for (backup::RestoredDatabase& restored : plan_) {
       if (!restored.keyspace.has_value()) {
         OSTRAKA_ASSIGN(const backup::Settings settings, backup::read_settings(files_, point()));
@@ -126,7 +128,7 @@ class Restore {
       }
       with_keys_.insert(database);
     }
-    return {};
+    return check_size_limits(client_, plan_);
   }
 
   // Verifies only the files that this restore needs; other files may be damaged.

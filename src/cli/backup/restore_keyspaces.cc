@@ -3,6 +3,7 @@
 #include "cli/admin/admin_client.h"
 #include "cli/backup/etcd_loader.h"
 #include "client/http_client.h"
+#include "codec/command/cache_text.h"
 #include "model/replication_descriptor.h"
 #include "model/replication_names.h"
 #include "protocol/engines/engines.h"
@@ -234,6 +235,7 @@ base::Status RestoredKeyspaces::check(std::span<const backup::RestoredDatabase> 
       missing.push_back(was);
     }
     needs_http = needs_http || restored.changes_ms != 0 ||
+                 restored.size_limit != model::CacheLimit() ||
                  (restored.keyspace.has_value() &&
                   (!is_there || restored.keyspace->history_ms != 0 || was.changes_ms != 0 ||
                    restored.keyspace->commit_wait_ms != 0 || takes_compaction_setting(*at, was)));
@@ -243,7 +245,7 @@ base::Status RestoredKeyspaces::check(std::span<const backup::RestoredDatabase> 
   }
   if (http_.address.empty()) {
     return base::fail(base::ErrorCode::invalid_argument,
-                      "keyspaces, their history retention and their change streams are configured "
+                      "keyspaces, history retention, change streams and size limits are configured "
                       "over HTTP: set --http to the HTTP address of a node in the same cluster");
   }
   OSTRAKA_ASSIGN(const auto listed, ask("keyspaces", nullptr));
@@ -383,6 +385,13 @@ base::Status RestoredKeyspaces::apply_late_settings(std::span<const backup::Rest
     OSTRAKA_TRY(enable_changes(
         is_whole ? std::to_string(restored.database) : at->name,
         restored.keyspace.has_value() ? restored.keyspace->changes_ms : restored.changes_ms));
+    if (restored.size_limit != model::CacheLimit()) {
+      OSTRAKA_TRY(request_with_retries(
+          "keyspace/alter",
+          {{"name", is_whole ? std::to_string(restored.database) : at->name},
+           {"maxmemory", restored.size_limit.bytes},
+           {"maxmemory_policy", codec::eviction_policy_name(restored.size_limit.policy)}}));
+    }
     if (!is_whole && is_etcd(restored) && takes_compaction_setting(*at, *restored.keyspace)) {
       OSTRAKA_TRY(request_with_retries(
           "keyspace/alter",

@@ -39,9 +39,9 @@ class RestoredKeyspaces {
   // An existing keyspace is used unchanged. It is found by its database number, or by its name if
   // it has the etcd API.
   [[nodiscard]] base::Status make(const backup::RestoredDatabase& restored);
-  // Sets history retention, change streams, commit wait and etcd's compaction age. Call it after
-  // loading. Otherwise every write would leave an old version and a change, and pay the commit
-  // wait.
+  // Sets history retention, change streams, commit wait, size limits and etcd's compaction age.
+  // Call it after loading. Otherwise every write would leave an old version and a change, and pay
+  // the commit wait.
   [[nodiscard]] base::Status apply_late_settings(std::span<const backup::RestoredDatabase> plan,
                                                  std::uint64_t meta_shard_history_ms);
   // The cluster's current definition of the keyspace.

@@ -2,6 +2,8 @@
 // accepted input must survive a round trip.
 #include "base/assert.h"
 #include "base/testing/one_of_test.h"
+#include "codec/command/cache_steps.h"
+#include "codec/command/cache_text.h"
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
 #include "codec/log/configuration.h"
@@ -71,6 +73,14 @@ void entry(base::ByteView input) {
 }
 
 void result(base::ByteView input) {
+  if (const auto status = codec::read_cache_status(input)) {
+    std::string out;
+    codec::ResultWriter writer(out);
+    codec::write_cache_status(*status, writer);
+    OSTRAKA_ASSERT(codec::read_cache_status(out) == status, "a cache's status comes back");
+  }
+  OSTRAKA_ASSERT(codec::parse_memory_value(input).value_or(0) <= codec::kCacheBytesMax,
+                 "a size limit is bounded");
   if (const auto string = codec::read_long_string(input)) {
     std::string out;
     codec::ResultWriter writer(out);

@@ -111,6 +111,7 @@ ostraka_module(
     client/client_control_commands.cc
     cluster/cluster_commands.cc
     command/command_introspection.cc
+    server/cache_commands.cc
     server/config_commands.cc
     client/connection_commands.cc
     consistency/session_commands.cc
@@ -176,6 +177,7 @@ ostraka_module(
     options.h
     script/script_runner.h
     server.h
+    cache_control.h
     server_info.h
     consistency/session_token.h
     statistics.h
@@ -234,6 +236,7 @@ ostraka_module(
     scan/scan_action.h
     types/type_names.h
     types/string/float_text.h
+    server/cache_commands.h
     server/keyspace_hits.h
     script/function_dump.h
     script/function_store.h

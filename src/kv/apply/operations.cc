@@ -4,6 +4,7 @@
 #include "base/planted_bug.h"
 #include "codec/txn/transaction.h"
 #include "codec/types/collection.h"
+#include "kv/cache/cache_operations.h"
 #include "kv/change_log/change_log_operations.h"
 #include "kv/etcd/etcd_shard.h"
 #include "kv/multi_leader/admission.h"
@@ -39,6 +40,12 @@ base::Status Operations::execute(std::span<const Operation> operations, model::L
 
 base::Result<bool> Operations::check_read_set(std::span<const Operation> operations, Writer& out) {
   if (refuses_unmergeable(state_, operations, out)) {
+    return false;
+  }
+  // A script has passed this check on the leader, and its reply is already fixed.
+  if (state_.caches.is_on() && !scripts_.is_replaying() && adds_to_full_cache(state_, operations))
+      [[unlikely]] {
+    out.failure(Failure::out_of_memory);
     return false;
   }
   OSTRAKA_ASSIGN(const Operation* const guard, first_failed_check(operations));
@@ -281,6 +288,9 @@ base::Status Operations::perform_other(const Operation& operation, Writer& out) 
   }
   if (codec::is_change_log_operation(operation.code)) {
     return perform_change_log_operation(state_, operation, out);
+  }
+  if (codec::is_cache_step(operation.code) || operation.code == OpCode::evict) {
+    return perform_cache_operation(keys_, operation, out);
   }
   if (operation.code == OpCode::apply_changes) {
     return apply_changes(keys_, operation, index_, out);

@@ -186,7 +186,7 @@ void Prefetcher::read_for(const Operation& operation) {
 bool Prefetcher::reads_nothing(const Operation& operation) const {
   return (operation.code == OpCode::set || operation.code == OpCode::set_for) &&
          operation.flags == 0 && operation.value.size() <= kWrittenPlainBytesMax &&
-         !reads_old_values_;
+         !reads_old_values_ && state_.caches.find(operation.keyspace) == nullptr;
 }
 
 Prefetcher::Record Prefetcher::read_keys(const Operation& operation) {
@@ -274,7 +274,7 @@ bool Prefetcher::dry_run(const Operation& operation) {
   Elements& elements = state_.buffer.elements;
   // A dry run saves no old versions and records no changes, so it would not read the old rows.
   std::function<void(base::ByteView)> on_write;
-  if (keeps_old_values(state_)) {
+  if (keeps_old_values(state_) || state_.caches.find(operation.keyspace) != nullptr) {
     on_write = [&elements, old = std::string()](base::ByteView row) mutable {
       std::ignore = elements.get(row, old);
     };

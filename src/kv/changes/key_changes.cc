@@ -220,6 +220,10 @@ void KeyChanges::emit_key_event(const Operation& operation, const Touched& touch
       (operation.flags & codec::kStreamEachResult) != 0 && !trimmed_) {
     return;  // it only changed consumer groups
   }
+  if (operation.code == OpCode::evict) {
+    add_event(keyspace, key, EventKind::evicted, "evicted");
+    return;
+  }
   const EventName event = event_name(operation);
   const bool sets = operation.code == OpCode::set || operation.code == OpCode::set_for ||
                     operation.code == OpCode::set_if;

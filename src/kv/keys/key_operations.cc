@@ -130,6 +130,7 @@ void KeyOperations::flush_keyspace(const Operation& operation, Writer& out) {
     state_.save_old_keyspaces();
     state_.keyspaces.flush(state_.shard, operation.keyspace, *state_.buffer.batch);
   }
+  state_.caches.on_keys_replaced(operation.keyspace, /*is_empty=*/true);
   state_.note_removals();
   state_.awaited.note_all();  // wakes consumers that are blocked on the flushed streams
   state_.changes.note_all();
@@ -142,6 +143,8 @@ void KeyOperations::swap_keyspaces(const Operation& operation, model::LogIndex i
     state_.save_old_keyspaces();
     state_.keyspaces.swap(state_.shard, {operation.keyspace, operation.keyspace2}, index.value(),
                           *state_.buffer.batch);
+    state_.caches.on_keys_replaced(operation.keyspace, /*is_empty=*/false);
+    state_.caches.on_keys_replaced(operation.keyspace2, /*is_empty=*/false);
     state_.note_removals();
     state_.awaited.note_all();
     state_.changes.note_all();

@@ -57,7 +57,15 @@ base::Result<bool> LiveKeys::load(CachedRecord& record) {
 base::Result<bool> LiveKeys::find(model::KeyspaceId keyspace, base::ByteView key,
                                   LiveRecord& live) {
   select(keyspace, key);
-  return find_selected(live);
+  return state_.caches.is_on() ? find_in_cache(live) : find_selected(live);
+}
+
+base::Result<bool> LiveKeys::find_in_cache(LiveRecord& live) {
+  OSTRAKA_ASSIGN(const bool present, find_selected(live));
+  if (present) {
+    state_.caches.on_read(key_, hash_, live.expiry_ms);
+  }
+  return present;
 }
 
 base::Result<bool> LiveKeys::find_at(model::KeyspaceId keyspace, base::ByteView position,
@@ -107,6 +115,7 @@ base::Result<Slot*> LiveKeys::selected_slot() {
   slot.stored_present = present;
   if (present) {
     slot.value.assign(record.value);
+    slot.value_bytes = record.value.size();
     slot.expiry_ms = record.expiry_ms;
     const Lifetime lifetime = lifetime_of(record);
     slot.end_ms = lifetime.end_ms;
@@ -137,6 +146,11 @@ Slot& LiveKeys::overwrite(model::KeyspaceId keyspace, base::ByteView key) {
       return **slot;
     }
     state_.change_log.fail(slot.error());
+  } else if (state_.caches.is_on() && state_.caches.find(keyspace) != nullptr) [[unlikely]] {
+    if (const base::Result<Slot*> slot = slot_of(keyspace, key); slot.has_value()) {
+      return **slot;
+    }
+    state_.caches.on_keys_replaced(keyspace, /*is_empty=*/false);  // the old size is unknown
   }
   select(keyspace, key);
   return unread_slot();
@@ -188,6 +202,10 @@ void LiveKeys::written(Slot& slot, model::LogIndex index, std::int64_t expiry_ms
   if (state_.buffer.old_versions.is_on()) [[unlikely]] {
     state_.buffer.old_versions.has_changed(slot);
   }
+  if (state_.caches.is_on()) [[unlikely]] {
+    state_.caches.on_record(slot, expiry_ms);
+  }
+  slot.value_bytes = slot.value.size();
   slot.present = true;
   slot.dirty = true;
   slot.emitted = false;
@@ -210,6 +228,7 @@ void LiveKeys::release(const Slot& slot) {
   if (const auto root = decode_collection_header(slot.value); root.has_value()) {
     std::string rows;
     append_rows_of(rows, slot.key, *root);
+    state_.caches.on_rows_released(rows);
     state_.orphans.add(std::move(rows), state_.meta.applied.index.next());
   }
 }
@@ -234,6 +253,9 @@ void LiveKeys::remove_recorded(Slot& slot) {
     state_.buffer.old_versions.has_changed(slot);
   }
   release(slot);
+  if (state_.caches.is_on()) [[unlikely]] {
+    state_.caches.on_record(slot, std::nullopt);
+  }
   state_.awaited.note(slot.key);  // wakes consumers that are blocked on a deleted stream
   state_.note_removal(slot.hash);
   slot.present = false;

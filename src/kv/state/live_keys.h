@@ -36,7 +36,7 @@ class LiveKeys {
                                               : slot_of(keyspace, key);
   }
   // Returns the slot for a blind write or removal. Reads nothing unless the shard retains history
-  // or the keyspace has a change stream.
+  // or the keyspace has a change stream or a size limit.
   [[nodiscard]] Slot& overwrite(model::KeyspaceId keyspace, base::ByteView key);
 
   // As find() and overwrite(), for a record whose position does not follow from its name.
@@ -76,6 +76,7 @@ class LiveKeys {
   void select_position(model::KeyspaceId keyspace, base::ByteView position);
   // These act on the selected key.
   [[nodiscard]] base::Result<bool> find_selected(LiveRecord& live);
+  [[nodiscard]] base::Result<bool> find_in_cache(LiveRecord& live);  // also counts the access
   [[nodiscard]] base::Result<Slot*> selected_slot();
   [[nodiscard]] Slot& unread_slot();
 

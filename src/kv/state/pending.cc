@@ -74,6 +74,7 @@ Slot& Pending::add(base::ByteView stored_key, std::uint64_t hash) {
 Slot& Pending::add_over_in_flight(const Slot& leaving) {
   Slot& slot = add(leaving.key, leaving.hash);
   slot.value = leaving.value;
+  slot.value_bytes = leaving.value.size();
   slot.expiry_ms = leaving.expiry_ms;
   slot.end_ms = leaving.end_ms;
   slot.version = leaving.version;

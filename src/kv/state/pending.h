@@ -34,6 +34,7 @@ struct Slot {
   std::size_t counted_bytes = 0;   // in Pending::bytes()
   std::uint64_t entry = 0;         // the last entry that changed it
   std::size_t entry_bytes = 0;     // in Pending::entry_bytes()
+  std::size_t value_bytes = 0;     // of `value` when read or last written; meaningful while present
 
   void reset();
 };

@@ -5,6 +5,7 @@
 #include "codec/cluster/directory.h"
 #include "codec/log/configuration.h"
 #include "kv/apply/sessions.h"
+#include "kv/cache/cache_operations.h"
 #include "kv/change_log/change_log_part.h"
 #include "kv/etcd/etcd_shard.h"
 #include "kv/mvcc/version_key.h"
@@ -481,11 +482,13 @@ constexpr SessionsPart kSessionsPart;
 constexpr EtcdPart kEtcdPart;
 constexpr ChangeLogPart kChangeLogPart;
 constexpr StandbyFencePart kStandbyFencePart;
+constexpr CachesPart kCachesPart;
 
 // The list of all parts. Append a new part at the end.
 constexpr auto kAllParts = std::to_array<const ShardPart*>(
     {&kMetadataPart, &kMergeStatePart, &kExpiryIndexPart, &kFencesPart, &kLocksPart, &kMvccPart,
-     &kKeyspacesPart, &kKeysPart, &kSessionsPart, &kEtcdPart, &kChangeLogPart, &kStandbyFencePart});
+     &kKeyspacesPart, &kKeysPart, &kSessionsPart, &kEtcdPart, &kChangeLogPart, &kStandbyFencePart,
+     &kCachesPart});
 
 // All parts: those in `first`, then the others in the order of the list. An order can therefore not
 // omit a part.

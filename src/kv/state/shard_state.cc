@@ -111,6 +111,7 @@ void ShardState::emit_pending() {
   locks.emit(*buffer.batch);
   mvcc.emit(*buffer.batch, shard);
   change_log.emit();
+  caches.emit();
   meta.emit_applied(*buffer.batch);
 }
 

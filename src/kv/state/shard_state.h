@@ -7,6 +7,7 @@
 
 #include "base/planted_bug.h"
 #include "base/result.h"
+#include "kv/cache/caches.h"
 #include "kv/change_log/change_log.h"
 #include "kv/changes/awaited_keys.h"
 #include "kv/changes/key_changes.h"
@@ -164,6 +165,7 @@ class ShardState {
   MigrationFences fences{*this};
   ChangeLog change_log{*this};
   StandbyFence standby_fence;
+  Caches caches{*this};
   Orphans orphans;
   ListSegments* list_segments = nullptr;  // null in a read-only view
   bool is_etcd = false;             // the keys are the rows of an etcd store (etcd/etcd_shard.h)

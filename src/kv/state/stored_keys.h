@@ -34,6 +34,7 @@ enum class MetaKind : std::uint8_t {
   etcd = 15,              // the keys are the rows of an etcd store
   change_streams = 16,    // the state of the change log
   standby_fence = 17,     // StandbyFence
+  caches = 18,            // the size limits of the shard's databases
 };
 
 inline void append_u32(std::string& out, std::uint32_t value) {

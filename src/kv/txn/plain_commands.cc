@@ -51,7 +51,7 @@ std::optional<base::ByteView> PlainCommands::conflicting_key(const Operation& op
   if (!state_.locks.has_locks() || codec::has_no_key(code) || code == OpCode::random_key ||
       code == OpCode::script_done || code == OpCode::is_lock_granted || is_mvcc_operation(code) ||
       codec::is_change_log_operation(code) || code == OpCode::set_standby_fence ||
-      code == OpCode::scan_cells) {
+      code == OpCode::scan_cells || codec::is_cache_step(code)) {
     return std::nullopt;
   }
   if (code == OpCode::set_fence || code == OpCode::export_chunks) {
@@ -60,8 +60,8 @@ std::optional<base::ByteView> PlainCommands::conflicting_key(const Operation& op
   if (state_.locks.shard_lock().has_value() && state_.locks.shard_lock()->id != reading.id) {
     return base::ByteView();
   }
-  if (code == OpCode::remove_expired) {
-    return std::nullopt;  // remove_expired skips keys with write intents
+  if (code == OpCode::remove_expired || code == OpCode::evict) {
+    return std::nullopt;  // both skip keys with write intents
   }
   const bool reads = codec::is_read(code);
   std::optional<base::ByteView> found;

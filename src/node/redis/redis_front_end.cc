@@ -69,6 +69,8 @@ void RedisFrontEnd::attach_to_cluster() {
       executor, *node_.parts.router(), [this] { return info_.cluster_version(); },
       &node_.parts.standby->gate());
   change_streams_ = std::make_unique<changes::Streams>(executor, *change_shards_);
+  caches_ = std::make_unique<NodeCaches>(cluster::CacheLimits::Parts{
+      executor, *node_.parts.store, *node_.parts.router(), node_.parts.agent->directory()});
   info_.start_counting();
 }
 
@@ -78,6 +80,7 @@ gateway::resp::Options RedisFrontEnd::server_options() {
   options.channels = &channels_;
   options.tracking = &tracking_;
   options.changes = change_streams_.get();
+  options.caches = caches_.get();
   options.standby = std::bind_front(&standby::Service::answer, node_.parts.standby.get());
   options.site = std::bind_front(&multi_leader::Service::answer, node_.parts.sites.get());
   return options;
@@ -139,6 +142,7 @@ void RedisFrontEnd::close() {
   cluster_addresses_.clear();
   server_.reset();
   sentinel_.reset();
+  caches_.reset();
   change_streams_.reset();
   change_shards_.reset();
   invalidation_frames_.reset();
@@ -197,6 +201,7 @@ void RedisFrontEnd::tick() {
   if (sentinel_ != nullptr) {
     sentinel_->tick();
   }
+  caches_->tick();
   // Otherwise the first query, however late, would take a write in flight for the backlog of a
   // start.
   static_cast<void>(info_.is_catching_up());
@@ -241,6 +246,7 @@ void RedisFrontEnd::add_facts(admin::NodeFacts& facts) const {
     facts.redis = &server_->statistics();
     facts.client_memory = server_->memory().status();
     facts.change_streams = change_streams_->status();
+    caches_->add_facts(facts);
   }
 }
 

@@ -11,6 +11,7 @@
 #include "node/front_end.h"
 #include "node/lifecycle/node_context.h"
 #include "node/redis/invalidation_frames.h"
+#include "node/redis/node_caches.h"
 #include "node/redis/pubsub_frames.h"
 #include "node/redis/redis_server_info.h"
 #include "node/redis/sentinel_monitor.h"
@@ -71,7 +72,8 @@ class RedisFrontEnd final : public FrontEnd {
   std::unique_ptr<InvalidationFrames> invalidation_frames_;
   std::unique_ptr<changes::RoutedShards> change_shards_;
   std::unique_ptr<changes::Streams> change_streams_;
-  std::unique_ptr<SentinelMonitor> sentinel_;      // null without --sentinel-name
+  std::unique_ptr<SentinelMonitor> sentinel_;  // null without --sentinel-name
+  std::unique_ptr<NodeCaches> caches_;
   std::unique_ptr<gateway::resp::Server> server_;  // null before open()
   std::vector<ClusterAddress> cluster_addresses_;
   std::string tls_address_;  // empty: no TLS listener

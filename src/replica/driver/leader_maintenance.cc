@@ -40,6 +40,7 @@ void LeaderMaintenance::stop() {
   timer_->disarm();
   expiry_read_.cancel();
   garbage_read_.cancel();
+  eviction_.reset();
 }
 
 void LeaderMaintenance::resume() {
@@ -55,6 +56,7 @@ void LeaderMaintenance::resume() {
 
 void LeaderMaintenance::on_leadership() {
   expiry_proposed_at_ = {};
+  eviction_.reset();
   reported_ready_ = false;
   quorum_full_ = false;
   requested_at_.reset();
@@ -79,6 +81,7 @@ void LeaderMaintenance::tick() {
     }
     report_ready();  // even without replies: an applied entry may have anchored the time
     remove_expired();
+    eviction_.check();
     count_space();
   }
   env_.peer_clocks.ask();
@@ -86,7 +89,7 @@ void LeaderMaintenance::tick() {
   env_.driver.trim_caches();
   const bool has_garbage = env_.driver.can_read() && collect_garbage();
   arm(has_garbage && !garbage_read_.is_waiting() ? kGarbageInterval : next);
-  if (!has_garbage && !expiry_read_.is_waiting()) {
+  if (!has_garbage && !expiry_read_.is_waiting() && !eviction_.is_busy()) {
     env_.driver.maybe_quiesce();
   }
 }

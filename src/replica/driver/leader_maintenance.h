@@ -1,5 +1,6 @@
-// A replica's background work. The leader expires keys and idle sessions through the log, and
-// checks the log time against a quorum's clocks. Every replica deletes keys of old generations.
+// A replica's background work. The leader expires and evicts keys and expires idle sessions
+// through the log, and checks the log time against a quorum's clocks. Every replica deletes keys of
+// old generations.
 //
 // Threads: the shard's reactor.
 #pragma once
@@ -15,6 +16,7 @@
 #include "replica/clock/log_clock.h"
 #include "replica/clock/peer_clocks.h"
 #include "replica/driver/driver.h"
+#include "replica/driver/eviction.h"
 #include "replica/options.h"
 #include "replica/proposals/proposal_queue.h"
 #include "replica/reads/read_index_frame.h"
@@ -53,6 +55,7 @@ class LeaderMaintenance {
   void resume();
   // Leadership was gained.
   void on_leadership();
+  void on_applied() { eviction_.check(); }
   // Runs one step of garbage collection. Returns true if more work remains, also if that work
   // waits for the disk.
   [[nodiscard]] bool collect_garbage();
@@ -92,6 +95,8 @@ class LeaderMaintenance {
   std::string frame_;
   port::ColdRead expiry_read_;
   port::ColdRead garbage_read_;
+  Eviction eviction_{
+      {env_.executor, env_.driver, env_.state_machine, env_.proposal_queue, env_.engine_cache}};
   std::unique_ptr<port::Timer> timer_;
 };
 

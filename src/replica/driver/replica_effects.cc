@@ -262,6 +262,7 @@ base::Status Replica::Impl::prepare_absorb(model::ShardId right, model::LogIndex
 }
 
 void Replica::Impl::on_applied(model::LogIndex index) {
+  work_.on_applied();
   proposal_queue_.on_applied(index);
   // Also while leading: a former leader's last entries may be applied after the leader change.
   if (const base::WallTime log_time = parts_.state_machine->log_time();

@@ -18,6 +18,8 @@ constexpr std::size_t kFreeKept = 8;
 // Time for a client that was just answered to send its next command, which would otherwise find the
 // log busy resolving intents. Longer: reads of the keys being resolved wait longer.
 constexpr base::Duration kDeferrableWait = base::Duration::microseconds(300);
+// Bounds the delay of the meta shard's other databases and of the directory by a slow cache.
+constexpr base::Duration kEvictionWaitMax = base::Duration::seconds(1);
 // From this version on, every member accepts what Options::request_bytes_max allows.
 constexpr model::ClusterVersion kVersionOfLargeEntries{2};
 
@@ -152,6 +154,7 @@ base::Status ProposalQueue::raise_cluster_version(model::ClusterVersion version)
 }
 
 void ProposalQueue::end_leadership(base::ErrorCode code) {
+  eviction_deadline_.reset();
   raised_to_ = {};
   expected_ = {};
   taken_.clear();
@@ -291,8 +294,47 @@ void ProposalQueue::end_batch_delay() {
   }
 }
 
+// Without the check for room, because the commands that fill the queue wait for this one.
+std::optional<model::LogIndex> ProposalQueue::propose_eviction(base::ByteView command) {
+  Entries entries;
+  Open& open = open_entry(entries, codec::EntryHeader());
+  open.add(command);
+  open.builder.set_log_time(env_.clock.next(env_.driver.sample_clocks()));
+  const std::optional<model::LogIndex> index = propose(open);
+  share_.hold(bytes());
+  return index;
+}
+
+void ProposalQueue::begin_eviction_wait() {
+  eviction_deadline_ = env_.executor.now() + kEvictionWaitMax;
+}
+
+void ProposalQueue::end_eviction_wait() {
+  eviction_deadline_.reset();
+  if (std::exchange(was_delayed_by_eviction_, false)) {
+    gathering_ = false;
+    batch_timer_->disarm();
+    flush_later_.post_end_of_turn();
+  }
+}
+
+bool ProposalQueue::is_delayed_by_eviction(port::Timer& timer) {
+  if (env_.executor.now() >= *eviction_deadline_) {
+    begin_eviction_wait();
+    return false;
+  }
+  was_delayed_by_eviction_ = true;
+  timer.arm(*eviction_deadline_);
+  return true;
+}
+
 void ProposalQueue::flush() {
   OSTRAKA_ASSERT(flushing_.empty(), "one flush at a time");
+  if (eviction_deadline_.has_value() && !open_.empty() && is_delayed_by_eviction(*batch_timer_))
+      [[unlikely]] {
+    gathering_ = true;
+    return;
+  }
   std::swap(open_, flushing_);
   // No client waits for a deferrable batch, so no other shard should.
   const bool counts_in_group = !is_deferrable_;

@@ -80,6 +80,16 @@ class ProposalQueue {
                                        base::ByteView command);
   // Adds the entry that raises the cluster to `version`. Later entries may depend on that version.
   [[nodiscard]] base::Status raise_cluster_version(model::ClusterVersion version);
+  // Proposes a command of kv::Evictor ahead of all waiting entries. None: it was rejected.
+  [[nodiscard]] std::optional<model::LogIndex> propose_eviction(base::ByteView command);
+  // While true, only evictions are proposed, apart from one batch per second.
+  void wait_for_eviction(bool waits) {
+    if (waits != eviction_deadline_.has_value()) [[unlikely]] {
+      waits ? begin_eviction_wait() : end_eviction_wait();
+    }
+  }
+  [[nodiscard]] bool has_scripts() const { return is_holding(); }
+  [[nodiscard]] bool is_running_script() const { return round_ != nullptr; }
   // Rejects the waiting commands with `code` and clears the state of this leadership.
   void end_leadership(base::ErrorCode code);
   // Entries up to `index` are applied.
@@ -130,6 +140,10 @@ class ProposalQueue {
   void flush_when_due();
   void delay_batch_until(base::Instant end);
   void end_batch_delay();
+  void begin_eviction_wait();
+  void end_eviction_wait();
+  // Whether the next batch or script round must wait. If so, arms `timer` for the deadline.
+  [[nodiscard]] bool is_delayed_by_eviction(port::Timer& timer);
   void flush();
   // Returns the entry's index, or nothing if it was rejected.
   std::optional<model::LogIndex> propose(Open& open);
@@ -173,6 +187,8 @@ class ProposalQueue {
   bool gathering_ = false;      // batch_timer_ is armed
   base::Instant round_due_ = base::Instant::never();  // set while the throttle delays a round
   std::size_t size_hint_ = 0;                         // of the next entry
+  std::optional<base::Instant> eviction_deadline_;    // set while proposals wait for eviction
+  bool was_delayed_by_eviction_ = false;
   ExpectedCommand expected_;
   std::vector<Rejection> refusals_;
   std::optional<GroupCommit::Member> group_;

@@ -135,6 +135,11 @@ bool ProposalQueue::begin_round() {
     resume_later_->arm(env_.executor.now() + kTryAgain);
     return false;
   }
+  // A script must not overtake the entries that flush() has delayed.
+  if (eviction_deadline_.has_value() && (!open_.empty() || is_delayed_by_eviction(*resume_later_)))
+      [[unlikely]] {
+    return false;
+  }
   if (const auto until = throttled_until(); until.has_value()) [[unlikely]] {
     round_due_ = std::min(round_due_, *until);  // the first deadline stands, as for a batch
     if (env_.executor.now() < round_due_) {

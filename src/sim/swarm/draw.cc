@@ -16,6 +16,7 @@ namespace ostraka::sim::internal {
 namespace {
 
 constexpr int kFirstDatabase = 17;
+constexpr int kCacheDatabase = 25;
 constexpr int kRunMs = 20'000;
 constexpr std::uint64_t kStandbyOneIn = 4;
 constexpr std::uint64_t kSitesOneIn = 4;
@@ -38,6 +39,7 @@ class Draw {
       : prng_(seed ^ 0x737761726d),
         has_standby_(base::Prng(seed ^ 0x7374616e646279).chance(1, kStandbyOneIn)),
         cached_keys_(draw_cached_keys(seed)),
+        cache_kind_(base::Prng(seed ^ 0x6576696374).below(6)),
         reactors_(draw_reactors(seed)) {}
 
   std::string scenario(const protocol::EngineProbe* demanded) {
@@ -52,6 +54,7 @@ class Draw {
       keyspace(kFirstDatabase + i);
     }
     workloads();
+    cache();
     faults();
     admin_commands();
     if (prng_.chance(1, 3)) {
@@ -112,6 +115,15 @@ class Draw {
     single_key_workload(database);
     if (has_streams_) {
       line("workload changes database={} think_ms=300", database);
+    }
+  }
+
+  void cache() {
+    if (cache_kind_ == 0) {
+      line("workload cache database=1");
+    } else if (cache_kind_ == 1) {
+      line("keyspace k{0} {0} slots shards=2 replicas={1}", kCacheDatabase, nodes_ >= 5 ? 5 : 3);
+      line("workload cache database={}", kCacheDatabase);
     }
   }
 
@@ -278,6 +290,7 @@ class Draw {
   base::Prng prng_;
   bool has_standby_;  // a second cluster follows the first
   int cached_keys_;
+  std::uint64_t cache_kind_;  // 0: database 1 has a size limit; 1: a keyspace has; otherwise none
   std::int64_t reactors_;
   std::string text_;
   int nodes_ = 0;  // at the start

@@ -1,6 +1,7 @@
 #include "sim/workloads/workload.h"
 
 #include "sim/workloads/bulk_workload.h"
+#include "sim/workloads/cache_workload.h"
 #include "sim/workloads/cart_workload.h"
 #include "sim/workloads/change_stream_workload.h"
 #include "sim/workloads/consumer_group_workload.h"
@@ -299,6 +300,9 @@ std::unique_ptr<Workload> make_mvcc_workload(World& world, const std::string& na
 
 std::unique_ptr<Workload> make_of_transactions(World& world, const std::string& name,
                                                Parameters& rest) {
+  if (name == "cache") {
+    return std::make_unique<internal::CacheWorkload>(world, take_count(rest, "database", 1));
+  }
   if (name == "selects") {
     return std::make_unique<internal::SelectWorkload>(world, take_count(rest, "database", 17));
   }

@@ -34,6 +34,26 @@ std::string_view definite_prefix(base::ErrorCode code) {
   return base::is_retryable(code) ? "TRYAGAIN" : "ERR";
 }
 
+std::string_view stream_failure_reply(codec::Failure failure) {
+  struct Row {
+    codec::Failure failure;
+    std::string_view reply;
+  };
+  constexpr Row kReplies[] = {
+      {codec::Failure::no_such_group, "NOGROUP No such consumer group"},
+      {codec::Failure::group_exists, "BUSYGROUP Consumer Group name already exists"},
+      {codec::Failure::id_not_above,
+       "ERR The ID specified in XADD is equal or smaller than the target stream top item"},
+      {codec::Failure::no_more_ids,
+       "ERR The stream has exhausted the last possible ID, unable to add more items"},
+      {codec::Failure::id_below_entries,
+       "ERR The ID specified in XSETID is smaller than the target stream top item"},
+      {codec::Failure::fewer_than_entries,
+       "ERR The entries_added specified in XSETID is smaller than the target stream length"},
+  };
+  return std::ranges::find(kReplies, failure, &Row::failure)->reply;
+}
+
 }  // namespace
 
 std::string_view version_error(const ServerContext& server, std::string_view refusal) {
@@ -87,17 +107,12 @@ std::string_view failure_reply(codec::Failure failure) {
     case codec::Failure::script_ended:
       return "ERR the script was ended, and nothing of it was done";
     case codec::Failure::no_such_group:
-      return "NOGROUP No such consumer group";
     case codec::Failure::group_exists:
-      return "BUSYGROUP Consumer Group name already exists";
     case codec::Failure::id_not_above:
-      return "ERR The ID specified in XADD is equal or smaller than the target stream top item";
     case codec::Failure::no_more_ids:
-      return "ERR The stream has exhausted the last possible ID, unable to add more items";
     case codec::Failure::id_below_entries:
-      return "ERR The ID specified in XSETID is smaller than the target stream top item";
     case codec::Failure::fewer_than_entries:
-      return "ERR The entries_added specified in XSETID is smaller than the target stream length";
+      return stream_failure_reply(failure);
     case codec::Failure::not_hyperloglog:
       return "WRONGTYPE Key is not a valid HyperLogLog string value.";
     case codec::Failure::corrupt_hyperloglog:

@@ -9,6 +9,7 @@
 #include "gateway/resp/scan/scan_action.h"
 #include "gateway/resp/script/script_plan.h"
 #include "gateway/resp/sentinel/sentinel_commands.h"
+#include "gateway/resp/server/cache_commands.h"
 #include "gateway/resp/txn/interactive_commands.h"
 #include "gateway/resp/types/geo/geo_search.h"
 #include "gateway/resp/types/key/key_condition.h"
@@ -172,6 +173,10 @@ constexpr void add_users(Table& table) {
 }
 
 constexpr void add_operators(Table& table) {
+  table.job(CommandId::config_set, make_config_set_job);
+  table.job_unless(CommandId::config_set, is_config_set_local);
+  table.job(CommandId::info, make_info_job);
+  table.job_unless(CommandId::info, is_info_local);
   table.local(CommandId::latency_doctor, answer_latency_doctor);
   table.local(CommandId::latency_graph, answer_latency_graph);
   table.local(CommandId::latency_help, answer_help);

@@ -335,7 +335,9 @@ void Dispatcher::execute(const CommandSpec& spec, Arguments args) {
     pipeline_.take_finished();
   } else if (handler.in_turn && !pipeline_.slots().empty()) {
     pipeline_.postpone(spec, args);
-  } else if (handler.local != nullptr && handler.job == nullptr) {
+  } else if (handler.local != nullptr &&
+             (handler.job == nullptr ||
+              (handler.needs_no_job != nullptr && handler.needs_no_job(server_, args)))) {
     execute_local(spec, handler.local, args);
   } else if (handler.needs_atomic_steps != nullptr && handler.needs_atomic_steps(args, false)) {
     execute_plan(spec, encode_at_leader, args);

@@ -4,6 +4,7 @@
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/local.h"
 #include "gateway/resp/pubsub/keyspace_notifications.h"
+#include "gateway/resp/server/cache_commands.h"
 
 #include <fmt/format.h>
 
@@ -23,7 +24,7 @@ using WriteSetting = bool (*)(Options&, std::int64_t);
 
 struct Setting {
   std::string_view name;
-  ReadSetting read;
+  ReadSetting read;    // null: a setting of the selected database (cache_commands.h)
   WriteSetting write;  // null: immutable
   // For a text setting that is the same on all nodes.
   std::string_view (*error_of)(base::ByteView value) = nullptr;  // empty: the value is valid
@@ -145,10 +146,10 @@ constexpr Setting kSettings[] = {
     encoding_limits<&EncodingLimits::list_size>("list-max-ziplist-size"),
     {"maxclients", [](const ServerContext& s) { return number(s.options.clients_max); },
      write_clients_max},
-    {"maxmemory", [](const ServerContext&) { return std::string("0"); }, nullptr},
+    {kMaxMemory, nullptr, nullptr},
     {"maxmemory-clients", [](const ServerContext& s) { return number(s.options.memory_bytes_max); },
      nullptr},
-    {"maxmemory-policy", [](const ServerContext&) { return std::string("noeviction"); }, nullptr},
+    {kMaxMemoryPolicy, nullptr, nullptr},
     {"notify-keyspace-events",
      [](const ServerContext& s) { return format_event_classes(s.channels.key_events()); }, nullptr,
      error_of_key_events, give_key_events},
@@ -216,11 +217,45 @@ std::string apply_setting(ServerContext& server, const Setting& setting, base::B
   return {};
 }
 
+// Returns the error reply, or an empty string. An error may leave earlier settings applied.
+std::string apply_settings(ServerContext& server, Arguments args) {
+  if (args.size() % 2 != 0) {
+    return std::string(text::kSyntax);
+  }
+  for (std::size_t i = 2; i < args.size(); i += 2) {
+    if (find_setting(args[i]) == nullptr) {
+      return fmt::format("ERR Unknown option or number of arguments for CONFIG SET - '{}'",
+                         args[i]);
+    }
+    for (std::size_t earlier = 2; earlier < i; earlier += 2) {
+      if (equals_ignoring_case(args[earlier], args[i])) {
+        return refusal_of_setting(args[i], "duplicate parameter");
+      }
+    }
+  }
+  for (std::size_t i = 2; i < args.size(); i += 2) {
+    const std::string error = is_cache_setting(args[i])
+                                  ? std::string()
+                                  : apply_setting(server, *find_setting(args[i]), args[i + 1]);
+    if (!error.empty()) {
+      return refusal_of_setting(args[i], error);
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
 std::string refusal_of_setting(base::ByteView name, std::string_view why) {
   return fmt::format("ERR CONFIG SET failed (possibly related to argument '{}') - {}", name, why);
 }
 
-}  // namespace
+std::string check_config_set(LocalContext& context, Arguments args) {
+  const Options before = context.server.options;
+  std::string error = apply_settings(context.server, args);
+  context.server.options = before;
+  return error;
+}
 
 void answer_config_get(LocalContext& context, Arguments args, RespWriter& reply) {
   struct Found {
@@ -240,37 +275,25 @@ void answer_config_get(LocalContext& context, Arguments args, RespWriter& reply)
   reply.map(found.size());
   for (const Found& each : found) {
     reply.bulk(each.name);
-    reply.bulk(each.setting->read(context.server));
+    reply.bulk(each.setting->read != nullptr ? each.setting->read(context.server)
+                                             : cache_setting_of(context, each.name));
   }
 }
 
 void answer_config_set(LocalContext& context, Arguments args, RespWriter& reply) {
-  if (args.size() % 2 != 0) {
-    reply.error(text::kSyntax);
-    return;
-  }
-  for (std::size_t i = 2; i < args.size(); i += 2) {
-    if (find_setting(args[i]) == nullptr) {
-      reply.error(
-          fmt::format("ERR Unknown option or number of arguments for CONFIG SET - '{}'", args[i]));
-      return;
-    }
-    for (std::size_t earlier = 2; earlier < i; earlier += 2) {
-      if (equals_ignoring_case(args[earlier], args[i])) {
-        reply.error(refusal_of_setting(args[i], "duplicate parameter"));
-        return;
-      }
-    }
-  }
   // All or nothing.
   const Options before = context.server.options;
-  for (std::size_t i = 2; i < args.size(); i += 2) {
-    const std::string error = apply_setting(context.server, *find_setting(args[i]), args[i + 1]);
-    if (!error.empty()) {
-      context.server.options = before;
-      reply.error(refusal_of_setting(args[i], error));
-      return;
+  std::string error = apply_settings(context.server, args);
+  for (std::size_t i = 2; i < args.size() && error.empty(); i += 2) {
+    if (is_cache_setting(args[i])) {
+      const std::string why = cache_setting_error(context, args[i], args[i + 1]);
+      error = why.empty() ? why : refusal_of_setting(args[i], why);
     }
+  }
+  if (!error.empty()) {
+    context.server.options = before;
+    reply.error(error);
+    return;
   }
   for (std::size_t i = 2; i < args.size(); i += 2) {
     const Setting& setting = *find_setting(args[i]);

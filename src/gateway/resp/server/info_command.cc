@@ -1,6 +1,8 @@
 // The INFO command and its sections.
+#include "codec/command/cache_text.h"
 #include "gateway/resp/command/local.h"
 #include "gateway/resp/replicas/replicas.h"
+#include "gateway/resp/server/cache_commands.h"
 #include "gateway/resp/server/info_constants.h"
 
 #include <fmt/format.h>
@@ -17,6 +19,8 @@ using codec::RespWriter;
 struct InfoInput {
   ServerContext& server;
   ServerFacts facts;
+  model::CacheLimit limit = {};  // of the selected database
+  std::optional<CacheControl::Usage> usage = {};
 };
 
 using Out = std::back_insert_iterator<std::string>;
@@ -69,9 +73,18 @@ void write_memory(const InfoInput& in, Out out) {
   write_size(out, "total_system_memory", in.facts.machine_memory_bytes);
   fmt::format_to(out,
                  "used_memory_dataset:{0}\r\nallocator_allocated:{0}\r\n"
-                 "allocator_active:{0}\r\nallocator_resident:{0}\r\nmem_clients_normal:{1}\r\n"
-                 "maxmemory:0\r\nmaxmemory_human:0B\r\nmaxmemory_policy:noeviction\r\n{2}",
-                 in.facts.memory_bytes, in.server.memory.status().used_bytes, at_rest::kMemory);
+                 "allocator_active:{0}\r\nallocator_resident:{0}\r\nmem_clients_normal:{1}\r\n",
+                 in.facts.memory_bytes, in.server.memory.status().used_bytes);
+  if (in.usage.has_value()) {
+    write_size(out, "used_memory_database", in.usage->used_bytes);
+  }
+  if (in.limit.bytes == 0) {
+    fmt::format_to(out, "maxmemory:0\r\nmaxmemory_human:0B\r\n");
+  } else {
+    write_size(out, "maxmemory", in.limit.bytes);
+  }
+  fmt::format_to(out, "maxmemory_policy:{}\r\n{}", codec::eviction_policy_name(in.limit.policy),
+                 at_rest::kMemory);
   const ScriptFacts scripts = in.server.info.scripts();
   fmt::format_to(
       out, "number_of_cached_scripts:{}\r\nnumber_of_functions:{}\r\nnumber_of_libraries:{}\r\n",
@@ -111,6 +124,10 @@ void write_stats(const InfoInput& in, Out out) {
                  "keyspace_misses:{}\r\n{}",
                  in.facts.expired_keys, in.server.memory.status().evicted, s.keyspace_hits,
                  s.keyspace_misses, at_rest::kStats);
+  if (in.limit.bytes == 0 || in.usage.has_value()) {  // an unknown count must not look like 0
+    fmt::format_to(out, "evicted_keys:{}\r\n",
+                   in.usage.value_or(CacheControl::Usage()).evicted_keys);
+  }
 }
 
 // Proxies send writes only to a `master`, and reads only to a `slave` whose link is up.
@@ -238,7 +255,15 @@ bool is_wanted(const Section& section, Arguments names) {
 }  // namespace
 
 void answer_info(LocalContext& context, Arguments args, RespWriter& reply) {
-  const InfoInput input{.server = context.server, .facts = context.server.info.facts()};
+  write_info(context, args, std::nullopt, reply);
+}
+
+void write_info(LocalContext& context, Arguments args, std::optional<CacheControl::Usage> usage,
+                RespWriter& reply) {
+  const InfoInput input{.server = context.server,
+                        .facts = context.server.info.facts(),
+                        .limit = selected_cache_limit(context),
+                        .usage = usage};
   std::string info;
   for (const Section& section : kSections) {
     if (is_wanted(section, args.subspan(1))) {

@@ -107,6 +107,9 @@ void Elements::put(base::ByteView row, base::ByteView value, bool is_new) {
   if (on_write) [[unlikely]] {
     on_write(row);
   }
+  if (meter != nullptr) [[unlikely]] {
+    meter->on_row(row, value.size(), is_new);
+  }
   if (watcher != nullptr && dry_run_ == nullptr) {
     watcher->on_row_written(row, /*is_removed=*/false);
   }
@@ -125,6 +128,9 @@ void Elements::remove(base::ByteView row) {
   }
   if (on_write) [[unlikely]] {
     on_write(row);
+  }
+  if (meter != nullptr) [[unlikely]] {
+    meter->on_row(row, std::nullopt, /*is_new=*/false);
   }
   if (watcher != nullptr && dry_run_ == nullptr) {
     watcher->on_row_written(row, /*is_removed=*/true);
@@ -154,6 +160,9 @@ void Elements::fence(const std::string& rows) {
   }
   remove(rows);
   remove(rows + '\xff');
+  if (meter != nullptr) [[unlikely]] {
+    meter->on_rows_created(rows);
+  }
 }
 
 void Elements::emit(port::WriteBatch& batch) {

@@ -19,6 +19,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -38,6 +39,18 @@ class RowWatcher {
   virtual void on_row_written(base::ByteView row, bool is_removed) = 0;
   // Any row may have changed, or memory is to be released.
   virtual void forget_rows() = 0;
+};
+
+// Counts the bytes of rows, for a size limit.
+class RowMeter {
+ public:
+  RowMeter() = default;
+  RowMeter(const RowMeter&) = delete;
+  RowMeter& operator=(const RowMeter&) = delete;
+  virtual ~RowMeter() = default;
+  virtual void on_rows_created(const std::string& rows) = 0;
+  // Called before the write. Without `value_bytes`, the row is removed.
+  virtual void on_row(base::ByteView row, std::optional<std::size_t> value_bytes, bool is_new) = 0;
 };
 
 class Elements final : private RowSource {
@@ -64,6 +77,7 @@ class Elements final : private RowSource {
   // Called for every row that is put or removed. Usually empty.
   std::function<void(base::ByteView row)> on_write;
   RowWatcher* watcher = nullptr;  // may be null
+  RowMeter* meter = nullptr;      // may be null
 
   // Memory of the buffered writes that are not in flight.
   [[nodiscard]] std::size_t bytes() const { return pending_bytes_; }

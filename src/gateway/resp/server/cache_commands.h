@@ -1,0 +1,42 @@
+// The parts of CONFIG and INFO that concern the size limit of the selected database. Changing the
+// limit and asking for the size take time, so these commands then run as jobs.
+#pragma once
+
+#include "codec/resp/resp_writer.h"
+#include "gateway/resp/cache_control.h"
+#include "gateway/resp/command/job.h"
+#include "gateway/resp/command/local.h"
+#include "model/cache_limit.h"
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace ostraka::gateway::resp {
+
+inline constexpr std::string_view kMaxMemory = "maxmemory";
+inline constexpr std::string_view kMaxMemoryPolicy = "maxmemory-policy";
+
+[[nodiscard]] model::CacheLimit selected_cache_limit(const LocalContext& context);
+[[nodiscard]] bool is_cache_setting(base::ByteView name);
+// Both require such a name.
+[[nodiscard]] std::string cache_setting_of(const LocalContext& context, base::ByteView name);
+// Returns why a CONFIG SET that is not a job refuses the value; empty if it changes nothing.
+[[nodiscard]] std::string cache_setting_error(const LocalContext& context, base::ByteView name,
+                                              base::ByteView value);
+
+[[nodiscard]] bool is_config_set_local(const ServerContext& server, Arguments args);
+[[nodiscard]] bool is_info_local(const ServerContext& server, Arguments args);
+[[nodiscard]] std::unique_ptr<Job> make_config_set_job();
+[[nodiscard]] std::unique_ptr<Job> make_info_job();
+
+// config_commands.cc: returns the error reply for a CONFIG SET, or an empty string. Changes
+// nothing, and does not check the values of the cache settings.
+[[nodiscard]] std::string check_config_set(LocalContext& context, Arguments args);
+[[nodiscard]] std::string refusal_of_setting(base::ByteView name, std::string_view why);
+// info_command.cc
+void write_info(LocalContext& context, Arguments args, std::optional<CacheControl::Usage> usage,
+                codec::RespWriter& reply);
+
+}  // namespace ostraka::gateway::resp
