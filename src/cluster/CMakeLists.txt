@@ -53,6 +53,8 @@ ostraka_module(
     membership/members.cc
     membership/origin.cc
     membership/removal_guard.cc
+    membership/replacement_guard.cc
+    membership/seeds.cc
     membership/version_upgrade.cc
     membership/voter_controller.cc
     membership/voter_plan.cc
@@ -128,6 +130,7 @@ ostraka_module(
     membership/member_changes.h
     membership/members.h
     membership/origin.h
+    membership/seeds.h
     membership/version_upgrade.h
     membership/voter_controller.h
     membership/voter_plan.h
@@ -151,6 +154,7 @@ ostraka_module(
     agent/lost_write_report.h
     directory/reported_bounds.h
     membership/removal_guard.h
+    membership/replacement_guard.h
   TESTS
     agent/replica_retention_test.cc
     consistency/check_verdict_test.cc

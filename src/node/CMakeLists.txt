@@ -17,10 +17,13 @@ ostraka_module(
     peers/peer_handshake.cc
     redis/meta_shard_dump.cc
     lifecycle/cluster_join.cc
+    lifecycle/discovery.cc
+    lifecycle/discovery_state.cc
     lifecycle/node_context.cc
     lifecycle/node_impl.cc
     peers/peer_monitor.cc
     lifecycle/reporting.cc
+    lifecycle/seed_answers.cc
     lifecycle/serving.cc
     redis/sentinel_monitor.cc
     redis/slot_view.cc
@@ -57,10 +60,13 @@ ostraka_module(
     peers/peer_handshake.h
     redis/meta_shard_dump.h
     lifecycle/cluster_join.h
+    lifecycle/discovery.h
+    lifecycle/discovery_state.h
     lifecycle/node_context.h
     lifecycle/node_impl.h
     peers/peer_monitor.h
     lifecycle/reporting.h
+    lifecycle/seed_answers.h
     lifecycle/serving.h
     redis/sentinel_monitor.h
     redis/slot_view.h
@@ -134,6 +140,7 @@ ostraka_module(
     tests/fixtures/leaderless_world_test.h
     tests/lifecycle/limits_test.cc
     tests/txn/locking_transactions_test.cc
+    tests/membership/discovery_test.cc
     tests/membership/membership_test.cc
     tests/resharding/merge_clients_test.cc
     tests/resharding/merge_recovery_test.cc

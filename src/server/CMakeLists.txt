@@ -3,6 +3,7 @@ ostraka_module(
   LAYER 5b
   SOURCES
     config_file.cc
+    discovery_settings.cc
     etcd_settings.cc
     flags.cc
     security/data_directory.cc
@@ -39,5 +40,6 @@ ostraka_module(
   DEPS base model port net tls file encryption engine_rocksdb gateway/auth gateway/resp cluster node script
        protocol/engines codec http2 relay
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json spdlog::spdlog tomlplusplus::tomlplusplus
-  TESTS security/exposure_test.cc flags_test.cc lanes_test.cc process/memory_limit_test.cc secrets_test.cc
+  TESTS discovery_settings_test.cc
+        security/exposure_test.cc flags_test.cc lanes_test.cc process/memory_limit_test.cc secrets_test.cc
   FUZZ config_fuzz.cc)

@@ -133,6 +133,7 @@ void visit_flags(Visitor& table, Flags& out) {
   table.text("cluster", out.cluster);
   table.text("engine", out.engine);
   table.text("join", out.join);
+  table.text("discover", out.discover);
   table.text("redis", out.redis);
   table.text("http", out.http);
   table.text("redis-tls", out.redis_tls);

@@ -331,6 +331,7 @@ Flags merge(const Flags& given, const Flags& otherwise) {
   take(out.cluster, given.cluster);
   take(out.engine, given.engine);
   take(out.join, given.join);
+  take(out.discover, given.discover);
   take(out.redis, given.redis);
   take(out.http, given.http);
   take(out.redis_tls, given.redis_tls);
@@ -412,6 +413,7 @@ base::Result<Settings> resolve_flags(const Flags& flags) {
                .insecure = flags.insecure.value_or(false)};
   OSTRAKA_TRY(resolve_encryption(flags, out));
   OSTRAKA_TRY(resolve_membership(flags, out));
+  OSTRAKA_TRY(resolve_discovery(flags, out));
   OSTRAKA_TRY(resolve_etcd(flags, out));
   OSTRAKA_TRY(resolve_standby(flags, out));
   OSTRAKA_TRY(resolve_tls(flags, out));

@@ -277,6 +277,7 @@ node::Options node_options(const RunOptions& options, Secrets secrets, const Mem
   out.cluster = settings.cluster;
   out.engine = settings.engine;
   out.join = settings.join;
+  out.discover = settings.discover;
   out.peer_secret = std::move(secrets.peer);
   out.raise_version_after = settings.raise_version_after;
   out.labels = settings.labels;

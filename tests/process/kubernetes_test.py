@@ -55,7 +55,7 @@ class ControlPlane:
                 [shutil.which(name), *flags], cwd=self.folder, env={}, stdin=subprocess.DEVNULL,
                 stdout=log, stderr=log, preexec_fn=die_with_parent)
 
-    def start(self):
+    def start(self, controllers="deployment,replicaset,garbagecollector", *server_flags):
         own, url = self.authority.issue("apiserver"), f"https://127.0.0.1:{self.port}"
         (self.folder / "tokens.csv").write_text(f"{TOKEN},admin,1,system:masters\n")
         (self.folder / "kubeconfig").write_text(json.dumps({
@@ -72,10 +72,11 @@ class ControlPlane:
                    "--service-cluster-ip-range=10.0.0.0/24", f"--service-account-issuer={url}",
                    f"--service-account-key-file={own.cert}",
                    f"--service-account-signing-key-file={own.key}", "--token-auth-file=tokens.csv",
-                   "--authorization-mode=RBAC", "--disable-admission-plugins=ServiceAccount")
+                   "--authorization-mode=RBAC", "--disable-admission-plugins=ServiceAccount",
+                   *server_flags)
         self.wait(lambda: self.request("GET", "/readyz")[0] == 200, "kube-apiserver is ready")
         self.spawn("kube-controller-manager", "--kubeconfig=kubeconfig", "--secure-port=0",
-                   "--leader-elect=false", "--controllers=deployment,replicaset,garbagecollector")
+                   "--leader-elect=false", f"--controllers={controllers}")
 
     def wait(self, condition, what):
         def checked():

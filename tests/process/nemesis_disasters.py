@@ -4,12 +4,13 @@ They strike a settled cluster without clients. Then every replica has every writ
 lost; in the middle of other faults the loss of acknowledged writes would be allowed.
 """
 
+import shutil
 import time
 
 from keyspace_kinds import HOME, RANGES, SLOTS
 from nemesis_cluster import Violation
 
-DISASTERS = ("lose", "recover", "rebuild")
+DISASTERS = ("lose", "wipe", "recover", "rebuild")
 
 
 class Disasters:
@@ -58,6 +59,28 @@ class Disasters:
         # A leader that had lost its majority may not have noticed that at the first look.
         self.checks.wait(self.shards_without_leader, "every shard has a leader")
         self.grow_to(3 + count)
+        self.checks.settle()
+        self.checks.check_data(rng)
+
+    def wipe(self, rng):
+        """A node loses its disk and replaces itself with --discover. It and another node crash
+        while it does. No operator is involved."""
+        self.prepare(rng, 3)
+        members = self.cluster.members()
+        victim, other = rng.sample(members, 2)
+        self.cluster.note(f"{victim.name} loses its disk")
+        self.cluster.kill(victim)
+        for entry in victim.folder.iterdir():
+            shutil.rmtree(entry) if entry.is_dir() else entry.unlink()
+        seeds = ",".join(f"{node.name}={node.host}:{node.peer}" for node in members)
+        victim.flags[-2:] = ["--discover", seeds]  # in place of --cluster or --join
+        self.cluster.launch(victim)
+        for node, pause in ((other, rng.uniform(0, 3)), (victim, rng.uniform(28, 36))):
+            time.sleep(pause)
+            self.cluster.kill(node)
+            self.cluster.launch(node)
+        self.checks.wait(lambda: b"ready to serve" not in victim.output(victim.log_start)
+                         and (victim.last_line() or "no output"), f"{victim.name} replaces itself")
         self.checks.settle()
         self.checks.check_data(rng)
 

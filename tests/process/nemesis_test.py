@@ -205,6 +205,9 @@ class Run:
             if "lose" in chosen:
                 self.expect_expired_cursors()
                 self.disasters.lose(self.fork())
+            if "wipe" in chosen:
+                self.expect_expired_cursors()
+                self.disasters.wipe(self.fork())
         self.clients.judge()
         if "rebuild" in chosen:
             rng = self.fork()
@@ -248,7 +251,8 @@ def parse_options():
     parser.add_argument("--seconds", type=float, default=20, help="of faults in each round")
     parser.add_argument("--patience", type=float, default=240,
                         help="seconds for each step of the repair after the faults")
-    parser.add_argument("--operations", type=subset_of(OPERATIONS + DISASTERS), default="all,-lose",
+    parser.add_argument("--operations", type=subset_of(OPERATIONS + DISASTERS),
+                        default="all,-lose,-wipe",
                         help=f"all, none, NAME or -NAME of: {', '.join(OPERATIONS + DISASTERS)}")
     parser.add_argument("--faults", type=subset_of(FAULTS), default="all",
                         help=f"the same of: {', '.join(FAULTS)}")

@@ -36,7 +36,9 @@ class ServerCommand final : public Command {
   CLI::App* declare(CLI::App& root) override {
     CLI::App* app = root.add_subcommand("server", "Run a node");
     app->add_option("--config", config_, "TOML file whose keys are the names of these flags");
-    app->add_option("--name", flags_.name, "Name of this node in its cluster (default: n1)");
+    app->add_option(
+        "--name", flags_.name,
+        "Name of this node in its cluster (default: n1; with --discover, the host name)");
     app->add_option("--data-dir", flags_.data_dir, "Data directory (default: ./ostraka.data)");
     app->add_option("--peer", flags_.peer,
                     "HOST:PORT to listen on for other nodes (default: the previous address; for a "
@@ -52,6 +54,7 @@ class ServerCommand final : public Command {
                         "); with --join, the cluster's engine is used");
     app->add_option("--join", flags_.join,
                     "Join an existing cluster as a learner through the HOST:PORT of any member");
+    declare_discovery(*app);
     app->add_option(
         "--redis", flags_.redis,
         "HOST:PORT for Redis clients, or off if --redis-tls is set (default: 127.0.0.1:6379)");
@@ -132,6 +135,12 @@ class ServerCommand final : public Command {
   }
 
  private:
+  void declare_discovery(CLI::App& app) {
+    app.add_option("--discover", flags_.discover,
+                   "Seed nodes as [NAME=]HOST:PORT,…, the same on every node. A node with an empty "
+                   "directory forms a cluster with them, joins theirs, or replaces its lost disk");
+  }
+
   void declare_placement(CLI::App& app) {
     app.add_option("--label", flags_.label,
                    "Locality labels of this node, such as zone=a,host=m7; a shard's replicas are "

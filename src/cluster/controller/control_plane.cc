@@ -1,6 +1,7 @@
 #include "cluster/controller/control_plane.h"
 
 #include "cluster/membership/removal_guard.h"
+#include "cluster/membership/replacement_guard.h"
 
 #include <algorithm>
 #include <set>
@@ -61,6 +62,18 @@ void ControlPlane::start_controller(AdminService& admin) {
         return need.empty() && !silent.contains(member.id) ? rings_.removal_obstacle(member, now)
                                                            : need;
       });
+  admin.set_replacement_check([this](const model::Member& member, std::set<model::NodeId> silent) {
+    // If the member's DNS name has moved to the new node, only its own connections show it alive.
+    for (const peer::PeerConnectionStatus& peer : parts_.transport.status()) {
+      if (peer.id == member.id && peer.has_inbound_connection) {
+        silent.erase(member.id);
+      }
+    }
+    parts_.agent.refresh_routes();
+    const model::Directory& now = directory();
+    return replacement_rejection_reason(member, now, controller_.cluster_info_of(now), silent,
+                                        controller_.liveness().absence_of(member.id));
+  });
   recovery_.begin(admin);
   merge_controller_.begin(admin);
   controller_.begin(admin);

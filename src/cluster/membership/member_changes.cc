@@ -33,6 +33,10 @@ std::shared_ptr<const model::Configuration> with_member(const model::Configurati
 
 base::Error refusal(std::string why) { return {base::ErrorCode::invalid_argument, std::move(why)}; }
 
+bool removes_member(const AdminRequest& request) {
+  return request.op == AdminOp::member_remove || request.op == AdminOp::member_replace;
+}
+
 std::string not_there(const std::string& name) {
   return fmt::format("'{}' does not answer: start it, and try again when it has caught up", name);
 }
@@ -157,7 +161,9 @@ void MemberChanges::carry_out(const AdminRequest& request, OnReply on_reply) {
   }
   pending->on_reply = std::move(on_reply);
   pending->upto = replica.protocol().commit_index();
-  pending->deadline = parts_.executor.now() + kTimeout;
+  // A node that asks for a replacement repeats its request by itself.
+  const bool waits = request.op != AdminOp::member_replace;
+  pending->deadline = parts_.executor.now() + (waits ? kTimeout : base::Duration());
   ask_all(pending);
 }
 
@@ -214,7 +220,7 @@ void MemberChanges::confirm_applied(const std::shared_ptr<Pending>& pending) {
     return;
   }
   // Members below cluster version 3 cannot confirm.
-  if (pending->request.op == AdminOp::member_remove || member->id == parts_.self ||
+  if (removes_member(pending->request) || member->id == parts_.self ||
       replica->cluster_version() < model::kClusterVersionMerges) {
     pending->has_applied = true;
     judge(pending);
@@ -285,7 +291,7 @@ void MemberChanges::pin(const std::shared_ptr<Pending>& pending, model::NodeId v
 // Empty if nothing blocks the request.
 std::string MemberChanges::obstacle(const Pending& pending, const model::Member& member,
                                     const replica::Replica& replica) const {
-  if (pending.request.op != AdminOp::member_remove && member.id != parts_.self) {
+  if (!removes_member(pending.request) && member.id != parts_.self) {
     std::string why = pending.silent.contains(member.id)
                           ? not_there(member.name)
                           : lag_of(member, pending.upto, replica.protocol().status());
@@ -302,6 +308,11 @@ std::string MemberChanges::obstacle(const Pending& pending, const model::Member&
   }
   const base::Result<replica::Target> target = target_of(pending, member);
   const std::string why = target.has_value() ? rejection_reason(now, **target, pending.silent) : "";
+  if (why.empty() && pending.request.op == AdminOp::member_replace) {
+    return member.incarnation == pending.request.incarnation
+               ? "the old member was replaced meanwhile"
+               : replacement_check_(member, pending.silent);
+  }
   return why.empty() && pending.request.op == AdminOp::member_remove && dependency_check_
              ? dependency_check_(member, pending.silent)
              : why;

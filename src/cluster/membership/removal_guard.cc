@@ -103,14 +103,10 @@ std::string need_of_consensus(const Removal& removal, const placement::ShardInfo
 
 }  // namespace
 
-std::string removal_rejection_reason(const model::Member& member, const model::Directory& directory,
-                                     const placement::ClusterInfo& cluster_info,
-                                     const std::set<model::NodeId>& silent,
-                                     base::Duration silence) {
+std::string shard_dependency(const model::Member& member, const model::Directory& directory,
+                             const placement::ClusterInfo& cluster_info,
+                             const std::set<model::NodeId>& silent) {
   Removal removal{.member = member, .is_silent = silent.contains(member.id)};
-  if (removal.is_silent && silence >= kLostNodeSilence) {
-    return {};
-  }
   for (const placement::NodeInfo& node : cluster_info.nodes) {
     if (node.id != member.id && !silent.contains(node.id)) {
       removal.staying.insert(node.id);
@@ -131,21 +127,35 @@ std::string removal_rejection_reason(const model::Member& member, const model::D
     if (listed.empty() || !has_replica(shard, member.id) || keyspace == directory.keyspaces.end()) {
       continue;
     }
-    const std::string need = listed.front()->primary_config
-                                 ? need_of_primary_backup(removal, *listed.front())
-                                 : need_of_consensus(removal, shard, keyspace->replicas);
-    if (need.empty()) {
-      continue;
+    std::string need = listed.front()->primary_config
+                           ? need_of_primary_backup(removal, *listed.front())
+                           : need_of_consensus(removal, shard, keyspace->replicas);
+    if (!need.empty()) {
+      return need;
     }
-    return removal.is_silent
-               ? fmt::format(
-                     "{}: start it; if it is permanently lost, try again when it has been silent "
-                     "for {} s",
-                     need, kLostNodeSilence.as_milliseconds() / 1000)
-               : fmt::format("{}: 'ostraka node remove {}' moves its replicas away first", need,
-                             member.name);
   }
   return {};
+}
+
+std::string removal_rejection_reason(const model::Member& member, const model::Directory& directory,
+                                     const placement::ClusterInfo& cluster_info,
+                                     const std::set<model::NodeId>& silent,
+                                     base::Duration silence) {
+  const bool is_silent = silent.contains(member.id);
+  if (is_silent && silence >= kLostNodeSilence) {
+    return {};
+  }
+  const std::string need = shard_dependency(member, directory, cluster_info, silent);
+  if (need.empty()) {
+    return {};
+  }
+  return is_silent
+             ? fmt::format(
+                   "{}: start it; if it is permanently lost, try again when it has been silent "
+                   "for {} s",
+                   need, kLostNodeSilence.as_milliseconds() / 1000)
+             : fmt::format("{}: 'ostraka node remove {}' moves its replicas away first", need,
+                           member.name);
 }
 
 }  // namespace ostraka::cluster

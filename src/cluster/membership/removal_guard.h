@@ -17,6 +17,13 @@ namespace ostraka::cluster {
 // intact.
 inline constexpr base::Duration kLostNodeSilence = base::Duration::seconds(30);
 
+// Why a shard needs the member; empty if none does. `silent`: members that did not answer the
+// probe.
+[[nodiscard]] std::string shard_dependency(const model::Member& member,
+                                           const model::Directory& directory,
+                                           const placement::ClusterInfo& cluster_info,
+                                           const std::set<model::NodeId>& silent);
+
 // Why the member must not be removed now, and the remedy; empty if it may be. `silent`: members
 // that did not answer the probe. `silence`: how long this member has been disconnected.
 [[nodiscard]] std::string removal_rejection_reason(const model::Member& member,

@@ -5,6 +5,7 @@
 #include "cluster/membership/members.h"
 #include "cluster/membership/wildcard_address.h"
 #include "cluster/rpc/log_progress.h"
+#include "model/cluster_version.h"
 #include "replica/membership_target.h"
 
 #include <nlohmann/json.hpp>
@@ -300,7 +301,8 @@ void AdminService::on_join(base::ByteView body, const JoinCheck& objection,
     answer(encode(greet(*request)));
     return;
   }
-  if (!request.has_value() || request->op != AdminOp::join) {
+  if (!request.has_value() ||
+      (request->op != AdminOp::join && request->op != AdminOp::member_replace)) {
     answer(encode(JoinReply{.error = static_cast<std::uint16_t>(base::ErrorCode::malformed),
                             .text = "request to join"}));
     return;
@@ -323,9 +325,56 @@ void AdminService::on_join(base::ByteView body, const JoinCheck& objection,
                          .engine = parts_.engine.number}));
     return;
   }
-  const std::string name = request->name;
-  change(*request, [this, alive = std::weak_ptr<bool>(alive_), name,
-                    done = std::move(answer)](base::Result<std::string> result) mutable {
+  if (request->op == AdminOp::member_replace) {
+    replace(*std::move(request), std::move(answer));
+  } else {
+    admit(*request, std::move(answer));
+  }
+}
+
+// Two membership changes, so that no configuration has the name twice. The node asks again after
+// the first one, and is then an ordinary new member.
+void AdminService::replace(AdminRequest request,
+                           std::move_only_function<void(std::string)> answer) {
+  const auto failure = [](base::ErrorCode code, std::string text) {
+    return encode(JoinReply{.error = static_cast<std::uint16_t>(code), .text = std::move(text)});
+  };
+  if (request.id != parts_.cluster.value()) {
+    answer(failure(base::ErrorCode::identity_mismatch, "a node of another cluster answered"));
+    return;
+  }
+  if (request.incarnation.is_none() || !is_valid_address(request.address)) {
+    answer(failure(base::ErrorCode::malformed, "request to replace a member"));
+    return;
+  }
+  const model::Member* old = find_name(*configuration(), request.name);
+  if (old == nullptr || old->incarnation.is_none() || old->incarnation == request.incarnation) {
+    request.op = AdminOp::join;
+    admit(request, std::move(answer));
+    return;
+  }
+  // Not the cluster version itself: that cannot rise until the lost member has been removed.
+  if (std::ranges::any_of(parts_.transport.status(), [](const peer::PeerConnectionStatus& peer) {
+        return peer.connected && peer.knows < model::kClusterVersionSelfReplacement;
+      })) {
+    answer(failure(base::ErrorCode::unsupported,
+                   "a member with this name has another disk, and a node runs an older release: "
+                   "upgrade it, or run 'ostraka member remove " +
+                       request.name + "'"));
+    return;
+  }
+  changes_.carry_out(request, [failure, done = std::move(answer)](
+                                  const base::Result<std::string>& removed) mutable {
+    done(removed.has_value() ? failure(base::ErrorCode::membership_pending,
+                                       "the member with the lost disk has just been removed")
+                             : failure(removed.error().code, removed.error().context));
+  });
+}
+
+void AdminService::admit(const AdminRequest& request,
+                         std::move_only_function<void(std::string)> answer) {
+  change(request, [this, alive = std::weak_ptr<bool>(alive_), name = request.name,
+                   done = std::move(answer)](base::Result<std::string> result) mutable {
     JoinReply reply;
     reply.engine = alive.expired() ? reply.engine : parts_.engine.number;
     if (!result.has_value()) {

@@ -39,7 +39,7 @@ base::Status refuse_foreign_files(port::FileSystem& files) {
     if (name == "IDENTITY" || name == "wal" || name == kContributionMarker) {
       return {};  // an Ostraka directory, complete or not
     }
-    if (std::ranges::find(kFresh, name) == kFresh.end()) {
+    if (std::ranges::find(kFresh, name) == kFresh.end() && !name.starts_with(kDiscoveryFile)) {
       foreign = name;
     }
   }
@@ -65,16 +65,14 @@ kv::StateMachineOptions state_of_shards(const Options& options) {
 
 Node::Impl::Impl(Environment environment, Options options, NodeListener& listener)
     : context_(std::move(environment), std::move(options), listener),
-      joining_(context_,
-               [this]() -> base::Status {
-                 OSTRAKA_TRY(persist_identity());
-                 return open();
-               }),
+      joining_(context_, [this] { return open_as_new_member(); }),
+      discovery_(context_, [this] { return open_as_new_member(); }),
       bootstrap_(context_, [this] { return open_shard(); }),
       serving_(context_),
       reporting_(context_, bootstrap_),
       stopping_(context_, [this] {
         joining_.stop();
+        discovery_.stop();
         bootstrap_.stop();
         serving_.stop();
       }) {}
@@ -123,6 +121,9 @@ base::Status Node::Impl::begin_empty_directory() {
   identity.incarnation = model::Incarnation(context_.prng.next() | 1U);
   if (planted(base::PlantedBug::node_wiped_voter_votes)) {
     identity.incarnation = model::Incarnation(1);
+  }
+  if (!options.discover.empty()) {
+    return discovery_.begin();
   }
   if (!options.join.empty()) {
     OSTRAKA_TRY(write_identity_marker());
@@ -191,7 +192,13 @@ base::Status Node::Impl::persist_identity() {
   return wal::initialise_data_directory(context_.environment.files, context_.identity);
 }
 
+base::Status Node::Impl::open_as_new_member() {
+  OSTRAKA_TRY(persist_identity());
+  return open();
+}
+
 base::Status Node::Impl::open() {
+  OSTRAKA_TRY(remove_discovery_state(context_.environment.files));
   OSTRAKA_TRY(unmark_contribution(context_.environment.files));
   OSTRAKA_TRY(open_storage());
   OSTRAKA_TRY(open_transport());

@@ -4,6 +4,7 @@
 
 #include "node/lifecycle/bootstrap.h"
 #include "node/lifecycle/cluster_join.h"
+#include "node/lifecycle/discovery.h"
 #include "node/lifecycle/node_context.h"
 #include "node/lifecycle/reporting.h"
 #include "node/lifecycle/serving.h"
@@ -40,6 +41,7 @@ class Node::Impl final {
   [[nodiscard]] base::Status begin_empty_directory();
   [[nodiscard]] base::Status initialise();
   [[nodiscard]] base::Status persist_identity();
+  [[nodiscard]] base::Status open_as_new_member();
   [[nodiscard]] base::Status write_identity_marker();
   [[nodiscard]] base::Status open();
   [[nodiscard]] base::Status open_storage();
@@ -57,6 +59,7 @@ class Node::Impl final {
 
   NodeContext context_;
   ClusterJoin joining_;
+  Discovery discovery_;
   ClusterBootstrap bootstrap_;
   Serving serving_;
   Reporting reporting_;

@@ -1,6 +1,7 @@
 #include "node/lifecycle/serving.h"
 
 #include "cluster/membership/members.h"
+#include "node/lifecycle/seed_answers.h"
 #include "replica/membership_target.h"
 
 #include <fmt/format.h>
@@ -79,6 +80,13 @@ void Serving::on_frame(model::NodeId from, peer::FrameType type, model::ShardId 
   if (type == peer::FrameType::join_request) {
     address_change_.on_greeting(body);
     // Here `shard` identifies the call. The reply is addressed by it, without a node identifier.
+    if (const auto request = cluster::decode_admin_request(body);
+        request.has_value() && request->op == cluster::AdminOp::discover) {
+      static_cast<void>(parts.transport->send_frame(model::NodeId{}, peer::Channel::control,
+                                                    peer::FrameType::join_reply, shard,
+                                                    encode(answer_as_member(node_, *request))));
+      return;
+    }
     const auto objection = [&parts, shard](const std::string& name, const std::string& address) {
       return parts.transport->caller_certificate_error(shard, name, address);
     };

@@ -13,10 +13,11 @@
 namespace ostraka::node {
 
 void AddressChange::begin() {
+  const Options& options = node_.options;
+  const auto& listed = options.discover.empty() ? options.cluster : options.discover;
   for (const model::Member& member : cluster::all_members(node_.members())) {
-    const auto given =
-        std::ranges::find(node_.options.cluster, member.name, &cluster::InitialMember::name);
-    if (given != node_.options.cluster.end() && given->address != member.peer_address) {
+    const auto given = std::ranges::find(listed, member.name, &cluster::InitialMember::name);
+    if (given != listed.end() && given->address != member.peer_address) {
       node_.parts.transport->try_address(member.id, given->address);
     }
   }
