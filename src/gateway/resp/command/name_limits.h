@@ -8,6 +8,7 @@
 #include "gateway/resp/server/server_context.h"
 
 #include <cstddef>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -24,9 +25,9 @@ inline constexpr std::size_t kShortNameBytes = 1024;
   return name.size() <= kShortNameBytes ? std::string_view() : long_member_error(server, name);
 }
 
-// The error reply for a key that is too long in a command with this many arguments; otherwise
-// empty. Requires a key above kShortNameBytes.
+// The error reply for a key that is too long for the command `args`; otherwise empty. Requires a
+// key above kShortNameBytes.
 [[nodiscard]] std::string key_error(const ServerContext& server, base::ByteView key,
-                                    std::size_t arguments);
+                                    std::span<const base::ByteView> args);
 
 }  // namespace ostraka::gateway::resp

@@ -128,7 +128,7 @@ TEST(Connection, LongKeysAreRefused) {
   many[0] = "SADD";
   many[1] = longest;
   EXPECT_EQ(client->command(many),
-            "-ERR a command with a key of this length has at most 4096 arguments\r\n");
+            "-ERR the command is too large for a key of this length; send it in parts\r\n");
   world.info.version = model::ClusterVersion(4);
   EXPECT_EQ(client->command(std::vector<std::string>{"GET", std::string(65'537, 'k')}),
             "-ERR a key is longer than 65536 bytes\r\n");

@@ -191,7 +191,7 @@ std::string ScriptClient::refusal(const CommandSpec& spec, Arguments args) const
     if (args[i].size() <= kShortNameBytes) {
       continue;
     }
-    if (std::string error = key_error(server_, args[i], args.size()); !error.empty()) {
+    if (std::string error = key_error(server_, args[i], args); !error.empty()) {
       return error;
     }
   }

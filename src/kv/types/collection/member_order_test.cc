@@ -58,7 +58,7 @@ class MemberOrderTest : public ::testing::Test {
   }
 
   World world_;
-  Replica replica_{world_, model::ShardId(2), {}, {.write_behind_bytes = 0, .learns_bounds = true}};
+  Replica replica_{world_, model::ShardId(2), {}, {.learns_bounds = true, .write_behind_bytes = 0}};
 };
 
 class StorageOrderTest : public MemberOrderTest {
