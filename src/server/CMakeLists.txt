@@ -41,5 +41,5 @@ ostraka_module(
        protocol/engines codec http2 relay
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json spdlog::spdlog tomlplusplus::tomlplusplus
   TESTS discovery_settings_test.cc
-        security/exposure_test.cc flags_test.cc lanes_test.cc process/memory_limit_test.cc secrets_test.cc
+        security/exposure_test.cc flags_test.cc json_log_test.cc lanes_test.cc process/memory_limit_test.cc secrets_test.cc
   FUZZ config_fuzz.cc)
