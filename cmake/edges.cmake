@@ -105,7 +105,8 @@ ostraka_edges(standby 5a base model port codec etcd/api router changes gateway/r
 ostraka_edges(multi_leader 5a base model port codec router changes standby)
 ostraka_edges(admin 5a base cluster codec gateway/http gateway/memory gateway/resp leaderless model
               peer placement port replica router store changes standby multi_leader gateway/auth)
-ostraka_edges(node 5a base model protocol/core protocol/quorum port protocol/engines codec check
+ostraka_edges(web_console 5a base model port codec etcd/api gateway/http gateway/resp cluster admin)
+ostraka_edges(node 5a web_console base model protocol/core protocol/quorum port protocol/engines codec check
               placement wal peer versioned kv replica store router gateway/memory
               gateway/resp gateway/http leaderless txn cluster admin etcd/api gateway/grpc
               gateway/etcd changes standby multi_leader gateway/auth)
@@ -116,7 +117,8 @@ ostraka_edges(sim 5b base model protocol/core protocol/quorum port protocol/raft
               versioned kv replica store router gateway/resp gateway/http node lab/core
               protocol/primary_backup leaderless cluster etcd/api etcd/store gateway/grpc http2
               relay)
-ostraka_edges(server 5b base model port protocol/engines codec net tls file encryption engine_memory
+ostraka_edges(server 5b web_console base model port protocol/engines codec net tls file
+              encryption engine_memory
               engine_rocksdb script gateway/auth gateway/resp cluster node http2 relay)
 ostraka_edges(bench 5b base model port codec net tls)
 ostraka_edges(console 5b)

@@ -49,15 +49,15 @@ ostraka_module(
     status/leaderless_metrics.h
     status/node_status.h
     status/replica_counters.h
+    views/keyspace_view.h
+    views/replication_guarantees.h
     views/standby_view.h
   INTERNAL_HEADERS
     api/standby_guard.h
     api/standby_requests.h
     status/cache_metrics.h
     status/restore_status.h
-    views/keyspace_view.h
     views/node_view.h
-    views/replication_guarantees.h
   TESTS
     status/node_status_test.cc
     views/replication_guarantees_test.cc

@@ -60,6 +60,7 @@ ostraka_module(
     peers/peer_handshake.h
     redis/meta_shard_dump.h
     lifecycle/cluster_join.h
+    lifecycle/console_host.h
     lifecycle/discovery.h
     lifecycle/discovery_state.h
     lifecycle/node_context.h
@@ -182,7 +183,7 @@ ostraka_module(
     tests/membership/survivor_test.cc
     tests/membership/version_upgrade_test.cc
     tests/membership/voters_test.cc
-  DEPS base model port protocol/core protocol/engines codec placement wal peer kv replica store router
+  DEPS web_console base model port protocol/core protocol/engines codec placement wal peer kv replica store router
        gateway/memory gateway/resp gateway/http leaderless txn cluster admin
        etcd/api gateway/grpc gateway/etcd changes standby multi_leader
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json

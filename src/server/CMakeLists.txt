@@ -10,6 +10,8 @@ ostraka_module(
     json_log.cc
     security/encryption.cc
     security/exposure.cc
+    process/child_process.cc
+    process/console_backups.cc
     process/linux_process.cc
     process/memory_limit.cc
     process/service_manager.cc
@@ -31,13 +33,15 @@ ostraka_module(
     security/data_directory.h
     security/encryption.h
     security/exposure.h
+    process/child_process.h
+    process/console_backups.h
     process/event_loops.h
     process/linux_process.h
     process/memory_limit.h
     process/service_manager.h
     process/stderr_log.h
     process/stop_limit.h
-  DEPS base model port net tls file encryption engine_rocksdb gateway/auth gateway/resp cluster node script
+  DEPS web_console base model port net tls file encryption engine_rocksdb gateway/auth gateway/resp cluster node script
        protocol/engines codec http2 relay
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json spdlog::spdlog tomlplusplus::tomlplusplus
   TESTS discovery_settings_test.cc

@@ -166,6 +166,7 @@ void visit_flags(Visitor& table, Flags& out) {
   table.text("label", out.label);
   table.number(table.either("max-clock-offset-ms", "clock-offset-ms"), out.clock_offset_ms);
   table.text_or_number("dead-after", out.dead_after);
+  table.text("backup-dir", out.backup_dir);
   table.text("redis-cluster", out.redis_cluster);
   table.text("advertise-redis-cluster", out.advertise_redis_cluster);
   table.text("etcd", out.etcd);

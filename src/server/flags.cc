@@ -222,6 +222,7 @@ base::Status resolve_placement(const Flags& flags, Settings& out) {
     OSTRAKA_TRY(check_address("redis-cluster", address));
   }
   OSTRAKA_TRY(resolve_advertised_clients(flags, out));
+  out.backup_dir = flags.backup_dir.value_or("");
   if (flags.dead_after.has_value()) {
     OSTRAKA_ASSIGN(out.dead_after, parse_silence(*flags.dead_after));
   }
@@ -366,6 +367,7 @@ Flags merge(const Flags& given, const Flags& otherwise) {
   take(out.label, given.label);
   take(out.clock_offset_ms, given.clock_offset_ms);
   take(out.dead_after, given.dead_after);
+  take(out.backup_dir, given.backup_dir);
   take(out.redis_cluster, given.redis_cluster);
   take(out.advertise_redis_cluster, given.advertise_redis_cluster);
   take(out.etcd, given.etcd);

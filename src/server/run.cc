@@ -9,6 +9,7 @@
 #include "node/node.h"
 #include "script/lua_interpreter.h"
 #include "server/json_log.h"
+#include "server/process/console_backups.h"
 #include "server/process/event_loops.h"
 #include "server/process/linux_process.h"
 #include "server/process/memory_limit.h"
@@ -466,6 +467,8 @@ ExitCode run(const RunOptions& options) {
                                 .http2 = &http2,
                                 .secrets = &tls::secrets(),
                                 .reactors = &loops.group()};
+  ConsoleBackups backups(options.settings);
+  environment.backups = backups.if_configured();
   encryption.add_networks(environment);
   auto node = std::make_unique<node::Node>(std::move(environment), std::move(*prepared), listener);
   if (const base::Status started = node->start(); !started.has_value()) {

@@ -1,5 +1,5 @@
-# Tests of the laboratory's viewer: its logic in Node.js and its pages in Chromium. A missing tool
-# is reported as "skipped: reason"; scripts/install-deps --test installs it.
+# Tests of the laboratory's viewer and of the web console, in Node.js and in Chromium. A missing
+# tool is reported as "skipped: reason"; scripts/install-deps --test installs it.
 if(BUILD_TESTING)
   foreach(part logic story modules)
     add_test(NAME viewer.${part} COMMAND sh run.sh ${part}_test.mjs
@@ -21,6 +21,17 @@ foreach(name IN ITEMS
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   set_tests_properties(
     browser.${name}
+    PROPERTIES LABELS browser
+               SKIP_RETURN_CODE 77
+               TIMEOUT 600
+               ENVIRONMENT "OSTRAKA_BINARY=$<TARGET_FILE:ostraka>")
+endforeach()
+foreach(name IN ITEMS cluster open scale)
+  add_test(NAME browser.console_${name}
+           COMMAND sh run.sh console_test.mjs ${name}
+           WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+  set_tests_properties(
+    browser.console_${name}
     PROPERTIES LABELS browser
                SKIP_RETURN_CODE 77
                TIMEOUT 600

@@ -27,6 +27,12 @@ async function playwright() {
   }
 }
 
+export async function launchBrowser(...flags) {
+  const chromium = await playwright();
+  const args = process.getuid() === 0 ? ["--no-sandbox", ...flags] : flags;
+  return chromium.launch({executablePath: chromiumPath(), args});
+}
+
 export function ostraka() {
   const path = process.env.OSTRAKA_BINARY;
   if (!path || !existsSync(path)) throw new Error("OSTRAKA_BINARY must name the program");
@@ -52,9 +58,7 @@ async function serve() {
 export class World {
   static async make() {
     const world = new World();
-    const chromium = await playwright();
-    const args = process.getuid() === 0 ? ["--no-sandbox"] : [];
-    world.browser = await chromium.launch({executablePath: chromiumPath(), args});
+    world.browser = await launchBrowser();
     world.server = await serve();
     world.url = world.server.url;
     world.folder = mkdtempSync(join(tmpdir(), "ostraka-browser-"));

@@ -27,6 +27,21 @@ void say(const std::string& line) {
   std::fflush(stdout);
 }
 
+// A cluster that is kept should be healthy.
+bool restart_killed(DemoCluster& cluster) {
+  for (std::size_t i = 0; i < cluster.nodes().size(); ++i) {
+    if (cluster.nodes()[i].process > 0) {
+      continue;
+    }
+    say(fmt::format("9. Restarting {}, because the cluster is kept", cluster.nodes()[i].name));
+    if (const base::Status started = cluster.start(i); !started.has_value()) {
+      print_error(started.error().context);
+      return false;
+    }
+  }
+  return true;
+}
+
 class DemoCommand final : public Command {
  public:
   CLI::App* declare(CLI::App& root) override {
@@ -36,7 +51,7 @@ class DemoCommand final : public Command {
     app->add_option(
         "--engine", engine_,
         "Replication engine: " + protocol::engine_names() + " (default: " + engine_ + ")");
-    app->add_flag("--keep", keep_, "Leave the cluster running");
+    app->add_flag("--keep", keep_, "Leave the cluster running, and print its console's address");
     app->footer(
         "Starts real server processes on free loopback ports, with their data in a temporary\n"
         "directory. Exit codes: 0 every node has every acknowledged write, 1 otherwise.\n"
@@ -64,6 +79,7 @@ class DemoCommand final : public Command {
       DemoCluster cluster(own_path(), folder, engine_, static_cast<std::size_t>(nodes_), keep_);
       code = run_demo(cluster);
       if (keep_) {
+        code = code == kExitOk && !restart_killed(cluster) ? kExitFailed : code;
         print_kept(cluster, folder);
       }
     }
@@ -218,15 +234,20 @@ int DemoCommand::verify(const DemoCluster& cluster, const BulkLoader& loader, co
 
 void DemoCommand::print_kept(const DemoCluster& cluster, const std::string& folder) {
   std::string processes;
+  std::string console;
   for (const DemoNode& node : cluster.nodes()) {
     if (node.process > 0) {
       say(fmt::format("  {} is running: redis-cli -p {}   ostraka status --endpoint {}", node.name,
                       node.redis.substr(node.redis.rfind(':') + 1), node.http));
       say(fmt::format("    etcdctl --endpoints {} member list", node.etcd));
+      console = console.empty() ? node.http : console;
       processes += fmt::format(" {}", node.process);
     }
   }
   say("  data: " + folder + "   stop with: kill" + processes);
+  if (!console.empty()) {
+    say("\nWeb console: http://" + console + "/");
+  }
 }
 
 }  // namespace

@@ -151,6 +151,8 @@ class ServerCommand final : public Command {
     app.add_option("--advertise-redis-cluster", flags_.advertise_redis_cluster,
                    "KEYSPACE=HOST:PORT,…: addresses announced to Redis Cluster clients (default: "
                    "--redis-cluster)");
+    app.add_option("--backup-dir", flags_.backup_dir,
+                   "Directory for backups that are started in the web console (default: none)");
     app.add_option("--dead-after", flags_.dead_after,
                    "Time until an unreachable node is declared dead and its shards are "
                    "re-replicated, in seconds or as a duration such as 30s or 5m (default: 300)");

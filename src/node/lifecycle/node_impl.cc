@@ -8,6 +8,7 @@
 #include "cluster/membership/wildcard_address.h"
 #include "node/client_listeners.h"
 #include "node/etcd/etcd_front_end.h"
+#include "node/lifecycle/console_host.h"
 #include "node/lifecycle/standby_parts.h"
 #include "node/lifecycle/startup_reserve.h"
 #include "node/recovery/contribution.h"
@@ -284,7 +285,9 @@ base::Status Node::Impl::listen() {
 
 void Node::Impl::build_parts() {
   Components& parts = context_.parts;
-  parts.front_ends.push_back(std::make_unique<RedisFrontEnd>(context_));
+  auto redis = std::make_unique<RedisFrontEnd>(context_);
+  redis_ = redis.get();
+  parts.front_ends.push_back(std::move(redis));
   parts.front_ends.push_back(std::make_unique<EtcdFrontEnd>(context_, [this] {
     base::MetricsText metrics;
     reporting_.append_metrics(metrics);
@@ -462,6 +465,18 @@ void Node::Impl::start_cluster_management() {
   parts.agent->start();
 }
 
+base::Status Node::Impl::open_console(const admin::HttpAccess& access) {
+  if (context_.options.http_listen.empty() && context_.options.http_tls_listen.empty()) {
+    return {};
+  }
+  return web_console::add_console(*context_.parts.http,
+                                  std::make_unique<ConsoleHost>(context_, *redis_),
+                                  {.executor = context_.environment.executor,
+                                   .agent = *context_.parts.agent,
+                                   .access = access,
+                                   .backups = context_.environment.backups});
+}
+
 base::Status Node::Impl::open_front_ends() {
   const Environment& environment = context_.environment;
   const Options& options = context_.options;
@@ -474,12 +489,14 @@ base::Status Node::Impl::open_front_ends() {
   }
   parts.http = std::make_unique<gateway::http::Server>(
       environment.executor, environment.network, gateway::http::ServerOptions{.memory = memory});
+  const admin::HttpAccess access({.password = options.redis.password});
+  OSTRAKA_TRY(open_console(access));
   admin::add_routes(*parts.http, {.admin = *parts.admin,
                                   .checks = *parts.checks,
                                   .store = *parts.store,
                                   .leaderless = parts.agent->leaderless(),
                                   .status = reporting_,
-                                  .access = admin::HttpAccess({.password = options.redis.password}),
+                                  .access = access,
                                   .alive = context_.alive()});
   OSTRAKA_TRY(listen_for_clients(environment, *parts.http, options.http_listen,
                                  options.http_tls_listen, context_.http_tls));

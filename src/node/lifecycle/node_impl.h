@@ -2,6 +2,7 @@
 // phases.
 #pragma once
 
+#include "admin/http_access.h"
 #include "node/lifecycle/bootstrap.h"
 #include "node/lifecycle/cluster_join.h"
 #include "node/lifecycle/discovery.h"
@@ -16,6 +17,8 @@
 #include <utility>
 
 namespace ostraka::node {
+
+class RedisFrontEnd;
 
 class Node::Impl final {
  public:
@@ -56,6 +59,7 @@ class Node::Impl final {
   [[nodiscard]] base::Status open_shard();
   [[nodiscard]] base::Status check_membership();
   [[nodiscard]] base::Status open_front_ends();
+  [[nodiscard]] base::Status open_console(const admin::HttpAccess& access);
 
   NodeContext context_;
   ClusterJoin joining_;
@@ -64,6 +68,7 @@ class Node::Impl final {
   Serving serving_;
   Reporting reporting_;
   Stopping stopping_;
+  RedisFrontEnd* redis_ = nullptr;  // one of the context's front ends
 };
 
 }  // namespace ostraka::node

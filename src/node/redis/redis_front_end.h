@@ -46,6 +46,11 @@ class RedisFrontEnd final : public FrontEnd {
   void add_addresses(Addresses& addresses) const override;
   void add_facts(admin::NodeFacts& facts) const override;
   [[nodiscard]] gateway::ClientMemory* client_memory() override;
+  // Also accepts clients from an in-process network. Requires open().
+  [[nodiscard]] base::Status serve_on(port::Network& network) {
+    OSTRAKA_TRY(server_->listen(network, ""));
+    return {};
+  }
 
  private:
   // An address that serves one keyspace to Redis Cluster clients.

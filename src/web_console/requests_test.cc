@@ -1,0 +1,119 @@
+#include "web_console/command_request.h"
+#include "web_console/events.h"
+#include "web_console/origin_policy.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace ostraka::web_console {
+namespace {
+
+using Headers = std::vector<std::pair<std::string_view, std::string_view>>;
+
+bool passes(std::string_view path, Headers headers, bool is_open = false) {
+  return origin_objection({.method = "GET",
+                           .path = path,
+                           .query = "",
+                           .headers = std::move(headers),
+                           .body = ""},
+                          is_open)
+      .empty();
+}
+
+base::Result<CommandRequest> checked(std::string_view body, bool is_read_only = false,
+                                     std::string_view query = "", Headers headers = {}) {
+  return read_command_request(
+      {.method = "POST", .path = "/", .query = query, .headers = std::move(headers), .body = body},
+      is_read_only);
+}
+
+TEST(OriginPolicy, RejectsOtherOrigins) {
+  EXPECT_TRUE(passes("/admin/nodes", {{"Host", "db:1"}, {"Origin", "http://db:1"}}));
+  EXPECT_TRUE(passes(
+      "/admin/nodes",
+      {{"Host", "behind:1"}, {"Origin", "https://proxy"}, {"Sec-Fetch-Site", "same-origin"}}));
+  for (const char* origin : {"http://db:2", "http://db:1.example", "null", ""}) {
+    EXPECT_FALSE(passes("/admin/nodes", {{"Host", "db:1"}, {"Origin", origin}})) << origin;
+  }
+  const Headers link{{"Sec-Fetch-Site", "same-site"}, {"Sec-Fetch-Mode", "navigate"}};
+  EXPECT_TRUE(passes("/", link));
+  EXPECT_FALSE(passes("/admin/nodes", link));
+}
+
+TEST(OriginPolicy, AnOpenNodeAnswersBrowsersOnlyAtFixedHosts) {
+  for (const char* host : {"localhost:1", "127.0.0.1:1", "[::1]:1", "10.0.0.1"}) {
+    EXPECT_TRUE(passes("/admin/nodes", {{"Host", host}, {"Accept-Language", "en"}}, true)) << host;
+  }
+  for (const char* host : {"db.example:1", "127.0.0.1.example", "localhost.example", ""}) {
+    const Headers browser{{"Host", host}, {"Accept-Language", ""}};
+    EXPECT_FALSE(passes("/admin/nodes", browser, true)) << host;
+    EXPECT_TRUE(passes("/admin/nodes", browser, false)) << host;
+    EXPECT_TRUE(passes("/ready", browser, true)) << host;
+    EXPECT_TRUE(passes("/admin/nodes", {{"Host", host}}, true)) << host;
+  }
+}
+
+TEST(CommandRequest, LogsInAndSelectsBeforeTheCommands) {
+  const auto request = checked("PING\r\n", false, "db=17", {{"Authorization", "Basic YTpiOmM="}});
+  ASSERT_TRUE(request.has_value());
+  EXPECT_EQ(request->setup,
+            (std::vector<std::string>{"*3\r\n$4\r\nAUTH\r\n$1\r\na\r\n$3\r\nb:c\r\n",
+                                      "*2\r\n$6\r\nSELECT\r\n$2\r\n17\r\n"}));
+  EXPECT_EQ(request->commands, "*1\r\n$4\r\nPING\r\n*1\r\n$4\r\nQUIT\r\n");
+  EXPECT_FALSE(checked("PING\r\n", false, "db=x").has_value());
+}
+
+TEST(CommandRequest, RefusesWaitsAndChangesOfTheConnection) {
+  for (const char* body : {"blpop k 0\r\n", "PING\r\nSUBSCRIBE c\r\n", "MONITOR\r\n", "AUTH x\r\n",
+                           "XREAD BLOCK 0 STREAMS s $\r\n", "CLIENT REPLY OFF\r\n", "HELLO 3\r\n",
+                           "", "*2\r\n$3\r\nGET\r\n"}) {
+    EXPECT_FALSE(checked(body).has_value()) << body;
+  }
+  EXPECT_TRUE(checked("XREAD STREAMS s 0\r\n").has_value());
+  std::string many;
+  for (std::size_t i = 0; i < kCommandsPerRequestMax; ++i) {
+    many += "PING\r\n";
+  }
+  EXPECT_TRUE(checked(many).has_value());
+  EXPECT_FALSE(checked(many + "PING\r\n").has_value());
+}
+
+TEST(CommandRequest, AViewerOnlyReads) {
+  EXPECT_TRUE(checked("GET k\r\nSCAN 0\r\nSLOWLOG GET\r\n", true).has_value());
+  for (const char* body :
+       {"SET k v\r\n", "EVAL x 0\r\n", "CONFIG SET a b\r\n", "PUBLISH c m\r\n"}) {
+    EXPECT_FALSE(checked(body, true).has_value()) << body;
+    EXPECT_TRUE(checked(body, false).has_value()) << body;
+  }
+}
+
+TEST(EventLog, ReportsChangesAndStaysBounded) {
+  EventLog log;
+  log.observe({}, Membership{"n1", {{"n1", true}, {"n2", true}}});
+  EXPECT_TRUE(log.events().empty());
+  log.observe({}, Membership{"", {{"n1", true}, {"n2", false}}});
+  ASSERT_EQ(log.events().size(), 2U);
+  EXPECT_EQ(log.events().front().text, "n2 is unreachable");
+
+  const NameOfNode name_of = [](model::NodeId) { return std::string("n1"); };
+  model::Directory directory;
+  directory.keyspaces.emplace_back().name = "orders";
+  log.observe({}, directory, name_of);
+  for (std::uint64_t id = 2; id < 102; ++id) {
+    directory.shards.emplace_back().id = model::ShardId(id);
+  }
+  log.observe({}, directory, name_of);
+  EXPECT_EQ(log.events().size(), 3 + kShardEventsMax);
+  EXPECT_EQ(log.events().back().text, "90 more changes of shards");
+  for (std::size_t i = 0; i < kEventsMax; ++i) {
+    log.add({{}, "node", "x"});
+  }
+  EXPECT_EQ(log.events().size(), kEventsMax);
+}
+
+}  // namespace
+}  // namespace ostraka::web_console

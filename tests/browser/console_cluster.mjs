@@ -1,0 +1,107 @@
+// Real nodes on loopback, and a browser page for the web console.
+import {spawn} from "node:child_process";
+import {once} from "node:events";
+import {mkdtempSync, rmSync, writeFileSync} from "node:fs";
+import {createServer} from "node:net";
+import {tmpdir} from "node:os";
+import {join} from "node:path";
+import {createInterface} from "node:readline";
+import {setTimeout as pause} from "node:timers/promises";
+import {decode, encode} from "../../web/console/resp.js";
+import {ostraka} from "./harness.mjs";
+
+export async function until(what, check) {
+  const deadline = Date.now() + 90_000;
+  while (!await check()) {
+    if (Date.now() > deadline) throw new Error(`timed out: ${what}`);
+    await pause(200);
+  }
+}
+
+async function freeAddresses(count) {
+  const servers = Array.from({length: count}, () => createServer().listen(0, "127.0.0.1"));
+  await Promise.all(servers.map((server) => once(server, "listening")));
+  const addresses = servers.map((server) => `127.0.0.1:${server.address().port}`);
+  await Promise.all(servers.map((server) => once(server.close(), "close")));
+  return addresses;
+}
+
+export class Cluster {
+  folder = mkdtempSync(join(tmpdir(), "ostraka-console-"));
+  nodes = [];
+
+  // One node for each zone. `flagsOf(index)` returns further flags.
+  async start(zones, password, flagsOf = () => []) {
+    this.password = password;
+    const addresses = await freeAddresses(3 * zones.length);
+    const members = zones.map((_, i) => `n${i + 1}=${addresses[3 * i]}`).join(",");
+    const passwordFile = join(this.folder, "password");
+    writeFileSync(passwordFile, password, {mode: 0o600});
+    await Promise.all(zones.map(async (zone, i) => {
+      const [, redis, http] = addresses.slice(3 * i);
+      const child = spawn(ostraka(), ["server", "--name", `n${i + 1}`, "--cluster", members,
+        "--data-dir", join(this.folder, `n${i + 1}`), "--redis", redis, "--http", http,
+        "--label", `zone=${zone}`, "--log-level", "error", ...flagsOf(i),
+        ...password ? ["--requirepass-file", passwordFile] : []],
+      {stdio: ["ignore", "pipe", "inherit"]});
+      this.nodes.push({child, redis, http, ended: once(child, "exit")});
+      for await (const line of createInterface({input: child.stdout})) {
+        if (line.startsWith("ready to serve")) return;
+      }
+      throw new Error(`n${i + 1} did not start`);
+    }));
+    this.url = `http://${this.nodes[0].http}/`;
+    await until("the cluster has a leader and the newest version", async () => {
+      const {leader, nodes} = await (await this.fetch("status")).json();
+      return leader && nodes.every((n) => n.reachable && n.cluster_version === n.cluster_version_known);
+    });
+  }
+
+  fetch(path, body, headers = {}) {
+    const login = this.password ? {authorization: `Bearer ${this.password}`} : {};
+    return fetch(this.url + path, {method: body ? "POST" : "GET", body, headers: {...login, ...headers}});
+  }
+
+  async admin(path, body) {
+    const response = await this.fetch(`admin/${path}`, body && JSON.stringify(body));
+    if (!response.ok) throw new Error(`${path}: ${await response.text()}`);
+    return response.json();
+  }
+
+  async redis(database, ...commands) {
+    const response = await this.fetch(`console/command?db=${database}`, encode(commands));
+    if (!response.ok) throw new Error(await response.text());
+    return decode(new Uint8Array(await response.arrayBuffer()));
+  }
+
+  async kill(index) {
+    this.nodes[index].child.kill("SIGKILL");
+    await this.nodes[index].ended;
+  }
+
+  async end() {
+    await Promise.all(this.nodes.map((_, i) => this.kill(i)));
+    rmSync(this.folder, {recursive: true, force: true});
+  }
+}
+
+// `complaints` collects exceptions, policy violations and requests to other origins.
+export async function openConsole(browser, url, complaints = []) {
+  const page = await browser.newPage({viewport: {width: 1280, height: 760}});
+  page.setDefaultTimeout(60_000);
+  page.on("pageerror", (error) => complaints.push(String(error.stack)));
+  page.on("console", (message) => {
+    if (!message.text().startsWith("Failed to load resource")) complaints.push(message.text());
+  });
+  page.on("request", (request) => {
+    if (!request.url().startsWith(url)) complaints.push(`request to ${request.url()}`);
+  });
+  await page.goto(url);
+  return page;
+}
+
+export async function logIn(page, password, user = "") {
+  await page.getByLabel("User").fill(user);
+  await page.getByLabel("Password").fill(password);
+  await page.getByRole("button", {name: "Log in"}).click();
+}

@@ -1,0 +1,54 @@
+// Serves web/console with the answers of a cluster of 100 nodes and 10,000 shards.
+import {once} from "node:events";
+import {readFile} from "node:fs/promises";
+import {createServer} from "node:http";
+
+const TYPES = {js: "text/javascript", css: "text/css", svg: "image/svg+xml", html: "text/html"};
+
+function answers(markup) {
+  const nameOf = (i) => `n${i % 100 + 1}`;
+  const nodes = Array.from({length: 100}, (_, i) => ({
+    name: nameOf(i), labels: {zone: `zone-${i % 4}`, rack: markup}, draining: i === 8,
+    copies: 300, leads: 100, reads: 900 + 37 * i, writes: 400, processor_percent: 20 + i % 50,
+    memory_bytes: 3e9, disk_used_bytes: 7e10}));
+  const shards = Array.from({length: 10_000}, (_, i) => ({
+    id: i + 2, keyspace: `keyspace${Math.floor(i / 2500)}`, range: `[key${i}, key${i + 1})`,
+    leader: i === 7777 ? null : nameOf(i), copies: [i, i + 1, i + 2].map(nameOf),
+    operations: (i * i) % 97, bytes: 2e8, hot_key: i === 4242 ? markup : null,
+    doing: i % 1000 === 5 ? "copied to n50" : ""}));
+  const promises = {write: "w", read: "r", loss: "l", outage: "o"};
+  return {
+    "/admin/console/session": {node: "n1", user: "default", role: "admin"},
+    "/status": {leader: "n1", engine: "raft", cluster_version: 5, nodes: nodes.map(({name}, i) => ({
+      name, reachable: i !== 41, voter: i < 5, version: "1", uptime_seconds: 9e5,
+      disk_free_bytes: 4e11, redis: `${name}:6379`, http: `${name}:8379`,
+      ...i === 3 && {change_streams: 2, changes_keyspace: "keyspace1", changes_lag_ms: 1500}}))},
+    "/admin/nodes": {nodes, without_leader: 1, under_replicated: 300, short_of_backups: 0,
+      copying: 10, shortcomings: [markup]},
+    "/admin/console/directory": {nodes, keyspaces: [0, 1, 2, 3].map((i) => ({
+      name: `keyspace${i}`, database: 16 + i, partition: "range", replicas: 3, shards: 2500,
+      led: 2500, bytes: 5e11, operations: 1e5, promises}))},
+    "/admin/shards": {shards},
+    "/admin/events": {events: [{time_ms: 0, kind: "node", text: markup, warning: true}]},
+    "/admin/standby": {role: "primary", paired: true, state: "replicating", peer: ["b1:6379"],
+      mode: "async", lag_ms: 84, error: null},
+    "/admin/sites": {keyspaces: [{name: "carts", links: [
+      {site: "west", state: "following", lag_ms: 230, conflicts: 3, error: null}]}]},
+  };
+}
+
+export async function serveMock(markup) {
+  const bodies = answers(markup);
+  const server = createServer(async ({url}, response) => {
+    if (url in bodies) return response.end(JSON.stringify(bodies[url]));
+    const name = url === "/" ? "index.html" : /^\/console\/(\w+\.\w+)$/.exec(url)?.[1];
+    if (!name) return response.writeHead(404).end();
+    const text = await readFile(new URL(`../../web/console/${name}`, import.meta.url));
+    response.writeHead(200, {"content-type": TYPES[name.split(".")[1]]}).end(text);
+  }).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  return {url: `http://127.0.0.1:${server.address().port}/`, end: () => {
+    server.close();
+    server.closeAllConnections();
+  }};
+}

@@ -1,0 +1,82 @@
+// Requests to the node that served the page. The password exists only in this module's memory.
+// @ts-check
+import {shell} from "./format.js";
+import {decode, encode} from "./resp.js";
+
+/** @typedef {{node: string, user: string, role: "admin" | "viewer"}} Session */
+
+// Longer than the node's own time limits, whose errors say more.
+const TIMEOUT_MS = 20_000;
+
+let authorization = "";
+/** @type {Session | null} */
+export let session = null;
+
+export class HttpError extends Error {
+  /** @param {number} status 0 if there was no response. @param {string} message */
+  constructor(status, message) {
+    super(message);
+    this.status = status;
+  }
+}
+
+/** @param {unknown} error */
+export const messageOf = (error) => error instanceof Error ? error.message : String(error);
+
+/** @param {string} path Relative, so that a proxy may add a prefix. @param {BodyInit} [body] */
+export async function request(path, body) {
+  let response;
+  try {
+    response = await fetch(path, {
+      method: body === undefined ? "GET" : "POST",
+      body,
+      headers: authorization ? {authorization} : {},
+      cache: "no-store",
+      // Also keeps the browser from opening its own login dialog.
+      credentials: "omit",
+      signal: AbortSignal.timeout(TIMEOUT_MS),
+    });
+  } catch {
+    throw new HttpError(0, `${location.host} does not answer.` +
+      (body === undefined ? "" : " The request may have taken effect."));
+  }
+  if (response.ok) return response;
+  const problem = await response.json().catch(() => ({}));
+  throw new HttpError(response.status, problem.text ?? `HTTP status ${response.status}`);
+}
+
+/** @param {string} path @param {object} [body] @returns {Promise<any>} */
+export async function json(path, body) {
+  return (await request(path, body && JSON.stringify(body))).json();
+}
+
+/** @param {string} database @param {...import("./resp.js").Argument[]} commands */
+export async function redis(database, ...commands) {
+  const path = `console/command?db=${encodeURIComponent(database)}`;
+  return decode(new Uint8Array(await (await request(path, encode(commands))).arrayBuffer()));
+}
+
+/** A header value is a string of bytes. @param {string} text */
+const utf8 = (text) => String.fromCharCode(...new TextEncoder().encode(text));
+
+/** Without arguments, it succeeds on a node that has no password. */
+export async function logIn(user = "", password = "") {
+  if (user) authorization = `Basic ${btoa(utf8(`${user}:${password}`))}`;
+  else authorization = password && `Bearer ${utf8(password)}`;
+  try {
+    session = await json("admin/console/session");
+    // The audit log records this request as the login.
+    if (authorization) void request("admin/whoami").catch(() => {});
+  } catch (error) {
+    authorization = "";
+    throw error;
+  }
+}
+
+export const isLoggedIn = () => authorization !== "";
+
+/** The CLI command for this node. @param {...string} words */
+export function cli(...words) {
+  const endpoint = location.protocol === "https:" ? location.origin : location.host;
+  return shell(["ostraka", ...words, "--endpoint", endpoint]);
+}

@@ -1,0 +1,82 @@
+// The command prompt. Each line is one request on a new connection.
+// @ts-check
+import {askToConfirm} from "./actions.js";
+import {messageOf, redis} from "./api.js";
+import {card, form, h, note, stack} from "./dom.js";
+import {shell} from "./format.js";
+import {databaseField} from "./keys.js";
+import {describe, split, textOf} from "./resp.js";
+
+const ENTRIES_MAX = 100;
+const DESTRUCTIVE = ["FLUSHALL", "FLUSHDB", "SWAPDB", "SHUTDOWN"];
+// After MULTI, the next line would run at once, although the user expects it to be queued.
+const NEED_CONNECTION = ["MULTI", "EXEC", "DISCARD", "WATCH", "UNWATCH", "READONLY", "READWRITE"];
+
+/** @returns {import("./state.js").Page} */
+export function promptPage() {
+  const database = databaseField("0");
+  const line = h("input", {class: "grow mono", "aria-label": "Command", autocomplete: "off",
+    spellcheck: "false", placeholder: "SET greeting \"hello, world\""});
+  const transcript = h("div", {class: "transcript", role: "log"});
+  /** @type {string[]} */
+  const history = [];
+  let recalled = 0;
+  // Lines run in the order in which they were entered.
+  let queue = Promise.resolve();
+
+  /** @param {string} text */
+  function addEntry(text) {
+    const output = h("pre", {class: "muted"}, "…");
+    transcript.append(h("div", {}, h("pre", {}, h("b", {}, `[${database.input.value}]> ${text}`)), output));
+    if (transcript.childElementCount > ENTRIES_MAX) transcript.firstElementChild?.remove();
+    return (/** @type {import("./resp.js").Reply} */ reply) => {
+      output.className = reply instanceof Error ? "reply error" : "reply";
+      output.textContent = describe(reply);
+      transcript.scrollTop = transcript.scrollHeight;
+    };
+  }
+
+  /** @param {string} text */
+  function run(text) {
+    const words = split(text);
+    const name = textOf(words[0]).toUpperCase();
+    if (NEED_CONNECTION.includes(name)) {
+      throw new Error(`${name} needs a lasting connection: use redis-cli, or EVAL for atomic steps.`);
+    }
+    const selects = name === "SELECT" && words.length === 2;
+    const number = selects ? textOf(words[1]) : database.input.value;
+    const send = async () => {
+      const print = addEntry(text);
+      // At once, so that the next line cannot reach the previous database.
+      if (selects) database.input.value = number;
+      queue = queue.then(() => redis(number, selects ? ["PING"] : words)).then(
+        ([reply]) => print(selects && reply === "PONG" ? "OK" : reply),
+        (error) => print(new Error(messageOf(error))));
+    };
+    if (!DESTRUCTIVE.includes(name)) return void send();
+    askToConfirm({title: `Run ${name}`, effect: "This cannot be undone.", verb: `Run ${name}`,
+      command: () => shell(["redis-cli", "-n", number, ...words.map(textOf)]), run: send});
+  }
+
+  function submit() {
+    const text = line.value.trim();
+    if (!text) return;
+    recalled = history.push(text);
+    line.value = "";
+    try {
+      run(text);
+    } catch (error) {
+      addEntry(text)(new Error(messageOf(error)));
+    }
+  }
+  line.addEventListener("keydown", (event) => {
+    if (event.key !== "ArrowUp" && event.key !== "ArrowDown") return;
+    event.preventDefault();
+    recalled = Math.max(0, Math.min(history.length, recalled + (event.key === "ArrowUp" ? -1 : 1)));
+    line.value = history[recalled] ?? "";
+  });
+  const root = stack(h("h1", {}, "Command prompt"), card(
+    note("Redis commands run with your permissions. Blocking and subscribing commands are refused."),
+    transcript, form("row", submit, database.label, line, h("button", {class: "primary"}, "Run"))));
+  return {root, update: database.update};
+}
