@@ -7,13 +7,13 @@ _ostraka() {
     path="${path:+$path }$word"
   done
   case ${COMP_WORDS[COMP_CWORD-1]} in
-    --config|--aclfile|--data-dir|--peer-secret|--requirepass-file|--password-file|--standby-password-file|--standby-ca-cert-file|--lock-password-file|--lock-ca-cert-file|--tls-cert-file|--tls-key-file|--tls-ca-cert-file|--cacert|--cert|--key) COMPREPLY=($(compgen -f -- "$current")); return ;;
+    --config|--aclfile|--backup-dir|--data-dir|--peer-secret|--requirepass-file|--password-file|--standby-password-file|--standby-ca-cert-file|--lock-password-file|--lock-ca-cert-file|--tls-cert-file|--tls-key-file|--tls-ca-cert-file|--cacert|--cert|--key) COMPREPLY=($(compgen -f -- "$current")); return ;;
     --consistency) COMPREPLY=($(compgen -W 'linearizable stale bounded:500ms' -- "$current")); return ;;
     --log-level) COMPREPLY=($(compgen -W 'debug info warning error off' -- "$current")); return ;;
   esac
   case $path in
     '') words='--help --version backup bench cert changes check cluster completion debug del demo export get import key keyspace lab leader manual member node put recover scan server shard sim site standby status txn version' ;;
-    'server') words='--aclfile --advertise --advertise-etcd --advertise-redis-cluster --cache-mb --client-memory-mb --clock-offset-ms --cluster --config --copy-mb --data-dir --dead-after --discover --encryption-key-file --engine --etcd --etcd-progress-interval --etcd-tls --help --http --http-tls --insecure --join --label --lease --lease-reads --lock-ca-cert-file --lock-password-file --lock-user --log-format --log-io --log-level --max-clock-offset-ms --name --peer --peer-secret --peer-tls --raise-version-after --reactors --redis --redis-cluster --redis-cluster-tls --redis-tls --requirepass --requirepass-file --scrub-mb --sentinel-announce --sentinel-name --snapshot-rate-mb --standby-ca-cert-file --standby-password-file --standby-user --tls-auth-clients --tls-ca-cert-file --tls-cert-file --tls-key-file --verify-hours' ;;
+    'server') words='--aclfile --advertise --advertise-etcd --advertise-redis-cluster --backup-dir --cache-mb --client-memory-mb --clock-offset-ms --cluster --config --copy-mb --data-dir --dead-after --discover --encryption-key-file --engine --etcd --etcd-progress-interval --etcd-tls --help --http --http-tls --insecure --join --label --lease --lease-reads --lock-ca-cert-file --lock-password-file --lock-user --log-format --log-io --log-level --max-clock-offset-ms --name --peer --peer-secret --peer-tls --raise-version-after --reactors --redis --redis-cluster --redis-cluster-tls --redis-tls --requirepass --requirepass-file --scrub-mb --sentinel-announce --sentinel-name --snapshot-rate-mb --standby-ca-cert-file --standby-password-file --standby-user --tls-auth-clients --tls-ca-cert-file --tls-cert-file --tls-key-file --verify-hours' ;;
     'demo') words='--engine --help --keep --nodes' ;;
     'status') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
     'leader') words='--help transfer' ;;

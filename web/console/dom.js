@@ -131,7 +131,7 @@ export function form(classes, onSubmit, ...children) {
 
 /** @param {string} label @param {() => void} onInput */
 export function filterBox(label, onInput) {
-  const input = h("input", {type: "search", placeholder: label, "aria-label": label, size: 34});
+  const input = h("input", {type: "search", placeholder: label, "aria-label": label, size: 40});
   input.addEventListener("input", onInput);
   return input;
 }

@@ -65,7 +65,9 @@ function shardProblems() {
     sum(directory?.keyspaces ?? [], (keyspace) => keyspace.shards - keyspace.led);
   const weak = Math.max(placement?.under_replicated ?? 0, placement?.short_of_backups ?? 0);
   return [
-    leaderless > 0 && problem("critical", `${plural(leaderless, "shard")} without a leader.`,
+    // Without a quorum, the meta shard must be recovered first.
+    leaderless > 0 && data.status?.leader !== null &&
+    problem("critical", `${plural(leaderless, "shard")} without a leader.`,
       "Start the missing nodes. If they are lost for good, see what a recovery would keep:",
       cli("shard", "recover", "--dry-run")),
     weak > 0 && problem("warning", `${plural(weak, "shard")} with too few replicas.`,
