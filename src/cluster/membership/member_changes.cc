@@ -178,6 +178,17 @@ base::Result<replica::Target> MemberChanges::target_of(const Pending& pending,
                    : replica::with_promoted(now, member.id);
   }
   OSTRAKA_ASSIGN(const replica::Target target, replica::without(now, member.id));
+  if (const AdminRequest& request = pending.request; request.op == AdminOp::member_replace) {
+    // In the same change, so that the name and its certificate are never without a member.
+    const model::NodeId id = replica::next_node_id(now);
+    if (id.value() > kNodeIdMax) {
+      return base::fail(base::ErrorCode::too_large, "node identifiers are used up");
+    }
+    return replica::with_learner(*target, {.id = id,
+                                           .incarnation = request.incarnation,
+                                           .name = request.name,
+                                           .peer_address = request.address});
+  }
   const model::NodeId successor =
       manages_voters() ? voters_->successor_of(member.id, pending.silent) : model::NodeId();
   return successor.is_none() ? target : replica::with_promoted(*target, successor);

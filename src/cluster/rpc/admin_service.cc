@@ -307,7 +307,14 @@ void AdminService::on_join(base::ByteView body, const JoinCheck& objection,
                             .text = "request to join"}));
     return;
   }
-  if (const std::string text = objection(request->name, request->address); !text.empty()) {
+  // Until a replacement has connected, its certificate is known only as that of a removed member.
+  // The reply changes nothing for a disk that is admitted, and its connections are still checked.
+  const auto& members = parts_.store.members();
+  const auto known = std::ranges::find(members, request->name, &model::Member::name);
+  const bool is_admitted = request->op == AdminOp::member_replace && known != members.end() &&
+                           known->incarnation == request->incarnation;
+  if (const std::string text = objection(request->name, request->address);
+      !text.empty() && !is_admitted) {
     answer(encode(JoinReply{.error = static_cast<std::uint16_t>(base::ErrorCode::unauthenticated),
                             .text = text}));
     return;
@@ -332,8 +339,7 @@ void AdminService::on_join(base::ByteView body, const JoinCheck& objection,
   }
 }
 
-// Two membership changes, so that no configuration has the name twice. The node asks again after
-// the first one, and is then an ordinary new member.
+// After the change the node asks again, as it would after a lost reply, and finds itself admitted.
 void AdminService::replace(AdminRequest request,
                            std::move_only_function<void(std::string)> answer) {
   const auto failure = [](base::ErrorCode code, std::string text) {
@@ -366,7 +372,7 @@ void AdminService::replace(AdminRequest request,
   changes_.carry_out(request, [failure, done = std::move(answer)](
                                   const base::Result<std::string>& removed) mutable {
     done(removed.has_value() ? failure(base::ErrorCode::membership_pending,
-                                       "the member with the lost disk has just been removed")
+                                       "the member with the lost disk has just been replaced")
                              : failure(removed.error().code, removed.error().context));
   });
 }

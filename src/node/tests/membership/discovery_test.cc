@@ -188,8 +188,9 @@ TEST_F(Discover, AWipedNodeReplacesItsMemberAndGetsItsReplicasBack) {
   swap_disk(0);
   launch({0});
   EXPECT_FALSE(becomes_ready(0, 25)) << "the old disk may return";
+  ASSERT_TRUE(run_until([this] { return id_of("n1") != 1; }));
+  EXPECT_EQ(id_of("n1"), 4U) << "the name is never without a member";
   ASSERT_TRUE(becomes_ready(0)) << machines_[0]->log.lines.back();
-  EXPECT_EQ(id_of("n1"), 4U);
   ASSERT_TRUE(gets_voters(3));
   ASSERT_TRUE(run_until([&] { return pieces(0).size() == replicas; }));
   wait(10);
