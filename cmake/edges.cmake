@@ -106,7 +106,8 @@ ostraka_edges(multi_leader 5a base model port codec router changes standby)
 ostraka_edges(admin 5a base cluster codec gateway/http gateway/memory gateway/resp leaderless model
               peer placement port replica router store changes standby multi_leader gateway/auth)
 ostraka_edges(web_console 5a base model port codec etcd/api gateway/http gateway/resp cluster admin)
-ostraka_edges(node 5a web_console base model protocol/core protocol/quorum port protocol/engines codec check
+ostraka_edges(node 5a web_console base model protocol/core protocol/quorum port protocol/engines
+              codec check
               placement wal peer versioned kv replica store router gateway/memory
               gateway/resp gateway/http leaderless txn cluster admin etcd/api gateway/grpc
               gateway/etcd changes standby multi_leader gateway/auth)

@@ -53,13 +53,15 @@ export class Cluster {
     this.url = `http://${this.nodes[0].http}/`;
     await until("the cluster has a leader and the newest version", async () => {
       const {leader, nodes} = await (await this.fetch("status")).json();
-      return leader && nodes.every((n) => n.reachable && n.cluster_version === n.cluster_version_known);
+      return leader && nodes.every((n) => n.reachable &&
+        n.cluster_version === n.cluster_version_known);
     });
   }
 
   fetch(path, body, headers = {}) {
     const login = this.password ? {authorization: `Bearer ${this.password}`} : {};
-    return fetch(this.url + path, {method: body ? "POST" : "GET", body, headers: {...login, ...headers}});
+    return fetch(this.url + path,
+      {method: body ? "POST" : "GET", body, headers: {...login, ...headers}});
   }
 
   async admin(path, body) {

@@ -111,13 +111,17 @@ async function checkBackup(page) {
 
 const TESTS = {
   async cluster() {
-    await cluster.start(["a", "b", "c"], PASSWORD, () => ["--backup-dir", join(cluster.folder, "backups")]);
+    await cluster.start(["a", "b", "c"], PASSWORD, () =>
+      ["--backup-dir", join(cluster.folder, "backups")]);
     cluster.password = Buffer.from(PASSWORD).toString("latin1");
-    for (const path of ["admin/events", "admin/backups", "admin/console/shards", "admin/console/directory"]) {
+    for (const path of ["admin/events", "admin/backups", "admin/console/shards",
+      "admin/console/directory"]) {
       assert.equal((await fetch(cluster.url + path)).status, 401, path);
     }
-    assert.equal((await fetch(`${cluster.url}console/command`, {method: "POST", body: "PING\r\n"})).status, 401);
-    assert.equal((await cluster.fetch("admin/nodes", undefined, {origin: mock.url.slice(0, -1)})).status, 403);
+    assert.equal((await fetch(`${cluster.url}console/command`,
+      {method: "POST", body: "PING\r\n"})).status, 401);
+    assert.equal((await cluster.fetch("admin/nodes", undefined,
+      {origin: mock.url.slice(0, -1)})).status, 403);
 
     const page = await openConsole(browser, cluster.url, complaints);
     await logIn(page, "wrong");
@@ -127,7 +131,8 @@ const TESTS = {
     await checkActions(page);
     await checkKeys(page);
     await checkBackup(page);
-    assert.equal(await page.evaluate(() => localStorage.length + sessionStorage.length + document.cookie), "0");
+    assert.equal(await page.evaluate(() => localStorage.length + sessionStorage.length +
+      document.cookie), "0");
 
     await visit(page, "Overview");
     await cluster.kill(2);
@@ -170,10 +175,12 @@ const TESTS = {
     const other = await openConsole(browser, mock.url);
     const [forged] = await Promise.all([
       other.waitForResponse(`${cluster.url}console/command`),
-      other.evaluate((url) => void fetch(url, {method: "POST", mode: "no-cors", body: "DEL kept\r\n"})
+      other.evaluate((url) =>
+        void fetch(url, {method: "POST", mode: "no-cors", body: "DEL kept\r\n"})
         .catch(() => {}), `${cluster.url}console/command`)]);
     assert.equal(forged.status(), 403);
-    const rebound = await other.goto(`${cluster.url.replace("127.0.0.1", "rebound.test")}admin/nodes`);
+    const reboundUrl = cluster.url.replace("127.0.0.1", "rebound.test");
+    const rebound = await other.goto(`${reboundUrl}admin/nodes`);
     assert.equal(rebound.status(), 403);
 
     // After a failed SELECT, the command must not run in database 0.

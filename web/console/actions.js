@@ -83,7 +83,8 @@ export function createKeyspace() {
       ...partition.disabled ? [] : ["--partition", partition.value]),
     run: () => json("admin/keyspace/create", {
       name: name.value, database: Number(database.value), replication: replication.value,
-      replicas: Number(replicas.value), partition: partition.disabled ? undefined : partition.value}),
+      replicas: Number(replicas.value), partition: partition.disabled ? undefined :
+        partition.value}),
   });
 }
 

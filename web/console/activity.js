@@ -33,7 +33,8 @@ export function activityPage() {
   }
   void loadSlowCommands();
   const root = stack(h("h1", {}, "Activity"),
-    card(spread(h("h2", {}, `Slow commands on ${session?.node}`), button("Refresh", loadSlowCommands)),
+    card(spread(h("h2", {}, `Slow commands on ${session?.node}`),
+      button("Refresh", loadSlowCommands)),
       slow),
     card(`Events that ${session?.node} has seen since it started`, events));
   return {root, update: () => show(events, eventTable(Infinity)), sources: ["events"]};
@@ -49,7 +50,8 @@ function backupCards({directory, state, started_ms, output, points, list_error})
   const tone = state === "running" ? "moving" : state === "done" ? "ok" : "critical";
   return [
     state !== "idle" && card(
-      row(h("h2", {}, "Latest backup"), badge(state ?? "", tone), note(`started ${time(started_ms)}`)),
+      row(h("h2", {}, "Latest backup"), badge(state ?? "", tone),
+        note(`started ${time(started_ms)}`)),
       state === "running" && h("progress", {"aria-label": "The backup is running"}),
       h("pre", {id: "backup-output"}, output)),
     card(`Restore points in ${directory} on ${session?.node}`,

@@ -30,8 +30,10 @@ export function chart(title, samples, names, format) {
     d: samples.map(({at, values}, i) => {
       const value = values[series];
       if (value === null) return "";
-      const point = `${(WIDTH - 2 - (WIDTH - 2 - LEFT) * (end - at) / span).toFixed(1)} ${y(value)}`;
-      const joins = i > 0 && samples[i - 1].values[series] !== null && at - samples[i - 1].at < GAP_MS;
+      const x = WIDTH - 2 - (WIDTH - 2 - LEFT) * (end - at) / span;
+      const point = `${x.toFixed(1)} ${y(value)}`;
+      const joins = i > 0 && samples[i - 1].values[series] !== null &&
+        at - samples[i - 1].at < GAP_MS;
       return joins ? `L${point}` : `M${point}h0`;
     }).join(""),
   }));
@@ -39,11 +41,13 @@ export function chart(title, samples, names, format) {
   return card(title,
     row(names.map((name, series) => h("span", {class: `series${series}`},
       badge(`${name} ${format(isCurrent ? samples.at(-1)?.values[series] : null)}`)))),
-    svg("svg", {class: "chart", viewBox: `0 0 ${WIDTH} ${HEIGHT}`, role: "img", "aria-label": title},
+    svg("svg", {class: "chart", viewBox: `0 0 ${WIDTH} ${HEIGHT}`, role: "img",
+      "aria-label": title},
       [0, top / 2, top].flatMap((value) => [
         svg("line", {x1: LEFT, x2: WIDTH, y1: y(value), y2: y(value)}),
         svg("text", {x: LEFT - 6, y: y(value), dy: 3, "text-anchor": "end"}, format(value))]),
       svg("text", {x: LEFT, y: HEIGHT - 4}, `−${duration(span)}`),
-      svg("text", {x: WIDTH, y: HEIGHT - 4, "text-anchor": "end"}, isCurrent ? "now" : "last sample"),
+      svg("text", {x: WIDTH, y: HEIGHT - 4, "text-anchor": "end"}, isCurrent ? "now" :
+        "last sample"),
       lines));
 }

@@ -49,7 +49,8 @@ function nodeProblems(status) {
       "Free space on it, or move its replicas away:", cli("node", "drain", name))),
     ...each(({name, disk}) => ["slow", "damaged", "failed"].includes(disk ?? "") &&
       problem("warning", `The disk of ${name} is reported as ${disk}.`,
-        "Check the disk. To replace the node, first move its replicas away:", cli("node", "drain", name))),
+        "Check the disk. To replace the node, first move its replicas away:",
+          cli("node", "drain", name))),
     ...each(({name, clock}) => (clock === "differs" || clock === "fenced") &&
       problem("warning", `The clock of ${name} disagrees with the other nodes.`,
         "Turn on time synchronization on its machine:", "timedatectl set-ntp true")),
@@ -72,7 +73,8 @@ function shardProblems() {
       cli("shard", "recover", "--dry-run")),
     weak > 0 && problem("warning", `${plural(weak, "shard")} with too few replicas.`,
       "Start the missing nodes, or add a node to take their replicas:",
-      shell(["ostraka", "server", "--name", "NAME", "--data-dir", "DIR", "--join", "PEER_ADDRESS"])),
+      shell(["ostraka", "server", "--name", "NAME", "--data-dir", "DIR", "--join",
+        "PEER_ADDRESS"])),
     ...limited((placement?.shortcomings ?? []).map((text) =>
       problem("info", text, "Check the nodes' labels and free space:", cli("node", "list")))),
   ];
@@ -100,7 +102,8 @@ export function health() {
   }
   const order = ["critical", "warning", "info"];
   const problems = [
-    ...quorumProblems(status), ...nodeProblems(status), ...shardProblems(), ...replicationProblems(),
+    ...quorumProblems(status), ...nodeProblems(status), ...shardProblems(),
+      ...replicationProblems(),
     !!status.unfinished_restore && problem("warning", "A restore has not finished.",
       "Run the same command again to resume it:", "ostraka backup restore DIR"),
     status.leader !== null && !!errors.placement && problem("warning",

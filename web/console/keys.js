@@ -51,7 +51,8 @@ async function valueView(database, key) {
   const total = typeof size === "bigint" ? Number(size) : null;
   const heading = row(badge(type, "info"),
     badge(type === "string" ? bytes(total) : plural(total ?? 0, "item")),
-    typeof ttl === "bigint" && badge(ttl < 0n ? "no expiry" : `expires in ${duration(Number(ttl))}`));
+    typeof ttl === "bigint" &&
+      badge(ttl < 0n ? "no expiry" : `expires in ${duration(Number(ttl))}`));
   if (type === "string") {
     return [heading, h("pre", {}, textOf(part)),
       (total ?? 0) > STRING_BYTES && note(`The first ${bytes(STRING_BYTES)} are shown.`)];
@@ -71,7 +72,8 @@ async function scanPage(database, pattern, start) {
   let cursor = start;
   for (let calls = 0; calls < SCANS_MAX && keys.length < PAGE_KEYS; calls++) {
     const [reply] = await redis(database,
-      ["SCAN", cursor, "MATCH", pattern, "COUNT", String(keys.length > 0 || calls === 0 ? PAGE_KEYS : 1000)]);
+      ["SCAN", cursor, "MATCH", pattern, "COUNT",
+        String(keys.length > 0 || calls === 0 ? PAGE_KEYS : 1000)]);
     const [next, batch] = listOf(reply);
     keys.push(...listOf(batch));
     cursor = textOf(next);

@@ -15,10 +15,12 @@ function keyspaceCard(keyspace) {
   return card(
     spread(
       row(h("h2", {}, name), badge(keyspace.api ?? `database ${keyspace.database}`),
-        badge([keyspace.replication ?? "consensus", keyspace.mode].filter(Boolean).join(", "), "info"),
+        badge([keyspace.replication ?? "consensus", keyspace.mode].filter(Boolean).join(", "),
+          "info"),
         badge(plural(keyspace.replicas, "replica")), badge(keyspace.partition),
         keyspace.led < shards && badge(`${shards - keyspace.led} without a leader`, "critical"),
-        move && badge(`resharding to ${move.to}: ${move.step}, ${plural(move.keys, "key")}`, "moving")),
+        move && badge(`resharding to ${move.to}: ${move.step}, ${plural(move.keys, "key")}`,
+          "moving")),
       row(shards > 0 && [note(`${bytes(keyspace.bytes)} · ${count(keyspace.operations)} ops/s`),
         h("a", {href: `#shards/keyspace=${name}`}, plural(shards, "shard"))],
       !keyspace.api && h("a", {href: `#keys/${keyspace.database}`}, "Browse keys"))),

@@ -74,7 +74,8 @@ function askForLogin(message) {
     failure(isRejection(error) ? "Wrong user or password." : messageOf(error))));
   part("page").replaceChildren(form("card fields login", submit, h("h1", {}, "Log in"),
     h("label", {}, "User", user), h("label", {}, "Password", password),
-    !isSecureContext && note("This connection is not encrypted, so the password is sent in plaintext."),
+    !isSecureContext &&
+      note("This connection is not encrypted, so the password is sent in plaintext."),
     result, h("button", {class: "primary"}, "Log in")));
   password.focus();
 }

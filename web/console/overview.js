@@ -32,7 +32,8 @@ function totals() {
 function charts() {
   const here = session?.node;
   return h("div", {class: "grid"},
-    data.placement ? chart("Operations per second", history.throughput, ["reads", "writes"], count) :
+    data.placement ? chart("Operations per second", history.throughput, ["reads", "writes"],
+      count) :
       chart(`Operations per second on ${here}`, history.local, ["reads", "writes"], count),
     chart(`Command latency on ${here}`, history.latency, ["median", "p99"], duration),
     chart("Disk used by all nodes", history.disk, ["used"], bytes));
@@ -58,7 +59,8 @@ export function overviewPage() {
           `${status.engine} · Cluster version: ${status.cluster_version}`)),
       problems.length > 0 && card(tone === "ok" ? "Advice" : "Problems", problems.map((problem) =>
         h("div", {class: `problem ${problem.tone}`},
-          h("p", {}, h("b", {}, problem.text), " ", problem.advice), commandLine(problem.command)))),
+          h("p", {}, h("b", {}, problem.text), " ", problem.advice),
+            commandLine(problem.command)))),
       totals(), charts(),
       h("div", {class: "grid"}, zones(), card("Recent events", eventTable(4))));
   }

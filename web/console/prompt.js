@@ -27,7 +27,8 @@ export function promptPage() {
   /** @param {string} text */
   function addEntry(text) {
     const output = h("pre", {class: "muted"}, "…");
-    transcript.append(h("div", {}, h("pre", {}, h("b", {}, `[${database.input.value}]> ${text}`)), output));
+    transcript.append(h("div", {}, h("pre", {}, h("b", {}, `[${database.input.value}]> ${text}`)),
+      output));
     if (transcript.childElementCount > ENTRIES_MAX) transcript.firstElementChild?.remove();
     return (/** @type {import("./resp.js").Reply} */ reply) => {
       output.className = reply instanceof Error ? "reply error" : "reply";
@@ -41,7 +42,7 @@ export function promptPage() {
     const words = split(text);
     const name = textOf(words[0]).toUpperCase();
     if (NEED_CONNECTION.includes(name)) {
-      throw new Error(`${name} needs a lasting connection: use redis-cli, or EVAL for atomic steps.`);
+      throw new Error(`${name} needs a lasting connection: use redis-cli, or a script.`);
     }
     const selects = name === "SELECT" && words.length === 2;
     const number = selects ? textOf(words[1]) : database.input.value;
@@ -76,7 +77,7 @@ export function promptPage() {
     line.value = history[recalled] ?? "";
   });
   const root = stack(h("h1", {}, "Command prompt"), card(
-    note("Redis commands run with your permissions. Blocking and subscribing commands are refused."),
+    note("Commands run with your permissions. Blocking and subscribing commands are refused."),
     transcript, form("row", submit, database.label, line, h("button", {class: "primary"}, "Run"))));
   return {root, update: database.update};
 }

@@ -55,7 +55,8 @@ const hex = (byte) => `\\x${byte.toString(16).padStart(2, "0")}`;
  */
 export function textOf(reply) {
   if (Array.isArray(reply)) return reply.map(textOf).join(" ");
-  if (!(reply instanceof Uint8Array)) return reply instanceof Error ? reply.message : `${reply ?? ""}`;
+  if (!(reply instanceof Uint8Array)) return reply instanceof Error ? reply.message :
+    `${reply ?? ""}`;
   let end = Math.min(reply.length, TEXT_BYTES_MAX);
   while (end < reply.length && end > TEXT_BYTES_MAX - 3 && reply[end] >> 6 === 2) end--;
   const part = reply.subarray(0, end);

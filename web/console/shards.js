@@ -47,16 +47,18 @@ function keyspaceMap(name, shards, select) {
       (size > 1 ? ` · ${size} shards per cell` : ""))),
     h("div", {class: isFew ? "cells few" : "cells"}, groups.map((group, i) => {
       const worst = group.reduce((a, b) => b.rank > a.rank ? b : a);
-      const title = `${size > 1 ? plural(group.length, "shard") : `Shard ${worst.id}, ${worst.range}`}` +
-        `: ${count(loads[i])} ops/s ${worst.state}`;
+      const what = size > 1 ? plural(group.length, "shard") : `Shard ${worst.id}, ${worst.range}`;
+      const title = `${what}: ${count(loads[i])} ops/s ${worst.state}`;
       const hot = group.some((shard) => shard.hot_key) ? "hot" : "";
       return button(isFew ? worst.leader ?? "none" : "", () => select(group), {title,
-        "aria-label": title, class: `cell ${worst.tone} heat${Math.ceil(3 * loads[i] / loadMax)} ${hot}`});
+        "aria-label": title,
+          class: `cell ${worst.tone} heat${Math.ceil(3 * loads[i] / loadMax)} ${hot}`});
     })));
 }
 
 function legend() {
-  return h("div", {class: "row muted"}, [["info", "idle"], ["info heat3", "busy"], ["info hot", "hot key"],
+  return h("div", {class: "row muted"},
+    [["info", "idle"], ["info heat3", "busy"], ["info hot", "hot key"],
     ["moving", "moving"], ["warning", "degraded"], ["critical", "no leader"]]
     .flatMap(([classes, text]) => [h("span", {class: `cell ${classes}`}), text]));
 }
@@ -67,7 +69,8 @@ function shardTable(shards) {
     ["Shard", "Keyspace", "Range", "Leader", "Replicas", "Ops/s", "Size", "Hot key", "State", ""],
     shards.map((shard) => [shard.id, shard.keyspace, shard.range, shard.leader ?? "–",
       shard.copies.join(", "), count(shard.operations), bytes(shard.bytes),
-      h("code", {}, shard.hot_key), shard.state ? badge(shard.state, shard.tone) : badge("ok", "ok"),
+      h("code", {}, shard.hot_key), shard.state ? badge(shard.state, shard.tone) :
+        badge("ok", "ok"),
       button("Split", () => splitShard(shard))]), "No shard matches.");
 }
 
@@ -106,12 +109,13 @@ export function shardsPage(initialFilter) {
     if (first >= listed.length) first = 0;
     const last = Math.min(first + ROWS, listed.length);
     show(content,
-      total !== undefined && note("The leader does not answer, so this is this node's own copy of " +
+      total !== undefined &&
+        note("The leader does not answer, so this is this node's own copy of " +
         `the directory, which may be stale (${count(shards.length)} of ${count(total)} shards).`),
       card(spread(h("h2", {}, "Shards and their leaders, in key order"), legend()),
         keyspaces.slice(0, KEYSPACES_MAX).map(([name, all]) => keyspaceMap(name, all, select)),
         keyspaces.length > KEYSPACES_MAX &&
-          note(`Use the filter to see ${plural(keyspaces.length - KEYSPACES_MAX, "more keyspace")}.`)),
+          note(`Filter to see ${plural(keyspaces.length - KEYSPACES_MAX, "more keyspace")}.`)),
       card(spread(h("h2", {}, "Problems and moves first, then by load"),
         row(selected && button("Show all", () => select(null)),
           note(`${count(Math.min(first + 1, last))}–${count(last)} of ${count(listed.length)}`),

@@ -48,7 +48,10 @@ import {parseMetrics, percentile} from "./metrics.js";
 
 export const HISTORY_MS = 10 * 60_000;
 const POLL_MS = 2000;
-/** The sources of the health summary and the charts, which are polled on every page. @type {Source[]} */
+/**
+ * The sources of the health summary and the charts, which are polled on every page.
+ * @type {Source[]}
+ */
 const ALWAYS = ["status", "metrics", "placement", "directory", "standby", "sites"];
 /** @type {Source[]} */
 const NEED_LEADER = ["placement", "standby", "sites"];
@@ -100,7 +103,10 @@ function extendHistory(source, before) {
   }
 }
 
-/** Large clusters are polled less often, because an answer costs them more. @param {Source} source */
+/**
+ * Large clusters are polled less often, because an answer costs them more.
+ * @param {Source} source
+ */
 function intervalOf(source) {
   if (source === "status") return POLL_MS + 30 * (data.status?.nodes.length ?? 0);
   if (source === "metrics" || source === "events" || source === "backups") return POLL_MS;
