@@ -104,7 +104,8 @@ ostraka_edges(cluster 5a base codec kv leaderless model peer placement port prot
 ostraka_edges(standby 5a base model port codec etcd/api router changes gateway/resp cluster)
 ostraka_edges(multi_leader 5a base model port codec router changes standby)
 ostraka_edges(admin 5a base cluster codec gateway/http gateway/memory gateway/resp leaderless model
-              peer placement port replica router store changes standby multi_leader gateway/auth)
+              peer placement port replica router store changes standby multi_leader gateway/auth
+              etcd/api)
 ostraka_edges(web_console 5a base model port codec etcd/api gateway/http gateway/resp cluster admin)
 ostraka_edges(node 5a web_console base model protocol/core protocol/quorum port protocol/engines
               codec check

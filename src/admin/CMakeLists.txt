@@ -2,6 +2,7 @@ ostraka_module(
   NAME admin
   LAYER 5a
   SOURCES
+    api/access_requests.cc
     api/admin_api.cc
     api/cache_requests.cc
     api/database_requests.cc
@@ -25,11 +26,13 @@ ostraka_module(
     status/node_status.cc
     status/replica_counters.cc
     status/restore_status.cc
+    user_routes.cc
     views/keyspace_view.cc
     views/node_view.cc
     views/replication_guarantees.cc
     views/standby_view.cc
   HEADERS
+    api/access_requests.h
     api/admin_api.h
     api/cache_requests.h
     api/database_requests.h
@@ -57,11 +60,12 @@ ostraka_module(
     api/standby_requests.h
     status/cache_metrics.h
     status/restore_status.h
+    user_routes.h
     views/node_view.h
   TESTS
     status/node_status_test.cc
     views/replication_guarantees_test.cc
   DEPS base cluster codec gateway/http gateway/memory gateway/resp leaderless model peer placement
-       port replica router store changes standby multi_leader gateway/auth
+       port replica router store changes standby multi_leader gateway/auth etcd/api
   EXTERNAL fmt::fmt
   PUBLIC_EXTERNAL nlohmann_json::nlohmann_json)

@@ -2,10 +2,14 @@
 //
 // A request carries "Authorization: Basic base64(USER:PASSWORD)", or "Bearer PASSWORD" with the
 // node's password. The answer is 401 without valid credentials, and 403 if the user lacks the role.
+// No credentials are needed while the node has no password, no user has the admin role, and the
+// cluster's default user needs no login.
 // Denials and the requests that need the admin role go to the audit log.
 // Threads: one reactor.
 #pragma once
 
+#include "gateway/auth/audit.h"
+#include "gateway/auth/user_store.h"
 #include "gateway/auth/users.h"
 #include "gateway/http/server.h"
 
@@ -31,12 +35,16 @@ class HttpAccess {
                                                gateway::http::Responder, const Caller&)>;
   struct Parts {
     const std::string& password;  // a reference, because it can change while the node runs
+    const gateway::auth::Users& users;
+    gateway::auth::UserStore& store;
+    gateway::auth::Audit* audit = nullptr;  // null: there is no audit log
   };
 
   explicit HttpAccess(const Parts& parts) : parts_(parts) {}
 
   // A route handler that calls `handler` only for a caller who has at least the role `needed`.
   [[nodiscard]] gateway::http::Handler guard(Role needed, Handler handler) const;
+  [[nodiscard]] const Parts& parts() const { return parts_; }
 
  private:
   Parts parts_;
@@ -45,5 +53,7 @@ class HttpAccess {
 // Sends {"error":CODE,"text":TEXT}.
 void respond_error(gateway::http::Responder& responder, int status, const std::string& code,
                    const std::string& text);
+// The same, with the status and the name of the error's code.
+void respond_error(gateway::http::Responder& responder, const base::Error& error);
 
 }  // namespace ostraka::admin

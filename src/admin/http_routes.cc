@@ -1,6 +1,7 @@
 #include "admin/http_routes.h"
 
 #include "admin/status/restore_status.h"
+#include "admin/user_routes.h"
 #include "cluster/controller/ring_controller.h"
 #include "cluster/json_text.h"
 
@@ -19,18 +20,13 @@ using Json = nlohmann::ordered_json;
 
 constexpr const char* kJson = "application/json";
 
-void respond_failure(Responder& responder, const base::Error& error) {
-  respond_error(responder, codec::http_status_of(error.code),
-                std::string(base::name_of(error.code)), error.to_string());
-}
-
 // Returns a callback that sends the result of an administrative request as the HTTP response.
 cluster::AdminService::OnReply replying(Responder responder) {
   return [responder = std::move(responder)](base::Result<std::string> result) mutable {
     if (result.has_value()) {
       responder.respond({.status = 200, .content_type = kJson, .body = *result + "\n"});
     } else {
-      respond_failure(responder, result.error());
+      respond_error(responder, result.error());
     }
   };
 }
@@ -107,6 +103,10 @@ void add_keyspace_routes(gateway::http::Server& server, const RouteTargets& node
                              Route{"GET", "sites"},
                              Route{"POST", "site/add"},
                              Route{"POST", "site/remove"},
+                             Route{"GET", "users"},
+                             Route{"POST", "user/export"},
+                             Route{"GET", "revocations"},
+                             Route{"POST", "revocation/delete"},
                              Route{"GET", "standby"},
                              Route{"POST", "standby/follow"},
                              Route{"POST", "standby/switchover"},
@@ -160,6 +160,7 @@ void add_routes(gateway::http::Server& server, const RouteTargets& node) {
     replying(std::move(responder))(node.status.flags_json());
   });
   add_keyspace_routes(server, node);
+  add_user_routes(server, node.access);
   add_guarded(server, node, "POST", "/admin/shard/verify",
               [node](const Request& request, Responder responder) {
                 node.checks.verify(std::string(request.body), replying(std::move(responder)));

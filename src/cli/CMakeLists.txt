@@ -51,6 +51,8 @@ ostraka_module(
     admin/standby_command.cc
     admin/site_command.cc
     admin/site_report.cc
+    admin/revocation_command.cc
+    admin/user_command.cc
     admin/standby_report.cc
     flags/number_validators.cc
     program.cc

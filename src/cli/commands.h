@@ -61,6 +61,8 @@ std::unique_ptr<Command> make_cluster_command();
 std::unique_ptr<Command> make_node_command();
 std::unique_ptr<Command> make_standby_command();
 std::unique_ptr<Command> make_site_command();
+std::unique_ptr<Command> make_user_command();
+std::unique_ptr<Command> make_revocation_command();
 std::unique_ptr<Command> make_get_command();
 std::unique_ptr<Command> make_put_command();
 std::unique_ptr<Command> make_del_command();

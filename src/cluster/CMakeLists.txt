@@ -49,6 +49,7 @@ ostraka_module(
     directory/zone_definition.cc
     membership/clock_skew_monitor.cc
     membership/engine_choice.cc
+    membership/member_certificates.cc
     membership/member_changes.cc
     membership/members.cc
     membership/origin.cc
@@ -127,6 +128,7 @@ ostraka_module(
     log.h
     membership/clock_skew_monitor.h
     membership/engine_choice.h
+    membership/member_certificates.h
     membership/member_changes.h
     membership/members.h
     membership/origin.h
@@ -163,6 +165,7 @@ ostraka_module(
     directory/reported_bounds_test.cc
     agent/shard_map_builder_test.cc
     membership/clock_skew_monitor_test.cc
+    membership/member_certificates_test.cc
     membership/member_changes_test.cc
     membership/members_test.cc
     membership/removal_guard_test.cc

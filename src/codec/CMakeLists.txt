@@ -8,6 +8,7 @@ ostraka_module(
     standby/steps.cc
     changes/changed_rows.cc
     log/configuration.cc
+    cluster/access.cc
     cluster/directory.cc
     cluster/directory_changes.cc
     cluster/keyspace_record.cc
@@ -51,6 +52,7 @@ ostraka_module(
     command/fence_error.h
     types/collection.h
     log/configuration.h
+    cluster/access.h
     cluster/directory.h
     cluster/directory_changes.h
     cluster/keyspace_record.h

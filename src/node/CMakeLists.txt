@@ -2,6 +2,10 @@ ostraka_module(
   NAME node
   LAYER 5a
   SOURCES
+    access/access_file.cc
+    access/access_sync.cc
+    access/audit_log.cc
+    etcd/etcd_audit.cc
     etcd/etcd_endpoint.cc
     etcd/etcd_front_end.cc
     etcd/etcd_metrics.cc
@@ -43,6 +47,10 @@ ostraka_module(
     survivor.h
   INTERNAL_HEADERS
     client_listeners.h
+    access/access_file.h
+    access/access_sync.h
+    access/audit_log.h
+    etcd/etcd_audit.h
     etcd/etcd_endpoint.h
     etcd/etcd_front_end.h
     etcd/etcd_metrics.h
@@ -124,6 +132,8 @@ ostraka_module(
     tests/admin/health_report_test.cc
     tests/txn/mvcc_retention_test.cc
     tests/admin/keyspace_changes_test.cc
+    access/audit_log_test.cc
+    tests/admin/users_test.cc
     tests/admin/keyspaces_test.cc
     tests/etcd/etcd_keyspaces_test.cc
     tests/fixtures/host_ports_test.h
@@ -185,7 +195,7 @@ ostraka_module(
     tests/membership/voters_test.cc
   DEPS web_console base model port protocol/core protocol/engines codec placement wal peer kv replica store router
        gateway/memory gateway/resp gateway/http leaderless txn cluster admin
-       etcd/api gateway/grpc gateway/etcd changes standby multi_leader
+       etcd/api gateway/grpc gateway/etcd changes standby multi_leader gateway/auth
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TEST_DEPS sim_ports engine_memory script http2
   FUZZ node_input_fuzz.cc)

@@ -62,6 +62,8 @@ class FrontEnd {
   virtual void on_role(model::ShardId shard, bool is_leader) = 0;
   // The router has a new shard map. `is_migrating`: it shows a database that is being resharded.
   virtual void on_routed(bool is_migrating) = 0;
+  // Requests that wait for the cluster's users may continue.
+  virtual void on_users_loaded() {}
   // Called twice a second.
   virtual void tick() = 0;
 

@@ -148,6 +148,8 @@ void visit_flags(Visitor& table, Flags& out) {
   table.text("requirepass", out.requirepass);
   table.text("requirepass-file", out.requirepass_file);
   table.text("aclfile", out.aclfile);
+  table.text("audit-dir", out.audit_dir);
+  table.number("audit-mb", out.audit_mb);
   table.text("peer-secret", out.peer_secret);
   table.text("encryption-key-file", out.encryption_key_file);
   table.flag("insecure", out.insecure);

@@ -265,6 +265,23 @@ base::Status resolve_reactors(const Flags& flags, Settings& out) {
   return {};
 }
 
+base::Status resolve_audit(const Flags& flags, Settings& out) {
+  constexpr std::int64_t kAuditMbMax = 1'000'000;
+  out.audit_dir = flags.audit_dir.value_or("");
+  if (!flags.audit_mb.has_value()) {
+    return {};
+  }
+  if (out.audit_dir.empty()) {
+    return std::unexpected(bad("--audit-mb needs --audit-dir"));
+  }
+  if (*flags.audit_mb < 1 || *flags.audit_mb > kAuditMbMax) {
+    return std::unexpected(bad(fmt::format("--audit-mb {}: expected a number from 1 to {}",
+                                           *flags.audit_mb, kAuditMbMax)));
+  }
+  out.audit_bytes = static_cast<std::uint64_t>(*flags.audit_mb) << 20U;
+  return {};
+}
+
 base::Status check_lease_reads(const Flags& flags) {
   if (const std::string lease = lower(flags.lease.value_or("on"));
       lease != "on" && lease != "off") {
@@ -349,6 +366,8 @@ Flags merge(const Flags& given, const Flags& otherwise) {
     out.requirepass_file = given.requirepass_file;
   }
   take(out.aclfile, given.aclfile);
+  take(out.audit_dir, given.audit_dir);
+  take(out.audit_mb, given.audit_mb);
   take(out.peer_secret, given.peer_secret);
   take(out.encryption_key_file, given.encryption_key_file);
   take(out.insecure, given.insecure);
@@ -443,6 +462,7 @@ base::Result<Settings> resolve_flags(const Flags& flags) {
   OSTRAKA_TRY(resolve_reactors(flags, out));
   OSTRAKA_TRY(resolve_log(flags, out));
   OSTRAKA_TRY(resolve_sentinel(flags, out));
+  OSTRAKA_TRY(resolve_audit(flags, out));
   OSTRAKA_TRY(check_lease_reads(flags));
   OSTRAKA_TRY(resolve_amounts(flags, out));
   OSTRAKA_TRY(check_distinct(out));

@@ -199,6 +199,31 @@ bool check_addresses_and_open_directory(const Settings& settings, port::Network&
   return true;
 }
 
+// Leaves `files` null if there is no audit log. On failure, logs the reason and returns false.
+bool open_audit_directory(const std::string& path, std::unique_ptr<port::FileSystem>& files) {
+  if (path.empty()) {
+    return true;
+  }
+  auto opened = file::open_file_system(path);
+  // The lock shows that the directory is writable, and keeps out other nodes and the data
+  // directory.
+  const base::Status locked =
+      opened.has_value() ? (*opened)->lock() : std::unexpected(opened.error());
+  if (!locked.has_value()) {
+    last_line(fmt::format("--audit-dir {}: {}; each node needs a writable directory of its own",
+                          path, locked.error().context));
+    return false;
+  }
+  files = *std::move(opened);
+  return true;
+}
+
+bool open_directories(const Settings& settings, port::Network& network, DataDirectory& directory,
+                      std::unique_ptr<port::FileSystem>& audit_files) {
+  return check_addresses_and_open_directory(settings, network, directory) &&
+         open_audit_directory(settings.audit_dir, audit_files);
+}
+
 class Listener final : public node::NodeListener {
  public:
   Listener(net::Reactor& reactor, ServiceManager& manager, const Settings& settings)
@@ -296,6 +321,7 @@ node::Options node_options(const RunOptions& options, Secrets secrets, const Mem
   out.sentinel_announce = settings.sentinel_announce;
   out.executable = options.executable;
   out.seed = random_seed();
+  out.audit_bytes_max = settings.audit_bytes.value_or(out.audit_bytes_max);
   out.redis.password = std::move(secrets.password);
   out.standby = {.user = settings.standby_login.user,
                  .password = std::move(secrets.standby_password),
@@ -373,8 +399,10 @@ std::optional<node::Options> read_options(const RunOptions& options, const Memor
   log_warnings(secrets->warnings, log);
   log_warnings(*warnings, log);
   node::Options out = node_options(options, std::move(*secrets), memory);
-  const base::Status loaded = out.redis.users->load(users);
-  OSTRAKA_ASSERT(loaded.has_value(), "check_users() has parsed the same text");
+  if (!options.settings.aclfile.empty()) {  // otherwise the node follows the cluster's users
+    const base::Status loaded = out.redis.users->load(users);
+    OSTRAKA_ASSERT(loaded.has_value(), "check_users() has parsed the same text");
+  }
   return out;
 }
 
@@ -394,7 +422,8 @@ void read_files_again(const Settings& settings, Encryption& encryption, node::No
   log_warnings(secrets->warnings, log);
   if (const auto warnings = check_users(settings, secrets->users); warnings.has_value()) {
     log_warnings(*warnings, log);
-    const base::Status loaded = node.load_users(secrets->users);
+    const base::Status loaded =
+        settings.aclfile.empty() ? base::Status() : node.load_users(secrets->users);
     OSTRAKA_ASSERT(loaded.has_value(), "check_users() has parsed the same text");
   } else {
     log.write(node::LogLevel::error,
@@ -442,6 +471,7 @@ ExitCode run(const RunOptions& options) {
   }
   warn_of_few_files(raise_open_files_limit(), log);
   DataDirectory directory(options.settings, log);  // outlives the reactor, whose jobs may write
+  std::unique_ptr<port::FileSystem> audit_files;
   EventLoops loops(options.settings.reactors);
   net::Reactor& reactor = loops.main();
   prepared->redis.turn_began = [&reactor] { return reactor.turn_began(); };
@@ -450,7 +480,7 @@ ExitCode run(const RunOptions& options) {
     return ExitCode::usage;
   }
   LinuxProcess process(loops.group(), encryption);
-  if (!check_addresses_and_open_directory(options.settings, loops.group().network(), directory)) {
+  if (!open_directories(options.settings, loops.group().network(), directory, audit_files)) {
     return ExitCode::failed;
   }
   const std::unique_ptr<port::Interpreter> interpreter = make_interpreter(log);
@@ -466,7 +496,8 @@ ExitCode run(const RunOptions& options) {
                                 .interpreter = interpreter.get(),
                                 .http2 = &http2,
                                 .secrets = &tls::secrets(),
-                                .reactors = &loops.group()};
+                                .reactors = &loops.group(),
+                                .audit_files = audit_files.get()};
   ConsoleBackups backups(options.settings);
   environment.backups = backups.if_configured();
   encryption.add_networks(environment);

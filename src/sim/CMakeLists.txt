@@ -254,6 +254,7 @@ ostraka_module(
     swarm/draw.cc
     swarm/member_operator.cc
     swarm/random_operator.cc
+    swarm/user_operator.cc
     workloads/txn/atomic_pair_workload.cc
     workloads/scan_workload.cc
     workloads/standby/copy_comparison.cc
@@ -351,6 +352,7 @@ ostraka_module(
     swarm/draw.h
     swarm/member_operator.h
     swarm/random_operator.h
+    swarm/user_operator.h
     workloads/txn/atomic_pair_workload.h
     workloads/scan_workload.h
     workloads/standby/copy_comparison.h

@@ -170,6 +170,7 @@ class Run {
     if (operator_.has_value()) {
       operator_->stop();
       internal::await_convergence(world_, operator_->members());
+      operator_->users().await_agreement();
     }
     for (const auto& workload : workloads_) {
       // A failback creates the cluster's keyspaces again.

@@ -40,6 +40,9 @@ class SecureStream final : public port::Stream {
   [[nodiscard]] std::string certified_common_name() const override {
     return connection_->peer_common_name();
   }
+  [[nodiscard]] port::Fingerprints fingerprints() const override {
+    return connection_->fingerprints();
+  }
 
  private:
   std::shared_ptr<Connection> connection_;  // also held by running callbacks

@@ -262,6 +262,14 @@ std::string Session::peer_common_name() const {
   return is_verified ? internal::common_name_of(*shown) : std::string();
 }
 
+std::string Session::own_fingerprint() const {
+  return internal::fingerprint_of(SSL_get_certificate(ssl_.get()));
+}
+
+std::string Session::peer_fingerprint() const {
+  return internal::fingerprint_of(SSL_get0_peer_certificate(ssl_.get()));
+}
+
 std::string_view Session::application_protocol() const {
   return internal::selected_protocol(*ssl_);
 }

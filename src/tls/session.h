@@ -50,6 +50,9 @@ class Session {
   [[nodiscard]] std::vector<std::string> peer_names() const;
   // The common name in the peer's certificate; empty unless the certificate was verified.
   [[nodiscard]] std::string peer_common_name() const;
+  // As port::Fingerprints.
+  [[nodiscard]] std::string own_fingerprint() const;
+  [[nodiscard]] std::string peer_fingerprint() const;
   // The name that ALPN selected, or empty.
   [[nodiscard]] std::string_view application_protocol() const;
 

@@ -9,10 +9,11 @@ import time
 from harness import RedisError
 from keyspace_kinds import BY_HAND, KEYSPACES, LETTERS, RANGES, SLOTS, Keyspace, Ledger, connect
 from nemesis_cluster import GONE, HOSTS, LEAVING, MEMBER, REMOVED, ZONES, Violation
+from nemesis_users import UserChanges
 from program import UNREACHABLE
 
 OPERATIONS = ("split", "merge", "reshard", "move", "pin", "transfer", "drain", "join", "remove",
-              "rotate",
+              "rotate", "users",
               "promote", "alter", "cut", "drop", "backup", "restore", "timeouts", "zones")
 MEMBERS_MIN, MEMBERS_MAX = 3, 5
 SHARDS_MAX = 8  # of one keyspace
@@ -34,6 +35,7 @@ class Operator:
     def __init__(self, cluster, ending):
         self.cluster, self.ending = cluster, ending
         self.databases = itertools.count(30)
+        self.user_changes = UserChanges(cluster)
         self.backups = []   # folder, and when the backup began
         self.restored = []  # ledgers of the keyspaces that were dropped and restored
 
@@ -165,6 +167,9 @@ class Operator:
 
     def timeouts(self, rng: random.Random) -> bool:
         return bool(self.order(rng, "cluster", "set", "--lease", rng.choice(["250ms", "600ms"])))
+
+    def users(self, rng):
+        return self.user_changes.change(rng)
 
     def zones(self, rng):
         first, second, third = rng.sample(ZONES, 3)

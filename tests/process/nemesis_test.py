@@ -194,6 +194,7 @@ class Run:
             self.check_banks()
             self.retrying.check(self.fork())
             self.cache.check(self.fork())
+            self.operator.user_changes.check()
             if self.site:
                 self.site.check(self.fork())
             self.checks.check_replicas()

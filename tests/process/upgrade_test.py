@@ -131,12 +131,26 @@ def admin(node, *words):
 
 def check_new_features_wait(cluster):
     """A downgraded node could not read what they store."""
-    for words in (("cluster", "set", "--lease", "500ms"), ("site", "add", "other", "127.0.0.1:1")):
+    for words in (("cluster", "set", "--lease", "500ms"), ("site", "add", "other", "127.0.0.1:1"),
+                  ("user", "set", "app", "on")):
         done = admin(cluster.wait_for_leader(), *words)
         assert done.returncode != 0 and "version" in done.stderr, done
 
 
+def use_replicated_users(cluster):
+    rules = ("on", ">pw", "~*", "+acl|whoami", "db=0")
+    leader = cluster.wait_for_leader()
+    wait_until(lambda: admin(leader, "user", "set", "app", *rules).returncode == 0, "a user is set")
+    for node in cluster.nodes:
+        def logs_in():
+            with contextlib.suppress(OSError, RedisError), node.client() as client:
+                client.call("AUTH", "app", "pw")
+                return client.call("ACL", "WHOAMI") == b"app"
+        wait_until(logs_in, f"the user logs in at {node.name}")
+
+
 def use_new_features(cluster, load):
+    use_replicated_users(cluster)
     node = cluster.wait_for_leader()
     wait_until(lambda: admin(node, "cluster", "set", "--lease", "500ms").returncode == 0,
                "the lease is changed")

@@ -42,7 +42,7 @@ TERMS = (
     ("How many copies", "How many replicas"), ("copies are placed", "replicas are placed"),
     (r"\brights\b", "permissions"), ("for want of a right or of the password",
                                     "for lack of a permission or the password"),
-    ("users stand in a file", "users are defined in a file"), ("the insides", "the internals"),
+    ("the insides", "the internals"),
     ("Listens to", "Subscribes to"), ("that somebody listens to", "that have subscribers"),
     ("How many listen to", "The number of subscribers of"),
     ("Gives a message to all who listen to", "Sends a message to the subscribers of"),

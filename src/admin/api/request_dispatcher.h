@@ -3,6 +3,7 @@
 // Threads: one reactor.
 #pragma once
 
+#include "admin/api/access_requests.h"
 #include "admin/api/keyspace_requests.h"
 #include "admin/api/node_requests.h"
 #include "admin/api/request_context.h"
@@ -32,6 +33,7 @@ class RequestDispatcher {
   NodeRequests nodes_;
   SettingsRequests settings_;
   SiteRequests sites_;
+  AccessRequests access_{context_};
   std::map<std::string_view, RequestContext::Handler> queries_;
   std::map<std::string_view, RequestContext::Handler> changes_;  // may write to the directory
 };

@@ -3,6 +3,7 @@
 #include "cli/commands.h"
 #include "cli/flags/password_flags.h"
 #include "console/printable.h"
+#include "etcd/api/base64.h"
 
 #include <fmt/format.h>
 
@@ -23,8 +24,8 @@ const client::EndpointFlag kHttpFlag{.example = "127.0.0.1:8379", .kind = "HTTP"
 // One request to one node.
 class NodeRequest {
  public:
-  NodeRequest(std::string address, client::HttpCall call)
-      : address_(std::move(address)), call_(std::move(call)) {}
+  NodeRequest(std::string address, std::string user, client::HttpCall call)
+      : address_(std::move(address)), user_(std::move(user)), call_(std::move(call)) {}
 
   Answer run() {
     // A change may take a long time, so first check that the node is reachable.
@@ -36,7 +37,7 @@ class NodeRequest {
       }
     }
     const auto answer =
-        client::http_call(address_, call_, reads ? client::kResponseTimeout : kAdminLimit);
+        http_call_as(user_, address_, call_, reads ? client::kResponseTimeout : kAdminLimit);
     if (answer.has_value()) {
       Answer judged = judge(*answer);
       may_try_next_ = reads && judged.code != kExitOk && judged.code != kExitFailed;
@@ -126,6 +127,7 @@ class NodeRequest {
   }
 
   std::string address_;
+  std::string user_;
   client::HttpCall call_;
   bool may_try_next_ = false;
 };
@@ -153,9 +155,28 @@ std::string_view heading_of(std::string_view field) {
 
 }  // namespace
 
+// One --user and one password may serve all commands: the user is then for the Redis port, and the
+// password is also the node's. Nodes of older releases accept only that password.
+base::Result<client::HttpAnswer> http_call_as(const std::string& user, const std::string& address,
+                                              const client::HttpCall& call, base::Duration limit) {
+  if (user.empty()) {
+    return client::http_call(address, call, limit);
+  }
+  client::HttpCall as_user = call;
+  as_user.password.clear();
+  as_user.token = "Basic ";
+  etcd::append_base64(user + ":" + call.password, as_user.token);
+  OSTRAKA_ASSIGN(client::HttpAnswer answer, client::http_call(address, as_user, limit));
+  const bool lacks_any_role = answer.status == 403 && answer.body.contains("has no role");
+  if (answer.status != 401 && !lacks_any_role) {
+    return answer;
+  }
+  return client::http_call(address, call, limit);
+}
+
 std::string password_error(const std::string& address, bool was_given, const char* flag) {
   return fmt::format(
-      "{} {}: give the node's --requirepass password with {} (the HTTP port has no ACL users)",
+      "{} {}: give the node's --requirepass password with {}, or a user who has a role with --user",
       address, was_given ? "rejected the password" : "requires a password", flag);
 }
 
@@ -217,7 +238,7 @@ Answer request_quietly(const AdminEndpoint& endpoint, client::HttpCall call) {
     }
     call.tls = credentials->get();
     call.password = each.password.empty() ? endpoint.password : each.password;
-    NodeRequest request(each.address, call);
+    NodeRequest request(each.address, each.user.empty() ? endpoint.user : each.user, call);
     answer = request.run();
     if (!request.may_try_next()) {
       return answer;

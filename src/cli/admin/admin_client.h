@@ -17,7 +17,7 @@ namespace ostraka::cli {
 
 struct AdminEndpoint {
   std::string address = "127.0.0.1:8379";  // as given: may be a list, or URLs
-  std::string user;                        // accepted so that one set of flags serves all commands
+  std::string user;                        // empty: the password is the node's
   std::string password;
   TlsFlags tls;
   bool json = false;
@@ -35,6 +35,12 @@ struct Answer {
 // Fills `out`, or prints the error and returns its exit code.
 [[nodiscard]] int ask(const AdminEndpoint& endpoint, client::HttpCall call,
                       nlohmann::ordered_json& out);
+
+// As client::http_call(), and logs in as `user` unless that is empty.
+[[nodiscard]] base::Result<client::HttpAnswer> http_call_as(const std::string& user,
+                                                            const std::string& address,
+                                                            const client::HttpCall& call,
+                                                            base::Duration limit);
 
 // The message for HTTP status 401. `flag` is the flag that sets the password.
 [[nodiscard]] std::string password_error(const std::string& address, bool was_given,

@@ -289,6 +289,9 @@ class BackupCommand final : public Command {
     }
     http.address = http_endpoint_.address;
     http.tls = *tls;
+    // A separate HTTP password is the node's, unless the URL names a user.
+    const bool has_own_password = !http.password.empty() || !http_endpoint_.password.empty();
+    http.user = has_own_password ? http_endpoint_.user : server_.server().user;
     for (const std::string& password : {http_endpoint_.password, server_.server().password}) {
       http.password = http.password.empty() ? password : http.password;
     }

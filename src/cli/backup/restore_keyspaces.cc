@@ -164,14 +164,13 @@ std::string flags_for_fewer_nodes(const model::KeyspaceRecord& keyspace, std::si
 // The error `busy` means that the request may be retried.
 base::Result<nlohmann::ordered_json> RestoredKeyspaces::ask(const std::string& what,
                                                             const nlohmann::ordered_json& body) {
-  const auto answer =
-      client::http_call(http_.address,
-                        {.method = body.is_null() ? "GET" : "POST",
-                         .path = "/admin/" + what,
-                         .body = body.is_null() ? "" : to_body(body),
-                         .password = http_.password,
-                         .tls = http_.tls.get()},
-                        body.is_null() ? client::kResponseTimeout : kKeyspaceAnswerMax);
+  const auto answer = http_call_as(http_.user, http_.address,
+                                   {.method = body.is_null() ? "GET" : "POST",
+                                    .path = "/admin/" + what,
+                                    .body = body.is_null() ? "" : to_body(body),
+                                    .password = http_.password,
+                                    .tls = http_.tls.get()},
+                                   body.is_null() ? client::kResponseTimeout : kKeyspaceAnswerMax);
   if (!answer.has_value()) {
     return base::fail(base::ErrorCode::busy,
                       client::error_message_about(http_.address, answer.error(),

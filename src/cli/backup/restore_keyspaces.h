@@ -18,6 +18,7 @@ namespace ostraka::cli {
 
 // The HTTP port has its own password and may differ from the Redis port in its use of TLS.
 struct RestoreHttp {
+  std::string user;
   std::string address;  // empty: not given
   std::string password;
   std::shared_ptr<const tls::Credentials> tls;  // null: plaintext

@@ -43,7 +43,7 @@ void add_http_password_flags(CLI::App& app, std::string& password) {
 
 void add_user_flag(CLI::App& app, std::string& user) {
   app.add_option("--user", user,
-                 "ACL user for the Redis port (or OSTRAKA_USER); the HTTP port has no users")
+                 "User to log in as (or OSTRAKA_USER); at the HTTP port it needs a role")
       ->envname("OSTRAKA_USER");
 }
 

@@ -225,8 +225,14 @@ class ServerCommand final : public Command {
     app.add_option(
         "--requirepass-file", flags_.requirepass_file,
         "File that contains the client password on a single line (or OSTRAKA_REQUIREPASS)");
-    app.add_option("--aclfile", flags_.aclfile,
-                   "ACL file with users and permissions, in the Redis format");
+    app.add_option(
+        "--aclfile", flags_.aclfile,
+        "ACL file in the Redis format, which this node uses instead of the cluster's users");
+    app.add_option(
+        "--audit-dir", flags_.audit_dir,
+        "Directory for the audit log of logins, denials and admin actions (default: none)");
+    app.add_option("--audit-mb", flags_.audit_mb,
+                   "Size of all files of the audit log together (default: 100)");
     app.add_option("--peer-secret", flags_.peer_secret,
                    "File with the secret that all nodes share (at least 16 characters)");
     app.add_option("--encryption-key-file", flags_.encryption_key_file,

@@ -1,5 +1,6 @@
 // Fuzzes the decoding of directory records: accepted input must survive a round trip.
 #include "base/assert.h"
+#include "codec/cluster/access.h"
 #include "codec/cluster/directory.h"
 #include "codec/cluster/migration_fence.h"
 
@@ -30,6 +31,13 @@ void of_migration(base::ByteView input) {
   }
 }
 
+void access_record(base::ByteView input) {
+  if (const auto decoded = codec::decode_access(input); decoded.has_value()) {
+    OSTRAKA_ASSERT(codec::decode_access(codec::encode_access(*decoded)).value() == *decoded,
+                   "users and certificates come back");
+  }
+}
+
 template <typename Record>
 void record(base::ByteView input, std::vector<Record> model::Directory::* list) {
   // The record determines its key, so any other key is refused.
@@ -53,6 +61,7 @@ void record(base::ByteView input, std::vector<Record> model::Directory::* list) 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const base::ByteView input(reinterpret_cast<const char*>(data), size);
   bounds(input);
+  access_record(input);
   of_migration(input);
   record(input, &model::Directory::keyspaces);
   record(input, &model::Directory::shards);

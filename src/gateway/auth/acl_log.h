@@ -14,7 +14,7 @@
 namespace ostraka::gateway::auth {
 
 struct AclLogEntry {
-  std::string_view reason;   // "auth", "command", "key" or "channel"
+  std::string_view reason;   // "auth", "command", "key", "channel" or "database"
   std::string_view context;  // "toplevel" or "multi"
   std::string object;
   std::string user;

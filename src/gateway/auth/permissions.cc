@@ -23,10 +23,24 @@ std::string_view name_of(Permission right) {
       return "command";
     case Permission::key:
       return "key";
+    case Permission::database:
+      return "database";
     case Permission::channel:
       break;
   }
   return "channel";
+}
+
+std::string_view name_of(Role role) {
+  switch (role) {
+    case Role::viewer:
+      return "viewer";
+    case Role::admin:
+      return "admin";
+    case Role::none:
+      break;
+  }
+  return "none";
 }
 
 bool is_password_of(const User& user, base::ByteView node_password, base::ByteView password) {

@@ -9,7 +9,7 @@
 
 namespace ostraka::gateway::auth {
 
-enum class Permission : std::uint8_t { command, key, channel };
+enum class Permission : std::uint8_t { command, key, channel, database };
 
 struct MissingPermission {
   bool any = false;
@@ -19,8 +19,10 @@ struct MissingPermission {
 
 // The reason that the ACL log shows for a denial.
 [[nodiscard]] std::string_view name_of(Permission right);
+// As it appears after "role=".
+[[nodiscard]] std::string_view name_of(Role role);
 
-// `node_password` applies to the default user if the ACL file does not define that user. If it is
+// `node_password` applies to the default user until a rule gives it another password. If it is
 // empty, every password is accepted for that user.
 [[nodiscard]] bool is_password_of(const User& user, base::ByteView node_password,
                                   base::ByteView password);

@@ -1,6 +1,8 @@
 #include "gateway/auth/users.h"
 
 #include "base/digest/sha256.h"
+#include "gateway/auth/database_rules.h"
+#include "gateway/auth/permissions.h"
 
 #include <fmt/format.h>
 
@@ -139,6 +141,7 @@ void add_password(User& user, std::string hash) {
     user.passwords.push_back(std::move(hash));
   }
   user.no_password = false;
+  user.is_from_file = true;
 }
 
 std::string change_passwords(User& user, base::ByteView rule) {
@@ -165,6 +168,15 @@ bool apply_keyword_rule(const CommandCatalog& catalog, User& user, std::string_v
   } else if (word == "nopass" || word == "resetpass") {
     user.no_password = word == "nopass";
     user.passwords.clear();
+    user.is_from_file = true;
+  } else if (word == "requirepass" && user.name == kDefaultUser) {
+    user.no_password = true;
+    user.passwords.clear();
+    user.is_from_file = false;
+  } else if (word == "alldbs" || word == "resetdbs") {
+    user.has_all_databases = word == "alldbs";
+    user.databases.clear();
+    user.keyspaces.clear();
   } else if (word == "allkeys" || word == "resetkeys") {
     user.has_all_keys = word == "allkeys";
     user.keys.clear();
@@ -176,14 +188,23 @@ bool apply_keyword_rule(const CommandCatalog& catalog, User& user, std::string_v
   } else if (word == "allcommands" || word == "nocommands") {
     static_cast<void>(change_commands(catalog, user, word == "allcommands" ? "+@all" : "-@all"));
   } else if (word == "reset") {
-    user = {.name = user.name, .is_from_file = user.is_from_file};
+    user = {.name = user.name, .is_from_file = true};
   } else {
-    // These only restate what always holds here: RESTORE checks its payload, no user has selectors,
-    // and every user may select every database.
-    return is_one_of(word,
-                     {"sanitize-payload", "skip-sanitize-payload", "clearselectors", "alldbs"});
+    // These only restate what always holds here: RESTORE checks its payload, and no user has
+    // selectors.
+    return is_one_of(word, {"sanitize-payload", "skip-sanitize-payload", "clearselectors"});
   }
   return true;
+}
+
+std::string set_role(User& user, std::string_view name) {
+  for (const Role role : {Role::none, Role::viewer, Role::admin}) {
+    if (name == name_of(role)) {
+      user.role = role;
+      return {};
+    }
+  }
+  return "expected role=viewer, role=admin or role=none";
 }
 
 std::string patterns_of(char sign, bool has_all, const std::vector<std::string>& patterns) {
@@ -206,7 +227,8 @@ std::shared_ptr<User> make_default(const CommandCatalog& catalog) {
 // Connections of a restricted `nopass` user have given no password. They must not inherit the
 // permissions of a definition that requires a password.
 bool would_gain_permissions_unauthenticated(const User& before, const User& after) {
-  return before.is_on && before.no_password && !before.may_run_all() &&
+  const bool keeps_node_password = !before.is_from_file && !after.is_from_file && after.is_on;
+  return before.is_on && before.no_password && !before.may_run_all() && !keeps_node_password &&
          !(after.is_from_file && after.no_password && after.is_on);
 }
 
@@ -228,6 +250,19 @@ std::string read_line(const CommandCatalog& catalog, const std::vector<base::Byt
   return users.emplace(args[1], std::move(user)).second
              ? ""
              : fmt::format("user {} stands there twice", args[1]);
+}
+
+// Ignoring a rule could drop a restriction, so a rule that cannot be read disables the user.
+std::shared_ptr<User> read_stored(const CommandCatalog& catalog, const std::string& name,
+                                  base::ByteView rules) {
+  auto user = std::make_shared<User>(User{.name = name, .is_from_file = true});
+  for (const base::ByteView rule : permission_rules(rules)) {
+    if (!apply_rule(catalog, *user, rule).empty()) {
+      *user = {.name = name, .is_from_file = true};
+      break;
+    }
+  }
+  return user;
 }
 
 }  // namespace
@@ -253,9 +288,14 @@ std::string apply_rule(const CommandCatalog& catalog, User& user, base::ByteView
   if (apply_keyword_rule(catalog, user, word)) {
     return {};
   }
-  if (word == "resetdbs" || word.starts_with("db=")) {
-    return "rights per database are not supported: restrict the keys (~PATTERN) or SELECT "
-           "(-select +select|0)";
+  if (word.starts_with("db=")) {
+    return allow_databases(user, rule.substr(rule.find('=') + 1));
+  }
+  if (word.starts_with("keyspace=")) {
+    return allow_keyspaces(user, rule.substr(rule.find('=') + 1));
+  }
+  if (word.starts_with("role=")) {
+    return set_role(user, std::string_view(word).substr(word.find('=') + 1));
   }
   if (rule.size() < 2) {
     return std::string(kSyntax);
@@ -313,9 +353,12 @@ std::string channels_of(const User& user) {
 std::string permissions_of(const User& user) {
   std::string text = keys_of(user);
   const std::string channels = channels_of(user);
+  const std::string databases = databases_of(user);
+  const std::string role =
+      user.role == Role::none ? "" : fmt::format("role={}", name_of(user.role));
   for (const std::string_view part :
-       {std::string_view(user.has_all_channels ? "" : "resetchannels"),
-        std::string_view(channels)}) {
+       {std::string_view(user.has_all_channels ? "" : "resetchannels"), std::string_view(channels),
+        std::string_view(databases), std::string_view(role)}) {
     if (!part.empty()) {
       text.append(text.empty() ? "" : " ").append(part);
     }
@@ -362,11 +405,46 @@ base::Status Users::load(base::ByteView text) {
           line.contains("\u00a0") ? " (the line has a no-break space; use ordinary spaces)" : ""));
     }
   }
+  has_file_ = true;
+  replace(std::move(read));
+  return {};
+}
+
+void Users::follow(const UserRules& stored, bool closes_changed) {
+  if (has_file_ || stored == followed_) {
+    return;
+  }
+  const auto is_unchanged = [&](const std::string& name) {
+    const auto before = followed_.find(name);
+    const auto now = stored.find(name);
+    return before == followed_.end() ? now == stored.end()
+                                     : now != stored.end() && now->second == before->second;
+  };
+  ByName read;
+  for (const auto& [name, rules] : stored) {
+    // Only changed rules are parsed, because a category takes a pass over all commands.
+    read.emplace(name, is_unchanged(name) ? users_.at(name) : read_stored(catalog_, name, rules));
+  }
+  std::erase_if(users_, [&](const auto& entry) {
+    const bool is_closed = closes_changed && !is_unchanged(entry.first);
+    if (is_closed) {
+      *entry.second = {.name = entry.first, .is_removed = true};
+    }
+    return is_closed;
+  });
+  followed_ = stored;
+  replace(std::move(read));
+}
+
+void Users::replace(ByName read) {
   if (!read.contains(kDefaultUser)) {
     read.emplace(kDefaultUser, make_default(catalog_));
   }
   for (auto& [name, user] : users_) {  // updated in place: connections point to them
     const auto now = read.find(name);
+    if (now != read.end() && now->second == user) {
+      continue;
+    }
     if (now == read.end() || would_gain_permissions_unauthenticated(*user, *now->second)) {
       *user = {.name = name, .is_removed = true};
     } else {
@@ -376,7 +454,6 @@ base::Status Users::load(base::ByteView text) {
   }
   users_ = std::move(read);
   ++version_;
-  return {};
 }
 
 std::shared_ptr<const User> Users::find(base::ByteView name) const {

@@ -38,6 +38,7 @@ ostraka_module(
     watch/watch_service.cc
     watch/watch_stream.cc
   HEADERS
+    auth/caller.h
     call/keyspace_client.h
     call/pending.h
     host.h
@@ -47,7 +48,6 @@ ostraka_module(
     watch/watch_hub.h
   INTERNAL_HEADERS
     auth/auth_service.h
-    auth/caller.h
     auth/password_hasher.h
     call/context.h
     call/open_calls.h

@@ -55,6 +55,10 @@ class Call {
   [[nodiscard]] virtual std::string_view metadata(std::string_view name) const = 0;
   // Of the client's verified certificate; empty if there is none.
   [[nodiscard]] virtual std::string_view common_name() const = 0;
+  // HOST:PORT of the client; empty if it has disconnected.
+  [[nodiscard]] virtual std::string peer_address() const { return {}; }
+  // Tells the server's observer what the request acts on, such as a user's name.
+  virtual void set_target(std::string_view /*target*/) {}
   // From grpc-timeout; never() without one.
   [[nodiscard]] virtual base::Instant deadline() const = 0;
 

@@ -29,6 +29,13 @@ using PageResponder = std::move_only_function<void(const codec::HttpResponse&)>;
 // `query` is the part of the target after '?', and is valid only during the call.
 using PageHandler = std::function<void(std::string_view query, PageResponder respond)>;
 
+struct CallEvent {
+  const Call& call;
+  std::string_view path;
+  std::string_view target;  // as set by the handler
+  const Status* status;     // null: the call starts
+};
+
 struct ServerOptions {
   // At this limit a new connection replaces the longest-idle one that has no call, or is refused.
   std::size_t connections_max = 10'000;
@@ -46,6 +53,9 @@ struct ServerOptions {
   base::Duration write_timeout = base::Duration::seconds(60);
   // Budget for partial requests and unread responses. Must outlive the server; null: no budget.
   ClientMemory* memory = nullptr;
+  // Called when a call starts, and when it finishes unless its client has cancelled it. May be
+  // null.
+  std::function<void(const CallEvent&)> observer = {};
 };
 
 struct ServerStats {

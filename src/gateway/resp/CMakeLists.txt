@@ -137,6 +137,9 @@ ostraka_module(
     types/zset/render_scores.cc
     types/stream/render_streams.cc
     acl/command_permissions.cc
+    acl/command_audit.cc
+    acl/database_permissions.cc
+    acl/user_change_job.cc
     types/key/scan_cursor.cc
     types/zset/score_text.cc
     script/script_client.cc
@@ -264,6 +267,9 @@ ostraka_module(
     pubsub/publishing.h
     cluster/redirect.h
     acl/command_permissions.h
+    acl/command_audit.h
+    acl/database_permissions.h
+    acl/user_change_job.h
     types/key/scan_cursor.h
     types/zset/score_text.h
     script/script_answer.h
@@ -337,6 +343,7 @@ ostraka_module(
     tracking/tracking_test.cc
     txn/transaction_test.cc
     acl/acl_test.cc
+    acl/user_changes_test.cc
   TEST_DEPS engine_memory kv relay script sim_ports
   FUZZ client_fuzz.cc replica_selection_fuzz.cc script_fuzz.cc session_token_fuzz.cc
   FUZZ_SOURCES testing/test_shards.cc testing/test_world.cc)

@@ -2,6 +2,7 @@
 // function dumps and ACL files. Whatever decodes must encode again.
 #include "base/assert.h"
 #include "base/testing/one_of_test.h"
+#include "gateway/auth/user_changes.h"
 #include "gateway/auth/users.h"
 #include "gateway/resp/acl/command_catalog.h"
 #include "gateway/resp/script/function_dump.h"
@@ -68,6 +69,15 @@ void users(base::ByteView input) {
     gateway::auth::Users again(command_catalog());
     OSTRAKA_ASSERT(again.load(lines).has_value() && lines_of(again) == lines,
                    "what is shown of users gives the same ones");
+  }
+  gateway::auth::UserRules stored;
+  if (gateway::auth::apply_changes(command_catalog(), input, stored).has_value()) {
+    gateway::auth::Users followed(command_catalog());
+    followed.follow(stored, /*closes_changed=*/false);
+    for (const auto& [name, rules] : stored) {
+      OSTRAKA_ASSERT(followed.find(name)->is_on == rules.starts_with("on"),
+                     "stored rules can be read");
+    }
   }
 }
 

@@ -1,6 +1,7 @@
 #include "node/etcd/etcd_front_end.h"
 
 #include "base/assert.h"
+#include "node/etcd/etcd_audit.h"
 #include "node/etcd/etcd_metrics.h"
 
 #include <map>
@@ -18,8 +19,13 @@ void EtcdFrontEnd::attach_to_cluster() {
   settings_ = std::make_unique<EtcdSettingsReconciler>(node_);
 }
 
-gateway::etcd_api::ServerOptions EtcdFrontEnd::server_options() {
+gateway::etcd_api::ServerOptions EtcdFrontEnd::server_options(const std::string& keyspace) {
   gateway::etcd_api::ServerOptions options;
+  if (gateway::auth::Audit* const audit = node_.options.redis.audit) {
+    options.transport.observer = [this, audit, keyspace](const gateway::grpc::CallEvent& event) {
+      audit_etcd_call(*audit, keyspace, node_.environment.executor.wall_now(), event);
+    };
+  }
   options.services.secrets = node_.environment.secrets;
   options.services.progress_interval = node_.options.etcd.progress_interval;
   options.services.response_budget = &response_budget_;
@@ -39,8 +45,11 @@ base::Status EtcdFrontEnd::open() {
                  "an etcd listener needs its ports");
   std::map<std::string, std::string> urls;
   for (const auto& [name, address] : node_.options.etcd.listen) {
-    EtcdEndpoint& endpoint = endpoints_.emplace_back(EtcdEndpoint::Parts{
-        .node = node_, .name = name, .options = server_options(), .metrics_text = metrics_text_});
+    EtcdEndpoint& endpoint =
+        endpoints_.emplace_back(EtcdEndpoint::Parts{.node = node_,
+                                                    .name = name,
+                                                    .options = server_options(name),
+                                                    .metrics_text = metrics_text_});
     OSTRAKA_TRY(endpoint.listen(address));
     urls[name] = endpoint.url();
   }

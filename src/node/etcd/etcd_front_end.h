@@ -50,7 +50,7 @@ class EtcdFrontEnd final : public FrontEnd {
   [[nodiscard]] gateway::ClientMemory* client_memory() override { return nullptr; }
 
  private:
-  [[nodiscard]] gateway::etcd_api::ServerOptions server_options();
+  [[nodiscard]] gateway::etcd_api::ServerOptions server_options(const std::string& keyspace);
   void follow_soon();
 
   NodeContext& node_;

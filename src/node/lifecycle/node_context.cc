@@ -2,6 +2,7 @@
 
 #include "cluster/membership/members.h"
 #include "cluster/membership/wildcard_address.h"
+#include "node/access/access_sync.h"
 #include "replica/membership_target.h"
 
 #include <algorithm>
@@ -14,6 +15,9 @@ namespace ostraka::node {
 void Components::destroy() {
   if (store != nullptr) {
     store->halt_reactors();
+  }
+  if (access != nullptr) {
+    access->stop();
   }
   http.reset();
   // A front end may use the memory budget of an earlier front end.
@@ -36,6 +40,8 @@ void Components::destroy() {
   transport.reset();
   engine.reset();
   log.reset();
+  access.reset();
+  audit.reset();
 }
 
 NodeContext::NodeContext(Environment environment_given, Options options_given,

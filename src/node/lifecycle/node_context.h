@@ -31,12 +31,18 @@
 
 namespace ostraka::node {
 
+class AccessSync;  // node/access/access_sync.h
+class AuditLog;    // node/access/audit_log.h
+
 inline constexpr model::ShardId kShard = model::kMetaShard;
 // The interval of a running node's periodic work, and between attempts to join.
 inline constexpr base::Duration kHousekeeping = base::Duration::milliseconds(500);
 
 // The components that need the node's identity, in wiring order. Built and destroyed together.
 struct Components {
+  // Shared pointers, because they work with incomplete types.
+  std::shared_ptr<AuditLog> audit;  // null: there is no audit log
+  std::shared_ptr<AccessSync> access;
   std::unique_ptr<wal::Wal> log;
   std::unique_ptr<port::Engine> engine;
   std::unique_ptr<peer::Transport> transport;

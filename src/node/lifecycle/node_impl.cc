@@ -6,6 +6,8 @@
 #include "cluster/membership/engine_choice.h"
 #include "cluster/membership/members.h"
 #include "cluster/membership/wildcard_address.h"
+#include "node/access/access_sync.h"
+#include "node/access/audit_log.h"
 #include "node/client_listeners.h"
 #include "node/etcd/etcd_front_end.h"
 #include "node/lifecycle/console_host.h"
@@ -283,8 +285,25 @@ base::Status Node::Impl::listen() {
   return {};
 }
 
+void Node::Impl::build_access_control() {
+  Components& parts = context_.parts;
+  const Environment& environment = context_.environment;
+  if (environment.audit_files != nullptr) {
+    parts.audit =
+        std::make_shared<AuditLog>(AuditLog::Parts{.executor = environment.executor,
+                                                   .files = *environment.audit_files,
+                                                   .log = environment.log,
+                                                   .node = context_.origin.name,
+                                                   .bytes_max = context_.options.audit_bytes_max});
+  }
+  parts.access = std::make_shared<AccessSync>(context_);
+  context_.options.redis.user_store = parts.access.get();
+  context_.options.redis.audit = parts.audit.get();
+}
+
 void Node::Impl::build_parts() {
   Components& parts = context_.parts;
+  build_access_control();
   auto redis = std::make_unique<RedisFrontEnd>(context_);
   redis_ = redis.get();
   parts.front_ends.push_back(std::move(redis));
@@ -489,7 +508,10 @@ base::Status Node::Impl::open_front_ends() {
   }
   parts.http = std::make_unique<gateway::http::Server>(
       environment.executor, environment.network, gateway::http::ServerOptions{.memory = memory});
-  const admin::HttpAccess access({.password = options.redis.password});
+  const admin::HttpAccess access({.password = options.redis.password,
+                                  .users = *options.redis.users,
+                                  .store = *parts.access,
+                                  .audit = parts.audit.get()});
   OSTRAKA_TRY(open_console(access));
   admin::add_routes(*parts.http, {.admin = *parts.admin,
                                   .checks = *parts.checks,
@@ -506,6 +528,7 @@ base::Status Node::Impl::open_front_ends() {
   }
   serving_.begin();
   start_cluster_management();
+  parts.access->on_leader();
   const model::Configuration* configuration = parts.admin->configuration();
   if (configuration != nullptr && configuration->voters.size() == 1 && !configuration->is_joint() &&
       configuration->voters.front().id == context_.identity.node) {

@@ -51,6 +51,7 @@ class Node::Impl final {
   [[nodiscard]] base::Status open_transport();
   [[nodiscard]] base::Status listen();
   void build_parts();
+  void build_access_control();
   void build_store(const StoreHooks& hooks);
   void build_cluster_management(const StoreHooks& hooks);
   void start_consistency_checks();

@@ -4,6 +4,7 @@
 #include "admin/views/standby_view.h"
 #include "cluster/directory/primary_backup_shards.h"
 #include "cluster/membership/members.h"
+#include "node/access/audit_log.h"
 #include "node/peers/peer_monitor.h"
 
 #include <fmt/format.h>
@@ -121,6 +122,11 @@ void Reporting::append_metrics(base::MetricsText& out) const {
   for (const std::unique_ptr<FrontEnd>& front_end : node_.parts.front_ends) {
     front_end->append_metrics(out);
   }
+  const AuditLog* const audit = node_.parts.audit.get();
+  out.counter({"ostraka_audit_events_total", "Events for the audit log."},
+              audit == nullptr ? 0 : audit->events());
+  out.counter({"ostraka_audit_lost_total", "Events that the audit log could not write."},
+              audit == nullptr ? 0 : audit->lost());
   node_.environment.process.append_metrics(out);
 }
 

@@ -1,6 +1,7 @@
 #include "node/lifecycle/serving.h"
 
 #include "cluster/membership/members.h"
+#include "node/access/access_sync.h"
 #include "node/lifecycle/seed_answers.h"
 #include "replica/membership_target.h"
 
@@ -159,6 +160,7 @@ void Serving::on_role(model::ShardId shard, const protocol::RoleChange& change) 
                                            text_of(change.role), change.term.value()));
     return;
   }
+  node_.parts.access->on_leader();
   if (node_.parts.standby != nullptr) {
     node_.parts.standby->on_cluster_changed();
     node_.parts.sites->on_cluster_changed();
@@ -258,6 +260,7 @@ void Serving::on_leader_heard(model::ShardId shard) {
 
 void Serving::on_directory(const model::Directory& directory) {
   node_.parts.control_plane->rings().on_directory(directory);
+  node_.parts.access->on_directory(directory);
 }
 
 void Serving::on_routed() {
@@ -281,6 +284,7 @@ void Serving::on_version_checked(bool supports_keyspaces) {
 void Serving::run_housekeeping() {
   housekeeping_->arm(node_.now() + kHousekeeping);
   peer_monitor_.tick();
+  node_.parts.access->tick();
   replica::Replica* replica = node_.replica();
   for (const std::unique_ptr<FrontEnd>& front_end : node_.parts.front_ends) {
     front_end->tick();

@@ -12,20 +12,6 @@
 namespace ostraka::node {
 namespace {
 
-bool has_applied_admission(const NodeContext& node) {
-  replica::Replica* const meta_shard = node.replica();
-  if (!node.origin.joined || meta_shard == nullptr) {
-    return !node.origin.joined;
-  }
-  const auto applied = meta_shard->state_machine().configuration();
-  if (applied == nullptr || std::ranges::count(cluster::all_members(*applied), node.identity.node,
-                                               &model::Member::id) == 0) {
-    return false;
-  }
-  node.parts.agent->refresh_routes();  // the map follows the replica with a delay
-  return true;
-}
-
 port::Network& network_to_other_clusters(const Environment& environment) {
   return environment.standby_network == nullptr ? environment.network
                                                 : *environment.standby_network;
@@ -61,6 +47,20 @@ standby::Host standby_host_of(NodeContext& node) {
 }
 
 }  // namespace
+
+bool has_applied_admission(const NodeContext& node) {
+  replica::Replica* const meta_shard = node.replica();
+  if (!node.origin.joined || meta_shard == nullptr) {
+    return !node.origin.joined;
+  }
+  const auto applied = meta_shard->state_machine().configuration();
+  if (applied == nullptr || std::ranges::count(cluster::all_members(*applied), node.identity.node,
+                                               &model::Member::id) == 0) {
+    return false;
+  }
+  node.parts.agent->refresh_routes();  // the map follows the replica with a delay
+  return true;
+}
 
 std::unique_ptr<standby::Service> make_standby_service(NodeContext& node,
                                                        admin::StatusSource& status) {

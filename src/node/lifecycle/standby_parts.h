@@ -9,6 +9,9 @@
 
 namespace ostraka::node {
 
+// False for a joined node until its replica of the meta shard has applied its admission.
+[[nodiscard]] bool has_applied_admission(const NodeContext& node);
+
 // Requires the store, the shard agent and the control plane.
 [[nodiscard]] std::unique_ptr<standby::Service> make_standby_service(NodeContext& node,
                                                                      admin::StatusSource& status);

@@ -1,5 +1,8 @@
 #include "node/lifecycle/stopping.h"
 
+#include "node/access/access_sync.h"
+#include "node/access/audit_log.h"
+
 #include <algorithm>
 #include <utility>
 
@@ -98,11 +101,16 @@ void Stopping::close() {
       node_.log(LogLevel::warning, "last checkpoint: " + status.error().to_string());
     }
     stop_parts();
-    node_.environment.executor.post([this, alive] {
+    const auto report = [this, alive] {
       if (!alive.expired()) {
         std::exchange(on_stopped_, nullptr)();
       }
-    });
+    };
+    if (node_.parts.audit != nullptr) {
+      node_.parts.audit->finish(report);
+    } else {
+      node_.environment.executor.post(report);
+    }
   };
   node_.parts.store->checkpoint_until(deadline_ - kTeardown, done);
 }
@@ -110,6 +118,7 @@ void Stopping::close() {
 void Stopping::stop_parts() {
   Components& parts = node_.parts;
   parts.http->stop();
+  parts.access->stop();
   parts.standby->stop();
   parts.sites->stop();
   parts.checks->stop();

@@ -1,6 +1,7 @@
 #include "node/recovery/survivor_directory.h"
 
 #include "cluster/directory/directory_access.h"
+#include "codec/cluster/access.h"
 #include "codec/command/operation.h"
 #include "codec/log/entry.h"
 #include "leaderless/membership/layout.h"
@@ -160,6 +161,12 @@ base::Result<std::string> detach_directory(kv::StateMachine& meta_shard) {
   }
   for (const model::ManualPlacementRecord& order : directory.orders) {
     change.remove(order.id);
+  }
+  // The other members cease to be members, but must be able to join with their certificates.
+  if (auto access = codec::access_of(directory);
+      access.has_value() &&
+      std::erase_if(access->certificates, [](const auto& each) { return !each.is_revoked; }) != 0) {
+    change.put(codec::next_access_record(*std::move(access)));
   }
   return cluster::change_command(read, change, meta_shard.cluster_version());
 }

@@ -42,6 +42,7 @@ class RedisFrontEnd final : public FrontEnd {
   void on_peer(model::NodeId peer, bool is_connected) override;
   void on_role(model::ShardId shard, bool is_leader) override;
   void on_routed(bool is_migrating) override;
+  void on_users_loaded() override { resume_subscriptions(); }
   void tick() override;
   void add_addresses(Addresses& addresses) const override;
   void add_facts(admin::NodeFacts& facts) const override;

@@ -153,6 +153,14 @@ std::optional<model::Replication> RedisServerInfo::replication_of(model::Keyspac
   return record == nullptr ? std::nullopt : std::optional(record->replication);
 }
 
+std::optional<gateway::resp::KeyspaceNames> RedisServerInfo::names_of(model::KeyspaceId keyspace) {
+  const model::KeyspaceRecord* const record = node_.parts.router()->map().keyspace(keyspace);
+  if (record == nullptr) {
+    return std::nullopt;
+  }
+  return gateway::resp::KeyspaceNames{.database = record->database, .name = record->name};
+}
+
 std::string_view RedisServerInfo::consensus_engine(model::KeyspaceId keyspace) {
   const model::KeyspaceRecord* const record = node_.parts.router()->map().keyspace(keyspace);
   return record == nullptr || record->engine == 0 ? node_.engine->name

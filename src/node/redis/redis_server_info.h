@@ -38,6 +38,8 @@ class RedisServerInfo final : public gateway::resp::ServerInfo {
   [[nodiscard]] std::string_view consensus_engine(model::KeyspaceId keyspace) override;
   [[nodiscard]] std::optional<model::Replication> replication_of(
       model::KeyspaceId keyspace) override;
+  [[nodiscard]] std::optional<gateway::resp::KeyspaceNames> names_of(
+      model::KeyspaceId keyspace) override;
   [[nodiscard]] std::unique_ptr<gateway::resp::WriteTracker> track_writes() override {
     return track_written_shards(node_, log_progress_);
   }

@@ -92,6 +92,13 @@ class Session final : public port::StreamHandler {
     return stream_ == nullptr ? nullptr : stream_->certified_names();
   }
   // Sets the detail text that accompanies a refusal.
+  // Computed once, because status() asks often.
+  [[nodiscard]] const port::Fingerprints& fingerprints() const {
+    if (fingerprints_.peer.empty() && stream_ != nullptr) {
+      fingerprints_ = stream_->fingerprints();
+    }
+    return fingerprints_;
+  }
   void set_certificate_error(std::string text) { certificate_error_ = std::move(text); }
   [[nodiscard]] base::Duration round_trip() const { return round_trip_; }
   [[nodiscard]] std::size_t pending_bytes() const;
@@ -152,6 +159,7 @@ class Session final : public port::StreamHandler {
   Transcript transcript_;
   std::string address_;
   std::string certificate_error_;
+  mutable port::Fingerprints fingerprints_;
   base::Instant since_;
   base::Instant last_progress_;
   base::Instant last_ping_;

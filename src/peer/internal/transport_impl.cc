@@ -190,7 +190,11 @@ std::optional<codec::RefuseReason> TransportImpl::admit(Session& session) {
     return codec::RefuseReason::incarnation;
   }
   if (const auto* names = session.certified_names(); names != nullptr) {
-    if (std::string text = certificate_error(*names, peer->member, members_); !text.empty()) {
+    std::string text = certificate_error(*names, peer->member, members_);
+    if (text.empty() && revocation_check_) {
+      text = revocation_check_(peer->member.id, session.fingerprints());
+    }
+    if (!text.empty()) {
       session.set_certificate_error(std::move(text));
       return codec::RefuseReason::certificate;
     }
@@ -364,7 +368,13 @@ std::string TransportImpl::caller_certificate_error(model::ShardId call, const s
   const auto found = sessions_.find(call.value());
   const auto* const names = found == sessions_.end() ? nullptr : found->second->certified_names();
   const model::Member wanted{.id = {}, .incarnation = {}, .name = name, .peer_address = address};
-  return names == nullptr ? std::string() : certificate_error(*names, wanted, members_);
+  if (names == nullptr) {
+    return {};
+  }
+  const std::string text = certificate_error(*names, wanted, members_);
+  return text.empty() && revocation_check_
+             ? revocation_check_(model::NodeId(), found->second->fingerprints())
+             : text;
 }
 
 bool TransportImpl::answer_call(std::uint64_t number, FrameType type, base::ByteView body) {

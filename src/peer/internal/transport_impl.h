@@ -40,6 +40,7 @@ class TransportImpl final : public Transport, private SessionOwner, private Sess
   bool send_frame(model::NodeId to, Channel channel, FrameType type, model::ShardId shard,
                   base::ByteView body) override;
   [[nodiscard]] std::size_t frame_bytes_max(model::NodeId to) const override;
+  void set_revocation_check(const RevocationCheck& check) override { revocation_check_ = check; }
   [[nodiscard]] std::string caller_certificate_error(model::ShardId call, const std::string& name,
                                                      const std::string& address) const override;
   void call_address(const std::string& address, FrameType type, base::ByteView body,
@@ -111,6 +112,7 @@ class TransportImpl final : public Transport, private SessionOwner, private Sess
   std::uint64_t next_number_ = 1;  // of sessions and calls
   ReceivedMessage received_;       // reused
   std::shared_ptr<TransportImpl*> token_ = std::make_shared<TransportImpl*>(this);
+  RevocationCheck revocation_check_;  // null: no certificate is revoked
 };
 
 }  // namespace ostraka::peer::internal

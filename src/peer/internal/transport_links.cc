@@ -227,6 +227,7 @@ std::vector<PeerConnectionStatus> TransportImpl::status() const {
       one.version = peer.out[kControl]->version();
       one.knows = peer.out[kControl]->knows();
       one.round_trip = peer.out[kControl]->round_trip();
+      one.fingerprints = peer.out[kControl]->fingerprints();
     }
     all.push_back(one);
   }

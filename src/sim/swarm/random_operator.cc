@@ -37,6 +37,7 @@ RandomOperator::RandomOperator(World& world)
           {"label", [this] { label(); }},
           {"settings", [this] { change_settings(); }},
           {"zones", [this] { place_by_zone(); }},
+          {"users", [this] { users_.change(); }},
           {"alter", [this] { alter(); }},
           {"create", [this] { create(); }},
           {"drop", [this] { drop(); }},

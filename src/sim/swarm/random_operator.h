@@ -12,6 +12,7 @@
 #include "model/directory.h"
 #include "sim/scenario.h"
 #include "sim/swarm/member_operator.h"
+#include "sim/swarm/user_operator.h"
 #include "sim/world.h"
 
 #include <cstddef>
@@ -29,6 +30,7 @@ class RandomOperator {
   [[nodiscard]] base::Status start(const RandomFaults& plan);
   void stop();
   [[nodiscard]] MemberOperator& members() { return members_; }
+  [[nodiscard]] UserOperator& users() { return users_; }
 
  private:
   void schedule_burst(base::Instant after);
@@ -49,6 +51,7 @@ class RandomOperator {
   World& world_;
   base::Prng prng_;
   MemberOperator members_;
+  UserOperator users_{world_};
   // The commands that do not target a shard.
   std::map<std::string, std::function<void()>> commands_;
   RandomFaults plan_;

@@ -2,11 +2,13 @@
 
 #include <arpa/inet.h>
 #include <openssl/err.h>
+#include <openssl/evp.h>
 #include <openssl/x509v3.h>
 
 #include <array>
 #include <ctime>
 #include <memory>
+#include <string_view>
 
 namespace ostraka::tls::internal {
 namespace {
@@ -64,6 +66,22 @@ std::string common_name_of(const X509& certificate) {
     return name;
   }
   return {};
+}
+
+std::string fingerprint_of(const X509* certificate) {
+  std::array<unsigned char, EVP_MAX_MD_SIZE> digest = {};
+  unsigned length = 0;
+  std::string text;
+  if (certificate == nullptr ||
+      X509_digest(certificate, EVP_sha256(), digest.data(), &length) != 1) {
+    return text;
+  }
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  for (unsigned i = 0; i < length; ++i) {
+    text.push_back(kDigits[digest[i] >> 4U]);
+    text.push_back(kDigits[digest[i] & 0xfU]);
+  }
+  return text;
 }
 
 base::WallTime time_of(const ASN1_TIME& time) {

@@ -16,6 +16,8 @@ namespace ostraka::tls::internal {
 [[nodiscard]] std::vector<std::string> names_of(const X509& certificate);
 // The subject's last common name, as UTF-8; empty if there is none.
 [[nodiscard]] std::string common_name_of(const X509& certificate);
+// SHA-256, in lowercase hexadecimal digits; empty for null.
+[[nodiscard]] std::string fingerprint_of(const X509* certificate);
 [[nodiscard]] base::WallTime time_of(const ASN1_TIME& time);
 // Returns the text of the oldest queued error, and clears the queue.
 [[nodiscard]] std::string take_openssl_error();

@@ -50,6 +50,9 @@ class Connection final : public port::StreamHandler,
   [[nodiscard]] const std::vector<std::string>& peer_names() const { return peer_names_; }
   // Requires a complete handshake.
   [[nodiscard]] std::string peer_common_name() const { return session_->peer_common_name(); }
+  [[nodiscard]] port::Fingerprints fingerprints() const {
+    return {.own = session_->own_fingerprint(), .peer = session_->peer_fingerprint()};
+  }
 
   void encrypt();
 

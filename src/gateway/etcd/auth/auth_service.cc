@@ -85,6 +85,9 @@ class AuthenticateCall final : public PasswordCall {
     if (!unpack(outcome, record_)) {
       return;
     }
+    if (!record_.credentials.empty()) {  // an unknown name may be a misplaced password
+      call().set_target(request_.name);
+    }
     // An unknown user costs a hash too, so that the response time does not reveal who exists.
     base::Result<etcd::Credentials> stored = record_.credentials.empty()
                                                  ? etcd::Credentials{.cost = kHashCost}
@@ -127,6 +130,7 @@ class SetPasswordCall final : public PasswordCall {
     if (!read_request(message)) {
       return;
     }
+    call().set_target(request_.name);
     const bool is_addition = kind_ == CommandKind::user_add;
     const bool wants_none = is_addition && request_.options && request_.options->no_password;
     if (!wants_none && request_.password.empty() && !request_.hashed_password.empty()) {

@@ -110,6 +110,15 @@ class ForwardedCall final : public UnaryCall {
  private:
   void run(base::ByteView message) override {
     if (Request request; parse(message, request)) {
+      if constexpr (requires { request.user + request.role; }) {
+        call().set_target(request.user + " " + request.role);
+      } else if constexpr (requires { request.name + request.role; }) {
+        call().set_target(request.name + " " + request.role);
+      } else if constexpr (requires { call().set_target(request.name); }) {
+        call().set_target(request.name);
+      } else if constexpr (requires { call().set_target(request.role); }) {
+        call().set_target(request.role);
+      }
       forward<Response>(kind_, etcd::encode(request));
     }
   }

@@ -37,6 +37,9 @@ class Connection final : public port::StreamHandler,
   [[nodiscard]] Context& context() const { return context_; }
   [[nodiscard]] bool is_open() const { return stream_ != nullptr; }
   [[nodiscard]] const std::string& common_name() const { return common_name_; }
+  [[nodiscard]] std::string peer_address() const {
+    return is_open() ? stream_->peer_address() : std::string();
+  }
   // When the latest bytes arrived. It saves each call a reading of the clock.
   [[nodiscard]] base::Instant received_at() const { return received_at_; }
 

@@ -39,6 +39,7 @@ void ServerCall::start() {
     return;
   }
   is_started_ = true;
+  notify_observer(nullptr);
   ++context_.stats.calls;
   ++context_.stats.open_calls;
   handler_ = method_.start(*this);
@@ -48,6 +49,15 @@ void ServerCall::start() {
 bool ServerCall::is_active() const { return !is_finished_ && exchange_.connection().is_open(); }
 
 std::string_view ServerCall::common_name() const { return exchange_.connection().common_name(); }
+
+std::string ServerCall::peer_address() const { return exchange_.connection().peer_address(); }
+
+void ServerCall::notify_observer(const Status* status) const {
+  if (context_.options.observer) {
+    context_.options.observer(
+        {.call = *this, .path = method_.path, .target = target_, .status = status});
+  }
+}
 
 void ServerCall::send(base::ByteView message) {
   if (!is_active()) {
@@ -74,6 +84,7 @@ void ServerCall::finish(const Status& status) {
   if (is_started_) {
     --context_.stats.open_calls;
     context_.stats.failed_calls += status.code == Code::ok ? 0 : 1;
+    notify_observer(&status);
   }
   if (exchange_.connection().is_open()) {
     write_status(status);

@@ -12,6 +12,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <string>
 #include <string_view>
 
 namespace ostraka::gateway::grpc {
@@ -28,6 +29,8 @@ class ServerCall : public Call, public ExchangeHandler {
     return exchange_.head().find(name);
   }
   [[nodiscard]] std::string_view common_name() const final;
+  [[nodiscard]] std::string peer_address() const final;
+  void set_target(std::string_view target) final { target_ = target; }
   [[nodiscard]] base::Instant deadline() const final { return deadline_; }
   void send(base::ByteView message) final;
   [[nodiscard]] bool is_writable() const final { return is_active() && exchange_.is_writable(); }
@@ -58,6 +61,7 @@ class ServerCall : public Call, public ExchangeHandler {
   [[nodiscard]] bool is_streaming() const {
     return method_.streams_requests || method_.streams_responses;
   }
+  void notify_observer(const Status* status) const;
   void refuse(const Status& status);
   void read_input(base::ByteView arrived);
   void deliver(base::ByteView& in);
@@ -68,6 +72,7 @@ class ServerCall : public Call, public ExchangeHandler {
   const Method& method_;
   base::Instant began_at_;
   base::Instant deadline_ = base::Instant::never();
+  std::string target_;
   ByteQueue input_;
   std::size_t unconsumed_bytes_ = 0;  // that still occupy the flow-control window
   bool is_started_ = false;

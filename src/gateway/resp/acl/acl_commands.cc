@@ -1,7 +1,9 @@
-// The ACL command: shows the users of this node's ACL file and the log of denials.
+// The ACL command: shows this node's users and the log of denials.
 #include "codec/resp/resp_number.h"
+#include "gateway/auth/database_rules.h"
 #include "gateway/resp/acl/authentication.h"
 #include "gateway/resp/acl/command_permissions.h"
+#include "gateway/resp/acl/user_change_job.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/local.h"
 
@@ -96,7 +98,8 @@ void answer_acl_dryrun(LocalContext& context, Arguments args, RespWriter& reply)
     reply.error(fmt::format("ERR Command '{}' not found", command[0].substr(0, 64)));
   } else if (!arity_matches(*spec, command.size())) {
     reply.error(wrong_arity(spec->name));
-  } else if (const auth::MissingPermission missing = missing_permission(*user, *spec, command);
+  } else if (const auth::MissingPermission missing = missing_permission(
+                 context.server, *user, &context.client.database, *spec, command);
              missing.any) {
     reply.bulk(dry_run_permission_error(missing));
   } else {
@@ -133,7 +136,10 @@ void answer_acl_getuser(LocalContext& context, Arguments args, RespWriter& reply
     return;
   }
   const auth::User user = shown(context.server, *found);
-  reply.map(6);
+  const std::string databases = auth::databases_of(user);
+  const bool has_role = user.role != auth::Role::none;
+  // Redis has neither field, so each appears only if it is set.
+  reply.map(6U + (databases.empty() ? 0U : 1U) + (has_role ? 1U : 0U));
   reply.bulk("flags");
   reply.set(user.no_password ? 2 : 1);
   reply.simple(user.is_on ? "on" : "off");
@@ -153,6 +159,14 @@ void answer_acl_getuser(LocalContext& context, Arguments args, RespWriter& reply
   reply.bulk(auth::channels_of(user));
   reply.bulk("selectors");
   reply.array(0);
+  if (!databases.empty()) {
+    reply.bulk("databases");
+    reply.bulk(databases);
+  }
+  if (has_role) {
+    reply.bulk("role");
+    reply.bulk(auth::name_of(user.role));
+  }
 }
 
 void answer_acl_list(LocalContext& context, Arguments /*words*/, RespWriter& reply) {
@@ -197,11 +211,19 @@ void answer_acl_whoami(LocalContext& context, Arguments /*words*/, RespWriter& r
   reply.bulk(user_name_of(context.client));
 }
 
-// A change made by a command would apply to one node only, and be lost when that node restarts.
-void refuse_acl_change(LocalContext& /*context*/, Arguments /*words*/, RespWriter& reply) {
+void answer_acl_load(LocalContext& context, Arguments /*words*/, RespWriter& reply) {
   reply.error(
-      "ERR users stand in the file of --aclfile: change it on every node, then send SIGHUP to "
-      "ostraka");
+      has_cluster_users(context.server)
+          ? "ERR this node has no ACL file: 'ostraka user import' reads one into the cluster"
+          : kUsersAreInFile);
+}
+
+void answer_acl_save(LocalContext& context, Arguments /*words*/, RespWriter& reply) {
+  if (has_cluster_users(context.server)) {
+    reply.simple("OK");
+  } else {
+    reply.error(kUsersAreInFile);
+  }
 }
 
 }  // namespace ostraka::gateway::resp

@@ -50,7 +50,7 @@ TEST(UsersFile, AWrongLineIsNamedAndChangesNothing) {
   EXPECT_EQ(error_of("user a\nuser a"), "line 2: user a stands there twice");
   EXPECT_NE(error_of("user a #12").find("exactly 64 characters"), std::string::npos);
   EXPECT_NE(error_of("user a ~* ~b").find("Try 'resetkeys'"), std::string::npos);
-  EXPECT_NE(error_of("user a db=1").find("not supported"), std::string::npos);
+  EXPECT_NE(error_of("user a db=one").find("expected database numbers"), std::string::npos);
   EXPECT_NE(error_of("user a -select|1").find("can only be allowed"), std::string::npos);
   for (const char* rule : {"%~a", "%X~a", "%R", "-flushall,", "-config|get|x"}) {
     EXPECT_NE(error_of(std::string("user a ") + rule), "") << rule;

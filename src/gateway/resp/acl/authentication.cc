@@ -1,11 +1,15 @@
 #include "gateway/resp/acl/authentication.h"
 
 #include "gateway/auth/permissions.h"
+#include "gateway/resp/acl/command_audit.h"
 #include "gateway/resp/acl/command_permissions.h"
+#include "gateway/resp/acl/database_permissions.h"
 #include "gateway/resp/command/local.h"
+#include "gateway/resp/database/databases.h"
 
 #include <algorithm>
 #include <array>
+#include <vector>
 
 namespace ostraka::gateway::resp {
 namespace {
@@ -19,7 +23,16 @@ void note(ServerContext& server, const ClientState& client, auth::AclLogEntry de
 
 // Logs the denial and returns the error reply.
 std::string deny(ServerContext& server, const ClientState& client,
-                 const auth::MissingPermission& missing) {
+                 const auth::MissingPermission& missing, std::string_view command = {}) {
+  const bool names_object =
+      missing.right == auth::Permission::key || missing.right == auth::Permission::channel;
+  audit_event(server, client,
+              {.kind = auth::AuditKind::denial,
+               .protocol = {},
+               .user = client.user->name,
+               .action = command,
+               .target = names_object ? missing.object : base::ByteView(),
+               .outcome = auth::name_of(missing.right)});
   note(server, client,
        {.reason = auth::name_of(missing.right),
         .context = {},
@@ -34,7 +47,8 @@ std::string deny(ServerContext& server, const ClientState& client,
 
 bool default_user_logs_in(const ServerContext& server) {
   const auto user = server.users().find(auth::kDefaultUser);
-  return user->is_from_file ? !user->is_on || !user->no_password : !server.options.password.empty();
+  return !user->is_on ||
+         (user->is_from_file ? !user->no_password : !server.options.password.empty());
 }
 
 void become_default_user(const ServerContext& server, ClientState& client) {
@@ -45,8 +59,14 @@ void become_default_user(const ServerContext& server, ClientState& client) {
 bool log_in(ServerContext& server, ClientState& client, base::ByteView user,
             base::ByteView password, std::string_view command) {
   auto found = server.users().find(user);
-  if (found == nullptr || !found->is_on ||
-      !auth::is_password_of(*found, server.options.password, password)) {
+  const bool is_valid = found != nullptr && found->is_on &&
+                        auth::is_password_of(*found, server.options.password, password);
+  audit_event(server, client,
+              {.kind = auth::AuditKind::login,
+               .protocol = {},
+               .user = found == nullptr ? base::ByteView() : user,
+               .outcome = is_valid ? "ok" : "failed"});
+  if (!is_valid) {
     note(server, client,
          {.reason = "auth",
           .context = {},
@@ -67,8 +87,31 @@ std::string_view user_name_of(const ClientState& client) {
 
 std::string permission_error(ServerContext& server, const ClientState& client,
                              const CommandSpec& spec, Arguments args) {
-  const auth::MissingPermission missing = missing_permission(*client.user, spec, args);
-  return missing.any ? deny(server, client, missing) : std::string();
+  // A queued command may follow a queued SELECT, so EXEC checks its database.
+  const SelectedDatabase* const selected = client.transaction.active ? nullptr : &client.database;
+  const auth::MissingPermission missing =
+      missing_permission(server, *client.user, selected, spec, args);
+  return missing.any ? deny(server, client, missing, spec.name) : std::string();
+}
+
+std::string queued_permission_error(ServerContext& server, const ClientState& client) {
+  if (client.user->may_run_all()) {
+    return {};
+  }
+  SelectedDatabase selected = client.database;
+  for (const QueuedCommand& queued : client.transaction.queue) {
+    const std::vector<base::ByteView> args(queued.args.begin(), queued.args.end());
+    const CommandSpec& spec = spec_of(queued.id);
+    if (const auth::MissingPermission missing =
+            missing_permission(server, *client.user, &selected, spec, args);
+        missing.any) {
+      return deny(server, client, missing, spec.name);
+    }
+    if (queued.id == CommandId::select) {
+      selected = choose_database(server, args[1]).value_or(selected);
+    }
+  }
+  return {};
 }
 
 std::string key_permission_error(ServerContext& server, const ClientState& client,
@@ -90,27 +133,47 @@ bool may_read_all_keys(const ClientState& client) {
 // A rule such as "-select +select|3" confines a user to some databases.
 std::string select_permission_error(ServerContext& server, const ClientState& client,
                                     std::uint32_t database) {
-  if (database == client.database.number) {
+  const std::string number = std::to_string(database);
+  const bool is_selected = database == client.database.number;
+  if (!client.user->has_all_databases) {
+    const DatabaseChoice choice = is_selected
+                                      ? DatabaseChoice(current_database(server, client.database))
+                                      : choose_database(server, number);
+    if (!choice.has_value() || !may_use_database(server, *client.user, *choice)) {
+      return deny(server, client,
+                  {.any = true, .right = auth::Permission::database, .object = number});
+    }
+  }
+  const std::array<base::ByteView, 2> select{"select", number};
+  return is_selected ? std::string()
+                     : permission_error(server, client, spec_of(CommandId::select), select);
+}
+
+std::string all_keys_permission_error(ServerContext& server, const ClientState& client,
+                                      base::ByteView key) {
+  if (may_read_all_keys(client)) {
     return {};
   }
-  const std::string number = std::to_string(database);
-  const std::array<base::ByteView, 2> select{"select", number};
-  return permission_error(server, client, spec_of(CommandId::select), select);
+  static_cast<void>(  // the reply below also says what is missing
+      deny(server, client, {.any = true, .right = auth::Permission::key, .object = key}));
+  return "NOPERM this user needs permission to read all keys (%R~*) to use a change stream";
 }
 
 std::string database_permission_error(ServerContext& server, const ClientState& client,
                                       std::uint32_t database, base::ByteView key) {
-  if (!may_read_all_keys(client)) {
-    static_cast<void>(  // the reply below also says what is missing
-        deny(server, client, {.any = true, .right = auth::Permission::key, .object = key}));
-    return "NOPERM this user needs permission to read all keys (%R~*) to use a change stream";
-  }
-  return select_permission_error(server, client, database);
+  const std::string refusal = all_keys_permission_error(server, client, key);
+  return refusal.empty() ? select_permission_error(server, client, database) : refusal;
+}
+
+bool needs_current_users(const CommandSpec& spec, Arguments args) {
+  return spec.scope != Scope::local || has_flag(spec, "admin") || spec.group == "pubsub" ||
+         spec.id == CommandId::auth || spec.id == CommandId::client_tracking ||
+         (spec.id == CommandId::hello && args.size() > 2);
 }
 
 bool may_stay_connected(const ServerContext& server, ClientState& client) {
   const std::uint64_t version = server.users().version();
-  if (client.user == nullptr || client.permissions_version == version) {
+  if (client.user == nullptr || client.permissions_version == version || is_loading_users(server)) {
     return true;
   }
   client.permissions_version = version;

@@ -1,7 +1,9 @@
 #include "gateway/resp/acl/command_permissions.h"
 
 #include "gateway/resp/acl/command_catalog.h"
+#include "gateway/resp/acl/database_permissions.h"
 #include "gateway/resp/command/key_specs.h"
+#include "gateway/resp/database/databases.h"
 #include "gateway/resp/pubsub/publishing.h"
 
 #include <fmt/format.h>
@@ -90,6 +92,20 @@ auth::MissingPermission missing_permission(const auth::User& user, const Command
   return user.has_all_channels ? auth::MissingPermission() : missing_channel(user, spec, args);
 }
 
+auth::MissingPermission missing_permission(const ServerContext& server, const auth::User& user,
+                                           const SelectedDatabase* selected,
+                                           const CommandSpec& spec, Arguments args) {
+  const auth::MissingPermission missing = missing_permission(user, spec, args);
+  if (missing.any || user.has_all_databases) {
+    return missing;
+  }
+  const bool may_use_selected = selected == nullptr || !uses_selected_database(spec, args) ||
+                                may_use_database(server, user, current_database(server, *selected));
+  return {.any = !may_use_selected || !may_reach_other_databases(server, user, spec, args),
+          .right = auth::Permission::database,
+          .object = spec.name};
+}
+
 std::string client_permission_error(const auth::MissingPermission& missing) {
   switch (missing.right) {
     case auth::Permission::command:
@@ -97,6 +113,9 @@ std::string client_permission_error(const auth::MissingPermission& missing) {
                          missing.object);
     case auth::Permission::key:
       return "NOPERM this user has no permissions to access one of the keys used as arguments";
+    case auth::Permission::database:
+      return "NOPERM this user has no permissions to access one of the databases that the command "
+             "uses";
     case auth::Permission::channel:
       break;
   }
@@ -110,6 +129,9 @@ std::string script_permission_error(const auth::MissingPermission& missing) {
     case auth::Permission::key:
       return "ERR The user executing the script can't access at least one of the keys mentioned in "
              "the command arguments";
+    case auth::Permission::database:
+      return "ERR The user executing the script can't access one of the databases that the command "
+             "uses";
     case auth::Permission::channel:
       break;
   }
@@ -122,6 +144,8 @@ std::string dry_run_permission_error(const auth::MissingPermission& missing) {
       return fmt::format("This user has no permissions to run the '{}' command", missing.object);
     case auth::Permission::key:
       return fmt::format("This user has no permissions to access the '{}' key", missing.object);
+    case auth::Permission::database:
+      return "This user has no permissions to access one of the databases that the command uses";
     case auth::Permission::channel:
       break;
   }

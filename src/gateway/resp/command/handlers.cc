@@ -1,5 +1,6 @@
 #include "gateway/resp/command/handlers.h"
 
+#include "gateway/resp/acl/user_change_job.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/handler_table.h"
 #include "gateway/resp/consistency/conflict_commands.h"
@@ -158,16 +159,16 @@ constexpr void add_local(Table& table) {
 
 constexpr void add_users(Table& table) {
   table.local(CommandId::acl_cat, answer_acl_cat);
-  table.local(CommandId::acl_deluser, refuse_acl_change);
+  table.job(CommandId::acl_deluser, make_user_change_job);
   table.local(CommandId::acl_dryrun, answer_acl_dryrun);
   table.local(CommandId::acl_genpass, answer_acl_genpass);
   table.local(CommandId::acl_getuser, answer_acl_getuser);
   table.local(CommandId::acl_help, answer_help);
   table.local(CommandId::acl_list, answer_acl_list);
-  table.local(CommandId::acl_load, refuse_acl_change);
+  table.local(CommandId::acl_load, answer_acl_load);
   table.local(CommandId::acl_log, answer_acl_log);
-  table.local(CommandId::acl_save, refuse_acl_change);
-  table.local(CommandId::acl_setuser, refuse_acl_change);
+  table.local(CommandId::acl_save, answer_acl_save);
+  table.job(CommandId::acl_setuser, make_user_change_job);
   table.local(CommandId::acl_users, answer_acl_users);
   table.local(CommandId::acl_whoami, answer_acl_whoami);
 }

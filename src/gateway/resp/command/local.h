@@ -106,7 +106,8 @@ void answer_acl_log(LocalContext& context, Arguments args, codec::RespWriter& re
 void answer_acl_users(LocalContext& context, Arguments args, codec::RespWriter& reply);
 void answer_acl_whoami(LocalContext& context, Arguments args, codec::RespWriter& reply);
 // DELUSER, LOAD, SAVE and SETUSER are rejected: users are changed only in the ACL file.
-void refuse_acl_change(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_acl_load(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_acl_save(LocalContext& context, Arguments args, codec::RespWriter& reply);
 
 // SCRIPT
 void answer_script_debug(LocalContext& context, Arguments args, codec::RespWriter& reply);

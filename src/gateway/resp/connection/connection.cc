@@ -107,6 +107,9 @@ std::size_t Connection::on_bytes(base::ByteView bytes) {
       refuse_protocol_error();
       break;
     }
+    if (is_loading_users(server_) && awaits_users(request_.arguments(), bytes.size() - used)) {
+      break;
+    }
     if (server_.pause.is_asked() && !client_.is_replica &&
         defers_command(request_.arguments(), bytes.size() - used)) {
       break;
@@ -214,6 +217,23 @@ bool Connection::defers_subscription(Arguments args, std::size_t held) {
   return true;
 }
 
+// A command waits for the users as long as it would wait for a leader. The dispatcher then refuses
+// it.
+bool Connection::awaits_users(Arguments args, std::size_t held) {
+  const CommandSpec* const spec = args.empty() ? nullptr : resolve_command(args);
+  if (spec == nullptr || !needs_current_users(*spec, args) || server_.draining) {
+    return false;
+  }
+  const base::Instant now = server_.executor.now();
+  users_deadline_ = std::min(users_deadline_, now + server_.options.call_deadline);
+  if (now >= users_deadline_) {
+    return false;
+  }
+  static_cast<void>(reserve_request(held));  // reading stops either way
+  wait_for_pause();
+  return true;
+}
+
 // The request stays in the stream and is delivered again after the pause.
 void Connection::wait_for_pause() {
   request_.next();
@@ -281,7 +301,14 @@ void Connection::check_time(base::Instant now) {
                     !client_.subscriptions.any() && now - client_.last_active >= options.idle_max;
   const bool anonymous =
       !client_.authenticated && now - client_.connected_at >= limits.authentication_max;
-  if (stalled || starved || idle || anonymous || !may_stay_connected(server_, client_)) {
+  if (!is_loading_users(server_)) {
+    users_deadline_ = base::Instant::never();
+  }
+  // A client that deletes its own user still gets the reply.
+  const bool is_forbidden =
+      !(jobs_.is_running() && client_.last_command == CommandId::acl_deluser) &&
+      !may_stay_connected(server_, client_);
+  if (stalled || starved || idle || anonymous || is_forbidden) {
     ++server_.statistics.connections_dropped;
     disconnect();
     return;

@@ -103,6 +103,7 @@ class Connection final : public port::StreamHandler,
   [[nodiscard]] bool reserve_request(std::size_t held);
   [[nodiscard]] bool defers_command(Arguments args, std::size_t held);
   [[nodiscard]] bool defers_subscription(Arguments args, std::size_t held);
+  [[nodiscard]] bool awaits_users(Arguments args, std::size_t held);
   void take_request(Arguments args);
   void wait_for_pause();
   void resume_reading_next_turn();
@@ -122,6 +123,7 @@ class Connection final : public port::StreamHandler,
   model::KeyspaceId scanned_for_;   // the keyspace of the latest scanner
   bool is_paused_ = false;          // the next request waits for the end of a pause
   std::size_t request_memory_ = 0;  // needed by a request that has not arrived completely
+  base::Instant users_deadline_ = base::Instant::never();  // of a wait for the node's users
   // Each part refers only to members that are declared before it.
   CommandPipeline pipeline_;
   std::optional<MemoryShare> share_;     // reset when the connection closes

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "codec/resp/resp_number.h"
 #include "gateway/resp/acl/authentication.h"
+#include "gateway/resp/acl/command_audit.h"
 #include "gateway/resp/changes/stream_names.h"
 #include "gateway/resp/cluster/redirect.h"
 #include "gateway/resp/command/encoders.h"
@@ -122,6 +123,9 @@ void Dispatcher::dispatch(Arguments args) {
   }
   client_.last_command = spec->id;
   pipeline_.note_accepted(spec->id);
+  if (server_.options.audit != nullptr) {
+    audit_command(server_, client_, *spec, args);
+  }
   if (names_change_stream(*spec, args) && server_.options.changes != nullptr) [[unlikely]] {
     divert_to_changes(*spec, args);
   } else {
@@ -191,13 +195,18 @@ bool Dispatcher::interactive_txn_allows(const CommandSpec& spec) {
   return refusal.empty();
 }
 
-// Returns false if the command has been rejected, or has been started in an etcd keyspace.
-bool Dispatcher::accepts(const CommandSpec& spec, Arguments args) {
-  if (!arity_matches(spec, args.size())) {
-    pipeline_.reject(&spec, wrong_arity(spec.name));
+// Returns false after rejecting the command.
+bool Dispatcher::is_authorised(const CommandSpec& spec, Arguments args) {
+  if (is_loading_users(server_) && needs_current_users(spec, args)) [[unlikely]] {
+    pipeline_.reject(&spec, kUsersAreLoading);  // the connection has already waited
     return false;
   }
   if (!client_.authenticated && !is_allowed_unauthenticated(spec.id)) {
+    audit_event(server_, client_,
+                {.kind = auth::AuditKind::denial,
+                 .protocol = {},
+                 .action = spec.name,
+                 .outcome = "unauthenticated"});
     pipeline_.reject(&spec, text::kNoAuth);
     return false;
   }
@@ -208,6 +217,18 @@ bool Dispatcher::accepts(const CommandSpec& spec, Arguments args) {
       pipeline_.reject(&spec, refusal);
       return false;
     }
+  }
+  return true;
+}
+
+// Returns false if the command has been rejected, or has been started in an etcd keyspace.
+bool Dispatcher::accepts(const CommandSpec& spec, Arguments args) {
+  if (!arity_matches(spec, args.size())) {
+    pipeline_.reject(&spec, wrong_arity(spec.name));
+    return false;
+  }
+  if (!is_authorised(spec, args)) {
+    return false;
   }
   if (client_.subscriptions.any() && client_.protocol == codec::RespProtocol::resp2 &&
       !is_for_subscribers(spec.id)) {

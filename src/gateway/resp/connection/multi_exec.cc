@@ -23,21 +23,6 @@ bool runs_at_leader(const QueuedCommand& queued) {
           handler.needs_atomic_steps(views_of(queued), true));
 }
 
-// Permissions may have been revoked since a command was queued.
-std::string refusal_of_queued(ServerContext& server, const ClientState& client) {
-  if (client.user->may_run_all()) {
-    return {};
-  }
-  for (const QueuedCommand& queued : client.transaction.queue) {
-    const std::vector<base::ByteView> args = views_of(queued);
-    if (std::string refusal = permission_error(server, client, spec_of(queued.id), args);
-        !refusal.empty()) {
-      return refusal;
-    }
-  }
-  return {};
-}
-
 }  // namespace
 
 void MultiExec::multi(const CommandSpec& spec) {
@@ -100,7 +85,8 @@ void MultiExec::exec(const CommandSpec& spec) {
     pipeline_.answer_error(spec, text::kExecAbort);
     return;
   }
-  std::string refusal = refusal_of_queued(server_, client_);
+  // Permissions may have been revoked since a command was queued.
+  std::string refusal = queued_permission_error(server_, client_);
   if (refusal.empty()) {
     refusal = check_selects_of_transaction(server_, client_);
   }

@@ -30,7 +30,7 @@ std::string replica_permission_error(ServerContext& server, const ClientState& c
   constexpr std::array<base::ByteView, 3> kPsync{"psync", "?", "-1"};
   std::string refusal = permission_error(server, client, spec_of(CommandId::psync), kPsync);
   if (refusal.empty()) {
-    refusal = database_permission_error(server, client, client.database.number, "*");
+    refusal = all_keys_permission_error(server, client, "*");
   }
   for (std::size_t i = 0; refusal.empty() && i < databases.size(); ++i) {
     refusal = database_permission_error(server, client, databases[i].keyspace.database, "*");

@@ -48,8 +48,9 @@ bool ScriptClient::may_call(std::span<const base::ByteView> args) {
     return true;
   }
   const CommandSpec& spec = *resolve_command(args);
-  return arity_matches(spec, args.size()) ? !missing_permission(*user_, spec, args).any
-                                          : user_->may_run(catalog_index(spec.id));
+  return arity_matches(spec, args.size())
+             ? !missing_permission(server_, *user_, nullptr, spec, args).any
+             : user_->may_run(catalog_index(spec.id));
 }
 
 void ScriptClient::call(std::span<const base::ByteView> args, port::ReplyForm form,
@@ -70,9 +71,9 @@ void ScriptClient::call(std::span<const base::ByteView> args, port::ReplyForm fo
              handler_of(spec->id).blocks_with(args)) {
     reply.error("ERR " + std::string(args[0]) +
                 " command is not allowed with BLOCK option from scripts");
-  } else if (const auth::MissingPermission missing = user_ == nullptr
-                                                         ? auth::MissingPermission()
-                                                         : missing_permission(*user_, *spec, args);
+  } else if (const auth::MissingPermission missing =
+                 user_ == nullptr ? auth::MissingPermission()
+                                  : missing_permission(server_, *user_, nullptr, *spec, args);
              missing.any) {
     reply.error(script_permission_error(missing));
   } else {

@@ -83,8 +83,15 @@ std::string keys_named_in(const ServerContext& server, const ScriptRequest& requ
 
 bool is_evalsha(CommandId id) { return id == CommandId::evalsha || id == CommandId::evalsha_ro; }
 
-std::string script_permissions(const auth::User* user) {
-  return user == nullptr || user->may_run_all() ? std::string() : auth::permissions_of(*user);
+std::string script_permissions(const ServerContext& server, const auth::User* user) {
+  if (user == nullptr || user->may_run_all()) {
+    return {};
+  }
+  // The leader may run a release that ignores the rules db= and keyspace=.
+  const bool may_be_ignored =
+      !user->has_all_databases && server.info.cluster_version() < model::kClusterVersionUsers;
+  return auth::permissions_of(*user) +
+         (may_be_ignored ? " -select -move -copy -swapdb -flushall" : "");
 }
 
 std::string digest_from(base::ByteView word) {
@@ -159,7 +166,8 @@ bool add_step(const EncodeContext& context, ScriptStep step, base::ByteView key,
               const std::optional<IdempotencyKey>& once, Plan& plan) {
   const bool is_read_only =
       !once.has_value() && (step.is_script ? step.is_read_only : !may_write(context.command));
-  const std::string permissions = step.is_script ? script_permissions(context.user) : "";
+  const std::string permissions =
+      step.is_script ? script_permissions(context.server, context.user) : "";
   step.database = database_of(context);
   ScriptRequest request{.protocol = context.protocol,
                         .has_one_database = context.server.options.cluster != nullptr,
@@ -209,7 +217,8 @@ std::string once_error(const EncodeContext& context, base::ByteView key, Argumen
            std::string(spec->name) + "'";
   }
   if (context.user != nullptr) {
-    const auth::MissingPermission missing = missing_permission(*context.user, *spec, command);
+    const auth::MissingPermission missing =
+        missing_permission(context.server, *context.user, nullptr, *spec, command);
     if (missing.any) {
       return client_permission_error(missing);
     }

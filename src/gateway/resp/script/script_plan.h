@@ -11,7 +11,7 @@
 namespace ostraka::gateway::resp {
 
 // The user's permissions as text, for ScriptRequest::permissions.
-[[nodiscard]] std::string script_permissions(const auth::User* user);
+[[nodiscard]] std::string script_permissions(const ServerContext& server, const auth::User* user);
 [[nodiscard]] bool is_evalsha(CommandId id);
 
 // The digest as it is stored: in lower case.

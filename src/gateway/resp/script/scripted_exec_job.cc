@@ -117,7 +117,7 @@ class ScriptedExecJob final : public Job {
 
   JobNext run(JobContext& context) {
     running_ = true;
-    const std::string permissions = script_permissions(context.client.user.get());
+    const std::string permissions = script_permissions(context.server, context.client.user.get());
     ScriptRequest request{.protocol = context.client.protocol,
                           .has_one_database = context.server.options.cluster != nullptr,
                           .is_transaction = true,

@@ -37,7 +37,7 @@ std::vector<base::ByteView> redact_passwords(Arguments args) {
   if (spec->id == CommandId::auth) {
     hide(1, args.size());
   } else if (spec->id == CommandId::acl_setuser) {
-    hide(2, args.size());  // the command is rejected, but may still contain passwords
+    hide(2, args.size());
   } else if (spec->id == CommandId::hello) {
     // A client name may also be "auth"; hiding too much is safer than hiding too little.
     for (std::size_t i = 1; i < args.size(); ++i) {

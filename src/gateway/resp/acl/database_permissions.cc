@@ -1,0 +1,71 @@
+#include "gateway/resp/acl/database_permissions.h"
+
+#include "gateway/auth/database_rules.h"
+#include "gateway/resp/database/databases.h"
+
+#include <algorithm>
+#include <array>
+#include <optional>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+bool reaches_all_databases(const CommandSpec& spec, Arguments args) {
+  constexpr std::array kCommands{
+      CommandId::flushall,       CommandId::monitor,         CommandId::sync,
+      CommandId::ostraka_backup, CommandId::ostraka_standby, CommandId::ostraka_site};
+  // A broadcast names the written keys of every database.
+  return std::ranges::count(kCommands, spec.id) != 0 ||
+         (spec.id == CommandId::client_tracking &&
+          std::ranges::any_of(
+              args, [](base::ByteView word) { return equals_ignoring_case(word, "bcast"); }));
+}
+
+}  // namespace
+
+bool may_use_database(const ServerContext& server, const auth::User& user,
+                      const SelectedDatabase& database) {
+  if (const std::optional<KeyspaceNames> names = server.info.names_of(database.keyspace)) {
+    return auth::may_use_database(user, names->database, names->name);
+  }
+  // At a Redis Cluster address the number is always 0, whatever the keyspace.
+  return server.options.cluster == nullptr ? auth::may_use_database(user, database.number, {})
+                                           : user.has_all_databases;
+}
+
+bool may_reach_other_databases(const ServerContext& server, const auth::User& user,
+                               const CommandSpec& spec, Arguments args) {
+  if (user.has_all_databases) {
+    return true;
+  }
+  // A word that names no database makes the command fail with its own error.
+  const auto may_use = [&](base::ByteView word) {
+    const DatabaseChoice choice = choose_database(server, word);
+    return !choice.has_value() || may_use_database(server, user, *choice);
+  };
+  if (spec.id == CommandId::select || spec.id == CommandId::swapdb) {
+    return std::ranges::all_of(args.subspan(1), may_use);
+  }
+  if (spec.id == CommandId::move) {
+    return may_use(args[2]);
+  }
+  for (std::size_t i = 3; spec.id == CommandId::copy && i + 1 < args.size(); ++i) {
+    if (equals_ignoring_case(args[i], "db") && !may_use(args[i + 1])) {
+      return false;
+    }
+  }
+  return !reaches_all_databases(spec, args);
+}
+
+bool uses_selected_database(const CommandSpec& spec, Arguments args) {
+  if (spec.id == CommandId::ostraka_scan) {
+    return equals_ignoring_case(args[1], "plan");  // its other forms check the database they name
+  }
+  // These are checked against the databases that they name, or that their transaction uses.
+  constexpr std::array kOthers{CommandId::exec, CommandId::ostraka_commit, CommandId::swapdb,
+                               CommandId::psync};
+  return spec.scope != Scope::local && std::ranges::count(kOthers, spec.id) == 0 &&
+         !spec.name.starts_with("script|") && !spec.name.starts_with("function|");
+}
+
+}  // namespace ostraka::gateway::resp

@@ -1,0 +1,78 @@
+#include "node/access/access_file.h"
+
+#include "base/bytes.h"
+#include "base/hash.h"
+#include "store/options.h"
+
+#include <utility>
+
+namespace ostraka::node {
+namespace {
+
+constexpr const char* kAccessFile = "access";
+constexpr std::string_view kAccessMagic = "OSTRKACC";
+constexpr std::uint64_t kAccessFileBytesMax = 16U << 20;
+
+std::string access_file_of(base::ByteView encoded) {
+  std::string contents;
+  base::Writer writer(contents);
+  writer.raw(kAccessMagic);
+  writer.bytes(encoded);
+  writer.u64(base::hash64(contents));
+  return contents;
+}
+
+}  // namespace
+
+base::Result<codec::Access> AccessFile::read() const {
+  OSTRAKA_ASSIGN(const bool exists, files_.exists(kAccessFile));
+  if (!exists) {
+    return codec::Access();
+  }
+  OSTRAKA_ASSIGN(const std::string contents,
+                 port::read_whole_file(files_, kAccessFile, kAccessFileBytesMax));
+  base::Reader in(contents);
+  static_cast<void>(in.raw(kAccessMagic.size()));
+  const base::ByteView encoded = in.bytes();
+  if (contents != access_file_of(encoded)) {
+    return base::fail(base::ErrorCode::corruption, "the checksum is wrong");
+  }
+  return codec::decode_access(encoded);
+}
+
+void AccessFile::store(const codec::Access& access) {
+  unwritten_ = access_file_of(codec::encode_access(access));
+  retry();
+}
+
+void AccessFile::retry() {
+  if (is_writing_ || !unwritten_.has_value()) {
+    return;
+  }
+  is_writing_ = true;
+  const auto contents = std::make_shared<const std::string>(*std::exchange(unwritten_, {}));
+  const auto status = std::make_shared<base::Status>();
+  executor_.run_blocking(
+      ::ostraka::store::Options().blocking_lane,
+      [&files = files_, contents, status] {
+        *status = port::replace_file(files, kAccessFile, *contents);
+      },
+      [this, alive = std::weak_ptr<bool>(alive_), contents, status] {
+        if (alive.expired()) {
+          return;
+        }
+        is_writing_ = false;
+        const bool was_failing = std::exchange(is_failing_, !status->has_value());
+        if (!is_failing_) {
+          retry();
+          return;
+        }
+        unwritten_ = unwritten_.value_or(*contents);
+        if (!was_failing) {
+          log_.write(cluster::LogLevel::warning,
+                     "the cluster's users cannot be stored yet: " + status->error().to_string());
+        }
+      });
+}
+
+}  // namespace ostraka::node

@@ -1,0 +1,273 @@
+#include "node/access/access_sync.h"
+
+#include "admin/api/access_requests.h"
+#include "cluster/json_text.h"
+#include "cluster/membership/member_certificates.h"
+#include "node/lifecycle/standby_parts.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::node {
+namespace {
+
+// How long a node that has started waits for a leader before it uses its stored users. Shorter: it
+// may do so although a leader is being elected. Longer: without a quorum, stale reads and
+// leaderless keyspaces are unavailable for longer.
+constexpr base::Duration kLeaderPatience = base::Duration::seconds(3);
+constexpr std::size_t kUserWaitersMax = 64;
+
+}  // namespace
+
+AccessSync::AccessSync(NodeContext& node)
+    : node_(node), file_(node.environment.executor, node.environment.files, node.environment.log) {
+  if (base::Result<codec::Access> stored = file_.read(); stored.has_value()) {
+    access_ = *std::move(stored);
+    node_.options.redis.users->follow(access_.users, /*closes_changed=*/true);
+  } else {
+    is_file_damaged_ = true;
+    node_.log(LogLevel::warning,
+              fmt::format("the file 'access' cannot be read ({}): clients wait until this node has "
+                          "read the users from the leader",
+                          stored.error().to_string()));
+  }
+  set_loading(!node_.options.redis.users->has_file());
+  node_.parts.transport->set_revocation_check(
+      [this](model::NodeId member, const port::Fingerprints& shown) {
+        const auto committed = committed_members();
+        return committed == nullptr
+                   ? std::string()
+                   : cluster::revocation_error(access_.certificates, *committed, member, shown);
+      });
+}
+
+void AccessSync::on_directory(const model::Directory& directory) {
+  if (directory.access == local_) {
+    return;
+  }
+  local_ = directory.access;
+  base::Result<codec::Access> access = codec::access_of(directory);
+  if (!access.has_value()) {
+    node_.log(LogLevel::error, "the users are unchanged: " + access.error().to_string());
+  } else if (access->serial > access_.serial) {
+    adopt(*std::move(access));
+  }
+}
+
+void AccessSync::adopt(codec::Access access) {
+  access_ = std::move(access);
+  // Until the confirmation, clients may have connected under outdated rules.
+  node_.options.redis.users->follow(access_.users, /*closes_changed=*/!is_confirmed_);
+  if (is_confirmed_ || !is_file_damaged_) {  // the local replica may be older than that file
+    file_.store(access_);
+  }
+}
+
+// The first read may have a lower serial than the file: an unsafe recovery can lose changes.
+void AccessSync::confirm(const model::Directory& directory) {
+  base::Result<codec::Access> access = codec::access_of(directory);
+  if (!access.has_value()) {
+    node_.log(LogLevel::error, "the users are unchanged: " + access.error().to_string());
+    return;
+  }
+  const bool was_damaged = std::exchange(is_file_damaged_, false);
+  if (is_confirmed_ ? access->serial > access_.serial : was_damaged || *access != access_) {
+    adopt(*std::move(access));
+  }
+  if (!std::exchange(is_confirmed_, true)) {
+    local_ = {};  // the local replica may have passed the read meanwhile
+    on_directory(node_.parts.router()->map().directory());
+    update_loading();
+  }
+}
+
+bool AccessSync::knows_leader() const {
+  const replica::Replica* const meta_shard = node_.replica();
+  return meta_shard != nullptr && !meta_shard->leader().is_none();
+}
+
+// The replica may be in the middle of a step, so only the flag is set at once.
+void AccessSync::on_leader() {
+  if (is_confirmed_ || alive_ == nullptr) {
+    return;
+  }
+  set_loading(!node_.options.redis.users->has_file());
+  node_.environment.executor.post([this, alive = std::weak_ptr<bool>(alive_)] {
+    if (!alive.expired()) {
+      update_loading();
+      read_from_leader();
+    }
+  });
+}
+
+void AccessSync::tick() {
+  update_loading();
+  read_from_leader();
+  wake_waiters();
+  file_.retry();
+  record_certificates();
+}
+
+void AccessSync::stop() {
+  alive_.reset();
+  waiters_.clear();
+}
+
+void AccessSync::read_from_leader() {
+  if (is_confirmed_ || is_reading_ || !node_.serving || !knows_leader()) {
+    return;
+  }
+  // A leader of an older release proves that there are no users, and may have no directory to read.
+  if (std::ranges::any_of(node_.parts.transport->status(), [this](const auto& peer) {
+        return peer.id == node_.replica()->leader() && peer.connected &&
+               peer.knows < model::kClusterVersionUsers;
+      })) {
+    confirm({});
+    return;
+  }
+  is_reading_ = true;
+  node_.parts.agent->directory().read([this, alive = std::weak_ptr<bool>(alive_)](
+                                          const base::Result<cluster::ReadDirectory>& read) {
+    if (alive.expired()) {
+      return;
+    }
+    is_reading_ = false;
+    if (read.has_value()) {
+      confirm(read->directory);
+    }
+  });
+}
+
+void AccessSync::update_loading() {
+  if (node_.serving) {
+    patience_ends_ = std::min(patience_ends_, node_.now() + kLeaderPatience);
+  }
+  const bool was_loading = is_loading();
+  set_loading(!is_confirmed_ && !node_.options.redis.users->has_file() &&
+              (knows_leader() || node_.now() < patience_ends_ || is_file_damaged_ ||
+               !has_applied_admission(node_)) &&
+              !node_.removed);
+  if (was_loading && !is_loading()) {
+    for (const std::unique_ptr<FrontEnd>& front_end : node_.parts.front_ends) {
+      front_end->on_users_loaded();
+    }
+    // In a separate turn, because the caller may be the router.
+    node_.environment.executor.post([this, alive = std::weak_ptr<bool>(alive_)] {
+      if (!alive.expired()) {
+        wake_waiters();
+      }
+    });
+  }
+}
+
+void AccessSync::when_loaded(std::move_only_function<void()> then) {
+  if (waiters_.size() >= kUserWaitersMax) {
+    then();
+  } else {
+    waiters_.push_back({node_.now() + node_.options.redis.call_deadline, std::move(then)});
+  }
+}
+
+void AccessSync::wake_waiters() {
+  while (!waiters_.empty() && (!is_loading() || waiters_.front().deadline <= node_.now())) {
+    Waiter waiter = std::move(waiters_.front());
+    waiters_.pop_front();
+    waiter.then();
+  }
+}
+
+void AccessSync::change(std::string changes, OnChanged on_changed) {
+  auto on_reply = [this, alive = std::weak_ptr<bool>(alive_),
+                   done = std::move(on_changed)](base::Result<std::string> reply) mutable {
+    if (!reply.has_value()) {
+      done(std::unexpected(std::move(reply).error()));
+      return;
+    }
+    const nlohmann::ordered_json count = cluster::parse_flat(*reply);
+    const auto at = count.find("deleted");
+    const std::size_t deleted =
+        at != count.end() && at->is_number_unsigned() ? at->get<std::size_t>() : 0;
+    if (alive.expired()) {
+      done(deleted);
+      return;
+    }
+    // The client's next command must see the change, and the local replica may lag.
+    node_.parts.agent->directory().read(
+        [this, alive, deleted,
+         then = std::move(done)](const base::Result<cluster::ReadDirectory>& read) mutable {
+          if (!alive.expired() && read.has_value()) {
+            confirm(read->directory);
+          }
+          then(deleted);
+        });
+  };
+  node_.parts.admin->execute({.op = cluster::AdminOp::keyspaces,
+                              .name = std::move(changes),
+                              .address = admin::kChangeUsers},
+                             std::move(on_reply));
+}
+
+std::shared_ptr<const model::Configuration> AccessSync::committed_members() const {
+  replica::Replica* const meta_shard = node_.replica();
+  return meta_shard == nullptr ? nullptr : meta_shard->state_machine().configuration();
+}
+
+std::vector<codec::MemberCertificate> AccessSync::connected_certificates() const {
+  std::vector<codec::MemberCertificate> connected;
+  std::string own;
+  for (const peer::PeerConnectionStatus& peer : node_.parts.transport->status()) {
+    if (!peer.fingerprints.peer.empty()) {
+      connected.push_back(
+          {.node = peer.id, .name = node_.name_of(peer.id), .fingerprint = peer.fingerprints.peer});
+      own = own.empty() ? peer.fingerprints.own : own;
+    }
+  }
+  if (!own.empty()) {
+    connected.push_back(
+        {.node = node_.identity.node, .name = node_.origin.name, .fingerprint = own});
+  }
+  return connected;
+}
+
+// A removed member may have been down since an earlier leader's term, so its certificate must be in
+// the directory before the removal.
+void AccessSync::record_certificates() {
+  const replica::Replica* const meta_shard = node_.replica();
+  const auto committed = committed_members();
+  if (is_recording_ || committed == nullptr || !meta_shard->leads() ||
+      meta_shard->cluster_version() < model::kClusterVersionUsers) {
+    return;
+  }
+  std::vector<codec::MemberCertificate> connected = connected_certificates();
+  if (cluster::Certificates known = access_.certificates;
+      !cluster::update_certificates(known, connected, *committed)) {
+    return;
+  }
+  is_recording_ = true;
+  node_.parts.agent->directory().read(
+      [this, alive = std::weak_ptr<bool>(alive_), committed,
+       connected](const base::Result<cluster::ReadDirectory>& read) {
+        if (alive.expired()) {
+          return;
+        }
+        base::Result<codec::Access> access =
+            read.has_value() ? codec::access_of(read->directory) : std::unexpected(read.error());
+        if (!access.has_value() ||
+            !cluster::update_certificates(access->certificates, connected, *committed)) {
+          is_recording_ = false;
+          return;
+        }
+        cluster::DirectoryChange change;
+        change.put(codec::next_access_record(*std::move(access)));
+        // After a failure, the next tick tries again.
+        node_.parts.agent->directory().change(*read, change, [this, alive](const base::Status&) {
+          if (!alive.expired()) {
+            is_recording_ = false;
+          }
+        });
+      });
+}
+
+}  // namespace ostraka::node
