@@ -242,6 +242,8 @@ void respond_error(Responder& responder, const base::Error& error) {
                 std::string(base::name_of(error.code)), error.to_string());
 }
 
+bool HttpAccess::requires_login() const { return needs_credentials(parts_); }
+
 gateway::http::Handler HttpAccess::guard(Role needed, Handler handler) const {
   return [route = std::make_shared<GuardedRoute>(parts_, needed, std::move(handler))](
              const Request& request, Responder responder) {

@@ -44,6 +44,8 @@ class HttpAccess {
 
   // A route handler that calls `handler` only for a caller who has at least the role `needed`.
   [[nodiscard]] gateway::http::Handler guard(Role needed, Handler handler) const;
+  // False while the node treats every request as an administrator's.
+  [[nodiscard]] bool requires_login() const;
   [[nodiscard]] const Parts& parts() const { return parts_; }
 
  private:

@@ -61,7 +61,7 @@ class Console {
 
   [[nodiscard]] bool admits(const Request& request, Responder& responder) const {
     const std::string objection =
-        origin_objection(request, !host_->has_password() && !responder.is_encrypted());
+        origin_objection(request, !parts_.access.requires_login() && !responder.is_encrypted());
     if (!objection.empty()) {
       admin::respond_error(responder, 403, "permission_denied", objection);
     }

@@ -35,7 +35,6 @@ class Host {
   // The meta shard is open, and the node is not stopping.
   [[nodiscard]] virtual bool is_serving() const = 0;
   [[nodiscard]] virtual bool is_ready() const = 0;
-  [[nodiscard]] virtual bool has_password() const = 0;
   // The node's Redis address: the plaintext one if there is one.
   [[nodiscard]] virtual std::string redis_address() const = 0;
   [[nodiscard]] virtual bool is_redis_tls_only() const = 0;

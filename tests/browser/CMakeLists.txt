@@ -26,7 +26,7 @@ foreach(name IN ITEMS
                TIMEOUT 600
                ENVIRONMENT "OSTRAKA_BINARY=$<TARGET_FILE:ostraka>")
 endforeach()
-foreach(name IN ITEMS cluster open scale)
+foreach(name IN ITEMS cluster open roles scale)
   add_test(NAME browser.console_${name}
            COMMAND sh run.sh console_test.mjs ${name}
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})

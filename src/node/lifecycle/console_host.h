@@ -35,7 +35,6 @@ class ConsoleHost final : public web_console::Host {
     return node_.serving && node_.replica() != nullptr;
   }
   [[nodiscard]] bool is_ready() const override { return node_.is_ready(); }
-  [[nodiscard]] bool has_password() const override { return !node_.options.redis.password.empty(); }
   [[nodiscard]] std::string redis_address() const override {
     const Addresses addresses = node_.addresses();
     return node_.reached_at(is_redis_tls_only() ? addresses.redis_tls : addresses.redis);
