@@ -442,6 +442,13 @@ void ignore_harmless_signals() {
   }
 }
 
+MemoryLimit prepare_process() {
+  ignore_harmless_signals();
+  MemoryLimit memory = find_memory_limit();
+  exit_when_out_of_memory(memory);
+  return memory;
+}
+
 node::EngineFactory engine_factory(port::ReactorGroup& reactors) {
   return [&reactors](port::FileSystem& files, port::Executor& executor) {
     return engine_rocksdb::open(files, executor, {.reactors = &reactors});
@@ -461,9 +468,7 @@ std::unique_ptr<port::Interpreter> make_interpreter(node::Log& log) {
 }  // namespace
 
 ExitCode run(const RunOptions& options) {
-  ignore_harmless_signals();
-  const MemoryLimit memory = find_memory_limit();
-  exit_when_out_of_memory(memory);
+  const MemoryLimit memory = prepare_process();
   StderrLog log(options.settings.log_level);
   std::optional<node::Options> prepared = read_options(options, memory, log);
   if (!prepared) {
