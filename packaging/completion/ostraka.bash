@@ -7,13 +7,13 @@ _ostraka() {
     path="${path:+$path }$word"
   done
   case ${COMP_WORDS[COMP_CWORD-1]} in
-    --config|--aclfile|--backup-dir|--data-dir|--peer-secret|--requirepass-file|--password-file|--standby-password-file|--standby-ca-cert-file|--lock-password-file|--lock-ca-cert-file|--tls-cert-file|--tls-key-file|--tls-ca-cert-file|--cacert|--cert|--key) COMPREPLY=($(compgen -f -- "$current")); return ;;
+    --config|--aclfile|--audit-dir|--backup-dir|--data-dir|--peer-secret|--requirepass-file|--password-file|--standby-password-file|--standby-ca-cert-file|--lock-password-file|--lock-ca-cert-file|--tls-cert-file|--tls-key-file|--tls-ca-cert-file|--cacert|--cert|--key) COMPREPLY=($(compgen -f -- "$current")); return ;;
     --consistency) COMPREPLY=($(compgen -W 'linearizable stale bounded:500ms' -- "$current")); return ;;
     --log-level) COMPREPLY=($(compgen -W 'debug info warning error off' -- "$current")); return ;;
   esac
   case $path in
-    '') words='--help --version backup bench cert changes check cluster completion debug del demo export get import key keyspace lab leader manual member node put recover scan server shard sim site standby status txn version' ;;
-    'server') words='--aclfile --advertise --advertise-etcd --advertise-redis-cluster --backup-dir --cache-mb --client-memory-mb --clock-offset-ms --cluster --config --copy-mb --data-dir --dead-after --discover --encryption-key-file --engine --etcd --etcd-progress-interval --etcd-tls --help --http --http-tls --insecure --join --label --lease --lease-reads --lock-ca-cert-file --lock-password-file --lock-user --log-format --log-io --log-level --max-clock-offset-ms --name --peer --peer-secret --peer-tls --raise-version-after --reactors --redis --redis-cluster --redis-cluster-tls --redis-tls --requirepass --requirepass-file --scrub-mb --sentinel-announce --sentinel-name --snapshot-rate-mb --standby-ca-cert-file --standby-password-file --standby-user --tls-auth-clients --tls-ca-cert-file --tls-cert-file --tls-key-file --verify-hours' ;;
+    '') words='--help --version backup bench cert changes check cluster completion debug del demo export get import key keyspace lab leader manual member node put recover revocation scan server shard sim site standby status txn user version' ;;
+    'server') words='--aclfile --advertise --advertise-etcd --advertise-redis-cluster --audit-dir --audit-mb --backup-dir --cache-mb --client-memory-mb --clock-offset-ms --cluster --config --copy-mb --data-dir --dead-after --discover --encryption-key-file --engine --etcd --etcd-progress-interval --etcd-tls --help --http --http-tls --insecure --join --label --lease --lease-reads --lock-ca-cert-file --lock-password-file --lock-user --log-format --log-io --log-level --max-clock-offset-ms --name --peer --peer-secret --peer-tls --raise-version-after --reactors --redis --redis-cluster --redis-cluster-tls --redis-tls --requirepass --requirepass-file --scrub-mb --sentinel-announce --sentinel-name --snapshot-rate-mb --standby-ca-cert-file --standby-password-file --standby-user --tls-auth-clients --tls-ca-cert-file --tls-cert-file --tls-key-file --verify-hours' ;;
     'demo') words='--engine --help --keep --nodes' ;;
     'status') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
     'leader') words='--help transfer' ;;
@@ -58,6 +58,15 @@ _ostraka() {
     'site add') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
     'site remove') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
     'site status') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
+    'user') words='--help delete export import list set' ;;
+    'user list') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
+    'user set') words='--cacert --cert --endpoint --help --json --key --new-password-file --password --password-file --tls --user' ;;
+    'user delete') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
+    'user export') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
+    'user import') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
+    'revocation') words='--help delete list' ;;
+    'revocation list') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
+    'revocation delete') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
     'recover') words='--contribute --data-dir --encryption-key-file --engine --help --yes' ;;
     'get') words='--any --cacert --cert --consistency --db --endpoint --help --key --password --password-file --tls --user' ;;
     'put') words='--cacert --cert --db --endpoint --expire-ms --help --key --password --password-file --tls --user' ;;
@@ -86,9 +95,14 @@ _ostraka() {
     'cert client') words='--days --dir --help' ;;
     'debug') words='--help bundle' ;;
     'debug bundle') words='--cacert --cert --endpoint --help --json --key --output --password --password-file --tls --user' ;;
-    'sim') words='--help' ;;
-    'check') words='--help' ;;
-    'lab') words='--help' ;;
+    'sim') words='--add --engine --from --help --jobs --json --list --lose --mutant --mutants --nodes --placement --plant --plant-each --reactors --replicas --runs --scenario --seconds --seed --shards --to --trace --zipf --zones' ;;
+    'check') words='--help --json --level --max-staleness-ms --model' ;;
+    'lab') words='--help export list run serve show' ;;
+    'lab list') words='--help' ;;
+    'lab show') words='--help' ;;
+    'lab run') words='--animated --do --help --out --scenario --seed --set' ;;
+    'lab serve') words='--help --http' ;;
+    'lab export') words='--help --site' ;;
     'version') words='--help' ;;
     'completion') words='--help' ;;
     'manual') words='--all --help --table' ;;

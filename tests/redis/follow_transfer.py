@@ -309,7 +309,7 @@ def progress_on_a_terminal(ours, endpoint):
 
 
 def long_key(_, endpoint):
-    source = Source(dump_of(string_key(b"k" * 70000, FAR)))
+    source = Source(dump_of(string_key(b"k" * 300_000, FAR)))
     told = run("import", f"redis://{source.endpoint}", "--endpoint", endpoint, code=1)
     assert "was rejected" in told and len(told) < 1000, len(told)
 
