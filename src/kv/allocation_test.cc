@@ -143,10 +143,12 @@ TEST(Allocation, AnEntryOfBlindWritesReadsNothingAndHardlyAllocates) {
     }
   };
   apply(0, kWarm);
+  ASSERT_TRUE(machine.write_out().has_value());  // so that the counts cover whole batches
   engine.gets = engine.operations = listener.results = 0;
   const std::size_t before = base::testing::g_allocations;
   apply(kWarm, kMeasured);
   const std::size_t allocations = base::testing::g_allocations - before;
+  ASSERT_TRUE(machine.write_out().has_value());
   EXPECT_EQ(listener.results, kMeasured * kCommands);
   EXPECT_EQ(engine.gets, 0U);
   // The writes, plus an applied record and the unacknowledged replies for each batch.

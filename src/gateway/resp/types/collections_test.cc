@@ -146,10 +146,15 @@ TEST_F(CollectionCommands, SetsInShardsAreCombinedWhenTheyStayTogether) {
 }
 
 TEST_F(CollectionCommands, NamesHaveUpToOneMegabyte) {
+  const auto ask = [this](const std::vector<std::string>& args) {
+    const std::string early = client->command(args);
+    world.run(base::Duration::seconds(2));  // a long request takes many deliveries
+    return early + client->take();
+  };
   const std::string name(std::size_t{1} << 20, 'n');
-  EXPECT_EQ(client->command(std::vector<std::string>{"SADD", "s", name}), ":1\r\n");
-  EXPECT_EQ(client->command(std::vector<std::string>{"SISMEMBER", "s", name}), ":1\r\n");
-  EXPECT_EQ(client->command(std::vector<std::string>{"ZADD", "z", "1", name + "n"}),
+  EXPECT_EQ(ask({"SADD", "s", name}), ":1\r\n");
+  EXPECT_EQ(ask({"SISMEMBER", "s", name}), ":1\r\n");
+  EXPECT_EQ(ask({"ZADD", "z", "1", name + "n"}),
             "-ERR a field or member is longer than 1048576 bytes\r\n");
 }
 

@@ -226,7 +226,7 @@ TEST_F(WholeValueEdges, WhatNoKeyCouldHoldHasNoEffect) {
       made_of(DataType::string, {{}, {}}), made_of(DataType::list, {}),
       made_of(DataType::list, {{.name = "n"}}), made_of(DataType::set, {{.value = "v"}}),
       made_of(DataType::set, {{.expiry_ms = 1}}),
-      made_of(DataType::set, {{.name = std::string((64U << 10U) + 1, 'n')}}),
+      made_of(DataType::set, {{.name = std::string((1U << 20U) + 1, 'n')}}),
       made_of(DataType::hash, {{.expiry_ms = codec::kFieldExpiryMax + 1}}),
       made_of(DataType::sorted_set, {{.value = "short"}}),
       made_of(DataType::sorted_set, {{.value = std::string(8, '\xff')}}),

@@ -8,6 +8,7 @@
 #include <memory>
 #include <numeric>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace ostraka::node::testing {
@@ -109,7 +110,8 @@ TEST_F(ReadSpreadTest, AtRandomByLoadAndByLatencyEachHasItsPart) {
     alter(policy);
     const Shares shares = read(300, 1, 6);
     EXPECT_EQ(std::accumulate(shares.begin(), shares.end(), std::uint64_t{0}), 300U) << policy;
-    EXPECT_GT(*std::ranges::min_element(shares), 40U)
+    // The latency policy prefers the local replica, and only keeps measuring the others.
+    EXPECT_GT(*std::ranges::min_element(shares), std::string_view(policy) == "latency" ? 0U : 40U)
         << policy << ": " << shares[0] << " " << shares[1] << " " << shares[2];
   }
 }
