@@ -120,6 +120,7 @@ base::Result<std::shared_ptr<Keyring>> open_keyring(port::FileSystem& stored,
   return Keyring::create(stored, masters, *content);
 }
 
+// NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): the result owns the file system
 base::Result<Directory> open_encrypted(std::unique_ptr<port::FileSystem> stored,
                                        const MasterKeys& masters, std::optional<Content> content,
                                        Access access) {
@@ -147,6 +148,7 @@ base::Result<Directory> open_encrypted(std::unique_ptr<port::FileSystem> stored,
                    .keyring = keyring,
                    .usage = std::move(usage)};
 }
+// NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
 
 base::Result<Directory> open_plaintext(std::unique_ptr<port::FileSystem> stored,
                                        std::optional<Content> content) {

@@ -14,7 +14,7 @@ void EventLog::add(Event event) {
   events_.push_back(std::move(event));
 }
 
-void EventLog::observe(base::WallTime now, Membership members) {
+void EventLog::observe(base::WallTime now, const Membership& members) {
   const std::optional<Membership> before = std::exchange(members_, members);
   if (!before.has_value()) {
     return;

@@ -41,7 +41,7 @@ class EventLog {
  public:
   void add(Event event);
   // The first call of each overload only sets the state to compare with.
-  void observe(base::WallTime now, Membership members);
+  void observe(base::WallTime now, const Membership& members);
   void observe(base::WallTime now, const model::Directory& directory, const NameOfNode& name_of);
   // Oldest first.
   [[nodiscard]] const std::deque<Event>& events() const { return events_; }

@@ -166,6 +166,7 @@ class Console {
  private:
   [[nodiscard]] NameOfNode names() const { return std::bind_front(&Host::name_of, host_.get()); }
 
+  // NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): the view owns its std::function
   [[nodiscard]] Answer render(std::string (*renderer)(const LocalView&)) const {
     const auto read = host_->is_serving() ? parts_.agent.local_copy() : nullptr;
     if (read == nullptr) {
@@ -176,6 +177,7 @@ class Console {
                      .name_of = names(),
                      .members = host_->members().size()});
   }
+  // NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
 
   void observe() {
     timer_->arm(parts_.executor.now() + kObserveInterval);
@@ -191,7 +193,7 @@ class Console {
     for (const model::NodeId node : host_->members()) {
       members.connected[host_->name_of(node)] = parts_.agent.reports().is_connected(node);
     }
-    events_.observe(now, std::move(members));
+    events_.observe(now, members);
     if (rounds_to_skip_ > 0) {
       --rounds_to_skip_;
     } else if (const auto read = parts_.agent.local_copy();

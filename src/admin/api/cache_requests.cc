@@ -155,6 +155,7 @@ void CacheRequests::forward(const Shared& request) {
       });
 }
 
+// NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): the callback owns its closure
 void CacheRequests::change(const Shared& request, const model::Directory& directory) {
   const std::optional<model::CacheId> id = cache_named(directory, request->fields);
   if (!id.has_value()) {
@@ -166,6 +167,7 @@ void CacheRequests::change(const Shared& request, const model::Directory& direct
         done.has_value() ? describe(request, keyspace) : request->fail(std::move(done).error());
       });
 }
+// NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
 
 void CacheRequests::describe(const Shared& request, model::KeyspaceId keyspace) {
   const model::CacheLimit limit = limits_.limit_of(keyspace);
