@@ -116,26 +116,21 @@ TEST(Connection, AProtocolErrorWaitsForEarlierReplies) {
   EXPECT_TRUE(client->is_closed());
 }
 
+// The simulated network's window is below the longest key, so process.long_names tests that limit.
 TEST(Connection, LongKeysAreRefused) {
   World world;
   const auto client = world.connect();
-  const auto ask = [&](const std::vector<std::string>& args) {
-    const std::string early = client->command(args);
-    world.run(base::Duration::seconds(1));  // a long request takes many deliveries
-    return early + client->take();
-  };
-  const std::string longest(256U << 10U, 'k');
-  EXPECT_EQ(ask({"SET", longest, "1"}), "+OK\r\n");
-  EXPECT_EQ(ask({"MSET", "a", "1", longest + "k", "1"}),
-            "-ERR a key is longer than 262144 bytes\r\n");
-  EXPECT_EQ(client->command("EXISTS a"), ":0\r\n");
-  std::vector<std::string> many(4097, "m");
+  const std::string key(128U << 10U, 'k');
+  EXPECT_EQ(client->command(std::vector<std::string>{"SET", key, "1"}), "+OK\r\n");
+  std::vector<std::string> many(8193, "m");
   many[0] = "SADD";
-  many[1] = longest;
-  EXPECT_EQ(ask(many),
+  many[1] = key;
+  EXPECT_EQ(client->command(many),
             "-ERR the command is too large for a key of this length; send it in parts\r\n");
   world.info.version = model::ClusterVersion(4);
-  EXPECT_EQ(ask({"GET", std::string(65'537, 'k')}), "-ERR a key is longer than 65536 bytes\r\n");
+  EXPECT_EQ(client->command(std::vector<std::string>{"MSET", "a", "1", key, "1"}),
+            "-ERR a key is longer than 65536 bytes\r\n");
+  EXPECT_EQ(client->command("EXISTS a"), ":0\r\n");
 }
 
 TEST(Connection, QuitAnswersAndClosesAfterEarlierReplies) {
