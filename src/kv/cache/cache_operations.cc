@@ -88,7 +88,9 @@ void perform_cache_step(ShardState& state, const codec::Operation& operation,
   // The settings have no overlay for a dry run.
   if (state.is_dry_run() || !can_have_limit(state, operation.keyspace)) {
     out.failure(codec::Failure::bad_arguments);
-  } else if (operation.code == OpCode::cache_status) {
+    return;
+  }
+  if (operation.code == OpCode::cache_status) {
     // The size differs between replicas, so it must not become the result of a log entry.
     state.is_reading() ? codec::write_cache_status(cache_status_of(state, operation.keyspace), out)
                        : out.failure(codec::Failure::bad_arguments);

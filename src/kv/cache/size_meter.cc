@@ -6,6 +6,7 @@
 #include "versioned/key.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace ostraka::kv {
@@ -104,11 +105,11 @@ void SizeMeter::on_rows_released(const std::string& rows) {
 
 // No prefix of rows begins with another.
 void SizeMeter::on_row(base::ByteView row, std::optional<std::size_t> value_bytes, bool is_new) {
-  auto found = rows_.upper_bound(row);
-  if (found == rows_.begin() || !row.starts_with((--found)->first)) {
+  const auto after = rows_.upper_bound(row);
+  if (after == rows_.begin() || !row.starts_with(std::prev(after)->first)) {
     return;
   }
-  Rows& rows = found->second;
+  Rows& rows = std::prev(after)->second;
   if (rows.next_row.has_value() && row >= *rows.next_row) {
     return;
   }
