@@ -109,7 +109,7 @@ void SizeMeter::on_row(base::ByteView row, std::optional<std::size_t> value_byte
   if (after == rows_.begin() || !row.starts_with(std::prev(after)->first)) {
     return;
   }
-  Rows& rows = std::prev(after)->second;
+  auto& [prefix, rows] = *std::prev(after);
   if (rows.next_row.has_value() && row >= *rows.next_row) {
     return;
   }
@@ -118,7 +118,7 @@ void SizeMeter::on_row(base::ByteView row, std::optional<std::size_t> value_byte
     restart(/*is_empty=*/false);  // the size is not replicated, so apply need not fail
     return;
   }
-  const std::size_t name_bytes = row.size() - found->first.size();
+  const std::size_t name_bytes = row.size() - prefix.size();
   // Wraps around if the row shrinks.
   const std::uint64_t more = (value_bytes.has_value() ? name_bytes + *value_bytes : 0) -
                              (*existed ? name_bytes + old_value_.size() : 0);
