@@ -24,6 +24,10 @@ const sees = (scope, text) => scope.getByText(text).first().waitFor();
 async function inspect(page, name) {
   assert.equal(await page.locator("main img, main i").count(), 0, "markup became elements");
   const folder = process.env.OSTRAKA_SCREENSHOTS;
+  // After a syntax error, a browser silently drops the rest of the style sheet.
+  assert.deepEqual(await page.locator(".chart path").evaluateAll(
+    (paths) => paths.filter((path) => path.computedStyleMap().get("fill").toString() !== "none")
+      .map(() => "a filled chart line")), []);
   if (folder) await page.screenshot({path: join(folder, `${name}.png`)});
 }
 
