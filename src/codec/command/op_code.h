@@ -135,7 +135,7 @@ enum class OpCode : std::uint8_t {
   // key -> array of the writes in conflict, each [type, member, site, ms, action, value]
   conflicts_of = 92,
   string_digest = 93,  // key -> bytes: the XXH3 hash of the string, in hexadecimal | nil
-  cache_status = 98,  // caches (codec/command/cache_steps.h); key = a position -> CacheStatus
+  cache_status = 98,   // caches (codec/command/cache_steps.h); key = a position -> CacheStatus
   // Writes
   // key, value, expiry_ms (0 = none), flags -> ok | nil | bytes (kSetGet: old value)
   set = 100,
