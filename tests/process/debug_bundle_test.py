@@ -105,6 +105,27 @@ def check_complete(cluster):
     assert anonymous.done.returncode != 0 and "nodes/n1/flags.json" not in anonymous.files
 
 
+def check_long_shard_list(cluster):
+    """A few shards with long bounds make a list as long as that of 10,000 shards."""
+    def create(name, database, key_bytes):
+        splits = [word for i in range(3) for word in ("--split-at", str(i) + "\x01" * key_bytes)]
+
+        def exists():
+            admin(cluster.nodes[0], "keyspace", "create", name, "--db", database, "--partition",
+                  "range", *splits)
+            return name in admin(cluster.nodes[0], "keyspace", "list").stdout
+        wait_until(exists, "the keyspace exists")
+
+    def follower():
+        leader = cluster.wait_for_leader()
+        return next(node for node in cluster.nodes if node is not leader)
+
+    create("wide", 30, 50_000)
+    wait_until(lambda: len(admin(follower(), "shard", "list", "--json").stdout) > 1 << 20,
+               "a follower lists the shards")
+    bundle_when(cluster, address(follower()), lambda each: "cluster/shards.json" in each.files)
+
+
 def check_missing_nodes(cluster):
     first, second, third = cluster.nodes
     third.kill()
@@ -142,6 +163,7 @@ def main():
         wait_until(lambda: Bundle(cluster, f"https://127.0.0.1:{https[0]}", "--password", PASSWORD,
                                   "--cacert", folder / "ca.crt").done.returncode == 0,
                    "a bundle over HTTPS is complete")
+        check_long_shard_list(cluster)
         check_missing_nodes(cluster)
     print("ok")
 

@@ -22,7 +22,7 @@ namespace {
 constexpr const char* kBundleHelp =
     "The archive holds no passwords, keys, values or logs. It does hold addresses, paths and the\n"
     "names of nodes and keyspaces. No quorum is needed.\n"
-    "Exit codes: 0 complete, 1 incomplete or not written, 3 no node answered.\n"
+    "Exit codes: 0 complete, 1 incomplete or not written, 2 invalid flags, 3 no node answered.\n"
     "Example: ostraka debug bundle --endpoint 10.0.0.1:8379,10.0.0.2:8379 --output bundle.tar";
 
 class DebugCommand final : public Command {

@@ -8,12 +8,14 @@ namespace ostraka::cluster {
 namespace {
 
 constexpr std::size_t kTextMax = 1U << 20;
+// Enough to list some 40,000 shards, and half of what a control connection may queue.
+constexpr std::size_t kReplyTextMax = 8U << 20;
 
 base::Error malformed(const char* what) { return {base::ErrorCode::malformed, what}; }
 
-std::string text_of(base::Reader& in) {
+std::string text_of(base::Reader& in, std::size_t bytes_max = kTextMax) {
   const base::ByteView bytes = in.bytes();
-  if (bytes.size() > kTextMax) {
+  if (bytes.size() > bytes_max) {
     in.mark_bad();
     return {};
   }
@@ -62,6 +64,12 @@ std::string encode(const AdminReply& reply) {
   std::string out;
   base::Writer writer(out);
   writer.u64(reply.id);
+  // The receiver would drop the frame, and report after its timeout that the leader is silent.
+  if (reply.text.size() > kReplyTextMax) {
+    writer.u16(static_cast<std::uint16_t>(base::ErrorCode::too_large));
+    writer.bytes("the reply is too large to be forwarded; ask the leader of the meta shard");
+    return out;
+  }
   writer.u16(reply.error);
   writer.bytes(reply.text);
   return out;
@@ -72,7 +80,7 @@ base::Result<AdminReply> decode_admin_reply(base::ByteView body) {
   AdminReply reply;
   reply.id = in.u64();
   reply.error = in.u16();
-  reply.text = text_of(in);
+  reply.text = text_of(in, kReplyTextMax);
   if (!in.finished()) {
     return std::unexpected(malformed("administrative reply"));
   }
