@@ -4,6 +4,8 @@
 #include "admin/views/replication_guarantees.h"
 #include "cluster/directory/key_text.h"
 #include "cluster/json_text.h"
+#include "codec/command/cache_text.h"
+#include "model/cache_lookup.h"
 
 #include <nlohmann/json.hpp>
 
@@ -66,6 +68,25 @@ Json keyspace_json(const model::KeyspaceRecord& keyspace, const KeyspaceTotals& 
   return out;
 }
 
+Json size_limits_json(const model::Directory& directory) {
+  std::map<std::uint32_t, model::CacheId> ids;  // by database
+  for (std::uint32_t database = 0; database < model::kDatabasesWithOwnLimit; ++database) {
+    ids[database] = model::cache_id_of_database(database);
+  }
+  for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
+    ids[keyspace.database] = model::cache_id_of(keyspace);
+  }
+  Json limits = Json::array();
+  for (const auto& [database, id] : ids) {
+    if (const auto limit = model::cache_record_of(directory, id).limit; limit.bytes != 0) {
+      limits.push_back({{"database", database},
+                        {"maxmemory", limit.bytes},
+                        {"maxmemory_policy", codec::eviction_policy_name(limit.policy)}});
+    }
+  }
+  return limits;
+}
+
 }  // namespace
 
 std::string directory_json(const LocalView& view) {
@@ -79,7 +100,9 @@ std::string directory_json(const LocalView& view) {
     nodes.push_back(
         {{"name", view.name_of(node.id)}, {"labels", node.labels}, {"draining", node.draining}});
   }
-  return cluster::to_text(Json{{"keyspaces", std::move(keyspaces)}, {"nodes", std::move(nodes)}});
+  return cluster::to_text(Json{{"keyspaces", std::move(keyspaces)},
+                               {"nodes", std::move(nodes)},
+                               {"limits", size_limits_json(view.directory)}});
 }
 
 std::string local_shards_json(const LocalView& view) {

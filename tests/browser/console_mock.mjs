@@ -8,7 +8,7 @@ const TYPES = {js: "text/javascript", css: "text/css", svg: "image/svg+xml", htm
 function answers(markup) {
   const nameOf = (i) => `n${i % 100 + 1}`;
   const nodes = Array.from({length: 100}, (_, i) => ({
-    name: nameOf(i), labels: {zone: `zone-${i % 4}`, rack: markup}, draining: i === 8,
+    name: nameOf(i), labels: {zone: `zone-${i % 15}`, rack: markup}, draining: i === 8,
     copies: 300, leads: 100, reads: 900 + 37 * i, writes: 400, processor_percent: 20 + i % 50,
     memory_bytes: 3e9, disk_used_bytes: 7e10}));
   const shards = Array.from({length: 10_000}, (_, i) => ({
@@ -25,7 +25,7 @@ function answers(markup) {
       ...i === 3 && {change_streams: 2, changes_keyspace: "keyspace1", changes_lag_ms: 1500}}))},
     "/admin/nodes": {nodes, without_leader: 1, under_replicated: 300, short_of_backups: 0,
       copying: 10, shortcomings: [markup]},
-    "/admin/console/directory": {nodes, keyspaces: [0, 1, 2, 3].map((i) => ({
+    "/admin/console/directory": {nodes, limits: [], keyspaces: [0, 1, 2, 3].map((i) => ({
       name: `keyspace${i}`, database: 16 + i, partition: "range", replicas: 3, shards: 2500,
       led: 2500, bytes: 5e11, operations: 1e5, promises}))},
     "/admin/shards": {shards},

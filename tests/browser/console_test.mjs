@@ -113,6 +113,33 @@ async function checkBackup(page) {
   execFileSync(ostraka(), ["backup", "verify", join(cluster.folder, "backups")]);
 }
 
+async function checkSizeLimits(page) {
+  await enter(page, "SELECT 3");
+  await page.getByLabel("Command").fill("config set maxmemory-policy allkeys-lru maxmemory 2gb");
+  await page.keyboard.press("Enter");
+  await confirm(page, "Run CONFIG", / -n 3 config set /);
+  await cluster.admin("keyspace/create",
+    {name: "pages", database: 20, replicas: 1, maxmemory: 2 ** 20});
+  await visit(page, "Keyspaces");
+  await sees(page, "2 GiB; above it, keys are evicted (allkeys-lru)");
+  await sees(page, "1 MiB; above it, writes are refused");
+  await visit(page, "Prompt");
+}
+
+async function checkFailureAfterEscape(page) {
+  const request = new Promise((resolve) => void page.route("**/admin/node/change", resolve));
+  await visit(page, "Nodes");
+  await press(page, "Drain");
+  const dialog = page.locator("dialog");
+  await press(dialog, "Drain");
+  const held = await request;
+  await page.keyboard.press("Escape");
+  await dialog.waitFor({state: "detached"});
+  await held.fulfill({status: 503, json: {error: "busy", text: "the change was not made"}});
+  await sees(dialog, "the change was not made");
+  await press(dialog, "Cancel");
+}
+
 const TESTS = {
   async cluster() {
     await cluster.start(["a", "b", "c"], PASSWORD, () =>
@@ -133,6 +160,7 @@ const TESTS = {
     await logIn(page, PASSWORD);
     await sees(page, "The cluster is healthy: all 3 nodes are up");
     await checkActions(page);
+    await checkFailureAfterEscape(page);
     await checkKeys(page);
     await checkBackup(page);
     assert.equal(await page.evaluate(() => localStorage.length + sessionStorage.length +
@@ -160,7 +188,9 @@ const TESTS = {
 
   // A node without a password.
   async open() {
-    await cluster.start(["a"], "");
+    const keys = ["--encryption-key-file", join(cluster.folder, "master.key")];
+    execFileSync(ostraka(), ["key", "generate", ...keys]);
+    await cluster.start(["a"], "", () => keys);
     const page = await openConsole(browser, cluster.url, complaints);
     await sees(page, "The cluster is healthy");
     await visit(page, "Keyspaces");
@@ -169,12 +199,16 @@ const TESTS = {
     assert.ok(await page.getByRole("button", {name: "Create", exact: true}).isDisabled());
     await press(page, "Cancel");
     await visit(page, "Backups");
-    await sees(page, "ostraka backup create DIR");
+    await sees(page, `create DIR --endpoint ${cluster.nodes[0].redis} ${keys.join(" ")}`);
     await visit(page, "Prompt");
     assert.equal(await enter(page, "SET kept 1"), "OK");
     await page.getByLabel("Command").fill("flushall");
     await page.keyboard.press("Enter");
+    const [host, port] = cluster.nodes[0].redis.split(":");
+    await sees(page.locator("dialog"), `redis-cli -h ${host} -p ${port} -n 0 flushall`);
     await press(page.locator("dialog"), "Cancel");
+    assert.match(await enter(page, "ostraka.begin"), /needs a lasting connection/);
+    await checkSizeLimits(page);
 
     const other = await openConsole(browser, mock.url);
     const [forged] = await Promise.all([
@@ -219,6 +253,8 @@ const TESTS = {
     const elements = () => page.locator("*").count();
     await sees(page, "1 shard without a leader");
     await sees(page, "99 of 100");
+    await sees(page, "zone-11");  // that of the unreachable node
+    await sees(page, "5 more zones");
     await inspect(page, "large_overview");
     await visit(page, "Nodes");
     await page.locator("[data-node=n100]").waitFor();

@@ -21,8 +21,10 @@ export function askToConfirm(action) {
   const command = stack(commandLine(action.command()));
   const result = stack(!!action.objection && failure(action.objection));
   const confirm = h("button", {class: "primary", disabled: !!action.objection}, action.verb);
+  const cancel = button("Cancel", () => dialog.close(), {autofocus: !action.fields});
   async function submit() {
-    confirm.disabled = true;
+    // A request that has been sent cannot be taken back.
+    confirm.disabled = cancel.disabled = true;
     show(result, note("Waiting for the cluster…"));
     try {
       await action.run();
@@ -30,18 +32,22 @@ export function askToConfirm(action) {
       poll(true);
     } catch (error) {
       show(result, failure(messageOf(error)));
-      confirm.disabled = false;
+      confirm.disabled = cancel.disabled = false;
+      // Escape closes the dialog even while it waits, and the failure must not go unseen.
+      if (!dialog.open) open();
     }
+  }
+  function open() {
+    document.body.append(dialog);
+    dialog.showModal();
   }
   const dialog = h("dialog", {"aria-label": action.title}, form("fields", submit,
     h("h1", {}, action.title), h("p", {}, action.effect),
     action.fields?.map(([label, input]) => h("label", {}, label, input)),
-    note("Equivalent command:"), command, result,
-    row(confirm, button("Cancel", () => dialog.close(), {autofocus: !action.fields}))));
+    note("Equivalent command:"), command, result, row(confirm, cancel)));
   dialog.addEventListener("input", () => show(command, commandLine(action.command())));
-  dialog.addEventListener("close", () => dialog.remove());
-  document.body.append(dialog);
-  dialog.showModal();
+  dialog.addEventListener("close", () => dialog.open || dialog.remove());
+  open();
 }
 
 /** @param {Action} action */
@@ -116,12 +122,29 @@ export function splitShard({id, keyspace, range}) {
   });
 }
 
+/** The Redis address of the node that serves the page. An IPv6 host has brackets. */
+function redisAddress() {
+  const self = data.status?.nodes.find((node) => node.name === session?.node);
+  const [, host, port] = /^(.*):(\d+)$/.exec(self?.redis || self?.redis_tls || "") ??
+    ["", "HOST", "PORT"];
+  return {host: host === "0.0.0.0" || host === "[::]" ? location.hostname : host, port,
+    usesTls: !self?.redis && !!self?.redis_tls};
+}
+
+/** Without an address, redis-cli would reach another server. @param {string[]} words */
+export function redisCli(words) {
+  const {host, port, usesTls} = redisAddress();
+  return shell(["redis-cli", ...usesTls ? ["--tls"] : [], "-h", host.replace(/^\[|]$/g, ""),
+    "-p", port, ...words]);
+}
+
 /** @param {boolean} isFull */
 export function backupCommand(isFull) {
-  const self = data.status?.nodes.find((node) => node.name === session?.node);
-  const endpoint = self?.redis || (self?.redis_tls ? `rediss://${self.redis_tls}` : "HOST:PORT");
+  const {host, port, usesTls} = redisAddress();
+  const keyFile = data.flags?.["encryption-key-file"];
   return shell(["ostraka", "backup", "create", data.backups?.directory ?? "DIR",
-    "--endpoint", endpoint, ...isFull ? ["--full"] : []]);
+    "--endpoint", `${usesTls ? "rediss://" : ""}${host}:${port}`,
+    ...keyFile ? ["--encryption-key-file", keyFile] : [], ...isFull ? ["--full"] : []]);
 }
 
 export function backUp() {

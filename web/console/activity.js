@@ -5,9 +5,11 @@ import {messageOf, redis, session} from "./api.js";
 import {
   badge, button, card, commandLine, failure, h, note, row, show, spread, stack, table,
 } from "./dom.js";
-import {bytes, duration, time} from "./format.js";
+import {bytes, duration, plural, time} from "./format.js";
 import {listOf, textOf} from "./resp.js";
 import {absence, data} from "./state.js";
+
+const POINTS_MAX = 200;
 
 /** @param {number} limit */
 export function eventTable(limit) {
@@ -48,6 +50,7 @@ function backupCards({directory, state, started_ms, output, points, list_error})
         "any machine:"), commandLine(backupCommand(false)))];
   }
   const tone = state === "running" ? "moving" : state === "done" ? "ok" : "critical";
+  const older = (points?.length ?? 0) - POINTS_MAX;
   return [
     state !== "idle" && card(
       row(h("h2", {}, "Latest backup"), badge(state ?? "", tone),
@@ -56,10 +59,12 @@ function backupCards({directory, state, started_ms, output, points, list_error})
       h("pre", {id: "backup-output"}, output)),
     card(`Restore points in ${directory} on ${session?.node}`,
       table(["Point", "Time", "Kind", "Size", "Problem"],
-        (points ?? []).toReversed().slice(0, 200).map((point) => [point.point, time(point.time_ms),
+        (points ?? []).toReversed().slice(0, POINTS_MAX).map((point) => [
+          point.point, time(point.time_ms),
           point.stands_on ? `incremental, after ${point.stands_on}` : point.time_ms ? "full" : "",
           bytes(point.bytes), point.trouble]),
-        points ? "There is no completed backup." : list_error ?? "Loading…")),
+        points ? "There is no completed backup." : list_error ?? "Loading…"),
+      older > 0 && note(`"ostraka backup list" shows ${plural(older, "older restore point")}.`)),
   ];
 }
 
@@ -70,5 +75,5 @@ export function backupsPage() {
     spread(h("h1", {}, "Backups"), !!data.backups?.directory &&
       button("Back up", backUp, {class: "primary", disabled: data.backups.state === "running"})),
     data.backups ? backupCards(data.backups) : note(absence("backups")));
-  return {root, update, sources: ["backups"]};
+  return {root, update, sources: ["backups", "flags"]};
 }

@@ -9,9 +9,26 @@ import {absence, data} from "./state.js";
 
 const CARDS_MAX = 50;
 
+/** Eviction qualifies the guarantees. @param {import("./state.js").SizeLimit} limit */
+function limitText({maxmemory, maxmemory_policy: policy}) {
+  return `${bytes(maxmemory)}; above it, ` +
+    (policy === "noeviction" ? "writes are refused" : `keys are evicted (${policy})`);
+}
+
+function unshardedCard() {
+  const sharded = new Set(data.directory?.keyspaces.map((keyspace) => keyspace.database));
+  const limits = data.directory?.limits.filter(({database}) => !sharded.has(database)) ?? [];
+  return card(spread(h("h2", {}, "Databases 0 to 15"), h("a", {href: "#keys/0"}, "Browse keys")),
+    note("Unless they are listed above, they are in the meta shard. A write is acknowledged " +
+      "when it is on the disks of a majority of the voters, and reads are linearizable."),
+    limits.length > 0 &&
+      facts(limits.map((limit) => [`Size limit of database ${limit.database}`, limitText(limit)])));
+}
+
 /** @param {import("./state.js").Keyspace} keyspace */
 function keyspaceCard(keyspace) {
   const {name, promises, move, shards} = keyspace;
+  const limit = data.directory?.limits.find(({database}) => database === keyspace.database);
   return card(
     spread(
       row(h("h2", {}, name), badge(keyspace.api ?? `database ${keyspace.database}`),
@@ -25,7 +42,8 @@ function keyspaceCard(keyspace) {
         h("a", {href: `#shards/keyspace=${name}`}, plural(shards, "shard"))],
       !keyspace.api && h("a", {href: `#keys/${keyspace.database}`}, "Browse keys"))),
     facts([["Writes", promises.write], ["Reads", promises.read],
-      ["Data loss", promises.loss], ["Outage", promises.outage]]));
+      ["Data loss", promises.loss], ["Outage", promises.outage],
+      ["Size limit", limit && limitText(limit)]]));
 }
 
 /** @returns {import("./state.js").Page} */
@@ -38,9 +56,7 @@ export function keyspacesPage() {
       found.slice(0, CARDS_MAX).map(keyspaceCard),
       found.length > CARDS_MAX &&
         note(`Use the filter to see ${plural(found.length - CARDS_MAX, "more keyspace")}.`),
-      card(spread(h("h2", {}, "Databases 0 to 15"), h("a", {href: "#keys/0"}, "Browse keys")),
-        note("Unless they are listed above, they are in the meta shard. A write is acknowledged " +
-          "when it is on the disks of a majority of the voters, and reads are linearizable.")));
+      unshardedCard());
   }
   const create = button("Create keyspace", createKeyspace, {class: "primary"});
   return {root: stack(spread(h("h1", {}, "Keyspaces"), row(filter, create)), cards), update};

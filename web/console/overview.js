@@ -4,10 +4,12 @@ import {eventTable} from "./activity.js";
 import {session} from "./api.js";
 import {chart} from "./charts.js";
 import {card, commandLine, h, note, show, stack, table} from "./dom.js";
-import {bytes, count, duration, groupBy, sum} from "./format.js";
+import {bytes, count, duration, groupBy, plural, sum} from "./format.js";
 import {health} from "./health.js";
 import {zoneOf} from "./nodes.js";
 import {data, history, members} from "./state.js";
+
+const ZONES_MAX = 10;
 
 /** @param {string} label @param {string} value @param {string} href */
 function stat(label, value, href) {
@@ -40,11 +42,15 @@ function charts() {
 }
 
 function zones() {
+  // Zones with an unreachable node come first, so that the limit does not hide them.
+  const all = Array.from(groupBy(members().sort((a, b) => +a.reachable - +b.reachable), zoneOf));
   return card("Zones", table(["Zone", "Nodes up", "Replicas", "Leaders", "Operations/s"],
-    Array.from(groupBy(members(), zoneOf), ([zone, nodes]) => [zone, upOf(nodes),
+    all.slice(0, ZONES_MAX).map(([zone, nodes]) => [zone, upOf(nodes),
       ...[sum(nodes, (n) => n.copies), sum(nodes, (n) => n.leads),
         sum(nodes, (n) => (n.reads ?? 0) + (n.writes ?? 0))]
-        .map((figure) => count(data.placement && figure))]).slice(0, 10)));
+        .map((figure) => count(data.placement && figure))])),
+    all.length > ZONES_MAX &&
+      h("a", {href: "#nodes"}, plural(all.length - ZONES_MAX, "more zone")));
 }
 
 /** @returns {import("./state.js").Page} */

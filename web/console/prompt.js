@@ -1,16 +1,27 @@
 // The command prompt. Each line is one request on a new connection.
 // @ts-check
-import {askToConfirm} from "./actions.js";
+import {askToConfirm, redisCli} from "./actions.js";
 import {messageOf, redis} from "./api.js";
 import {card, form, h, note, stack} from "./dom.js";
-import {shell} from "./format.js";
 import {databaseField} from "./keys.js";
 import {describe, split, textOf} from "./resp.js";
 
 const ENTRIES_MAX = 100;
-const DESTRUCTIVE = ["FLUSHALL", "FLUSHDB", "SWAPDB", "SHUTDOWN"];
-// After MULTI, the next line would run at once, although the user expects it to be queued.
-const NEED_CONNECTION = ["MULTI", "EXEC", "DISCARD", "WATCH", "UNWATCH", "READONLY", "READWRITE"];
+// After MULTI or OSTRAKA.BEGIN, the next line would commit at once, although the user expects it to
+// be part of a transaction.
+const NEED_CONNECTION = ["MULTI", "EXEC", "DISCARD", "WATCH", "UNWATCH", "READONLY", "READWRITE",
+  "ASKING", "OSTRAKA.BEGIN", "OSTRAKA.COMMIT", "OSTRAKA.ROLLBACK", "OSTRAKA.CONSISTENCY",
+  "OSTRAKA.SESSION", "OSTRAKA.LAST"];
+
+/** The commands that need a confirmation, and what they do. @type {[RegExp, string][]} */
+const DESTRUCTIVE = [
+  [/^FLUSHALL\b/i, "It deletes all keys of databases 0 to 15 and of the selected database."],
+  [/^FLUSHDB\b/i, "It deletes all keys of the selected database."],
+  [/^SWAPDB\b/i, "All clients of each database then see the keys of the other."],
+  [/^FUNCTION FLUSH\b/i, "It deletes all function libraries."],
+  [/^SHUTDOWN\b/i, "It stops the node that serves this page."],
+  [/^CONFIG SET (.* )?maxmemory(-policy)? /is, "A size limit can evict keys of the selected " +
+    "database, on all nodes."]];
 
 /** @returns {import("./state.js").Page} */
 export function promptPage() {
@@ -54,9 +65,10 @@ export function promptPage() {
         ([reply]) => print(selects && reply === "PONG" ? "OK" : reply),
         (error) => print(new Error(messageOf(error))));
     };
-    if (!DESTRUCTIVE.includes(name)) return void send();
-    askToConfirm({title: `Run ${name}`, effect: "This cannot be undone.", verb: `Run ${name}`,
-      command: () => shell(["redis-cli", "-n", number, ...words.map(textOf)]), run: send});
+    const effect = DESTRUCTIVE.find(([pattern]) => pattern.test(textOf(words)))?.[1];
+    if (!effect) return void send();
+    askToConfirm({title: `Run ${name} in database ${number}`, effect, verb: `Run ${name}`,
+      command: () => redisCli(["-n", number, ...words.map(textOf)]), run: send});
   }
 
   function submit() {

@@ -95,7 +95,7 @@ export function shardsPage(initialFilter) {
   }
   function update() {
     if (!data.shards) return show(content, note(absence("shards")));
-    const {shards, total} = data.shards;
+    const {shards, total, reason} = data.shards;
     if (shards.length === 0) {
       return show(content, note("There are no sharded keyspaces. Databases 0 to 15 are in the " +
         "meta shard, of which every node has a replica."));
@@ -110,8 +110,9 @@ export function shardsPage(initialFilter) {
     const last = Math.min(first + ROWS, listed.length);
     show(content,
       total !== undefined &&
-        note("The leader does not answer, so this is this node's own copy of " +
-        `the directory, which may be stale (${count(shards.length)} of ${count(total)} shards).`),
+        note(`This node's own copy of the directory is shown (${count(shards.length)} of ` +
+          `${count(total)} shards). It may be stale, and lacks hot keys and moves. ` +
+          `Reason: ${reason}`),
       card(spread(h("h2", {}, "Shards and their leaders, in key order"), legend()),
         keyspaces.slice(0, KEYSPACES_MAX).map(([name, all]) => keyspaceMap(name, all, select)),
         keyspaces.length > KEYSPACES_MAX &&

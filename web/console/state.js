@@ -19,6 +19,7 @@ import {parseMetrics, percentile} from "./metrics.js";
  *   replicas: number, shards: number, led: number, bytes: number, operations: number, api?: string,
  *   mode?: string, promises: Record<string, string>,
  *   move?: {to: string, step: string, keys: number}}} Keyspace
+ * @typedef {{database: number, maxmemory: number, maxmemory_policy: string}} SizeLimit
  * @typedef {{site: string, state: string, lag_ms: number | null, conflicts: number | null,
  *   error: string | null}} Link
  * @typedef {{point: number, time_ms?: number, stands_on?: number | null, bytes?: number,
@@ -32,8 +33,10 @@ import {parseMetrics, percentile} from "./metrics.js";
  *   unfinished_restore?: boolean}} [status]
  * @property {{nodes: Placement[], without_leader: number, under_replicated: number,
  *   short_of_backups: number, copying: number, shortcomings: string[]}} [placement]
- * @property {{keyspaces: Keyspace[], nodes: Placement[]}} [directory]
- * @property {{shards: Shard[], total?: number}} [shards] `total`: from the node's own copy.
+ * @property {{keyspaces: Keyspace[], nodes: Placement[], limits: SizeLimit[]}} [directory]
+ * @property {{shards: Shard[], total?: number, reason?: string}} [shards] `total` and `reason`:
+ *   the list is the node's own copy, and why.
+ * @property {{"encryption-key-file"?: string}} [flags]
  * @property {{events: {time_ms: number, kind: string, text: string, warning: boolean}[]}} [events]
  * @property {{role: string, paired: boolean, state: string, peer: string[], mode: string,
  *   lag_ms: number | null, error: string | null}} [standby]
@@ -63,6 +66,9 @@ export const errors = {};
 /** @type {Record<"throughput" | "local" | "latency" | "disk", Sample[]>} */
 export const history = {throughput: [], local: [], latency: [], disk: []};
 
+/** @param {string} reason */
+const localShards = async (reason) => ({...await json("admin/console/shards"), reason});
+
 /** @type {Record<Source, () => Promise<any>>} */
 const LOADERS = {
   status: () => json("status"),
@@ -73,8 +79,9 @@ const LOADERS = {
   sites: () => json("admin/sites"),
   events: () => json("admin/events"),
   backups: () => json("admin/backups"),
-  shards: () => data.status?.leader === null ? json("admin/console/shards") :
-    json("admin/shards").catch(() => json("admin/console/shards")),
+  flags: () => json("admin/flags"),
+  shards: () => data.status?.leader === null ? localShards("the cluster has no leader") :
+    json("admin/shards").catch((error) => localShards(messageOf(error))),
 };
 
 /** When each source is due; Infinity while a request runs. @type {Map<Source, number>} */
