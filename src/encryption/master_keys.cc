@@ -1,6 +1,7 @@
 #include "encryption/master_keys.h"
 
 #include "base/bytes.h"
+#include "base/text_encoding.h"
 #include "encryption/internal/ciphers.h"
 
 #include <fmt/format.h>
@@ -13,7 +14,7 @@ namespace ostraka::encryption {
 namespace {
 
 std::string_view trimmed(std::string_view line) {
-  constexpr std::string_view kSpace = " \t\r";
+  constexpr std::string_view kSpace = " \t";
   line.remove_prefix(std::min(line.find_first_not_of(kSpace), line.size()));
   return line.substr(0, line.find_last_not_of(kSpace) + 1);
 }
@@ -55,11 +56,14 @@ Key generate_key() {
 }
 
 base::Result<MasterKeys> parse_master_keys(std::string_view text) {
+  // What cannot be converted, such as a key in binary, gets the error that describes the format.
+  const std::string decoded = base::to_utf8(text).value_or(std::string(text));
+  text = decoded;
   MasterKeys masters;
   for (std::size_t number = 1; !text.empty(); ++number) {
-    const std::size_t end = std::min(text.find('\n'), text.size());
+    const std::size_t end = std::min(text.find_first_of("\r\n"), text.size());
     const std::string_view line = trimmed(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
+    text.remove_prefix(std::min(end + (text.substr(end).starts_with("\r\n") ? 2 : 1), text.size()));
     if (line.empty() || line.starts_with('#')) {
       continue;
     }

@@ -145,6 +145,29 @@ def check_files_and_refusals():
         check_engine_log(node)
 
 
+def check_saved_key_files(node):
+    """As editors and Windows shells save the file."""
+    text, saved = node.key_file.read_text(), node.key_file.with_name("saved.key")
+    for encoding, newline in (("utf-8-sig", "\r\n"), ("utf-16", "\r\n"), ("utf-8", "\r")):
+        saved.write_bytes(text.replace("\n", newline).encode(encoding))
+        key("status", saved, node.folder, says=["(current)"])
+        saved.write_bytes((text + "oops").replace("\n", newline).encode(encoding))
+        key("status", saved, node.folder, code=USAGE, says=["line 4 is not a key"])
+
+
+def check_rewrap_as_root(node):
+    if os.geteuid() != 0:
+        print("the owner after 'key rewrap' is not checked: that needs root")
+        return
+    os.chown(node.folder / "KEYRING", 12345, 12346)
+    (node.folder / "LOCK").unlink()
+    key("rotate", node.key_file)
+    key("rewrap", node.key_file, node.folder, says=["switched"])
+    for name in ("KEYRING", "LOCK"):
+        found = (node.folder / name).stat()
+        assert (found.st_uid, found.st_gid) == (12345, 12346), (name, found)
+
+
 def check_rotation():
     with Cluster(1) as cluster:
         node, expected = cluster.nodes[0], {}
@@ -178,6 +201,8 @@ def check_rotation():
         write(node, expected, "last")
         key("retire", node.key_file, node.folder, "--yes", says=["(old)", "(current)"])
         node.kill()
+        check_saved_key_files(node)
+        check_rewrap_as_root(node)
         node.start()
         check_values(node, expected)
         assert not with_plaintext(node.folder), with_plaintext(node.folder)

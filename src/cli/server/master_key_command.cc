@@ -7,8 +7,12 @@
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
+#include <cerrno>
 #include <cstdio>
+#include <cstring>
 #include <filesystem>
 #include <string>
 #include <utility>
@@ -28,6 +32,26 @@ base::Result<encryption::Directory> open_with_keys(const std::string& path,
                                                    const MasterKeys& masters, Access access) {
   OSTRAKA_ASSIGN(auto stored, file::open_file_system(path));
   return encryption::open_directory(std::move(stored), masters, std::nullopt, access);
+}
+
+// Returns whether the master key has changed. Files that root creates are given to the owner of the
+// old keyring, because the server could not open them otherwise.
+base::Result<bool> rewrap_directory(const std::string& path, const MasterKeys& masters) {
+  const std::string keyring = fmt::format("{}/{}", path, encryption::kKeyringName);
+  struct stat old{};
+  const bool is_foreign = ::geteuid() == 0 && ::stat(keyring.c_str(), &old) == 0 && old.st_uid != 0;
+  const auto directory = open_with_keys(path, masters, Access::write);
+  base::Result<bool> rotated = directory.has_value()
+                                   ? directory->keyring->rotate(*directory->files, masters)
+                                   : std::unexpected(directory.error());
+  for (const std::string& file : {keyring, path + "/LOCK"}) {
+    if (is_foreign && ::lchown(file.c_str(), old.st_uid, old.st_gid) != 0 && rotated.has_value()) {
+      return base::fail(base::ErrorCode::io_error,
+                        fmt::format("cannot give {} back to user {}: {}", file, old.st_uid,
+                                    std::strerror(errno)));
+    }
+  }
+  return rotated;
 }
 
 // Prints the keys of a directory, and returns whether the current master key protects it.
@@ -182,10 +206,7 @@ class MasterKeyCommand final : public Command {
   [[nodiscard]] int rewrap(const MasterKeys& masters) const {
     int code = kExitOk;
     for (const std::string& path : directories_) {
-      const auto directory = open_with_keys(path, masters, Access::write);
-      const base::Result<bool> rotated =
-          directory.has_value() ? directory->keyring->rotate(*directory->files, masters)
-                                : std::unexpected(directory.error());
+      const base::Result<bool> rotated = rewrap_directory(path, masters);
       if (rotated.has_value()) {
         fmt::print("{}: {} master key {}\n", path, *rotated ? "switched to" : "already uses",
                    current_id(masters));
