@@ -75,6 +75,20 @@ def check_rsa_ca(folder):
     assert verifies(folder, "n1.crt")
 
 
+def check_saved_ca(folder, saved):
+    """As editors, Windows shells and pasting leave the CA's files."""
+    saved.mkdir()
+    for number, (encoding, newline) in enumerate((("utf-16", "\r\n"), ("utf-8", "\r"),
+                                                  ("utf-8-sig", "\n\n  "))):
+        for name in ("ca.crt", "ca.key"):
+            text = (folder / name).read_text()
+            (saved / name).write_bytes(text.replace("\n", newline).encode(encoding))
+        cert(saved, "client", f"c{number}")
+        assert verifies(folder, f"{saved}/c{number}.crt")
+    (saved / "ca.crt").write_bytes(ssl.PEM_cert_to_DER_cert((folder / "ca.crt").read_text()))
+    assert "ca.crt is not in PEM format" in cert(saved, "client", "der", code=USAGE)
+
+
 def check_clients(node, folder):
     """Returns the tools that are not installed."""
     https, etcd = free_ports(2)
@@ -110,6 +124,7 @@ def main():
         check_contents(folder)
         check_refusals(folder)
         check_rsa_ca(folder.with_name("rsa"))
+        check_saved_ca(folder, folder.with_name("saved"))
         missing = check_clients(cluster.nodes[0], folder)
     if missing:
         skip(f"the rest passed, but these are not installed: {', '.join(missing)}")

@@ -56,6 +56,10 @@ def main():
         assert tool(first, "revocation", "delete", "n3").returncode == FAILED
         assert fingerprint(own) in order(first, "revocation", "delete", "n2")
         join(third, first, own, authority)
+        remove(third, first)
+        as_openssl_prints = bytes.fromhex(fingerprint(own)).hex(":").upper()
+        assert "n3" in order(first, "revocation", "delete", as_openssl_prints)
+        join(third, first, own, authority)
 
         order(first, "user", "set", "app", "on", ">pw")
         third.kill()

@@ -6,10 +6,28 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
+#include <cctype>
 #include <string>
 
 namespace ostraka::cli {
 namespace {
+
+constexpr const char* kRevocationExitCodes =
+    "Exit codes: 0 success, 1 rejected or not found, 2 invalid flags, 3 no server or leader,\n"
+    "4 outcome unknown.\n";
+
+// OpenSSL and browsers print a fingerprint in capitals and with colons. A name stays unchanged.
+std::string as_stored(const std::string& name) {
+  constexpr std::size_t kDigits = 64;
+  std::string digits = name;
+  std::erase(digits, ':');
+  std::ranges::transform(digits, digits.begin(),
+                         [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+  const bool is_fingerprint =
+      digits.size() == kDigits && digits.find_first_not_of("0123456789abcdef") == std::string::npos;
+  return is_fingerprint ? digits : name;
+}
 
 class RevocationCommand final : public Command {
  public:
@@ -23,21 +41,22 @@ class RevocationCommand final : public Command {
         ->required();
     endpoint_.declare(*list);
     endpoint_.declare(*delete_);
-    list->footer("Example: ostraka revocation list");
-    delete_->footer("Example: ostraka revocation delete n3");
-    app->footer(
+    list->footer(fmt::format("{}Example: ostraka revocation list", kRevocationExitCodes));
+    delete_->footer(fmt::format("{}Example: ostraka revocation delete n3", kRevocationExitCodes));
+    app->footer(fmt::format(
         "With --peer-tls, removing a member revokes its certificates, unless another member uses\n"
         "them.\n"
-        "Exit codes: 0 success, 1 rejected, 3 no server or leader, 4 outcome unknown.\n"
-        "Example: ostraka revocation list");
+        "{}Example: ostraka revocation list",
+        kRevocationExitCodes));
     return app;
   }
 
   int run() override {
     client::HttpCall call{.path = "/admin/revocations"};
     if (delete_->parsed()) {
-      call = {
-          .method = "POST", .path = "/admin/revocation/delete", .body = to_body({{"name", name_}})};
+      call = {.method = "POST",
+              .path = "/admin/revocation/delete",
+              .body = to_body({{"name", as_stored(name_)}})};
     }
     nlohmann::ordered_json answer;
     const int code = ask(endpoint_, call, answer);

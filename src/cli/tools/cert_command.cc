@@ -1,4 +1,5 @@
 // The subcommand `cert`: creates a CA, and certificates for nodes and clients.
+#include "base/text_encoding.h"
 #include "cli/commands.h"
 #include "cli/tools/exclusive_file.h"
 #include "console/printable.h"
@@ -14,6 +15,7 @@
 #include <cstring>
 #include <fstream>
 #include <string>
+#include <string_view>
 
 namespace ostraka::cli {
 namespace {
@@ -21,6 +23,7 @@ namespace {
 constexpr const char* kCertHelp =
     "No file is ever overwritten, and keys get the mode 0600. Keep ca.key off the nodes: whoever\n"
     "has it can add a node to the cluster.\n"
+    "Exit codes: 0 success, 1 a file exists or cannot be written, 2 invalid flags or CA files.\n"
     "Examples:\n"
     "  ostraka cert ca --dir certs\n"
     "  ostraka cert node n1 --dir certs --host 10.0.0.1 db1.example.com\n"
@@ -36,18 +39,35 @@ bool is_certificate_name(const std::string& name) {
          std::ranges::all_of(name, is_allowed);
 }
 
+// OpenSSL rejects the indentation, blank lines and line endings that pasting can add to PEM.
+std::string without_layout(std::string_view text) {
+  std::string lines;
+  for (std::size_t at = text.find_first_not_of(" \t\r\n"); at != std::string_view::npos;) {
+    const std::size_t end = std::min(text.find_first_of("\r\n", at), text.size());
+    lines.append(text.substr(at, end - at)).push_back('\n');
+    at = text.find_first_not_of(" \t\r\n", end);
+  }
+  return lines;
+}
+
 base::Result<std::string> read_ca_file(const std::string& path) {
   constexpr std::streamsize kBytesMax = 1 << 20;
   std::ifstream file(path, std::ios::binary);
   if (!file) {
+    const int error = errno;
     return base::fail(base::ErrorCode::invalid_argument,
-                      fmt::format("cannot read {}: {}; 'ostraka cert ca' creates the CA", path,
-                                  std::strerror(errno)));
+                      fmt::format("cannot read {}: {}{}", path, std::strerror(error),
+                                  error == ENOENT ? "; 'ostraka cert ca' creates the CA" : ""));
   }
   std::string text(kBytesMax, '\0');
   file.read(text.data(), kBytesMax);
   text.resize(static_cast<std::size_t>(file.gcount()));
-  return text;
+  std::string pem = without_layout(base::to_utf8(text).value_or(text));
+  if (!pem.contains("-----BEGIN ")) {
+    return base::fail(base::ErrorCode::invalid_argument,
+                      path + " is not in PEM format: it has no line that starts with -----BEGIN");
+  }
+  return pem;
 }
 
 class CertCommand final : public Command {

@@ -6,6 +6,7 @@
 
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
 
 namespace ostraka::cli {
 namespace {
@@ -26,6 +27,17 @@ int fill_new_file(int descriptor, base::ByteView content, mode_t mode) {
   return ::fsync(descriptor) == 0 ? 0 : errno;
 }
 
+// Without it, a power cut can lose the file's name. A directory that only allows writing cannot be
+// synced, which is no reason to fail.
+void sync_parent_of(const std::filesystem::path& path) {
+  const int parent = ::open(path.has_parent_path() ? path.parent_path().c_str() : ".",
+                            O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (parent >= 0) {
+    ::fsync(parent);
+    ::close(parent);
+  }
+}
+
 }  // namespace
 
 base::Status write_new_file(const std::string& path, base::ByteView content, mode_t mode) {
@@ -37,6 +49,7 @@ base::Status write_new_file(const std::string& path, base::ByteView content, mod
       error = errno;
     }
     if (error == 0) {
+      sync_parent_of(path);
       return {};
     }
     ::unlink(path.c_str());
