@@ -62,8 +62,8 @@ _ostraka() {
     'user list') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
     'user set') words='--cacert --cert --endpoint --help --json --key --new-password-file --password --password-file --tls --user' ;;
     'user delete') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
-    'user export') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
-    'user import') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
+    'user export') words='--cacert --cert --endpoint --help --json --key --output --password --password-file --tls --user' ;;
+    'user import') words='--allow-nopass --cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
     'revocation') words='--help delete list' ;;
     'revocation list') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
     'revocation delete') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;

@@ -1,11 +1,14 @@
 #include "admin/user_routes.h"
 
+#include "cluster/json_text.h"
 #include "gateway/auth/user_changes.h"
 #include "gateway/resp/acl/command_catalog.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
 #include <array>
 #include <string>
 #include <utility>
@@ -15,6 +18,11 @@ namespace ostraka::admin {
 namespace {
 
 using Json = nlohmann::ordered_json;
+
+struct UserChange {
+  std::string lines;
+  Json answer = Json::object();  // without the number of deleted users
+};
 
 std::unexpected<base::Error> body_error(const char* expected) {
   return base::fail(base::ErrorCode::invalid_argument,
@@ -29,7 +37,7 @@ base::Result<std::string> string_field(const Json& body, const char* key) {
   return at->get<std::string>();
 }
 
-base::Result<std::string> set_change(const Json& body) {
+base::Result<UserChange> set_change(const Json& body) {
   OSTRAKA_ASSIGN(const std::string name, string_field(body, "name"));
   const auto given = body.find("rules");
   if (given == body.end() || !given->is_array()) {
@@ -42,17 +50,48 @@ base::Result<std::string> set_change(const Json& body) {
     }
     rules.emplace_back(rule.get_ref<const std::string&>());
   }
-  return gateway::auth::change_to_set(name, rules);
+  OSTRAKA_ASSIGN(std::string lines, gateway::auth::change_to_set(name, rules));
+  return UserChange{.lines = std::move(lines)};
 }
 
-base::Result<std::string> delete_change(const Json& body) {
+base::Result<UserChange> delete_change(const Json& body) {
   OSTRAKA_ASSIGN(const std::string name, string_field(body, "name"));
-  return gateway::auth::change_to_delete(std::array{base::ByteView(name)});
+  const std::array names{base::ByteView(name)};
+  OSTRAKA_ASSIGN(std::string lines, gateway::auth::change_to_delete(names));
+  return UserChange{.lines = std::move(lines)};
 }
 
-base::Result<std::string> import_change(const Json& body) {
+base::Result<UserChange> import_change(const Json& body) {
   OSTRAKA_ASSIGN(const std::string text, string_field(body, "acl_file"));
-  return gateway::auth::change_to_import(gateway::resp::command_catalog(), text);
+  const gateway::auth::CommandCatalog& catalog = gateway::resp::command_catalog();
+  OSTRAKA_ASSIGN(std::string lines, gateway::auth::change_to_import(catalog, text));
+  // A failed export leaves such a file.
+  if (lines.empty()) {
+    return base::fail(base::ErrorCode::invalid_argument, "the file defines no user");
+  }
+  gateway::auth::Users users(catalog);
+  OSTRAKA_TRY(users.load(text));
+  std::vector<std::string> open;
+  Json ignored = Json::array();
+  for (const auto& [name, user] : users.all()) {
+    if (user->is_from_file && user->is_on && user->no_password) {
+      open.push_back(name);
+    }
+    for (const std::string& rule : gateway::auth::unknown_rules_of(catalog, *user)) {
+      ignored.push_back({{"name", name}, {"rule", rule}});
+    }
+  }
+  // Redis saves "user default on nopass" unless told otherwise, which would lift the nodes'
+  // password.
+  if (!open.empty() && body.value("allow_nopass", Json()) != true) {
+    return base::fail(
+        base::ErrorCode::invalid_argument,
+        fmt::format("anyone could log in as {} (nopass), even if the nodes have a "
+                    "password: set a password, remove the line, or use --allow-nopass",
+                    fmt::join(open, ", ")));
+  }
+  Json answer{{"imported", std::ranges::count(lines, '\n')}, {"ignored_rules", std::move(ignored)}};
+  return UserChange{.lines = std::move(lines), .answer = std::move(answer)};
 }
 
 // Values nested more deeply than the rules are dropped, so that nothing recurses into them.
@@ -65,25 +104,26 @@ Json parse_user_request(std::string_view body) {
 }  // namespace
 
 void add_user_routes(gateway::http::Server& server, const HttpAccess& access) {
-  using ChangeOf = base::Result<std::string> (*)(const Json&);
+  using ChangeOf = base::Result<UserChange> (*)(const Json&);
   const auto add = [&](const char* path, ChangeOf change_of) {
     auto handler = [&store = access.parts().store, change_of](const gateway::http::Request& request,
                                                               gateway::http::Responder responder,
                                                               const Caller& /*caller*/) {
-      base::Result<std::string> change = change_of(parse_user_request(request.body));
+      base::Result<UserChange> change = change_of(parse_user_request(request.body));
       if (!change.has_value()) {
         respond_error(responder, change.error());
         return;
       }
-      store.change(*std::move(change),
-                   [to = std::move(responder)](const base::Result<std::size_t>& deleted) mutable {
-                     if (deleted.has_value()) {
-                       to.respond({.content_type = "application/json",
-                                   .body = fmt::format("{{\"deleted\":{}}}\n", *deleted)});
-                     } else {
-                       respond_error(to, deleted.error());
-                     }
-                   });
+      store.change(std::move(change->lines), [to = std::move(responder),
+                                              answer = std::move(change->answer)](
+                                                 const base::Result<std::size_t>& deleted) mutable {
+        if (deleted.has_value()) {
+          answer["deleted"] = *deleted;
+          to.respond({.content_type = "application/json", .body = cluster::to_text(answer) + "\n"});
+        } else {
+          respond_error(to, deleted.error());
+        }
+      });
     };
     server.route("POST", path, access.guard(Role::admin, std::move(handler)));
   };

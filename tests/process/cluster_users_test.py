@@ -11,7 +11,7 @@ import signal
 
 from etcd_client import EtcdError, Gateway
 from harness import Cluster, Redis, free_ports, wait_until
-from program import FAILED, order, tool
+from program import FAILED, USAGE, order, tool
 
 PASSWORDS = {"ada": "admin-secret", "vic": "viewer-secret", "app": "app-secret"}
 ADA = ("--user", "ada", "--password", PASSWORDS["ada"])
@@ -69,6 +69,39 @@ def check_export_and_import(node, folder):
     assert "vic" not in order(node, "user", "list", *ADA)
     order(node, "user", "import", folder / "users.acl", *ADA)
     assert order(node, "user", "export", *ADA) == exported
+
+
+def check_export_file(node, folder):
+    words = ("user", "export", "--output", folder / "export.acl", *ADA)
+    assert "wrote 3 users" in order(node, *words)
+    assert (folder / "export.acl").stat().st_mode & 0o777 == 0o600
+    assert (folder / "export.acl").read_text() == order(node, "user", "export", *ADA)
+    assert tool(node, *words).returncode == FAILED
+
+
+def check_doubtful_imports(node, folder):
+    def imported(content, *flags, code=0):
+        (folder / "in.acl").write_bytes(content)
+        done = tool(node, "user", "import", folder / "in.acl", *flags, *ADA)
+        assert done.returncode == code, done
+        return done.stdout + done.stderr
+
+    assert "no user" in imported(b"# user default on\n", code=FAILED)
+    assert "line 2 is not UTF-8" in imported(b"\r\nuser b >caf\xe9", code=USAGE)
+    assert "line 3" in imported(b"# caf\xe9\r\n\ruser b +@nonsense", code=FAILED)
+    said = imported(b"# caf\xe9\nuser b +@all -flushal\n")
+    assert "imported 1 user " in said and "'-flushal' has no effect" in said, said
+    from_redis = b"user default on nopass sanitize-payload ~* &* +@all\n"
+    assert "log in as default" in imported(from_redis, code=FAILED)
+    assert "user default" not in order(node, "user", "export", *ADA)
+    imported(from_redis, "--allow-nopass")
+    assert "user default on nopass" in order(node, "user", "export", *ADA)
+    initial = "user default on requirepass ~* &* +@all\n"
+    imported(initial.encode())
+    assert initial in order(node, "user", "export", *ADA)
+    (folder / "pw").write_text("padded \n")
+    done = tool(node, "user", "set", "b", "--new-password-file", folder / "pw", *ADA)
+    assert done.returncode == 0 and "white space" in done.stderr, done
 
 
 def check_keyspaces(node, shop_port, other_port):
@@ -144,6 +177,8 @@ def main():
         cluster.wait_for_leader()
         check_roles(first, second, folder)
         check_export_and_import(second, folder)
+        check_export_file(second, folder)
+        check_doubtful_imports(second, folder)
         check_keyspaces(first, shop, other)
         use_etcd(etcd)
         for node in cluster.nodes:

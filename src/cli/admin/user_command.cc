@@ -2,6 +2,7 @@
 #include "base/text_encoding.h"
 #include "cli/admin/admin_client.h"
 #include "cli/commands.h"
+#include "cli/tools/exclusive_file.h"
 #include "console/printable.h"
 #include "server/secrets.h"
 
@@ -9,9 +10,13 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
+#include <cerrno>
 #include <cstdio>
+#include <cstring>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace ostraka::cli {
@@ -20,29 +25,68 @@ namespace {
 // With JSON's escapes, the request must stay below the HTTP server's limit of 1 MB.
 constexpr std::size_t kImportedBytesMax = std::size_t{768} << 10;
 
+std::string user_footer(std::string_view text, std::string_view example) {
+  return fmt::format(
+      "{}Exit codes: 0 success, 1 rejected or failed, 2 invalid flags or unreadable file, 3 no "
+      "server\n"
+      "or leader, 4 outcome unknown.\n"
+      "Example: ostraka user {}",
+      text, example);
+}
+
+void print_user_warning(const std::string& text) {
+  print_error("warning: " + console::printable(text));
+}
+
+// to_body() replaces other bytes, which would change a password or a pattern.
+bool survives_encoding(const nlohmann::ordered_json& value) {
+  return nlohmann::ordered_json::parse(to_body(value), nullptr, /*allow_exceptions=*/false) ==
+         value;
+}
+
+// Comments may be in any encoding, as in the file of --aclfile.
+base::Result<std::string> without_comments(std::string_view text) {
+  std::string lines;
+  for (std::size_t number = 1; !text.empty(); ++number) {
+    const std::string line(text.substr(0, text.find_first_of("\r\n")));
+    text.remove_prefix(line.size());
+    text.remove_prefix(text.starts_with("\r\n") ? 2 : std::min<std::size_t>(text.size(), 1));
+    const std::size_t first = line.find_first_not_of(" \t");
+    if (first != std::string::npos && line[first] != '#') {
+      if (!survives_encoding(line)) {
+        return base::fail(base::ErrorCode::invalid_argument,
+                          fmt::format("line {} is not UTF-8; save the file as UTF-8", number));
+      }
+      lines += line;
+    }
+    lines += '\n';  // so that the node's errors have the file's line numbers
+  }
+  return lines;
+}
+
 base::Result<std::string> read_acl_file(const std::string& path) {
+  std::string bytes(kImportedBytesMax + 1, '\0');
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(std::fopen(path.c_str(), "rb"),
                                                              &std::fclose);
-  std::string bytes(kImportedBytesMax + 1, '\0');
   bytes.resize(file == nullptr ? 0 : std::fread(bytes.data(), 1, bytes.size(), file.get()));
   if (file == nullptr || std::ferror(file.get()) != 0) {
-    return base::fail(base::ErrorCode::invalid_argument, "cannot be read");
+    return base::fail(base::ErrorCode::invalid_argument,
+                      fmt::format("cannot be read: {}", std::strerror(errno)));
   }
   if (bytes.size() > kImportedBytesMax) {
     return base::fail(base::ErrorCode::invalid_argument,
                       fmt::format("is longer than {} KB", kImportedBytesMax >> 10));
   }
-  return base::to_utf8(bytes);
+  OSTRAKA_ASSIGN(const std::string text, base::to_utf8(bytes));
+  return without_comments(text);
 }
 
-// to_body() would replace other bytes, and so change a password or a pattern.
 base::Result<std::string> exact_body(const nlohmann::ordered_json& body) {
-  std::string text = to_body(body);
-  if (nlohmann::ordered_json::parse(text, nullptr, /*allow_exceptions=*/false) != body) {
+  if (!survives_encoding(body)) {
     return base::fail(base::ErrorCode::invalid_argument,
                       "names, rules and passwords must be UTF-8");
   }
-  return text;
+  return to_body(body);
 }
 
 class UserCommand final : public Command {
@@ -62,25 +106,28 @@ class UserCommand final : public Command {
     set_->add_option("--new-password-file", password_file_,
                      "File with the user's new password, which replaces its other passwords");
     import_->add_option("file", file_, "ACL file in the Redis format")->required();
+    import_->add_flag("--allow-nopass", allows_nopass_,
+                      "Also import enabled users who need no password");
     for (CLI::App* each : {list_, set_, delete_, export_, import_}) {
       endpoint_.declare(*each);
     }
-    list_->footer("Example: ostraka user list");
-    set_->footer(
+    export_
+        ->add_option("--output", output_,
+                     "Write a new file that only its owner can read (default: standard output)")
+        ->excludes("--json");
+    list_->footer(user_footer("", "list"));
+    set_->footer(user_footer(
         "The rules are those of ACL SETUSER, with keyspace=NAME, db=N and role=viewer|admin.\n"
-        "Example: ostraka user set shop --new-password-file pw -- on '~*' +@all -@admin db=0");
-    delete_->footer("Example: ostraka user delete shop");
-    export_->footer("Example: ostraka user export > users.acl");
-    import_->footer(
-        "Other users are kept. If one line is invalid, nothing changes.\n"
-        "Example: ostraka user import users.acl");
-    app->footer(
+        "A new user cannot log in without the rule 'on'.\n",
+        "set shop --new-password-file pw -- on '~*' +@all -@admin db=0"));
+    delete_->footer(user_footer("", "delete shop"));
+    export_->footer(user_footer("", "export --output users.acl"));
+    import_->footer(user_footer("Other users are kept. If one line is invalid, nothing changes.\n",
+                                "import users.acl"));
+    app->footer(user_footer(
         "Nodes with --aclfile ignore these users. Backups and standby clusters do not include\n"
-        "them: use export and import.\n"
-        "Exit codes: 0 success, 1 rejected, 3 no server or leader, 4 outcome unknown.\n"
-        "Examples:\n"
-        "  ostraka user set ada --new-password-file pw on role=admin\n"
-        "  ostraka user list --user ada --password-file pw");
+        "them: use export and import.\n",
+        "set ada --new-password-file pw on role=admin"));
     return app;
   }
 
@@ -98,11 +145,30 @@ class UserCommand final : public Command {
       print_error(fmt::format("no user is named '{}'", console::printable(name_)));
       return kExitFailed;
     }
+    if (export_->count("--output") != 0) {
+      return save(cell(answer, "acl_file"));
+    }
+    for (const auto& each : answer.value("ignored_rules", nlohmann::ordered_json::array())) {
+      print_user_warning(
+          fmt::format("user {}: the rule '{}' has no effect, because its name is unknown",
+                      cell(each, "name"), cell(each, "rule")));
+    }
     print_answer(answer);
     return kExitOk;
   }
 
  private:
+  [[nodiscard]] int save(const std::string& acl_file) const {
+    if (const base::Status saved = write_new_file(output_, acl_file, 0600); !saved.has_value()) {
+      print_error(saved.error().context);
+      return kExitFailed;
+    }
+    const auto users = std::ranges::count(acl_file, '\n');
+    fmt::print("wrote {} user{} to {}\n", users, users == 1 ? "" : "s",
+               console::printable(output_));
+    return kExitOk;
+  }
+
   [[nodiscard]] base::Result<client::HttpCall> make_call() const {
     if (list_->parsed()) {
       return client::HttpCall{.path = "/admin/users"};
@@ -113,6 +179,11 @@ class UserCommand final : public Command {
       if (!password_file_.empty()) {
         OSTRAKA_ASSIGN(const std::string password,
                        server::read_password("new-password-file", password_file_));
+        if (const std::string warning =
+                server::white_space_warning("new-password-file", password_file_, password);
+            !warning.empty()) {
+          print_user_warning(warning);
+        }
         rules.insert(rules.end(), {"resetpass", ">" + password});
       }
       call.path = "/admin/user/set";
@@ -126,7 +197,8 @@ class UserCommand final : public Command {
         return base::fail(text.error().code, fmt::format("{}: {}", file_, text.error().context));
       }
       call.path = "/admin/user/import";
-      OSTRAKA_ASSIGN(call.body, exact_body({{"acl_file", *text}}));
+      OSTRAKA_ASSIGN(call.body,
+                     exact_body({{"acl_file", *text}, {"allow_nopass", allows_nopass_}}));
     }
     return call;
   }
@@ -140,7 +212,9 @@ class UserCommand final : public Command {
     } else if (export_->parsed()) {
       fmt::print("{}", cell(answer, "acl_file"));
     } else if (import_->parsed()) {
-      fmt::print("imported {}\n", console::printable(file_));
+      const std::string users = cell(answer, "imported");
+      fmt::print("imported {} user{} from {}\n", users, users == "1" ? "" : "s",
+                 console::printable(file_));
     } else {
       fmt::print("{} user {}\n", set_->parsed() ? "set" : "deleted", console::printable(name_));
     }
@@ -151,6 +225,8 @@ class UserCommand final : public Command {
   std::vector<std::string> rules_;
   std::string password_file_;
   std::string file_;
+  std::string output_;
+  bool allows_nopass_ = false;
   CLI::App* list_ = nullptr;
   CLI::App* set_ = nullptr;
   CLI::App* delete_ = nullptr;

@@ -98,6 +98,19 @@ base::Status check_user_limits(const UserRules& users) {
   return {};
 }
 
+// Requires a valid ACL file.
+bool defines_default_user(base::ByteView acl_file) {
+  while (!acl_file.empty()) {
+    const base::ByteView line = acl_file.substr(0, acl_file.find_first_of("\r\n"));
+    acl_file.remove_prefix(std::min(line.size() + 1, acl_file.size()));
+    const std::vector<base::ByteView> words = permission_rules(line);
+    if (words.size() >= 2 && !words[0].starts_with('#') && words[1] == kDefaultUser) {
+      return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 base::Result<std::string> change_to_set(base::ByteView name,
@@ -146,8 +159,8 @@ base::Result<std::string> change_to_import(const CommandCatalog& catalog, base::
   for (const auto& [name, user] : read.all()) {
     OSTRAKA_TRY(check_user_name(name));
     // load() adds the initial default user to a file that lacks it.
-    if (const std::string rules = stored_rules_of(*user); rules != kInitialDefaultRules) {
-      lines += fmt::format("put {} {}\n", name, rules);
+    if (name != kDefaultUser || defines_default_user(acl_file)) {
+      lines += fmt::format("put {} {}\n", name, stored_rules_of(*user));
     }
   }
   return lines;
