@@ -29,6 +29,16 @@ def main():
             assert client.insist("GET", "greeting") == b"hello"
         roles = [member["role"] for member in later.listed("members")]
         assert roles == ["voter", "voter", "voter", "learner"], roles
+
+        # The survivor may have the only copy, so it must not be advised to start with no data.
+        for node in (second, third, later):
+            node.kill()
+        third.wipe()
+        start = len(first.output())
+        third.start(wait=False)
+        wait_until(lambda: f"refused by 127.0.0.1:{third.peer}".encode() in first.output(start),
+                   "n1 reaches the empty node")
+        assert b"--join" not in first.output(), first.last_line()
     print("passed")
 
 

@@ -55,11 +55,17 @@ base::ErrorCode code_of(RefuseReason reason) {
 }
 
 // Additional advice for the operator of the refused node.
-const char* advice_for(RefuseReason reason) {
-  return reason == RefuseReason::cluster
-             ? "made or recovered without this node: to enter it, start with --join and an empty "
-               "directory"
-             : "";
+const char* advice_for(RefuseReason reason, model::ClusterId own) {
+  if (reason != RefuseReason::cluster) {
+    return "";
+  }
+  // A node without a cluster may have lost its disk, and the refused node may have the last copy.
+  return own.is_none()
+             ? "or none yet: that node has no data and is discovering its cluster; keep this "
+               "node's "
+               "data"
+             : "made or recovered without this node: to enter it, start with --join and an empty "
+               "directory";
 }
 
 }  // namespace
@@ -396,8 +402,8 @@ base::Status Session::refuse(RefuseReason reason) {
   const std::string text = reason == RefuseReason::version ? version_error() : certificate_error_;
   if (!dialled_) {
     std::string body;
-    codec::encode_refusal({.reason = reason, .text = text.empty() ? advice_for(reason) : text},
-                          body);
+    codec::encode_refusal(
+        {.reason = reason, .text = text.empty() ? advice_for(reason, local_.cluster) : text}, body);
     send_session_frame(SessionFrame::refuse, body);
   }
   return base::fail(
