@@ -1,5 +1,6 @@
 #include "cluster/membership/member_certificates.h"
 
+#include "cluster/membership/members.h"
 #include "replica/membership_target.h"
 
 #include <fmt/format.h>
@@ -21,16 +22,28 @@ const model::Member* member_with_id(const model::Configuration& configuration, m
   return nullptr;
 }
 
-// Identifiers are never reused. A node that lags does not know the newest members.
-bool has_left(const codec::MemberCertificate& certificate, const model::Configuration& committed) {
+// Whether an admitted member has this name, and has not been seen with a certificate yet.
+bool has_unseen_member(const Certificates& known, const std::string& name,
+                       const model::Configuration& committed) {
+  return std::ranges::any_of(all_members(committed), [&](const model::Member& member) {
+    return member.name == name && !member.incarnation.is_none() &&
+           std::ranges::count(known, member.id, &codec::MemberCertificate::node) == 0;
+  });
+}
+
+// Identifiers are never reused. A node that lags does not know the newest members. After a removal
+// the name stays free until its certificates are marked, so an unseen member is a replacement.
+bool has_left(const Certificates& known, const codec::MemberCertificate& certificate,
+              const model::Configuration& committed) {
   return certificate.is_revoked || (certificate.node < replica::next_node_id(committed) &&
-                                    member_with_id(committed, certificate.node) == nullptr);
+                                    member_with_id(committed, certificate.node) == nullptr &&
+                                    !has_unseen_member(known, certificate.name, committed));
 }
 
 bool is_in_use(const Certificates& known, const std::string& fingerprint,
                const model::Configuration& committed) {
   return std::ranges::any_of(known, [&](const codec::MemberCertificate& each) {
-    return each.fingerprint == fingerprint && !has_left(each, committed);
+    return each.fingerprint == fingerprint && !has_left(known, each, committed);
   });
 }
 
@@ -45,7 +58,15 @@ void drop_oldest_beyond(Certificates& known, std::size_t limit, const Predicate&
 
 bool is_revoked(const Certificates& known, const codec::MemberCertificate& certificate,
                 const model::Configuration& committed) {
-  return has_left(certificate, committed) && !is_in_use(known, certificate.fingerprint, committed);
+  return has_left(known, certificate, committed) &&
+         !is_in_use(known, certificate.fingerprint, committed);
+}
+
+bool has_unmarked_revocation(const Certificates& known, const std::string& name,
+                             const model::Configuration& committed) {
+  return std::ranges::any_of(known, [&](const codec::MemberCertificate& each) {
+    return each.name == name && !each.is_revoked && is_revoked(known, each, committed);
+  });
 }
 
 std::string revocation_error(const Certificates& known, const model::Configuration& committed,
@@ -83,10 +104,10 @@ bool update_certificates(Certificates& known, std::span<const codec::MemberCerti
   }
   const Certificates all = next;
   std::erase_if(next, [&](const codec::MemberCertificate& each) {
-    return has_left(each, committed) && is_in_use(all, each.fingerprint, committed);
+    return has_left(all, each, committed) && is_in_use(all, each.fingerprint, committed);
   });
   for (codec::MemberCertificate& each : next) {
-    each.is_revoked = has_left(each, committed);
+    each.is_revoked = has_left(all, each, committed);
   }
   drop_oldest_beyond(next, kRevokedCertificatesMax,
                      [](const auto& each) { return each.is_revoked; });

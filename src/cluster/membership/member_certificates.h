@@ -3,7 +3,8 @@
 //
 // A certificate counts as revoked from the moment that its member's removal is committed, so the
 // removal needs no second step that could fail. A certificate that a current member uses is never
-// revoked. Threads: pure functions.
+// revoked. A member that replaces a lost disk has the certificates of its predecessor until its own
+// is recorded. Threads: pure functions.
 #pragma once
 
 #include "codec/cluster/access.h"
@@ -28,6 +29,11 @@ inline constexpr std::size_t kRevokedCertificatesMax = 2000;
 [[nodiscard]] bool is_revoked(const Certificates& known,
                               const codec::MemberCertificate& certificate,
                               const model::Configuration& committed);
+
+// True from the removal of a member until update_certificates() has marked its certificates. No
+// node may join under its name meanwhile, because it would be taken for a replacement.
+[[nodiscard]] bool has_unmarked_revocation(const Certificates& known, const std::string& name,
+                                           const model::Configuration& committed);
 
 // As peer::Transport::RevocationCheck.
 [[nodiscard]] std::string revocation_error(const Certificates& known,

@@ -307,14 +307,7 @@ void AdminService::on_join(base::ByteView body, const JoinCheck& objection,
                             .text = "request to join"}));
     return;
   }
-  // Until a replacement has connected, its certificate is known only as that of a removed member.
-  // The reply changes nothing for a disk that is admitted, and its connections are still checked.
-  const auto& members = parts_.store.members();
-  const auto known = std::ranges::find(members, request->name, &model::Member::name);
-  const bool is_admitted = request->op == AdminOp::member_replace && known != members.end() &&
-                           known->incarnation == request->incarnation;
-  if (const std::string text = objection(request->name, request->address);
-      !text.empty() && !is_admitted) {
+  if (const std::string text = objection(request->name, request->address); !text.empty()) {
     answer(encode(JoinReply{.error = static_cast<std::uint16_t>(base::ErrorCode::unauthenticated),
                             .text = text}));
     return;

@@ -3,6 +3,7 @@
 #include "admin/api/access_requests.h"
 #include "cluster/json_text.h"
 #include "cluster/membership/member_certificates.h"
+#include "cluster/membership/member_changes.h"
 #include "node/lifecycle/standby_parts.h"
 
 #include <fmt/format.h>
@@ -212,6 +213,18 @@ void AccessSync::change(std::string changes, OnChanged on_changed) {
 std::shared_ptr<const model::Configuration> AccessSync::committed_members() const {
   replica::Replica* const meta_shard = node_.replica();
   return meta_shard == nullptr ? nullptr : meta_shard->state_machine().configuration();
+}
+
+bool AccessSync::is_removal_pending(const std::string& name) const {
+  const auto committed = committed_members();
+  if (committed == nullptr || !node_.replica()->leads()) {
+    return false;
+  }
+  // The protocol accepts the next change once the removal is committed, even before it is applied.
+  if (cluster::find_name(*committed, name) != nullptr) {
+    return cluster::find_name(node_.replica()->protocol().configuration(), name) == nullptr;
+  }
+  return cluster::has_unmarked_revocation(access_.certificates, name, *committed);
 }
 
 std::vector<codec::MemberCertificate> AccessSync::connected_certificates() const {

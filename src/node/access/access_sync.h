@@ -42,6 +42,9 @@ class AccessSync final : public gateway::auth::UserStore {
   // Called twice a second.
   void tick();
   void stop();
+  // This node leads, and a member with this name is being removed or its revocation is not stored
+  // yet. A node that asks to join under that name has to ask again.
+  [[nodiscard]] bool is_removal_pending(const std::string& name) const;
 
   // gateway::auth::UserStore
   void when_loaded(std::move_only_function<void()> then) override;

@@ -8,6 +8,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdint>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -39,6 +41,25 @@ bool is_removed_by(const model::Configuration& committed, model::NodeId node) {
   const std::vector<model::Member> members = cluster::all_members(committed);
   return node < replica::next_node_id(committed) &&
          std::ranges::find(members, node, &model::Member::id) == members.end();
+}
+
+// None if the request is for the admin service.
+std::optional<cluster::JoinReply> immediate_reply(const NodeContext& node, base::ByteView body) {
+  const base::Result<cluster::AdminRequest> request = cluster::decode_admin_request(body);
+  if (!request.has_value()) {
+    return std::nullopt;
+  }
+  if (request->op == cluster::AdminOp::discover) {
+    return answer_as_member(node, *request);
+  }
+  const bool joins =
+      request->op == cluster::AdminOp::join || request->op == cluster::AdminOp::member_replace;
+  if (joins && node.parts.access->is_removal_pending(request->name)) {
+    return cluster::JoinReply{
+        .error = static_cast<std::uint16_t>(base::ErrorCode::membership_pending),
+        .text = "the removal of the member with this name is not complete yet"};
+  }
+  return std::nullopt;
 }
 
 }  // namespace
@@ -81,11 +102,10 @@ void Serving::on_frame(model::NodeId from, peer::FrameType type, model::ShardId 
   if (type == peer::FrameType::join_request) {
     address_change_.on_greeting(body);
     // Here `shard` identifies the call. The reply is addressed by it, without a node identifier.
-    if (const auto request = cluster::decode_admin_request(body);
-        request.has_value() && request->op == cluster::AdminOp::discover) {
+    if (const std::optional<cluster::JoinReply> reply = immediate_reply(node_, body)) {
       static_cast<void>(parts.transport->send_frame(model::NodeId{}, peer::Channel::control,
                                                     peer::FrameType::join_reply, shard,
-                                                    encode(answer_as_member(node_, *request))));
+                                                    encode(*reply)));
       return;
     }
     const auto objection = [&parts, shard](const std::string& name, const std::string& address) {
