@@ -65,9 +65,13 @@ class Disasters:
     def wipe(self, rng):
         """A node loses its disk and replaces itself with --discover. It and another node crash
         while it does. No operator is involved."""
+        self.grow_to(3)
+        # After a removal there may be two voters for a while, and neither may lose its disk.
+        self.checks.wait(self.missing_voters, "the cluster has three voters")
         self.prepare(rng, 3)
         members = self.cluster.members()
         victim, other = rng.sample(members, 2)
+        old_id = self.id_of(victim)
         self.cluster.note(f"{victim.name} loses its disk")
         self.cluster.kill(victim)
         for entry in victim.folder.iterdir():
@@ -79,10 +83,21 @@ class Disasters:
             time.sleep(pause)
             self.cluster.kill(node)
             self.cluster.launch(node)
-        self.checks.wait(lambda: b"ready to serve" not in victim.output(victim.log_start)
+        self.checks.wait(lambda: victim.get("/ready", 2)[0] != 200
                          and (victim.last_line() or "no output"), f"{victim.name} replaces itself")
+        self.checks.wait(lambda: self.id_of(victim) == old_id and f"it is still node {old_id}",
+                         f"{victim.name} is a new member")
+        self.checks.wait(self.missing_voters, "the cluster has three voters again")
         self.checks.settle()
         self.checks.check_data(rng)
+
+    def id_of(self, node):
+        return next(each["id"] for each in self.checks.listed("members")
+                    if each["name"] == node.name)
+
+    def missing_voters(self):
+        members = self.checks.listed("members")
+        return sum(member["role"] == "voter" for member in members) < 3 and members
 
     def minority(self, rng, count):
         """At most `count` nodes, without which the meta shard still has a majority."""
