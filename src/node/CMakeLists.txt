@@ -26,6 +26,7 @@ ostraka_module(
     lifecycle/node_context.cc
     lifecycle/node_impl.cc
     peers/peer_monitor.cc
+    lifecycle/redundancy_wait.cc
     lifecycle/reporting.cc
     lifecycle/seed_answers.cc
     lifecycle/serving.cc
@@ -74,6 +75,7 @@ ostraka_module(
     lifecycle/node_context.h
     lifecycle/node_impl.h
     peers/peer_monitor.h
+    lifecycle/redundancy_wait.h
     lifecycle/reporting.h
     lifecycle/seed_answers.h
     lifecycle/serving.h
@@ -198,4 +200,4 @@ ostraka_module(
        etcd/api gateway/grpc gateway/etcd changes standby multi_leader gateway/auth
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TEST_DEPS sim_ports engine_memory script http2
-  FUZZ node_input_fuzz.cc)
+  FUZZ node_input_fuzz.cc lifecycle/discovery_fuzz.cc)

@@ -135,7 +135,8 @@ void Discovery::ask_seeds() {
   waiting_ = seeds.size();
   for (std::size_t i = 0; i < seeds.size(); ++i) {
     auto on_answer = [this, i](base::Result<cluster::JoinReply> reply) {
-      answers_[i] = read_seed_answer(node_, node_.options.discover[i], std::move(reply));
+      answers_[i] = read_seed_answer(node_.options.discover, node_.engine->number,
+                                     node_.options.discover[i], std::move(reply));
       if (--waiting_ == 0) {
         end_round();
       }

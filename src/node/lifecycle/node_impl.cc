@@ -72,12 +72,14 @@ Node::Impl::Impl(Environment environment, Options options, NodeListener& listene
       discovery_(context_, [this] { return open_as_new_member(); }),
       bootstrap_(context_, [this] { return open_shard(); }),
       serving_(context_),
-      reporting_(context_, bootstrap_),
+      redundancy_(context_),
+      reporting_(context_, bootstrap_, redundancy_),
       stopping_(context_, [this] {
         joining_.stop();
         discovery_.stop();
         bootstrap_.stop();
         serving_.stop();
+        redundancy_.stop();
       }) {}
 
 Node::Impl::~Impl() {
@@ -197,7 +199,11 @@ base::Status Node::Impl::persist_identity() {
 
 base::Status Node::Impl::open_as_new_member() {
   OSTRAKA_TRY(persist_identity());
-  return open();
+  OSTRAKA_TRY(open());
+  if (context_.origin.joined && !context_.options.discover.empty()) {
+    redundancy_.begin();
+  }
+  return {};
 }
 
 base::Status Node::Impl::open() {

@@ -7,6 +7,7 @@
 #include "node/lifecycle/cluster_join.h"
 #include "node/lifecycle/discovery.h"
 #include "node/lifecycle/node_context.h"
+#include "node/lifecycle/redundancy_wait.h"
 #include "node/lifecycle/reporting.h"
 #include "node/lifecycle/serving.h"
 #include "node/lifecycle/stopping.h"
@@ -67,6 +68,7 @@ class Node::Impl final {
   Discovery discovery_;
   ClusterBootstrap bootstrap_;
   Serving serving_;
+  RedundancyWait redundancy_;
   Reporting reporting_;
   Stopping stopping_;
   RedisFrontEnd* redis_ = nullptr;  // one of the context's front ends

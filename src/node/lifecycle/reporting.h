@@ -8,6 +8,7 @@
 #include "base/metrics_text.h"
 #include "node/lifecycle/bootstrap.h"
 #include "node/lifecycle/node_context.h"
+#include "node/lifecycle/redundancy_wait.h"
 
 #include <functional>
 #include <string>
@@ -16,14 +17,16 @@ namespace ostraka::node {
 
 class Reporting final : public admin::StatusSource {
  public:
-  Reporting(NodeContext& node, const ClusterBootstrap& forming)
-      : node_(node), bootstrap_(forming) {}
+  Reporting(NodeContext& node, const ClusterBootstrap& forming, const RedundancyWait& redundancy)
+      : node_(node), bootstrap_(forming), redundancy_(redundancy) {}
 
   // Omits the facts that only /metrics needs, because they require inspecting every shard.
   [[nodiscard]] admin::NodeFacts node_facts() const;
 
   // admin::StatusSource
-  [[nodiscard]] bool is_ready() const override { return node_.is_ready(); }
+  [[nodiscard]] bool is_ready() const override {
+    return node_.is_ready() && !redundancy_.is_waiting();
+  }
   void append_metrics(base::MetricsText& out) const override;
   [[nodiscard]] std::string flags_json() const override { return node_.options.flags_json; }
   void cluster_status(std::move_only_function<void(std::string)> on_done) override;
@@ -33,6 +36,7 @@ class Reporting final : public admin::StatusSource {
 
   NodeContext& node_;
   const ClusterBootstrap& bootstrap_;
+  const RedundancyWait& redundancy_;
 };
 
 }  // namespace ostraka::node

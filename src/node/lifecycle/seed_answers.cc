@@ -56,7 +56,8 @@ cluster::JoinReply answer_as_member(const NodeContext& node, const cluster::Admi
   return reply;
 }
 
-SeedAnswer read_seed_answer(const NodeContext& node, const cluster::InitialMember& seed,
+SeedAnswer read_seed_answer(const std::vector<cluster::InitialMember>& seeds, std::uint8_t engine,
+                            const cluster::InitialMember& seed,
                             base::Result<cluster::JoinReply> reply) {
   if (!reply.has_value()) {
     return unknown_state(reply.error().to_string());
@@ -76,11 +77,11 @@ SeedAnswer read_seed_answer(const NodeContext& node, const cluster::InitialMembe
     return {.state = SeedAnswer::State::member, .reply = *std::move(reply)};
   }
   const model::Member* self = cluster::find_name(reply->members, seed.name);
-  if (!has_same_seeds(reply->members.learners, node.options.discover) || self == nullptr ||
+  if (!has_same_seeds(reply->members.learners, seeds) || self == nullptr ||
       self->incarnation.is_none()) {
     return unknown_state("it has another --discover list");
   }
-  if (reply->engine != node.engine->number) {
+  if (reply->engine != engine) {
     return unknown_state("it has another --engine");
   }
   return {.state = SeedAnswer::State::empty, .incarnation = self->incarnation};

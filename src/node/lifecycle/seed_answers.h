@@ -13,6 +13,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 namespace ostraka::node {
 
@@ -30,9 +31,10 @@ struct SeedAnswer {
 // The answer of a node that has an identity.
 [[nodiscard]] cluster::JoinReply answer_as_member(const NodeContext& node,
                                                   const cluster::AdminRequest& request);
-// Anything but a clear answer from the seed itself is `unknown`.
-[[nodiscard]] SeedAnswer read_seed_answer(const NodeContext& node,
-                                          const cluster::InitialMember& seed,
+// Anything but a clear answer from the seed itself is `unknown`. `seeds` and `engine` are
+// those of the node that asked.
+[[nodiscard]] SeedAnswer read_seed_answer(const std::vector<cluster::InitialMember>& seeds,
+                                          std::uint8_t engine, const cluster::InitialMember& seed,
                                           base::Result<cluster::JoinReply> reply);
 
 }  // namespace ostraka::node

@@ -12,7 +12,8 @@ spec:
   replicas: {{ .Values.replicas }}
   # No pod is ready without a majority, so pods cannot wait for each other to start.
   podManagementPolicy: Parallel
-  # In a rolling update, a pod catches up before the next one stops.
+  # In a rolling update, a pod catches up before the next one stops. Older Kubernetes releases
+  # ignore this under the Parallel policy.
   minReadySeconds: 30
   selector:
     matchLabels: {{- include "ostraka.selector" . | nindent 6 }}

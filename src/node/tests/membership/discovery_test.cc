@@ -1,5 +1,6 @@
 // Tests --discover: forming a cluster, joining it, and replacing a member that lost its disk.
 #include "cluster/membership/member_changes.h"
+#include "leaderless/membership/layout.h"
 #include "node/lifecycle/discovery_state.h"
 #include "node/tests/fixtures/keyspaces_world_test.h"
 
@@ -73,6 +74,28 @@ class Discover : public KeyspacesTest {
                  replica(*leader())->protocol().configuration().voters.size() == count;
         },
         Duration::seconds(60));
+  }
+
+  bool passes_readiness_probe(std::size_t index) {
+    Post call;
+    Machine& machine = *machines_[index];
+    machine.network->connect(machine.name + ":8", machine.executor->now() + Duration::seconds(1),
+                             [&call](base::Result<std::unique_ptr<port::Stream>> stream) {
+                               ASSERT_TRUE(stream.has_value());
+                               call.stream = std::move(*stream);
+                               call.stream->start(call);
+                               call.stream->write("GET /ready HTTP/1.1\r\nHost: n\r\n\r\n");
+                             });
+    EXPECT_TRUE(run_until([&call] { return call.answer.contains("ready"); }));
+    return call.answer.contains(" 200 ");
+  }
+  // As an orchestrator that replaces machines with local disks: it waits only for the probe.
+  void replace_machine(std::size_t index) {
+    swap_disk(index);
+    launch({index});
+    ASSERT_TRUE(becomes_ready(index)) << machines_[index]->log.lines.back();
+    ASSERT_TRUE(run_until([&] { return passes_readiness_probe(index); }, Duration::seconds(120)))
+        << machines_[index]->log.lines.back();
   }
 
   std::size_t seeds_ = 3;
@@ -198,6 +221,54 @@ TEST_F(Discover, AWipedNodeReplacesItsMemberAndGetsItsReplicasBack) {
   wait(5);
   EXPECT_EQ(value_of(0, "k"), 7);
   expect_filled(0, 18, 6);
+}
+
+TEST_F(Discover, TheNextDiskMayBeLostAsSoonAsAReplacementIsReady) {
+  form();
+  ASSERT_NO_FATAL_FAILURE(replace_machine(0));
+  ASSERT_NO_FATAL_FAILURE(replace_machine(1));
+  EXPECT_EQ(value_of(0, "k"), 7);
+}
+
+// With a spare learner the voters are complete within a second, and the shards take longer.
+class DiscoverWithKeyspace : public Discover, public ::testing::WithParamInterface<const char*> {};
+
+TEST_P(DiscoverWithKeyspace, TheNextDiskMayBeLostAsSoonAsAReplacementIsReady) {
+  form(4);
+  create(std::string(R"("name":"data","database":18,)") + GetParam());
+  wait(20);
+  fill(18, 12);
+  ASSERT_NO_FATAL_FAILURE(replace_machine(0));
+  EXPECT_GT(machines_[0]->log.count("until keyspace data has all its replicas"), 0U);
+  ASSERT_NO_FATAL_FAILURE(replace_machine(1));
+  expect_filled(0, 18, 12);
+}
+
+INSTANTIATE_TEST_SUITE_P(Kinds, DiscoverWithKeyspace,
+                         ::testing::Values(R"("partition":"slots","shards":4)",
+                                           R"("replication":"primary-backup","shards":4)"));
+
+TEST_F(Discover, AReplacementIsNotReadyWhileARingCountsOnTheLostDisk) {
+  form(4);
+  create(R"("name":"carts","database":23,"replication":"leaderless")");
+  wait(20);
+  ASSERT_NO_FATAL_FAILURE(replace_machine(3));
+  const auto ring = leaderless::parse_definition(*machines_[0]->node->router()->map().database(23));
+  ASSERT_TRUE(ring.has_value());
+  EXPECT_FALSE(ring->layout.nodes(ring->layout.now).contains(model::NodeId(4)));
+}
+
+TEST_F(Discover, ANewMemberIsReadyInAClusterThatIsTooSmallForItsKeyspaces) {
+  form(1);
+  launch({1});
+  ASSERT_TRUE(becomes_ready(1));
+  EXPECT_TRUE(run_until([this] { return passes_readiness_probe(1); }));
+  launch({2});
+  ASSERT_TRUE(gets_voters(3));
+  create(std::string(kSessions) + R"(,"shards":2,"replicas":5)");
+  launch({3});
+  ASSERT_TRUE(becomes_ready(3));
+  EXPECT_TRUE(run_until([this] { return passes_readiness_probe(3); }));
 }
 
 // The cluster version cannot rise while a member has never connected.
