@@ -207,3 +207,11 @@ foreach(name IN ITEMS largest many_connections unhealthy_leader)
     set_tests_properties(process.${name} PROPERTIES RUN_SERIAL TRUE)
   endif()
 endforeach()
+
+# The default run keeps smoke and kill_storm under the other engines.
+foreach(name IN ITEMS membership recover shards pause partition)
+  ostraka_full_only(process.${name}.multi-paxos process.${name}.zab)
+endforeach()
+# Large outside programs, and tests of scale.
+ostraka_full_only(process.python_apps process.node_apps process.queues process.thousand_shards
+                  process.many_connections)

@@ -17,10 +17,18 @@ if(TARGET ostraka AND BUILD_TESTING AND NOT OSTRAKA_FUZZ AND NOT OSTRAKA_SANITIZ
       set_tests_properties(sim.planted.${scenario} PROPERTIES LABELS sim TIMEOUT 600)
     endif()
   endforeach()
+  # The default run checks determinism with one scenario per feature. Its campaign runs the others.
+  set(determinism_sample
+      cache_eviction chain_repair change_stream cold_reads damage_repair etcd_faults
+      incremental_backups leaderless_rebalancing lists_and_sets parallel_scans paxos_ballots
+      primary_backup_replacement scripts sites_mesh swarm txn_bank upgrade_rolling zab_lagging)
   foreach(file IN LISTS scenarios)
     get_filename_component(scenario ${file} NAME_WE)
     add_test(NAME sim.exact.${scenario} COMMAND ${same_trace} ${scenario})
     set_tests_properties(sim.exact.${scenario} PROPERTIES LABELS sim TIMEOUT 300)
+    if(NOT scenario IN_LIST determinism_sample)
+      ostraka_full_only(sim.exact.${scenario})
+    endif()
   endforeach()
   # The determinism test must fail if a run depends on a memory address.
   add_test(NAME sim.exact_can_fail COMMAND ${same_trace} no_faults --plant sim:seed_by_address)
@@ -51,6 +59,7 @@ if(TARGET ostraka AND BUILD_TESTING AND NOT OSTRAKA_FUZZ AND NOT OSTRAKA_SANITIZ
              COMMAND ostraka sim --scenario damage_resharding --seed ${first} --runs 100)
     set_tests_properties(sim.damage_resharding.${first} PROPERTIES LABELS sim TIMEOUT 600)
   endforeach()
+  ostraka_full_only(sim.damage_resharding.101)
   # The swarm's first seeds, which scripts/test runs, happen to draw no standby; two of these do.
   add_test(NAME sim.swarm_standby COMMAND ostraka sim --scenario swarm --seed 11 --runs 5)
   set_tests_properties(sim.swarm_standby PROPERTIES LABELS sim TIMEOUT 600)
