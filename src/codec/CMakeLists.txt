@@ -43,6 +43,7 @@ ostraka_module(
     types/comparison.h
     types/stream_options.h
     types/long_string.h
+    types/repeated_key.h
     changes/change.h
     changes/change_log.h
     changes/changed_rows.h

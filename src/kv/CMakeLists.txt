@@ -280,6 +280,7 @@ ostraka_module(
     state/shard_part.h
     state/write_buffer.h
     apply/limits.h
+    apply/row_limit.h
     apply/script_operations.h
     keys/expiry.h
     keys/key_operations.h

@@ -3,6 +3,7 @@
 #include "codec/cluster/position.h"
 #include "codec/types/long_string.h"
 #include "kv/apply/limits.h"
+#include "kv/apply/row_limit.h"
 #include "kv/change_log/recorder.h"
 #include "kv/change_log/whole_value.h"
 #include "kv/types/collection/collection.h"
@@ -45,6 +46,39 @@ bool admit_copy(ShardState& state, const Slot& slot, const CollectionHeader& roo
   return true;
 }
 
+// All rows of a row-encoded value, except the owner row.
+RowRange copied_rows(const Slot& slot, const CollectionHeader& root) {
+  std::string rows;
+  append_rows_of(rows, slot.key, root);
+  return {.lower = rows + static_cast<char>(Part::members), .upper = rows + '\xff'};
+}
+
+// Whether the slot's rows may be copied to a key of this length. A stream's size omits the rows of
+// its consumer groups, so they are counted.
+base::Result<bool> copy_fits_key(ShardState& state, const Slot& slot, std::size_t key_bytes) {
+  if (key_bytes <= codec::kShortKeyBytes || slot.type == 0 || !is_row_encoded(slot.value)) {
+    return true;
+  }
+  OSTRAKA_ASSIGN(const CollectionHeader root, decode_collection_header(slot.value));
+  if (data_type_of(slot.type) != codec::DataType::stream) {
+    return rows_fit(state, key_bytes, root.size);
+  }
+  std::uint64_t rows = 0;
+  const auto iter = state.buffer.elements.iter(copied_rows(slot, root), Elements::CacheFill::no);
+  for (; iter->valid() && rows <= codec::rows_max_for(key_bytes); iter->step()) {
+    ++rows;
+  }
+  OSTRAKA_TRY(iter->status());
+  return rows_fit(state, key_bytes, rows);
+}
+
+// Whether a split could separate the rows from the new key.
+bool rename_copies_rows(const ShardState& state, const codec::Operation& rename) {
+  const auto& bounds = state.meta.extent.bounds();
+  return bounds.has_value() &&
+         (bounds->splits_tags || !codec::are_colocated(bounds->partition, rename.key, rename.key2));
+}
+
 }  // namespace
 
 base::Status KeyTransfers::rename(const Operation& operation, model::LogIndex index, Writer& out) {
@@ -72,6 +106,13 @@ base::Status KeyTransfers::rename(const Operation& operation, model::LogIndex in
   const bool is_rebuilt =
       source.is_on() && (state_.meta.extent.bounds().has_value() || !is_large(*from));
   const bool has_rows = from->type != 0 && is_row_encoded(from->value);
+  if (is_rebuilt || rename_copies_rows(state_, operation)) {
+    OSTRAKA_ASSIGN(const bool fits, copy_fits_key(state_, *from, operation.key2.size()));
+    if (!fits) {
+      refuse_rows(out);
+      return {};
+    }
+  }
   if (is_rebuilt && !has_rows) {
     source.remove();  // moving such a value cannot fail, and takes the value out of the slot
   }
@@ -121,6 +162,11 @@ base::Status KeyTransfers::copy(const Operation& operation, model::LogIndex inde
     out.integer(0);
     return {};
   }
+  OSTRAKA_ASSIGN(const bool fits, copy_fits_key(state_, *from, operation.key2.size()));
+  if (!fits) {
+    refuse_rows(out);
+    return {};
+  }
   std::string value;
   OSTRAKA_ASSIGN(const bool copied, copy_value(*from, *to, value));
   if (!copied) {
@@ -149,10 +195,7 @@ base::Result<bool> KeyTransfers::move_value(const Operation& operation, Slot& fr
     value.swap(from.value);
     return true;
   }
-  const auto& bounds = state_.meta.extent.bounds();
-  if (bounds.has_value() &&
-      (bounds->splits_tags ||
-       !codec::are_colocated(bounds->partition, operation.key, operation.key2))) {
+  if (rename_copies_rows(state_, operation)) {
     OSTRAKA_ASSIGN(const bool copied, copy_value(from, to, value));
     if (copied) {
       keys_.release(from);
@@ -183,12 +226,8 @@ base::Result<bool> KeyTransfers::copy_value(const Slot& from, const Slot& to, st
   if (!admit_copy(state_, from, root)) {
     return false;
   }
-  std::string first;
-  append_rows_of(first, from.key, root);
-  const std::size_t skipped = first.size();
-  first.push_back(static_cast<char>(Part::members));  // skips the owner row
-  std::string last = first;
-  last.back() = '\xff';
+  RowRange rest = copied_rows(from, root);
+  const std::size_t skipped = rest.lower.size() - 1;
   root.origin_position = position_of(to);
   root.serial = state_.next_serial();
   state_.orphans.note_rows();
@@ -199,8 +238,7 @@ base::Result<bool> KeyTransfers::copy_value(const Slot& from, const Slot& to, st
   do {  // in chunks, because a write invalidates the iterator
     constexpr std::size_t kChunkRows = 1024;
     piece.clear();
-    const auto iter =
-        state_.buffer.elements.iter({.lower = first, .upper = last}, Elements::CacheFill::no);
+    const auto iter = state_.buffer.elements.iter(rest, Elements::CacheFill::no);
     for (; iter->valid() && piece.size() < kChunkRows; iter->step()) {
       piece.emplace_back(iter->key(), iter->value());
     }
@@ -209,7 +247,7 @@ base::Result<bool> KeyTransfers::copy_value(const Slot& from, const Slot& to, st
       state_.buffer.elements.put(rows + row.substr(skipped), element);
     }
     if (!piece.empty()) {
-      first = piece.back().first + '\0';
+      rest.lower = piece.back().first + '\0';
     }
   } while (!piece.empty());
   encode_collection_header(root, value);

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "codec/cluster/position.h"
+#include "codec/types/repeated_key.h"
 #include "codec/types/score.h"
 #include "rdb/encoding.h"
 #include "rdb/hash_with_expiries.h"
@@ -31,6 +32,10 @@ constexpr std::size_t kBytesMax = std::size_t{1} << 20;
 // The limits of one command for a large collection.
 constexpr std::size_t kChunkItems = 1000;
 constexpr std::size_t kChunkBytes = std::size_t{256} << 10;
+// The target repeats a key in each row. These limit a long key's length times the rows of one
+// command, and are far below codec::kRepeatedKeyBytesMax because many commands are in flight.
+constexpr std::size_t kUnchunkedKeyBytesMax = std::size_t{64} << 20;
+constexpr std::size_t kChunkKeyBytes = std::size_t{16} << 20;
 
 // Appends list items unless they are already present. Returns 0 if earlier items are missing.
 constexpr std::string_view kPushOnce =
@@ -70,6 +75,32 @@ std::optional<std::string> short_string_of(const rdb::FileItem& piece) {
   return is_short ? std::optional(std::move(string.value)) : std::nullopt;
 }
 
+// Counts at least the rows that a value gets in the target.
+struct RowCounter final : rdb::Visitor {
+  void on_item(std::string item) override { rows += 1 + (item.size() / codec::kStringBytesPerRow); }
+  void on_expiry(std::int64_t /*ms*/) override {}
+  void on_entry(rdb::StreamEntry /*entry*/) override { ++rows; }
+  void on_stream(rdb::StreamState state) override {
+    for (const rdb::StreamGroup& group : state.groups) {
+      rows += 1 + group.consumers.size() + group.pending.size();
+    }
+  }
+
+  std::size_t rows = 0;
+};
+
+// A damaged value is left to the target, which refuses it.
+bool repeats_key_too_often(const rdb::FileItem& piece) {
+  if (piece.key.size() <= codec::kShortKeyBytes) {
+    return false;
+  }
+  RowCounter counter;
+  base::Reader in(piece.value);
+  return rdb::read_value(piece.form, in, std::numeric_limits<std::size_t>::max(), counter,
+                         piece.dialect) &&
+         counter.rows > kUnchunkedKeyBytesMax / piece.key.size();
+}
+
 // The requests for one key keep their order.
 std::vector<LoadRequest> sorted_by_slot(std::vector<LoadRequest> requests) {
   std::vector<std::pair<std::uint16_t, std::size_t>> order;
@@ -92,15 +123,22 @@ std::vector<LoadRequest> sorted_by_slot(std::vector<LoadRequest> requests) {
 class KeyLoader::Pieces final : public rdb::Visitor {
  public:
   Pieces(KeyLoader& loader, const rdb::FileItem& piece, codec::DataType type)
-      : loader_(loader), piece_(piece), type_(type) {}
+      : loader_(loader),
+        piece_(piece),
+        type_(type),
+        rows_max_(std::max<std::size_t>(
+            kChunkKeyBytes / std::max(piece.key.size(), codec::kShortKeyBytes), 1)) {}
 
   void on_item(std::string item) override {
     if (type_ == codec::DataType::string) {
       // APPEND can build a string that exceeds the limit of an argument.
       const std::string_view value = item;
-      push_arguments({"SET", piece_.key, value.substr(0, client::kArgumentBytesMax)});
-      for (std::size_t at = client::kArgumentBytesMax; at < value.size(); at += kAppendedBytes) {
-        const std::string_view part = value.substr(at, kAppendedBytes);
+      const std::size_t first =
+          std::min(client::kArgumentBytesMax, rows_max_ * codec::kStringBytesPerRow);
+      const std::size_t step = std::min(kAppendedBytes, first);
+      push_arguments({"SET", piece_.key, value.substr(0, first)});
+      for (std::size_t at = first; at < value.size(); at += step) {
+        const std::string_view part = value.substr(at, step);
         if (part.find_first_not_of('\0') == std::string_view::npos) {
           push_arguments({"EVAL", kAppendOnce, "1", piece_.key, std::to_string(at),
                           part.substr(0, 1), std::to_string(at + part.size() - 1)});
@@ -119,7 +157,7 @@ class KeyLoader::Pieces final : public rdb::Visitor {
     }
     const bool is_whole =
         type_ == codec::DataType::list || type_ == codec::DataType::set || words_.size() % 2 == 0;
-    if (is_whole && (words_.size() >= kChunkItems || bytes_ >= kChunkBytes)) {
+    if (is_whole && is_full()) {
       flush();
     }
   }
@@ -155,7 +193,7 @@ class KeyLoader::Pieces final : public rdb::Visitor {
     words_.insert(words_.end(), words.begin() + 2, words.end());
     ++entries_;
     bytes_ += bytes;
-    if (words_.size() >= kChunkItems || bytes_ >= kChunkBytes) {
+    if (is_full()) {
       flush();
     }
   }
@@ -207,6 +245,9 @@ class KeyLoader::Pieces final : public rdb::Visitor {
   [[nodiscard]] const base::Status& status() const { return status_; }
 
  private:
+  [[nodiscard]] bool is_full() const {
+    return words_.size() >= std::min(kChunkItems, rows_max_) || bytes_ >= kChunkBytes;
+  }
   // Waits for all pending requests, so that later requests cannot overtake them.
   void finish() {
     flush();
@@ -239,6 +280,7 @@ class KeyLoader::Pieces final : public rdb::Visitor {
   KeyLoader& loader_;
   const rdb::FileItem& piece_;
   codec::DataType type_;
+  std::size_t rows_max_;  // of one command
   std::vector<std::string> words_;
   std::size_t bytes_ = 0;
   std::uint64_t items_ = 0;     // items sent before the current chunk
@@ -270,7 +312,7 @@ std::int64_t KeyLoader::field_expiry(const rdb::FileItem& piece, std::int64_t ms
 }
 
 std::optional<std::string> KeyLoader::payload_of(const rdb::FileItem& piece) {
-  if (piece.value.size() > kUnchunkedBytesMax) {
+  if (piece.value.size() > kUnchunkedBytesMax || repeats_key_too_often(piece)) {
     return std::nullopt;
   }
   std::optional<std::string> payload =

@@ -2,8 +2,9 @@
 // All requests for a key use one connection, which keeps their order. A request with an unknown
 // outcome is retried, so every request is idempotent.
 //
-// A value of up to 1 MiB is written with one command. A larger value is written in chunks, and
-// other clients can see it while it is incomplete. Threads: one.
+// A value of up to 1 MiB is written with one command. A larger value, or one with a long key and
+// many elements, is written in chunks, and other clients can see it while it is incomplete.
+// Threads: one.
 #pragma once
 
 #include "base/result.h"

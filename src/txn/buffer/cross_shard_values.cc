@@ -98,9 +98,9 @@ void store_members(CrossShardRun& run, const CrossShardRun::Results& range) {
       codec::append_item(members, first_value(parts[i + 1]).bytes);
       codec::append_item(members, first_value(parts[i]).bytes);
     }
-    run.compute(
-        {{.code = codec::OpCode::sorted_put, .value = members}, {.code = codec::OpCode::value_of}},
-        store_computed);
+    run.compute({{.code = codec::OpCode::sorted_put, .value = members},
+                 {.code = codec::OpCode::value_of, .number = std::ssize(whole.key2)}},
+                store_computed);
   }
 }
 
@@ -157,7 +157,9 @@ void combine_values(CrossShardRun& run, const CrossShardRun::Results& values) {
   }
   steps.push_back(run.operation);
   if (!codec::is_read(run.operation.code)) {
-    steps.push_back({.code = codec::OpCode::value_of, .key = run.operation.key});
+    steps.push_back({.code = codec::OpCode::value_of,
+                     .number = std::ssize(run.operation.key),
+                     .key = run.operation.key});
   }
   run.compute(steps, store_computed);
 }
@@ -189,6 +191,7 @@ void transfer_cross_shard(CrossShardRun& run) {
   std::vector<codec::Operation> looks{
       {.code = is_same ? codec::OpCode::type_of : codec::OpCode::value_of,
        .keyspace = transfer.keyspace,
+       .number = std::ssize(transfer.key2),
        .key = transfer.key}};
   if (spares_destination(transfer)) {
     looks.push_back({.code = codec::OpCode::exists, .keyspace = target, .key = transfer.key2});
@@ -210,6 +213,7 @@ void combine_cross_shard(CrossShardRun& run) {
     looks.push_back({.code = codec::OpCode::value_of,
                      .keyspace = run.operation.keyspace,
                      .flags = types_of_sources(run.operation.code),
+                     .number = std::ssize(key),
                      .key = key});
   }
   for (const codec::DataType type : {codec::DataType::set, codec::DataType::sorted_set}) {

@@ -63,8 +63,10 @@ class Swap : public std::enable_shared_from_this<Swap> {
   void fetch_values() {
     std::vector<codec::Operation> looks;
     for (std::size_t i = values_.size(); i < keys_.size() && looks.size() < kSwappedAtOnce; ++i) {
-      looks.push_back(
-          {.code = codec::OpCode::value_of, .keyspace = keys_[i].keyspace, .key = keys_[i].key});
+      looks.push_back({.code = codec::OpCode::value_of,
+                       .keyspace = keys_[i].keyspace,
+                       .number = std::ssize(keys_[i].key),
+                       .key = keys_[i].key});
     }
     txn_buffer_->perform(looks, then(&Swap::take_values));
   }

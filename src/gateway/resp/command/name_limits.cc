@@ -8,13 +8,28 @@ namespace {
 
 constexpr std::size_t kReleasedNameBytesMax = std::size_t{64} << 10;
 constexpr std::size_t kKeyBytesMax = std::size_t{256} << 10;
-// Each element of a large collection, and each chunk of a long string, is a row that repeats the
-// key. Without this limit, one command with a long key could exhaust the memory of every replica.
-constexpr std::size_t kBytesPerRow = 4096;
-constexpr std::size_t kRepeatedKeyBytesMax = std::size_t{1} << 30;
 
 bool allows_long_names(const ServerContext& server) {
   return server.info.cluster_version() >= model::kClusterVersionLongNames;
+}
+
+std::string key_length_error(const ServerContext& server, base::ByteView key) {
+  const std::size_t bytes_max = allows_long_names(server) ? kKeyBytesMax : kReleasedNameBytesMax;
+  return key.size() <= bytes_max
+             ? std::string()
+             : "ERR a key is longer than " + std::to_string(bytes_max) + " bytes";
+}
+
+// An element or a stream entry is one row, however large. It must not count as more, because a
+// restore cannot write it in parts.
+std::size_t rows_of_command(const CommandSpec& spec, std::span<const base::ByteView> args) {
+  std::size_t rows = spec.id == CommandId::xadd ? 1 : args.size();
+  if (spec.group == "string") {
+    for (const base::ByteView argument : args) {
+      rows += argument.size() / codec::kStringBytesPerRow;
+    }
+  }
+  return rows;
 }
 
 }  // namespace
@@ -29,20 +44,21 @@ std::string_view long_member_error(const ServerContext& server, base::ByteView n
   return name.size() <= kMemberBytesMax ? std::string_view() : text::kMemberTooLong;
 }
 
-std::string key_error(const ServerContext& server, base::ByteView key,
+std::string key_error(const ServerContext& server, const CommandSpec& spec, base::ByteView key,
                       std::span<const base::ByteView> args) {
-  const std::size_t bytes_max = allows_long_names(server) ? kKeyBytesMax : kReleasedNameBytesMax;
-  if (key.size() > bytes_max) {
-    return "ERR a key is longer than " + std::to_string(bytes_max) + " bytes";
+  std::string error = key_length_error(server, key);
+  if (error.empty() && rows_of_command(spec, args) > codec::rows_max_for(key.size())) {
+    error = "ERR the command is too large for a key of this length; send it in parts";
   }
-  std::size_t rows = 0;
-  for (const base::ByteView argument : args) {
-    rows += 1 + (argument.size() / kBytesPerRow);
+  return error;
+}
+
+std::string stored_key_error(const ServerContext& server, base::ByteView key, std::size_t rows) {
+  std::string error = key_length_error(server, key);
+  if (error.empty() && rows > codec::rows_max_for(key.size())) {
+    error = codec::kTooManyRowsError;
   }
-  if (rows > kRepeatedKeyBytesMax / key.size()) {
-    return "ERR the command is too large for a key of this length; send it in parts";
-  }
-  return {};
+  return error;
 }
 
 }  // namespace ostraka::gateway::resp

@@ -5,6 +5,8 @@
 #pragma once
 
 #include "base/bytes.h"
+#include "codec/types/repeated_key.h"
+#include "gateway/resp/command_table.h"
 #include "gateway/resp/server/server_context.h"
 
 #include <cstddef>
@@ -16,7 +18,7 @@ namespace ostraka::gateway::resp {
 
 inline constexpr std::size_t kMemberBytesMax = std::size_t{1} << 20;
 // No limit refuses a name of this length, so callers on the hot path check only longer names.
-inline constexpr std::size_t kShortNameBytes = 1024;
+inline constexpr std::size_t kShortNameBytes = codec::kShortKeyBytes;
 
 // The error reply for a field or member that is too long; otherwise empty.
 [[nodiscard]] std::string_view long_member_error(const ServerContext& server, base::ByteView name);
@@ -27,7 +29,10 @@ inline constexpr std::size_t kShortNameBytes = 1024;
 
 // The error reply for a key that is too long for the command `args`; otherwise empty. Requires a
 // key above kShortNameBytes.
-[[nodiscard]] std::string key_error(const ServerContext& server, base::ByteView key,
-                                    std::span<const base::ByteView> args);
+[[nodiscard]] std::string key_error(const ServerContext& server, const CommandSpec& spec,
+                                    base::ByteView key, std::span<const base::ByteView> args);
+// The same for a key of any length that gets a new value of this many rows.
+[[nodiscard]] std::string stored_key_error(const ServerContext& server, base::ByteView key,
+                                           std::size_t rows);
 
 }  // namespace ostraka::gateway::resp

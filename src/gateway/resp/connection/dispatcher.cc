@@ -248,7 +248,7 @@ bool Dispatcher::accepts(const CommandSpec& spec, Arguments args) {
       if (args[i].size() <= kShortNameBytes) [[likely]] {
         continue;
       }
-      if (const std::string error = key_error(server_, args[i], args); !error.empty()) {
+      if (const std::string error = key_error(server_, spec, args[i], args); !error.empty()) {
         pipeline_.reject(&spec, error);
         return false;
       }

@@ -192,7 +192,7 @@ std::string ScriptClient::refusal(const CommandSpec& spec, Arguments args) const
     if (args[i].size() <= kShortNameBytes) {
       continue;
     }
-    if (std::string error = key_error(server_, args[i], args); !error.empty()) {
+    if (std::string error = key_error(server_, spec, args[i], args); !error.empty()) {
       return error;
     }
   }

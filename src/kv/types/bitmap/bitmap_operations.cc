@@ -4,6 +4,7 @@
 #include "codec/types/collection.h"
 #include "kv/apply/operation_flags.h"
 #include "kv/apply/operations.h"
+#include "kv/apply/row_limit.h"
 #include "kv/types/bitmap/bit_tally.h"
 #include "kv/types/bitmap/bitmap.h"
 #include "kv/types/bitmap/combine_chunks.h"
@@ -273,6 +274,10 @@ base::Status BitOperations::combine(const Operation& operation, Writer& out) {
   }
   if (!may_write(keys_.state(), combined.size())) {
     out.failure(Failure::too_long);
+    return {};
+  }
+  if (!rows_fit(keys_.state(), operation.key.size(), combined.size() / kStringChunkBytes)) {
+    refuse_rows(out);
     return {};
   }
   if (has_flag(operation, codec::kBitsNot)) {

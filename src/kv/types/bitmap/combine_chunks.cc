@@ -5,6 +5,7 @@
 #include "codec/types/long_string.h"
 #include "kv/apply/limits.h"
 #include "kv/apply/operation_flags.h"
+#include "kv/apply/row_limit.h"
 #include "kv/change_log/recorder.h"
 #include "kv/change_log/whole_value.h"
 #include "kv/types/bitmap/bit_tally.h"
@@ -131,6 +132,10 @@ base::Status combine_chunks(LiveKeys& keys, const codec::Operation& operation,
   OSTRAKA_ASSIGN(const auto failure, combine_sources(keys, operation, combined));
   if (failure.has_value()) {
     out.failure(*failure);
+    return {};
+  }
+  if (!rows_fit(keys.state(), operation.key.size(), combined.stored_bytes() / kStringChunkBytes)) {
+    refuse_rows(out);
     return {};
   }
   OSTRAKA_ASSIGN(Slot* const slot, keys.edit(operation.keyspace, operation.key));

@@ -75,6 +75,7 @@ class SerializedValueWriter {
 
   // The decoder would reject the value, so the caller can stop.
   [[nodiscard]] bool is_too_large() const;
+  [[nodiscard]] std::uint64_t parts() const { return parts_; }
   [[nodiscard]] base::ByteView encoded() const { return encoded_; }
 
  private:

@@ -4,12 +4,16 @@
 #include "codec/command/result_value.h"
 #include "codec/types/collection.h"
 #include "codec/types/field_expiry.h"
+#include "codec/types/repeated_key.h"
 #include "codec/types/score.h"
 #include "codec/types/stream.h"
 #include "kv/test_world.h"
+#include "model/cluster_version.h"
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <limits>
 #include <string>
@@ -256,6 +260,49 @@ TEST(WholeValueBounds, WriterAndReaderEndAtTheSameElement) {
   writer.add(SerializedValue::Element());
   EXPECT_TRUE(writer.is_too_large());
   EXPECT_FALSE(decode_serialized_value(std::string(writer.encoded()) + '\0').has_value());
+}
+
+// Replicas of released versions have no limit on the repetitions of a key.
+TEST(RepeatedKeys, TheLimitStartsWithItsClusterVersion) {
+  constexpr std::int64_t kKeyBytes = std::int64_t{256} << 10;
+  World world;
+  Replica replica(world, model::ShardId(1));
+  replica.raise_version(model::ClusterVersion(4));
+  const std::vector<std::string> items(codec::rows_max_for(kKeyBytes), "item");
+  replica.run(op(OpCode::list_push, "l", list_of_texts(items)));
+  replica.run(op(OpCode::list_push, "l", list_of_texts({"one too many"})));
+  Operation fetch = op(OpCode::value_of, "l");
+  fetch.number = kKeyBytes;
+  EXPECT_FALSE(replica.run(fetch).starts_with('!'));
+  replica.raise_version(model::kClusterVersionLongNames);
+  EXPECT_TRUE(replica.run(fetch).starts_with("!refused"));
+  Operation pop = op(OpCode::list_pop, "l");
+  pop.number = 1;
+  replica.run(pop);
+  EXPECT_FALSE(replica.run(fetch).starts_with('!'));
+}
+
+// A rename that moves no rows gives a long key a list of any length.
+TEST(RepeatedKeys, ARewriteOfAListIsLimited) {
+  const std::string key(std::size_t{256} << 10, 'k');
+  const auto rows_max = static_cast<std::int64_t>(codec::rows_max_for(key.size()));
+  World world;
+  Replica replica(world, model::ShardId(1));
+  replica.raise_version(model::kClusterVersionLongNames);
+  std::vector<std::string> items(70'000, "common");
+  std::fill_n(items.begin(), rows_max + 1, "rare");
+  replica.run(op(OpCode::list_push, "l", list_of_texts(items)));
+  Operation rename = op(OpCode::rename, "l");
+  rename.key2 = key;
+  EXPECT_EQ(replica.run(rename), "ok");
+  Operation trim = op(OpCode::list_trim, key);
+  Operation remove = op(OpCode::list_remove, key, "common");
+  trim.flags = remove.flags = codec::kListLong;
+  trim.number2 = rows_max;
+  EXPECT_TRUE(replica.run(trim).starts_with("!refused"));
+  EXPECT_TRUE(replica.run(remove).starts_with("!refused"));
+  trim.number2 = 9;
+  EXPECT_EQ(replica.run(trim), "ok");
 }
 
 }  // namespace

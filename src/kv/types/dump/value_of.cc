@@ -1,5 +1,6 @@
 // value_of: serializes a key's entire value.
 #include "kv/apply/operations.h"
+#include "kv/apply/row_limit.h"
 #include "kv/types/collection/live_members.h"
 #include "kv/types/collection/ordered_member_iterator.h"
 #include "kv/types/dump/serialized_value.h"
@@ -146,7 +147,16 @@ base::Status answer_value_of(LiveKeys& keys, const codec::Operation& value_of,
     OSTRAKA_TRY(export_members(keys, value_of, type, whole));
   }
   whole.end_list();
-  whole.is_too_large() ? out.failure(too_large) : out.bytes(whole.encoded());
+  // put_value must not fail once a transaction has committed, so its limit is checked here.
+  const std::uint64_t rows =
+      type == DataType::string ? whole.encoded().size() / kStringChunkBytes : whole.parts();
+  if (whole.is_too_large()) {
+    out.failure(too_large);
+  } else if (rows_fit(keys.state(), static_cast<std::size_t>(value_of.number), rows)) {
+    out.bytes(whole.encoded());
+  } else {
+    refuse_rows(out);
+  }
   return {};
 }
 

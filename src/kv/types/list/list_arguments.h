@@ -6,6 +6,7 @@
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
 #include "codec/types/collection.h"
+#include "codec/types/repeated_key.h"
 #include "kv/apply/operation_flags.h"
 #include "kv/types/list/list.h"
 
@@ -65,6 +66,13 @@ struct Span {
 
 [[nodiscard]] inline List::Direction direction_of(std::int64_t number) {
   return number < 0 ? List::Direction::reverse : List::Direction::forward;
+}
+
+// Whether the list may be written anew with this many items. The flag decides, not the cluster
+// version, which could rise between a transaction's dry run and its commit.
+[[nodiscard]] inline bool rewrite_fits_key(const codec::Operation& operation, std::uint64_t items) {
+  return (operation.flags & codec::kListLong) == 0 ||
+         items <= codec::rows_max_for(operation.key.size());
 }
 
 }  // namespace ostraka::kv

@@ -4,6 +4,7 @@
 #include "codec/types/collection.h"
 #include "kv/apply/operation_flags.h"
 #include "kv/apply/operations.h"
+#include "kv/apply/row_limit.h"
 #include "kv/types/list/list_arguments.h"
 #include "kv/types/list/list_scan.h"
 #include "kv/types/list/list_segments.h"
@@ -277,6 +278,10 @@ base::Status ListOperations::trim(const Operation& operation, Writer& out) {
   const std::uint64_t removed = list.size() - kept.count;
   if (std::min(kept.count, removed) > limits().items_max) {
     out.failure(Failure::too_many_elements);
+    return {};
+  }
+  if (kept.count < removed && !rewrite_fits_key(operation, kept.count)) {
+    refuse_rows(out);
     return {};
   }
   if (kept.count < removed) {

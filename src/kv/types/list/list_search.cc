@@ -2,6 +2,7 @@
 #include "codec/types/collection.h"
 #include "kv/apply/operation_flags.h"
 #include "kv/apply/operations.h"
+#include "kv/apply/row_limit.h"
 #include "kv/types/list/list_arguments.h"
 #include "kv/types/list/list_operations.h"
 #include "kv/types/list/list_scan.h"
@@ -81,6 +82,10 @@ base::Status ListOperations::remove(const Operation& operation, Writer& out) {
                            count > items_max / kRewriteDivisor &&
                            list.size() - count <= std::min(count / 2, items_max);
   const bool must_rewrite = count > items_max && list.size() - count <= items_max;
+  if ((may_rewrite || must_rewrite) && !rewrite_fits_key(operation, list.size() - count)) {
+    refuse_rows(out);
+    return {};
+  }
   OSTRAKA_ASSIGN(const bool is_done, remove_matches(list, scan, query, std::move(matches),
                                                     may_rewrite || must_rewrite));
   if (!is_done) {
@@ -146,7 +151,7 @@ base::Status ListOperations::insert(const Operation& operation, Writer& out) {
   } else {
     OSTRAKA_ASSIGN(bool done,
                    list.insert(before, behind, in_front ? looks : looks + 1, operation.value));
-    if (!done) {
+    if (!done && rewrite_fits_key(operation, list.size() + 1)) {
       OSTRAKA_ASSIGN(done, insert_renumbering(list, behind, operation.value));
     }
     if (!done) {

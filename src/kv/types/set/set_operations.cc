@@ -1,6 +1,7 @@
 #include "kv/types/set/set_operations.h"
 
 #include "kv/apply/limits.h"
+#include "kv/apply/row_limit.h"
 #include "kv/types/collection/collection_operations.h"
 #include "kv/types/collection/member_order.h"
 
@@ -154,6 +155,10 @@ base::Status SetOperations::store(const Operation& operation, model::LogIndex in
   if (combined != Combined::done) {
     out.failure(combined == Combined::wrong_type ? Failure::wrong_type
                                                  : Failure::too_many_elements);
+    return {};
+  }
+  if (!rows_fit(keys_.state(), operation.key.size(), members.size())) {
+    refuse_rows(out);
     return {};
   }
   Collection set(keys_, DataType::set);

@@ -240,9 +240,7 @@ base::Status SortedSetOperations::store_combined(const Operation& operation, Wri
   if (!is_ok(outcome, out)) {
     return {};
   }
-  OSTRAKA_TRY(replace(operation.keyspace, operation.key, members));
-  out.integer(static_cast<std::int64_t>(members.size()));
-  return {};
+  return replace(operation.keyspace, operation.key, members, out);
 }
 
 }  // namespace ostraka::kv

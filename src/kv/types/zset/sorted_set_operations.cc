@@ -4,6 +4,7 @@
 #include "codec/types/score.h"
 #include "kv/apply/operation_flags.h"
 #include "kv/apply/operations.h"
+#include "kv/apply/row_limit.h"
 #include "kv/types/collection/collection_operations.h"
 #include "kv/types/zset/score_arithmetic.h"
 
@@ -275,7 +276,9 @@ base::Status SortedSetOperations::remove_members(const Operation& operation, Wri
 base::Status SortedSetOperations::remove(const Operation& operation, SortedSet& set,
                                          const std::vector<ScoredMember>& members) {
   if (members.size() == set.size()) {  // delete only the key; its rows become garbage
-    return replace(operation.keyspace, operation.key, {});
+    std::string size;
+    Writer dropped(size);
+    return replace(operation.keyspace, operation.key, {}, dropped);
   }
   set.begin_changes(members.size());
   for (const ScoredMember& member : members) {
@@ -343,7 +346,11 @@ base::Status SortedSetOperations::take(const Operation& operation, Writer& out) 
 }
 
 base::Status SortedSetOperations::replace(model::KeyspaceId keyspace, base::ByteView key,
-                                          const std::vector<ScoredMember>& members) {
+                                          const std::vector<ScoredMember>& members, Writer& out) {
+  if (!rows_fit(keys_.state(), key.size(), members.size())) {
+    refuse_rows(out);
+    return {};
+  }
   SortedSet set(keys_);
   OSTRAKA_TRY(set.collection().replace(keyspace, key));
   set.begin_changes(members.size());
@@ -352,6 +359,7 @@ base::Status SortedSetOperations::replace(model::KeyspaceId keyspace, base::Byte
   }
   OSTRAKA_TRY(set.end_changes());
   set.collection().commit(index_);
+  out.integer(static_cast<std::int64_t>(members.size()));
   return {};
 }
 
@@ -371,9 +379,7 @@ base::Status SortedSetOperations::store_range(const Operation& operation, Writer
       }
     }
   }
-  OSTRAKA_TRY(replace(operation.keyspace, operation.key2, members));
-  out.integer(static_cast<std::int64_t>(members.size()));
-  return {};
+  return replace(operation.keyspace, operation.key2, members, out);
 }
 
 }  // namespace ostraka::kv

@@ -48,7 +48,7 @@ class SortedSetOperations {
   [[nodiscard]] base::Status remove(const Operation& operation, SortedSet& set,
                                     const std::vector<ScoredMember>& members);
   [[nodiscard]] base::Status replace(model::KeyspaceId keyspace, base::ByteView key,
-                                     const std::vector<ScoredMember>& members);
+                                     const std::vector<ScoredMember>& members, Writer& out);
 
   LiveKeys& keys_;
   model::LogIndex index_;

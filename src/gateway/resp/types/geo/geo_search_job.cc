@@ -6,6 +6,7 @@
 #include "codec/types/score.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/job.h"
+#include "gateway/resp/command/name_limits.h"
 #include "gateway/resp/types/geo/geo_search.h"
 
 #include <string>
@@ -145,6 +146,10 @@ class GeoSearchJob final : public Job {
     if (!search_.destination) {
       write_geo_matches(search_, found, context.reply);
       return JobNext::done;
+    }
+    const std::string error = stored_key_error(context.server, *search_.destination, found.size());
+    if (!error.empty()) {
+      return fail(context, error);
     }
     step_ = Step::store;
     stored_ = found.size();

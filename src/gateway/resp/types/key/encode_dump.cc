@@ -89,6 +89,18 @@ bool has_long_name(const rdb::StreamState& state) {
   });
 }
 
+std::size_t rows_of_dumped(const DumpedValue& value) {
+  if (value.type == DataType::string) {
+    return value.items.front().size() / codec::kStringBytesPerRow;
+  }
+  const bool has_pairs = value.type == DataType::hash || value.type == DataType::sorted_set;
+  std::size_t rows = value.entries.size() + (value.items.size() / (has_pairs ? 2 : 1));
+  for (const rdb::StreamGroup& group : value.state.groups) {
+    rows += 1 + group.consumers.size() + group.pending.size();
+  }
+  return rows;
+}
+
 struct RestoreOptions {
   bool replaces = false;
   bool is_absolute = false;
@@ -246,6 +258,9 @@ bool encode_restore(const EncodeContext& context, Arguments args, Plan& plan) {
   DumpedValue value;
   if (error.empty()) {
     error = read_payload(args[3], value);
+  }
+  if (error.empty()) {
+    error = stored_key_error(context.server, args[1], rows_of_dumped(value));
   }
   Operation put{.keyspace = context.keyspace, .key = args[1]};
   std::string list;

@@ -5,6 +5,7 @@
 #include "codec/types/long_string.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/job.h"
+#include "gateway/resp/command/name_limits.h"
 #include "gateway/resp/database/colocation.h"
 #include "gateway/resp/types/key/sorting.h"
 
@@ -193,6 +194,11 @@ class SortJob final : public Job {
         value ? context.reply.bulk(*value) : context.reply.null();
       }
       return JobNext::done;
+    }
+    const std::string error =
+        stored_key_error(context.server, *sorting_.destination, values_.size());
+    if (!error.empty()) {
+      return fail(context, error);
     }
     step_ = Step::store;
     context.call.add(
