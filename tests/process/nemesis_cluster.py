@@ -17,7 +17,8 @@ from slow_disk import SlowDisk
 ZONES = ("east", "west", "north")
 HOSTS = 8
 DISK_MB = 256
-FLAGS = ("--insecure", "--dead-after", "6")
+SENTINEL_NAME = "nemesis"
+FLAGS = ("--insecure", "--dead-after", "6", "--sentinel-name", SENTINEL_NAME)
 SLOW_READ = 0.005  # seconds
 REACTOR_CHOICES = (1, 1, 2, 4)  # each node draws its number
 COULD_NOT_START, REFUSED_BY_CLUSTER = 1, 6  # exit codes of the server

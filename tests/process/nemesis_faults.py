@@ -14,8 +14,9 @@ SECOND_VICTIM = 0.3
 
 
 class Faults:
-    def __init__(self, cluster, clients, ending):
+    def __init__(self, cluster, clients, sentinel, ending):
         self.cluster, self.clients, self.ending = cluster, clients, ending
+        self.sentinel = sentinel
         self.victims = set()
 
     def take_victim(self, rng):
@@ -40,6 +41,8 @@ class Faults:
         self.cluster.note(f"fault: {name} {node.name} for {seconds:.1f} s")
         with getattr(self, name)(node, rng):
             self.ending.wait(seconds)
+        # The node still counts as a victim, so that most other faults wait for this check.
+        self.sentinel.check_after_fault(name, rng)
         with self.cluster.lock:
             self.victims.remove(node)
         return True

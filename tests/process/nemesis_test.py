@@ -27,6 +27,7 @@ from nemesis_faults import FAULTS, Faults
 from nemesis_operator import OPERATIONS, Operator
 from nemesis_redis import PROGRAM as REDIS_SERVER, RedisReplica
 from nemesis_retries import RetryingClient
+from nemesis_sentinel import SentinelClient
 from nemesis_sites import SecondSite
 from nemesis_standby import Standby
 from slow_disk import slow_disk_library
@@ -76,8 +77,9 @@ class Run:
         self.ending = threading.Event()
         self.clients = Clients(cluster)
         self.operator = Operator(cluster, self.ending)
-        self.faults = Faults(cluster, self.clients, self.ending)
         self.checks = Checks(cluster, self.clients, options.patience)
+        self.sentinel = SentinelClient(cluster, self.checks)
+        self.faults = Faults(cluster, self.clients, self.sentinel, self.ending)
         self.disasters = Disasters(cluster, self.operator, self.checks)
         self.etcd = EtcdWorkload(cluster, self.checks) if cluster.serves_etcd else None
         self.banks = [Bank(cluster, self.checks, RANGES, may_expire=False),
@@ -132,6 +134,7 @@ class Run:
         self.tasks.start("export", self.clients.export, self.fork(), self.ending)
         self.tasks.start("retrying client", self.retrying.run, self.fork(), self.ending)
         self.tasks.start("cache client", self.cache.run, self.fork(), self.ending)
+        self.tasks.start("Sentinel client", self.sentinel.run, self.fork(), self.ending)
         for bank in self.banks:
             name = bank.keyspace.name
             self.tasks.start(f"transfers in {name}", bank.run_transfers, self.fork(), self.ending)
@@ -194,6 +197,7 @@ class Run:
             self.check_banks()
             self.retrying.check(self.fork())
             self.cache.check(self.fork())
+            self.sentinel.check(self.fork())
             self.operator.user_changes.check()
             if self.site:
                 self.site.check(self.fork())
