@@ -15,6 +15,7 @@ set(scenario_names
     clocks_suspended
     cold_reads
     cold_transactions
+    conditional_strings
     damage_moves
     damage_repair
     damage_resharding
@@ -50,6 +51,7 @@ set(scenario_names
     lists_and_sets
     lists_and_sets_shard_changes
     lists_and_sets_snapshot
+    long_lists
     lossy
     members
     membership_single_change
@@ -103,6 +105,7 @@ set(scenario_names
     resharding_random_faults
     scans_shard_changes
     scripts
+    sentinel_discovery
     session_all_keyspace_kinds
     session_leaderless
     session_shard_changes
@@ -222,6 +225,10 @@ ostraka_module(
     faults/compound_faults.cc
     faults/resharding.cc
     workloads/list_set_workload.cc
+    workloads/model/list_steps.cc
+    workloads/model/model_workload.cc
+    workloads/model/string_steps.cc
+    workloads/sentinel_workload.cc
     workloads/etcd/etcd_backup_client.cc
     workloads/etcd/etcd_client.cc
     workloads/etcd/etcd_history.cc
@@ -319,6 +326,9 @@ ostraka_module(
     faults/compound_faults.h
     faults/resharding.h
     workloads/list_set_workload.h
+    workloads/model/model_workload.h
+    workloads/model/steps.h
+    workloads/sentinel_workload.h
     workloads/etcd/etcd_backup_client.h
     workloads/etcd/etcd_client.h
     workloads/etcd/etcd_history.h

@@ -65,6 +65,13 @@ node::Options node_settings(const WorldOptions& world) {
     options.state.write_behind_bytes = 512;
     options.state.cache_bytes = world.small_knobs ? 0 : 4U << 10;
   }
+  if (world.list_segments) {
+    options.state.lists = {
+        .items_max = 800, .segmented_above = 32, .segment_items = 8, .step_items = 8};
+  }
+  if (!world.sentinel_name.empty()) {
+    options.sentinel_names = {world.sentinel_name};
+  }
   return options;
 }
 

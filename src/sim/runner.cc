@@ -51,6 +51,8 @@ WorldOptions world_options(const Scenario& scenario, const RunOptions& run) {
   options.raises_version =
       scenario.steps.empty() || options.first_release > 0 || !scenario.keyspaces.empty();
   options.cached_keys = static_cast<std::size_t>(take_number(more, "cached_keys", 0));
+  options.list_segments = take_number(more, "list_segments", 0) != 0;
+  options.sentinel_name = take_number(more, "sentinel", 0) != 0 ? "simulated" : "";
   options.fences_clocks = take_number(more, "fence", 1) != 0;
   options.verify_every = Duration::milliseconds(take_number(more, "verify_every_ms", 0));
   const std::int64_t reactors = take_number(more, "reactors", 1);
@@ -207,10 +209,22 @@ class Run {
       world_.run_for(Duration::milliseconds(50));
       settle_shards();
     }
+    await_idle_links();
     world_.check_quiet_end();
     judge();
     if (operator_.has_value()) {
       internal::probe_all_keys(world_);
+    }
+  }
+
+  // A site merges its neighbours' changes in transactions of its own. Over long links one of them
+  // may still be in flight, and must not be taken for a transaction that was left behind.
+  void await_idle_links() {
+    const base::Instant limit = world_.now() + Duration::seconds(10);
+    while (world_.clusters().size() > 1 && !world_.violation() && world_.now() < limit &&
+           (!world_.is_level() || !world_.shard_inspector().transaction_leftovers().empty())) {
+      world_.run_for(Duration::milliseconds(50));
+      settle_shards();
     }
   }
 

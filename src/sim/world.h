@@ -50,6 +50,10 @@ struct WorldOptions {
   bool small_knobs = false;
   // The storage engine keeps this many keys in memory, and reads others from its disk; 0 = all.
   std::size_t cached_keys = 0;
+  // Lists are searched through tiny segments, and their scans pause often.
+  bool list_segments = false;
+  // Every node answers SENTINEL for this master name; empty = none.
+  std::string sentinel_name;
   // The idle time after which a node session expires; zero = default.
   base::Duration session_expiry;
   // The time after which an unanswered forwarded command is resent; zero = default.

@@ -40,7 +40,10 @@ class Draw {
         has_standby_(base::Prng(seed ^ 0x7374616e646279).chance(1, kStandbyOneIn)),
         cached_keys_(draw_cached_keys(seed)),
         cache_kind_(base::Prng(seed ^ 0x6576696374).below(6)),
-        reactors_(draw_reactors(seed)) {}
+        reactors_(draw_reactors(seed)),
+        model_prng_(seed ^ 0x6d6f64656c),
+        has_long_lists_(model_prng_.chance(1, 3)),
+        has_sentinels_(model_prng_.chance(1, 4)) {}
 
   std::string scenario(const protocol::EngineProbe* demanded) {
     const protocol::EngineProbe* drawn =
@@ -55,6 +58,7 @@ class Draw {
     }
     workloads();
     cache();
+    modelled_workloads();
     faults();
     admin_commands();
     if (prng_.chance(1, 3)) {
@@ -78,8 +82,11 @@ class Draw {
     latency_ms_ = one_of({0, 0, 0, 5, 40, 150});
     line("network link_latency_ms={}", latency_ms_);
     const int dead_after_ms = one_of({4'000, 10'000, 300'000});
-    line("options dead_after_ms={} verify_every_ms={} cached_keys={} reactors={}", dead_after_ms,
-         one_of({0, 4'000}), cached_keys_, reactors_);
+    line(
+        "options dead_after_ms={} verify_every_ms={} cached_keys={} reactors={} "
+        "list_segments={:d} sentinel={:d}",
+        dead_after_ms, one_of({0, 4'000}), cached_keys_, reactors_, has_long_lists_,
+        has_sentinels_);
     loses_data_ = prng_.chance(1, 3);
   }
 
@@ -124,6 +131,19 @@ class Draw {
     } else if (cache_kind_ == 1) {
       line("keyspace k{0} {0} slots shards=2 replicas={1}", kCacheDatabase, nodes_ >= 5 ? 5 : 3);
       line("workload cache database={}", kCacheDatabase);
+    }
+  }
+
+  void modelled_workloads() {
+    const auto any_database = [this] { return databases_[model_prng_.below(databases_.size())]; };
+    if (has_long_lists_) {
+      line("workload long_lists database={}", any_database());
+    }
+    if (model_prng_.chance(1, 3)) {
+      line("workload conditions database={}", any_database());
+    }
+    if (has_sentinels_) {
+      line("workload sentinel");
     }
   }
 
@@ -292,6 +312,9 @@ class Draw {
   int cached_keys_;
   std::uint64_t cache_kind_;  // 0: database 1 has a size limit; 1: a keyspace has; otherwise none
   std::int64_t reactors_;
+  base::Prng model_prng_;  // separate, so that the other choices of a seed do not depend on it
+  bool has_long_lists_;
+  bool has_sentinels_;
   std::string text_;
   int nodes_ = 0;  // at the start
   int latency_ms_ = 0;

@@ -9,6 +9,7 @@
 #include "sim/workloads/expiry_workload.h"
 #include "sim/workloads/last_writer_workload.h"
 #include "sim/workloads/list_set_workload.h"
+#include "sim/workloads/model/model_workload.h"
 #include "sim/workloads/overload_workload.h"
 #include "sim/workloads/pipeline_workload.h"
 #include "sim/workloads/queue_workload.h"
@@ -16,6 +17,7 @@
 #include "sim/workloads/scan_workload.h"
 #include "sim/workloads/scripted_workload.h"
 #include "sim/workloads/select_workload.h"
+#include "sim/workloads/sentinel_workload.h"
 #include "sim/workloads/session_workload.h"
 #include "sim/workloads/sites/sites_workload.h"
 #include "sim/workloads/standby/standby_workload.h"
@@ -300,6 +302,18 @@ std::unique_ptr<Workload> make_mvcc_workload(World& world, const std::string& na
 
 std::unique_ptr<Workload> make_of_transactions(World& world, const std::string& name,
                                                Parameters& rest) {
+  if (name == "long_lists" || name == "conditions") {
+    return std::make_unique<internal::ModelWorkload>(
+        world,
+        internal::ModelOptions{.name = name,
+                               .model = name == "long_lists" ? internal::long_list_model()
+                                                             : internal::conditional_string_model(),
+                               .database = take_count(rest, "database", 0),
+                               .think_ms_max = take_number(rest, "think_ms", 200)});
+  }
+  if (name == "sentinel") {
+    return std::make_unique<internal::SentinelWorkload>(world);
+  }
   if (name == "cache") {
     return std::make_unique<internal::CacheWorkload>(world, take_count(rest, "database", 1));
   }
