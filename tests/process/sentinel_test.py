@@ -74,6 +74,37 @@ def check_replies(cluster):
         assert "unknown subcommand" in error_of(client, "SENTINEL", "failover", "jobs")
 
 
+def check_brief_masters():
+    """A client may learn of a master that is replaced again at once. It must be told so."""
+    with Cluster(3, flags=FLAGS[:2]) as cluster:
+        cluster.start_all()
+        with cluster.nodes[0].client() as asker, cluster.nodes[0].client() as subscriber:
+            def named():
+                address = asker.call("SENTINEL", "get-master-addr-by-name", "mymaster")
+                return address and int(address[1])
+
+            def make_master(node):
+                wait_until(lambda: named() == node.redis or node.post(
+                    "/admin/leader/transfer", {"to": node.name}) is None, f"{node.name} leads")
+
+            def follow_events(master):
+                reply = subscriber.call("PING")
+                while reply[0] == b"message":
+                    master, reply = int(reply[2].split()[-1]), subscriber.read()
+                return master
+            subscriber.call("SUBSCRIBE", "+switch-master")
+            for _ in range(4):
+                make_master(cluster.nodes[1])
+                follow_events(None)
+                believed = [named()]
+                make_master(cluster.nodes[2])
+
+                def is_told(believed=believed):
+                    believed[0] = follow_events(believed[0])
+                    return believed[0] in (None, named())
+                wait_until(is_told, "the subscriber knows the master")
+
+
 def check_event(cluster, clients):
     with connect(cluster.nodes[0]) as subscriber:
         subscriber.call("SUBSCRIBE", "+switch-master")
@@ -179,6 +210,7 @@ def main():
     has_ioredis = shutil.which("node") and (IOREDIS / "node_modules" / "ioredis").is_dir()
     check_flags()
     check_failover(has_ioredis)
+    check_brief_masters()
     check_tls_and_announced_hosts()
     check_standby()
     if not has_ioredis:

@@ -69,6 +69,7 @@ gateway::resp::SentinelTopology SentinelMonitor::topology(bool uses_tls) const {
     const bool is_master = member.id == leader && report.is_current;
     if (is_master) {
       out.master = out.nodes.size();
+      named_masters_[uses_tls ? 1 : 0].insert(fmt::format("{} {}", address.host, address.port));
     }
     out.nodes.push_back({.id = sentinel_id_of(member.id),
                          .host = std::move(address.host),
@@ -190,10 +191,12 @@ void SentinelMonitor::publish_switch(bool uses_tls) {
   }
   const gateway::resp::SentinelNode& node = now.nodes[*now.master];
   const std::string master = fmt::format("{} {}", node.host, node.port);
-  const std::string previous = std::exchange(last_master_[uses_tls ? 1 : 0], master);
-  if (previous.empty() || previous == master) {
+  std::set<std::string> replaced = std::exchange(named_masters_[uses_tls ? 1 : 0], {master});
+  replaced.erase(master);
+  if (replaced.empty()) {
     return;
   }
+  const std::string& previous = *replaced.begin();
   for (const std::string& name : names()) {
     const std::string message = fmt::format("{} {} {}", name, previous, master);
     channels_.deliver_sentinel_event({.channel = "+switch-master", .message = message}, uses_tls);

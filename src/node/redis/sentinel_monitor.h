@@ -15,6 +15,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -61,8 +62,9 @@ class SentinelMonitor final : public gateway::resp::SentinelView {
   std::function<void()> disconnect_clients_;
   std::map<model::NodeId, Report> reports_;
   std::size_t next_to_poll_ = 0;
-  // "HOST PORT" of the last master, without TLS and with TLS.
-  std::array<std::string, 2> last_master_;
+  // "HOST PORT" of each master that topology() has named since the last tick, without TLS and with
+  // TLS. A client may have connected to a master that was replaced between two ticks.
+  mutable std::array<std::set<std::string>, 2> named_masters_;
   base::Instant disconnect_at_ = base::Instant::never();
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
