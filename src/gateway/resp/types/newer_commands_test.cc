@@ -134,6 +134,8 @@ TEST_F(NewerCommands, IncrexStaysWithinItsBounds) {
         {"INCREX n BYFLOAT -9 LBOUND 0.5 SATURATE PERSIST", "*2\r\n$3\r\n0.5\r\n$4\r\n-7.5"},
         {"PTTL n", ":-1"},
         {"INCREX n", "-ERR value is not an integer or out of range"},
+        {"INCREX n BYINT x PERSIST ENX", "-ERR Increment is not an integer or out of range"},
+        {"INCREX n PERSIST ENX BYINT x", "-ERR syntax error"},
         {"INCREX n ENX", "-ERR ENX flag requires an expiration"}});
 }
 

@@ -22,7 +22,8 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-// The options as they were given. As in Redis, the syntax is checked before the numbers.
+// The options as they were given. As in Redis, the increment is checked where it stands, and the
+// other numbers after the syntax.
 struct IncrexWords {
   struct Option {
     base::ByteView name;  // empty: not given
@@ -38,9 +39,10 @@ struct IncrexWords {
   Option expiry;
   Option saturate;
   Option only_without_expiry;
+  bool is_malformed = false;  // only `increment` is set then, if it precedes the mistake
 };
 
-std::optional<IncrexWords> split_increx(Arguments args) {
+IncrexWords split_increx(Arguments args) {
   struct Row {
     std::string_view name;
     IncrexWords::Option IncrexWords::* option;
@@ -58,17 +60,25 @@ std::optional<IncrexWords> split_increx(Arguments args) {
                                      {"saturate", &IncrexWords::saturate, false},
                                      {"enx", &IncrexWords::only_without_expiry, false}};
   IncrexWords words;
+  const auto malformed = [&words] {
+    IncrexWords before;
+    before.increment = words.increment;
+    before.is_malformed = true;
+    return before;
+  };
   for (std::size_t i = 2; i < args.size(); ++i) {
     const Row* const row = std::ranges::find_if(
         kOptions, [&](const Row& each) { return equals_ignoring_case(args[i], each.name); });
     if (row == std::end(kOptions) || !(words.*row->option).name.empty() ||
         (row->has_value && i + 1 == args.size())) {
-      return std::nullopt;
+      return malformed();
     }
     words.*row->option = {.name = row->name, .value = row->has_value ? args[++i] : ""};
+    if (words.expiry.is("persist") && words.only_without_expiry.is("enx")) {
+      return malformed();
+    }
   }
-  const bool contradicts = words.expiry.is("persist") && words.only_without_expiry.is("enx");
-  return contradicts ? std::nullopt : std::optional(words);
+  return words;
 }
 
 template <typename Number>
@@ -115,17 +125,14 @@ class IncrexJob final : public Job {
   JobNext start(JobContext& context, Arguments args) override {
     keyspace_ = context.client.database.keyspace;
     key_ = args[1];
-    const std::optional<IncrexWords> words = split_increx(args);
-    if (!words.has_value()) {
-      return fail(context, text::kSyntax);
-    }
-    is_float_ = words->increment.is("byfloat");
-    saturates_ = words->saturate.is("saturate");
-    std::string error = is_float_ ? floats_.read(*words, parse_float, " is not a valid float")
-                                  : integers_.read(*words, codec::parse_resp_integer,
+    const IncrexWords words = split_increx(args);
+    is_float_ = words.increment.is("byfloat");
+    saturates_ = words.saturate.is("saturate");
+    std::string error = is_float_ ? floats_.read(words, parse_float, " is not a valid float")
+                                  : integers_.read(words, codec::parse_resp_integer,
                                                    " is not an integer or out of range");
     if (error.empty()) {
-      error = read_expiry(context, *words);
+      error = words.is_malformed ? std::string(text::kSyntax) : read_expiry(context, words);
     }
     if (!error.empty()) {
       return fail(context, error);
