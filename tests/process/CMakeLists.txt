@@ -215,4 +215,4 @@ foreach(name IN ITEMS membership recover shards pause partition)
 endforeach()
 # Large outside programs, and tests of scale.
 ostraka_full_only(process.python_apps process.node_apps process.queues process.thousand_shards
-                  process.many_connections)
+                  process.many_connections process.repeated_keys)
