@@ -66,6 +66,7 @@ ostraka_edges(tls 2 base port)
 ostraka_edges(http2 2 base port)
 ostraka_edges(file 2 base model port protocol/core)
 ostraka_edges(encryption 2 base port)
+ostraka_edges(object_store 2 base port)
 ostraka_edges(engine_write 2 base model port protocol/core)
 ostraka_edges(engine_fetch 2 base model port protocol/core)
 ostraka_edges(engine_memory 2 base model port protocol/core engine_write engine_fetch)
@@ -119,18 +120,20 @@ ostraka_edges(sim 5b base model protocol/core protocol/quorum port protocol/raft
               versioned kv replica store router gateway/resp gateway/http node lab/core
               protocol/primary_backup leaderless cluster etcd/api etcd/store gateway/grpc http2
               relay)
-ostraka_edges(server 5b web_console base model port protocol/engines codec net tls file
+ostraka_edges(server 5b admin web_console base model port protocol/engines codec net tls file
               encryption engine_memory
               engine_rocksdb script gateway/auth gateway/resp cluster node http2 relay)
 ostraka_edges(bench 5b base model port codec net tls)
 ostraka_edges(console 5b)
 ostraka_edges(client 5b base cluster console net tls)
+ostraka_edges(chunk_store 5b base port client)
 ostraka_edges(migrate 5b base client codec console rdb etcd/api)
 ostraka_edges(lab/protocols 5b base model protocol/core protocol/clock protocol/ring protocol/swim
               protocol/raft protocol/multi_paxos protocol/zab protocol/primary_backup port codec
               engine_memory sim_ports peer router leaderless lab/core crdt)
 ostraka_edges(lab/web 5b base gateway/http lab/core)
 ostraka_edges(cli 5c base model port protocol/engines codec rdb tls file encryption kv backup
-              gateway/resp node server bench console client migrate etcd/api etcd/store)
+              gateway/resp node server bench console client migrate etcd/api etcd/store
+              object_store chunk_store)
 ostraka_edges(cli/lab 5c base check model placement cli gateway/http lab/core lab/protocols lab/web
               net protocol/engines sim)
