@@ -1,8 +1,8 @@
 ostraka_module(
   NAME port
   LAYER 1a
-  SOURCES cold_read.cc executor.cc file_system.cc
+  SOURCES cold_read.cc executor.cc file_system.cc object_store.cc
   HEADERS address.h cold_read.h engine.h engine_cache.h executor.h file_ciphers.h file_system.h http2.h
-    interpreter.h log_store.h network.h reactor_group.h script.h secrets.h
+    interpreter.h log_store.h network.h object_store.h reactor_group.h script.h secrets.h
   INTERNAL_HEADERS durable_write_contract.h file_system_contract.h
   DEPS base model protocol/core)

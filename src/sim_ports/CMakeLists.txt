@@ -5,12 +5,14 @@ ostraka_module(
     sim_disk.cc
     sim_executor.cc
     sim_network.cc
+    sim_object_store.cc
     sim_reactor_group.cc
     sim_scheduler.cc
   HEADERS
     sim_disk.h
     sim_executor.h
     sim_network.h
+    sim_object_store.h
     sim_reactor_group.h
     sim_scheduler.h
     sim_secrets.h
