@@ -11,10 +11,11 @@ ostraka_module(
     format/sorted_run.cc
     manifest.cc
     part_engine.cc
+    prune.cc
     read_plan.cc
     restore_plan.cc
     settings.cc
-  HEADERS create.h directory.h manifest.h part_engine.h restore_plan.h settings.h
+  HEADERS create.h directory.h manifest.h part_engine.h prune.h restore_plan.h settings.h
   INTERNAL_HEADERS
     format/block.h
     format/delta_writer.h
@@ -25,8 +26,9 @@ ostraka_module(
     read_plan.h
   DEPS base model port codec
   EXTERNAL fmt::fmt lz4::lz4
-  TESTS create_test.cc read_plan_test.cc restore_plan_test.cc restored_keys_test.h
+  TESTS create_test.cc object_store_test.cc points_test.h prune_test.cc
+        read_plan_test.cc restore_plan_test.cc restored_keys_test.h
         ../kv/world_test.cc
-  TEST_DEPS sim_ports engine_memory kv rdb
+  TEST_DEPS sim_ports object_store engine_memory kv rdb
   FUZZ files_fuzz.cc
   TEST_DATA testdata)

@@ -8,9 +8,12 @@
 #include "codec/leaderless/backup_rows.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
+#include <charconv>
 #include <deque>
+#include <ranges>
 #include <set>
 #include <utility>
 
@@ -44,7 +47,10 @@ class BackupRun {
  public:
   BackupRun(port::FileSystem& files, Source& source, ProgressListener& watcher,
             const CreateOptions& options)
-      : files_(files), source_(source), watcher_(watcher), options_(options) {}
+      : files_(files), source_(source), watcher_(watcher), options_(options) {
+    const std::set<std::string> names(options.keyspaces.begin(), options.keyspaces.end());
+    selected_.assign(names.begin(), names.end());
+  }
 
   base::Result<Manifest> run() {
     OSTRAKA_ASSIGN(folder_, read_folder(files_));
@@ -54,6 +60,7 @@ class BackupRun {
                         "the directory holds backups of a different cluster (a restored cluster "
                         "counts as a different cluster): use a separate directory");
     }
+    OSTRAKA_TRY(check_selection());
     OSTRAKA_TRY(choose_base());
     base::Status done = folder_.begun.has_value() ? proceed() : begin();
     for (int tried = 1; !done.has_value() && is_timestamp_lost(done.error()); ++tried) {
@@ -70,6 +77,31 @@ class BackupRun {
   }
 
  private:
+  // In a mixed directory, a restore of the latest point would omit data, and pruning could delete
+  // a keyspace's only backup.
+  base::Status check_selection() {
+    if (!folder_.points.empty() && folder_.points.rbegin()->second.selected != selected_) {
+      const std::vector<std::string>& held = folder_.points.rbegin()->second.selected;
+      return base::fail(
+          base::ErrorCode::identity_mismatch,
+          fmt::format("the directory holds backups of {}{}: use a separate directory",
+                      held.empty() ? "the whole cluster" : "--keyspace ", fmt::join(held, ",")));
+    }
+    if (selected_.empty()) {
+      return {};
+    }
+    // A cluster that answers this request can also select rows.
+    const auto answer =
+        source_.changed_keys({.keyspace = kMetaShardPart, .timestamp = 1, .after = 1});
+    if (!answer.has_value() && answer.error().code == base::ErrorCode::unsupported) {
+      return base::fail(base::ErrorCode::unsupported,
+                        fmt::format("--keyspace needs cluster version 5 and OSTRAKA.BACKUP CHANGES "
+                                    "({})",
+                                    answer.error().context));
+    }
+    return {};
+  }
+
   base::Status choose_base() {
     const bool was_full = folder_.unfinished.has_value() && folder_.unfinished->base == 0;
     if (options_.is_full || was_full || folder_.latest() == 0) {
@@ -80,6 +112,10 @@ class BackupRun {
       watcher_.report(fmt::format("the chain already has {} restore points: creating a full backup",
                                   kChainMax));
       chain_.clear();
+    } else if (options_.full_every_ms > 0 &&
+               watcher_.now_ms() - chain_.back().timestamp / codec::kTimestampsPerMs >=
+                   options_.full_every_ms) {
+      chain_.clear();
     }
     return {};
   }
@@ -89,7 +125,8 @@ class BackupRun {
             .number = folder_.begun.value_or(folder_.latest() + 1),
             .base = chain_.empty() ? 0 : chain_.front().number,
             .base_timestamp = chain_.empty() ? 0 : chain_.front().timestamp,
-            .unfinished = Checkpoint()};
+            .unfinished = Checkpoint(),
+            .selected = selected_};
   }
 
   base::Status proceed() {
@@ -104,6 +141,9 @@ class BackupRun {
     point_ = *folder_.unfinished;
     if (point_.cluster != cluster_ || point_.base_timestamp != wanted.base_timestamp) {
       return lost("with a different base or cluster");
+    }
+    if (point_.selected != selected_) {
+      return lost("with other keyspaces");
     }
     // Retention may allow resuming later, but a command run today must not produce last week's
     // backup.
@@ -127,8 +167,18 @@ class BackupRun {
       return std::pair(is_leaderless(each), each.id);
     });
     for (model::KeyspaceRecord& keyspace : keyspaces) {
-      if (is_serving_keys(keyspace)) {
+      if (is_serving_keys(keyspace) &&
+          (selected_.empty() || std::ranges::binary_search(selected_, keyspace.name))) {
         parts.push_back({.keyspace = std::move(keyspace)});
+      }
+    }
+    for (const std::string& name : selected_) {
+      if (std::ranges::none_of(parts | std::views::drop(1),
+                               [&](const Part& part) { return part.keyspace.name == name; })) {
+        return base::fail(base::ErrorCode::invalid_argument,
+                          fmt::format("there is no keyspace '{}'; unsharded databases are backed "
+                                      "up only with the whole cluster",
+                                      name));
       }
     }
     return parts;
@@ -139,7 +189,8 @@ class BackupRun {
     const Manifest* const before =
         folder_.points.empty() ? nullptr : &folder_.points.rbegin()->second;
     const codec::Timestamp from = before == nullptr ? kFullRetention : before->timestamp;
-    OSTRAKA_ASSIGN(const std::uint64_t history_ms, source_.meta_shard_history_ms());
+    OSTRAKA_ASSIGN(const std::uint64_t history_ms,
+                   selected_.empty() ? source_.meta_shard_history_ms() : 0);
     OSTRAKA_ASSIGN(const std::vector<Part> listed, parts_at(0, history_ms));
     std::vector<RetentionHold> holds;
     holds.reserve(listed.size());
@@ -223,21 +274,30 @@ class BackupRun {
     return numbers;
   }
 
-  // Removes files written after the last checkpoint. Returns the highest remaining file number.
-  base::Result<std::uint32_t> remove_unlisted() {
-    const std::set<std::uint32_t> numbers = listed_files();
-    std::set<std::string> listed;
-    for (const std::uint32_t number : numbers) {
-      listed.insert(rows_path(point_.number, number));
-    }
+  // The numbers of the point's row files that are stored, whether a checkpoint lists them or not.
+  base::Result<std::set<std::uint32_t>> stored_files() {
     OSTRAKA_ASSIGN(const auto names, files_.list(point_path(point_.number)));
+    std::set<std::uint32_t> numbers;
     for (const std::string& name : names) {
-      const std::string path = point_path(point_.number) + "/" + name;
-      if (name.ends_with(kRowsSuffix) && !listed.contains(path)) {
-        OSTRAKA_TRY(files_.remove(path));
+      std::uint32_t number = 0;
+      static_cast<void>(std::from_chars(name.data(), name.data() + name.size(), number));
+      if (point_path(point_.number) + "/" + name == rows_path(point_.number, number)) {
+        numbers.insert(number);
       }
     }
-    return numbers.empty() ? 0 : *numbers.rbegin();
+    return numbers;
+  }
+
+  // Removes the files that an interrupted attempt wrote after its last checkpoint.
+  base::Status remove_unlisted() {
+    const std::set<std::uint32_t> listed = listed_files();
+    OSTRAKA_ASSIGN(const auto stored, stored_files());
+    for (const std::uint32_t number : stored) {
+      if (!listed.contains(number)) {
+        OSTRAKA_TRY(files_.remove(rows_path(point_.number, number)));
+      }
+    }
+    return {};
   }
 
   base::Status fill() {
@@ -246,9 +306,16 @@ class BackupRun {
                     .chain = chain_,
                     .file_bytes = options_.file_bytes,
                     .keep_lease = [this] { return keep_lease(); }};
-    OSTRAKA_ASSIGN(writing.last_file, remove_unlisted());
+    OSTRAKA_TRY(options_.defers_removal ? base::Status() : remove_unlisted());
+    OSTRAKA_ASSIGN(const auto stored, stored_files());
+    if (!std::ranges::includes(stored, listed_files())) {
+      return base::fail(
+          base::ErrorCode::past_is_gone,
+          fmt::format("point {} has lost a file since its interruption", point_.number));
+    }
+    writing.last_file = stored.empty() ? 0 : *stored.rbegin();
     if (point_.unfinished->part == 0) {  // later, the meta shard's lease is not renewed
-      OSTRAKA_ASSIGN(const Settings settings, current_settings());
+      OSTRAKA_ASSIGN(const Settings settings, selected_.empty() ? current_settings() : Settings());
       OSTRAKA_TRY(write_settings(files_, point_, settings));
     }
     for (Checkpoint& place = *point_.unfinished; place.part < point_.parts.size();
@@ -257,6 +324,7 @@ class BackupRun {
     }
     point_.unfinished.reset();
     OSTRAKA_TRY(save());
+    OSTRAKA_TRY(remove_unlisted());
     OSTRAKA_TRY(files_.remove(unfinished_path(point_.number)));
     return files_.sync_directory(point_path(point_.number));
   }
@@ -278,6 +346,9 @@ class BackupRun {
   base::Result<ReadPlan> plan_part() {
     Checkpoint& place = *point_.unfinished;
     const Part& part = point_.parts[place.part];
+    if (!selected_.empty() && part.keyspace.id == kMetaShardPart) {
+      return plan_without_databases();
+    }
     if (chain_.empty()) {
       return ReadPlan();
     }
@@ -388,6 +459,7 @@ class BackupRun {
   Source& source_;
   ProgressListener& watcher_;
   const CreateOptions& options_;
+  std::vector<std::string> selected_;
   Folder folder_;
   std::string cluster_;
   std::vector<Manifest> chain_;  // the restore points that the new point builds on

@@ -103,10 +103,15 @@ struct CreateOptions {
   // Uncompressed size of a file, and the amount read from the cluster between two checkpoints.
   std::uint64_t file_bytes = std::uint64_t{64} << 20;
   std::int64_t lease_ms = 600'000;  // must equal the lease that the source requests
+  std::int64_t full_every_ms = 0;   // a full backup if the chain's is older; 0: no such rule
+  std::vector<std::string> keyspaces = {};  // the names of the only keyspaces; empty: everything
+  // Keeps the files of an interrupted attempt until the point is finished, so that no name is used
+  // twice. An object store needs this, because a writer that has lost the lock may still delete.
+  bool defers_removal = false;
 };
 
-// Errors: identity_mismatch (the directory belongs to another cluster), corruption (of the chain
-// that the new point builds on), and errors of the source and the file system.
+// Errors: identity_mismatch (the directory holds another cluster or other keyspaces), corruption
+// (of the chain that the new point builds on), and errors of the source and the file system.
 [[nodiscard]] base::Result<Manifest> create(port::FileSystem& files, Source& source,
                                             ProgressListener& watcher,
                                             const CreateOptions& options);

@@ -7,8 +7,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
-#include <string_view>
 #include <utility>
 
 namespace ostraka::backup {
@@ -16,15 +14,6 @@ namespace {
 
 constexpr std::uint64_t kManifestBytesMax = std::uint64_t{1} << 30;
 constexpr std::size_t kVerifiedAtOnce = std::size_t{1} << 20;
-
-// The number of the restore point with this directory name, or 0.
-std::uint32_t point_named(std::string_view name) {
-  std::uint32_t number = 0;
-  if (name.starts_with(kPointPrefix)) {
-    static_cast<void>(std::from_chars(name.begin() + kPointPrefix.size(), name.end(), number));
-  }
-  return name == point_path(number) ? number : 0;
-}
 
 std::string problem_with(const std::string& path, const base::Error& error) {
   return error.code == base::ErrorCode::not_found
@@ -130,6 +119,8 @@ base::Result<Folder> read_folder(port::FileSystem& files) {
       begun = std::max(begun, point);
     } else if (auto manifest = read_manifest(files, point, true); manifest.has_value()) {
       folder.points[point] = *std::move(manifest);
+    } else if (manifest.error().code == base::ErrorCode::deadline_exceeded) {
+      return std::unexpected(manifest.error());  // an outage of an object store is not damage
     } else {
       folder.damaged[point] = manifest.error().context;
     }

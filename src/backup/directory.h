@@ -36,7 +36,7 @@ struct Folder {
   [[nodiscard]] base::Result<std::vector<Manifest>> chain(std::uint32_t point) const;
 };
 
-// Reads the manifests. Fails only if a directory cannot be listed.
+// Reads the manifests. Fails only if a directory cannot be listed, or its store is unavailable.
 [[nodiscard]] base::Result<Folder> read_folder(port::FileSystem& files);
 
 // Reads all files of the point (not of its chain) and returns a line for each damaged file.

@@ -15,6 +15,8 @@ namespace {
 
 constexpr base::ByteView kManifestMagic = "OSTRKBAK";
 constexpr std::uint16_t kManifestFormat = 1;
+// Releases without it would restore databases 0 to 15 as empty.
+constexpr std::uint16_t kSelectiveManifestFormat = 2;
 
 void write_part(const Part& part, base::Writer& out) {
   const bool is_meta_shard = part.keyspace.id == kMetaShardPart;
@@ -141,7 +143,13 @@ std::string partial_read_warning(const Part& part) {
 std::string encode(const Manifest& manifest) {
   std::string encoded(kManifestMagic);
   base::Writer out(encoded);
-  out.u16(kManifestFormat);
+  out.u16(manifest.selected.empty() ? kManifestFormat : kSelectiveManifestFormat);
+  if (!manifest.selected.empty()) {
+    out.varint(manifest.selected.size());
+    for (const std::string& name : manifest.selected) {
+      out.bytes(name);
+    }
+  }
   out.bytes(manifest.cluster);
   out.u32(manifest.number);
   out.i64(manifest.timestamp);
@@ -177,11 +185,20 @@ base::Result<Manifest> decode_manifest(base::ByteView encoded) {
     return base::fail(base::ErrorCode::corruption, "is damaged: checksum mismatch");
   }
   base::Reader in(body.substr(kManifestMagic.size()));
-  if (const std::uint16_t format = in.u16(); format != kManifestFormat) {
+  const std::uint16_t format = in.u16();
+  if (format != kManifestFormat && format != kSelectiveManifestFormat) {
     return base::fail(base::ErrorCode::format_unknown,
                       fmt::format("has format {}, which requires a newer release", format));
   }
   Manifest manifest;
+  if (format == kSelectiveManifestFormat) {
+    for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
+      manifest.selected.emplace_back(in.bytes());
+    }
+    if (manifest.selected.empty()) {
+      in.mark_bad();
+    }
+  }
   manifest.cluster = in.bytes();
   manifest.number = in.u32();
   manifest.timestamp = in.i64();

@@ -82,6 +82,9 @@ struct Manifest {
   codec::Timestamp base_timestamp = 0;
   std::vector<Part> parts = {};  // the meta shard first
   std::optional<Checkpoint> unfinished = {};
+  // The sorted names of the only keyspaces in the backup. The meta shard's part then lacks
+  // databases 0 to 15. Empty: the whole cluster.
+  std::vector<std::string> selected = {};
   friend bool operator==(const Manifest&, const Manifest&) = default;
 
   // Returns null if the point has no such part.

@@ -315,8 +315,17 @@ std::span<const RowRange> ReadPlan::ranges(RowKind kind) const {
 
 std::string ReadPlan::selection_at(base::ByteView cursor) const {
   const RowKind kind = codec::kind_at(cursor);
-  return streamed != 0 && is_inherited(kind) ? codec::select_next_rows(ranges(kind), cursor)
-                                             : std::string();
+  const bool skips_rows = streamed != 0 || !records.front().lower.empty();
+  return skips_rows && is_inherited(kind) ? codec::select_next_rows(ranges(kind), cursor)
+                                          : std::string();
+}
+
+ReadPlan plan_without_databases() {
+  RowRange range;
+  for (const int shift : {24, 16, 8, 0}) {  // a stored key begins with its keyspace, big-endian
+    range.lower += static_cast<char>(model::kDirectoryKeyspace.value() >> shift);
+  }
+  return {.records = {range}, .elements = {range}};
 }
 
 base::Result<ReadPlan> plan_reads(const PlanRequest& request) {

@@ -45,6 +45,10 @@ struct PlanRequest {
   std::function<base::Status(std::size_t)> on_page = {};
 };
 
+// For the meta shard in a backup of some keyspaces: the directory, and the internal keyspaces after
+// it.
+[[nodiscard]] ReadPlan plan_without_databases();
+
 // The same request yields the same plan while the streams are retained. Errors: those of the source
 // and of `on_page`; malformed.
 [[nodiscard]] base::Result<ReadPlan> plan_reads(const PlanRequest& request);

@@ -79,6 +79,9 @@ base::Result<ByDatabase> choose_databases(ByDatabase all, const RestoreRequest& 
 std::string missing_error(const RestoredDatabase& restored, const Manifest& point,
                           const RestoreRequest& restore_request) {
   const Part* const part = point.find(restored.keyspace ? restored.keyspace->id : kMetaShardPart);
+  if (!point.selected.empty() && (part == nullptr || !restored.keyspace.has_value())) {
+    return fmt::format("\n  the backup has only --keyspace {}", fmt::join(point.selected, ","));
+  }
   if (part == nullptr) {
     return fmt::format(
         "\n  {}: dropped before the next restore point, so only earlier points contain it",

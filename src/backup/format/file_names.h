@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include <charconv>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -14,6 +15,14 @@ inline constexpr std::string_view kRowsSuffix = ".rows";
 
 [[nodiscard]] inline std::string point_path(std::uint32_t point) {
   return fmt::format("{}{:06}", kPointPrefix, point);
+}
+// The number of the restore point with this directory name, or 0.
+[[nodiscard]] inline std::uint32_t point_named(std::string_view name) {
+  std::uint32_t number = 0;
+  if (name.starts_with(kPointPrefix)) {
+    static_cast<void>(std::from_chars(name.begin() + kPointPrefix.size(), name.end(), number));
+  }
+  return name == point_path(number) ? number : 0;
 }
 [[nodiscard]] inline std::string manifest_path(std::uint32_t point) {
   return point_path(point) + "/manifest";
