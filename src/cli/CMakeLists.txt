@@ -19,7 +19,12 @@ ostraka_module(
     data/omitted_keyspaces.cc
     admin/admin_client.cc
     backup/backup_client.cc
+    backup/backup_location.cc
     backup/backup_report.cc
+    backup/backup_retention.cc
+    backup/create_command.cc
+    store/store_command.cc
+    store/store_url.cc
     backup/etcd_loader.cc
     admin/resharding.cc
     demo/demo_cluster.cc
@@ -79,7 +84,11 @@ ostraka_module(
   INTERNAL_HEADERS
     admin/admin_client.h
     backup/backup_client.h
+    backup/backup_location.h
     backup/backup_report.h
+    backup/backup_retention.h
+    backup/create_command.h
+    store/store_url.h
     backup/etcd_loader.h
     changes/change_lines.h
     changes/initial_keys.h
@@ -117,7 +126,7 @@ ostraka_module(
     tools/bundle_collector.h
     tools/exclusive_file.h
     tools/tar_archive.h
-  DEPS backup base bench client codec console encryption etcd/api etcd/store file gateway/resp kv migrate model port protocol/engines rdb server tls
+  DEPS backup base bench chunk_store client codec console encryption etcd/api etcd/store file gateway/resp kv migrate model object_store port protocol/engines rdb server tls
   TESTS
     changes/change_lines_test.cc
     flags/aliases_test.cc

@@ -72,6 +72,7 @@ std::unique_ptr<Command> make_changes_command();
 std::unique_ptr<Command> make_import_command();
 std::unique_ptr<Command> make_export_command();
 std::unique_ptr<Command> make_backup_command();
+std::unique_ptr<Command> make_store_command();
 std::unique_ptr<Command> make_bench_command();
 std::unique_ptr<Command> make_cert_command();
 std::unique_ptr<Command> make_debug_command();

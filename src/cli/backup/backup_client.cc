@@ -1,5 +1,8 @@
 #include "cli/backup/backup_client.h"
 
+#include "cli/commands.h"
+#include "cli/flags/redis_flags.h"
+
 #include <fmt/format.h>
 
 #include <string_view>
@@ -37,6 +40,12 @@ base::Error error_in(const std::string& reply) {
 }
 
 }  // namespace
+
+int reach_cluster(RedisFlags& server) {
+  const int code = server.load();
+  client::RedisClient client;
+  return code == kExitOk ? server.connect(client) : code;
+}
 
 BackupClient::BackupClient(client::RedisServer server, Options options, console::Progress& progress)
     : server_(std::move(server)), options_(options), progress_(progress) {}

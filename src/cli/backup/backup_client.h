@@ -66,6 +66,10 @@ class BackupClient final : public backup::Source {
   std::uint32_t database_ = 0;  // selected on the connection
 };
 
+class RedisFlags;
+// Reports a wrong address at once instead of after the wait timeout. Returns the exit code.
+[[nodiscard]] int reach_cluster(RedisFlags& server);
+
 inline constexpr const char* kBackupCommand = "OSTRAKA.BACKUP";
 
 }  // namespace ostraka::cli

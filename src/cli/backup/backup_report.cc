@@ -18,6 +18,9 @@ nlohmann::ordered_json point_as_json(const backup::Folder& folder, const backup:
   Json parts = Json::array();
   for (const backup::Part& part : point.parts) {
     const bool is_meta_shard = part.keyspace.id == backup::kMetaShardPart;
+    if (is_meta_shard && !point.selected.empty()) {
+      continue;
+    }
     parts.push_back({{"keyspace", is_meta_shard ? Json() : Json(part.keyspace.name)},
                      {"database", is_meta_shard ? Json() : Json(part.keyspace.database)},
                      {"since_ms", part.since / codec::kTimestampsPerMs}});
@@ -43,6 +46,9 @@ void print_point(const backup::Folder& folder, const backup::Manifest& point) {
     return;
   }
   for (const backup::Part& part : point.parts) {
+    if (part.keyspace.id == backup::kMetaShardPart && !point.selected.empty()) {
+      continue;
+    }
     if (!part.absent.empty()) {
       fmt::print("  {}\n", backup::partial_read_warning(part));
       continue;

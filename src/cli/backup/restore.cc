@@ -76,9 +76,15 @@ class Restore {
         restored.changes_ms = settings.changes_ms.at(restored.database);
       }
     }
+    OSTRAKA_TRY(options_.new_name.empty() ? base::Status()
+                                          : keyspaces_.rename(plan_.front(), options_.new_name));
     std::string what = fmt::format("{} {} {}", point().cluster, point().timestamp, timestamp_);
     for (const backup::RestoredDatabase& restored : plan_) {
       what += fmt::format(" {}", restored.database);
+    }
+    // Two keyspaces may be restored under the same name, one after the other.
+    if (!options_.new_name.empty()) {
+      what += fmt::format(" from {}", plan_.front().keyspace->id.value());
     }
     name_ = fmt::format("{:016x} ", base::hash64(what));
     for (const backup::RestoredDatabase& restored : plan_) {
@@ -187,6 +193,10 @@ class Restore {
     fmt::print("restored point {} as of {}: {} keys, already expired: {}, function libraries: {}\n",
                point().number, backup::format_timestamp(timestamp_), keys_ - expired_, expired_,
                libraries_);
+    if (!options_.new_name.empty()) {
+      OSTRAKA_ASSIGN(const auto there, keyspaces_.find(plan_.front()));
+      fmt::print("the data is in {}\n", backup::name_of(there.value_or(*plan_.front().keyspace)));
+    }
     for (const backup::RestoredDatabase& restored : plan_) {
       if (restored.keyspace.has_value() && restored.keyspace->sites.is_multi_leader()) {
         fmt::print(
@@ -508,7 +518,8 @@ int refuse_restore(const base::Error& error, int code_of_wrong_input) {
     return kExitFailed;
   }
   print_error(error.context);
-  if (error.code == base::ErrorCode::connection_refused || error.code == base::ErrorCode::busy) {
+  if (error.code == base::ErrorCode::connection_refused || error.code == base::ErrorCode::busy ||
+      error.code == base::ErrorCode::deadline_exceeded) {
     return kExitUnreachable;
   }
   return error.code == base::ErrorCode::invalid_argument || error.code == base::ErrorCode::not_found

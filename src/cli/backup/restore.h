@@ -29,7 +29,8 @@ struct RestoreOptions {
   backup::RestoreRequest request;
   RestoreHttp http;
   LoadEndpoints endpoints;
-  std::string spool;  // a directory for temporary files of large values
+  std::string spool;     // a directory for temporary files of large values
+  std::string new_name;  // of the only selected keyspace; empty: it keeps its name
 };
 
 [[nodiscard]] int restore_backup(port::FileSystem& files, const backup::Folder& folder,

@@ -217,6 +217,28 @@ base::Result<std::optional<model::KeyspaceRecord>> RestoredKeyspaces::find(
   return target == nullptr ? std::nullopt : std::optional(*target);
 }
 
+base::Status RestoredKeyspaces::rename(backup::RestoredDatabase& restored,
+                                       const std::string& name) {
+  // A restore may use the names of the unsharded databases, but only for those databases.
+  if (name.find_first_not_of("0123456789") == std::string::npos) {
+    return base::fail(base::ErrorCode::invalid_argument, "--as takes a name, not a number");
+  }
+  OSTRAKA_ASSIGN(const auto there, client_.keyspaces(0));
+  const auto named = std::ranges::find(there, name, &model::KeyspaceRecord::name);
+  std::uint32_t unused = backup::kMetaShardDatabases;
+  // Not the keyspace's old number, where its clients would find the copy if it has been dropped.
+  while (unused == restored.database ||
+         std::ranges::find(there, unused, &model::KeyspaceRecord::database) != there.end()) {
+    ++unused;
+  }
+  model::KeyspaceRecord& keyspace = *restored.keyspace;
+  keyspace.pipeline_order = model::pipeline_order_of(keyspace);  // the number may imply it
+  keyspace.name = name;
+  keyspace.database = restored.database = named == there.end() ? unused : named->database;
+  is_renamed_ = true;
+  return {};
+}
+
 base::Status RestoredKeyspaces::check(std::span<const backup::RestoredDatabase> plan,
                                       std::uint64_t meta_shard_history_ms) {
   OSTRAKA_ASSIGN(const auto there, client_.keyspaces(0));
@@ -321,6 +343,10 @@ base::Status RestoredKeyspaces::make(const backup::RestoredDatabase& restored) {
   bool is_ordered = false;
   for (const auto since = std::chrono::steady_clock::now();;) {
     OSTRAKA_ASSIGN(const auto there, find(restored));
+    if (there.has_value() && is_renamed_ && there->name != restored.keyspace->name) {
+      return base::fail(base::ErrorCode::already_exists,
+                        backup::name_of(*there) + " was created during the restore");
+    }
     if (there.has_value() && backup::is_serving_keys(*there)) {
       return {};
     }

@@ -33,6 +33,9 @@ class RestoredKeyspaces {
   RestoredKeyspaces(BackupClient& client, RestoreHttp http)
       : client_(client), http_(std::move(http)) {}
 
+  // Makes `restored` target the keyspace with this name, which gets an unused database number
+  // unless it exists.
+  [[nodiscard]] base::Status rename(backup::RestoredDatabase& restored, const std::string& name);
   // A dry run: checks that the other steps can succeed. A `meta_shard_history_ms` of 0 leaves that
   // setting unchanged.
   [[nodiscard]] base::Status check(std::span<const backup::RestoredDatabase> plan,
@@ -63,6 +66,7 @@ class RestoredKeyspaces {
 
   BackupClient& client_;
   RestoreHttp http_;
+  bool is_renamed_ = false;
 };
 
 }  // namespace ostraka::cli

@@ -1,9 +1,9 @@
 // The subcommand `key`: creates and rotates the master keys for encryption at rest, and inspects
 // encrypted directories. It works on local files and contacts no server.
 #include "cli/commands.h"
+#include "cli/store/store_url.h"
 #include "encryption/directory.h"
 #include "encryption/key_file.h"
-#include "file/posix_file_system.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -28,9 +28,15 @@ std::string current_id(const MasterKeys& masters) {
   return encryption::id_text(encryption::id_of(masters.current()));
 }
 
+// Returns the error for a command line. Opening a directory would create it.
+std::string check_key_location(const std::string& location) {
+  const std::optional<std::string> directory = directory_of(location);
+  return directory.has_value() ? CLI::ExistingDirectory(*directory) : std::string();
+}
+
 base::Result<encryption::Directory> open_with_keys(const std::string& path,
                                                    const MasterKeys& masters, Access access) {
-  OSTRAKA_ASSIGN(auto stored, file::open_file_system(path));
+  OSTRAKA_ASSIGN(auto stored, open_location(path));
   return encryption::open_directory(std::move(stored), masters, std::nullopt, access);
 }
 
@@ -106,14 +112,14 @@ class MasterKeyCommand final : public Command {
     for (CLI::App* each : {rewrap_, status_, retire_}) {
       each->add_option("directories", directories_,
                        each == retire_ ? "Every data directory and backup that uses the key file"
-                                       : "Data directories and backup directories")
+                                       : "Data directories, and backup directories or URLs")
           ->required()
-          ->check(CLI::ExistingDirectory);
+          ->check(check_key_location);
     }
     retire_->add_flag("--yes", yes_, "Remove the keys; without it, only report what would happen");
     decrypt_->add_option("directory", directory_, "Data directory or backup directory")
         ->required()
-        ->check(CLI::ExistingDirectory);
+        ->check(check_key_location);
     decrypt_->add_option("file", file_, "Path of the file, relative to the directory")->required();
     app->footer(
         "To rotate: run 'key rotate', send SIGHUP to the nodes, run 'key rewrap' for the backups,\n"
