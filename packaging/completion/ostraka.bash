@@ -12,8 +12,8 @@ _ostraka() {
     --log-level) COMPREPLY=($(compgen -W 'debug info warning error off' -- "$current")); return ;;
   esac
   case $path in
-    '') words='--help --version backup bench cert changes check cluster completion debug del demo export get import key keyspace lab leader manual member node put recover revocation scan server shard sim site standby status txn user version' ;;
-    'server') words='--aclfile --advertise --advertise-etcd --advertise-redis-cluster --audit-dir --audit-mb --backup-dir --cache-mb --client-memory-mb --clock-offset-ms --cluster --config --copy-mb --data-dir --dead-after --discover --encryption-key-file --engine --etcd --etcd-progress-interval --etcd-tls --help --http --http-tls --insecure --join --label --lease --lease-reads --lock-ca-cert-file --lock-password-file --lock-user --log-format --log-io --log-level --max-clock-offset-ms --name --peer --peer-secret --peer-tls --raise-version-after --reactors --redis --redis-cluster --redis-cluster-tls --redis-tls --requirepass --requirepass-file --scrub-mb --sentinel-announce --sentinel-name --snapshot-rate-mb --standby-ca-cert-file --standby-password-file --standby-user --tls-auth-clients --tls-ca-cert-file --tls-cert-file --tls-key-file --verify-hours' ;;
+    '') words='--help --version backup bench cert changes check cluster completion debug del demo export get import key keyspace lab leader manual member node put recover revocation scan server shard sim site standby status store txn user version' ;;
+    'server') words='--aclfile --advertise --advertise-etcd --advertise-redis-cluster --audit-dir --audit-mb --backup-dir --backup-every --backup-full-every --backup-keep --backup-password-file --backup-rate-mb --backup-user --cache-mb --client-memory-mb --clock-offset-ms --cluster --config --copy-mb --data-dir --dead-after --discover --encryption-key-file --engine --etcd --etcd-progress-interval --etcd-tls --help --http --http-tls --insecure --join --label --lease --lease-reads --lock-ca-cert-file --lock-password-file --lock-user --log-format --log-io --log-level --max-clock-offset-ms --name --peer --peer-secret --peer-tls --raise-version-after --reactors --redis --redis-cluster --redis-cluster-tls --redis-tls --requirepass --requirepass-file --scrub-mb --sentinel-announce --sentinel-name --snapshot-rate-mb --standby-ca-cert-file --standby-password-file --standby-user --tls-auth-clients --tls-ca-cert-file --tls-cert-file --tls-key-file --verify-hours' ;;
     'demo') words='--engine --help --keep --nodes' ;;
     'status') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
     'leader') words='--help transfer' ;;
@@ -74,11 +74,14 @@ _ostraka() {
     'scan') words='--any --cacert --cert --consistency --db --endpoint --help --key --lease --limit --password --password-file --plan --raw --renew --tls --user --values --wait-timeout' ;;
     'txn') words='--at --cacert --cert --db --endpoint --help --key --locking --password --password-file --readonly --snapshot --tls --user' ;;
     'changes') words='--cacert --cert --endpoint --format --from --help --initial --key --keyed --lease --password --password-file --tls --until-now --user --wait-timeout' ;;
-    'backup') words='--help create list restore verify' ;;
-    'backup create') words='--allow-clock-skew --any-clocks --cacert --cert --changes-memory-mb --compare --encryption-key-file --endpoint --file-mb --full --help --key --lease --password --password-file --patience --rate-mb --resume-window --retry-timeout --skip-absent --tls --user' ;;
+    'backup') words='--help create list prune restore verify' ;;
+    'backup create') words='--allow-clock-skew --any-clocks --cacert --cert --changes-memory-mb --compare --encryption-key-file --endpoint --file-mb --full --full-every --help --keep --keep-last --key --keyspace --lease --password --password-file --patience --rate-mb --resume-window --retry-timeout --scheduled --skip-absent --tls --user' ;;
     'backup list') words='--encryption-key-file --help --json' ;;
     'backup verify') words='--encryption-key-file --help --point' ;;
-    'backup restore') words='--all-endpoints --at --cacert --cert --db --encryption-key-file --endpoint --help --http --http-password --http-password-file --key --keyspace --password --password-file --point --spool --tls --user' ;;
+    'backup restore') words='--all-endpoints --as --at --cacert --cert --db --encryption-key-file --endpoint --help --http --http-password --http-password-file --key --keyspace --password --password-file --point --spool --tls --user' ;;
+    'backup prune') words='--dry-run --encryption-key-file --help --keep --keep-last' ;;
+    'store') words='--help check' ;;
+    'store check') words='--help --objects' ;;
     'key') words='--help decrypt generate retire rewrap rotate status' ;;
     'key generate') words='--encryption-key-file --help' ;;
     'key rotate') words='--encryption-key-file --help' ;;
@@ -95,14 +98,9 @@ _ostraka() {
     'cert client') words='--days --dir --help' ;;
     'debug') words='--help bundle' ;;
     'debug bundle') words='--cacert --cert --endpoint --help --json --key --output --password --password-file --tls --user' ;;
-    'sim') words='--add --engine --from --help --jobs --json --list --lose --mutant --mutants --nodes --placement --plant --plant-each --reactors --replicas --runs --scenario --seconds --seed --shards --to --trace --zipf --zones' ;;
-    'check') words='--help --json --level --max-staleness-ms --model' ;;
-    'lab') words='--help export list run serve show' ;;
-    'lab list') words='--help' ;;
-    'lab show') words='--help' ;;
-    'lab run') words='--animated --do --help --out --scenario --seed --set' ;;
-    'lab serve') words='--help --http' ;;
-    'lab export') words='--help --site' ;;
+    'sim') words='--help' ;;
+    'check') words='--help' ;;
+    'lab') words='--help' ;;
     'version') words='--help' ;;
     'completion') words='--help' ;;
     'manual') words='--all --help --table' ;;

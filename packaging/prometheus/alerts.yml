@@ -158,3 +158,19 @@ groups:
         annotations:
           summary: "A leaderless keyspace on {{ $labels.instance }} is not being repaired"
           runbook: docs/guides/troubleshooting.md#anti-entropy-stalled
+
+      - alert: OstrakaBackupTooOld
+        expr: time() - max by (job) (ostraka_backup_last_timestamp_seconds) > 2 * max by (job) (ostraka_backup_interval_seconds) + 3600
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last backup of {{ $labels.job }} is too old"
+          runbook: docs/guides/troubleshooting.md#backup-too-old
+
+      - alert: OstrakaBackupsFailing
+        expr: increase(ostraka_backup_scheduled_failures_total[15m]) > 0 and increase(ostraka_backup_scheduled_total[15m]) == 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The scheduled backups of {{ $labels.instance }} keep failing"
+          runbook: docs/guides/troubleshooting.md#backups-failing

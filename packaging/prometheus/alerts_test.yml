@@ -370,3 +370,45 @@ tests:
             exp_annotations:
               summary: A leaderless keyspace on broken is not being repaired
               runbook: docs/guides/troubleshooting.md#anti-entropy-stalled
+
+  - name: OstrakaBackupTooOld
+    interval: 1m
+    input_series:
+      - series: 'ostraka_backup_last_timestamp_seconds{job="ostraka-other", instance="healthy"}'
+        values: 0+60x100
+      - series: 'ostraka_backup_interval_seconds{job="ostraka-other", instance="healthy"}'
+        values: 600+0x100
+      - series: 'ostraka_backup_last_timestamp_seconds{job="ostraka", instance="broken"}'
+        values: 0+0x100
+      - series: 'ostraka_backup_interval_seconds{job="ostraka", instance="broken"}'
+        values: 600+0x100
+    alert_rule_test:
+      - {eval_time: 85m, alertname: OstrakaBackupTooOld}
+      - eval_time: 97m
+        alertname: OstrakaBackupTooOld
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ostraka}
+            exp_annotations:
+              summary: The last backup of ostraka is too old
+              runbook: docs/guides/troubleshooting.md#backup-too-old
+
+  - name: OstrakaBackupsFailing
+    interval: 1m
+    input_series:
+      - series: 'ostraka_backup_scheduled_failures_total{job="ostraka", instance="healthy"}'
+        values: 0+1x50
+      - series: 'ostraka_backup_scheduled_total{job="ostraka", instance="healthy"}'
+        values: 0+1x50
+      - series: 'ostraka_backup_scheduled_failures_total{job="ostraka", instance="broken"}'
+        values: 0+1x50
+      - series: 'ostraka_backup_scheduled_total{job="ostraka", instance="broken"}'
+        values: 3+0x50
+    alert_rule_test:
+      - {eval_time: 25m, alertname: OstrakaBackupsFailing}
+      - eval_time: 45m
+        alertname: OstrakaBackupsFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ostraka, instance: broken}
+            exp_annotations:
+              summary: The scheduled backups of broken keep failing
+              runbook: docs/guides/troubleshooting.md#backups-failing

@@ -25,7 +25,7 @@ ostraka_module(
     status/leaderless_metrics.cc
     status/node_status.cc
     status/replica_counters.cc
-    status/restore_status.cc
+    status/backup_status.cc
     user_routes.cc
     views/keyspace_view.cc
     views/node_view.cc
@@ -50,6 +50,7 @@ ostraka_module(
     http_routes.h
     status/change_streams.h
     status/leaderless_metrics.h
+    status/backup_status.h
     status/node_status.h
     status/replica_counters.h
     views/keyspace_view.h
@@ -59,7 +60,6 @@ ostraka_module(
     api/standby_guard.h
     api/standby_requests.h
     status/cache_metrics.h
-    status/restore_status.h
     user_routes.h
     views/node_view.h
   TESTS

@@ -1,6 +1,6 @@
 #include "admin/http_routes.h"
 
-#include "admin/status/restore_status.h"
+#include "admin/status/backup_status.h"
 #include "admin/user_routes.h"
 #include "cluster/controller/ring_controller.h"
 #include "cluster/json_text.h"
@@ -137,7 +137,7 @@ void add_routes(gateway::http::Server& server, const RouteTargets& node) {
     node.status.cluster_status([&store = node.store,
                                 to = std::move(responder)](const std::string& json) mutable {
       to.respond(
-          {.status = 200, .content_type = kJson, .body = with_restore_status(store, json) + "\n"});
+          {.status = 200, .content_type = kJson, .body = with_backup_status(store, json) + "\n"});
     });
   });
   struct Route {

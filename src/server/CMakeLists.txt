@@ -11,7 +11,10 @@ ostraka_module(
     security/encryption.cc
     security/exposure.cc
     process/child_process.cc
-    process/console_backups.cc
+    backup/backup_schedule.cc
+    backup/backup_settings.cc
+    backup/child_backups.cc
+    backup/scheduled_backups.cc
     process/linux_process.cc
     process/memory_limit.cc
     process/service_manager.cc
@@ -34,16 +37,18 @@ ostraka_module(
     security/encryption.h
     security/exposure.h
     process/child_process.h
-    process/console_backups.h
+    backup/backup_schedule.h
+    backup/child_backups.h
+    backup/scheduled_backups.h
     process/event_loops.h
     process/linux_process.h
     process/memory_limit.h
     process/service_manager.h
     process/stderr_log.h
     process/stop_limit.h
-  DEPS web_console base model port net tls file encryption engine_rocksdb gateway/auth gateway/resp cluster node script
+  DEPS admin web_console base model port net tls file encryption engine_rocksdb gateway/auth gateway/resp cluster node script
        protocol/engines codec http2 relay
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json spdlog::spdlog tomlplusplus::tomlplusplus
-  TESTS discovery_settings_test.cc
+  TESTS backup/backup_schedule_test.cc discovery_settings_test.cc
         security/exposure_test.cc flags_test.cc json_log_test.cc lanes_test.cc process/memory_limit_test.cc secrets_test.cc
   FUZZ config_fuzz.cc)

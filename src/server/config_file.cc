@@ -169,6 +169,12 @@ void visit_flags(Visitor& table, Flags& out) {
   table.number(table.either("max-clock-offset-ms", "clock-offset-ms"), out.clock_offset_ms);
   table.text_or_number("dead-after", out.dead_after);
   table.text("backup-dir", out.backup_dir);
+  table.text("backup-every", out.backup_every);
+  table.text("backup-full-every", out.backup_full_every);
+  table.text("backup-keep", out.backup_keep);
+  table.number("backup-rate-mb", out.backup_rate_mb);
+  table.text("backup-user", out.backup_user);
+  table.text("backup-password-file", out.backup_password_file);
   table.text("redis-cluster", out.redis_cluster);
   table.text("advertise-redis-cluster", out.advertise_redis_cluster);
   table.text("etcd", out.etcd);

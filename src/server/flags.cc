@@ -222,7 +222,7 @@ base::Status resolve_placement(const Flags& flags, Settings& out) {
     OSTRAKA_TRY(check_address("redis-cluster", address));
   }
   OSTRAKA_TRY(resolve_advertised_clients(flags, out));
-  out.backup_dir = flags.backup_dir.value_or("");
+  OSTRAKA_TRY(resolve_backups(flags, out));
   if (flags.dead_after.has_value()) {
     OSTRAKA_ASSIGN(out.dead_after, parse_silence(*flags.dead_after));
   }
@@ -335,13 +335,29 @@ std::vector<Listening> listening(const Settings& settings) {
   return all;
 }
 
+namespace {
+
+template <typename Value>
+void take(std::optional<Value>& to, const std::optional<Value>& from) {
+  if (from.has_value()) {
+    to = from;
+  }
+}
+
+void merge_backup_flags(const Flags& given, Flags& out) {
+  take(out.backup_dir, given.backup_dir);
+  take(out.backup_every, given.backup_every);
+  take(out.backup_full_every, given.backup_full_every);
+  take(out.backup_keep, given.backup_keep);
+  take(out.backup_rate_mb, given.backup_rate_mb);
+  take(out.backup_user, given.backup_user);
+  take(out.backup_password_file, given.backup_password_file);
+}
+
+}  // namespace
+
 Flags merge(const Flags& given, const Flags& otherwise) {
   Flags out = otherwise;
-  const auto take = [](auto& to, const auto& from) {
-    if (from.has_value()) {
-      to = from;
-    }
-  };
   take(out.name, given.name);
   take(out.data_dir, given.data_dir);
   take(out.peer, given.peer);
@@ -386,7 +402,7 @@ Flags merge(const Flags& given, const Flags& otherwise) {
   take(out.label, given.label);
   take(out.clock_offset_ms, given.clock_offset_ms);
   take(out.dead_after, given.dead_after);
-  take(out.backup_dir, given.backup_dir);
+  merge_backup_flags(given, out);
   take(out.redis_cluster, given.redis_cluster);
   take(out.advertise_redis_cluster, given.advertise_redis_cluster);
   take(out.etcd, given.etcd);

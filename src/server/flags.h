@@ -68,6 +68,12 @@ struct Flags {
   std::optional<std::string> etcd_tls = {};
   std::optional<std::string> etcd_progress_interval = {};  // as 5s, 10m
   std::optional<std::string> backup_dir = {};
+  std::optional<std::string> backup_every = {};
+  std::optional<std::string> backup_full_every = {};
+  std::optional<std::string> backup_keep = {};
+  std::optional<std::int64_t> backup_rate_mb = {};
+  std::optional<std::string> backup_user = {};
+  std::optional<std::string> backup_password_file = {};
   std::optional<std::string> standby_user = {};
   std::optional<std::string> standby_password_file = {};
   std::optional<std::string> standby_ca_cert_file = {};
@@ -103,10 +109,19 @@ struct TlsSettings {
   }
 };
 
-// How this node logs in to another cluster.
+// How this node logs in to a cluster.
 struct Login {
   std::string user = {};
   std::string password_file = {};  // empty: no login
+};
+
+struct BackupSettings {
+  std::string location = {};                 // a directory or a URL; empty: the node makes none
+  std::optional<base::Duration> every = {};  // absent: no schedule, and none of the following
+  std::optional<base::Duration> full_every = {};
+  std::optional<base::Duration> keep = {};
+  std::optional<std::int64_t> rate_mb = {};
+  Login login = {};  // without one, the node's own password applies
 };
 
 // Validated settings, with defaults filled in.
@@ -147,7 +162,7 @@ struct Settings {
   std::map<std::string, std::string> etcd = {};               // keyspace -> HOST:PORT
   std::map<std::string, std::string> advertise_etcd = {};     // keyspace -> URL
   std::optional<base::Duration> etcd_progress_interval = {};  // absent: the default
-  std::string backup_dir = {};  // empty: the console cannot create backups
+  BackupSettings backups = {};
   bool logs_json = false;
   std::vector<std::string> sentinel_names = {};
   std::string sentinel_announce = {};
@@ -183,6 +198,8 @@ struct Listening {
 [[nodiscard]] base::Status resolve_sentinel(const Flags& flags, Settings& out);
 // The logins of resolve_flags().
 [[nodiscard]] base::Status resolve_standby(const Flags& flags, Settings& out);
+// Likewise for the flags of backups.
+[[nodiscard]] base::Status resolve_backups(const Flags& flags, Settings& out);
 // The TLS part of resolve_flags(). Requires that the other addresses are resolved.
 [[nodiscard]] base::Status resolve_tls(const Flags& flags, Settings& out);
 // Applies defaults and validates. Errors: invalid_argument, with the flag's name and the remedy.

@@ -8,8 +8,9 @@
 #include "net/reactor.h"
 #include "node/node.h"
 #include "script/lua_interpreter.h"
+#include "server/backup/child_backups.h"
+#include "server/backup/scheduled_backups.h"
 #include "server/json_log.h"
-#include "server/process/console_backups.h"
 #include "server/process/event_loops.h"
 #include "server/process/linux_process.h"
 #include "server/process/memory_limit.h"
@@ -484,7 +485,8 @@ ExitCode run(const RunOptions& options) {
   if (!open_encryption(encryption, directory, prepared->redis.memory_bytes_max)) {
     return ExitCode::usage;
   }
-  LinuxProcess process(loops.group(), encryption);
+  ScheduledBackups schedule(options.settings, reactor, log);
+  LinuxProcess process(loops.group(), encryption, schedule);
   if (!open_directories(options.settings, loops.group().network(), directory, audit_files)) {
     return ExitCode::failed;
   }
@@ -503,7 +505,7 @@ ExitCode run(const RunOptions& options) {
                                 .secrets = &tls::secrets(),
                                 .reactors = &loops.group(),
                                 .audit_files = audit_files.get()};
-  ConsoleBackups backups(options.settings);
+  ChildBackups backups(options.settings);
   environment.backups = backups.if_configured();
   encryption.add_networks(environment);
   auto node = std::make_unique<node::Node>(std::move(environment), std::move(*prepared), listener);
@@ -513,23 +515,21 @@ ExitCode run(const RunOptions& options) {
   }
   choose_log_io(options.settings.log_io, loops.group(), log);
   report_memory(options.settings, memory, log);
+  schedule.start(*node);
   bool stopping = false;
   reactor.on_signals({SIGINT, SIGTERM, SIGHUP}, [&](int signal) {
-    if (stopping) {
-      return;
-    }
-    if (signal == SIGHUP) {
+    if (signal == SIGHUP && !stopping) {
       manager.reloading();
       read_files_again(options.settings, encryption, *node, log);
       directory.reload_keys(reactor);
       listener.ready_again();
-      return;
+    } else if (!std::exchange(stopping, true)) {
+      manager.stopping();
+      schedule.stop();
+      log.write(node::LogLevel::info, fmt::format("signal {}: stopping", signal));
+      limit_shutdown_time(kStopSeconds);
+      node->stop([&reactor] { reactor.stop(); });
     }
-    stopping = true;
-    manager.stopping();
-    log.write(node::LogLevel::info, fmt::format("signal {}: stopping", signal));
-    limit_shutdown_time(kStopSeconds);
-    node->stop([&reactor] { reactor.stop(); });
   });
   reactor.run();
   end_at_fatal(listener);

@@ -90,6 +90,8 @@ base::Result<Secrets> read_secrets(const Settings& settings) {
   OSTRAKA_TRY(
       read("standby-password-file", settings.standby_login.password_file, out.standby_password));
   OSTRAKA_TRY(read("lock-password-file", settings.lock_login.password_file, out.lock_password));
+  std::string unused;  // each backup reads the file itself, but a mistake should show at the start
+  OSTRAKA_TRY(read("backup-password-file", settings.backups.login.password_file, unused));
   if (!settings.peer_secret_file.empty()) {
     OSTRAKA_ASSIGN(std::string text, read_file("peer-secret", settings.peer_secret_file));
     out.peer = line_of(std::move(text));  // otherwise unchanged: all nodes must agree

@@ -43,11 +43,12 @@ def insist(cluster, *words):
 
 
 def check_metrics(rules):
-    """Some metrics exist only with a standby, another site or a leaderless keyspace."""
+    """Some metrics exist only with a standby, another site, a leaderless keyspace or backups."""
     missing = {name for expression, _ in rules.values()
                for name in re.findall(r"ostraka_\w+", expression)}
     with Cluster(1) as primary, Cluster(1) as standby, Cluster(1) as eu, Cluster(1) as us:
         nodes = [cluster.nodes[0] for cluster in (primary, standby, eu, us)]
+        primary.nodes[0].flags += ["--backup-dir", f"{primary.folder}/b", "--backup-every", "1h"]
         for node in nodes:
             node.start()
         for node in nodes:

@@ -5,6 +5,7 @@
 #include "cli/admin/site_report.h"
 #include "cli/admin/standby_report.h"
 #include "cli/commands.h"
+#include "client/redis_server.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -40,6 +41,17 @@ std::string version_text(const Json& status) {
   return known <= in_force || status["nodes"].empty()
              ? std::to_string(in_force)
              : fmt::format("{} (every node supports {})", in_force, known);
+}
+
+// "2026-03-01T14:30:05.250Z, 3 h 20 min ago", by this machine's clock.
+std::string last_backup_text(const Json& backup) {
+  const std::int64_t age_ms = client::now_ms() - backup.value("time_ms", std::int64_t{0});
+  const std::int64_t seconds = std::max<std::int64_t>(age_ms / 1000, 0);
+  const std::int64_t minutes = seconds / 60;
+  return fmt::format("{}, {} ago", cell(backup, "time"),
+                     minutes == 0   ? fmt::format("{} s", seconds)
+                     : minutes < 60 ? fmt::format("{} min", minutes)
+                                    : fmt::format("{} h {} min", minutes / 60, minutes % 60));
 }
 
 class StatusCommand final : public Command {
@@ -82,6 +94,9 @@ class StatusCommand final : public Command {
       fmt::print(
           "restore: not finished, so the data is incomplete. If 'ostraka backup restore' is not "
           "running, repeat it\n");
+    }
+    if (status.contains("last_backup")) {
+      fmt::print("last backup: {}\n", last_backup_text(status["last_backup"]));
     }
     if (status.contains("standby")) {
       fmt::print("{}", standby_line(standby_of(status)));

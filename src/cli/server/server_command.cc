@@ -151,8 +151,7 @@ class ServerCommand final : public Command {
     app.add_option("--advertise-redis-cluster", flags_.advertise_redis_cluster,
                    "KEYSPACE=HOST:PORT,…: addresses announced to Redis Cluster clients (default: "
                    "--redis-cluster)");
-    app.add_option("--backup-dir", flags_.backup_dir,
-                   "Directory for backups that are started in the web console (default: none)");
+    declare_backups(app);
     app.add_option("--dead-after", flags_.dead_after,
                    "Time until an unreachable node is declared dead and its shards are "
                    "re-replicated, in seconds or as a duration such as 30s or 5m (default: 300)");
@@ -160,6 +159,28 @@ class ServerCommand final : public Command {
         "--max-clock-offset-ms,--clock-offset-ms", flags_.clock_offset_ms,
         "Maximum offset between this node's clock and the majority's; beyond it, the clock is "
         "fenced and the majority's time is used; 0 = unlimited (default: 500)");
+  }
+
+  void declare_backups(CLI::App& app) {
+    app.add_option("--backup-dir", flags_.backup_dir,
+                   "Directory or URL, such as s3://BUCKET/PREFIX, for scheduled backups and for "
+                   "those started in the web console (default: none)");
+    app.add_option("--backup-every", flags_.backup_every,
+                   "Interval of scheduled backups, such as 1h; set it on every node, because the "
+                   "leader runs them (default: none)");
+    app.add_option("--backup-keep", flags_.backup_keep,
+                   "Period that scheduled backups must cover, such as 7d; older restore points are "
+                   "deleted (default: all are kept)");
+    app.add_option("--backup-full-every", flags_.backup_full_every,
+                   "Interval of full backups in the schedule (default: as --backup-keep)");
+    app.add_option("--backup-rate-mb", flags_.backup_rate_mb,
+                   "Read rate limit of scheduled backups in MB per second; 0 = unlimited "
+                   "(default: 8)");
+    app.add_option("--backup-user", flags_.backup_user,
+                   "User that scheduled backups log in as (default: the default user, with this "
+                   "node's password)");
+    app.add_option("--backup-password-file", flags_.backup_password_file,
+                   "File with the password of --backup-user");
   }
 
   void declare_standby(CLI::App& app) {

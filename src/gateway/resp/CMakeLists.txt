@@ -184,7 +184,7 @@ ostraka_module(
     server_info.h
     consistency/session_token.h
     statistics.h
-    backup/restore_note.h
+    backup/backup_keys.h
     script/stored_code.h
     acl/command_catalog.h
   INTERNAL_HEADERS

@@ -1,5 +1,6 @@
 #include "node/lifecycle/reporting.h"
 
+#include "admin/status/backup_status.h"
 #include "admin/status/leaderless_metrics.h"
 #include "admin/views/standby_view.h"
 #include "cluster/directory/primary_backup_shards.h"
@@ -115,6 +116,7 @@ void Reporting::append_metrics(base::MetricsText& out) const {
     admin::add_leaderless_metrics(agent->leaderless().status(), agent->router().map(), out);
   }
   if (node_.parts.checks != nullptr) {
+    admin::add_backup_metrics(*node_.parts.store, out);
     node_.parts.checks->append_metrics(out);
     node_.parts.standby->append_metrics(out);
     node_.parts.sites->append_metrics(out);

@@ -28,8 +28,10 @@ std::vector<char*> null_terminated(std::vector<std::string>& words) {
 // Returns 0 or an error number. No shell is involved.
 int spawn_self(ChildProcess::Command& command, int output, pid_t& process) {
   command.arguments.insert(command.arguments.begin(), "ostraka");
+  command.variables.push_back("OSTRAKA_PARENT_PID=" + std::to_string(::getpid()));
   for (char* const* variable = environ; *variable != nullptr; ++variable) {
-    if (!std::string_view(*variable).starts_with("OSTRAKA_")) {
+    if (const std::string_view text = *variable;
+        !text.starts_with("OSTRAKA_") || text.starts_with("OSTRAKA_STORE_")) {
       command.variables.emplace_back(*variable);
     }
   }

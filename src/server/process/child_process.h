@@ -1,5 +1,7 @@
 // Runs this program as a child process, and collects the end of its output.
 //
+// The child finds this process's ID in OSTRAKA_PARENT_PID, so that it can end together with it.
+//
 // Threads: the methods are called on one thread and never wait for the child, except for the
 // destructor, which kills it. A separate thread starts the child and reads from it.
 #pragma once
@@ -19,7 +21,8 @@ class ChildProcess {
  public:
   struct Command {
     std::vector<std::string> arguments;  // without the program's name
-    std::vector<std::string> variables;  // NAME=VALUE; they replace all inherited OSTRAKA_ ones
+    // NAME=VALUE. Of this program's own variables, only OSTRAKA_STORE_… are inherited.
+    std::vector<std::string> variables;
     std::size_t output_bytes_max = 0;
   };
   struct State {

@@ -85,6 +85,7 @@ node::ProcessUsage LinuxProcess::sample() {
 void LinuxProcess::append_metrics(base::MetricsText& out) {
   net::append_reactor_metrics(reactors_.stats(), out);
   encryption_.append_metrics(out);
+  backups_.append_metrics(out);
 }
 
 }  // namespace ostraka::server

@@ -3,6 +3,7 @@
 
 #include "net/reactor_group.h"
 #include "node/environment.h"
+#include "server/backup/scheduled_backups.h"
 #include "server/security/encryption.h"
 
 #include <cstdint>
@@ -18,8 +19,9 @@ namespace ostraka::server {
 
 class LinuxProcess final : public node::ProcessInfo {
  public:
-  LinuxProcess(net::ReactorGroup& reactors, const Encryption& encryption)
-      : reactors_(reactors), encryption_(encryption) {}
+  LinuxProcess(net::ReactorGroup& reactors, const Encryption& encryption,
+               const ScheduledBackups& backups)
+      : reactors_(reactors), encryption_(encryption), backups_(backups) {}
   [[nodiscard]] node::ProcessUsage sample() override;
   [[nodiscard]] node::ProcessUsage sample_load() override;
   void append_metrics(base::MetricsText& out) override;
@@ -27,6 +29,7 @@ class LinuxProcess final : public node::ProcessInfo {
  private:
   net::ReactorGroup& reactors_;
   const Encryption& encryption_;
+  const ScheduledBackups& backups_;
 };
 
 }  // namespace ostraka::server

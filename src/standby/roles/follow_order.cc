@@ -5,7 +5,7 @@
 #include "etcd/api/command.h"
 #include "etcd/api/internal_messages.h"
 #include "etcd/api/protobuf.h"
-#include "gateway/resp/backup/restore_note.h"
+#include "gateway/resp/backup/backup_keys.h"
 #include "standby/lost/lost_writes_saver.h"
 #include "standby/parts.h"
 #include "standby/roles/orders.h"

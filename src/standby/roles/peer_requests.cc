@@ -1,7 +1,7 @@
 #include "standby/roles/peer_requests.h"
 
 #include "codec/command/result_value.h"
-#include "gateway/resp/backup/restore_note.h"
+#include "gateway/resp/backup/backup_keys.h"
 
 #include <utility>
 

@@ -9,7 +9,7 @@
 #include "codec/txn/read_steps.h"
 #include "etcd/api/command.h"
 #include "etcd/api/internal_messages.h"
-#include "gateway/resp/backup/restore_note.h"
+#include "gateway/resp/backup/backup_keys.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/job.h"
 
@@ -106,6 +106,10 @@ class BackupJob final : public Job {
     if (is("restoring", 0, 1)) {
       return ask_restoring(context.call, arguments);
     }
+    if (is("completed", 1, 2)) {
+      return context.server.info.cluster_version() >= kClusterVersionBackupTimes &&
+             ask_completed(context.call, arguments);
+    }
     if (is("history", 0, 0)) {
       answer_ = &BackupJob::answer_history;
       context.call.add({.code = codec::OpCode::mvcc_status, .keyspace = keyspace_of(0)});
@@ -170,6 +174,22 @@ class BackupJob final : public Job {
     call.add({.code = codec::OpCode::get, .keyspace = kBackupKeyspace, .key = kRestoringKey});
     answer_ = &BackupJob::answer_text;
     return arguments.empty() || arguments[0].size() <= kRestoringBytesMax;
+  }
+
+  bool ask_completed(codec::CommandBuilder& call, Arguments arguments) {
+    const auto set = [&](base::ByteView key) {
+      call.add({.code = codec::OpCode::set,
+                .keyspace = kBackupKeyspace,
+                .key = key,
+                .value = arguments[0]});
+    };
+    set(kLastBackupKey);
+    if (arguments.size() == 2) {
+      set(kLastScheduledKey);
+    }
+    answer_ = &BackupJob::answer_text;
+    return backup_number(arguments[0]).has_value() &&
+           (arguments.size() == 1 || equals_ignoring_case(arguments[1], "scheduled"));
   }
 
   void ask_keyspaces(codec::CommandBuilder& call, base::ByteView from) {

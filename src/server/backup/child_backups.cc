@@ -1,7 +1,6 @@
-#include "server/process/console_backups.h"
+#include "server/backup/child_backups.h"
 
 #include <cstddef>
-#include <filesystem>
 #include <utility>
 
 namespace ostraka::server {
@@ -29,10 +28,11 @@ BackupJob job_of(const ChildProcess* child) {
 
 }  // namespace
 
-std::vector<std::string> ConsoleBackups::arguments_for(const char* subcommand) const {
+std::vector<std::string> ChildBackups::arguments_for(const char* subcommand) const {
   // "./" keeps a relative path from being read as a flag.
+  const std::string& location = settings_.backups.location;
   std::vector<std::string> arguments{"backup", subcommand,
-                                     (std::filesystem::path(".") / settings_.backup_dir).string()};
+                                     location.starts_with('-') ? "./" + location : location};
   // A node that encrypts its data must not write it to a plaintext backup.
   if (!settings_.encryption_key_file.empty()) {
     arguments.insert(arguments.end(), {"--encryption-key-file", settings_.encryption_key_file});
@@ -40,12 +40,13 @@ std::vector<std::string> ConsoleBackups::arguments_for(const char* subcommand) c
   return arguments;
 }
 
-base::Status ConsoleBackups::start(const web_console::BackupRequest& request) {
+base::Status ChildBackups::start(const web_console::BackupRequest& request) {
   if (job().state == BackupState::running) {
     return base::fail(base::ErrorCode::busy, "a backup is already running on this node");
   }
   std::vector<std::string> arguments = arguments_for("create");
   arguments.insert(arguments.end(), {"--endpoint", request.endpoint});
+  arguments.insert(arguments.end(), create_flags_.begin(), create_flags_.end());
   if (request.is_full) {
     arguments.emplace_back("--full");
   }
@@ -64,9 +65,9 @@ base::Status ConsoleBackups::start(const web_console::BackupRequest& request) {
   return {};
 }
 
-BackupJob ConsoleBackups::job() { return job_of(creating_.get()); }
+BackupJob ChildBackups::job() { return job_of(creating_.get()); }
 
-BackupJob ConsoleBackups::listing() {
+BackupJob ChildBackups::listing() {
   if (listing_ != nullptr) {
     BackupJob result = job_of(listing_.get());
     if (result.state == BackupState::running) {

@@ -1,4 +1,4 @@
-// The web console's backups: runs `ostraka backup` on --backup-dir in child processes.
+// Runs `ostraka backup` on --backup-dir in child processes.
 //
 // A backup uses blocking I/O and much memory. In its own process it can neither stall nor crash
 // the node, and it is an ordinary client with the caller's permissions.
@@ -12,20 +12,22 @@
 #include <chrono>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace ostraka::server {
 
-class ConsoleBackups final : public web_console::BackupRunner {
+class ChildBackups final : public web_console::BackupRunner {
  public:
-  // `settings` outlive this object.
-  explicit ConsoleBackups(const Settings& settings) : settings_(settings) {}
+  // `settings` outlive this object. `create_flags` are added to `backup create`.
+  explicit ChildBackups(const Settings& settings, std::vector<std::string> create_flags = {})
+      : settings_(settings), create_flags_(std::move(create_flags)) {}
 
   // Null without --backup-dir.
   [[nodiscard]] BackupRunner* if_configured() {
-    return settings_.backup_dir.empty() ? nullptr : this;
+    return settings_.backups.location.empty() ? nullptr : this;
   }
-  [[nodiscard]] std::string directory() const override { return settings_.backup_dir; }
+  [[nodiscard]] std::string directory() const override { return settings_.backups.location; }
   [[nodiscard]] base::Status start(const web_console::BackupRequest& request) override;
   [[nodiscard]] web_console::BackupJob job() override;
   [[nodiscard]] web_console::BackupJob listing() override;
@@ -34,6 +36,7 @@ class ConsoleBackups final : public web_console::BackupRunner {
   [[nodiscard]] std::vector<std::string> arguments_for(const char* subcommand) const;
 
   const Settings& settings_;
+  const std::vector<std::string> create_flags_;
   std::unique_ptr<ChildProcess> creating_;
   std::unique_ptr<ChildProcess> listing_;
   web_console::BackupJob listed_;

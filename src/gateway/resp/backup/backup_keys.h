@@ -1,0 +1,19 @@
+// Where `ostraka backup` records its backups and an unfinished restore (docs/formats/backup.md).
+#pragma once
+
+#include "base/bytes.h"
+#include "model/cluster_version.h"
+#include "model/ids.h"
+
+namespace ostraka::gateway::resp {
+
+// An internal keyspace of the meta shard. It belongs to no database and is never restored.
+inline constexpr model::KeyspaceId kBackupKeyspace{0xffff'0010U};
+inline constexpr base::ByteView kRestoringKey = "restoring";
+
+// The timestamps of the last restore point, and of the last scheduled one, in decimal milliseconds.
+inline constexpr base::ByteView kLastBackupKey = "last";
+inline constexpr base::ByteView kLastScheduledKey = "scheduled";
+inline constexpr model::ClusterVersion kClusterVersionBackupTimes{5};
+
+}  // namespace ostraka::gateway::resp

@@ -1,0 +1,39 @@
+// Runs the BackupSchedule of a node with child processes. Does nothing without --backup-every.
+//
+// Threads: the main reactor. Destruction interrupts a backup; the next backup resumes it.
+#pragma once
+
+#include "base/metrics_text.h"
+#include "node/node.h"
+#include "port/executor.h"
+#include "server/backup/backup_schedule.h"
+#include "server/backup/child_backups.h"
+#include "server/flags.h"
+
+#include <memory>
+#include <optional>
+
+namespace ostraka::server {
+
+class ScheduledBackups {
+ public:
+  // All of them outlive this object.
+  ScheduledBackups(const Settings& settings, port::Executor& executor, node::Log& log);
+
+  // `node` has started, and lives until stop().
+  void start(node::Node& node);
+  // Starts no further backup.
+  void stop() { timer_.reset(); }
+  void append_metrics(base::MetricsText& out) const;
+
+ private:
+  [[nodiscard]] std::optional<BackupSchedule::Duty> duty_of(node::Node& node) const;
+
+  const Settings& settings_;
+  port::Executor& executor_;
+  ChildBackups runner_;
+  std::optional<BackupSchedule> schedule_;
+  std::unique_ptr<port::Timer> timer_;
+};
+
+}  // namespace ostraka::server
