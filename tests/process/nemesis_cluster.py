@@ -3,6 +3,7 @@ and nodes join and leave. Safe for several threads."""
 
 import concurrent.futures
 import json
+import pathlib
 import random
 import signal
 import subprocess
@@ -19,6 +20,7 @@ HOSTS = 8
 DISK_MB = 256
 SENTINEL_NAME = "nemesis"
 FLAGS = ("--insecure", "--dead-after", "6", "--sentinel-name", SENTINEL_NAME)
+SCHEDULE = ("--backup-every", "8s", "--backup-keep", "10s")
 SLOW_READ = 0.005  # seconds
 REACTOR_CHOICES = (1, 1, 2, 4)  # each node draws its number
 COULD_NOT_START, REFUSED_BY_CLUSTER = 1, 6  # exit codes of the server
@@ -51,6 +53,7 @@ class NemesisCluster(Cluster):
         self.network, self.serves_etcd = network, serves_etcd
         self.has_slow_disks = has_slow_disks  # and no record cache
         self.encryption = Encryption(self)
+        self.s3_url = None  # below which half of the operator's backups go
         self.lock = threading.RLock()
         self.began = time.monotonic()
         self.commands = set()  # command-line tools that are running
@@ -99,6 +102,9 @@ class NemesisCluster(Cluster):
             node.flags += ["--label", f"zone={ZONES[node.slot % len(ZONES)]}"]
             node.flags += ["--cache-mb", "0" if self.has_slow_disks else "16"]
             node.flags += self.encryption.flags(node.folder)
+            # Each node has its own key, whose rotation would have to include these backups.
+            if not self.encryption.flags(node.folder):
+                node.flags += ["--backup-dir", f"{self.folder}/scheduled-{node.name}", *SCHEDULE]
             if self.has_slow_disks:
                 SlowDisk(node).set_delay(SLOW_READ)
             reactors = REACTORS or random.Random(f"{self.seed} {node.name}").choice(REACTOR_CHOICES)
@@ -175,6 +181,18 @@ class NemesisCluster(Cluster):
             for node in self.nodes:
                 if not node.killed and node.has_ended():
                     self.check_exit(node)
+
+    def check_scheduled_backups(self):
+        """Stops all nodes. Whenever a node was killed, its finished restore points are intact."""
+        with self.lock:
+            for node in self.nodes:
+                self.retire(node)
+        for node in self.nodes:
+            folder = pathlib.Path(self.folder, f"scheduled-{node.name}")
+            if any(folder.glob("point-*/manifest")):
+                code, output = self.tool("backup", "verify", folder)
+                if code != 0:
+                    raise Violation(f"a scheduled backup is damaged: {output}")
 
     def tool(self, *words):
         """Runs the command-line tool to its end; returns its exit code and output."""

@@ -210,34 +210,38 @@ class Operator:
     def rotate(self, rng):
         return self.cluster.encryption.rotate(rng)
 
-    def add_restore_point(self, rng, folder):
+    def add_restore_point(self, rng, folder, *flags):
         """Returns when it began, or None if it failed."""
         node, began = self.cluster.any_member(rng), time.monotonic()
         code = self.cluster.tool("backup", "create", folder, "--patience", 15, "--endpoint",
-                                 f"{node.host}:{node.redis}",
+                                 f"{node.host}:{node.redis}", *flags,
                                  *self.cluster.encryption.flags(folder))[0]
         return began if code == 0 else None
 
-    def backup(self, rng):
-        """Returns the folder of a new backup, or None. Its second restore point is incremental,
-        and follows the change streams of the keyspaces that have them."""
-        folder = f"{self.cluster.folder}/backup{next(self.databases)}"
-        began = self.add_restore_point(rng, folder)
+    def backup(self, rng, *selection):
+        """Returns the folder or URL of a new backup, or None. Its second restore point is usually
+        incremental, and follows the change streams of the keyspaces that have them."""
+        top = self.cluster.s3_url if rng.random() < 0.5 else None
+        folder = f"{top or self.cluster.folder}/backup{next(self.databases)}"
+        began = self.add_restore_point(rng, folder, *selection)
         if began is None:
             return None
         self.ending.wait(rng.uniform(0, 2))
-        began = self.add_restore_point(rng, folder) or began
+        full = ("--full",) if rng.random() < 0.3 else ()
+        began = self.add_restore_point(rng, folder, *selection, *full, "--keep-last", 1) or began
         code, output = self.cluster.tool("backup", "verify", folder,
                                          *self.cluster.encryption.flags(folder))
         if code != 0:
             raise Violation(f"a finished backup is damaged: {output}")
-        self.backups.append((folder, began))
+        if not selection:
+            self.backups.append((folder, began))
         return folder
 
     def restore(self, rng):
         """Backs up a keyspace, drops it, and restores it into the running cluster."""
         ledger = self.temporary_keyspace(rng, ("--shards", 2, *BY_HAND))
-        folder = ledger and self.backup(rng)
+        selection = ("--keyspace", ledger.keyspace.name) if ledger and rng.random() < 0.5 else ()
+        folder = ledger and self.backup(rng, *selection)
         if not folder or not self.order(rng, "keyspace", "drop", ledger.keyspace.name, "--yes"):
             return False
         if not self.restore_from(rng, folder, "--keyspace", ledger.keyspace.name):

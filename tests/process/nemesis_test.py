@@ -30,6 +30,7 @@ from nemesis_retries import RetryingClient
 from nemesis_sentinel import SentinelClient
 from nemesis_sites import SecondSite
 from nemesis_standby import Standby
+from s3_server import BUCKET, S3Server, weed
 from slow_disk import slow_disk_library
 
 CLIENTS = 6
@@ -280,7 +281,11 @@ def passes(network, options, seed):
                 with contextlib.ExitStack() as followers:
                     for follower in filter(None, (run.standby, run.site, *run.replicas)):
                         followers.enter_context(follower)
+                    if weed():
+                        followers.enter_context(S3Server())
+                        cluster.s3_url = f"s3://{BUCKET}"
                     run.play()
+                cluster.check_scheduled_backups()
             finally:
                 run.ending.set()
     except AssertionError as failure:
@@ -297,6 +302,8 @@ def main():
     if options.has_redis and REDIS_SERVER is None:
         print("REPLICAOF is left out, because redis-server is not installed", flush=True)
         options.has_redis = False
+    if not weed():
+        print("backups to S3 are left out, because SeaweedFS is not installed", flush=True)
     network = Network(HOSTS)
     # Stops at the first failure: the threads of a failed run may still be at work.
     if not all(passes(network, options, options.seed + i) for i in range(options.runs)):
