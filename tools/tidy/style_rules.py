@@ -12,7 +12,7 @@ SYSTEM_HEADERS = {"thread", "mutex", "shared_mutex", "condition_variable", "futu
 # What the tests of layers 0 and 1 may use all the same: golden files and threads for counters.
 TEST_SYSTEM_HEADERS = {"filesystem", "iostream", "fstream", "thread", "atomic"}
 FOREIGN = re.compile(
-    r"^(boost/asio|asio|rocksdb|grpc|grpcpp|google/protobuf|spdlog|openssl|nghttp2)\b")
+    r"^(boost/asio|asio|rocksdb|grpc|grpcpp|google/protobuf|spdlog|openssl|nghttp2|curl|pugixml)\b")
 
 ASK_FOR_TIME = re.compile(
     r"[Cc]lock::now\s*\(|"

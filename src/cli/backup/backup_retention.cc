@@ -14,13 +14,14 @@ namespace ostraka::cli {
 
 void add_period_option(CLI::App& app, const std::string& name, std::int64_t& ms,
                        const std::string& help) {
-  const auto parse = [&ms, name](const std::string& text) {
-    ms = codec::parse_span(text).value_or(base::Duration()).as_milliseconds();
-    if (ms <= 0) {
-      throw CLI::ValidationError(name, "expected a duration such as 30m, 12h or 7d");
-    }
+  const auto to_milliseconds = [](std::string& text) -> std::string {
+    const base::Duration period = codec::parse_span(text).value_or(base::Duration());
+    text = std::to_string(period.as_milliseconds());
+    return period > base::Duration() ? "" : "expected a duration such as 30m, 12h or 7d";
   };
-  app.add_option_function<std::string>(name, parse, help)->type_name("DURATION");
+  app.add_option(name, ms, help)
+      ->transform(CLI::Validator(to_milliseconds, ""))
+      ->type_name("DURATION");
 }
 
 void BackupRetention::declare(CLI::App& app) {
