@@ -98,9 +98,14 @@ _ostraka() {
     'cert client') words='--days --dir --help' ;;
     'debug') words='--help bundle' ;;
     'debug bundle') words='--cacert --cert --endpoint --help --json --key --output --password --password-file --tls --user' ;;
-    'sim') words='--help' ;;
-    'check') words='--help' ;;
-    'lab') words='--help' ;;
+    'sim') words='--add --engine --from --help --jobs --json --list --lose --mutant --mutants --nodes --placement --plant --plant-each --reactors --replicas --runs --scenario --seconds --seed --shards --to --trace --zipf --zones' ;;
+    'check') words='--help --json --level --max-staleness-ms --model' ;;
+    'lab') words='--help export list run serve show' ;;
+    'lab list') words='--help' ;;
+    'lab show') words='--help' ;;
+    'lab run') words='--animated --do --help --out --scenario --seed --set' ;;
+    'lab serve') words='--help --http' ;;
+    'lab export') words='--help --site' ;;
     'version') words='--help' ;;
     'completion') words='--help' ;;
     'manual') words='--all --help --table' ;;
