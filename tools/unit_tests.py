@@ -3,6 +3,7 @@
 takes longer than most tests. All other tests are left to ctest.
 
     tools/unit_tests.py --preset asan-ubsan [--jobs N] [-R PATTERN] [--others FILE]
+                        [--leave-out FILE]
 
 Prints the failures (each ends with "failed: NAME" and up to three lines "why: ..."), the skipped
 and the slowest tests, and "N passed, N failed, N skipped"."""
@@ -68,6 +69,16 @@ def programs_of(listing: dict[str, typing.Any]) -> dict[Program, list[str]]:
                           tuple(properties.get("ENVIRONMENT", [])))
         programs.setdefault(program, []).append(names[0])
     return programs
+
+
+def without(programs: dict[Program, list[str]], text: str) -> dict[Program, list[str]]:
+    """Leaves out the tests that the text names, one per line. An unknown name is an error, so that
+    the list stays true when tests are renamed."""
+    named = {line for line in text.splitlines() if line and not line.startswith("#")}
+    if unknown := named.difference(*programs.values()):
+        raise ValueError(f"no such test: {', '.join(sorted(unknown))}")
+    return {program: [name for name in names if name not in named]
+            for program, names in programs.items()}
 
 
 def others_of(listing: dict[str, typing.Any]) -> str:
@@ -190,13 +201,21 @@ def main() -> int:
     parser.add_argument("-R", dest="pattern", default=".", help="only tests that ctest -R names")
     parser.add_argument("--others", type=pathlib.Path,
                         help="gets the names of all other tests, as a pattern for ctest -R")
+    parser.add_argument("--leave-out", type=pathlib.Path, metavar="FILE",
+                        help="names the tests that are not run, one per line")
     arguments = parser.parse_args()
     listing = subprocess.run(["ctest", "--preset", arguments.preset, "--show-only=json-v1",
                               "-R", arguments.pattern], stdout=subprocess.PIPE, check=True)
     tests = json.loads(listing.stdout)
     if arguments.others:
         arguments.others.write_text(others_of(tests))
-    results = run_all(programs_of(tests), arguments.jobs)
+    programs = programs_of(tests)
+    if arguments.leave_out:
+        try:
+            programs = without(programs, arguments.leave_out.read_text())
+        except ValueError as error:
+            parser.error(f"{arguments.leave_out}: {error}")
+    results = run_all(programs, arguments.jobs)
     for name, printed in sorted(results.failed.items()):
         print(f"{printed}\n  failed: {name}")
         for line in why_of(printed):

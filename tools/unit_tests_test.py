@@ -56,6 +56,14 @@ class UnitTestsTest(unittest.TestCase):
         self.assertEqual(results.skipped, {"B.Skips"})
         self.assertEqual(results.failed, {"A.Fails": "3 is not 4"})
 
+    def test_only_known_tests_are_left_out(self):
+        programs = {"a": ["A.Fast", "A.Slow"], "b": ["B.Slow"]}
+        kept = unit_tests.without(programs, "# why\n\nA.Slow\nB.Slow\n")
+        self.assertEqual(kept, {"a": ["A.Fast"], "b": []})
+        self.assertEqual(unit_tests.batches(kept), [("a", ["A.Fast"])])
+        with self.assertRaisesRegex(ValueError, "A.Renamed"):
+            unit_tests.without(programs, "A.Renamed\n")
+
     def test_what_follows_a_crash_runs_all_the_same(self):
         results = self.run_tests("A.Passes", "A.Fails", "A.Skips", "A.Ends", "A.Last", "B.Ends")
         self.assertEqual(results.passed, {"A.Passes", "A.Last"})

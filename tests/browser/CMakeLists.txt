@@ -26,6 +26,12 @@ foreach(name IN ITEMS
                TIMEOUT 600
                ENVIRONMENT "OSTRAKA_BINARY=$<TARGET_FILE:ostraka>")
 endforeach()
+# The default run keeps the viewer's basic functions.
+foreach(name IN ITEMS
+    drag long export tour narrow motion opening verdicts outcomes shards folds cells pictures site
+    overlaps_narrow overlaps_wide overlaps_large wrong)
+  ostraka_full_only(browser.${name})
+endforeach()
 foreach(name IN ITEMS cluster open roles scale)
   add_test(NAME browser.console_${name}
            COMMAND sh run.sh console_test.mjs ${name}

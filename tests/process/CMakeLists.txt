@@ -219,4 +219,5 @@ foreach(name IN ITEMS membership recover shards pause partition)
 endforeach()
 # Large outside programs, and tests of scale.
 ostraka_full_only(process.python_apps process.node_apps process.queues process.thousand_shards
-                  process.many_connections process.repeated_keys)
+                  process.many_connections process.repeated_keys process.largest
+                  process.small_disk process.rdb_stream)

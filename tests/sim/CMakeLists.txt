@@ -60,7 +60,7 @@ if(TARGET ostraka AND BUILD_TESTING AND NOT OSTRAKA_FUZZ AND NOT OSTRAKA_SANITIZ
     set_tests_properties(sim.damage_resharding.${first} PROPERTIES LABELS sim TIMEOUT 600)
   endforeach()
   ostraka_full_only(sim.damage_resharding.101)
-  # The swarm's first seeds, which scripts/test runs, happen to draw no standby; two of these do.
+  # The swarm's first seed, which scripts/test runs, happens to draw no standby; two of these do.
   add_test(NAME sim.swarm_standby COMMAND ostraka sim --scenario swarm --seed 11 --runs 5)
   set_tests_properties(sim.swarm_standby PROPERTIES LABELS sim TIMEOUT 600)
   # Shards on other reactors than the store's. The traces must not depend on their addresses.
