@@ -127,7 +127,7 @@ class Draw {
 
   void cache() {
     if (cache_kind_ == 0) {
-      line("workload cache database=1");
+      line("workload cache database=7");  // a standby's workload swaps and flushes lower ones
     } else if (cache_kind_ == 1) {
       line("keyspace k{0} {0} slots shards=2 replicas={1}", kCacheDatabase, nodes_ >= 5 ? 5 : 3);
       line("workload cache database={}", kCacheDatabase);
