@@ -19,6 +19,8 @@ async function main() {
   for (const client of [master, replica]) {
     client.on("error", () => {});  // a broken connection; the client reconnects
   }
+  // If +switch-master arrives while ioredis 5 is looking up the master, it stops reconnecting.
+  master.on("end", () => master.connect().catch(() => {}));
   for await (const key of readline.createInterface({input: process.stdin})) {
     try {
       await master.set(key, "ioredis");
