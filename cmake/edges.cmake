@@ -79,11 +79,13 @@ ostraka_edges(relay 3a base port)
 ostraka_edges(wal 3a base model port codec protocol/core)
 ostraka_edges(peer 3a base model port codec protocol/core)
 ostraka_edges(versioned 3a base model port protocol/core codec)
-ostraka_edges(kv 3a base model port protocol/core codec rdb versioned etcd/api etcd/store crdt)
+ostraka_edges(tables 3a base model port)
+ostraka_edges(kv 3a base model port protocol/core codec rdb versioned etcd/api etcd/store crdt
+              tables)
 ostraka_edges(replica 3b base model port codec protocol/core protocol/clock kv)
 ostraka_edges(backup 3b base model port codec)
 ostraka_edges(store 3c base model port codec protocol/core protocol/quorum
-              protocol/engines replica wal peer versioned kv)
+              protocol/engines replica wal peer versioned kv tables)
 
 # Layer 4: routing and gateways
 ostraka_edges(router 4a base model port codec protocol/core replica store peer kv etcd/api)
@@ -101,28 +103,28 @@ ostraka_edges(gateway/http 4b base model port codec router gateway/memory)
 
 # Layer 5: cluster management, administration, composition
 ostraka_edges(cluster 5a base codec kv leaderless model peer placement port protocol/core
-              protocol/engines replica router store txn)
+              protocol/engines replica router store txn tables)
 ostraka_edges(standby 5a base model port codec etcd/api router changes gateway/resp cluster)
 ostraka_edges(multi_leader 5a base model port codec router changes standby)
 ostraka_edges(admin 5a base cluster codec gateway/http gateway/memory gateway/resp leaderless model
               peer placement port replica router store changes standby multi_leader gateway/auth
-              etcd/api)
+              etcd/api tables)
 ostraka_edges(web_console 5a base model port codec etcd/api gateway/http gateway/resp cluster admin)
 ostraka_edges(node 5a web_console base model protocol/core protocol/quorum port protocol/engines
               codec check
               placement wal peer versioned kv replica store router gateway/memory
               gateway/resp gateway/http leaderless txn cluster admin etcd/api gateway/grpc
-              gateway/etcd changes standby multi_leader gateway/auth)
+              gateway/etcd changes standby multi_leader gateway/auth tables)
 ostraka_edges(lab/core 5b base)
 ostraka_edges(lab/testing 5b base)
 ostraka_edges(sim 5b base model protocol/core protocol/quorum port protocol/raft
               protocol/multi_paxos protocol/zab codec check engine_memory sim_ports script wal peer
               versioned kv replica store router gateway/resp gateway/http node lab/core
               protocol/primary_backup leaderless cluster etcd/api etcd/store gateway/grpc http2
-              relay)
+              relay tables)
 ostraka_edges(server 5b admin web_console base model port protocol/engines codec net tls file
               encryption engine_memory
-              engine_rocksdb script gateway/auth gateway/resp cluster node http2 relay)
+              engine_rocksdb script gateway/auth gateway/resp cluster node http2 relay tables)
 ostraka_edges(bench 5b base model port codec net tls)
 ostraka_edges(console 5b)
 ostraka_edges(client 5b base cluster console net tls)
@@ -134,6 +136,6 @@ ostraka_edges(lab/protocols 5b base model protocol/core protocol/clock protocol/
 ostraka_edges(lab/web 5b base gateway/http lab/core)
 ostraka_edges(cli 5c base model port protocol/engines codec rdb tls file encryption kv backup
               gateway/resp node server bench console client migrate etcd/api etcd/store
-              object_store chunk_store)
+              object_store chunk_store tables)
 ostraka_edges(cli/lab 5c base check model placement cli gateway/http lab/core lab/protocols lab/web
               net protocol/engines sim)
