@@ -18,6 +18,7 @@ ostraka_module(
     api/shard_requests.cc
     api/standby_guard.cc
     api/standby_requests.cc
+    api/store_requests.cc
     http_access.cc
     http_routes.cc
     status/cache_metrics.cc
@@ -46,6 +47,7 @@ ostraka_module(
     api/settings_requests.h
     api/site_requests.h
     api/shard_requests.h
+    api/store_requests.h
     http_access.h
     http_routes.h
     status/change_streams.h
@@ -66,6 +68,6 @@ ostraka_module(
     status/node_status_test.cc
     views/replication_guarantees_test.cc
   DEPS base cluster codec gateway/http gateway/memory gateway/resp leaderless model peer placement
-       port replica router store changes standby multi_leader gateway/auth etcd/api
+       port replica router store changes standby multi_leader gateway/auth etcd/api tables
   EXTERNAL fmt::fmt
   PUBLIC_EXTERNAL nlohmann_json::nlohmann_json)

@@ -41,6 +41,8 @@
   X(identity_mismatch, 34, definite, final, "the data belongs to another cluster or node")       \
   X(log_lost, 35, definite, final, "the log lost entries that it had acknowledged")              \
   X(not_in_memory, 36, definite, retry, "the data must first be read from the disk")             \
+  X(store_unavailable, 37, definite, final, "the keyspace's object store is unavailable")        \
+  X(object_damaged, 38, definite, final, "a table in the object store is missing or damaged")    \
   X(address_in_use, 40, definite, final, "the address is in use")                                \
   X(connection_closed, 41, indefinite, retry, "the connection was closed")                       \
   X(connection_refused, 42, definite, retry, "the connection was refused")                       \

@@ -152,6 +152,8 @@
   X(standby, serves_without_lock, "a primary serves clients after its lock has expired")           \
   X(sites, no_relay, "a site of a mesh sends only its own writes, not those they depend on")       \
   X(sites, collects_early, "tombstones are collected before all sites have seen them")             \
+  X(tables, commit_before_upload, "a manifest is committed before its tables are uploaded")        \
+  X(tables, sibling_ignored, "a table is collected once the shard that wrote it has dropped it")   \
   X(sim, seed_by_address, "runs of one seed differ from process to process")                       \
   X(sim, next_version, "no bug: a node of the next version, with an entry type that others lack")
 

@@ -27,6 +27,7 @@ struct Options {
   std::string database = {};
   std::string prefix = {};  // empty, or ends with '/'
   base::Duration retry_limit = base::Duration::seconds(60);
+  base::Duration reply_limit = base::Duration::seconds(15);
 };
 
 // Parses ostraka://HOST:PORT[,HOST:PORT...]/DATABASE[/PREFIX], or the same with ostrakas:// for

@@ -9,7 +9,6 @@
 namespace ostraka::chunk_store {
 namespace {
 
-constexpr base::Duration kChunkReplyLimit = base::Duration::seconds(15);
 constexpr std::chrono::milliseconds kChunkRetryPause{200};
 
 base::Status status_of(const client::Reply& reply) {
@@ -37,7 +36,7 @@ base::Result<client::RedisClient> Connections::take() {
     }
   }
   const client::RedisServer& server = options_.servers[server_ % options_.servers.size()];
-  OSTRAKA_ASSIGN(client::RedisClient client, server.connect(kChunkReplyLimit));
+  OSTRAKA_ASSIGN(client::RedisClient client, server.connect(options_.reply_limit));
   OSTRAKA_ASSIGN(const client::Reply selected, client.call({"SELECT", options_.database}));
   OSTRAKA_TRY(status_of(selected));
   return client;

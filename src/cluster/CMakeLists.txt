@@ -74,6 +74,12 @@ ostraka_module(
     router_calls.cc
     rpc/admin_frame.cc
     rpc/admin_service.cc
+    shared_storage/shared_storage_service.cc
+    shared_storage/store_definition.cc
+    shared_storage/store_monitor.cc
+    shared_storage/table_collector.cc
+    shared_storage/table_requests.cc
+    shared_storage/table_uploader.cc
     rpc/log_progress.cc
   HEADERS
     agent/apply_confirmations.h
@@ -151,6 +157,13 @@ ostraka_module(
     router_calls.h
     rpc/admin_frame.h
     rpc/admin_service.h
+    shared_storage/parts.h
+    shared_storage/shared_storage_service.h
+    shared_storage/store_definition.h
+    shared_storage/store_monitor.h
+    shared_storage/table_collector.h
+    shared_storage/table_requests.h
+    shared_storage/table_uploader.h
     rpc/log_progress.h
   INTERNAL_HEADERS
     agent/lost_write_report.h
@@ -175,6 +188,6 @@ ostraka_module(
     reports/load_samples_test.cc
     reports/shard_report_test.cc
   DEPS base codec kv leaderless model peer placement port protocol/core protocol/engines replica
-       router store txn
+       router store txn tables
   EXTERNAL fmt::fmt
   PUBLIC_EXTERNAL nlohmann_json::nlohmann_json)

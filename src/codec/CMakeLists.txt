@@ -51,6 +51,7 @@ ostraka_module(
     command/cache_steps.h
     command/cache_text.h
     command/fence_error.h
+    command/store_failure.h
     types/collection.h
     log/configuration.h
     cluster/access.h

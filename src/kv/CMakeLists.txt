@@ -9,6 +9,10 @@ ostraka_module(
     cache/size_meter.cc
     cache/victim_search.cc
     evictor.cc
+    shared/flushed_rows.cc
+    shared/manifest_part.cc
+    shared/manifest_step.cc
+    shared/shared_storage.cc
     change_log/change_log.cc
     change_log/change_log_operations.cc
     change_log/change_log_part.cc
@@ -155,12 +159,16 @@ ostraka_module(
     dump.h
     key_watcher.h
     list_limits.h
+    manifest_step.h
+    shared_storage.h
     deleted_replicas.h
     state_machine.h
     dry_run.h
     evictor.h
     unresolved_txns.h
   INTERNAL_HEADERS
+    shared/flushed_rows.h
+    shared/manifest_part.h
     apply/applier.h
     cache/access_table.h
     cache/cache.h
@@ -305,7 +313,7 @@ ostraka_module(
     types/stream/stream_references.h
     types/string/comparison_operations.h
     types/bitmap/bit_tally.h
-  DEPS base model port protocol/core codec rdb versioned etcd/api etcd/store crdt
+  DEPS base model port protocol/core codec rdb versioned etcd/api etcd/store crdt tables
   TESTS
     allocation_test.cc
     cache/cache_test.cc

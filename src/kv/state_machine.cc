@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
+#include "codec/command/store_failure.h"
 #include "kv/apply/applier.h"
 #include "kv/apply/dry_run_layer.h"
 #include "kv/apply/operations.h"
@@ -14,6 +15,7 @@
 #include "kv/evictor.h"
 #include "kv/mvcc/mvcc_reads.h"
 #include "kv/reshard/split.h"
+#include "kv/shared_storage.h"
 #include "kv/standby/fence.h"
 #include "kv/state/maintenance.h"
 #include "kv/state/meta_record.h"
@@ -23,6 +25,7 @@
 #include "kv/state/stored_keys.h"
 #include "kv/txn/participant.h"
 #include "kv/types/list/list_segments.h"
+#include "model/shard_id_ranges.h"
 
 #include <algorithm>
 #include <optional>
@@ -37,20 +40,46 @@ namespace {
 // (gateway::resp::ConnectionLimits::output_bytes_max).
 constexpr std::size_t kReadBytesMax = std::size_t{256} << 20;
 
+bool is_of_missing_table(base::ErrorCode code) {
+  return code == base::ErrorCode::not_in_memory || codec::is_store_error(code);
+}
+
 }  // namespace
 
 class StateMachine::Impl {
  public:
   Impl(model::ShardId shard, port::Engine& engine, SessionLimits limits,
        StateMachineOptions options)
-      : state(shard, engine, limits, std::move(options)),
+      : shared(model::has_shared_storage(shard)
+                   ? std::make_unique<SharedStorage>(shard, engine, options.tables)
+                   : nullptr),
+        state(shard, shared != nullptr ? shared->engine() : engine, limits, std::move(options)),
         operations(state),
         steps(state, operations),
         sessions(state),
         applier(state, steps, sessions),
         prefetcher(state, operations, sessions),
         maintenance(state),
-        mvcc_reads(state) {}
+        mvcc_reads(state) {
+    if (shared != nullptr) {
+      state.shared = shared.get();
+      shared->attach(state);
+    }
+  }
+
+  // Returns the first error of an object store that `read` meets.
+  template <typename Read>
+  base::Status read_ahead(Read read) {
+    if (shared != nullptr) {
+      std::ignore = shared->engine().take_read_error();
+    }
+    if (!failure.has_value()) {
+      read();
+    }
+    base::Status status = shared != nullptr ? shared->engine().take_read_error() : base::Status();
+    return !status.has_value() && codec::is_store_error(status.error().code) ? status
+                                                                             : base::Status();
+  }
 
   base::Status load() {
     ++loads;
@@ -72,7 +101,13 @@ class StateMachine::Impl {
     state.changes.begin();
     base::Status status = applier.apply(entries, listener);
     state.changes.end();
-    if (!status.has_value() && status.error().code != base::ErrorCode::busy) {
+    if (!status.has_value() && shared != nullptr && is_of_missing_table(status.error().code)) {
+      if (const base::Status undone = applier.is_inside_entry() ? load() : base::Status();
+          !undone.has_value()) {
+        failure = undone.error();
+        return undone;
+      }
+    } else if (!status.has_value() && status.error().code != base::ErrorCode::busy) {
       // An entry may be partially applied. Reset memory to the engine's state, from which the
       // entries can be replayed.
       const base::Status loaded = load();
@@ -130,6 +165,7 @@ class StateMachine::Impl {
     }
   }
 
+  const std::unique_ptr<SharedStorage> shared;
   ShardState state;
   ListSegments list_segments{state};
   Operations operations;
@@ -162,10 +198,12 @@ base::Status StateMachine::apply(std::span<const port::LogEntry> entries, ApplyL
   return impl_->apply(entries, listener);
 }
 
-void StateMachine::prefetch(std::span<const port::LogEntry> entries) {
-  if (!impl_->failure.has_value()) {
-    impl_->prefetcher.read_for(entries);
-  }
+base::Status StateMachine::prefetch(std::span<const port::LogEntry> entries) {
+  return impl_->read_ahead([&] { impl_->prefetcher.read_for(entries); });
+}
+
+base::Status StateMachine::prefetch(base::ByteView command) {
+  return impl_->read_ahead([&] { impl_->prefetcher.read_for_proposal(command); });
 }
 
 base::Status StateMachine::read(base::ByteView encoded_command, std::string& results,
@@ -223,6 +261,8 @@ void StateMachine::wait_for_write() {
 model::LogIndex StateMachine::stored() const { return impl_->state.buffer.stored_index; }
 
 port::Engine& StateMachine::engine() const { return impl_->state.engine; }
+
+SharedStorage* StateMachine::shared_storage() const { return impl_->shared.get(); }
 
 model::LogIndex StateMachine::applied() const { return impl_->state.meta.applied.index; }
 
@@ -329,7 +369,14 @@ void StateMachine::trim_to_budget() {
   impl_->list_segments.trim();
 }
 
-bool StateMachine::collect_garbage(std::size_t max_keys) {
+// With shared storage, the leader's deletions reach the other replicas in its tables.
+bool StateMachine::collect_garbage(std::size_t max_keys, bool leads) {
+  if (impl_->shared != nullptr) {
+    const base::Result<bool> is_dropping = impl_->shared->drop_flushed_rows();
+    if (is_dropping != false || !leads) {
+      return is_dropping.value_or(false);
+    }
+  }
   const bool is_measuring = impl_->evictor.measure().value_or(false);
   return impl_->maintenance.collect_garbage(max_keys).value_or(false) || is_measuring;
 }
@@ -337,6 +384,7 @@ bool StateMachine::collect_garbage(std::size_t max_keys) {
 std::uint64_t StateMachine::state_hash() {
   const base::Status written = write_out();
   OSTRAKA_ASSERT(written.has_value(), "the engine takes writes");
+  const tables::AllowStoreWaits waits;
   const auto hash = hash_state(impl_->state, impl_->sessions);
   OSTRAKA_ASSERT(hash.has_value(), "the state can be read");
   return *hash;

@@ -28,11 +28,16 @@
 #include <string>
 #include <vector>
 
+namespace ostraka::tables {
+class TableFetcher;
+}  // namespace ostraka::tables
+
 namespace ostraka::kv {
 
 class ChecksumListener;  // checksum.h
 class KeyWatcher;        // key_watcher.h
 class Evictor;           // evictor.h
+class SharedStorage;     // shared_storage.h
 
 // Limits on sessions. They affect results, so they must be equal on all replicas.
 struct SessionLimits {
@@ -82,6 +87,7 @@ struct StateMachineOptions {
   std::function<base::Instant()> now = {};
   std::function<base::WallTime()> local_clock = {};  // for kv:expiry_by_local_clock only
   ListLimits lists = {};
+  tables::TableFetcher* tables = nullptr;  // for shared storage; null: tables cannot be read
 };
 
 // Receives the results of apply, including those of other nodes' sessions; the owner filters them.
@@ -163,12 +169,15 @@ class StateMachine {
   // Applies consecutive committed entries, starting at applied() + 1, and reports their results.
   // Errors: busy (the engine stalls and the write buffer is full; progress is kept, so retry later
   // from applied() + 1). format_unknown, malformed, io_error, disk_full and corruption stop apply
-  // until reload() and reset the state to what the engine holds.
+  // until reload() and reset the state to what the engine holds. With shared storage also the
+  // errors of tables::TableCache::read(), after which applied() + 1 can be retried as after busy.
   [[nodiscard]] base::Status apply(std::span<const port::LogEntry> entries,
                                    ApplyListener& listener);
   // Reads what apply() would read for these entries, without effect. In memory-only mode
-  // (port/cold_read.h) the engine thereby records the data that must be fetched first.
-  void prefetch(std::span<const port::LogEntry> entries);
+  // (port/cold_read.h) the engine thereby records the data that must be fetched first. Errors:
+  // only those of an object store.
+  base::Status prefetch(std::span<const port::LogEntry> entries);
+  base::Status prefetch(base::ByteView command);
   // Writes everything up to applied() to the engine, as a checkpoint or an engine snapshot
   // requires. Errors: busy, or as apply(); the writes then stay buffered.
   [[nodiscard]] base::Status write_out();
@@ -197,6 +206,7 @@ class StateMachine {
                                                      base::ByteView end = {});
 
   [[nodiscard]] port::Engine& engine() const;
+  [[nodiscard]] SharedStorage* shared_storage() const;  // null with local storage
   [[nodiscard]] model::LogIndex applied() const;
   [[nodiscard]] model::Term applied_term() const;
   [[nodiscard]] base::WallTime log_time() const;
@@ -251,7 +261,7 @@ class StateMachine {
   void trim_to_budget();
   // One step of garbage collection (state/maintenance.h), which examines up to `max_keys` entries
   // of the expiry index. Returns true if more work remains.
-  [[nodiscard]] bool collect_garbage(std::size_t max_keys);
+  [[nodiscard]] bool collect_garbage(std::size_t max_keys, bool leads = true);
 
   // A hash of the shard's entire logical state, for comparing replicas. Scans everything, and
   // requires that the engine accepts writes.

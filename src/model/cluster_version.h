@@ -77,6 +77,8 @@ inline constexpr ClusterVersion kClusterVersionMultiLeader{5};
 inline constexpr ClusterVersion kClusterVersionCaches{5};
 // The directory stores users and the certificates of members.
 inline constexpr ClusterVersion kClusterVersionUsers{5};
+// Keyspaces with shared storage.
+inline constexpr ClusterVersion kClusterVersionSharedStorage{5};
 // The highest version that this binary supports. Version 2 introduced the entry that raises the
 // version, larger entries and frames, and shards. Versions 3 to 5 introduced the features above.
 inline constexpr ClusterVersion kClusterVersionNewest{5};

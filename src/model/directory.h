@@ -10,6 +10,7 @@
 #include "model/cache_limit.h"
 #include "model/ids.h"
 #include "model/labels.h"
+#include "model/object_stores.h"
 #include "model/primary_config.h"
 #include "model/replication.h"
 #include "model/shard.h"
@@ -96,6 +97,8 @@ struct KeyspaceRecord {
   bool split_tags = false;        // fixed at creation; copied into the bounds of its shards
   MemberOrder member_order = MemberOrder::storage;  // likewise
   Sites sites = {};                                 // multi-leader only
+  std::string store =
+      {};  // the object store of its tables, fixed at creation; empty: local storage
   friend bool operator==(const KeyspaceRecord&, const KeyspaceRecord&) = default;
 };
 
@@ -272,6 +275,7 @@ struct Directory {
   SettingsRecord settings = {};
   AccessRecord access = {};
   std::vector<CacheRecord> caches = {};  // sorted by id
+  StoresRecord stores = {};
   friend bool operator==(const Directory&, const Directory&) = default;
 };
 

@@ -66,7 +66,8 @@ inline constexpr ReplicationDescriptor kLeaderlessDescriptor{};
 // The range of a shard's identifier gives the descriptor, so a node can open a replica before it
 // has read the directory.
 [[nodiscard]] constexpr ReplicationDescriptor descriptor_of(ShardId shard) {
-  return shard >= kFirstPrimaryBackupShard && chosen_engine_of(shard) == 0
+  return shard >= kFirstPrimaryBackupShard && chosen_engine_of(shard) == 0 &&
+                 !has_shared_storage(shard)
              ? kPrimaryBackupDescriptor
              : kConsensusDescriptor;
 }

@@ -1,5 +1,6 @@
-// The range of a shard's ID names its replication engine, so that a node can open a replica before
-// it has read the directory. Values only. Format: docs/formats/directory.md.
+// The range of a shard's ID names its replication engine and its kind of storage, so that a node
+// can open a replica before it has read the directory. Values only. Format:
+// docs/formats/directory.md.
 #pragma once
 
 #include "model/ids.h"
@@ -13,6 +14,16 @@ namespace ostraka::model {
 inline constexpr std::uint64_t kShardIdsPerRange = 1'000'000'000;
 inline constexpr std::uint8_t kEngineNumberMax = 3;
 inline constexpr ShardId kFirstPrimaryBackupShard{kShardIdsPerRange};
+// A shard with shared storage is this many ranges above a local one with the same engine.
+inline constexpr std::uint64_t kSharedStorageRanges = 10;
+
+[[nodiscard]] constexpr ShardId with_shared_storage(ShardId shard) {
+  return ShardId(shard.value() + (kSharedStorageRanges * kShardIdsPerRange));
+}
+
+[[nodiscard]] constexpr bool has_shared_storage(ShardId shard) {
+  return shard.value() / kShardIdsPerRange / kSharedStorageRanges == 1;
+}
 
 // The ID without the offset of its range, as Directory::next_shard counts it.
 [[nodiscard]] constexpr ShardId shard_number_of(ShardId shard) {
@@ -31,7 +42,8 @@ inline constexpr ShardId kFirstPrimaryBackupShard{kShardIdsPerRange};
 
 // The consensus engine that the shard's keyspace has chosen; 0 if it has chosen none.
 [[nodiscard]] constexpr std::uint8_t chosen_engine_of(ShardId shard) {
-  const std::uint64_t range = shard.value() / kShardIdsPerRange;
+  const std::uint64_t range =
+      (shard.value() / kShardIdsPerRange) - (has_shared_storage(shard) ? kSharedStorageRanges : 0);
   return range >= 2 && range <= kEngineNumberMax + 1U ? static_cast<std::uint8_t>(range - 1) : 0;
 }
 

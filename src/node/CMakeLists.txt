@@ -197,7 +197,7 @@ ostraka_module(
     tests/membership/voters_test.cc
   DEPS web_console base model port protocol/core protocol/engines codec placement wal peer kv replica store router
        gateway/memory gateway/resp gateway/http leaderless txn cluster admin
-       etcd/api gateway/grpc gateway/etcd changes standby multi_leader gateway/auth
+       etcd/api gateway/grpc gateway/etcd changes standby multi_leader gateway/auth tables
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TEST_DEPS sim_ports engine_memory script http2
   FUZZ node_input_fuzz.cc lifecycle/discovery_fuzz.cc)

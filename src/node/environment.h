@@ -14,6 +14,7 @@
 #include "port/network.h"
 #include "port/reactor_group.h"
 #include "port/secrets.h"
+#include "tables/store_client.h"
 
 #include <functional>
 #include <memory>
@@ -52,6 +53,7 @@ struct Environment {
   port::ReactorGroup* reactors = nullptr;          // `executor` is its main reactor; null: alone
   port::FileSystem* audit_files = nullptr;         // the audit log's directory; null: no audit log
   web_console::BackupRunner* backups = nullptr;    // null: the console cannot create backups
+  tables::OpenStore open_store = {};               // null: shared storage does not work
   [[nodiscard]] port::Network& to_peers() const {
     return peer_network == nullptr ? network : *peer_network;
   }

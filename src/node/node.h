@@ -22,6 +22,7 @@
 #include "router/cluster_router.h"
 #include "standby/options.h"
 #include "store/store.h"
+#include "tables/options.h"
 #include "wal/wal.h"
 
 #include <cstdint>
@@ -97,6 +98,7 @@ struct Options {
   standby::Options standby;
   store::Options store;
   kv::StateMachineOptions state;
+  tables::Options tables;
   wal::Options wal;
   router::RouterOptions router;
   leaderless::Options leaderless;

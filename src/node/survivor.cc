@@ -8,6 +8,7 @@
 #include "node/recovery/contribution.h"
 #include "node/recovery/survivor_directory.h"
 #include "store/recovery/keyspace_shard_salvage.h"
+#include "tables/table_fetcher.h"
 #include "wal/data_directory.h"
 #include "wal/wal.h"
 
@@ -29,6 +30,7 @@ class Survivor::Impl {
   [[nodiscard]] const SurvivorReport& report() const { return report_; }
   void recover(OnDone on_done);
   void contribute(OnDone on_done);
+  tables::OpenStore open_store;
 
  private:
   [[nodiscard]] base::Status examine(const protocol::Engine& engine);
@@ -47,6 +49,15 @@ class Survivor::Impl {
   model::Member self_;           // this node in the new cluster
   bool has_leaderless_ = false;  // the log has leaderless records
   std::unique_ptr<port::Engine> engine_;
+  tables::TableFetcher tables_{
+      executor_,
+      std::make_shared<tables::TableCache>(
+          files_,
+          [this](const std::string& url) {
+            return open_store ? open_store(url) : base::fail(base::ErrorCode::unsupported, url);
+          },
+          tables::Options{.disk_cache_bytes = 0}),
+      nullptr};
   std::unique_ptr<store::Salvage> salvage_;
   std::unique_ptr<store::KeyspaceShardSalvage> keyspace_shards_;
 };
@@ -120,7 +131,8 @@ base::Status Survivor::Impl::examine(const protocol::Engine& engine) {
   }
   self_ = *self;
   self_.incarnation = next_.incarnation;
-  keyspace_shards_ = std::make_unique<store::KeyspaceShardSalvage>(*engine_, engine.keeps_slots);
+  keyspace_shards_ =
+      std::make_unique<store::KeyspaceShardSalvage>(*engine_, engine.keeps_slots, &tables_);
   OSTRAKA_ASSIGN(const store::KeyspaceShardSalvage::Found replicas,
                  keyspace_shards_->examine(*log, leaderless::kJournalShard));
   OSTRAKA_ASSIGN(const model::Directory directory,
@@ -236,6 +248,10 @@ base::Result<std::unique_ptr<Survivor>> Survivor::open(port::Executor& executor,
   auto impl = std::make_unique<Impl>(executor, files);
   OSTRAKA_TRY(impl->open(std::move(open_engine), engine, seed));
   return std::unique_ptr<Survivor>(new Survivor(std::move(impl)));
+}
+
+void Survivor::set_stores(tables::OpenStore open_store) {
+  impl_->open_store = std::move(open_store);
 }
 
 const SurvivorReport& Survivor::report() const { return impl_->report(); }

@@ -73,6 +73,8 @@ class Survivor final {
   Survivor& operator=(const Survivor&) = delete;
 
   [[nodiscard]] const SurvivorReport& report() const;
+  // Lets recover() and contribute() read the tables of keyspaces with shared storage.
+  void set_stores(tables::OpenStore open_store);
   // Call once. Calls back on the reactor; the object may then be destroyed and a server started.
   void recover(std::move_only_function<void(base::Status)> on_done);
   // The alternative to recover(). Afterwards a server can use the directory only to join a cluster.

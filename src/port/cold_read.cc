@@ -16,6 +16,9 @@ constexpr std::uint16_t kFetchesMax = 256;
 constexpr std::uint8_t kRepeatsMax = 3;
 // A run that pauses keeps its progress. This bound ends a read whose progress is always undone.
 constexpr std::uint16_t kPausesMax = 4096;
+// The limits for blocks of an object store, which even a blocking run cannot read.
+constexpr std::uint16_t kTableFetchesMax = 4096;
+constexpr std::uint8_t kTableRepeatsMax = 16;
 // The misses that a read remembers, to notice that.
 constexpr std::size_t kRememberedMissesMax = 4 * kEngineMissesMax;
 // The read-ahead starts at one block and quadruples up to 16 MiB, so that the failed attempts to
@@ -62,7 +65,9 @@ bool remember(MissHashes& missed, const EngineMisses& misses) {
   return is_repeat;
 }
 
-bool is_of_range(const EngineMiss& miss) { return miss.kind != EngineMiss::Kind::key; }
+bool is_of_range(const EngineMiss& miss) {
+  return miss.kind == EngineMiss::Kind::forward || miss.kind == EngineMiss::Kind::backward;
+}
 
 }  // namespace
 
@@ -71,6 +76,11 @@ bool ColdRead::must_block() const {
   return outcome == EngineFetch::Outcome::failed ||
          (outcome == EngineFetch::Outcome::fetched &&
           (fetches_ >= kFetchesMax || repeats_ >= kRepeatsMax || pauses_ >= kPausesMax));
+}
+
+bool ColdRead::must_end() const {
+  return fetch_->outcome() == EngineFetch::Outcome::failed || fetches_ >= kTableFetchesMax ||
+         repeats_ >= kTableRepeatsMax;
 }
 
 void ColdRead::fetch(EngineCache& cache, EngineMisses misses, Closure retry) {

@@ -15,7 +15,9 @@
 // preconditions.
 //
 // Progress is guaranteed: the read-ahead for ranges grows with each attempt, and the code runs with
-// blocking reads after a failed fetch or too many attempts. Design: docs/design/0040.
+// blocking reads after a failed fetch or too many attempts. Those do not wait for an object store:
+// its blocks are still fetched, until a fetch fails or they do not stay in the caches. The code's
+// read then fails. Design: docs/design/0040.
 //
 // Threads: the cache's reactor. Destruction cancels the callback, and may follow the engine's.
 #pragma once
@@ -26,6 +28,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <utility>
 
 namespace ostraka::port {
@@ -48,7 +51,12 @@ class ColdRead {
     }
     EngineMisses misses;
     {
-      const EngineCache::Mode mode(fetch_ != nullptr && must_block() ? nullptr : &misses);
+      const bool blocks = fetch_ != nullptr && must_block();
+      const EngineCache::Mode mode(blocks ? nullptr : &misses);
+      std::optional<EngineCache::TableMissScope> tables;
+      if (blocks) [[unlikely]] {
+        tables.emplace(must_end() ? nullptr : &misses);
+      }
       std::forward<Run>(run)();
     }
     if (misses.empty()) [[likely]] {
@@ -68,6 +76,7 @@ class ColdRead {
 
  private:
   [[nodiscard]] bool must_block() const;
+  [[nodiscard]] bool must_end() const;
   void fetch(EngineCache& cache, EngineMisses misses, Closure retry);
 
   std::unique_ptr<EngineFetch> fetch_;  // the latest; null before the first miss of a read

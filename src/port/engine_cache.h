@@ -26,6 +26,8 @@ struct EngineMiss {
     key,       // of the key `lower`
     forward,   // of [lower, upper), from its start
     backward,  // of [lower, upper), from its end
+    // Of a table in an object store. `snapshot` describes the block, and `lower` names it.
+    table_block,
   };
   Kind kind = Kind::key;
   Family family = Family::data;
@@ -97,6 +99,23 @@ class EngineCache {
     EngineMisses* outer_;
   };
 
+  // Where a read that needs an object store records its miss. Null: the read fails.
+  [[nodiscard]] static EngineMisses* table_misses() {
+    return misses_ != nullptr ? misses_ : table_misses_;
+  }
+  // A read never waits for an object store, even in blocking mode. Within this scope it records a
+  // miss then too.
+  class TableMissScope {
+   public:
+    explicit TableMissScope(EngineMisses* misses) : outer_(std::exchange(table_misses_, misses)) {}
+    TableMissScope(const TableMissScope&) = delete;
+    TableMissScope& operator=(const TableMissScope&) = delete;
+    ~TableMissScope() { table_misses_ = outer_; }
+
+   private:
+    EngineMisses* outer_;
+  };
+
  protected:
   // Requires is_memory_only().
   [[nodiscard]] static EngineMisses& recorded_misses() { return *misses_; }
@@ -104,6 +123,8 @@ class EngineCache {
  private:
   [[gnu::tls_model("initial-exec")]] inline static constinit thread_local EngineMisses* misses_ =
       nullptr;
+  [[gnu::tls_model(
+      "initial-exec")]] inline static constinit thread_local EngineMisses* table_misses_ = nullptr;
 };
 
 }  // namespace ostraka::port

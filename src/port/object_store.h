@@ -55,6 +55,8 @@ class ObjectStore {
                                                       const std::string& token) = 0;
   // Succeeds if the object is missing.
   [[nodiscard]] virtual base::Status remove(const std::string& key) = 0;
+  // Makes the requests in progress and all later ones fail soon. For a process that is exiting.
+  virtual void abort() {}
   // For messages. Has no credentials.
   [[nodiscard]] virtual std::string url() const = 0;
 };

@@ -5,6 +5,7 @@ ostraka_module(
           driver/protocol_timers.cc driver/snapshot_installer.cc health/health.cc
           log/log_writer.cc quiescence/quiescence.cc reads/read_dispatcher.cc
           proposals/group_commit.cc proposals/proposal_queue.cc proposals/proposal_queue_scripts.cc
+          proposals/table_gate.cc
           scripts/script_round.cc scripts/script_view.cc scripts/suspending_dry_run.cc proposals/primary_backup_commands.cc
           driver/leader_maintenance.cc log/log_cache.cc clock/log_clock.cc driver/outbox.cc clock/peer_clocks.cc
           reads/read_index_frame.cc reads/reads.cc reads/stale_reads.cc
@@ -13,6 +14,7 @@ ostraka_module(
   HEADERS quiescence/active_shards.h clock/clock_fence.h initial_log.h listener.h membership_target.h clock/node_clocks.h quiescence/node_leases.h quiescence/node_promises.h options.h read.h replica.h
           proposals/group_commit.h proposals/write_throttle.h main_reactor.h reactor_services.h reads/read_index_frame.h
   INTERNAL_HEADERS driver/apply_loop.h driver/borrowed_effects.h clock/suspend_detector.h driver/timer_alignment.h driver/replica_impl.h driver/deferred.h driver/driver.h
+                   proposals/table_gate.h
                    proposals/expected_command.h proposals/proposal_queue.h driver/leader_maintenance.h log/log_cache.h
                    clock/log_clock.h driver/outbox.h clock/peer_clocks.h proposals/open_entry.h clock/protocol_clock.h clock/lease_stamps.h
                    driver/exclusive_step.h driver/eviction.h proposals/primary_backup_commands.h

@@ -1,5 +1,6 @@
 #include "replica/replica.h"
 
+#include "model/shard_id_ranges.h"
 #include "replica/driver/replica_impl.h"
 
 #include <string>
@@ -22,6 +23,9 @@ base::Status Replica::submit_commands(model::SessionId session, model::Serial fi
                                       model::Serial acknowledged,
                                       std::span<const base::ByteView> commands) {
   OSTRAKA_TRY(impl_->check_writable(commands, true));
+  if (model::has_shared_storage(impl_->parts().shard)) [[unlikely]] {
+    return impl_->table_gate().add_commands(session, first_serial, acknowledged, commands);
+  }
   return impl_->proposal_queue().add_commands(session, first_serial, acknowledged, commands);
 }
 
@@ -66,6 +70,17 @@ base::Status Replica::merge(const codec::ShardMerge& step) {
   std::string body;
   codec::encode_merge(step, body);
   return impl_->proposal_queue().add_entry(codec::EntryType::merge_shards, {}, body);
+}
+
+base::Status Replica::propose_manifest_step(base::ByteView encoded) {
+  OSTRAKA_TRY(impl_->check_writable({}, true));  // a flush frees local space
+  return impl_->proposal_queue().add_entry(codec::EntryType::manifest_step, {}, encoded);
+}
+
+bool Replica::lacks_table() const { return impl_->lacks_table(); }
+
+void Replica::set_backlog_error(std::optional<base::Error> error) {
+  impl_->table_gate().set_backlog_error(std::move(error));
 }
 
 void Replica::read(Read& read) { impl_->read_dispatcher().read(read); }

@@ -189,6 +189,10 @@ class Replica final {
                                    model::Epoch epoch = {});
   // Proposes one step of a shard merge (docs/design/0009).
   [[nodiscard]] base::Status merge(const codec::ShardMerge& step);
+  // Shared storage: proposes a kv::ManifestStep.
+  [[nodiscard]] base::Status propose_manifest_step(base::ByteView encoded);
+  // Shared storage: commands that add data fail with this error, busy or store_unavailable.
+  void set_backlog_error(std::optional<base::Error> error);
 
   // --- Reads. ---
   void read(Read& read);
@@ -259,6 +263,7 @@ class Replica final {
   // The highest version applied here. Its formats are proposed, written and sent only from then on.
   [[nodiscard]] model::ClusterVersion cluster_version() const;
   [[nodiscard]] bool quiesced() const;
+  [[nodiscard]] bool lacks_table() const;  // apply waits for an object store that fails
   [[nodiscard]] bool disk_full() const;  // the log, the engine or the file system is (nearly) full
   [[nodiscard]] Status status() const;
   [[nodiscard]] const Counters& counters() const;

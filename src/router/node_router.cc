@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "codec/command/fence_error.h"
+#include "codec/command/store_failure.h"
 #include "codec/txn/transaction.h"
 #include "router/blocking/wait_path.h"
 #include "router/forward/client_session.h"
@@ -221,11 +222,16 @@ void NodeRouter::Impl::finish(ClientSession& session, Call& call,
     call.complete(base::fail(*refusal));
     return;
   }
-  // As an error, it also ends a transaction or a command that takes several calls.
-  if (codec::is_sole_failure(results.value_or(""), codec::Failure::not_mergeable)) [[unlikely]] {
-    const codec::ResultValue refusal = codec::sole_failure(*results).value_or(codec::ResultValue());
-    call.complete(base::fail(base::ErrorCode::unsupported, std::string(refusal.bytes)));
-    return;
+  // As errors, these also end a transaction or a command that takes several calls.
+  if (const auto refusal = codec::sole_failure(results.value_or(""))) [[unlikely]] {
+    const std::optional<base::Error> error =
+        codec::is_sole_failure(*results, codec::Failure::not_mergeable)
+            ? base::Error{base::ErrorCode::unsupported, std::string(refusal->bytes)}
+            : codec::store_error_of(*results);
+    if (error.has_value()) {
+      call.complete(std::unexpected(*error));
+      return;
+    }
   }
   call.complete(results);
 }

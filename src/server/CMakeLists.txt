@@ -24,6 +24,7 @@ ostraka_module(
     run.cc
     secrets.cc
     sentinel_settings.cc
+    shared_storage_settings.cc
     standby_settings.cc
     tls_settings.cc
   HEADERS
@@ -47,7 +48,7 @@ ostraka_module(
     process/stderr_log.h
     process/stop_limit.h
   DEPS admin web_console base model port net tls file encryption engine_rocksdb gateway/auth gateway/resp cluster node script
-       protocol/engines codec http2 relay
+       protocol/engines codec http2 relay tables
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json spdlog::spdlog tomlplusplus::tomlplusplus
   TESTS backup/backup_schedule_test.cc discovery_settings_test.cc
         security/exposure_test.cc flags_test.cc json_log_test.cc lanes_test.cc process/memory_limit_test.cc secrets_test.cc

@@ -175,6 +175,11 @@ void visit_flags(Visitor& table, Flags& out) {
   table.number("backup-rate-mb", out.backup_rate_mb);
   table.text("backup-user", out.backup_user);
   table.text("backup-password-file", out.backup_password_file);
+  table.number("store-cache-mb", out.store_cache_mb);
+  table.number("store-memory-mb", out.store_memory_mb);
+  table.number("store-backlog-mb", out.store_backlog_mb);
+  table.text("store-flush-after", out.store_flush_after);
+  table.text("store-collect-every", out.store_collect_every);
   table.text("redis-cluster", out.redis_cluster);
   table.text("advertise-redis-cluster", out.advertise_redis_cluster);
   table.text("etcd", out.etcd);

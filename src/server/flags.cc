@@ -344,7 +344,13 @@ void take(std::optional<Value>& to, const std::optional<Value>& from) {
   }
 }
 
-void merge_backup_flags(const Flags& given, Flags& out) {
+// The flags of shared storage and of backups.
+void merge_store_flags(const Flags& given, Flags& out) {
+  take(out.store_cache_mb, given.store_cache_mb);
+  take(out.store_memory_mb, given.store_memory_mb);
+  take(out.store_backlog_mb, given.store_backlog_mb);
+  take(out.store_flush_after, given.store_flush_after);
+  take(out.store_collect_every, given.store_collect_every);
   take(out.backup_dir, given.backup_dir);
   take(out.backup_every, given.backup_every);
   take(out.backup_full_every, given.backup_full_every);
@@ -402,7 +408,7 @@ Flags merge(const Flags& given, const Flags& otherwise) {
   take(out.label, given.label);
   take(out.clock_offset_ms, given.clock_offset_ms);
   take(out.dead_after, given.dead_after);
-  merge_backup_flags(given, out);
+  merge_store_flags(given, out);
   take(out.redis_cluster, given.redis_cluster);
   take(out.advertise_redis_cluster, given.advertise_redis_cluster);
   take(out.etcd, given.etcd);
@@ -453,6 +459,7 @@ base::Result<Settings> resolve_flags(const Flags& flags) {
   OSTRAKA_TRY(resolve_discovery(flags, out));
   OSTRAKA_TRY(resolve_etcd(flags, out));
   OSTRAKA_TRY(resolve_standby(flags, out));
+  OSTRAKA_TRY(resolve_shared_storage(flags, out));
   OSTRAKA_TRY(resolve_tls(flags, out));
   for (const auto& [flag, address] : listening(out)) {
     OSTRAKA_TRY(check_address(flag, *address));

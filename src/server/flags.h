@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "cluster/membership/members.h"
+#include "tables/options.h"
 #include "tls/network.h"
 
 #include <cstdint>
@@ -74,6 +75,11 @@ struct Flags {
   std::optional<std::int64_t> backup_rate_mb = {};
   std::optional<std::string> backup_user = {};
   std::optional<std::string> backup_password_file = {};
+  std::optional<std::int64_t> store_cache_mb = {};
+  std::optional<std::int64_t> store_memory_mb = {};
+  std::optional<std::int64_t> store_backlog_mb = {};
+  std::optional<std::string> store_flush_after = {};
+  std::optional<std::string> store_collect_every = {};
   std::optional<std::string> standby_user = {};
   std::optional<std::string> standby_password_file = {};
   std::optional<std::string> standby_ca_cert_file = {};
@@ -163,6 +169,7 @@ struct Settings {
   std::map<std::string, std::string> advertise_etcd = {};     // keyspace -> URL
   std::optional<base::Duration> etcd_progress_interval = {};  // absent: the default
   BackupSettings backups = {};
+  tables::Options tables = {};
   bool logs_json = false;
   std::vector<std::string> sentinel_names = {};
   std::string sentinel_announce = {};
@@ -200,6 +207,8 @@ struct Listening {
 [[nodiscard]] base::Status resolve_standby(const Flags& flags, Settings& out);
 // Likewise for the flags of backups.
 [[nodiscard]] base::Status resolve_backups(const Flags& flags, Settings& out);
+// Likewise for the flags of shared storage.
+[[nodiscard]] base::Status resolve_shared_storage(const Flags& flags, Settings& out);
 // The TLS part of resolve_flags(). Requires that the other addresses are resolved.
 [[nodiscard]] base::Status resolve_tls(const Flags& flags, Settings& out);
 // Applies defaults and validates. Errors: invalid_argument, with the flag's name and the remedy.

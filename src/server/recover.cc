@@ -70,6 +70,7 @@ base::Result<bool> recover(const RecoverOptions& options,
   if (!survivor.has_value()) {
     return std::unexpected(explained(options.data_dir, std::move(survivor).error()));
   }
+  (*survivor)->set_stores(options.open_store);
   if (!confirm((*survivor)->report())) {
     return false;
   }

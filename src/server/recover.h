@@ -17,6 +17,7 @@ struct RecoverOptions {
   std::string engine;                    // the required replication engine; may be empty
   std::string encryption_key_file = {};  // empty: the directory is not encrypted
   bool contribute = false;  // prepare the directory to join a cluster that was recovered already
+  tables::OpenStore open_store = {};
 };
 
 // Shows the survey to `agrees` before changing anything. Returns false, with nothing changed, if

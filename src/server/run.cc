@@ -336,6 +336,7 @@ node::Options node_options(const RunOptions& options, Secrets secrets, const Mem
     out.store.protocol.clock_drift_per_mille = 1000;
   }
   out.state.cache_bytes = sizes.cache_bytes;
+  out.tables = settings.tables;
   out.store.scrub_bytes_per_second =
       settings.scrub_bytes.value_or(out.store.scrub_bytes_per_second);
   out.consistency.interval = settings.verify_interval.value_or(out.consistency.interval);
@@ -504,7 +505,8 @@ ExitCode run(const RunOptions& options) {
                                 .http2 = &http2,
                                 .secrets = &tls::secrets(),
                                 .reactors = &loops.group(),
-                                .audit_files = audit_files.get()};
+                                .audit_files = audit_files.get(),
+                                .open_store = options.open_store};
   ChildBackups backups(options.settings);
   environment.backups = backups.if_configured();
   encryption.add_networks(environment);

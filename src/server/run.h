@@ -5,6 +5,7 @@
 #pragma once
 
 #include "server/flags.h"
+#include "tables/store_client.h"
 
 #include <string>
 
@@ -26,6 +27,7 @@ struct RunOptions {
   std::string executable;
   std::string config_file;
   std::string flags_json = "{}";  // from describe_flags()
+  tables::OpenStore open_store = {};
 };
 
 [[nodiscard]] ExitCode run(const RunOptions& options);

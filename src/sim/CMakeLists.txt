@@ -109,6 +109,8 @@ set(scenario_names
     session_all_keyspace_kinds
     session_leaderless
     session_shard_changes
+    shared_crashes
+    shared_shard_changes
     slow_disk_all_nodes
     slow_disk_leader
     sites_mesh
@@ -188,15 +190,17 @@ const std::vector<std::pair<std::string, std::string_view>>& builtin_scenarios()
 }  // namespace ostraka::sim
 ")
 
-# So are the lesson pages: docs/lab/NAMEs.md for NAME_lesson.h.
+# So are the lesson pages: docs/lab/NAME.md for LESSON_lesson.h.
 set(generated_pages "")
-foreach(lesson IN ITEMS shard transaction)
-  set(page ${CMAKE_SOURCE_DIR}/docs/lab/${lesson}s.md)
+set(lessons shard transaction recovery)
+set(lesson_pages shards transactions two_layers)
+foreach(lesson name IN ZIP_LISTS lessons lesson_pages)
+  set(page ${CMAKE_SOURCE_DIR}/docs/lab/${name}.md)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${page})
   file(READ ${page} text)
   set(generated_page ${CMAKE_CURRENT_BINARY_DIR}/${lesson}_lesson_page.cc)
   list(APPEND generated_pages ${generated_page})
-  file(CONFIGURE OUTPUT ${generated_page} @ONLY CONTENT "// Generated from docs/lab/@lesson@s.md.
+  file(CONFIGURE OUTPUT ${generated_page} @ONLY CONTENT "// Generated from docs/lab/@name@.md.
 #include \"sim/lessons/@lesson@_lesson.h\"
 
 namespace ostraka::sim {
@@ -284,7 +288,10 @@ ostraka_module(
     scenario.cc
     scenario_aliases.cc
     schedule/schedule.cc
+    lessons/recovery_lesson.cc
     lessons/shard_lesson.cc
+    shared_storage/simulated_store.cc
+    shared_storage/store_faults.cc
     invariants/shard_ownership_checker.cc
     schedule/step.cc
     lessons/transaction_lesson.cc
@@ -307,13 +314,16 @@ ostraka_module(
     scenario.h
     scenario_aliases.h
     schedule/schedule.h
+    lessons/recovery_lesson.h
     lessons/shard_lesson.h
+    shared_storage/simulated_store.h
     invariants/shard_ownership_checker.h
     schedule/step.h
     lessons/transaction_lesson.h
     workloads/workload.h
     world.h
   INTERNAL_HEADERS
+    shared_storage/store_faults.h
     workloads/txn/append_workload.h
     workloads/txn/backup_workload.h
     workloads/txn/scanned_bank_workload.h
@@ -375,7 +385,7 @@ ostraka_module(
     workloads/sites/sites_workload.h
   DEPS base model protocol/core protocol/multi_paxos protocol/raft protocol/zab codec port check
        engine_memory sim_ports script wal peer store replica router node kv gateway/resp lab/core
-       protocol/primary_backup
+       tables protocol/primary_backup
        leaderless versioned cluster etcd/api etcd/store gateway/grpc http2 relay
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TESTS

@@ -16,7 +16,8 @@ std::string definition_of(const KeyspaceSpec& spec) {
     text += ",\"" + key + "\":";
     if (key != "split_at") {
       const bool is_text = key == "replication" || key == "mode" || key == "conflict" ||
-                           key == "pipeline_order" || key == "engine" || key == "member_order";
+                           key == "pipeline_order" || key == "engine" || key == "member_order" ||
+                           key == "storage" || key == "store";
       text += is_text ? '"' + value + '"' : value;
       continue;
     }

@@ -56,6 +56,9 @@ struct Machine::Process final : node::NodeListener {
 
   static sim_ports::SimExecutor::JobLatency latency_of(Machine& machine, std::uint64_t seed) {
     return [prng = base::Prng(seed ^ 0x6469736b), &machine](unsigned lane) mutable {
+      if (lane >= tables::kFirstJobLane && lane - tables::kFirstDiskLane >= tables::kDiskLanes) {
+        return base::Duration::microseconds(prng.between(500, 20'000));  // an object store
+      }
       // A slow fetch lets other events come between a read's attempts.
       const bool is_slow = lane >= engine_memory::Options().first_fetch_lane &&
                            machine.cached_keys_ > 0 && prng.chance(1, 16);
@@ -137,6 +140,7 @@ base::Status Machine::start(node::Options options, OnFatal on_fatal, OnStateHash
       .http2 = &process_->http2,
       .secrets = &process_->secrets,
       .reactors = &process_->reactors,
+      .open_store = open_store_,
   };
   process_->node =
       std::make_unique<node::Node>(std::move(environment), std::move(options), *process_);

@@ -13,6 +13,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace ostraka::sim {
@@ -42,6 +43,7 @@ class Machine {
                                    OnStateHash on_state_hash);
   // For later processes; see WorldOptions::cached_keys.
   void set_cached_keys(std::size_t keys) { cached_keys_ = keys; }
+  void set_stores(tables::OpenStore open_store) { open_store_ = std::move(open_store); }
   void crash(CrashKind kind);
   // Replaces the disk with an empty disk.
   void wipe();
@@ -71,6 +73,7 @@ class Machine {
   base::Prng prng_;
   std::uint32_t reactors_;
   std::size_t cached_keys_ = 0;
+  tables::OpenStore open_store_;
   sim_ports::SimClock clock_;
   std::unique_ptr<sim_ports::SimDisk> disk_;
   std::shared_ptr<internal::EngineCorruption> rot_;

@@ -4,6 +4,25 @@ namespace ostraka::sim::internal {
 
 using base::Duration;
 
+namespace {
+
+// A few keys fill a table, and most reads miss the memory.
+tables::Options table_settings(const WorldOptions& world) {
+  return {.block_bytes = world.small_knobs ? 64U : 512U,
+          .table_bytes = world.small_knobs ? 256U : 8U << 10,
+          .read_ahead_bytes = 2U << 10,
+          .flush_bytes = 2U << 10,
+          .flush_after = Duration::milliseconds(500),
+          .backlog_bytes = 4U << 20,
+          .runs_max = 2,
+          .compaction_step_bytes = world.small_knobs ? 1U << 10 : 64U << 10,
+          .collect_every = Duration::milliseconds(300),
+          .memory_cache_bytes = world.small_knobs ? 1U << 10 : 16U << 10,
+          .disk_cache_bytes = world.small_knobs ? 256U << 10 : 1U << 20};
+}
+
+}  // namespace
+
 protocol::Settings protocol_settings(const WorldOptions& options) {
   protocol::Settings settings;
   if (options.max_message_bytes != 0) {
@@ -64,6 +83,13 @@ node::Options node_settings(const WorldOptions& world) {
     options.leaderless.cache_bytes = 2U << 10;
     options.state.write_behind_bytes = 512;
     options.state.cache_bytes = world.small_knobs ? 0 : 4U << 10;
+  }
+  if (world.has_store) {
+    options.tables = table_settings(world);
+    options.state.cache_bytes = world.small_knobs ? 0 : 4U << 10;
+  }
+  if (world.copied_bytes_per_second != 0) {
+    options.store.snapshot_bytes_per_second = world.copied_bytes_per_second;
   }
   if (world.list_segments) {
     options.state.lists = {

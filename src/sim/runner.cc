@@ -42,6 +42,9 @@ WorldOptions world_options(const Scenario& scenario, const RunOptions& run) {
       etcd != scenario.keyspaces.end()) {
     options.etcd_keyspace = etcd->name;
   }
+  options.has_store = std::ranges::any_of(scenario.keyspaces, [](const KeyspaceSpec& spec) {
+    return spec.parameters.contains("store");
+  });
   Parameters more = scenario.options;
   options.session_expiry = Duration::milliseconds(take_number(more, "session_expiry_ms", 0));
   options.resend_after = Duration::milliseconds(take_number(more, "resend_after_ms", 0));
@@ -204,6 +207,7 @@ class Run {
       world_.fail("I-L2: a database is still on its way at the quiet end");
     }
     settle_shards();
+    world_.object_store().await_collection();
     // The leader may just have appended an entry of its own, such as a session expiry.
     for (int look = 0; look < 20 && !world_.is_level(); ++look) {
       world_.run_for(Duration::milliseconds(50));

@@ -43,6 +43,7 @@ World::World(WorldOptions options, World* main)
     machines_[name] =
         std::make_unique<Machine>(scheduler_, fabric_, name, prng_.next(), options_.reactors);
     machines_[name]->set_cached_keys(options_.cached_keys);
+    machines_[name]->set_stores(object_store_.opener_for(name));
     by_id_.push_back(machines_[name].get());
   }
   absent_.insert(names_.end() - options_.joiners, names_.end());
@@ -101,6 +102,9 @@ void World::start_in_order() {
         fail(names_[i] + " has not entered");
       }
     }
+  }
+  if (options_.has_store) {
+    object_store_.add_to_cluster();
   }
 }
 
@@ -407,6 +411,7 @@ std::string World::leader() {
 
 void World::end_faults() {
   countdowns_.clear();
+  object_store_.end_faults();
   heal_all();
   fabric_.options().late_one_in = 0;
   fabric_.options().corrupt_one_in = 0;

@@ -15,6 +15,7 @@
 #include "sim/keyspace_spec.h"
 #include "sim/machine.h"
 #include "sim/shard_inspector.h"
+#include "sim/shared_storage/simulated_store.h"
 #include "sim_ports/sim_network.h"
 #include "sim_ports/sim_scheduler.h"
 
@@ -77,6 +78,10 @@ struct WorldOptions {
   std::uint32_t reactors = 1;
   // The keyspace that every node serves to etcd clients, on port 2379; empty = none.
   std::string etcd_keyspace;
+  // The cluster has an object store, and tables and their caches are tiny.
+  bool has_store = false;
+  // The rate of snapshots for new replicas; 0 = default.
+  std::uint64_t copied_bytes_per_second = 0;
 };
 
 class World {
@@ -142,12 +147,13 @@ class World {
   void choose_program(const std::string& name, bool first_release);
   // Records a machine fault that no other event shows.
   void report_fault(const std::string& name, const std::string& text);
-  // Like start_all(), but spares join one at a time, so that n5 gets node ID 5.
+  // Like start_all(), but spares join one at a time, so that n5 gets node ID 5. Adds the store.
   void start_in_order();
   // Creates the keyspaces and waits until they are usable.
   void create_keyspaces(const std::vector<KeyspaceSpec>& specs);
   [[nodiscard]] Operator& admin_operator();
   [[nodiscard]] ShardInspector& shard_inspector() { return shard_inspector_; }
+  [[nodiscard]] SimulatedStore& object_store() { return object_store_; }
   // The running node that leads in the highest term; empty when there is none.
   [[nodiscard]] std::string leader();
   // Ends every fault: heals links, restores clock rates and disks, upgrades first-release nodes and
@@ -202,6 +208,7 @@ class World {
   const protocol::EngineProbe& engine_;
   Observer observer_;
   ShardInspector shard_inspector_{*this};
+  SimulatedStore object_store_{*this};
   std::optional<StaleCommandChecker> orders_;  // the main world checks for all clusters
   std::vector<std::string> names_;
   std::map<std::string, std::unique_ptr<Machine>> machines_;

@@ -24,7 +24,7 @@ ostraka_module(
                    reactors/client_proxy.h reactors/host_proxy.h reactors/hosted_replica.h reactors/log_proxy.h
                    reactors/mailbox.h reactors/peers_proxy.h reactors/reactor_link.h reactors/read_relay.h
                    reactors/shard_reactors.h reactors/stopping_executor.h
-  DEPS base model port codec protocol/core protocol/engines protocol/quorum replica peer kv
+  DEPS base model port codec protocol/core protocol/engines protocol/quorum replica peer kv tables
   TESTS repair/absorber_search_test.cc internal/known_members_test.cc cluster_test.cc engines_test.cc
         initial_state_test.cc many_shards_test.cc shared_costs_test.cc
         empty_replica_test.cc reactors/mailbox_test.cc

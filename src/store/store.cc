@@ -78,6 +78,11 @@ void Store::set_suspended(std::vector<model::ShardId> sorted) {
 
 void Store::set_timeouts(const model::Timeouts& timeouts) { exclusive().set_timeouts(timeouts); }
 
+void Store::skip_missing_table(model::ShardId shard) {
+  Impl& impl = exclusive();
+  ask_for_snapshot(impl, shard, impl.find(shard)->applied().next());
+}
+
 void Store::wake(model::ShardId shard) {
   if (HostedReplica* const hosted = impl_->hosted(shard); hosted != nullptr) {
     hosted->call([](replica::Replica& replica) { replica.wake(); });

@@ -59,6 +59,7 @@ struct Environment {
   peer::Transport& transport;
   port::ScriptRunner* scripts = nullptr;   // for all replicas; null: scripts are rejected
   port::ReactorGroup* reactors = nullptr;  // null: `executor` is the only reactor
+  tables::TableFetcher* tables = nullptr;  // null: shared storage cannot be read
 };
 
 // Notifies the node of store events. All methods are optional.
@@ -192,6 +193,8 @@ class Store final {
   void set_timeouts(const model::Timeouts& timeouts);
   // True while a replica is being deleted: the engine may still hold its keys.
   [[nodiscard]] bool is_deleting() const;
+  // Asks the leader for a snapshot that skips the entry at which the replica lacks a table.
+  void skip_missing_table(model::ShardId shard);
   // A client waits for this shard's leader. A quiesced local replica is woken ahead of the wake
   // queue, but not from within this call.
   void wake(model::ShardId shard);

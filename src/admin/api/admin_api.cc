@@ -30,7 +30,8 @@ AdminApi::AdminApi(port::Executor& executor, store::Store& store, cluster::Shard
                  .orders = control.orders(),
                  .controller = control.controller(),
                  .recovery = control.recovery(),
-                 .rings = control.rings()},
+                 .rings = control.rings(),
+                 .shared_storage = agent.shared_storage()},
                 sites),
       history_requests_({executor, store, agent.router(), agent.directory(), requests_}),
       change_stream_requests_(

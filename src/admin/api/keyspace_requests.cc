@@ -7,6 +7,7 @@
 #include "cluster/directory/replication_definition.h"
 #include "cluster/directory/sites_definition.h"
 #include "cluster/json_text.h"
+#include "cluster/shared_storage/store_definition.h"
 #include "gateway/resp/changes/group_state.h"
 #include "model/cache_lookup.h"
 #include "model/replication_descriptor.h"
@@ -44,6 +45,7 @@ base::Status admit_keyspace(const model::Directory& directory, model::KeyspaceRe
     }
   }
   OSTRAKA_TRY(cluster::check_sites(directory, record));
+  OSTRAKA_TRY(cluster::check_store_exists(directory, record));
   return cluster::assign_database(directory, record);
 }
 
@@ -225,6 +227,9 @@ void KeyspaceRequests::drop(const std::string& body, cluster::ReadDirectory now,
   const changes::Keyspace dropped{.id = keyspace->id, .database = keyspace->database};
   change.set_frees_space();
   change.remove(keyspace->id);
+  if (cluster::note_dropped(*keyspace, now.directory.stores)) {
+    change.put(now.directory.stores);
+  }
   if (const model::CacheId cache = model::cache_id_of(*keyspace);
       model::cache_record_of(now.directory, cache).version != 0) {
     change.remove(cache);

@@ -29,6 +29,10 @@
 #include <memory>
 #include <string>
 
+namespace ostraka::cluster {
+class SharedStorageService;
+}  // namespace ostraka::cluster
+
 namespace ostraka::admin {
 
 // The reply is JSON.
@@ -57,11 +61,14 @@ class RequestContext {
     cluster::Controller& controller;
     cluster::ShardRecovery& recovery;
     cluster::RingController& rings;
+    cluster::SharedStorageService& shared_storage;
   };
 
   explicit RequestContext(const Parts& parts) : parts_(parts) {}
 
   [[nodiscard]] const Parts& parts() const { return parts_; }
+  // Expires with this object.
+  [[nodiscard]] std::weak_ptr<bool> alive() const { return alive_; }
   // Reads the directory and calls a handler that does not change it.
   void query(const Handler& handler, const std::string& body, OnReply on_reply);
   // Waits for the earlier attempts, reads the directory and calls the handler. Repeats this while

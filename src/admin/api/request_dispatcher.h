@@ -10,6 +10,7 @@
 #include "admin/api/settings_requests.h"
 #include "admin/api/shard_requests.h"
 #include "admin/api/site_requests.h"
+#include "admin/api/store_requests.h"
 
 #include <map>
 #include <string>
@@ -34,6 +35,7 @@ class RequestDispatcher {
   SettingsRequests settings_;
   SiteRequests sites_;
   AccessRequests access_{context_};
+  StoreRequests stores_{context_};
   std::map<std::string_view, RequestContext::Handler> queries_;
   std::map<std::string_view, RequestContext::Handler> changes_;  // may write to the directory
 };

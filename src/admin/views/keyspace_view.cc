@@ -149,6 +149,10 @@ Json definition_of(const model::KeyspaceRecord& keyspace) {
   if (keyspace.member_order == model::MemberOrder::redis) {
     definition["member_order"] = "redis";
   }
+  if (!keyspace.store.empty()) {
+    definition["storage"] = "shared";
+    definition["store"] = keyspace.store;
+  }
   if (keyspace.split_tags) {
     definition["split_tags"] = true;
   }

@@ -116,6 +116,9 @@ void print_definition(const Json& keyspace) {
                           operations);
   }
   fmt::print("automatic shard split: {}\n", limits.empty() ? "never" : limits);
+  if (keyspace.contains("store")) {
+    fmt::print("storage: shared, in the store '{}'\n", cell(keyspace, "store"));
+  }
   if (keyspace.contains("member_order")) {
     fmt::print("small hashes are in insertion order, and small integer sets in numeric order\n");
   }

@@ -109,8 +109,8 @@ class KeyspaceCommand final : public Command {
  private:
   void declare_create() {
     create_->add_option("--db", database_,
-                        "Database number for SELECT, 16 to 65535; required except with --api etcd "
-                        "or multi-leader replication");
+                        "Database number for SELECT, 16 to 65535; required except with --api etcd, "
+                        "--storage shared or multi-leader replication");
     create_
         ->add_option("--api", api_,
                      "redis, or etcd: one shard with revisions, leases and watches, served by "
@@ -143,6 +143,7 @@ class KeyspaceCommand final : public Command {
     create_->add_flag("--split-tags", split_tags_,
                       "Let splits separate the keys of one slot or {tag}; commands across such a "
                       "split stay atomic, as transactions");
+    declare_storage();
     zones_.declare(*create_);
     create_->add_option("--prefer-leader", prefer_leader_,
                         "Prefer leaders on nodes with this LABEL=VALUE");
@@ -159,6 +160,7 @@ class KeyspaceCommand final : public Command {
         "'ostraka keyspace show' prints the guarantees of the chosen replication.\n"
         "Examples:\n"
         "  ostraka keyspace create sessions --db 18\n"
+        "  ostraka keyspace create archive --storage shared --store cold\n"
         "  ostraka keyspace create k8s --api etcd --compact-after 30m\n"
         "  ostraka keyspace create audit --db 21 --replication primary-backup --mode availability\n"
         "  ostraka keyspace create carts --db 23 --replication leaderless \\\n"
@@ -166,8 +168,26 @@ class KeyspaceCommand final : public Command {
         "  ostraka keyspace create likes --db 24 --replication multi-leader --sites eu,us");
   }
 
+  void declare_storage() {
+    create_
+        ->add_option("--storage", storage_,
+                     "local: each replica stores all data; shared: the data is in an object store, "
+                     "and the nodes cache it (default: local)")
+        ->check(CLI::IsMember({"local", "shared"}));
+    create_->add_option("--store", store_,
+                        "Store for --storage shared, as named by 'ostraka store add'");
+  }
+
+  void add_storage_to(Json& body) const {
+    if (storage_ == "shared" || !store_.empty()) {
+      body["storage"] = storage_;
+      body["store"] = store_;
+    }
+  }
+
   [[nodiscard]] Json definition() const {
     Json body{{"name", name_}};
+    add_storage_to(body);
     if (database_.has_value()) {
       body["database"] = *database_;
     }
@@ -229,7 +249,8 @@ class KeyspaceCommand final : public Command {
   }
 
   int create() {
-    if (!database_.has_value() && api_ != "etcd" && !replication_.is_multi_leader()) {
+    if (!database_.has_value() && api_ != "etcd" && storage_ != "shared" &&
+        !replication_.is_multi_leader()) {
       print_error("--db is required");
       return kExitUsage;
     }
@@ -306,6 +327,8 @@ class KeyspaceCommand final : public Command {
   ReplicationFlags replication_;
   ZoneFlags zones_;
   bool split_tags_ = false;
+  std::string storage_ = "local";
+  std::string store_;
   bool confirmed_ = false;
   CacheFlags cache_;
   KeyspaceChanges changes_;

@@ -39,6 +39,10 @@ void add_shard_fields(const backup::RestoredDatabase& restored, nlohmann::ordere
   if (keyspace.member_order == model::MemberOrder::redis) {
     body["member_order"] = "redis";
   }
+  if (!keyspace.store.empty()) {
+    body["storage"] = "shared";
+    body["store"] = keyspace.store;
+  }
   if (keyspace.split_tags) {
     body["split_tags"] = true;
   }
@@ -283,8 +287,26 @@ base::Status RestoredKeyspaces::check(std::span<const backup::RestoredDatabase> 
   }
   for (const model::KeyspaceRecord& keyspace : missing) {
     OSTRAKA_TRY(check_node_count(keyspace));
+    OSTRAKA_TRY(check_store(keyspace));
   }
   return {};
+}
+
+// The data may not fit on the nodes, so local storage is never chosen implicitly.
+base::Status RestoredKeyspaces::check_store(const model::KeyspaceRecord& keyspace) {
+  if (keyspace.store.empty()) {
+    return {};
+  }
+  OSTRAKA_ASSIGN(const auto listed, ask("stores", nullptr));
+  if (std::ranges::any_of(
+          listed.value("stores", nlohmann::ordered_json::array()),
+          [&](const auto& store) { return cell(store, "name") == keyspace.store; })) {
+    return {};
+  }
+  return base::fail(base::ErrorCode::invalid_argument,
+                    fmt::format("{0} had its data in the store '{1}': run 'ostraka store add {1} "
+                                "URL', or first create the keyspace with other storage",
+                                backup::name_of(keyspace), keyspace.store));
 }
 
 // Never weakens a guarantee implicitly: it could not be raised again after the cluster grows.

@@ -11,6 +11,7 @@
 #include "lab/web/static_site.h"
 #include "net/network.h"
 #include "net/reactor.h"
+#include "sim/lessons/recovery_lesson.h"
 #include "sim/lessons/shard_lesson.h"
 #include "sim/lessons/transaction_lesson.h"
 
@@ -34,6 +35,7 @@ const lab::Catalogue& catalogue() {
   static const lab::Catalogue kAll([] {
     std::vector<lab::Entry> entries = lab::all_protocols().entries();
     entries.push_back(sim::shard_lesson());
+    entries.push_back(sim::recovery_lesson());
     entries.push_back(sim::transaction_lesson());
     return entries;
   }());

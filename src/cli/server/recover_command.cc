@@ -1,6 +1,7 @@
 // The subcommand `recover`: unsafe recovery of a cluster that has permanently lost its quorum, from
 // one stopped member.
 #include "cli/commands.h"
+#include "cli/store/store_url.h"
 #include "model/primary_config.h"
 #include "model/replication_descriptor.h"
 #include "model/replication_names.h"
@@ -167,6 +168,7 @@ class RecoverCommand final : public Command {
   }
 
   int run() override {
+    options_.open_store = open_store_for_node;
     const base::Result<bool> done =
         server::recover(options_, [this](const node::SurvivorReport& report) {
           name_ = report.name;

@@ -1,5 +1,6 @@
 // The subcommand `server`: declares the server's flags and runs a node.
 #include "cli/commands.h"
+#include "cli/store/store_url.h"
 #include "protocol/engines/engines.h"
 #include "server/flags.h"
 #include "server/json_log.h"
@@ -131,7 +132,8 @@ class ServerCommand final : public Command {
                                          .version = std::string(version()),
                                          .executable = own_path(),
                                          .config_file = config_,
-                                         .flags_json = server::describe_flags(flags)}));
+                                         .flags_json = server::describe_flags(flags),
+                                         .open_store = open_store_for_node}));
   }
 
  private:
@@ -152,6 +154,7 @@ class ServerCommand final : public Command {
                    "KEYSPACE=HOST:PORT,…: addresses announced to Redis Cluster clients (default: "
                    "--redis-cluster)");
     declare_backups(app);
+    declare_shared_storage(app);
     app.add_option("--dead-after", flags_.dead_after,
                    "Time until an unreachable node is declared dead and its shards are "
                    "re-replicated, in seconds or as a duration such as 30s or 5m (default: 300)");
@@ -181,6 +184,20 @@ class ServerCommand final : public Command {
                    "node's password)");
     app.add_option("--backup-password-file", flags_.backup_password_file,
                    "File with the password of --backup-user");
+  }
+
+  void declare_shared_storage(CLI::App& app) {
+    app.add_option("--store-cache-mb", flags_.store_cache_mb,
+                   "Disk space for cached tables of shared storage, in MiB (default: 4096)");
+    app.add_option("--store-memory-mb", flags_.store_memory_mb,
+                   "Memory for cached tables of shared storage, in MiB (default: 128)");
+    app.add_option("--store-backlog-mb", flags_.store_backlog_mb,
+                   "Writes to a keyspace that this node keeps until its store has them, in MiB; "
+                   "further writes are refused (default: 1024)");
+    app.add_option("--store-flush-after", flags_.store_flush_after,
+                   "Time after which a shard uploads even a few writes (default: 30s)");
+    app.add_option("--store-collect-every", flags_.store_collect_every,
+                   "Interval of the search for unused tables in the stores (default: 2m)");
   }
 
   void declare_standby(CLI::App& app) {

@@ -1,4 +1,5 @@
-// The subcommand `store`: checks that an object store can hold backups.
+// The subcommand `store`: checks an object store, and manages those that a cluster's keyspaces use.
+#include "cli/admin/admin_client.h"
 #include "cli/commands.h"
 #include "cli/store/store_url.h"
 #include "object_store/probe.h"
@@ -23,6 +24,7 @@ class StoreCommand final : public Command {
   CLI::App* declare(CLI::App& root) override {
     CLI::App* app = root.add_subcommand("store", "Work with object stores such as S3");
     app->require_subcommand(1);
+    declare_cluster_commands(*app);
     CLI::App* check = app->add_subcommand(
         "check", "Write, read, list and delete test objects to verify a store and its credentials");
     check->add_option("url", url_, "URL of the store")->required();
@@ -38,6 +40,9 @@ class StoreCommand final : public Command {
   }
 
   int run() override {
+    if (add_->parsed() || remove_->parsed() || list_->parsed()) {
+      return ask_cluster();
+    }
     const auto store = open_store(url_);
     const base::Status status = store.has_value() ? check(**store) : std::unexpected(store.error());
     if (status.has_value()) {
@@ -51,6 +56,56 @@ class StoreCommand final : public Command {
   }
 
  private:
+  void declare_cluster_commands(CLI::App& app) {
+    add_ = app.add_subcommand("add", "Add a store for keyspaces with shared storage");
+    list_ = app.add_subcommand("list", "List the cluster's stores and their keyspaces");
+    remove_ = app.add_subcommand("remove", "Forget a store that no keyspace uses");
+    for (CLI::App* each : {add_, remove_}) {
+      each->add_option("name", name_, "Name of the store")->required();
+    }
+    add_->add_option("url", url_, "URL of the store, as every node reaches it")->required();
+    add_->add_flag("--allow-plaintext", allows_plaintext_,
+                   "Confirm that tables are uploaded unencrypted, although the nodes encrypt their "
+                   "disks");
+    remove_->add_flag("--force", is_forced_, "Leave the tables of dropped keyspaces in the store");
+    for (CLI::App* each : {add_, list_, remove_}) {
+      endpoint_.declare(*each);
+    }
+    add_->footer(fmt::format(
+        "{}The nodes take the credentials from their own environment, and each checks the store.\n"
+        "Exit codes: 0 success, 1 rejected, 3 no server or leader, 4 outcome unknown.\n"
+        "Example:\n"
+        "  ostraka store add cold s3://data/ostraka\n"
+        "  ostraka keyspace create archive --storage shared --store cold",
+        kStoreUrlHelp));
+    list_->footer("Example: ostraka store list");
+    remove_->footer("Example: ostraka store remove cold");
+  }
+
+  [[nodiscard]] int ask_cluster() const {
+    client::HttpCall call{.path = "/admin/stores"};
+    if (add_->parsed()) {
+      call = {.method = "POST",
+              .path = "/admin/store/add",
+              .body = to_body(
+                  {{"name", name_}, {"url", url_}, {"allow_plaintext", allows_plaintext_}})};
+    } else if (remove_->parsed()) {
+      call = {.method = "POST",
+              .path = "/admin/store/remove",
+              .body = to_body({{"name", name_}, {"force", is_forced_}})};
+    }
+    nlohmann::ordered_json answer;
+    const int code = ask(endpoint_, call, answer);
+    if (code == kExitOk && endpoint_.json) {
+      fmt::print("{}\n", answer.dump());
+    } else if (code == kExitOk && answer["stores"].empty()) {
+      fmt::print("the cluster has no stores\n");
+    } else if (code == kExitOk) {
+      print_table(flat(answer["stores"]), {"name", "url", "folder", "keyspaces", "deleting"});
+    }
+    return code;
+  }
+
   [[nodiscard]] base::Status check(port::ObjectStore& store) const {
     std::random_device random;
     auto began = std::chrono::steady_clock::now();
@@ -67,6 +122,13 @@ class StoreCommand final : public Command {
                                 .on_passed = report});
   }
 
+  AdminEndpoint endpoint_;
+  CLI::App* add_ = nullptr;
+  CLI::App* list_ = nullptr;
+  CLI::App* remove_ = nullptr;
+  std::string name_;
+  bool allows_plaintext_ = false;
+  bool is_forced_ = false;
   std::string url_;
   std::size_t objects_ = 10;
 };

@@ -31,6 +31,26 @@ base::Result<std::shared_ptr<const tls::Credentials>> store_tls_credentials() {
   return std::make_shared<const tls::Credentials>(std::move(loaded));
 }
 
+base::Result<std::unique_ptr<port::ObjectStore>> open_store_with(const std::string& url,
+                                                                 object_store::Timeouts timeouts) {
+  if (url.starts_with("s3://")) {
+    return object_store::open_s3_store(url, timeouts);
+  }
+  if (url.starts_with(kFileScheme)) {
+    return object_store::open_folder_store(url.substr(kFileScheme.size()));
+  }
+  OSTRAKA_ASSIGN(std::optional<chunk_store::Options> chunks, chunk_store_options(url));
+  if (!chunks.has_value()) {
+    return base::fail(base::ErrorCode::invalid_argument,
+                      "the URL of a store begins with s3://, ostraka://, ostrakas:// or file://");
+  }
+  if (timeouts == object_store::Timeouts::short_for_nodes) {
+    chunks->retry_limit = base::Duration::seconds(2);
+    chunks->reply_limit = base::Duration::seconds(5);
+  }
+  return chunk_store::make_chunk_store(*std::move(chunks));
+}
+
 }  // namespace
 
 base::Result<std::optional<chunk_store::Options>> chunk_store_options(const std::string& url) {
@@ -52,18 +72,11 @@ base::Result<std::optional<chunk_store::Options>> chunk_store_options(const std:
 }
 
 base::Result<std::unique_ptr<port::ObjectStore>> open_store(const std::string& url) {
-  if (url.starts_with("s3://")) {
-    return object_store::open_s3_store(url);
-  }
-  if (url.starts_with(kFileScheme)) {
-    return object_store::open_folder_store(url.substr(kFileScheme.size()));
-  }
-  OSTRAKA_ASSIGN(std::optional<chunk_store::Options> chunks, chunk_store_options(url));
-  if (!chunks.has_value()) {
-    return base::fail(base::ErrorCode::invalid_argument,
-                      "the URL of a store begins with s3://, ostraka://, ostrakas:// or file://");
-  }
-  return chunk_store::make_chunk_store(*std::move(chunks));
+  return open_store_with(url, object_store::Timeouts::long_for_tools);
+}
+
+base::Result<std::shared_ptr<port::ObjectStore>> open_store_for_node(const std::string& url) {
+  return open_store_with(url, object_store::Timeouts::short_for_nodes);
 }
 
 // A directory always uses the file system's lock, also if it is named by a URL.

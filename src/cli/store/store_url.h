@@ -24,6 +24,9 @@ inline constexpr std::string_view kStoreUrlHelp =
 
 // Sends no request.
 [[nodiscard]] base::Result<std::unique_ptr<port::ObjectStore>> open_store(const std::string& url);
+// The same with short timeouts, because clients wait for a node's requests.
+[[nodiscard]] base::Result<std::shared_ptr<port::ObjectStore>> open_store_for_node(
+    const std::string& url);
 // None if the URL names another kind of store.
 [[nodiscard]] base::Result<std::optional<chunk_store::Options>> chunk_store_options(
     const std::string& url);

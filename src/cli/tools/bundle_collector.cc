@@ -23,7 +23,7 @@ constexpr std::size_t kBundleReplyBytesMax = std::size_t{64} << 20;
 // password hashes, keys or values.
 constexpr std::array kClusterPaths{"/admin/members",   "/admin/cluster", "/admin/nodes",
                                    "/admin/keyspaces", "/admin/shards",  "/admin/standby",
-                                   "/admin/sites"};
+                                   "/admin/sites",     "/admin/stores"};
 // Shard bounds are keys, too.
 constexpr std::array kFieldsWithKeys{"range", "hot_key", "hot_keys", "split_at"};
 

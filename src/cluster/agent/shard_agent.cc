@@ -2,6 +2,7 @@
 
 #include "cluster/json_text.h"
 #include "cluster/rpc/admin_service.h"
+#include "cluster/shared_storage/shared_storage_service.h"
 #include "txn/transaction_layer.h"
 
 #include <algorithm>
@@ -25,7 +26,6 @@ ShardAgent::ShardAgent(const Parts& parts, Listener& listener)
       log_(parts.executor, parts.log),
       reports_({.executor = parts.executor,
                 .store = parts.store,
-                .engine = parts.engine,
                 .transport = parts.transport,
                 .samples = samples_,
                 .self = parts.self.node},
@@ -66,6 +66,16 @@ ShardAgent::ShardAgent(const Parts& parts, Listener& listener)
            .store = parts.store,
            .reports = reports_,
            .directory = [this]() -> const model::Directory& { return router_.map().directory(); }}),
+      shared_storage_(std::make_unique<SharedStorageService>(
+          SharedStorageParts{.executor = parts.executor,
+                             .store = parts.store,
+                             .engine = parts.engine,
+                             .router = router_,
+                             .directory = directory_,
+                             .tables = parts.tables,
+                             .log = log_,
+                             .prng = base::Prng(~parts.seed),
+                             .is_encrypted = parts.files.ciphers() != nullptr})),
       timer_(parts.executor.make_timer([this] { tick(); })) {
   router_.set_leaderless(leaderless_);
 }
@@ -78,6 +88,7 @@ void ShardAgent::attach(AdminService& admin) {
   });
   admin_ = &admin;
   frozen_.begin(admin);
+  shared_storage_->attach(admin);
 }
 
 void ShardAgent::start() {
@@ -145,6 +156,7 @@ void ShardAgent::stop() {
   timeouts_.stop();
   checkpoints_.stop();
   frozen_.stop();
+  shared_storage_->stop();
   replicas_.stop();
   primary_configs_.stop();
   diverged_.stop();
@@ -171,6 +183,7 @@ void ShardAgent::tick() {
     route();
   }
   retention_.tick();
+  shared_storage_->tick();
   // Otherwise each replica would conclude that its primary has failed.
   if (!replicas_.is_ignoring_messages()) {
     primary_configs_.notify_replicas();

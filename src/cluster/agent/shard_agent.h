@@ -36,7 +36,13 @@
 #include <string>
 #include <utility>
 
+namespace ostraka::tables {
+class TableCache;
+}  // namespace ostraka::tables
+
 namespace ostraka::cluster {
+
+class SharedStorageService;  // shared_storage/shared_storage_service.h
 
 // The first cluster version that has a directory of keyspaces.
 inline constexpr model::ClusterVersion kKeyspacesVersion{2};
@@ -81,6 +87,7 @@ class ShardAgent {
     leaderless::Options leaderless;
     std::uint64_t seed;  // new for each process start
     model::ClusterId cluster;
+    std::shared_ptr<tables::TableCache> tables;
   };
 
   ShardAgent(const Parts& parts, Listener& listener);
@@ -96,6 +103,7 @@ class ShardAgent {
     return are_leaderless_keys_replicated_;
   }
   [[nodiscard]] leaderless::Service& leaderless() { return leaderless_; }
+  [[nodiscard]] SharedStorageService& shared_storage() { return *shared_storage_; }
   [[nodiscard]] NodeReports& node_reports() { return nodes_; }
   [[nodiscard]] DirectoryAccess& directory() { return directory_; }
   // As LocalDirectory::read(). It needs no quorum, and may be stale.
@@ -171,6 +179,7 @@ class ShardAgent {
   RetentionReconciler retention_;
   RecoveryResponder recovery_responder_;
   FrozenShards frozen_;
+  std::unique_ptr<SharedStorageService> shared_storage_;
   std::unique_ptr<port::Timer> timer_;
   std::uint64_t routed_ = 0;    // directory version of the router's map
   std::uint64_t followed_ = 0;  // directory version that the local replicas follow

@@ -53,6 +53,10 @@ base::Status check_cache_change(const model::KeyspaceRecord* keyspace,
   if (keyspace->sites.is_multi_leader()) {
     return no_limit_for("a multi-leader", "an eviction would delete the key at every site");
   }
+  if (!keyspace->store.empty()) {
+    return no_limit_for("a shared-storage",
+                        "each replica would have to read all keys to measure it");
+  }
   // A shard that is being filled is not asked whether it has the change, and could keep evicting.
   if (keyspace->phase != model::MigrationPhase::serving) {
     return base::fail(

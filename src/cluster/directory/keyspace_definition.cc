@@ -10,6 +10,7 @@
 #include "cluster/directory/zone_definition.h"
 #include "cluster/json_text.h"
 #include "cluster/membership/members.h"
+#include "cluster/shared_storage/store_definition.h"
 #include "codec/cluster/position.h"
 #include "codec/txn/mvcc.h"
 #include "model/etcd_keyspace_id.h"
@@ -45,12 +46,12 @@ constexpr std::array kReadSpreads{
 
 // An unknown field is probably a typing error, so it is rejected instead of ignored.
 base::Status check_fields(const Json& json) {
-  constexpr std::array<std::string_view, 22> kKnown{
+  constexpr std::array<std::string_view, 24> kKnown{
       "name",          "database",         "partition",      "replicas",       "spread",
       "prefer_leader", "split_bytes",      "split_ops",      "shards",         "split_at",
       "reads",         "history_ms",       "commit_wait_ms", "pipeline_order", "restored",
       "api",           "compact_after_ms", "changes_ms",     "zone_replicas",  "read_replicas",
-      "split_tags",    "member_order"};
+      "split_tags",    "member_order",     "storage",        "store"};
   for (const auto& [key, value] : json.items()) {
     if (std::ranges::find(kKnown, key) == kKnown.end() && !is_replication_field(key) &&
         !is_site_field(key)) {
@@ -281,7 +282,7 @@ base::Result<KeyspaceDefinition> parse_keyspace(base::ByteView text, std::size_t
   OSTRAKA_TRY(take_sites(json, settings, record));
   OSTRAKA_TRY(choose_api(json, record));
   const bool is_etcd = record.api == model::KeyspaceApi::etcd;
-  if (database == 0 && !is_etcd && !record.sites.is_multi_leader()) {
+  if (database == 0 && !is_etcd && !record.sites.is_multi_leader() && !json.contains("store")) {
     return invalid_field(
         fmt::format("'database' is missing: the number from {} to {} by which clients "
                     "SELECT the keyspace",
@@ -304,6 +305,7 @@ base::Result<KeyspaceDefinition> parse_keyspace(base::ByteView text, std::size_t
   OSTRAKA_TRY(read_policy(json, record));
   OSTRAKA_TRY(read_split_tags(json, record));
   OSTRAKA_TRY(read_member_order(json, record));
+  OSTRAKA_TRY(read_storage(json, record));
   if (!model::descriptor_of(record.replication).has_shards) {
     record.split_bytes = 0;
     record.split_ops = 0;
@@ -330,6 +332,8 @@ base::Result<model::KeyspaceRecord> alter_keyspace(base::ByteView text, model::K
               "it determines where keys are stored; create another keyspace and copy them"},
         Fixed{"split_tags", "it determines how renamed keys are stored; create another keyspace"},
         Fixed{"member_order", "it determines how hashes are stored; create another keyspace"},
+        Fixed{"storage", "create another keyspace, and copy the keys with 'backup restore --as'"},
+        Fixed{"store", "create another keyspace, and copy the keys with 'backup restore --as'"},
         Fixed{"database", "clients use it; drop the keyspace to free the number"},
         Fixed{"shards", "it applies only at creation; use 'ostraka shard split' to add shards"},
         Fixed{"split_at",
@@ -399,6 +403,7 @@ NewKeyspace add_keyspace(model::Directory& directory, const KeyspaceDefinition& 
   for (std::size_t i = 0; i < initial_members.size(); ++i) {
     model::ShardRecord shard;
     shard.id = model::with_engine(directory.next_shard, added.record.engine);
+    shard.id = added.record.store.empty() ? shard.id : model::with_shared_storage(shard.id);
     directory.next_shard = model::ShardId(directory.next_shard.value() + 1);
     shard.bounds = {
         .keyspace = added.record.id,

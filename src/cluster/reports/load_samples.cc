@@ -84,6 +84,12 @@ void LoadSample::note_key(base::ByteView key, model::Partition partition) {
   codec::append_position(place, partition, key);
 }
 
+bool LoadSample::has_drawn_within(const model::ShardBounds& bounds) const {
+  return draws_ >= kDraws && std::ranges::all_of(drawn_, [&bounds](const std::string& key) {
+           return bounds.holds(key);
+         });
+}
+
 std::optional<std::string> LoadSample::middle_of_keys(const model::ShardBounds& bounds) const {
   std::vector<std::string> held;
   for (std::size_t i = 0; i < std::min(draws_, kDraws); ++i) {

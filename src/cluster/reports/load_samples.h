@@ -37,6 +37,8 @@ class LoadSample {
   // Takes a uniformly drawn key of the shard. Such keys give the split point of a large, idle
   // shard.
   void note_key(base::ByteView key, model::Partition partition);
+  // Whether enough keys of these bounds were drawn to find their middle.
+  [[nodiscard]] bool has_drawn_within(const model::ShardBounds& bounds) const;
   // The position that halves the keys; none before there are enough draws.
   [[nodiscard]] std::optional<std::string> middle_of_keys(const model::ShardBounds& bounds) const;
 

@@ -169,19 +169,23 @@ bool ShardReports::measure(model::ShardId shard, ShardReport& report, bool draws
   report.upper = bounds->upper;
   // A split leaves the change log with the lower half, which would then be split again and again.
   const port::FamilyRange change_log = kv::change_log_range(*bounds);
-  report.change_log_bytes = parts_.engine.approximate_bytes(change_log);
+  report.change_log_bytes = state.engine().approximate_bytes(change_log);
   for (const port::FamilyRange& range : kv::ranges_of(shard, *bounds)) {
     const bool has_values =
         range.family == port::Family::data ||
         (range.family == port::Family::history && range.lower != change_log.lower);
-    report.bytes += has_values ? parts_.engine.approximate_bytes(range) : 0;
-  }
-  if (draws && report.bytes >= kDrawnFrom && !key_draws_.contains(shard)) {
-    draw_key(shard, base::hash64(report.split_at, ++draws_));
+    report.bytes += has_values ? state.engine().approximate_bytes(range) : 0;
   }
   const std::uint64_t bytes_max = split_bytes_[bounds->keyspace];
   const bool is_large = bytes_max != 0 && report.bytes > bytes_max;
-  report.split_at = sample.split_key(*bounds, is_large).value_or("");
+  // A draw from shared storage costs requests, so it waits until the shard must be split.
+  const bool is_shared = state.shared_storage() != nullptr;
+  if (draws && report.bytes >= kDrawnFrom && (is_large || !is_shared) &&
+      !key_draws_.contains(shard)) {
+    draw_key(shard, base::hash64(report.split_at, ++draws_));
+  }
+  const bool awaits_draws = is_shared && is_large && !sample.has_drawn_within(*bounds);
+  report.split_at = awaits_draws ? "" : sample.split_key(*bounds, is_large).value_or("");
   return is_large;
 }
 
@@ -199,7 +203,7 @@ void ShardReports::draw_key(model::ShardId shard, std::uint64_t seed) {
   std::string results;
   base::Status status;
   if (!key_draws_[shard].attempt(
-          parts_.engine, [&] { status = state.read(command.take(), results); },
+          state.engine(), [&] { status = state.read(command.take(), results); },
           [this, shard, seed] { draw_key(shard, seed); })) {
     return;
   }

@@ -49,7 +49,6 @@ class ShardReports {
   struct Parts {
     port::Executor& executor;
     store::Store& store;
-    port::Engine& engine;
     peer::Transport& transport;
     LoadSamples& samples;  // for the shards that this node leads
     model::NodeId self;

@@ -53,7 +53,7 @@ base::Result<AdminRequest> decode_admin_request(base::ByteView body) {
     return std::unexpected(malformed("administrative request"));
   }
   if (op < static_cast<std::uint8_t>(AdminOp::status) ||
-      op > static_cast<std::uint8_t>(AdminOp::member_replace)) {
+      op > static_cast<std::uint8_t>(AdminOp::tables)) {
     return base::fail(base::ErrorCode::unsupported, "administrative request of a later version");
   }
   request.op = static_cast<AdminOp>(op);

@@ -29,6 +29,7 @@ enum class AdminOp : std::uint8_t {
   verify = 13,          // starts or follows a consistency check at its coordinator: `name` is JSON
   discover = 14,        // a node without state asks whether the receiver belongs to a cluster
   member_replace = 15,  // as join, but first removes a lost member of the same name
+  tables = 16,          // `name` is a TableRequest (shared_storage/table_requests.h)
 };
 
 // The reply to a greeting from a node that was permanently removed.

@@ -204,6 +204,10 @@ void AdminService::run_here(const AdminRequest& request, OnReply on_reply) {
     on_replica_query_(request.name, std::move(on_reply));
     return;
   }
+  if (request.op == AdminOp::tables && on_table_request_) {
+    on_table_request_(request.name, std::move(on_reply));
+    return;
+  }
   if (changes_.leading() == nullptr) {
     on_reply(base::fail(base::ErrorCode::not_leader));
     return;
@@ -232,6 +236,7 @@ void AdminService::run_here(const AdminRequest& request, OnReply on_reply) {
     case AdminOp::replicas:
     case AdminOp::checksum:
     case AdminOp::verify:
+    case AdminOp::tables:
       on_reply(base::fail(base::ErrorCode::unsupported));
       break;
   }

@@ -64,7 +64,11 @@ class AdminService {
       std::move_only_function<void(const std::string& body, OnReply)> on_replica_query) {
     on_replica_query_ = std::move(on_replica_query);
   }
-  // AdminOp::checksum or AdminOp::verify, at any node, this one included.
+  void set_table_request_handler(
+      std::move_only_function<void(const std::string& body, OnReply)> on_table_request) {
+    on_table_request_ = std::move(on_table_request);
+  }
+  // AdminOp::checksum, AdminOp::verify or AdminOp::tables, at any node, this one included.
   void request_check(model::NodeId node, AdminOp op, std::string body, OnReply on_reply);
   using OnCheck = std::move_only_function<base::Result<std::string>(AdminOp, const std::string&)>;
   void set_checks(OnCheck on_check) { on_check_ = std::move(on_check); }
@@ -125,6 +129,7 @@ class AdminService {
   LocalStatus local_status_;
   OnKeyspaces on_keyspaces_;
   std::move_only_function<void(const std::string& body, OnReply)> on_replica_query_;
+  std::move_only_function<void(const std::string& body, OnReply)> on_table_request_;
   OnCheck on_check_;
   MemberChanges changes_;
   MergeSteps merges_;

@@ -28,6 +28,7 @@ constexpr std::uint8_t kMerged = 2;
 constexpr std::size_t kReplicaNodeBytesMin = 1 + 8;
 
 enum class Kind : char {
+  stores = 'b',
   settings = 'c',
   keyspace = 'k',
   cache = 'm',
@@ -253,6 +254,17 @@ void read_settings(base::Reader& in, model::SettingsRecord& record) {
   }
 }
 
+void read_stores(base::Reader& in, model::StoresRecord& record) {
+  while (in.ok() && in.remaining() > 0) {
+    model::ObjectStoreRecord& store = record.by_name[std::string(in.bytes())];
+    store.url = in.bytes();
+    store.folder = in.bytes();
+    for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
+      store.dropped.insert(read_id<model::KeyspaceId>(in));
+    }
+  }
+}
+
 }  // namespace
 
 std::string directory_key(model::KeyspaceId keyspace) {
@@ -382,6 +394,24 @@ std::string encode(const model::CacheRecord& record) {
   return out;
 }
 
+std::string directory_key(model::StoresId /*stores*/) { return key_of(Kind::stores, 0); }
+
+std::string encode(const model::StoresRecord& record) {
+  std::string out;
+  base::Writer writer(out);
+  writer.u8(kDirectoryFormat);
+  for (const auto& [name, store] : record.by_name) {
+    writer.bytes(name);
+    writer.bytes(store.url);
+    writer.bytes(store.folder);
+    writer.varint(store.dropped.size());
+    for (const model::KeyspaceId keyspace : store.dropped) {
+      writer.varint(keyspace.value());
+    }
+  }
+  return out;
+}
+
 std::string encode_directory_head(const model::Directory& directory) {
   std::string out;
   base::Writer writer(out);
@@ -439,6 +469,8 @@ base::Status decode_directory_record(base::ByteView key, base::ByteView value,
     read_settings(in, directory.settings);
   } else if (key == directory_key(model::AccessId())) {
     directory.access.contents = std::make_shared<const std::string>(in.bytes());
+  } else if (key == directory_key(model::StoresId())) {
+    read_stores(in, directory.stores);
   } else {
     known = false;
   }

@@ -22,6 +22,7 @@ namespace ostraka::codec {
 [[nodiscard]] std::string directory_key(model::SettingsId settings);
 [[nodiscard]] std::string directory_key(model::AccessId access);
 [[nodiscard]] std::string directory_key(model::CacheId cache);
+[[nodiscard]] std::string directory_key(model::StoresId stores);
 // The key of the head record, which holds next_keyspace and next_shard. Every directory change
 // writes it, so its version is the version of the whole directory.
 inline constexpr base::ByteView kDirectoryHead = "h";
@@ -36,6 +37,7 @@ inline constexpr base::ByteView kDirectoryHead = "h";
 [[nodiscard]] std::string encode(const model::SettingsRecord& record);
 [[nodiscard]] std::string encode(const model::AccessRecord& record);
 [[nodiscard]] std::string encode(const model::CacheRecord& record);
+[[nodiscard]] std::string encode(const model::StoresRecord& record);
 [[nodiscard]] std::string encode_directory_head(const model::Directory& directory);
 
 // Adds a record to `directory`. Records may come in any order; call sort_directory() afterwards.

@@ -151,6 +151,9 @@ base::Status replace_record(base::ByteView key, std::optional<base::ByteView> va
     case 'c':
       directory.settings = std::move(now.settings);
       return {};
+    case 'b':
+      directory.stores = std::move(now.stores);
+      return {};
     case 'u':
       directory.access = std::move(now.access);
       return {};

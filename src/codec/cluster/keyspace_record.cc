@@ -29,6 +29,8 @@ constexpr std::uint8_t kSplitTagsFlag = 1;
 constexpr std::uint8_t kRedisOrderFlag = 2;
 // Since cluster version 5: adds the sites of a multi-leader keyspace.
 constexpr std::uint8_t kKeyspaceWithSites = 10;
+// Since cluster version 5: has the name of an object store in place of the sites.
+constexpr std::uint8_t kKeyspaceWithStore = 11;
 
 void write_zone_counts(const model::ZoneCounts& counts, base::Writer& writer) {
   writer.varint(counts.size());
@@ -58,9 +60,23 @@ void read_flags(base::Reader& in, model::KeyspaceRecord& record) {
       (flags & kRedisOrderFlag) != 0 ? model::MemberOrder::redis : model::MemberOrder::storage;
 }
 
+void read_sites_or_store(base::Reader& in, std::uint8_t version, model::KeyspaceRecord& record) {
+  if (version == kKeyspaceWithSites) {
+    record.sites = read_sites(in);
+  } else if (version == kKeyspaceWithStore) {
+    record.store = in.bytes();
+    if (record.store.empty()) {
+      in.mark_bad();
+    }
+  }
+}
+
 // The lowest format that can express the record, so that older members can read as much as
 // possible.
 std::uint8_t format_of_keyspace(const model::KeyspaceRecord& record) {
+  if (!record.store.empty()) {
+    return kKeyspaceWithStore;
+  }
   if (record.sites.is_multi_leader()) {
     return kKeyspaceWithSites;
   }
@@ -94,7 +110,7 @@ std::uint8_t format_of_keyspace(const model::KeyspaceRecord& record) {
 }  // namespace
 
 bool is_keyspace_format(std::uint8_t version) {
-  return version >= kDirectoryFormat && version <= kKeyspaceWithSites;
+  return version >= kDirectoryFormat && version <= kKeyspaceWithStore;
 }
 
 model::Partition to_partition(std::uint8_t partition, base::Reader& in) {
@@ -180,9 +196,7 @@ void read_keyspace(base::Reader& in, std::uint8_t version, model::KeyspaceRecord
     read_zone_counts(in, record.read_replicas);
     read_flags(in, record);
   }
-  if (version >= kKeyspaceWithSites) {
-    record.sites = read_sites(in);
-  }
+  read_sites_or_store(in, version, record);
   if (version == kKeyspaceWithReplication || (version >= kKeyspaceWithCommitWait && in.u8() != 0)) {
     read_replication(in, record.replication);
   }
@@ -235,8 +249,10 @@ std::string encode(const model::KeyspaceRecord& record) {
       write_zone_counts(record.read_replicas, writer);
       writer.u8(flags_of(record));
     }
-    if (version >= kKeyspaceWithSites) {
+    if (version == kKeyspaceWithSites) {
       write_sites(record.sites, writer);
+    } else if (version == kKeyspaceWithStore) {
+      writer.bytes(record.store);
     }
     writer.u8(has_replication ? 1 : 0);
   }

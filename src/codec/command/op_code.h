@@ -289,6 +289,9 @@ enum class OpCode : std::uint8_t {
   set_cache_limit = 240,  // caches (codec/command/cache_steps.h); key = a position -> ok
   set_cache_full = 241,   // the same
   evict = 242,            // key -> integer 0/1
+  // A leader proposes it in place of a command that needs an unavailable object store
+  // (codec/command/store_failure.h). Alone in its command -> a failure
+  store_failure = 243,
 };
 
 }  // namespace ostraka::codec

@@ -96,7 +96,7 @@ constexpr std::pair<OpCode, OpCode> kKnown[] = {
     {OpCode::stream_add, OpCode::stream_claim_idle},
     {OpCode::set_bit, OpCode::remove_if},
     {OpCode::cache_status, OpCode::cache_status},
-    {OpCode::set_cache_limit, OpCode::evict},
+    {OpCode::set_cache_limit, OpCode::store_failure},
 };
 
 constexpr std::array<bool, 256> kIsKnown = [] {

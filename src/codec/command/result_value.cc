@@ -45,6 +45,8 @@ bool is_known_failure(std::uint8_t failure) {
     case Failure::string_too_large:
     case Failure::not_mergeable:
     case Failure::out_of_memory:
+    case Failure::store_unavailable:
+    case Failure::object_damaged:
       return true;
   }
   return false;

@@ -67,6 +67,9 @@ enum class Failure : std::uint8_t {
   // A multi-leader keyspace refuses the whole command, and nothing was done. The detail says why.
   not_mergeable = 35,
   out_of_memory = 36,  // a full cache refuses the whole command, and nothing was done
+  // The whole command needs an object store, and nothing was done. The detail says what failed.
+  store_unavailable = 37,
+  object_damaged = 38,
 };
 
 class ResultWriter {

@@ -25,6 +25,7 @@ bool is_known_type(std::uint8_t type) {
     case EntryType::split_shard:
     case EntryType::merge_shards:
     case EntryType::consistency_check:
+    case EntryType::manifest_step:
       return true;
   }
   return false;
@@ -33,7 +34,8 @@ bool is_known_type(std::uint8_t type) {
 bool may_carry(EntryType type, std::uint32_t commands) {
   const bool has_body = type == EntryType::raise_cluster_version ||
                         type == EntryType::define_shard || type == EntryType::split_shard ||
-                        type == EntryType::merge_shards || type == EntryType::consistency_check;
+                        type == EntryType::merge_shards || type == EntryType::consistency_check ||
+                        type == EntryType::manifest_step;
   return type == EntryType::commands || commands == (has_body ? 1U : 0U);
 }
 

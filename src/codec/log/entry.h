@@ -34,6 +34,9 @@ enum class EntryType : std::uint8_t {
   // Every replica takes a snapshot and computes a checksum from it. Its only command is the check's
   // identifier, a varint. Since cluster version 4.
   consistency_check = 9,
+  // Begins or commits a flush or compaction of a shard with shared storage. Its only command is a
+  // kv::ManifestStep. Since cluster version 5.
+  manifest_step = 10,
 };
 
 struct ShardSplit {

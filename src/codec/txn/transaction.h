@@ -106,7 +106,8 @@ void write_lock_conflict(const LockConflict& refusal, ResultWriter& out);
 // Whether any shard can execute the operation.
 [[nodiscard]] constexpr bool has_no_key(OpCode code) {
   return code == OpCode::log_time || code == OpCode::touch || code == OpCode::follows ||
-         code == OpCode::scan_horizon || code == OpCode::prepare || code == OpCode::as_of;
+         code == OpCode::scan_horizon || code == OpCode::prepare || code == OpCode::as_of ||
+         code == OpCode::store_failure;
 }
 [[nodiscard]] constexpr bool is_change_log_operation(OpCode code) {
   return code == OpCode::change_log_status || code == OpCode::read_changes ||

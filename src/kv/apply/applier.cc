@@ -7,6 +7,7 @@
 #include "codec/log/configuration.h"
 #include "kv/reshard/merge.h"
 #include "kv/reshard/split.h"
+#include "kv/shared_storage.h"
 #include "kv/state/checksum_scan.h"
 #include "kv/state/state_hash.h"
 #include "model/replication_descriptor.h"
@@ -25,6 +26,9 @@ constexpr std::size_t kArenaKept = std::size_t{4} << 20;
 }  // namespace
 
 base::Status Applier::apply(std::span<const port::LogEntry> entries, ApplyListener& listener) {
+  if (state_.shared != nullptr) [[unlikely]] {
+    return apply_shared(entries, listener);
+  }
   OSTRAKA_TRY(state_.buffer.check_epoch());
   if (!state_.buffer.is_writing()) {
     OSTRAKA_TRY(state_.buffer.wait_for_write());
@@ -38,6 +42,36 @@ base::Status Applier::apply(std::span<const port::LogEntry> entries, ApplyListen
     }
   }
   deliver(listener);
+  return {};
+}
+
+// An entry that needs a table which is not cached cannot wait for it, and is undone by a reload.
+// The engine therefore gets each entry before the next one begins.
+base::Status Applier::apply_shared(std::span<const port::LogEntry> entries,
+                                   ApplyListener& listener) {
+  tables::LayeredEngine& engine = state_.shared->engine();
+  OSTRAKA_TRY(state_.write());
+  for (const port::LogEntry& entry : entries) {
+    std::ignore = engine.take_read_error();
+    OSTRAKA_TRY(apply_one(entry, listener));
+    OSTRAKA_TRY(engine.take_read_error());  // no result may rest on a read that failed
+    is_inside_entry_ = false;
+    deliver(listener);
+    OSTRAKA_TRY(state_.write());
+  }
+  return {};
+}
+
+// Without begin_entry(), whose writes would belong neither before nor after the job's snapshot.
+base::Status Applier::apply_manifest_step(codec::EntryReader& reader, const port::LogEntry& entry) {
+  base::ByteView body;
+  OSTRAKA_ASSIGN(const bool present, reader.next(body));
+  OSTRAKA_ASSIGN(const ManifestStep step, decode_manifest_step(present ? body : ""));
+  if (state_.shared == nullptr) {
+    return base::fail(base::ErrorCode::malformed, "log entry: a manifest for local storage");
+  }
+  state_.shared->apply(step, entry.meta.index);
+  note_applied(entry);
   return {};
 }
 
@@ -75,6 +109,7 @@ base::Status Applier::apply_one(const port::LogEntry& entry, ApplyListener& list
 }
 
 base::Status Applier::begin_entry(base::WallTime log_time) {
+  is_inside_entry_ = true;
   state_.meta.applied.log_time = std::max(state_.meta.applied.log_time, log_time);
   state_.begin_timestamp();
   sessions_.expire();
@@ -109,6 +144,9 @@ base::Status Applier::apply_data(const port::LogEntry& entry, ApplyListener& lis
     return {};
   }
   OSTRAKA_ASSIGN(const codec::EntryHeader header, decoded);
+  if (header.type == codec::EntryType::manifest_step) [[unlikely]] {
+    return apply_manifest_step(reader, entry);
+  }
   const auto session = sessions_.all().find(header.session);
   if (session != sessions_.all().end() && header.first_serial.value() <= session->second.last) {
     // Stored replies are read from the engine.
@@ -152,6 +190,7 @@ base::Status Applier::apply_data(const port::LogEntry& entry, ApplyListener& lis
     case codec::EntryType::advance_time:
     case codec::EntryType::state_hash:
     case codec::EntryType::consistency_check:
+    case codec::EntryType::manifest_step:
       break;
   }
   note_applied(entry);
@@ -273,8 +312,14 @@ base::Status Applier::report_state_hash(model::LogIndex index, ApplyListener& li
     // A replica whose engine stalls skips this comparison.
     return written.error().code == base::ErrorCode::busy ? base::Status() : written;
   }
-  OSTRAKA_ASSIGN(const std::uint64_t hash, hash_state(state_, sessions_));
-  listener.on_state_hash(index, hash);
+  // Only tests ask for this hash. It is skipped if the object store fails.
+  const tables::AllowStoreWaits waits;
+  const base::Result<std::uint64_t> hash = hash_state(state_, sessions_);
+  if (state_.shared != nullptr && !state_.shared->engine().take_read_error().has_value()) {
+    return {};
+  }
+  OSTRAKA_TRY(hash);
+  listener.on_state_hash(index, *hash);
   return {};
 }
 

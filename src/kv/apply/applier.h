@@ -32,7 +32,10 @@ class Applier {
   void reset() {
     drop();
     mvcc_flush_.reset();
+    is_inside_entry_ = false;
   }
+  // Whether a failed apply() has left the state with a part of an entry.
+  [[nodiscard]] bool is_inside_entry() const { return is_inside_entry_; }
 
  private:
   // A result queued for delivery in log order.
@@ -44,6 +47,10 @@ class Applier {
     std::size_t size = 0;
   };
 
+  [[nodiscard]] base::Status apply_shared(std::span<const port::LogEntry> entries,
+                                          ApplyListener& listener);
+  [[nodiscard]] base::Status apply_manifest_step(codec::EntryReader& reader,
+                                                 const port::LogEntry& entry);
   [[nodiscard]] base::Status apply_one(const port::LogEntry& entry, ApplyListener& listener);
   [[nodiscard]] base::Status apply_data(const port::LogEntry& entry, ApplyListener& listener);
   [[nodiscard]] base::Status begin_entry(base::WallTime log_time);
@@ -84,6 +91,7 @@ class Applier {
   TxnParticipant& participant_;
   Sessions& sessions_;
   MvccFlush mvcc_flush_;
+  bool is_inside_entry_ = false;  // meaningful only with shared storage
   std::vector<codec::Operation> decoded_;
   std::string reply_;
   std::string arena_;  // bytes of the undelivered results

@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/planted_bug.h"
+#include "codec/command/store_failure.h"
 #include "codec/txn/transaction.h"
 #include "codec/types/collection.h"
 #include "kv/cache/cache_operations.h"
@@ -274,6 +275,10 @@ base::Status Operations::perform_migration(const Operation& operation, Writer& o
 base::Status Operations::perform_other(const Operation& operation, Writer& out) {
   if (operation.code == OpCode::script_done) {
     return scripts_.replay(operation, index_, out);
+  }
+  if (operation.code == OpCode::store_failure) {
+    codec::answer_store_failure(operation, out);
+    return {};
   }
   // Invalid here: only the leader runs a script, and transaction steps and MVCC reads have fixed
   // positions in a command (txn/participant.h).

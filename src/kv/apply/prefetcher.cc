@@ -91,12 +91,12 @@ void visit_operations(base::ByteView command, Visit visit) {
 
 }  // namespace
 
-void Prefetcher::read_for(std::span<const port::LogEntry> entries) {
+bool Prefetcher::begin_batch() {
   const port::EngineCache* const cache = state_.engine.cache();
   may_miss_ = cache != nullptr && cache->may_miss();
   if (cache == nullptr || (!may_miss_ && !state_.list_segments->has_long_list) ||
       !state_.buffer.check_epoch().has_value()) {
-    return;
+    return false;
   }
   has_unfinished_list_ = false;
   const port::EngineCacheCounters counters = cache->counters();
@@ -104,12 +104,27 @@ void Prefetcher::read_for(std::span<const port::LogEntry> entries) {
   if (std::exchange(disk_accesses_, accesses) != accesses) {
     warm_dry_runs_ = 0;
   }
-  is_sampling_ = warm_dry_runs_ > kWarmDryRunsMax;
+  // With shared storage, a read that is not foreseen undoes its entry.
+  is_sampling_ = warm_dry_runs_ > kWarmDryRunsMax && state_.shared == nullptr;
   state_.changes.begin();
   reads_old_values_ = keeps_old_values(state_) || state_.changes.wants(EventKind::created) ||
                       state_.changes.wants(EventKind::expired) ||
                       state_.changes.wants(EventKind::hash);
   state_.changes.end();
+  return true;
+}
+
+void Prefetcher::read_for_proposal(base::ByteView command) {
+  if (begin_batch()) {
+    read_for_command(command);
+    overlay_.reset();
+  }
+}
+
+void Prefetcher::read_for(std::span<const port::LogEntry> entries) {
+  if (!begin_batch()) {
+    return;
+  }
   for (const port::LogEntry& entry : entries) {
     if (entry.meta.kind == protocol::EntryKind::data) {
       read_for(entry);
@@ -121,6 +136,9 @@ void Prefetcher::read_for(std::span<const port::LogEntry> entries) {
 void Prefetcher::read_for(const port::LogEntry& entry) {
   codec::EntryReader reader(entry.payload.view());
   const base::Result<codec::EntryHeader> header = reader.header();
+  if (header.has_value() && state_.shared != nullptr) {
+    state_.change_log.read_for_trim(header->log_time);
+  }
   if (!header.has_value() || header->type != codec::EntryType::commands) {
     return;
   }

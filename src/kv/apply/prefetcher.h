@@ -34,6 +34,8 @@ class Prefetcher {
 
   // As StateMachine::prefetch().
   void read_for(std::span<const port::LogEntry> entries);
+  // The same for one command that is not in the log yet.
+  void read_for_proposal(base::ByteView command);
   // After a read command has missed: looks up all the keys and members that it names.
   void read_named(base::ByteView command);
 
@@ -41,6 +43,8 @@ class Prefetcher {
   using Operation = codec::Operation;
   enum class Record : std::uint8_t { complete, has_rows, unread };
 
+  // Returns false if nothing needs to be read.
+  [[nodiscard]] bool begin_batch();
   void read_for(const port::LogEntry& entry);
   // Reads the commands of a script's effects and of a write intent too.
   void read_for_command(base::ByteView command);

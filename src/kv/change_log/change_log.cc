@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -155,6 +156,16 @@ base::Status ChangeLog::begin_entry() {
     }
   }
   return {};
+}
+
+void ChangeLog::read_for_trim(base::WallTime log_time) {
+  const model::ShardBounds& bounds = bounds_of(state_);
+  for (const auto& [keyspace, stream] : streams_) {
+    if (!state_.meta.extent.frozen() &&
+        trim_due_ms(state_, keyspace, stream) <= log_time.as_milliseconds()) {
+      std::ignore = find_anchors(state_.engine, keyspace, bounds.lower, bounds.upper);
+    }
+  }
 }
 
 void ChangeLog::trim_until(model::KeyspaceId keyspace, codec::Timestamp horizon) {

@@ -83,6 +83,8 @@ class ChangeLog {
 
   // Call after the entry's log time is set. Trims rows. Errors: io_error, corruption.
   [[nodiscard]] base::Status begin_entry();
+  // Reads what begin_entry() would read at this log time, without effect.
+  void read_for_trim(base::WallTime log_time);
   // Sets the timestamp of subsequent changes.
   void write_at(codec::Timestamp timestamp) { timestamp_ = timestamp; }
   [[nodiscard]] codec::Timestamp timestamp() const { return timestamp_; }

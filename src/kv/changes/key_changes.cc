@@ -51,7 +51,8 @@ void KeyChanges::begin_command(std::span<const Operation> operations, std::uint6
   is_repeated_ = version <= repeated_until_;
   writer_ = is_of_script ? writer_ : 0;
   for (const Operation& operation : operations) {
-    if (operation.code == OpCode::touch || operation.code == OpCode::script_done) {
+    if (operation.code == OpCode::touch || operation.code == OpCode::script_done ||
+        operation.code == OpCode::store_failure) {
       writer_ = operation.number;
     }
   }

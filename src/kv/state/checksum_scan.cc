@@ -6,6 +6,7 @@
 #include "base/hash.h"
 #include "kv/change_log/row_key.h"
 #include "kv/mvcc/version_key.h"
+#include "kv/shared_storage.h"
 #include "kv/state/lifetime.h"
 #include "kv/state/shard_part.h"
 #include "kv/state/stored_keys.h"
@@ -36,7 +37,8 @@ void fold(std::uint64_t& hash, base::ByteView field) { hash = base::hash64(field
 class SnapshotChecksum final : public ChecksumScan {
  public:
   SnapshotChecksum(const ShardState& state, const Sessions& sessions)
-      : engine_(state.engine),
+      : reader_(state.shared != nullptr ? state.shared->make_snapshot_reader() : nullptr),
+        engine_(reader_ != nullptr ? *reader_ : state.engine),
         snapshot_(state.engine.snapshot()),
         keyspaces_(state.keyspaces),
         log_time_ms_(state.meta.applied.log_time.as_milliseconds()),
@@ -235,6 +237,7 @@ class SnapshotChecksum final : public ChecksumScan {
     }
   }
 
+  const std::unique_ptr<port::Engine> reader_;  // null with local storage
   port::Engine& engine_;
   const std::unique_ptr<port::EngineSnapshot> snapshot_;
   const Keyspaces keyspaces_;

@@ -2,6 +2,7 @@
 
 #include "codec/command/operation.h"
 #include "kv/mvcc/mvcc_view.h"
+#include "kv/shared_storage.h"
 #include "kv/standby/fence.h"
 #include "kv/state/lifetime.h"
 #include "kv/state/meta_record.h"
@@ -269,6 +270,9 @@ base::Status Maintenance::build_index(std::size_t budget) {
   }
   OSTRAKA_TRY(write());  // on failure, the next call repeats this step
   state_.meta.unindexed = std::move(next);
+  if (state_.shared != nullptr) {
+    state_.shared->note_change();
+  }
   return {};
 }
 

@@ -10,6 +10,8 @@
 #include "kv/etcd/etcd_shard.h"
 #include "kv/mvcc/version_key.h"
 #include "kv/reshard/merge.h"
+#include "kv/shared/manifest_part.h"
+#include "kv/shared_storage.h"
 #include "kv/standby/fence.h"
 #include "kv/state/meta_record.h"
 #include "kv/state/shard_state.h"
@@ -255,7 +257,9 @@ class ExpiryIndexPart final : public ShardPart {
   }
 
   void split(ShardState& state, const NewShard& child) const override {
-    put_unindexed(state, child);
+    if (state.shared == nullptr || !state.shared->has_empty_expiry_index()) {
+      put_unindexed(state, child);
+    }
   }
 
   void recover(ShardState& state, const NewShard& successor) const override {
@@ -483,12 +487,13 @@ constexpr EtcdPart kEtcdPart;
 constexpr ChangeLogPart kChangeLogPart;
 constexpr StandbyFencePart kStandbyFencePart;
 constexpr CachesPart kCachesPart;
+constexpr ManifestPart kManifestPart;
 
 // The list of all parts. Append a new part at the end.
 constexpr auto kAllParts = std::to_array<const ShardPart*>(
     {&kMetadataPart, &kMergeStatePart, &kExpiryIndexPart, &kFencesPart, &kLocksPart, &kMvccPart,
      &kKeyspacesPart, &kKeysPart, &kSessionsPart, &kEtcdPart, &kChangeLogPart, &kStandbyFencePart,
-     &kCachesPart});
+     &kCachesPart, &kManifestPart});
 
 // All parts: those in `first`, then the others in the order of the list. An order can therefore not
 // omit a part.

@@ -38,6 +38,7 @@ namespace ostraka::kv {
 
 class ListSegments;
 class Sessions;
+class SharedStorage;
 
 class ShardState {
  public:
@@ -168,6 +169,7 @@ class ShardState {
   Caches caches{*this};
   Orphans orphans;
   ListSegments* list_segments = nullptr;  // null in a read-only view
+  SharedStorage* shared = nullptr;        // null with local storage, and in a read-only view
   bool is_etcd = false;             // the keys are the rows of an etcd store (etcd/etcd_shard.h)
   bool is_memory_released = false;  // reads do not fill the caches
   // Set in an MVCC view: whether the entry with this version changed the stored key after the

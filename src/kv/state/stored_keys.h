@@ -35,6 +35,7 @@ enum class MetaKind : std::uint8_t {
   change_streams = 16,    // the state of the change log
   standby_fence = 17,     // StandbyFence
   caches = 18,            // the size limits of the shard's databases
+  manifest = 19,          // tables::ManifestRecord
 };
 
 inline void append_u32(std::string& out, std::uint32_t value) {

@@ -16,6 +16,7 @@
 #include "model/ids.h"
 #include "port/engine.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <limits>
@@ -71,6 +72,8 @@ class WriteBuffer {
 
   // `batch` has a range deletion of all keys: drops the buffered writes that the deletion covers.
   void note_all_keys_removed();
+  // Entries from this time on were added to the expiry index by other means.
+  void note_indexed(std::int64_t due_ms) { first_indexed_ = std::min(first_indexed_, due_ms); }
   // A lower bound on the times added to the expiry index since the last call.
   [[nodiscard]] std::int64_t take_first_indexed();
   // A batch that is not yet written deletes all of the shard's keys, so reads must ignore the

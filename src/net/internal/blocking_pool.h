@@ -17,7 +17,7 @@
 namespace ostraka::net::internal {
 
 // Lanes are small numbers chosen by the composition root (log streams, checkpoints, resolver).
-inline constexpr unsigned kLanesMax = 64;
+inline constexpr unsigned kLanesMax = 128;
 
 // Starts a thread that leaves all asynchronous signals to the main reactor's thread.
 [[nodiscard]] std::thread start_without_signals(port::Closure body);

@@ -38,6 +38,8 @@ void Components::destroy() {
   checksums.reset();
   front_ends.clear();
   transport.reset();
+  table_fetcher.reset();
+  tables.reset();
   engine.reset();
   log.reset();
   access.reset();

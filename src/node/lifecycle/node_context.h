@@ -22,6 +22,7 @@
 #include "peer/transport.h"
 #include "protocol/engines/engines.h"
 #include "standby/service.h"
+#include "tables/table_fetcher.h"
 #include "wal/data_directory.h"
 #include "wal/wal.h"
 
@@ -45,6 +46,8 @@ struct Components {
   std::shared_ptr<AccessSync> access;
   std::unique_ptr<wal::Wal> log;
   std::unique_ptr<port::Engine> engine;
+  std::shared_ptr<tables::TableCache> tables;
+  std::unique_ptr<tables::TableFetcher> table_fetcher;
   std::unique_ptr<peer::Transport> transport;
   std::vector<std::unique_ptr<FrontEnd>> front_ends;
   std::unique_ptr<cluster::LocalChecksums> checksums;

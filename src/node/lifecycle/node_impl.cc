@@ -246,6 +246,12 @@ base::Status Node::Impl::open_storage() {
                                 [this](const base::Error& error) { context_.fatal(error); }));
   OSTRAKA_ASSIGN(context_.parts.engine,
                  context_.environment.open_engine(environment.files, environment.executor));
+  OSTRAKA_TRY(environment.files.remove_tree(tables::kDiskCacheFolder));
+  Components& parts = context_.parts;
+  parts.tables = std::make_shared<tables::TableCache>(environment.files, environment.open_store,
+                                                      context_.options.tables);
+  parts.table_fetcher = std::make_unique<tables::TableFetcher>(environment.executor, parts.tables,
+                                                               parts.engine->cache());
   return {};
 }
 
@@ -356,7 +362,8 @@ void Node::Impl::build_store(const StoreHooks& hooks) {
                                                         .files = context_.environment.files,
                                                         .transport = *parts.transport,
                                                         .scripts = hooks.scripts,
-                                                        .reactors = context_.environment.reactors},
+                                                        .reactors = context_.environment.reactors,
+                                                        .tables = parts.table_fetcher.get()},
                                      std::move(store_options));
   parts.store->set_listener(&serving_);
 }
@@ -388,7 +395,8 @@ void Node::Impl::build_cluster_management(const StoreHooks& hooks) {
           .journal = *parts.log,
           .leaderless = context_.options.leaderless,
           .seed = context_.options.seed,
-          .cluster = context_.identity.cluster},
+          .cluster = context_.identity.cluster,
+          .tables = parts.tables},
       serving_);
   parts.control_plane = std::make_unique<cluster::ControlPlane>(
       cluster::ControlPlane::Parts{.executor = executor,

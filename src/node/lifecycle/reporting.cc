@@ -5,6 +5,7 @@
 #include "admin/views/standby_view.h"
 #include "cluster/directory/primary_backup_shards.h"
 #include "cluster/membership/members.h"
+#include "cluster/shared_storage/shared_storage_service.h"
 #include "node/access/audit_log.h"
 #include "node/peers/peer_monitor.h"
 
@@ -74,6 +75,7 @@ admin::NodeFacts Reporting::node_facts() const {
   }
   facts.waiting_for = describe_wait();
   facts.kept = parts.agent->kept();
+  facts.store_warning = parts.agent->shared_storage().warning();
   facts.store = parts.store->status();
   facts.consistency = parts.checks->facts();
   facts.log = parts.log->stats();
@@ -120,6 +122,7 @@ void Reporting::append_metrics(base::MetricsText& out) const {
     node_.parts.checks->append_metrics(out);
     node_.parts.standby->append_metrics(out);
     node_.parts.sites->append_metrics(out);
+    node_.parts.agent->shared_storage().append_metrics(out);
   }
   for (const std::unique_ptr<FrontEnd>& front_end : node_.parts.front_ends) {
     front_end->append_metrics(out);

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <cctype>
 #include <mutex>
 #include <optional>
@@ -20,6 +21,8 @@ namespace {
 constexpr long kConnectSeconds = 10;
 // A service may take a while to join the parts of an upload, and sends only white space meanwhile.
 constexpr long kSilentSeconds = 60;
+constexpr long kShortConnectSeconds = 2;
+constexpr long kShortSilentSeconds = 5;
 constexpr long kRequestSeconds = 900;
 constexpr std::size_t kReplyHeadersMax = 256;
 
@@ -83,7 +86,16 @@ std::size_t on_header(char* bytes, std::size_t /*one*/, std::size_t count, void*
   return headers.size() > kReplyHeadersMax ? 0 : count;
 }
 
+// Called at least once a second.
+int on_progress(void* is_aborted, curl_off_t /*total_down*/, curl_off_t /*down*/,
+                curl_off_t /*total_up*/, curl_off_t /*up*/) {
+  return *static_cast<const std::atomic<bool>*>(is_aborted) ? 1 : 0;
+}
+
 base::ErrorCode error_code_of(CURLcode result) {
+  if (result == CURLE_ABORTED_BY_CALLBACK) {
+    return base::ErrorCode::cancelled;
+  }
   if (result == CURLE_WRITE_ERROR) {
     return base::ErrorCode::io_error;
   }
@@ -96,8 +108,12 @@ base::ErrorCode error_code_of(CURLcode result) {
 
 class CurlClient final : public HttpClient {
  public:
-  CurlClient(const Curl& curl, std::string ca_bundle)
-      : curl_(curl), ca_bundle_(std::move(ca_bundle)) {}
+  CurlClient(const Curl& curl, std::string ca_bundle, Timeouts timeouts)
+      : curl_(curl),
+        ca_bundle_(std::move(ca_bundle)),
+        is_impatient_(timeouts == Timeouts::short_for_nodes) {}
+
+  void abort() override { is_aborted_ = true; }
 
   base::Result<HttpReply> send(const HttpRequest& request) override {
     Handle handle = take();
@@ -159,9 +175,12 @@ class CurlClient final : public HttpClient {
     set(CURLOPT_URL, url.c_str());  // copied
     set(CURLOPT_PATH_AS_IS, 1L);    // the signature covers the path
     set(CURLOPT_NOSIGNAL, 1L);
-    set(CURLOPT_CONNECTTIMEOUT, kConnectSeconds);
+    set(CURLOPT_CONNECTTIMEOUT, is_impatient_ ? kShortConnectSeconds : kConnectSeconds);
     set(CURLOPT_LOW_SPEED_LIMIT, 1L);
-    set(CURLOPT_LOW_SPEED_TIME, kSilentSeconds);
+    set(CURLOPT_LOW_SPEED_TIME, is_impatient_ ? kShortSilentSeconds : kSilentSeconds);
+    set(CURLOPT_NOPROGRESS, 0L);
+    set(CURLOPT_XFERINFOFUNCTION, &on_progress);
+    set(CURLOPT_XFERINFODATA, &is_aborted_);
     set(CURLOPT_TIMEOUT, kRequestSeconds);
     set(CURLOPT_USERAGENT, "ostraka");
     set(CURLOPT_HTTPHEADER, headers);
@@ -184,19 +203,22 @@ class CurlClient final : public HttpClient {
 
   const Curl curl_;
   const std::string ca_bundle_;
+  const bool is_impatient_;
+  std::atomic<bool> is_aborted_ = false;
   std::mutex mutex_;
   std::vector<Handle> idle_;
 };
 
 }  // namespace
 
-base::Result<std::unique_ptr<HttpClient>> make_curl_client(std::string ca_bundle) {
+base::Result<std::unique_ptr<HttpClient>> make_curl_client(std::string ca_bundle,
+                                                           Timeouts timeouts) {
   static const std::optional<Curl> kCurl = load_curl();
   if (!kCurl.has_value()) {
     return base::fail(base::ErrorCode::unsupported,
                       "S3 needs libcurl.so.4, which cannot be loaded: install libcurl4");
   }
-  return std::make_unique<CurlClient>(*kCurl, std::move(ca_bundle));
+  return std::make_unique<CurlClient>(*kCurl, std::move(ca_bundle), timeouts);
 }
 
 }  // namespace ostraka::object_store

@@ -7,6 +7,7 @@
 #include "base/result.h"
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <string>
@@ -37,6 +38,9 @@ struct HttpReply {
   }
 };
 
+// A tool should outlast an outage. A node's clients should get an error within seconds.
+enum class Timeouts : std::uint8_t { long_for_tools, short_for_nodes };
+
 class HttpClient {
  public:
   HttpClient() = default;
@@ -47,10 +51,13 @@ class HttpClient {
   // Follows no redirect. Errors: connection_closed, which is worth a retry; invalid_argument (the
   // certificate or the URL); io_error (the reply is too large).
   [[nodiscard]] virtual base::Result<HttpReply> send(const HttpRequest& request) = 0;
+  // As port::ObjectStore::abort(). The error is cancelled.
+  virtual void abort() {}
 };
 
 // Loads libcurl on first use. It needs some thirty other libraries, which would cost every node
 // memory and start-up time. `ca_bundle` may be empty. Errors: unsupported.
-[[nodiscard]] base::Result<std::unique_ptr<HttpClient>> make_curl_client(std::string ca_bundle);
+[[nodiscard]] base::Result<std::unique_ptr<HttpClient>> make_curl_client(
+    std::string ca_bundle, Timeouts timeouts = Timeouts::long_for_tools);
 
 }  // namespace ostraka::object_store

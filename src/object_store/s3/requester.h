@@ -46,6 +46,7 @@ class S3Requester {
   // The error for a reply that is not a success.
   [[nodiscard]] std::unexpected<base::Error> failure(const std::string& key,
                                                      const S3Reply& reply) const;
+  void abort() const { http_->abort(); }
   [[nodiscard]] const S3Settings& settings() const { return settings_; }
   // Of the store if `key` is empty.
   [[nodiscard]] std::string url_of(const std::string& key) const;

@@ -23,6 +23,8 @@ class S3Store final : public port::ObjectStore {
   S3Store(S3Settings settings, std::unique_ptr<HttpClient> http, Sleep sleep)
       : s3_(std::move(settings), std::move(http), std::move(sleep)) {}
 
+  void abort() override { s3_.abort(); }
+
   base::Status put(const std::string& key, base::ByteView data, port::PutMode mode) override {
     OSTRAKA_TRY(port::check_object_key(key));
     if (data.size() > s3_.settings().part_bytes) {
@@ -175,9 +177,13 @@ std::unique_ptr<port::ObjectStore> make_s3_store(S3Settings settings,
   return std::make_unique<S3Store>(std::move(settings), std::move(http), std::move(sleep));
 }
 
-base::Result<std::unique_ptr<port::ObjectStore>> open_s3_store(std::string_view url) {
+base::Result<std::unique_ptr<port::ObjectStore>> open_s3_store(std::string_view url,
+                                                               Timeouts timeouts) {
   OSTRAKA_ASSIGN(S3Settings settings, resolve_s3_settings(url, process_environment()));
-  OSTRAKA_ASSIGN(std::unique_ptr<HttpClient> http, make_curl_client(settings.ca_bundle));
+  OSTRAKA_ASSIGN(std::unique_ptr<HttpClient> http, make_curl_client(settings.ca_bundle, timeouts));
+  if (timeouts == Timeouts::short_for_nodes) {
+    settings.attempts = std::min(settings.attempts, 3);
+  }
   return make_s3_store(std::move(settings), std::move(http), [](base::Duration pause) {
     std::this_thread::sleep_for(std::chrono::milliseconds(pause.as_milliseconds()));
   });

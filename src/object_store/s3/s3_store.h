@@ -12,7 +12,8 @@ namespace ostraka::object_store {
 
 // With the settings of the process's environment (settings.h). Sends no request. Errors:
 // invalid_argument, unsupported.
-[[nodiscard]] base::Result<std::unique_ptr<port::ObjectStore>> open_s3_store(std::string_view url);
+[[nodiscard]] base::Result<std::unique_ptr<port::ObjectStore>> open_s3_store(
+    std::string_view url, Timeouts timeouts = Timeouts::long_for_tools);
 
 [[nodiscard]] std::unique_ptr<port::ObjectStore> make_s3_store(S3Settings settings,
                                                                std::unique_ptr<HttpClient> http,

@@ -11,6 +11,8 @@ namespace {
 
 // Retry interval for a busy engine.
 constexpr base::Duration kBusyRetry = base::Duration::milliseconds(20);
+// Retry interval for an object store that fails.
+constexpr base::Duration kStoreRetry = base::Duration::milliseconds(250);
 // A failed engine has this long to be reopened.
 constexpr base::Duration kReopenTimeout = base::Duration::seconds(10);
 
@@ -83,6 +85,10 @@ void ApplyLoop::run() {
       exclusive_.is_waiting() || error_.has_value()) {
     return;
   }
+  if (!missed_.empty()) {
+    fetch_missed_tables();
+    return;
+  }
   // A rebuilt state skips entries. If no further entry follows, the protocol would still consider
   // them unapplied, and might never campaign.
   if (has_skipped_ && env_.state_machine.applied() <= target_) {
@@ -116,18 +122,64 @@ void ApplyLoop::run() {
 
 // The batch does not grow while it waits, or under load it would never be ready.
 void ApplyLoop::prefetch_and_apply() {
-  if (prefetch_.attempt(
-          env_.engine_cache, [this] { env_.state_machine.prefetch(batch_); },
+  base::Status fetched;
+  if (!prefetch_.attempt(
+          env_.engine_cache, [&] { fetched = env_.state_machine.prefetch(batch_); },
           [this] { prefetch_and_apply(); })) {
-    apply_batch();
-  } else {
     ++env_.counters.cold_applies;
+  } else if (fetched.has_value()) {
+    apply_batch();
+  } else if (batch_.size() > 1) {
+    batch_.resize(1);  // the first entry may not need the store
+    prefetch_and_apply();
+  } else {
+    batch_.clear();
+    lacks_table_ = true;
+    retry_->arm(env_.executor.now() + kStoreRetry);
   }
+}
+
+// The entry is not tried again before its blocks are here, because undoing it drops the caches.
+void ApplyLoop::fetch_missed_tables() {
+  if (!missed_fetches_.empty() &&
+      missed_fetches_.back()->outcome() == port::EngineFetch::Outcome::pending) {
+    return;
+  }
+  ++env_.counters.cold_applies;
+  missed_fetches_.push_back(env_.engine_cache->fetch(missed_, 0, [this] {
+    if (missed_fetches_.back()->outcome() == port::EngineFetch::Outcome::fetched) {
+      missed_.clear();
+      run_later_.post();
+    } else {
+      missed_fetches_.pop_back();
+      lacks_table_ = true;
+      retry_->arm(env_.executor.now() + kStoreRetry);
+    }
+  }));
+}
+
+base::Status ApplyLoop::apply_entries() {
+  const model::LogIndex before = env_.state_machine.applied();
+  const port::EngineCache::TableMissScope scope(&missed_);
+  applying_ = true;
+  base::Status status = env_.state_machine.apply(batch_, env_.results);
+  applying_ = false;
+  if (status.has_value()) {
+    missed_.clear();  // of the listeners' reads
+  }
+  if (env_.state_machine.applied() != before) {
+    missed_fetches_.clear();
+    lacks_table_ = false;
+  }
+  return status;
 }
 
 void ApplyLoop::cancel_batch() {
   prefetch_.cancel();
   exclusive_.cancel();
+  missed_.clear();
+  missed_fetches_.clear();
+  lacks_table_ = false;
 }
 
 void ApplyLoop::apply_batch() {
@@ -137,14 +189,13 @@ void ApplyLoop::apply_batch() {
   }
   const model::LogIndex first = batch_.front().meta.index;
   const model::LogIndex last = batch_.back().meta.index;
-  applying_ = true;
-  const base::Status status = env_.state_machine.apply(batch_, env_.results);
-  applying_ = false;
-  if (!status.has_value()) {
+  if (const base::Status status = apply_entries(); !status.has_value()) {
     on_refused(status.error());
     // Back-pressure may begin after part of the batch was applied.
     const model::LogIndex applied = env_.state_machine.applied();
-    if (status.error().code == base::ErrorCode::busy && applied >= first) {
+    if ((status.error().code == base::ErrorCode::busy ||
+         status.error().code == base::ErrorCode::not_in_memory) &&
+        applied >= first) {
       env_.counters.entries_applied += applied.next() - first;
       env_.observer.on_applied(applied);
     }
@@ -197,7 +248,9 @@ void ApplyLoop::on_read(base::Result<std::vector<port::LogEntry>> entries) {
 
 void ApplyLoop::on_refused(base::Error error) {
   batch_.clear();
-  if (error.code == base::ErrorCode::busy) {
+  if (error.code == base::ErrorCode::not_in_memory) {
+    run_later_.post();
+  } else if (error.code == base::ErrorCode::busy) {
     // The applied part of the batch counts; the rest is retried.
     retry_->arm(env_.executor.now() + kBusyRetry);
   } else if (error.code == base::ErrorCode::disk_full || error.code == base::ErrorCode::io_error) {

@@ -7,7 +7,8 @@
 //
 // Apply cannot stop midway to wait for the disk, so a batch first waits until the data that it will
 // read is in memory. A batch that involves other parts of the node, such as a split, is applied on
-// the main reactor. Threads: the shard's reactor.
+// the main reactor. While an entry needs an object store that fails, the loop waits and retries.
+// Threads: the shard's reactor.
 #pragma once
 
 #include "base/result.h"
@@ -80,6 +81,8 @@ class ApplyLoop {
   // Stops applying for a diverged replica. Unlike pause() it outlasts reloads of the state.
   void hold(bool held);
   [[nodiscard]] bool held() const { return held_; }
+  // The last attempt to apply the next entry failed at an object store.
+  [[nodiscard]] bool lacks_table() const { return lacks_table_; }
   // Inside StateMachine::apply now.
   [[nodiscard]] bool applying() const { return applying_; }
   [[nodiscard]] bool paused() const { return paused_ || held_; }
@@ -90,6 +93,8 @@ class ApplyLoop {
   void prefetch_and_apply();
   void cancel_batch();
   void apply_batch();
+  [[nodiscard]] base::Status apply_entries();
+  void fetch_missed_tables();
   void read_log(model::LogIndex first);
   void on_read(base::Result<std::vector<port::LogEntry>> entries);
   void on_refused(base::Error error);
@@ -100,6 +105,11 @@ class ApplyLoop {
   std::vector<port::LogEntry> batch_;
   port::ColdRead prefetch_;  // for batch_
   ExclusiveStep exclusive_;  // likewise
+  // The blocks of tables that the next entry has missed although it was prefetched. The fetches
+  // keep them in memory, so each attempt gets further.
+  port::EngineMisses missed_;
+  std::vector<std::unique_ptr<port::EngineFetch>> missed_fetches_;
+  bool lacks_table_ = false;
   bool held_ = false;
   bool has_skipped_ = false;  // the observer does not know the reloaded state's index yet
   bool paused_ = false;

@@ -97,7 +97,8 @@ void LeaderMaintenance::tick() {
 bool LeaderMaintenance::collect_garbage() {
   bool has_more = false;
   const auto step = [&] {
-    has_more = env_.state_machine.collect_garbage(env_.options.garbage_keys_max);
+    has_more =
+        env_.state_machine.collect_garbage(env_.options.garbage_keys_max, env_.driver.leads());
   };
   return garbage_read_.is_waiting() ||
          !garbage_read_.attempt(env_.engine_cache, step, [this] { arm(kGarbageInterval); }) ||

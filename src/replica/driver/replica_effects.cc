@@ -81,6 +81,7 @@ void Replica::Impl::execute(protocol::Effects& effects) {
   if (role_changed) {
     if (led) {
       proposal_queue_.end_leadership(base::ErrorCode::not_leader);
+      table_gate_.end_leadership(base::ErrorCode::not_leader);
     }
     change_role(state_.role);
   }

@@ -142,6 +142,7 @@ void Replica::Impl::write_first() {
 void Replica::Impl::set_sessions(SessionListener* sessions) {
   housekeeping_.sessions = sessions;
   proposal_queue_.set_sessions(sessions);
+  table_gate_.set_sessions(sessions);
 }
 
 void Replica::Impl::stop() {
@@ -162,6 +163,7 @@ void Replica::Impl::stop() {
   timers_.clear();
   health_.stop();
   proposal_queue_.end_leadership(base::ErrorCode::shutting_down);
+  table_gate_.end_leadership(base::ErrorCode::shutting_down);
   stale_reads_.fail_all(base::ErrorCode::shutting_down);
   reads_.fail_all(base::ErrorCode::shutting_down);
   while (!housekeeping_.requests.empty()) {
@@ -443,8 +445,8 @@ bool Replica::Impl::is_idle() const {
   const bool able =
       state_.is_running() && !disk_full() && !write_stalled_ && health_.leader_health().fit();
   return able && can_read() && !must_wait() && queue_.empty() && log_writer_.idle() &&
-         housekeeping_.requests.empty() && proposal_queue_.bytes() == 0 && reads_.idle() &&
-         stale_reads_.idle();
+         housekeeping_.requests.empty() && proposal_queue_.bytes() == 0 && table_gate_.is_idle() &&
+         reads_.idle() && stale_reads_.idle();
 }
 
 void Replica::Impl::release_memory() {

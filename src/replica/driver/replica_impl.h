@@ -28,6 +28,7 @@
 #include "replica/log/log_writer.h"
 #include "replica/options.h"
 #include "replica/proposals/proposal_queue.h"
+#include "replica/proposals/table_gate.h"
 #include "replica/quiescence/quiescence.h"
 #include "replica/reads/read_dispatcher.h"
 #include "replica/reads/reads.h"
@@ -73,6 +74,7 @@ class Replica::Impl final : public Driver,
   void set_timeouts(const model::Timeouts& timeouts);
   void set_write_stalled(bool stalled) { write_stalled_ = stalled; }
   [[nodiscard]] Status status() const;
+  [[nodiscard]] bool lacks_table() const { return apply_loop_.lacks_table(); }
   [[nodiscard]] bool quiesced() const { return quiescence_.is_quiesced(); }
 
   // Driver
@@ -133,6 +135,7 @@ class Replica::Impl final : public Driver,
   [[nodiscard]] SnapshotInstaller& snapshots() { return snapshots_; }
   [[nodiscard]] const ReadDispatcher& read_dispatcher() const { return read_dispatcher_; }
   [[nodiscard]] ProposalQueue& proposal_queue() { return proposal_queue_; }
+  [[nodiscard]] TableGate& table_gate() { return table_gate_; }
   [[nodiscard]] Reads& reads() { return reads_; }
   [[nodiscard]] StaleReads& stale_reads() { return stale_reads_; }
   [[nodiscard]] const LogClock& clock() const { return clock_; }
@@ -194,6 +197,8 @@ class Replica::Impl final : public Driver,
   PeerClocks peer_clocks_;
   Outbox outbox_;
   ProposalQueue proposal_queue_;
+  TableGate table_gate_{
+      {parts_.shard, *this, *parts_.state_machine, proposal_queue_, options_, parts_.engine_cache}};
   ApplyLoop apply_loop_;
   Reads reads_;
   StaleReads stale_reads_;

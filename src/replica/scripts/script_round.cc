@@ -2,6 +2,7 @@
 
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
+#include "codec/command/store_failure.h"
 #include "codec/txn/read_steps.h"
 #include "codec/txn/transaction.h"
 #include "model/shard.h"
@@ -54,8 +55,16 @@ base::Result<bool> ScriptRound::advance() {
   }
   const base::Instant end = env_.executor.now() + kTurn;
   do {
-    OSTRAKA_ASSIGN(const bool more, proceed());
-    if (!more) {
+    const base::Result<bool> more = proceed();
+    if (!more.has_value() && codec::is_store_error(more.error().code)) {
+      // Only this command fails. The dry run may hold a part of it, so the round ends.
+      run_.reset();
+      view_.reset();
+      put(codec::store_failure_command(more.error()));
+      return true;
+    }
+    OSTRAKA_TRY(more);
+    if (!*more) {
       return true;
     }
   } while (run_ == nullptr && !dry_run_->is_suspended() && env_.executor.now() < end);

@@ -4,6 +4,7 @@
 #include "sim/faults/log_damage.h"
 #include "sim/faults/resharding.h"
 #include "sim/faults/shard_faults.h"
+#include "sim/shared_storage/store_faults.h"
 
 #include <fmt/format.h>
 
@@ -214,7 +215,7 @@ bool strike_compound(World& world, const std::string& kind) {
              kind == "shard_hand" || kind == "shard_split_inside") {
     internal::inject_shard_fault(world, kind);
   } else {
-    return false;
+    return internal::inject_store_fault(world, kind);
   }
   return true;
 }

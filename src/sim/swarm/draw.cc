@@ -43,7 +43,8 @@ class Draw {
         reactors_(draw_reactors(seed)),
         model_prng_(seed ^ 0x6d6f64656c),
         has_long_lists_(model_prng_.chance(1, 3)),
-        has_sentinels_(model_prng_.chance(1, 4)) {}
+        has_sentinels_(model_prng_.chance(1, 4)),
+        store_prng_(seed ^ 0x73746f7265) {}
 
   std::string scenario(const protocol::EngineProbe* demanded) {
     const protocol::EngineProbe* drawn =
@@ -60,6 +61,7 @@ class Draw {
     cache();
     modelled_workloads();
     faults();
+    store_faults();
     admin_commands();
     if (prng_.chance(1, 3)) {
       etcd_keyspace(kFirstDatabase + static_cast<int>(keyspaces));
@@ -117,6 +119,10 @@ class Draw {
       const int most = nodes_ >= 5 ? 5 : 3;
       partition += prng_.chance(1, 4) ? " split_tags=true" : "";
       partition += one_of<std::string_view>({"", "", "", " engine=multi-paxos", " engine=zab"});
+      if (store_prng_.chance(1, 2)) {
+        partition += " storage=shared store=cold";
+        has_store_ = true;
+      }
       line("{} {} replicas={}", start, partition, one_of({loses_data_ ? most : 1, 3, 3, most}));
     }
     single_key_workload(database);
@@ -269,6 +275,14 @@ class Draw {
     }
   }
 
+  void store_faults() {
+    constexpr std::array kKinds{"store_crash", "store_outage,store_cut,store_errors",
+                                "store_crash,store_outage,store_cut,store_errors"};
+    if (has_store_ && store_prng_.chance(3, 4)) {
+      line("random 1000 {} every 3000 {}", kRunMs, kKinds.at(store_prng_.below(kKinds.size())));
+    }
+  }
+
   void admin_commands() {
     std::vector<std::string_view> kinds =
         some_of({"split", "split",   "merge",   "merge",  "move",     "transfer", "pin",   "unpin",
@@ -315,6 +329,8 @@ class Draw {
   base::Prng model_prng_;  // separate, so that the other choices of a seed do not depend on it
   bool has_long_lists_;
   bool has_sentinels_;
+  base::Prng store_prng_;  // likewise separate
+  bool has_store_ = false;
   std::string text_;
   int nodes_ = 0;  // at the start
   int latency_ms_ = 0;

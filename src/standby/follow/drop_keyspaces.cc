@@ -1,6 +1,7 @@
 #include "standby/follow/drop_keyspaces.h"
 
 #include "cluster/directory/change_stream_definition.h"
+#include "cluster/shared_storage/store_definition.h"
 #include "codec/cluster/migration_fence.h"
 #include "model/cluster_version.h"
 #include "router/router.h"
@@ -16,14 +17,19 @@ std::string drop_keyspaces_command(const cluster::ReadDirectory& now,
     return std::ranges::find(keyspaces, id) != keyspaces.end();
   };
   std::vector<model::KeyspaceId> reopened;
+  model::StoresRecord stores = now.directory.stores;
   for (const model::KeyspaceRecord& keyspace : now.directory.keyspaces) {
     if (is_dropped(keyspace.id)) {
       change.set_frees_space();
       change.remove(keyspace.id);
+      cluster::note_dropped(keyspace, stores);
       if (keyspace.database < router::kDefaultDatabases) {
         reopened.push_back(cluster::unsharded_keyspace_of(keyspace.database));
       }
     }
+  }
+  if (stores != now.directory.stores) {
+    change.put(stores);
   }
   for (const model::ShardRecord& shard : now.directory.shards) {
     if (is_dropped(shard.bounds.keyspace)) {

@@ -1,6 +1,7 @@
 #include "standby/follow/keyspace_plan.h"
 
 #include "cluster/directory/primary_backup_shards.h"
+#include "cluster/shared_storage/store_definition.h"
 #include "codec/cluster/migration_fence.h"
 #include "model/cluster_version.h"
 #include "model/etcd_keyspace_id.h"
@@ -119,6 +120,7 @@ class KeyspacePlanner {
                         other.name, source.record.name));
       }
     }
+    OSTRAKA_TRY(cluster::check_store_exists(now_.directory, source.record));
     const cluster::KeyspaceDefinition definition =
         copy_definition(source, dependencies_.member_count());
     OSTRAKA_ASSIGN(const auto members,

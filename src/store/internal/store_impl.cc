@@ -5,6 +5,7 @@
 #include "model/replication_descriptor.h"
 #include "protocol/engines/engines.h"
 #include "replica/membership_target.h"
+#include "tables/table_fetcher.h"
 
 #include <algorithm>
 #include <iterator>
@@ -36,7 +37,8 @@ Store::Impl::Impl(Environment environment, Options options)
           .files = environment.files,
           .transport = environment.transport,
           .scripts = environment.scripts,
-          .reactors = environment.reactors},
+          .reactors = environment.reactors,
+          .tables = environment.tables},
       options_(std::move(options)),
       budgets_(options_.shared),
       link_(environment_.transport),
@@ -91,6 +93,7 @@ std::unique_ptr<ShardReactors> Store::Impl::make_reactors() {
                                                    .peers = promises_,
                                                    .host = *this,
                                                    .fence = services_.fence,
+                                                   .tables = environment_.tables,
                                                    .stop_reactors = [this] { stop_reactors(); }},
                                          environment_.engine, members_, options_);
 }
@@ -145,6 +148,10 @@ std::vector<model::ShardId> Store::Impl::stored_keyspace_shards() {
 
 void Store::Impl::on_split(model::ShardId shard, model::ShardId child) {
   rollback_.note_split(shard, child, find(shard)->applied().next());
+  // A replay at start-up cannot wait for the object store, so the child must not depend on one.
+  if (model::has_shared_storage(shard)) {
+    awaited_checkpoints_[shard] = find(shard)->applied().next();
+  }
   expect_child(shard, child);
 }
 
@@ -246,11 +253,11 @@ base::Status Store::Impl::prepare_absorb(model::ShardId shard, model::ShardId ri
 
 void Store::Impl::on_absorbed(model::ShardId shard, model::ShardId right) {
   find(right)->state_machine().relinquish_keys();
-  if (uncheckpointed_merges_.empty()) {
+  if (awaited_checkpoints_.empty()) {
     merged_timer_->arm(environment_.executor.now() + kMergesTogether);
   }
-  uncheckpointed_merges_[shard] = find(shard)->applied().next();
-  rollback_.note_merge(shard, right, uncheckpointed_merges_[shard]);
+  awaited_checkpoints_[shard] = find(shard)->applied().next();
+  rollback_.note_merge(shard, right, awaited_checkpoints_[shard]);
   if (listener_ != nullptr) {
     listener_->on_merge(shard, right);
   }
@@ -259,8 +266,8 @@ void Store::Impl::on_absorbed(model::ShardId shard, model::ShardId right) {
 // Replaying a merge needs the right shard's group, which is removed soon after the merge.
 void Store::Impl::checkpoint_merges() {
   checkpointer_.flush([this](const base::Status&) {
-    std::erase_if(uncheckpointed_merges_, [this](const auto& each) { return is_kept(each.first); });
-    if (!uncheckpointed_merges_.empty() && !stopped_) {
+    std::erase_if(awaited_checkpoints_, [this](const auto& each) { return is_kept(each.first); });
+    if (!awaited_checkpoints_.empty() && !stopped_) {
       merged_timer_->arm(environment_.executor.now() + kMergesTogether);
     }
   });
@@ -270,8 +277,8 @@ void Store::Impl::checkpoint_merges() {
 // the right shard that a merge needs is open. No child is therefore opened after a merge that might
 // have to be replayed.
 bool Store::Impl::is_kept(model::ShardId shard) const {
-  const auto merge = uncheckpointed_merges_.find(shard);
-  return merge == uncheckpointed_merges_.end() || checkpointer_.flushed(shard) >= merge->second;
+  const auto merge = awaited_checkpoints_.find(shard);
+  return merge == awaited_checkpoints_.end() || checkpointer_.flushed(shard) >= merge->second;
 }
 
 base::Result<bool> Store::Impl::has_state(model::ShardId shard) {
@@ -292,7 +299,7 @@ std::unique_ptr<replica::Replica> Store::Impl::close(model::ShardId shard) {
   by_id_.erase(shard.value());
   data_shards_.erase(shard);
   waiting_.erase(shard);
-  uncheckpointed_merges_.erase(shard);
+  awaited_checkpoints_.erase(shard);
   checkpointer_.remove(shard);
   rollback_.on_closed(shard);
   sender_.forget(shard);

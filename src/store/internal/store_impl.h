@@ -120,9 +120,11 @@ class Store::Impl final : public Context, public replica::Host {
     const auto waits = waiting_.find(shard);
     const bool waits_for_merge =
         waits != waiting_.end() && waits->second.requested_at != base::Instant();
+    const auto replica = replicas_.find(shard);
+    const bool lacks_table = replica != replicas_.end() && replica->second->lacks_table();
     // A diverged replica must save its data first.
     return is_diverged(shard) ? quarantine_.awaits_snapshot(shard)
-                              : waits_for_merge || rollback_.wants_snapshot(shard);
+                              : waits_for_merge || lacks_table || rollback_.wants_snapshot(shard);
   }
   [[nodiscard]] bool awaits_child() const override { return !new_shards_.empty(); }
   [[nodiscard]] bool is_installing(model::ShardId shard) const override {
@@ -214,8 +216,9 @@ class Store::Impl final : public Context, public replica::Host {
   };
   std::map<model::ShardId, Waiting> waiting_;
   std::unique_ptr<port::Timer> merged_timer_;  // schedules the checkpoint after a merge
-  // Shards whose last merge may not be in a checkpoint yet, with the merge's log index.
-  std::map<model::ShardId, model::LogIndex> uncheckpointed_merges_;
+  // Shards whose last merge, or split of shared storage, may not be in a checkpoint yet, with its
+  // log index.
+  std::map<model::ShardId, model::LogIndex> awaited_checkpoints_;
   bool stopped_ = false;
   kv::StateMachineOptions keyspace_shard_options_;
   bool suspended_ = false;

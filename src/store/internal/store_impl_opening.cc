@@ -56,6 +56,7 @@ std::unique_ptr<kv::StateMachine> Store::Impl::make_state(model::ShardId shard,
                                                           ShardReactor* reactor,
                                                           kv::StateMachineOptions options) {
   options.now = [&executor = main_executor_] { return executor.now(); };
+  options.tables = environment_.tables;
   options.cache_budget = &budgets_.records;
   options.write_behind_budget = &budgets_.write_behind;
   if (reactor != nullptr && options.watcher != nullptr) {
@@ -93,7 +94,7 @@ replica::Parts Store::Impl::parts_of(model::ShardId shard, ShardReactor* reactor
           .group_commit = &services.group_commit,
           .throttle = &checkpointer_.throttle(),
           .main_reactor = is_main ? nullptr : &reactor->clients,
-          .engine_cache = is_main ? nullptr : reactor->engine_cache.get()};
+          .engine_cache = is_main ? nullptr : reactor->cache_of(shard)};
 }
 
 base::Status Store::Impl::open_shard(model::ShardId shard,

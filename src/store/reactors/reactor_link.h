@@ -8,6 +8,7 @@
 #include "kv/key_watcher.h"
 #include "model/cluster_version.h"
 #include "model/ids.h"
+#include "port/engine_cache.h"
 #include "port/log_store.h"
 #include "port/reactor_group.h"
 #include "replica/clock/clock_fence.h"
@@ -28,6 +29,7 @@ struct NodeParts {
   replica::Peers& peers;
   replica::Host& host;
   replica::ClockFence& fence;
+  port::EngineCache* tables = nullptr;  // the main reactor's, for shared storage
   std::function<void()> stop_reactors;  // ShardReactors::stop()
   replica::SessionListener* sessions = nullptr;
   kv::KeyWatcher* watcher = nullptr;

@@ -29,6 +29,7 @@ ShardReactor::ShardReactor(NodeParts& node, std::size_t index, port::Engine& eng
       reads(link),
       executor(node.reactors.executor(index)),
       engine_cache(engine.cache() == nullptr ? nullptr : engine.cache()->for_reactor(executor)),
+      table_fetcher(node.tables == nullptr ? nullptr : node.tables->for_reactor(executor)),
       log(link),
       peers(link),
       host(link),

@@ -12,7 +12,9 @@
 #include "base/bytes.h"
 #include "model/ids.h"
 #include "model/membership.h"
+#include "model/shard_id_ranges.h"
 #include "port/engine.h"
+#include "port/engine_cache.h"
 #include "replica/reactor_services.h"
 #include "replica/replica.h"
 #include "store/options.h"
@@ -37,10 +39,15 @@ struct ShardReactor {
   ShardReactor(NodeParts& node, std::size_t index, port::Engine& engine,
                const std::vector<model::Member>& members, const Options& options);
 
+  [[nodiscard]] port::EngineCache* cache_of(model::ShardId shard) const {
+    return (model::has_shared_storage(shard) ? table_fetcher : engine_cache).get();
+  }
+
   ReactorLink link;
   ReadRelay reads;
   port::Executor& executor;
-  std::unique_ptr<port::EngineCache> engine_cache;  // null if the engine has none
+  std::unique_ptr<port::EngineCache> engine_cache;   // null if the engine has none
+  std::unique_ptr<port::EngineCache> table_fetcher;  // null if the node has none
   LogProxy log;
   PeersProxy peers;
   HostProxy host;

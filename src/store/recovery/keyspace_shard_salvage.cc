@@ -5,6 +5,7 @@
 #include "store/recovery/recovery.h"
 #include "store/recovery/salvage_entries.h"
 #include "store/store.h"
+#include "tables/table_cache.h"
 
 #include <set>
 #include <utility>
@@ -22,6 +23,7 @@ kv::StateMachine KeyspaceShardSalvage::state_of(model::ShardId shard) const {
   options.write_behind_bytes = 0;
   options.cache_bytes = 0;
   options.tolerates_log_gaps = true;
+  options.tables = tables_;
   return kv::StateMachine(shard, engine_, Options{}.sessions, options);
 }
 
@@ -154,6 +156,7 @@ base::Status KeyspaceShardSalvage::mark_replicas() {
 }
 
 void KeyspaceShardSalvage::carry_out(OnDone on_done) {
+  const tables::AllowStoreWaits waits;
   base::Status status = apply_logs();
   if (status.has_value()) {
     status = mark_replicas();

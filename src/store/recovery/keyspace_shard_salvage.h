@@ -31,9 +31,10 @@ class KeyspaceShardSalvage {
   // The log time of the newest write of each replica.
   using Found = std::map<model::ShardId, base::WallTime>;
 
-  // `keeps_slots`: of the cluster's replication engine.
-  KeyspaceShardSalvage(port::Engine& engine, bool keeps_slots)
-      : engine_(engine), keeps_slots_(keeps_slots) {}
+  // `keeps_slots`: of the cluster's replication engine. `tables`: for shards with shared storage.
+  KeyspaceShardSalvage(port::Engine& engine, bool keeps_slots,
+                       tables::TableFetcher* tables = nullptr)
+      : engine_(engine), keeps_slots_(keeps_slots), tables_(tables) {}
 
   // Blocking; changes nothing. `external_log` is a log that belongs to no shard.
   // Errors: corruption, format_unknown, io_error.
@@ -58,6 +59,7 @@ class KeyspaceShardSalvage {
 
   port::Engine& engine_;
   bool keeps_slots_;
+  tables::TableFetcher* tables_;
   std::map<model::ShardId, ShardReplica> replicas_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

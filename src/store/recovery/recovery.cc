@@ -3,6 +3,7 @@
 #include "codec/cluster/directory.h"
 #include "codec/log/configuration.h"
 #include "codec/log/entry.h"
+#include "port/engine_cache.h"
 
 #include <algorithm>
 #include <string>
@@ -173,7 +174,10 @@ base::Result<std::vector<model::ShardId>> apply_splits(kv::StateMachine& state, 
         !is_wanted(*child)) {
       continue;
     }
+    port::EngineMisses misses;  // the replica fetches them once it is open
+    const port::EngineCache::TableMissScope scope(&misses);
     const base::Status applied = state.apply({rest, entry + 1}, nobody);
+    nobody.waits = nobody.waits || !misses.empty();
     if (!applied.has_value() && !nobody.waits) {
       return std::unexpected(applied.error());
     }

@@ -2,8 +2,10 @@
 
 #include "codec/log/entry.h"
 #include "kv/state_machine.h"
+#include "model/shard_id_ranges.h"
 #include "store/internal/checkpointer.h"
 #include "store/recovery/log_tail_replay.h"
+#include "tables/table_cache.h"
 
 #include <algorithm>
 #include <iterator>
@@ -164,6 +166,7 @@ kv::StateMachine UnsafeRecoveries::state_of(model::ShardId shard) {
   options.learns_bounds = true;
   options.cache_bytes = 0;
   options.tolerates_log_gaps = true;
+  options.tables = context_.environment().tables;
   options.write_behind_bytes = std::numeric_limits<std::size_t>::max();  // all in one write
   return kv::StateMachine(shard, context_.environment().engine, context_.options().sessions,
                           options);
@@ -220,14 +223,22 @@ base::Status UnsafeRecoveries::apply_and_recover(Running& running) {
           copy->state_machine().relinquish_keys();
         }
       });
-  OSTRAKA_TRY(rest.apply(state, running.rest));
+  const tables::AllowStoreWaits waits;
+  const base::Status applied = rest.apply(state, running.rest);
+  // Shared storage writes each entry at once, so the next attempt does not repeat a split.
+  if (model::has_shared_storage(running.shard)) {
+    std::ranges::move(std::exchange(rest.children(), {}),
+                      std::back_inserter(running.written_children));
+  }
+  OSTRAKA_TRY(applied);
   const bool is_absorbed = state.freeze().has_value() && state.freeze()->absorbed;
   if (!is_absorbed && (running.successor.is_none() || awaits_left(state))) {
     OSTRAKA_TRY(state.write_out());
     running.is_applied = true;
     return base::fail(base::ErrorCode::busy, "it may have been merged into another shard");
   }
-  running.new_shards = std::move(rest.children());
+  running.new_shards =
+      model::has_shared_storage(running.shard) ? running.written_children : rest.children();
   if (is_absorbed) {
     running.successor = {};
     return state.write_out();
@@ -252,7 +263,8 @@ void UnsafeRecoveries::hand_over(Running& running) {
 
 // Engine errors are transient and are retried. A replica that cannot be read stays closed.
 void UnsafeRecoveries::finish_or_retry(Running& running, const base::Error& error) {
-  if (base::is_retryable(error.code) || error.code == base::ErrorCode::io_error) {
+  if (base::is_retryable(error.code) || error.code == base::ErrorCode::io_error ||
+      error.code == base::ErrorCode::store_unavailable) {
     arm(kAskAgain);
     return;
   }

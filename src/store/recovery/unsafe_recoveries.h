@@ -65,6 +65,7 @@ class UnsafeRecoveries {
     bool is_applied = false;           // `rest` is in the engine, under the old id
     bool flushing = false;             // the new id is in the engine, and is being made durable
     std::vector<model::ShardId> new_shards;  // the successor, and children of splits in `rest`
+    std::vector<model::ShardId> written_children;  // by all attempts, with shared storage
     OnDone on_done = [](const base::Status&) {};
   };
 

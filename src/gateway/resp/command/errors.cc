@@ -25,6 +25,7 @@ std::string_view definite_prefix(base::ErrorCode code) {
       {ErrorCode::read_only, "READONLY"},
       {ErrorCode::loading, "LOADING"},
       {ErrorCode::out_of_memory, "OOM"},
+      {ErrorCode::store_unavailable, "STOREDOWN"},
   };
   for (const Row& row : kPrefixes) {
     if (row.code == code) {
@@ -142,6 +143,8 @@ std::string_view failure_reply(codec::Failure failure) {
     case codec::Failure::out_of_memory:
       return "OOM command not allowed when used memory > 'maxmemory'.";
     case codec::Failure::not_mergeable:
+    case codec::Failure::store_unavailable:
+    case codec::Failure::object_damaged:
     case codec::Failure::refused:
       break;  // these carry their own error text
   }

@@ -20,6 +20,8 @@ constexpr std::size_t kSingleRemovals = 256;
 // number of steps in the last sweep.
 constexpr std::uint64_t kPauseMin = 600;
 constexpr std::uint64_t kPausesPerStep = 16;
+// A sweep of shared storage reads from the object store.
+constexpr std::uint64_t kSharedStoragePauses = 60;
 
 constexpr char kPartsEnd = '\xff';
 // A pseudo-part whose row holds a timestamp by which the collection was orphaned.
@@ -146,7 +148,8 @@ base::Status ElementGarbageCollector::sweep(std::size_t budget, port::WriteBatch
 
 void ElementGarbageCollector::end_sweep() {
   sweeping_ = false;
-  pause_ = std::max(kPauseMin, steps_ * kPausesPerStep);
+  pause_ = std::max(kPauseMin, steps_ * kPausesPerStep) *
+           (state_.shared != nullptr ? kSharedStoragePauses : 1);
   state_.orphans.end_orphan_scan(found_any_);
 }
 

@@ -1,0 +1,47 @@
+// Checks that this node reaches the cluster's object stores, and notices the end of an outage.
+//
+// `store add` writes a marker object. A node uploads nothing before it has read that marker: with a
+// folder that is not shared, or with another S3 endpoint, no other node could read its tables.
+//
+// Threads: one reactor. One check runs at a time.
+#pragma once
+
+#include "base/result.h"
+#include "base/time.h"
+#include "cluster/shared_storage/parts.h"
+#include "model/object_stores.h"
+
+#include <map>
+#include <optional>
+#include <string>
+
+namespace ostraka::cluster {
+
+// Both block.
+[[nodiscard]] base::Status write_marker(tables::TableCache& tables,
+                                        const model::ObjectStoreRecord& store);
+[[nodiscard]] base::Status read_marker(tables::TableCache& tables,
+                                       const model::ObjectStoreRecord& store);
+[[nodiscard]] std::string marker_key_of(const model::ObjectStoreRecord& store);
+
+class StoreMonitor {
+ public:
+  explicit StoreMonitor(const SharedStorageParts& parts) : parts_(parts) {}
+
+  void tick(const model::StoresRecord& stores);
+  [[nodiscard]] bool has_read_marker(const model::ObjectStoreRecord& store) const;
+  // Why this node cannot use the store now; none if it can, or has not tried yet.
+  [[nodiscard]] std::optional<base::Error> error_of(const model::ObjectStoreRecord& store) const;
+
+ private:
+  struct Checked {
+    std::optional<base::Status> marker;
+    base::Instant again_at;
+  };
+
+  const SharedStorageParts& parts_;
+  std::map<std::string, Checked> by_folder_;
+  bool is_checking_ = false;
+};
+
+}  // namespace ostraka::cluster

@@ -1,0 +1,253 @@
+#include "cluster/shared_storage/table_uploader.h"
+
+#include "base/planted_bug.h"
+#include "cluster/shared_storage/store_definition.h"
+#include "model/shard_id_ranges.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::cluster {
+namespace {
+
+constexpr base::Duration kSurveyInterval = base::Duration::milliseconds(200);
+// An entry that has not been applied by then is probably lost.
+constexpr base::Duration kManifestStepLimit = base::Duration::seconds(10);
+constexpr base::Duration kStuckLimit = base::Duration::seconds(3);
+// Each attempt adds an entry to the log.
+constexpr base::Duration kFailedJobPause = base::Duration::seconds(2);
+// A compaction would upload the same tables again before it meets the damage.
+constexpr base::Duration kDamagedJobPause = base::Duration::seconds(60);
+
+}  // namespace
+
+std::optional<TableUploader::SharedReplica> TableUploader::find(model::ShardId shard) const {
+  replica::Replica* const replica =
+      model::has_shared_storage(shard) ? parts_.store.find(shard) : nullptr;
+  if (replica == nullptr || !replica->state_machine().bounds().has_value()) {
+    return std::nullopt;
+  }
+  const kv::StateMachine& state = replica->state_machine();
+  const model::KeyspaceRecord* const keyspace =
+      parts_.router.map().keyspace(state.bounds()->keyspace);
+  const model::ObjectStoreRecord* const store =
+      keyspace == nullptr ? nullptr : store_of(parts_.router.map().directory(), *keyspace);
+  if (store == nullptr) {
+    return std::nullopt;
+  }
+  return SharedReplica{shard, *replica, *state.shared_storage(), *keyspace, *store};
+}
+
+void TableUploader::tick() {
+  for (unsigned slot = 0; slot < slots_.size(); ++slot) {
+    if (slots_[slot].has_value() && !advance(slot)) {
+      if (const std::optional<SharedReplica> shared = find(slots_[slot]->shard)) {
+        shared->storage.expect_job(0);
+      }
+      slots_[slot].reset();
+      survey_at_ = {};
+    }
+  }
+  if (parts_.executor.now() >= survey_at_) {
+    survey_at_ = parts_.executor.now() + kSurveyInterval;
+    survey();
+  }
+}
+
+void TableUploader::survey() {
+  std::vector<SharedReplica> replicas;
+  keyspaces_.clear();
+  for (const model::ShardId shard : parts_.store.shards()) {
+    if (const std::optional<SharedReplica> shared = find(shard)) {
+      replicas.push_back(*shared);
+      KeyspaceUse& use = keyspaces_[shared->keyspace.id];
+      use.unflushed_bytes += shared->storage.unflushed_bytes();
+      use.runs_max = std::max(use.runs_max, shared->storage.manifest().runs.size());
+    }
+  }
+  std::map<model::ShardId, LedShard> before = std::exchange(led_, {});
+  std::multimap<base::Instant, const SharedReplica*> by_last_job;
+  for (const SharedReplica& shared : replicas) {
+    shared.replica.set_backlog_error(backlog_error_of(shared));
+    help_if_stuck(shared);
+    const kv::StateMachine& state = shared.replica.state_machine();
+    if (!shared.replica.leads() || state.freeze().has_value()) {
+      continue;
+    }
+    for (const tables::Run& run : shared.storage.manifest().runs) {
+      keyspaces_[shared.keyspace.id].led_table_bytes += tables::bytes_of(run);
+    }
+    const auto known = before.find(shared.shard);
+    LedShard& led = led_[shared.shard];
+    led = known != before.end() && known->second.epoch == state.bounds()->epoch
+              ? std::move(known->second)
+              : LedShard{.epoch = state.bounds()->epoch};
+    led.unflushed_since = !shared.storage.needs_flush()
+                              ? base::Instant::never()
+                              : std::min(led.unflushed_since, parts_.executor.now());
+    by_last_job.emplace(led.last_started, &shared);
+  }
+  for (const auto& [last_started, shared] : by_last_job) {
+    begin(*shared);
+  }
+}
+
+// A replica that was unassigned for a while may need tables that were collected meanwhile. A leader
+// may have had a damaged block in its cache.
+void TableUploader::help_if_stuck(const SharedReplica& shared) {
+  if (!shared.replica.lacks_table() || monitor_.error_of(shared.store).has_value() ||
+      shared.replica.leads() || shared.replica.leader().is_none()) {
+    stuck_since_.erase(shared.shard);
+    return;
+  }
+  const base::Instant now = parts_.executor.now();
+  if (now - stuck_since_.try_emplace(shared.shard, now).first->second >= kStuckLimit) {
+    stuck_since_.erase(shared.shard);
+    parts_.store.skip_missing_table(shared.shard);
+  }
+}
+
+std::optional<base::Error> TableUploader::backlog_error_of(const SharedReplica& shared) const {
+  const std::uint64_t limit = parts_.tables->options().backlog_bytes;
+  if (keyspaces_.at(shared.keyspace.id).unflushed_bytes < limit) {
+    return std::nullopt;
+  }
+  const std::optional<base::Error> outage = monitor_.error_of(shared.store);
+  const std::string text =
+      fmt::format("the writes that wait for the store '{}' have reached --store-backlog-mb {}",
+                  shared.keyspace.store, limit >> 20U);
+  return outage.has_value()
+             ? base::Error{base::ErrorCode::store_unavailable, text + ": " + outage->context}
+             : base::Error{base::ErrorCode::busy, text};
+}
+
+// Flushes go first, because they bound the local data. Beyond twice the usual number of runs,
+// compactions go first and the backlog slows the writers down.
+std::optional<TableUploader::Work> TableUploader::due_work(const SharedReplica& shared) {
+  const tables::Options& options = parts_.tables->options();
+  const tables::Manifest& manifest = shared.storage.manifest();
+  const LedShard& led = led_.at(shared.shard);
+  const base::Instant now = parts_.executor.now();
+  const std::uint64_t bytes = shared.storage.unflushed_bytes();
+  const bool flushes =
+      shared.storage.needs_flush() && now >= led.retry_at[std::to_underlying(Work::flush)] &&
+      (bytes >= options.flush_bytes || now - led.unflushed_since >= options.flush_after ||
+       keyspaces_.at(shared.keyspace.id).unflushed_bytes >= options.backlog_bytes / 2);
+  const bool compacts =
+      now >= led.retry_at[std::to_underlying(Work::compaction)] &&
+      (led.rest.has_value() || tables::plan_compaction(manifest, options.runs_max).has_value());
+  if (compacts && (!flushes || manifest.runs.size() >= 2 * options.runs_max)) {
+    return Work::compaction;
+  }
+  return flushes ? std::optional(Work::flush) : std::nullopt;
+}
+
+void TableUploader::begin(const SharedReplica& shared) {
+  auto* const slot = std::ranges::find_if(slots_, [](const auto& each) { return !each; });
+  if (slot == slots_.end() || !monitor_.has_read_marker(shared.store) ||
+      std::ranges::any_of(slots_,
+                          [&](const auto& each) { return each && each->shard == shared.shard; })) {
+    return;
+  }
+  const std::optional<Work> work = due_work(shared);
+  if (!work.has_value()) {
+    return;
+  }
+  const kv::BeginJob step{.token = parts_.prng.next() | 1U};
+  shared.storage.expect_job(step.token);
+  if (shared.replica.propose_manifest_step(kv::encode(step)).has_value()) {
+    led_.at(shared.shard).last_started = parts_.executor.now();
+    *slot = Running{.shard = shared.shard,
+                    .work = *work,
+                    .location = location_of(shared.store, shared.keyspace.id),
+                    .deadline = parts_.executor.now() + kManifestStepLimit};
+  }
+}
+
+bool TableUploader::advance(unsigned slot) {
+  Running& running = *slots_[slot];
+  const std::optional<SharedReplica> shared = find(running.shard);
+  if (!shared.has_value() || !shared->replica.leads() || !led_.contains(running.shard) ||
+      parts_.executor.now() >= running.deadline) {
+    return false;
+  }
+  if (running.job == nullptr) {
+    std::optional<kv::BegunJob> begun = shared->storage.take_job();
+    return !begun.has_value() || start_job(slot, *std::move(begun));
+  }
+  if (shared->storage.manifest().sequence != running.commit.manifest.sequence) {
+    (running.work == Work::flush ? flushes_ : compactions_) += running.is_proposed ? 1 : 0;
+    if (planted(base::PlantedBug::tables_commit_before_upload) && running.is_proposed) {
+      parts_.executor.run_blocking(
+          tables::kFirstJobLane + slot,
+          [writer = running.job->writer()] { writer->upload_postponed(); }, [] {});
+    }
+    return false;
+  }
+  if (running.is_uploaded && !running.is_proposed) {
+    running.is_proposed =
+        shared->replica.propose_manifest_step(kv::encode(running.commit)).has_value();
+  }
+  return true;
+}
+
+bool TableUploader::start_job(unsigned slot, kv::BegunJob begun) {
+  Running& running = *slots_[slot];
+  LedShard& led = led_.at(running.shard);
+  const tables::Manifest& manifest = *begun.start.manifest;
+  running.commit = std::move(begun.commit);
+  running.commit.manifest.sequence = manifest.sequence;
+  running.deadline = base::Instant::never();
+  tables::JobContext context{
+      .executor = parts_.executor,
+      .lane = tables::kFirstJobLane + slot,
+      .local = parts_.engine,
+      .tables = parts_.tables,
+      .location = manifest.location.url.empty() ? running.location : manifest.location,
+      .random = parts_.prng.next(),
+      .on_done = [this, slot](auto result) { on_uploaded(slot, std::move(result)); }};
+  if (running.work == Work::flush) {
+    running.job = tables::start_flush(std::move(context), std::move(begun.start));
+    return true;
+  }
+  const bool continues =
+      led.rest.has_value() && led.rest->older_runs + led.rest->merged_runs <= manifest.runs.size();
+  led.rest =
+      continues ? led.rest : tables::plan_compaction(manifest, parts_.tables->options().runs_max);
+  if (led.rest.has_value()) {
+    running.job = tables::start_compaction(std::move(context), std::move(begun.start), *led.rest);
+  }
+  return led.rest.has_value();
+}
+
+void TableUploader::on_uploaded(unsigned slot, base::Result<tables::JobResult> result) {
+  Running& running = *slots_[slot];
+  const base::Instant now = parts_.executor.now();
+  const auto led = led_.find(running.shard);
+  running.deadline = now;
+  if (led == led_.end()) {
+    return;
+  }
+  if (!result.has_value()) {
+    led->second.retry_at[std::to_underlying(running.work)] =
+        now + (result.error().code == base::ErrorCode::object_damaged ? kDamagedJobPause
+                                                                      : kFailedJobPause);
+    parts_.log.write(LogLevel::warning,
+                     fmt::format("a {} failed and will be repeated: {}",
+                                 running.work == Work::flush ? "flush" : "compaction",
+                                 result.error().to_string()));
+    return;
+  }
+  if (running.work == Work::flush) {
+    led->second.unflushed_since = base::Instant::never();
+  } else {
+    led->second.rest = std::move(result->rest);
+  }
+  running.commit.manifest = std::move(result->manifest);
+  running.is_uploaded = true;
+  running.deadline = now + kManifestStepLimit;
+}
+
+}  // namespace ostraka::cluster

@@ -1,0 +1,95 @@
+// Runs the flushes and compactions of the shards that this node leads, and limits what a keyspace
+// may accumulate on this node while its flushes fall behind.
+//
+// A job has three phases: its first entry is in the log, it uploads, and its manifest is in the
+// log. Any of them may be abandoned, which only leaves tables for the collector.
+//
+// Threads: one reactor. Limits: tables::kJobLanes jobs at a time, and one per shard.
+#pragma once
+
+#include "base/time.h"
+#include "cluster/shared_storage/parts.h"
+#include "cluster/shared_storage/store_monitor.h"
+#include "kv/manifest_step.h"
+#include "kv/shared_storage.h"
+#include "tables/write/job.h"
+
+#include <array>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <vector>
+
+namespace ostraka::cluster {
+
+class TableUploader {
+ public:
+  TableUploader(SharedStorageParts& parts, const StoreMonitor& monitor)
+      : parts_(parts), monitor_(monitor) {}
+
+  void tick();
+  void stop() { slots_ = {}; }
+
+  // Of this node's replicas, as of the last tick.
+  struct KeyspaceUse {
+    std::uint64_t unflushed_bytes = 0;
+    std::uint64_t led_table_bytes = 0;
+    std::size_t runs_max = 0;
+  };
+  [[nodiscard]] const std::map<model::KeyspaceId, KeyspaceUse>& keyspaces() const {
+    return keyspaces_;
+  }
+  [[nodiscard]] std::uint64_t flushes() const { return flushes_; }
+  [[nodiscard]] std::uint64_t compactions() const { return compactions_; }
+
+ private:
+  enum class Work : std::uint8_t { flush, compaction };
+  struct LedShard {
+    model::Epoch epoch;
+    base::Instant unflushed_since = base::Instant::never();
+    base::Instant last_started = {};
+    std::array<base::Instant, 2> retry_at = {};  // by Work
+    std::optional<tables::CompactionPlan> rest = {};
+  };
+  struct Running {
+    model::ShardId shard;
+    Work work = Work::flush;
+    tables::Location location;
+    base::Instant deadline;  // for the entry that it waits for
+    std::unique_ptr<tables::Job> job = {};
+    kv::CommitJob commit = {};
+    bool is_uploaded = false;
+    bool is_proposed = false;
+  };
+  struct SharedReplica {
+    model::ShardId shard;
+    replica::Replica& replica;
+    kv::SharedStorage& storage;
+    const model::KeyspaceRecord& keyspace;
+    const model::ObjectStoreRecord& store;
+  };
+
+  [[nodiscard]] std::optional<SharedReplica> find(model::ShardId shard) const;
+  void survey();
+  void help_if_stuck(const SharedReplica& shared);
+  [[nodiscard]] std::optional<base::Error> backlog_error_of(const SharedReplica& shared) const;
+  [[nodiscard]] std::optional<Work> due_work(const SharedReplica& shared);
+  void begin(const SharedReplica& shared);
+  // Returns false when the job is over.
+  [[nodiscard]] bool advance(unsigned slot);
+  [[nodiscard]] bool start_job(unsigned slot, kv::BegunJob begun);
+  void on_uploaded(unsigned slot, base::Result<tables::JobResult> result);
+
+  SharedStorageParts& parts_;
+  const StoreMonitor& monitor_;
+  std::map<model::KeyspaceId, KeyspaceUse> keyspaces_;
+  std::map<model::ShardId, LedShard> led_;
+  std::map<model::ShardId, base::Instant> stuck_since_;
+  std::array<std::optional<Running>, tables::kJobLanes> slots_;
+  base::Instant survey_at_;
+  std::uint64_t flushes_ = 0;
+  std::uint64_t compactions_ = 0;
+};
+
+}  // namespace ostraka::cluster

@@ -1,0 +1,267 @@
+#include "sim/lessons/recovery_lesson.h"
+
+#include "codec/command/result_value.h"
+#include "kv/shared_storage.h"
+#include "sim/lessons/lesson_cluster.h"
+#include "sim/world.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+namespace ostraka::sim {
+namespace {
+
+constexpr std::int64_t kLessonValueBytes = 4096;
+
+std::string lesson_value(std::int64_t key) { return fmt::format("{:>{}}", key, kLessonValueBytes); }
+
+// What a snapshot of this replica would transfer.
+std::uint64_t bytes_on_node(const kv::StateMachine& state) {
+  port::Engine& local =
+      state.shared_storage() != nullptr ? state.shared_storage()->engine().local() : state.engine();
+  std::uint64_t bytes = 0;
+  for (const port::FamilyRange& range : state.ranges()) {
+    const auto row = local.iterate(range);
+    for (row->seek_first(); row->valid(); row->next()) {
+      bytes += row->key().size() + row->value().size();
+    }
+  }
+  return bytes;
+}
+
+class RecoveryLesson {
+ public:
+  RecoveryLesson(const lab::Parameters& parameters, lab::WorldOptions options, lab::Record& record)
+      : keys_(parameters["data"] * 1024 / kLessonValueBytes),
+        record_(record),
+        stage_(parameters, std::move(options), world_options(parameters), record) {}
+
+  void play() {
+    stage_.start_nodes();
+    world_.create_keyspaces(
+        {{.name = "local", .database = 17, .partition = "range", .parameters = {}},
+         {.name = "shared",
+          .database = 18,
+          .partition = "range",
+          .parameters = {{"storage", "shared"}, {"store", kSimulatedStore}}}});
+    for (const lab::Operation& input : stage_.options.setup.inputs) {
+      stage_.at(input.at, [this, input] { input.kind == "load" ? load() : lose_node(); });
+    }
+    stage_.schedule_interventions();
+    for (int ms = 0; stage_.goes_on(); ++ms) {
+      world_.run_for(base::Duration::milliseconds(1));
+      stage_.told.look();
+      if (ms % 50 == 0) {
+        plot();
+      }
+    }
+    stage_.end();
+    for (lab::RecordMessage& message : record_.messages) {
+      message.is_routine = message.kind == "append";
+    }
+    judge();
+    record_.plots = {std::move(voters_), std::move(stored_)};
+  }
+
+ private:
+  struct Design {
+    const char* name;
+    std::uint32_t database;
+    bool is_recovered = false;
+  };
+
+  [[nodiscard]] static WorldOptions world_options(const lab::Parameters& parameters) {
+    WorldOptions options;
+    options.spares = 1;
+    options.dead_after = base::Duration::milliseconds(1500);
+    options.has_store = true;
+    options.copied_bytes_per_second = static_cast<std::uint64_t>(parameters["copy_rate"]) * 1024;
+    return options;
+  }
+
+  [[nodiscard]] replica::Replica* replica_of(const Design& design, const std::string& name) {
+    node::Node* const node = world_.machine(name).node();
+    const auto shards = world_.shard_inspector().shards_of(design.database);
+    return node == nullptr || node->store() == nullptr || shards.empty()
+               ? nullptr
+               : node->store()->find(shards.front());
+  }
+
+  void ask(const Design& design, codec::Operation operation,
+           router::CallbackClient::OnResults on_results) {
+    operation.keyspace =
+        world_.shard_inspector().keyspace(design.database).value_or(operation.keyspace);
+    codec::CommandBuilder command;
+    command.add(operation);
+    const std::string leader = world_.leader();
+    world_.machine(leader.empty() ? "n1" : leader).ask(std::move(command), std::move(on_results));
+  }
+
+  void load() {
+    stage_.told.tell("n1", lab::EventKind::input, "load", "a client fills both keyspaces");
+    for (const Design& design : designs_) {
+      for (std::int64_t key = 0; key < keys_; ++key) {
+        ask(design,
+            {.code = codec::OpCode::set, .key = std::to_string(key), .value = lesson_value(key)},
+            [this, &design, key](const auto& results) {
+              if (results.has_value()) {
+                written_.emplace_back(&design, key);
+              }
+            });
+      }
+    }
+  }
+
+  void lose_node() {
+    const auto victim = std::ranges::find_if(world_.names(), [this](const std::string& name) {
+      return replica_of(designs_[0], name) != nullptr && replica_of(designs_[1], name) != nullptr;
+    });
+    if (victim != world_.names().end()) {
+      lost_at_ = world_.now();
+      stage_.crash(*victim);
+    }
+  }
+
+  void plot() {
+    const double seconds = static_cast<double>(world_.now().as_nanoseconds()) / 1e9;
+    for (std::size_t i = 0; i < designs_.size(); ++i) {
+      Design& design = designs_[i];
+      int voters = 0;
+      std::uint64_t bytes = 0;
+      for (const std::string& name : world_.names()) {
+        if (replica::Replica* const replica = replica_of(design, name)) {
+          const auto& members = replica->protocol().configuration().voters;
+          voters += static_cast<int>(
+              std::ranges::count(members, world_.machine(name).node()->id(), &model::Member::id));
+          bytes = std::max(bytes, bytes_on_node(replica->state_machine()));
+        }
+      }
+      voters_.series[i].points.emplace_back(seconds, voters);
+      stored_.series[i].points.emplace_back(seconds, static_cast<double>(bytes) / 1024);
+      if (voters >= 3 && lost_at_.has_value() && !std::exchange(design.is_recovered, true)) {
+        stage_.told.tell(
+            "", lab::EventKind::output, "recovered",
+            fmt::format("{}: three replicas again after {} ms, with a copy of {} KiB", design.name,
+                        (world_.now() - *lost_at_).as_milliseconds(), bytes / 1024));
+      }
+    }
+    stored_.series.back().points.emplace_back(
+        seconds, static_cast<double>(world_.object_store().bytes()) / 1024);
+  }
+
+  // The final reads are not recorded.
+  void judge() {
+    const bool is_whole = !lost_at_ || std::ranges::all_of(designs_, &Design::is_recovered);
+    world_.observer().listen(nullptr);
+    world_.heal_all();
+    std::string wrong;
+    for (const auto& [design, key] : written_) {
+      ask(*design, {.code = codec::OpCode::get, .key = std::to_string(key)},
+          [&wrong, design, key](const base::Result<std::string>& results) {
+            codec::ResultValue value;
+            if (results.has_value() &&
+                !(codec::ResultReader(*results).take(value) && value.bytes == lesson_value(key))) {
+              wrong = fmt::format("{}: key {} has lost its value", design->name, key);
+            }
+          });
+    }
+    world_.run_for(base::Duration::seconds(7));
+    stage_.report_verdict("durable", world_.violation().value_or(wrong));
+    stage_.report_verdict("whole", is_whole ? "" : "a keyspace has fewer than three replicas");
+  }
+
+  const std::int64_t keys_;
+  lab::Record& record_;
+  internal::LessonStage stage_;
+  World& world_ = stage_.world;
+  std::array<Design, 2> designs_{
+      {{.name = "one layer", .database = 17}, {.name = "two layers", .database = 18}}};
+  std::vector<std::pair<const Design*, std::int64_t>> written_;
+  std::optional<base::Instant> lost_at_;
+  lab::Plot voters_{
+      .name = "replicas",
+      .title = "Voting replicas on running nodes",
+      .x_label = "seconds",
+      .y_label = "replicas",
+      .series = {{.name = "one layer", .points = {}}, {.name = "two layers", .points = {}}}};
+  lab::Plot stored_{.name = "stored",
+                    .title = "Data in one replica, and in the object store",
+                    .x_label = "seconds",
+                    .y_label = "KiB",
+                    .series = {{.name = "one layer", .points = {}},
+                               {.name = "two layers", .points = {}},
+                               {.name = "object store", .points = {}}}};
+};
+
+void play_recovery(const lab::Parameters& parameters, lab::WorldOptions options,
+                   lab::Record& record) {
+  RecoveryLesson(parameters, std::move(options), record).play();
+}
+
+void check_recovery(const lab::RunContext& /*context*/, const lab::Record& record,
+                    lab::Judge& judge) {
+  for (const lab::RecordEvent* event : lab::outputs_of(record, "durable")) {
+    judge.violated("durable", {event->id}, event->text);
+  }
+  const auto open = lab::outputs_of(record, "whole");
+  judge.eventually("whole", open.empty(), {},
+                   open.empty() ? "both keyspaces have three replicas" : open.front()->text);
+}
+
+lab::Declaration declare_recovery() {
+  constexpr std::string_view kSource = "design/0054-shared-storage.md";
+  const std::vector<lab::Operation> inputs{
+      {.at = internal::at_ms(2000), .process = "n1", .kind = "load", .fields = {}},
+      {.at = internal::at_ms(5000), .process = "n1", .kind = "lose", .fields = {}}};
+  return {
+      .name = "two_layers",
+      .title = "Recovery with one layer and with two",
+      .family = "the complete database",
+      .summary = "Real nodes replace a lost replica: by a copy, and by opening a shared manifest",
+      .assumptions =
+          {"Four complete Ostraka nodes run in the simulator, with two keyspaces of three "
+           "replicas and the same data.",
+           "The object store replicates its objects itself, and does not fail here."},
+      .steps =
+          {{"With one layer, every replica stores all data of its shard", kSource},
+           {"With two layers, the leader uploads tables and commits their manifest through the "
+            "log; each replica then drops its own rows",
+            kSource},
+           {"A node that stays silent for 1.5 s is declared dead", kSource},
+           {"With one layer, the new replica copies all data from the leader", kSource},
+           {"With two layers, it copies the manifest, and reads tables when it needs them",
+            kSource}},
+      .parameters = {{"data", 16, 1024, 128, "KiB", "size of each keyspace"},
+                     {"copy_rate", 16, 65'536, 64, "KiB/s",
+                      "rate at which a new replica is filled"}},
+      .defaults = {{"delay_min", "0"}, {"delay_max", "1"}, {"time_limit", "14000"}},
+      .properties = {{"durable", lab::PropertyKind::safety,
+                      "Every acknowledged write is readable, and every table in a manifest exists"},
+                     {"whole", lab::PropertyKind::liveness,
+                      "At the end both keyspaces have three replicas"}},
+      .scenarios = {{.name = "lost_node",
+                     .title = "A node with both keyspaces is lost: the shared one recovers first",
+                     .inputs = inputs},
+                    {.name = "more_data",
+                     .title = "With three times the data, only the copy takes longer",
+                     .set = {{"data", "384"}, {"time_limit", "18000"}},
+                     .inputs = inputs}},
+      .validate = internal::validate_for_nodes,
+      .make = [](const lab::RunContext&) { return internal::cast_of_nodes(4); },
+      .check = check_recovery,
+  };
+}
+
+}  // namespace
+
+const lab::Entry& recovery_lesson() {
+  static const lab::Declaration kDeclaration = declare_recovery();
+  static const lab::Entry kEntry{
+      .declaration = &kDeclaration, .page = recovery_lesson_page(), .play = play_recovery};
+  return kEntry;
+}
+
+}  // namespace ostraka::sim

@@ -1,0 +1,167 @@
+#include "sim/shared_storage/simulated_store.h"
+
+#include "kv/shared_storage.h"
+#include "model/shard_id_ranges.h"
+#include "sim/operator.h"
+#include "sim/world.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <memory>
+#include <utility>
+
+namespace ostraka::sim {
+namespace {
+
+constexpr base::Duration kTableCheckInterval = base::Duration::milliseconds(20);
+
+void add_object_keys(const tables::Manifest& manifest, std::set<std::string>& keys) {
+  for (const tables::Run& run : manifest.runs) {
+    for (const tables::TableRef& ref : run) {
+      keys.insert(manifest.location.folder + name_of(ref.table));
+    }
+  }
+}
+
+}  // namespace
+
+class SimulatedStore::Connection final : public port::ObjectStore {
+ public:
+  Connection(SimulatedStore& store, std::string machine)
+      : store_(store), machine_(std::move(machine)) {}
+
+  base::Status put(const std::string& key, base::ByteView data, port::PutMode mode) override {
+    return admit(Request::put) ? store_.objects_.put(key, data, mode) : unreachable();
+  }
+  base::Result<std::string> get(const std::string& key, std::uint64_t offset,
+                                std::size_t length) override {
+    return admit(Request::get) ? store_.objects_.get(key, offset, length) : unreachable();
+  }
+  base::Result<port::ObjectPage> list(const std::string& prefix,
+                                      const std::string& token) override {
+    return admit(Request::list) ? store_.objects_.list(prefix, token) : unreachable();
+  }
+  base::Status remove(const std::string& key) override {
+    return admit(Request::remove) ? store_.objects_.remove(key) : unreachable();
+  }
+  [[nodiscard]] std::string url() const override { return store_.objects_.url(); }
+
+ private:
+  bool admit(Request request) { return store_.admit(machine_, request); }
+  static std::unexpected<base::Error> unreachable() {
+    return base::fail(base::ErrorCode::deadline_exceeded, "the store cannot be reached");
+  }
+
+  SimulatedStore& store_;
+  const std::string machine_;
+};
+
+SimulatedStore::SimulatedStore(World& world) : world_(world), objects_(world.options().seed) {}
+
+tables::OpenStore SimulatedStore::opener_for(std::string machine) {
+  return [this, name = std::move(machine)](const std::string& /*url*/) {
+    return std::make_shared<Connection>(*this, name);
+  };
+}
+
+void SimulatedStore::add_to_cluster() {
+  const auto is_answered = std::make_shared<bool>(false);
+  world_.admin_operator().insist(
+      "store/add", fmt::format(R"({{"name":"{}","url":"s3://simulated"}})", kSimulatedStore),
+      [this, is_answered](const Operator::Answer& answer) {
+        *is_answered = true;
+        is_added_ = answer.status == 200;
+      });
+  const base::Instant limit = world_.now() + base::Duration::seconds(20);
+  while (!*is_answered && !world_.violation() && world_.now() < limit) {
+    world_.run_for(base::Duration::milliseconds(10));
+  }
+  is_added_ ? check_tables_exist() : world_.fail("the store was not added");
+}
+
+bool SimulatedStore::admit(const std::string& machine, Request request) {
+  constexpr std::array kMarks{"table_read", "table_uploaded", "tables_listed", "table_collected"};
+  if (cut_off_.contains("") || cut_off_.contains(machine)) {
+    world_.mark("store_unreachable");
+    return false;
+  }
+  world_.mark(kMarks.at(std::to_underlying(request)));
+  if (crash_.has_value() && crash_->request == request) {
+    world_.after_events(machine, std::exchange(crash_, std::nullopt)->events, [this, machine] {
+      world_.mark("crash_at_store_request");
+      world_.crash(machine, CrashKind::power);
+      world_.scheduler().schedule(world_.now() + base::Duration::milliseconds(300),
+                                  sim_ports::OwnerId{}, [this, machine] { world_.start(machine); });
+    });
+  }
+  return true;
+}
+
+void SimulatedStore::end_faults() {
+  cut_off_.clear();
+  crash_.reset();
+  objects_.faults() = {};
+}
+
+// A replica that is no longer assigned, or whose keyspace was dropped, may lose its tables.
+std::optional<std::set<std::string>> SimulatedStore::needed_objects() {
+  const std::string leader = world_.leader();
+  if (leader.empty()) {
+    return std::nullopt;
+  }
+  std::set<std::string> keys;
+  for (const model::ShardRecord& shard :
+       world_.machine(leader).node()->router()->map().directory().shards) {
+    for (const model::ReplicaNode& assigned : shard.replica_nodes) {
+      node::Node* const node = model::has_shared_storage(shard.id) && !shard.merged
+                                   ? world_.machine(assigned.node).node()
+                                   : nullptr;
+      replica::Replica* const replica =
+          node == nullptr || node->store() == nullptr ? nullptr : node->store()->find(shard.id);
+      if (replica != nullptr) {
+        add_object_keys(replica->state_machine().shared_storage()->manifest(), keys);
+      }
+    }
+  }
+  return keys;
+}
+
+void SimulatedStore::check_tables_exist() {
+  for (const std::string& key : needed_objects().value_or(std::set<std::string>())) {
+    if (!objects_.objects().contains(key)) {
+      world_.fail("I-O1: a manifest refers to " + key + ", which is not in the store");
+      return;
+    }
+  }
+  world_.scheduler().schedule(world_.now() + kTableCheckInterval, sim_ports::OwnerId{},
+                              [this] { check_tables_exist(); });
+}
+
+void SimulatedStore::await_collection() {
+  const base::Instant limit = world_.now() + base::Duration::seconds(60);
+  while (is_added_ && !world_.violation()) {
+    const std::set<std::string> needed = needed_objects().value_or(std::set<std::string>());
+    const auto unused = std::ranges::find_if(objects_.objects(), [&needed](const auto& object) {
+      return object.first.ends_with(".table") && !needed.contains(object.first);
+    });
+    if (unused == objects_.objects().end()) {
+      return;
+    }
+    if (world_.now() >= limit) {
+      world_.fail("I-O2: no manifest refers to " + unused->first + ", but it is not deleted");
+    }
+    world_.run_for(base::Duration::milliseconds(500));
+  }
+}
+
+std::uint64_t SimulatedStore::bytes() {
+  std::uint64_t sum = 0;
+  for (const auto& [key, data] : objects_.objects()) {
+    sum += data.size();
+  }
+  return sum;
+}
+
+}  // namespace ostraka::sim

@@ -1,0 +1,66 @@
+// The object store of a simulated cluster, its faults, and the invariants of shared storage.
+//
+// Threads: one. Ownership: the world owns it.
+#pragma once
+
+#include "base/time.h"
+#include "sim_ports/sim_object_store.h"
+#include "tables/store_client.h"
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+
+namespace ostraka::sim {
+
+class World;
+
+// Keyspaces with `storage=shared` name it with `store=cold`.
+inline constexpr const char* kSimulatedStore = "cold";
+
+class SimulatedStore {
+ public:
+  enum class Request : std::uint8_t { get, put, list, remove };
+
+  explicit SimulatedStore(World& world);
+
+  // Adds the store to the running cluster, and starts to check I-O1.
+  void add_to_cluster();
+  [[nodiscard]] tables::OpenStore opener_for(std::string machine);
+
+  // Requests of this machine fail; of all machines if the name is empty.
+  void begin_outage(const std::string& machine) { cut_off_.insert(machine); }
+  void set_errors_per_thousand(std::uint64_t share) {
+    objects_.faults().errors_per_thousand = share;
+  }
+  // The next machine that sends this request loses power after `events` more of its events. The
+  // first event is the request itself.
+  void crash_after(Request request, std::uint64_t events) { crash_ = {request, events}; }
+  void end_faults();
+
+  // I-O2: runs until the store has only the tables that the leaders refer to, or fails the run.
+  void await_collection();
+  [[nodiscard]] std::uint64_t bytes();
+
+ private:
+  class Connection;
+  struct Crash {
+    Request request = Request::put;
+    std::uint64_t events = 0;
+  };
+
+  // Returns false if the request does not reach the store.
+  [[nodiscard]] bool admit(const std::string& machine, Request request);
+  // The object keys of the tables of all assigned replicas. None while no node leads.
+  [[nodiscard]] std::optional<std::set<std::string>> needed_objects();
+  void check_tables_exist();
+
+  World& world_;
+  sim_ports::SimObjectStore objects_;
+  std::set<std::string> cut_off_;
+  std::optional<Crash> crash_;
+  bool is_added_ = false;
+};
+
+}  // namespace ostraka::sim

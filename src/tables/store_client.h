@@ -1,0 +1,71 @@
+// A node's connection to one object store. It counts the requests and remembers an outage.
+//
+// After a failed read, reads fail at once until probe() succeeds. Otherwise the requests to a store
+// that hangs would occupy every fetch thread, and each client would wait for its own timeout.
+//
+// Errors: store_unavailable; object_damaged for an object that is missing or too short.
+// Threads: any. All methods that send a request block.
+#pragma once
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "port/object_store.h"
+#include "tables/manifest.h"
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace ostraka::tables {
+
+// Returns the store with this URL, using the node's credentials. Sends no request.
+using OpenStore =
+    std::function<base::Result<std::shared_ptr<port::ObjectStore>>(const std::string& url)>;
+
+// The counts are since the start of the process.
+struct StoreStatus {
+  std::uint64_t gets = 0;
+  std::uint64_t puts = 0;
+  std::uint64_t lists = 0;
+  std::uint64_t deletes = 0;
+  std::uint64_t failures = 0;
+  std::uint64_t read_bytes = 0;
+  std::uint64_t written_bytes = 0;
+  std::optional<base::Error> read_error = {};   // set while reads fail at once
+  std::optional<base::Error> write_error = {};  // of the latest upload
+};
+
+class StoreClient {
+ public:
+  StoreClient(std::string url, OpenStore open) : url_(std::move(url)), open_(std::move(open)) {}
+
+  [[nodiscard]] base::Result<std::string> get(const std::string& key, const BlockHandle& part);
+  [[nodiscard]] base::Status put(const std::string& key, base::ByteView data);
+  [[nodiscard]] base::Result<port::ObjectPage> list(const std::string& prefix,
+                                                    const std::string& token);
+  [[nodiscard]] base::Status remove(const std::string& key);
+  // Reads a byte of the object even during an outage, which any answer of the store ends.
+  [[nodiscard]] base::Status probe(const std::string& key);
+  // Makes requests in progress fail soon, so that the process can exit.
+  void abort();
+  [[nodiscard]] StoreStatus status() const;
+
+ private:
+  // Counts the request. Opening is repeated after an error, such as missing credentials.
+  template <typename Request>
+  [[nodiscard]] auto send(std::uint64_t StoreStatus::* count, Request request);
+  [[nodiscard]] base::Result<std::shared_ptr<port::ObjectStore>> open();
+  [[nodiscard]] base::Result<std::string> send_get(const std::string& key, const BlockHandle& part);
+
+  const std::string url_;
+  const OpenStore open_;
+  mutable std::mutex mutex_;  // never held during a request
+  std::shared_ptr<port::ObjectStore> store_;
+  StoreStatus status_;
+};
+
+}  // namespace ostraka::tables
