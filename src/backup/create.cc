@@ -72,6 +72,8 @@ class BackupRun {
       done = begin();
     }
     OSTRAKA_TRY(done);
+    // If this fails, the lease that begin() took still covers the next point, but ends earlier.
+    static_cast<void>(retain_for_next(point_.timestamp));
     source_.release_holds(point_.timestamp, holds_of(point_.parts));
     return std::move(point_);
   }
@@ -108,13 +110,16 @@ class BackupRun {
       return {};
     }
     OSTRAKA_ASSIGN(chain_, folder_.chain(folder_.latest()));
-    if (chain_.size() >= kChainMax) {
+    if (options_.full_every_ms > 0 &&
+        watcher_.now_ms() - chain_.back().timestamp / codec::kTimestampsPerMs >=
+            options_.full_every_ms) {
+      chain_.clear();
+    } else if (chain_.size() >= kChainMax && options_.continuous_ms > 0) {
+      // Its points are minutes apart, so it would otherwise store all data many times a day.
+      chain_.erase(chain_.begin(), chain_.end() - 1);
+    } else if (chain_.size() >= kChainMax) {
       watcher_.report(fmt::format("the chain already has {} restore points: creating a full backup",
                                   kChainMax));
-      chain_.clear();
-    } else if (options_.full_every_ms > 0 &&
-               watcher_.now_ms() - chain_.back().timestamp / codec::kTimestampsPerMs >=
-                   options_.full_every_ms) {
       chain_.clear();
     }
     return {};
@@ -184,6 +189,37 @@ class BackupRun {
     return parts;
   }
 
+  // Otherwise old versions exist only for other readers. With --keyspace, those of the meta shard
+  // would bring databases 0 to 15 into the backup.
+  [[nodiscard]] bool has_old_versions(const Part& part) const {
+    return part.keyspace.history_ms != 0 ||
+           (options_.continuous_ms > 0 &&
+            (selected_.empty() || part.keyspace.id != kMetaShardPart));
+  }
+
+  base::Status retain_for_next(codec::Timestamp from) {
+    std::vector<RetentionHold> holds;
+    for (const Part& part : with_timestamps(point_.parts)) {
+      if (options_.continuous_ms > 0 && has_old_versions(part)) {
+        holds.push_back({part.keyspace.id, from});
+      }
+    }
+    return holds.empty() ? base::Status() : source_.retain_for_next(holds);
+  }
+
+  void report_gaps(const Manifest& before) {
+    for (const Part& part : with_timestamps(point_.parts)) {
+      if (has_old_versions(part) && part.since > before.timestamp &&
+          before.find(part.keyspace.id) != nullptr) {
+        watcher_.report(fmt::format(
+            "warning: {} cannot be restored to a time between {} and {}, because the cluster did "
+            "not retain those versions",
+            name_of(part.keyspace), format_timestamp(before.timestamp),
+            format_timestamp(part.since)));
+      }
+    }
+  }
+
   base::Status begin() {
     point_ = empty_point();
     const Manifest* const before =
@@ -195,8 +231,7 @@ class BackupRun {
     std::vector<RetentionHold> holds;
     holds.reserve(listed.size());
     for (const Part& part : with_timestamps(listed)) {
-      // Without a history policy, old versions exist only for other readers and are not backed up.
-      holds.push_back({part.keyspace.id, part.keyspace.history_ms == 0 ? 0 : from});
+      holds.push_back({part.keyspace.id, has_old_versions(part) ? from : 0});
     }
     OSTRAKA_ASSIGN(const auto fixed, source_.choose_timestamps(holds));
     point_.timestamp = fixed.front().timestamp;
@@ -214,6 +249,13 @@ class BackupRun {
                                   : point_.timestamp;
     }
     OSTRAKA_TRY(renew());
+    if (options_.continuous_ms > 0 && before != nullptr) {
+      report_gaps(*before);
+    }
+    // Already now, because renew() lets go of each finished part. It reaches back in case this
+    // attempt fails, but only for one period, so that repeated failures cannot fill the disks.
+    OSTRAKA_TRY(retain_for_next(
+        std::max(from, point_.timestamp - (options_.continuous_ms * codec::kTimestampsPerMs))));
     OSTRAKA_TRY(files_.make_directory(point_path(point_.number)));
     OSTRAKA_TRY(files_.sync_directory("."));
     OSTRAKA_TRY(save());

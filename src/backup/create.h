@@ -6,6 +6,8 @@
 // changed keys, it reads only their rows (read_plan.h). Leaderless keyspaces have no snapshots;
 // they are read last, from all members. See docs/design/0019.
 //
+// A continuous backup leaves a second lease behind, so that the next one finds every version since.
+//
 // Invariant: a restore point that has a manifest is complete and never changes. The manifest is
 // written last, after every file that it lists is durable.
 //
@@ -62,6 +64,9 @@ class Source {
       codec::Timestamp timestamp, std::span<const RetentionHold> holds) = 0;
   // Ends the lease. If that fails, the lease expires.
   virtual void release_holds(codec::Timestamp timestamp, std::span<const RetentionHold> holds) = 0;
+  // Replaces the lease that retains history for this directory's next restore point. It lasts for
+  // CreateOptions::continuous_ms.
+  [[nodiscard]] virtual base::Status retain_for_next(std::span<const RetentionHold> holds) = 0;
   // The next page of the part's rows, in the format of codec::read_mvcc_rows(). `selection` is
   // an encoded codec::RowSelection, or empty for all rows.
   [[nodiscard]] virtual base::Result<std::string> rows(const Part& part, codec::Timestamp timestamp,
@@ -104,6 +109,9 @@ struct CreateOptions {
   std::uint64_t file_bytes = std::uint64_t{64} << 20;
   std::int64_t lease_ms = 600'000;  // must equal the lease that the source requests
   std::int64_t full_every_ms = 0;   // a full backup if the chain's is older; 0: no such rule
+  // The cluster retains all versions for this long, so that the next point covers the whole
+  // interval in between. 0: only keyspaces with a history policy have old versions.
+  std::int64_t continuous_ms = 0;
   std::vector<std::string> keyspaces = {};  // the names of the only keyspaces; empty: everything
   // Keeps the files of an interrupted attempt until the point is finished, so that no name is used
   // twice. An object store needs this, because a writer that has lost the lock may still delete.

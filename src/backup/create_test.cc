@@ -15,9 +15,11 @@
 namespace ostraka::backup::points_test {
 namespace {
 
+using ::testing::Contains;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
+using ::testing::Not;
 
 TEST_F(Points, LeaderlessKeyspacesComeLastWithoutALeaseAndNameWhoWasEverAbsent) {
   const model::KeyspaceId later(kOrders.value() + 1);
@@ -75,6 +77,43 @@ TEST_F(Points, AChainHasAnEnd) {
     ASSERT_EQ(make()->base, i);
   }
   EXPECT_EQ(make()->base, 0U);
+}
+
+TEST_F(Points, AContinuousChainStartsAgainFromItsFullBackup) {
+  options_.continuous_ms = 600'000;
+  change(20);
+  for (std::size_t i = 0; i < kChainMax; ++i) {
+    ASSERT_EQ(make()->base, i);
+    change(i == 50 ? 20 : 0);
+  }
+  const Manifest next = make().value();
+  EXPECT_EQ(next.base, 1U);
+  EXPECT_EQ(next.parts.back().since, folder().points.at(kChainMax).timestamp);
+  expect_point(next.number);
+  EXPECT_EQ(make()->base, next.number);
+}
+
+TEST_F(Points, AContinuousBackupRetainsVersionsForTheNextOneAndReportsAGap) {
+  options_.continuous_ms = 90'000;
+  const codec::Timestamp first = make()->timestamp;
+  EXPECT_EQ(cluster_.retained, (std::map{std::pair(kMetaShardPart, first), {kOrders, first}}));
+
+  // Failed attempts keep the versions since the last point, but for one period at most.
+  options_.lease_ms = 1;
+  for (const codec::Timestamp retained : {first, first + 30'000'000}) {
+    cluster_.clock_ms += 10;
+    cluster_.breaks_at = cluster_.answers + 1;
+    ASSERT_FALSE(make().has_value());
+    EXPECT_EQ(cluster_.retained.at(kOrders), retained);
+  }
+  EXPECT_THAT(cluster_.lines, Not(Contains(HasSubstr("cannot be restored"))));
+
+  cluster_.clock_ms += 10;
+  cluster_.since = first + 30'000'000;
+  const Manifest second = make().value();
+  EXPECT_EQ(second.parts.back().since, cluster_.since);
+  EXPECT_EQ(cluster_.retained.at(kOrders), second.timestamp);
+  EXPECT_THAT(cluster_.lines, Contains(HasSubstr("(database 17) cannot be restored to a time")));
 }
 
 TEST_F(Points, AFullBackupFollowsWhenTheLastOneIsOldEnough) {

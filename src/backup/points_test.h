@@ -66,6 +66,12 @@ class MapCluster final : public Source, public ProgressListener {
   void release_holds(codec::Timestamp of, std::span<const RetentionHold> /*holds*/) override {
     given_back = of;
   }
+  base::Status retain_for_next(std::span<const RetentionHold> holds) override {
+    for (const RetentionHold& hold : holds) {
+      retained[hold.keyspace] = hold.from;
+    }
+    return {};
+  }
   // The cursor is the kind and the next key.
   base::Result<std::string> rows(const Part& part, codec::Timestamp at, const Checkpoint& place,
                                  const std::string& /*selection*/) override {
@@ -125,6 +131,7 @@ class MapCluster final : public Source, public ProgressListener {
   base::ErrorCode break_code = base::ErrorCode::connection_refused;
   int renewals = 0;
   std::set<model::KeyspaceId> held;
+  std::map<model::KeyspaceId, codec::Timestamp> retained;  // for the next point
   std::vector<std::string> absent;
   codec::Timestamp given_back = 0;
   std::int64_t clock_ms = 0;

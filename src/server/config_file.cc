@@ -172,6 +172,7 @@ void visit_flags(Visitor& table, Flags& out) {
   table.text("backup-every", out.backup_every);
   table.text("backup-full-every", out.backup_full_every);
   table.text("backup-keep", out.backup_keep);
+  table.text("backup-continuous", out.backup_continuous);
   table.number("backup-rate-mb", out.backup_rate_mb);
   table.text("backup-user", out.backup_user);
   table.text("backup-password-file", out.backup_password_file);

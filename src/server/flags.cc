@@ -355,6 +355,7 @@ void merge_store_flags(const Flags& given, Flags& out) {
   take(out.backup_every, given.backup_every);
   take(out.backup_full_every, given.backup_full_every);
   take(out.backup_keep, given.backup_keep);
+  take(out.backup_continuous, given.backup_continuous);
   take(out.backup_rate_mb, given.backup_rate_mb);
   take(out.backup_user, given.backup_user);
   take(out.backup_password_file, given.backup_password_file);

@@ -72,6 +72,7 @@ struct Flags {
   std::optional<std::string> backup_every = {};
   std::optional<std::string> backup_full_every = {};
   std::optional<std::string> backup_keep = {};
+  std::optional<std::string> backup_continuous = {};
   std::optional<std::int64_t> backup_rate_mb = {};
   std::optional<std::string> backup_user = {};
   std::optional<std::string> backup_password_file = {};
@@ -126,6 +127,7 @@ struct BackupSettings {
   std::optional<base::Duration> every = {};  // absent: no schedule, and none of the following
   std::optional<base::Duration> full_every = {};
   std::optional<base::Duration> keep = {};
+  std::optional<base::Duration> continuous = {};
   std::optional<std::int64_t> rate_mb = {};
   Login login = {};  // without one, the node's own password applies
 };

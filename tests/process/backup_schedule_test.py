@@ -5,8 +5,9 @@ import os
 import pathlib
 import sys
 import tempfile
+import time
 
-from backups import ask, restore, running
+from backups import ask, create_keyspace, empty, enable_changes, restore, running
 from harness import Cluster, Redis, wait_until
 from program import USAGE, begin, end, order, run
 
@@ -52,6 +53,46 @@ def check_failover_and_retention(folder):
         assert "last_backup" not in cluster.nodes[0].status()
 
 
+def check_continuous_archive(folder):
+    """Without --history, any time between two backups can be restored, also across a failover."""
+    flags = ("--backup-dir", folder, "--backup-every", "2s", "--backup-continuous", "1h")
+    changes = [[("SET", "k", 1), ("HSET", "h", *range(2000))],
+               [("INCR", "k"), ("HDEL", "h", 0)],
+               [("FLUSHDB",), ("SET", "k", 3)]]
+    expected = [[b"1", 1000], [b"2", 999], [b"3", 0]]
+    with running(3, flags) as cluster:
+        leader = cluster.wait_for_leader()
+        node = next(each for each in cluster.nodes if each is not leader)
+        create_keyspace(cluster, "orders", 17, "--shards", 2)
+        enable_changes(node, "orders")
+        wait_for_new_backup(node)
+        times = []
+        for commands in changes:
+            ask(node, 0, *commands)
+            ask(node, 17, *commands)
+            times.append(moment_after_writes())
+            if leader.is_running():
+                leader.kill()
+                wait_until(lambda: all(shard["leader"] not in (None, leader.name)
+                                       for shard in node.listed("shards")), "new leaders")
+                ask(node, 0, ("SET", "ready", 1))
+        wait_for_new_backup(node)
+    with running(1) as cluster:
+        node = cluster.nodes[0]
+        for at_ms, state in zip(times, expected):
+            end(restore(folder, node, "--at", at_ms, "--db", "0,17"))
+            for database in (0, 17):
+                assert ask(node, database, ("GET", "k"), ("HLEN", "h")) == state, (database, state)
+            empty(node, 0, 17)
+
+
+def moment_after_writes():
+    """A millisecond that is later than all earlier writes, and earlier than all later ones."""
+    at_ms = time.time_ns() // 1_000_000 + 2
+    wait_until(lambda: time.time_ns() // 1_000_000 > at_ms + 1, "the clock advances")
+    return at_ms
+
+
 def check_password_and_failures(top):
     password, folder = pathlib.Path(top, "password"), pathlib.Path(top, "volume/backups")
     password.write_text("secret\n")
@@ -87,6 +128,8 @@ def check_backup_ends_with_its_node(folder):
 def check_wrong_flags(top):
     for flags, said in ((("--backup-every", "1h"), "requires --backup-dir"),
                         (("--backup-dir", top, "--backup-every", "60"), "a duration"),
+                        (("--backup-dir", top, "--backup-every", "1h", "--backup-continuous", "1m"),
+                         "longer than --backup-every"),
                         (("--backup-dir", top, "--backup-keep", "7d"), "require --backup-every"),
                         (("--backup-dir", top, "--backup-every", "1h", "--backup-user", "u"),
                          "together")):
@@ -97,6 +140,7 @@ def main():
     with tempfile.TemporaryDirectory() as top:
         check_wrong_flags(top)
         check_failover_and_retention(f"{top}/shared")
+        check_continuous_archive(f"{top}/continuous")
         check_password_and_failures(top)
         check_backup_ends_with_its_node(f"{top}/killed")
     print("ok")

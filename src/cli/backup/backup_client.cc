@@ -1,5 +1,6 @@
 #include "cli/backup/backup_client.h"
 
+#include "base/hash.h"
 #include "cli/commands.h"
 #include "cli/flags/redis_flags.h"
 
@@ -157,6 +158,15 @@ base::Result<std::vector<codec::SnapshotTimestamp>> BackupClient::renew(
 void BackupClient::release_holds(codec::Timestamp timestamp,
                                  std::span<const backup::RetentionHold> holds) {
   static_cast<void>(hold({kBackupCommand, "RENEW", std::to_string(timestamp), "0"}, holds));
+}
+
+base::Status BackupClient::retain_for_next(std::span<const backup::RetentionHold> holds) {
+  // The other leases are named by timestamps, which are all above this range.
+  const std::uint64_t owner = (base::hash64(options_.location) >> 16U) + 1;
+  OSTRAKA_TRY(
+      hold({kBackupCommand, "RENEW", std::to_string(owner), std::to_string(options_.continuous_ms)},
+           holds));
+  return {};
 }
 
 base::Result<std::string> BackupClient::rows(const backup::Part& part, codec::Timestamp timestamp,

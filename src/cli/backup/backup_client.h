@@ -22,6 +22,8 @@ class BackupClient final : public backup::Source {
   struct Options {
     std::chrono::seconds wait_timeout{60};
     std::int64_t lease_ms = 0;
+    std::int64_t continuous_ms = 0;
+    std::string location = {};       // identifies the lease of a continuous backup
     bool allows_clock_skew = false;  // choose a timestamp however far it is ahead of a shard
     bool skips_absent = false;       // read leaderless keyspaces from reachable members only
   };
@@ -45,6 +47,7 @@ class BackupClient final : public backup::Source {
       codec::Timestamp timestamp, std::span<const backup::RetentionHold> holds) override;
   void release_holds(codec::Timestamp timestamp,
                      std::span<const backup::RetentionHold> holds) override;
+  [[nodiscard]] base::Status retain_for_next(std::span<const backup::RetentionHold> holds) override;
   [[nodiscard]] base::Result<std::string> rows(const backup::Part& part, codec::Timestamp timestamp,
                                                const backup::Checkpoint& place,
                                                const std::string& selection) override;

@@ -20,6 +20,7 @@ namespace ostraka::cli {
 namespace {
 
 constexpr double kBytesOfMb = 1 << 20;
+constexpr std::int64_t kContinuousMsMax = std::int64_t{24} * 3600 * 1000;  // the longest lease
 
 // A backup that a node has started must not outlive that node. It would hold the lock while it
 // waits for the node's return, and keep the next leader from resuming. False if it is too late.
@@ -77,7 +78,10 @@ void BackupCreation::declare(CLI::App& app) {
   app.add_flag("--full", options_.is_full, "Create a full backup instead of an incremental backup");
   add_period_option(app, "--full-every", options_.full_every_ms,
                     "Create a full backup if the last one is older than this (default: as --keep; "
-                    "at least every hundredth backup is full)");
+                    "without --continuous, at least every hundredth backup is full)");
+  add_period_option(app, "--continuous", options_.continuous_ms,
+                    "Make the cluster retain all changes for this long (at most 24h), so that the "
+                    "next backup can be restored to any time since this one");
   app.add_option("--keyspace", options_.keyspaces, "Back up only these keyspaces")
       ->delimiter(',')
       ->allow_extra_args(false);
@@ -126,6 +130,10 @@ int BackupCreation::run() {
     print_error("the node that started this backup has ended");
     return kExitFailed;
   }
+  if (options_.continuous_ms > kContinuousMsMax) {
+    print_error("--continuous must be at most 24h");
+    return kExitUsage;
+  }
   if (const int code = location_.load_keys(); code != kExitOk) {
     return code;
   }
@@ -143,6 +151,8 @@ int BackupCreation::run() {
   BackupClient client(server_.server(),
                       {.wait_timeout = std::chrono::seconds(timeout_seconds_),
                        .lease_ms = options_.lease_ms,
+                       .continuous_ms = options_.continuous_ms,
+                       .location = location_.text(),
                        .allows_clock_skew = allows_clock_skew_,
                        .skips_absent = skips_absent_},
                       progress_);

@@ -174,6 +174,9 @@ class ServerCommand final : public Command {
     app.add_option("--backup-keep", flags_.backup_keep,
                    "Period that scheduled backups must cover, such as 7d; older restore points are "
                    "deleted (default: all are kept)");
+    app.add_option("--backup-continuous", flags_.backup_continuous,
+                   "Archive every change, for point-in-time restore. The nodes retain changes for "
+                   "this long, such as 6h, while backups fail (default: off)");
     app.add_option("--backup-full-every", flags_.backup_full_every,
                    "Interval of full backups in the schedule (default: as --backup-keep)");
     app.add_option("--backup-rate-mb", flags_.backup_rate_mb,

@@ -20,6 +20,7 @@ base::Status resolve_backups(const Flags& flags, Settings& out) {
   for (const auto& [flag, text, value] :
        {std::tuple{"backup-every", &flags.backup_every, &backups.every},
         {"backup-full-every", &flags.backup_full_every, &backups.full_every},
+        {"backup-continuous", &flags.backup_continuous, &backups.continuous},
         {"backup-keep", &flags.backup_keep, &backups.keep}}) {
     *value = text->and_then([](const std::string& given) { return codec::parse_span(given); });
     if (text->has_value() && value->value_or(base::Duration()) < base::Duration::seconds(1)) {
@@ -31,8 +32,12 @@ base::Status resolve_backups(const Flags& flags, Settings& out) {
   }
   if (!flags.backup_every.has_value() &&
       (flags.backup_full_every || flags.backup_keep || flags.backup_rate_mb || flags.backup_user ||
-       flags.backup_password_file)) {
+       flags.backup_password_file || flags.backup_continuous)) {
     return refuse("all --backup-… flags but --backup-dir require --backup-every");
+  }
+  if (backups.continuous.has_value() && (backups.continuous <= backups.every ||
+                                         backups.continuous > base::Duration::seconds(86'400))) {
+    return refuse("--backup-continuous must be longer than --backup-every, and at most 24h");
   }
   if (flags.backup_user == "" || flags.backup_password_file == "" ||
       flags.backup_user.has_value() != flags.backup_password_file.has_value()) {

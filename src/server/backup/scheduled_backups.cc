@@ -21,6 +21,9 @@ std::vector<std::string> flags_of_schedule(const Settings& settings) {
   if (backups.full_every.has_value()) {
     flags.insert(flags.end(), {"--full-every", codec::span_text(*backups.full_every)});
   }
+  if (backups.continuous.has_value()) {
+    flags.insert(flags.end(), {"--continuous", codec::span_text(*backups.continuous)});
+  }
   if (backups.rate_mb.has_value()) {
     flags.insert(flags.end(), {"--rate-mb", std::to_string(*backups.rate_mb)});
   }
