@@ -371,6 +371,7 @@ ostraka_module(
     state/shard_part_test.cc
     txn/participant_test.cc
     types/stream/stream_test.cc
+    shared/shared_storage_test.cc
     state_machine_test.cc
     test_world.h
     apply/dry_run_test.cc

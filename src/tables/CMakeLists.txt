@@ -42,4 +42,7 @@ ostraka_module(
     read/layered_iterator.h
     read/run_cursor.h
   DEPS base model port
-  EXTERNAL fmt::fmt)
+  EXTERNAL fmt::fmt lz4::lz4
+  TESTS format/block_test.cc layered_engine_test.cc
+  TEST_DEPS engine_memory sim_ports
+  FUZZ tables_fuzz.cc)

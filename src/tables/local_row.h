@@ -28,11 +28,11 @@ inline void encode_local_row(const LocalRow& row, std::string& out) {
 
 // Errors: corruption.
 [[nodiscard]] inline base::Result<LocalRow> decode_local_row(base::ByteView stored) {
-  constexpr std::size_t kTrailerBytes = 8;
-  if (stored.size() < kTrailerBytes) {
+  constexpr std::size_t kRowTrailerBytes = 8;
+  if (stored.size() < kRowTrailerBytes) {
     return base::fail(base::ErrorCode::corruption, "row of a shard with shared storage");
   }
-  const std::size_t value_bytes = stored.size() - kTrailerBytes;
+  const std::size_t value_bytes = stored.size() - kRowTrailerBytes;
   const std::uint64_t trailer = base::Reader(stored.substr(value_bytes)).u64();
   return LocalRow{.value = stored.substr(0, value_bytes),
                   .version = trailer >> 1U,

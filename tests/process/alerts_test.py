@@ -43,7 +43,8 @@ def insist(cluster, *words):
 
 
 def check_metrics(rules):
-    """Some metrics exist only with a standby, another site, a leaderless keyspace or backups."""
+    """Some metrics exist only with a standby, another site, a leaderless keyspace, a store or
+    backups."""
     missing = {name for expression, _ in rules.values()
                for name in re.findall(r"ostraka_\w+", expression)}
     with Cluster(1) as primary, Cluster(1) as standby, Cluster(1) as eu, Cluster(1) as us:
@@ -60,6 +61,7 @@ def check_metrics(rules):
                    "--replication", "multi-leader", "--sites", "eu,us")
         insist(eu, "keyspace", "create", "likes", "--db", "21", "--replication", "leaderless",
                "--replicas", "1")
+        insist(eu, "store", "add", "cold", f"file://{eu.folder}")
 
         def has_seen_all():
             for node in nodes:

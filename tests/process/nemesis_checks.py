@@ -1,5 +1,6 @@
 """What must hold when the faults of a nemesis run have ended."""
 
+import collections
 import contextlib
 import re
 
@@ -7,6 +8,8 @@ from harness import RedisError
 from keyspace_kinds import HOME, LETTERS, connect
 from nemesis_cluster import GONE, LEAVING, MEMBER, REMOVED, Violation, eventually
 from program import run
+
+TABLES_PER_SHARD_MAX = 6  # one in each run
 
 
 class Checks:
@@ -159,6 +162,18 @@ class Checks:
         for node in self.cluster.members():
             if kept := list(node.folder.glob("quarantine/*")):
                 raise Violation(f"a replica of {node.name} differed from the others: {kept}")
+
+    def check_tables(self):
+        """Unused tables are deleted. The checks of the data have read those that are in use."""
+        store = self.cluster.store
+        self.wait(lambda: not store.tables(), "the store has tables")
+        limit = TABLES_PER_SHARD_MAX * max(
+            collections.Counter(shard["keyspace"] for shard in self.listed("shards")).values())
+        self.wait(lambda: len(store.tables()) > limit and f"{len(store.tables())} tables",
+                  "unused tables are deleted")
+        for node in self.cluster.members():
+            self.wait(lambda n=node: (n.status() or {}).get("store_warning"),
+                      f"{node.name} can read its tables")
 
     def check_no_stray_key(self, client):
         for key, replies in self.clients.forbidden.items():

@@ -13,6 +13,7 @@ import time
 from harness import REACTORS, Cluster, free_ports
 from namespaces import mount_tmpfs, run
 from nemesis_encryption import Encryption
+from nemesis_store import FLAGS as STORE_FLAGS
 from slow_disk import SlowDisk
 
 ZONES = ("east", "west", "north")
@@ -20,7 +21,7 @@ HOSTS = 8
 DISK_MB = 256
 SENTINEL_NAME = "nemesis"
 FLAGS = ("--insecure", "--dead-after", "6", "--sentinel-name", SENTINEL_NAME)
-SCHEDULE = ("--backup-every", "8s", "--backup-keep", "10s")
+SCHEDULE = ("--backup-every", "8s", "--backup-keep", "10s", "--backup-continuous", "30s")
 SLOW_READ = 0.005  # seconds
 REACTOR_CHOICES = (1, 1, 2, 4)  # each node draws its number
 COULD_NOT_START, REFUSED_BY_CLUSTER = 1, 6  # exit codes of the server
@@ -54,6 +55,7 @@ class NemesisCluster(Cluster):
         self.has_slow_disks = has_slow_disks  # and no record cache
         self.encryption = Encryption(self)
         self.s3_url = None  # below which half of the operator's backups go
+        self.store = None  # of the keyspace with shared storage
         self.lock = threading.RLock()
         self.began = time.monotonic()
         self.commands = set()  # command-line tools that are running
@@ -105,6 +107,7 @@ class NemesisCluster(Cluster):
             # Each node has its own key, whose rotation would have to include these backups.
             if not self.encryption.flags(node.folder):
                 node.flags += ["--backup-dir", f"{self.folder}/scheduled-{node.name}", *SCHEDULE]
+            node.flags += STORE_FLAGS if self.store else ()
             if self.has_slow_disks:
                 SlowDisk(node).set_delay(SLOW_READ)
             reactors = REACTORS or random.Random(f"{self.seed} {node.name}").choice(REACTOR_CHOICES)
@@ -126,6 +129,9 @@ class NemesisCluster(Cluster):
         for node in nodes:
             node.wait_until_ready()
         self.wait_for_leader()
+        if self.store:
+            eventually(lambda: self.admin(nodes[0], *self.store.add_command)[0], 120,
+                       "the store is added")
 
     def join(self, through):
         """Returns whether a new node was admitted; under faults it may give up."""

@@ -8,7 +8,7 @@ from harness import wait_until
 from namespaces import resize_tmpfs
 from nemesis_cluster import DISK_MB, HOSTS
 
-FAULTS = ("kill", "pause", "partition", "disk")
+FAULTS = ("kill", "pause", "partition", "disk", "store")
 # Two nodes at once often take the majority away, and then most operations are only refused.
 SECOND_VICTIM = 0.3
 
@@ -76,6 +76,13 @@ class Faults:
                 self.cluster.network.cut(other, node.slot, reset)
         yield
         self.cluster.network.heal()
+
+    @contextlib.contextmanager
+    def store(self, _node, _rng):
+        """No node reaches the object store."""
+        self.cluster.store.set_reachable(False)
+        yield
+        self.cluster.store.set_reachable(True)
 
     @contextlib.contextmanager
     def disk(self, node, rng):

@@ -46,6 +46,10 @@ class Standby:
     def follow(self):
         """Returns the refusal, or None. Repeating the command only updates the addresses."""
         self.check_running()
+        if self.cluster.store and not self.is_paired:
+            code, output = self.cluster.admin(self.node, *self.cluster.store.add_command)
+            if code:
+                return output
         members = ",".join(f"{node.host}:{node.redis}" for node in self.cluster.members())
         code, output = self.cluster.admin(
             self.node, "standby", "follow", "--of", members, "--skip-unsupported", "--no-wait",

@@ -30,6 +30,7 @@ from nemesis_retries import RetryingClient
 from nemesis_sentinel import SentinelClient
 from nemesis_sites import SecondSite
 from nemesis_standby import Standby
+from nemesis_store import NAME as STORE_NAME, Store
 from s3_server import BUCKET, S3Server, weed
 from slow_disk import slow_disk_library
 
@@ -119,6 +120,9 @@ class Run:
         # Released programs lack these flags, so the shared table of keyspaces does not have them.
         newer = {"ranges": ("--engine", "multi-paxos"),
                  "slots": ("--split-tags", "--member-order", "redis")}
+        if self.cluster.store:
+            shared = RANGES if self.cluster.seed % 2 else SLOTS
+            newer[shared.name] += ("--storage", "shared", "--store", STORE_NAME)
         return not self.operator.order(random.Random(0), "keyspace", "create", keyspace.name,
                                        "--db", keyspace.database, *keyspace.flags,
                                        *newer.get(keyspace.name, ()))
@@ -204,6 +208,8 @@ class Run:
                 self.site.check(self.fork())
             self.checks.check_replicas()
             self.check_temporary_keyspaces()
+            if self.cluster.store:
+                self.checks.check_tables()
             if self.standby:
                 self.standby.check(self.fork())
             for replica in self.replicas:
@@ -266,9 +272,13 @@ def parse_options():
                         help="without an etcd keyspace, as for a release that has none")
     parser.add_argument("--no-standby", action="store_true", help="without a standby cluster")
     parser.add_argument("--no-sites", action="store_true", help="without a multi-leader keyspace")
+    parser.add_argument("--no-store", action="store_true",
+                        help="without a keyspace that has shared storage")
     parser.add_argument("--no-redis", dest="has_redis", action="store_false",
                         help="without a redis-server that follows with REPLICAOF")
-    return parser.parse_args()
+    options = parser.parse_args()
+    options.faults = [name for name in options.faults if name != "store" or not options.no_store]
+    return options
 
 
 def passes(network, options, seed):
@@ -276,6 +286,7 @@ def passes(network, options, seed):
     print(f"seed {seed}{', with slow disks' if has_slow_disks else ''}", flush=True)
     try:
         with NemesisCluster(network, not options.no_etcd, seed, has_slow_disks) as cluster:
+            cluster.store = None if options.no_store else Store(cluster.folder)
             run = Run(cluster, options, seed)
             try:
                 with contextlib.ExitStack() as followers:

@@ -18,6 +18,7 @@
 namespace ostraka::kv::testing {
 namespace {
 
+using changes::random_write;
 using mvcc::kInPieces;
 
 // Follows the log of a warm replica on an engine that starts with nothing in memory.
@@ -193,27 +194,6 @@ TEST_F(PrefetchTest, ALongRangeNeedsFewFetches) {
   const int fetches = expect_same_read(command({all}));
   EXPECT_GE(fetches, 3);
   EXPECT_LE(fetches, 8);
-}
-
-std::string random_write(base::Prng& prng, Replica& shard) {
-  const auto some_key = [&prng] { return std::to_string(prng.below(8)); };
-  const auto value_of = [&shard](const std::string& key) {
-    const std::string results =
-        mvcc::results_of(shard, {{.code = OpCode::value_of, .keyspace = kInPieces, .key = key}});
-    codec::ResultValue value;
-    EXPECT_TRUE(codec::ResultReader(results).take(value));
-    return std::string(value.kind == codec::ValueKind::bytes ? value.bytes : base::ByteView());
-  };
-  changes::RandomWrites::Target target{.keyspace = kInPieces,
-                                       .key = some_key(),
-                                       .other_key = some_key(),
-                                       .other_keyspace = kInPieces,
-                                       .other_value = value_of(some_key()),
-                                       .type = static_cast<codec::DataType>(prng.below(6))};
-  if (const std::string value = value_of(target.key); !value.empty()) {
-    target.type = static_cast<codec::DataType>(value.at(1));
-  }
-  return changes::RandomWrites(prng).next(target);
 }
 
 // Reads miss at random, so dry runs and reads are abandoned at every kind of step.

@@ -2,9 +2,12 @@
 
 #include "base/hash.h"
 
+#include <lz4.h>
+
 #include <algorithm>
 #include <bit>
 #include <limits>
+#include <utility>
 
 namespace ostraka::tables {
 namespace {
@@ -12,6 +15,9 @@ namespace {
 constexpr std::uint8_t kTableFormat = 1;
 constexpr std::size_t kChecksumBytes = 8;
 constexpr std::size_t kTrailerBytes = 2 + kChecksumBytes;
+constexpr std::uint8_t kCompressedFlag = 0x80;
+// A larger block is stored as it is. This bounds what a reader allocates for a forged length.
+constexpr std::size_t kCompressedBytesMax = std::size_t{8} << 20;
 // About one false positive in 2,000, each of which costs a request.
 constexpr std::size_t kFilterBitsPerKey = 16;
 constexpr std::size_t kFilterProbes = 8;
@@ -30,12 +36,49 @@ std::uint64_t probed_bit(std::uint64_t hash, std::size_t probe, std::size_t filt
   return (hash + (probe * (std::rotr(hash, 32) | 1U))) % (filter_bytes * 8);
 }
 
+// Replaces the bytes from `offset` on, unless that saves less than an eighth.
+bool compress_tail(std::size_t offset, std::string& table) {
+  const base::ByteView plain = base::ByteView(table).substr(offset);
+  if (plain.size() > kCompressedBytesMax) {
+    return false;
+  }
+  std::string packed(plain.size() - (plain.size() / 8), '\0');
+  packed.resize(static_cast<std::size_t>(LZ4_compress_default(plain.data(), packed.data(),
+                                                              static_cast<int>(plain.size()),
+                                                              static_cast<int>(packed.size()))));
+  if (packed.empty()) {
+    return false;
+  }
+  const std::size_t plain_bytes = plain.size();
+  table.resize(offset);
+  base::Writer out(table);
+  out.varint(plain_bytes);
+  out.raw(packed);
+  return true;
+}
+
+// Empty if `stored` is malformed.
+std::string decompress(base::ByteView stored) {
+  base::Reader in(stored);
+  const std::uint64_t plain_bytes = in.varint();
+  if (!in.ok() || plain_bytes > kCompressedBytesMax || in.remaining() > kCompressedBytesMax) {
+    return {};
+  }
+  const base::ByteView packed = in.raw(in.remaining());
+  std::string plain(plain_bytes, '\0');
+  const int bytes = LZ4_decompress_safe(
+      packed.data(), plain.data(), static_cast<int>(packed.size()), static_cast<int>(plain.size()));
+  return std::cmp_equal(bytes, plain_bytes) ? plain : std::string();
+}
+
 }  // namespace
 
 void seal_block(const BlockId& block, BlockKind kind, std::string& table) {
+  const bool is_compressed = kind == BlockKind::rows && compress_tail(block.offset, table);
   base::Writer out(table);
   out.u8(kTableFormat);
-  out.u8(static_cast<std::uint8_t>(kind));
+  out.u8(
+      static_cast<std::uint8_t>(std::to_underlying(kind) | (is_compressed ? kCompressedFlag : 0)));
   out.u64(checksum_of(block, base::ByteView(table).substr(block.offset)));
 }
 
@@ -57,18 +100,24 @@ base::Result<std::shared_ptr<const Block>> Block::parse(const BlockId& id, Block
     return base::fail(base::ErrorCode::object_damaged, "is too short");
   }
   base::Reader trailer(stored.substr(stored.size() - kTrailerBytes));
-  const bool is_known = trailer.u8() == kTableFormat && trailer.u8() == std::to_underlying(kind);
+  const std::uint8_t format = trailer.u8();
+  const std::uint8_t flagged_kind = trailer.u8();
+  const bool is_compressed = flagged_kind == (std::to_underlying(kind) | kCompressedFlag);
+  const bool is_known =
+      format == kTableFormat && (is_compressed || flagged_kind == std::to_underlying(kind));
   if (base::Reader(stored.substr(stored.size() - kChecksumBytes)).u64() !=
       checksum_of(id, stored.substr(0, stored.size() - kChecksumBytes))) {
     return base::fail(base::ErrorCode::object_damaged, "has a wrong checksum");
   }
   auto block = std::make_shared<Block>();
-  base::Reader in(stored.substr(0, stored.size() - kTrailerBytes));
+  const base::ByteView body = stored.substr(0, stored.size() - kTrailerBytes);
+  const std::string plain = is_compressed ? decompress(body) : std::string();
+  base::Reader in(is_compressed ? base::ByteView(plain) : body);
   if (kind == BlockKind::index) {
     block->filter_ = in.bytes();
   }
   // Shared prefixes could otherwise expand a small block to gigabytes.
-  const std::size_t bytes_max = std::min<std::size_t>(stored.size() + (2 * kBlockBytesMax),
+  const std::size_t bytes_max = std::min<std::size_t>(in.remaining() + (2 * kBlockBytesMax),
                                                       std::numeric_limits<std::uint32_t>::max());
   if (!is_known || !block->read_rows(in, bytes_max) ||
       (kind == BlockKind::index &&

@@ -33,7 +33,7 @@ enum class BlockKind : std::uint8_t { rows = 1, index = 2 };
 // The uncompressed size at which a block of rows must end.
 inline constexpr std::size_t kBlockBytesMax = std::size_t{1} << 20;
 
-// Appends the trailer of the block that begins at `block.offset` of `table`.
+// Compresses the block that begins at `block.offset` of `table`, and appends its trailer.
 void seal_block(const BlockId& block, BlockKind kind, std::string& table);
 // `hashes` are those of base::hash64().
 [[nodiscard]] std::string make_bloom_filter(const std::vector<std::uint64_t>& hashes);

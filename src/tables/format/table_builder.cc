@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace ostraka::tables {
@@ -39,11 +40,13 @@ void TableBuilder::add(const Row& row) {
 }
 
 std::size_t TableBuilder::bytes() const {
-  return table_.bytes.size() + index_.size() + (2 * hashes_.size());
+  return table_.bytes.size() + saved_bytes_ + index_.size() + (2 * hashes_.size());
 }
 
 void TableBuilder::end_block() {
+  const std::size_t unsealed_bytes = table_.bytes.size();
   seal_block({.table = table_.id, .offset = block_offset_}, BlockKind::rows, table_.bytes);
+  saved_bytes_ += unsealed_bytes - std::min(unsealed_bytes, table_.bytes.size());
   const BlockHandle block{.offset = block_offset_, .bytes = table_.bytes.size() - block_offset_};
   table_.blocks.push_back(block);
   std::string handle;

@@ -25,7 +25,7 @@ class TableBuilder {
 
   // Keys must increase.
   void add(const Row& row);
-  // About the size of the finished table.
+  // About the size of the finished table before compression. It never decreases.
   [[nodiscard]] std::size_t bytes() const;
   // Requires a row. The builder is unusable afterwards.
   [[nodiscard]] BuiltTable finish();
@@ -37,6 +37,7 @@ class TableBuilder {
   BuiltTable table_;
   std::size_t block_offset_ = 0;
   std::size_t uncompressed_bytes_ = 0;  // of the open block
+  std::size_t saved_bytes_ = 0;         // by compression
   std::string block_key_;               // its key in the index
   std::string last_key_;
   std::string index_;

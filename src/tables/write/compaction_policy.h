@@ -1,8 +1,7 @@
 // Chooses the runs that a compaction merges. It is size-tiered, as RocksDB's universal compaction.
 //
 // - Space: all runs are merged when the newer ones are as large as the oldest, or when tombstones
-// or
-//   range deletions have made much of it useless. The tables are thus about twice the data at most.
+//   or range deletions have made much of it useless. Tables are thus about twice the data at most.
 // - Reads: above `runs_max` runs, the newest runs of similar size are merged.
 //
 // Threads: pure functions.
