@@ -174,3 +174,19 @@ groups:
         annotations:
           summary: "The scheduled backups of {{ $labels.instance }} keep failing"
           runbook: docs/guides/troubleshooting.md#backups-failing
+
+      - alert: OstrakaStoreDown
+        expr: ostraka_store_up == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use an object store"
+          runbook: docs/guides/troubleshooting.md#object-store-down
+
+      - alert: OstrakaTableDamaged
+        expr: ostraka_tables_damaged > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has found a missing or damaged table"
+          runbook: docs/guides/troubleshooting.md#damaged-table

@@ -412,3 +412,37 @@ tests:
             exp_annotations:
               summary: The scheduled backups of broken keep failing
               runbook: docs/guides/troubleshooting.md#backups-failing
+
+  - name: OstrakaStoreDown
+    interval: 1m
+    input_series:
+      - series: 'ostraka_store_up{job="ostraka", instance="healthy"}'
+        values: 1+0x5
+      - series: 'ostraka_store_up{job="ostraka", instance="broken"}'
+        values: 0+0x5
+    alert_rule_test:
+      - {eval_time: 1m, alertname: OstrakaStoreDown}
+      - eval_time: 3m
+        alertname: OstrakaStoreDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: ostraka, instance: broken}
+            exp_annotations:
+              summary: broken cannot use an object store
+              runbook: docs/guides/troubleshooting.md#object-store-down
+
+  - name: OstrakaTableDamaged
+    interval: 1m
+    input_series:
+      - series: 'ostraka_tables_damaged{job="ostraka", instance="healthy"}'
+        values: 0+0x5
+      - series: 'ostraka_tables_damaged{job="ostraka", instance="broken"}'
+        values: 1+0x5
+    alert_rule_test:
+      - {eval_time: 1m, alertname: OstrakaTableDamaged}
+      - eval_time: 3m
+        alertname: OstrakaTableDamaged
+        exp_alerts:
+          - exp_labels: {severity: critical, job: ostraka, instance: broken}
+            exp_annotations:
+              summary: broken has found a missing or damaged table
+              runbook: docs/guides/troubleshooting.md#damaged-table
