@@ -137,7 +137,7 @@ def large(args: argparse.Namespace, gigabytes: float) -> None:
                  "16", "--cache-mb", "16") as system:
         began = time.monotonic()
         shards.end(shards.begin(system.ports, shards.DATABASE, "--load", "--clients", 16,
-                                "--value-size", VALUE_BYTES, keys=keys))
+                                "--value-size", VALUE_BYTES, "--random-values", keys=keys))
         print(f"  loaded at {megabytes / (time.monotonic() - began):.0f} MB/s", flush=True)
         wait_until_idle(system)
         print(f"  per MB: {requests(system, 'put') / megabytes:.2f} PUT, "

@@ -7,6 +7,7 @@ import re
 from harness import RedisError
 from keyspace_kinds import HOME, LETTERS, connect
 from nemesis_cluster import GONE, LEAVING, MEMBER, REMOVED, Violation, eventually
+from nemesis_store import store_warnings
 from program import run
 
 TABLES_PER_SHARD_MAX = 6  # one in each run
@@ -171,9 +172,7 @@ class Checks:
             collections.Counter(shard["keyspace"] for shard in self.listed("shards")).values())
         self.wait(lambda: len(store.tables()) > limit and f"{len(store.tables())} tables",
                   "unused tables are deleted")
-        for node in self.cluster.members():
-            self.wait(lambda n=node: (n.status() or {}).get("store_warning"),
-                      f"{node.name} can read its tables")
+        self.wait(lambda: store_warnings(self.cluster.members()[0]), "all tables are readable")
 
     def check_no_stray_key(self, client):
         for key, replies in self.clients.forbidden.items():

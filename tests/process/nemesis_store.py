@@ -1,27 +1,35 @@
-"""The object store of a nemesis run: a folder that all nodes reach through one symbolic link."""
+"""The object store of a nemesis run: a folder that a fault replaces with a file."""
 
-import os
+import ctypes
 import pathlib
 
 NAME = "cold"
+AT_FDCWD, RENAME_EXCHANGE = -100, 2
 # Small caches and frequent jobs, so that faults meet cold reads, uploads and deletions.
-FLAGS = ("--store-flush-after", "300ms", "--store-collect-every", "1s", "--store-cache-mb", "1",
-         "--store-memory-mb", "1")
+FLAGS = ("--store-flush-after", "1s", "--store-collect-every", "1s", "--store-cache-mb", "1",
+         "--store-memory-mb", "8")
+
+
+def store_warnings(node):
+    """Of all nodes, as this node knows them."""
+    return " ".join(each.get("store_warning", "") for each in node.status()["nodes"]).strip()
 
 
 class Store:
     def __init__(self, folder):
-        self.objects = pathlib.Path(folder, "objects")
-        self.link = pathlib.Path(folder, "store")
+        self.objects = pathlib.Path(folder, "store")
+        self.other = pathlib.Path(folder, "store.other")
         self.objects.mkdir()
-        self.set_reachable(True)
-        self.add_command = ("store", "add", NAME, f"file://{self.link}", "--allow-plaintext")
+        self.other.touch()
+        self.url = f"file://{self.objects}"
+        self.add_command = ("store", "add", NAME, self.url, "--allow-plaintext")
 
     def set_reachable(self, is_reachable):
-        """Below a file, each request fails with an I/O error and not as a missing object."""
-        replacement = self.link.with_name("store.new")
-        replacement.symlink_to(self.objects if is_reachable else os.devnull)
-        replacement.replace(self.link)
+        """Below a file, each request fails with an I/O error and not as a missing object. The
+        exchange is atomic for the same reason."""
+        if self.objects.is_dir() != is_reachable:
+            assert ctypes.CDLL(None).renameat2(AT_FDCWD, bytes(self.objects), AT_FDCWD,
+                                               bytes(self.other), RENAME_EXCHANGE) == 0
 
     def tables(self):
         return list(self.objects.glob("*/*/*.table"))

@@ -8,15 +8,16 @@ import tempfile
 
 from backups import ask, create, create_keyspace, restore, running
 from harness import RedisError, wait_until
-from nemesis_store import Store
+from nemesis_store import Store, store_warnings
 from program import FAILED, end, order, tool
 from s3_server import BUCKET, MISSING, S3Server, weed
 
 ARCHIVE = 20
-FLAGS = ("--store-flush-after", "200ms", "--store-collect-every", "500ms",
-         "--store-backlog-mb", "4")
+FLAGS = ("--store-flush-after", "1s", "--store-collect-every", "1s",
+         "--store-backlog-mb", "4", "--cache-mb", "0")
 SHARED = ("--storage", "shared", "--store", "cold", "--split-ops", 0, "--split-bytes", 0)
-VALUES = {f"key{i:04}": random.Random(i).randbytes(2000) for i in range(1000)}
+VALUES = {f"key{i:04}": random.Random(i).randbytes(1500) for i in range(1000)}
+DATA_BYTES = sum(map(len, VALUES.values()))
 
 
 def metric(node, name):
@@ -49,10 +50,16 @@ def reply_to(node, *words):
 
 
 def restart(node):
-    """The caches are empty afterwards."""
+    """Afterwards only the first keys are cached. The node replays its log, and so has some rows
+    locally until it drops them again."""
     node.kill()
     node.start()
-    ask(node, ARCHIVE, ("EXISTS", "~"))
+    wait_until(lambda: reply_to(node, "GET", "key0000") == VALUES["key0000"] and
+               metric(node, "ostraka_table_cache_memory_bytes"), "a read needs a table")
+
+
+def wait_for_warning(node, text):
+    wait_until(lambda: text in store_warnings(node), f"the status has {text!r}")
 
 
 def refused(node, said, *words):
@@ -74,9 +81,10 @@ def check_wrong_input(node, top):
 def check_split_shares_tables(cluster, store):
     node, tables = cluster.nodes[0], store.tables()
     order(node, "shard", "split", node.listed("shards")[-1]["id"], "--at", "key0500")
+    wait_until(lambda: len(node.listed("shards")) == 2, "the shard is split")
     check_values(node)
     assert all(table.exists() for table in tables)
-    assert sum(table.stat().st_size for table in store.tables()) < 1.5 * 2000 * len(VALUES)
+    assert sum(table.stat().st_size for table in store.tables()) < 1.5 * DATA_BYTES
 
 
 def check_new_node_reads_the_store(cluster):
@@ -90,10 +98,10 @@ def check_new_node_reads_the_store(cluster):
     for shard in first.listed("shards"):
         wait_until(lambda s=shard: tool(first, "shard", "transfer", s["id"], "--to", "n4",
                                         "--pin").returncode == 0, "the new node leads")
-    check_values(new)
-    assert metric(new, "ostraka_store_read_bytes_total") > 2000 * len(VALUES)
+    wait_until(lambda: check_values(new) or
+               metric(new, "ostraka_store_read_bytes_total") > DATA_BYTES, "n4 reads the store")
     stored = sum(path.stat().st_size for path in new.folder.glob("engine/**/*.sst"))
-    assert stored < 500 * len(VALUES), "the tables were copied"
+    assert stored < DATA_BYTES / 4, "the tables were copied"
 
 
 def check_garbage_collection(node, store):
@@ -126,7 +134,7 @@ def check_life_cycle(top):
     store = Store(top)
     with running(3, FLAGS) as cluster:
         node = cluster.nodes[0]
-        create_archive(cluster, f"file://{store.link}")
+        create_archive(cluster, store.url)
         assert "archive" in order(node, "store", "list")
         check_wrong_input(node, top)
         check_split_shares_tables(cluster, store)
@@ -139,12 +147,11 @@ def check_life_cycle(top):
 
 def check_outage(node, set_reachable):
     restart(node)
-    assert reply_to(node, "GET", "key0000") == VALUES["key0000"]
     set_reachable(False)
     for command in (("GET", "key0999"), ("APPEND", "key0500", "x"), ("KEYS", "*")):
-        assert str(reply_to(node, *command)).startswith("STOREDOWN"), command
+        assert str(reply := reply_to(node, *command)).startswith("STOREDOWN"), (command, reply)
     assert reply_to(node, "GET", "key0000") == VALUES["key0000"]
-    assert "cannot use the store 'cold'" in node.status()["store_warning"]
+    wait_for_warning(node, "cannot use the store 'cold'")
     written = []
 
     def is_refused():
@@ -161,7 +168,7 @@ def check_outage(node, set_reachable):
     wait_until_flushed([node])
     assert ask(node, ARCHIVE, ("EXISTS", *written, f"new{len(written)}")) == [len(written)]
     check_values(node)
-    assert "store_warning" not in node.status()
+    wait_until(lambda: not store_warnings(node), "the warning ends")
 
 
 def check_damage(node, store):
@@ -175,8 +182,8 @@ def check_damage(node, store):
         wait_until(lambda: ".table" in str(reply_to(node, "GET", "key0001")), "a table is named")
         for command in (("EXISTS", "key0001"), ("SETNX", "key0001", "x"), ("KEYS", "*")):
             assert isinstance(reply_to(node, *command), RedisError), command
-        assert "cannot read" in node.status()["store_warning"]
-    end(create(store.objects.with_name("incomplete"), node, "--retry-timeout", 0), FAILED)
+        wait_for_warning(node, "cannot read")
+    end(create(store.objects.with_name("incomplete"), node), FAILED, ".table")
     for table, content in tables.items():
         table.write_bytes(content)
     check_values(node)
@@ -185,7 +192,7 @@ def check_damage(node, store):
 def check_failing_folder(top):
     store = Store(top)
     with running(1, FLAGS) as cluster:
-        create_archive(cluster, f"file://{store.link}")
+        create_archive(cluster, store.url)
         check_damage(cluster.nodes[0], store)
         check_outage(cluster.nodes[0], store.set_reachable)
 
@@ -202,7 +209,8 @@ def check_own_chunk_store():
         nodes = ",".join(f"127.0.0.1:{node.redis}" for node in cluster.nodes)
         create_archive(cluster, f"ostraka://{nodes}/30/tables")
         for node in cluster.nodes:
-            restart(node)
+            node.kill()
+        cluster.start_all()
         wait_until(lambda: reply_to(node, "GET", "key0000") == VALUES["key0000"], "the store is up")
         check_values(node)
 

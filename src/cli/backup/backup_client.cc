@@ -1,6 +1,5 @@
 #include "cli/backup/backup_client.h"
 
-#include "base/hash.h"
 #include "cli/commands.h"
 #include "cli/flags/redis_flags.h"
 
@@ -162,7 +161,7 @@ void BackupClient::release_holds(codec::Timestamp timestamp,
 
 base::Status BackupClient::retain_for_next(std::span<const backup::RetentionHold> holds) {
   // The other leases are named by timestamps, which are all above this range.
-  const std::uint64_t owner = (base::hash64(options_.location) >> 16U) + 1;
+  const std::uint64_t owner = (options_.location_hash >> 16U) + 1;
   OSTRAKA_TRY(
       hold({kBackupCommand, "RENEW", std::to_string(owner), std::to_string(options_.continuous_ms)},
            holds));

@@ -23,9 +23,9 @@ class BackupClient final : public backup::Source {
     std::chrono::seconds wait_timeout{60};
     std::int64_t lease_ms = 0;
     std::int64_t continuous_ms = 0;
-    std::string location = {};       // identifies the lease of a continuous backup
-    bool allows_clock_skew = false;  // choose a timestamp however far it is ahead of a shard
-    bool skips_absent = false;       // read leaderless keyspaces from reachable members only
+    std::uint64_t location_hash = 0;  // identifies the lease of a continuous backup
+    bool allows_clock_skew = false;   // choose a timestamp however far it is ahead of a shard
+    bool skips_absent = false;        // read leaderless keyspaces from reachable members only
   };
   BackupClient(client::RedisServer server, Options options, console::Progress& progress);
 

@@ -1,5 +1,6 @@
 #include "cli/backup/create_command.h"
 
+#include "base/hash.h"
 #include "cli/backup/backup_report.h"
 #include "cli/commands.h"
 #include "cli/store/store_url.h"
@@ -152,7 +153,7 @@ int BackupCreation::run() {
                       {.wait_timeout = std::chrono::seconds(timeout_seconds_),
                        .lease_ms = options_.lease_ms,
                        .continuous_ms = options_.continuous_ms,
-                       .location = location_.text(),
+                       .location_hash = base::hash64(location_.text()),
                        .allows_clock_skew = allows_clock_skew_,
                        .skips_absent = skips_absent_},
                       progress_);

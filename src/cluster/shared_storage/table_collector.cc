@@ -137,7 +137,7 @@ void TableCollector::on_answer(model::NodeId node, const base::Result<std::strin
   if (use.has_value() && std::ranges::all_of(shards_, is_current)) {
     tables::remove_needed(*use, unused_);
   } else {
-    objection_ = fmt::format("{}: {}", parts_.admin->name_of(node),
+    objection_ = fmt::format("node {}: {}", node.value(),
                              use.has_value() ? "a replica is behind" : use.error().to_string());
   }
   if (--awaited_answers_ > 0) {
