@@ -61,7 +61,7 @@ def admin(system: Any, *words: object) -> None:
 
 @contextlib.contextmanager
 def cluster(args: argparse.Namespace, shard_count: int, *flags: str) -> Iterator[Any]:
-    with s3_server.S3Server() as server, \
+    with s3_server.S3Server(volume_mb=1024) as server, \
             standby.DelayingProxy(server.ports["s3"], ADDED_SECONDS / 2) as proxy:
         os.environ["AWS_ENDPOINT_URL"] = f"http://127.0.0.1:{proxy.server_address[1]}"
         with shards.cluster(args, args.nodes, flags=("--store-flush-after", "5s", *flags)) as system:
@@ -108,7 +108,7 @@ def print_usage(system: Any) -> None:
 def read_at_random(args: argparse.Namespace, system: Any, keys: int, clients: int) -> None:
     before = requests(system, "get")
     report = shards.end(shards.begin(system.ports, shards.DATABASE, "--read-ratio", 1, "--clients",
-                                     clients, "--duration", args.seconds * 3, "--warmup", 0,
+                                     clients, "--duration", args.seconds * 3, "--seed", time.time_ns() % 10**9,
                                      keys=keys), finds_all=True)
     print(f"  GET, {clients} client(s): {report['throughput']:,.0f}/s, p50 {report['p50_ms']:.1f} "
           f"ms, {(requests(system, 'get') - before) / report['operations']:.2f} requests each",

@@ -396,6 +396,7 @@ ostraka_module(
     lessons/shard_lesson_test.cc
     invariants/shard_ownership_checker_test.cc
     schedule/step_test.cc
+    lessons/recovery_lesson_test.cc
     lessons/transaction_lesson_test.cc
     workloads/etcd/etcd_history_test.cc
   TEST_DEPS lab/testing

@@ -299,6 +299,17 @@ TEST(LayeredEngine, TheCachesStayWithinTheirLimits) {
   EXPECT_GT(shard.cache->status().disk_reads, 0U);
 }
 
+TEST(TableDiskCache, TinyBlocksCannotFillTheMemory) {
+  sim_ports::SimDisk disk;
+  const auto files = disk.open_process();
+  DiskCache cache(*files, 1 << 20);
+  for (std::uint64_t offset = 0; offset < 5000; ++offset) {
+    cache.write({.offset = offset}, "tiny");
+  }
+  EXPECT_FALSE(cache.contains({.offset = 0}));
+  EXPECT_EQ(cache.read({.offset = 4999}), "tiny");
+}
+
 TEST(TableGarbage, KeepsTablesInUseAndThoseOfJobsThatMayStillCommit) {
   const auto table = [](std::uint64_t shard, std::uint64_t sequence) {
     return TableId{.shard = model::ShardId(shard), .sequence = sequence};

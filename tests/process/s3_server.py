@@ -26,7 +26,7 @@ def weed():
 class S3Server:
     """While it runs, this process's AWS variables lead to it and to nothing else."""
 
-    def __init__(self):
+    def __init__(self, volume_mb=128):
         self.folder = tempfile.mkdtemp(prefix="ostraka-s3-")
         ports = free_ports(2 * len(SERVICES))
         self.ports = dict(zip(SERVICES, ports))
@@ -36,7 +36,7 @@ class S3Server:
             "actions": ["Admin", "Read", "Write", "List"]}]}))
         self.command = [weed(), "server", f"-dir={self.folder}", "-ip=127.0.0.1", "-s3",
                         f"-s3.config={config}", "-s3.port.iceberg=0", "-master.telemetry=false",
-                        "-master.volumeSizeLimitMB=128", "-volume.max=100",
+                        f"-master.volumeSizeLimitMB={volume_mb}", "-volume.max=100",
                         "-volume.minFreeSpace=0"]
         for service, port, grpc in zip(SERVICES, ports, ports[len(SERVICES):]):
             self.command += [f"-{service}.port={port}", f"-{service}.port.grpc={grpc}"]

@@ -41,6 +41,7 @@ class RecoveryLesson {
 
   void play() {
     stage_.start_nodes();
+    world_.object_store().add_to_cluster();
     world_.create_keyspaces(
         {{.name = "local", .database = 17, .partition = "range", .parameters = {}},
          {.name = "shared",
@@ -71,6 +72,8 @@ class RecoveryLesson {
     const char* name;
     std::uint32_t database;
     bool is_recovered = false;
+    // As of its last leader. A replica that has been moved away may still list itself.
+    std::vector<model::Member> voters = {};
   };
 
   [[nodiscard]] static WorldOptions world_options(const lab::Parameters& parameters) {
@@ -88,6 +91,12 @@ class RecoveryLesson {
     return node == nullptr || node->store() == nullptr || shards.empty()
                ? nullptr
                : node->store()->find(shards.front());
+  }
+
+  [[nodiscard]] bool votes(const Design& design, const std::string& name) {
+    return replica_of(design, name) != nullptr &&
+           std::ranges::count(design.voters, world_.machine(name).node()->id(),
+                              &model::Member::id) > 0;
   }
 
   void ask(const Design& design, codec::Operation operation,
@@ -117,7 +126,7 @@ class RecoveryLesson {
 
   void lose_node() {
     const auto victim = std::ranges::find_if(world_.names(), [this](const std::string& name) {
-      return replica_of(designs_[0], name) != nullptr && replica_of(designs_[1], name) != nullptr;
+      return votes(designs_[0], name) && votes(designs_[1], name);
     });
     if (victim != world_.names().end()) {
       lost_at_ = world_.now();
@@ -133,9 +142,10 @@ class RecoveryLesson {
       std::uint64_t bytes = 0;
       for (const std::string& name : world_.names()) {
         if (replica::Replica* const replica = replica_of(design, name)) {
-          const auto& members = replica->protocol().configuration().voters;
-          voters += static_cast<int>(
-              std::ranges::count(members, world_.machine(name).node()->id(), &model::Member::id));
+          if (replica->leads()) {
+            design.voters = replica->protocol().configuration().voters;
+          }
+          voters += votes(design, name) ? 1 : 0;
           bytes = std::max(bytes, bytes_on_node(replica->state_machine()));
         }
       }
@@ -213,9 +223,10 @@ void check_recovery(const lab::RunContext& /*context*/, const lab::Record& recor
 
 lab::Declaration declare_recovery() {
   constexpr std::string_view kSource = "design/0054-shared-storage.md";
+  // The cluster first balances its replicas over the four nodes.
   const std::vector<lab::Operation> inputs{
-      {.at = internal::at_ms(2000), .process = "n1", .kind = "load", .fields = {}},
-      {.at = internal::at_ms(5000), .process = "n1", .kind = "lose", .fields = {}}};
+      {.at = internal::at_ms(6000), .process = "n1", .kind = "load", .fields = {}},
+      {.at = internal::at_ms(7500), .process = "n1", .kind = "lose", .fields = {}}};
   return {
       .name = "two_layers",
       .title = "Recovery with one layer and with two",
@@ -237,7 +248,7 @@ lab::Declaration declare_recovery() {
       .parameters = {{"data", 16, 1024, 128, "KiB", "size of each keyspace"},
                      {"copy_rate", 16, 65'536, 64, "KiB/s",
                       "rate at which a new replica is filled"}},
-      .defaults = {{"delay_min", "0"}, {"delay_max", "1"}, {"time_limit", "14000"}},
+      .defaults = {{"delay_min", "0"}, {"delay_max", "1"}, {"time_limit", "17000"}},
       .properties = {{"durable", lab::PropertyKind::safety,
                       "Every acknowledged write is readable, and every table in a manifest exists"},
                      {"whole", lab::PropertyKind::liveness,
@@ -247,7 +258,7 @@ lab::Declaration declare_recovery() {
                      .inputs = inputs},
                     {.name = "more_data",
                      .title = "With three times the data, only the copy takes longer",
-                     .set = {{"data", "384"}, {"time_limit", "18000"}},
+                     .set = {{"data", "384"}, {"time_limit", "21000"}},
                      .inputs = inputs}},
       .validate = internal::validate_for_nodes,
       .make = [](const lab::RunContext&) { return internal::cast_of_nodes(4); },

@@ -14,6 +14,9 @@ namespace {
 constexpr std::uint64_t kCacheSegments = 32;
 // The cache must not take the space that the log and the engine need.
 constexpr std::uint64_t kFreeBytesMin = std::uint64_t{512} << 20;
+// The index needs about 150 bytes of memory per block, and a compressed block can be tiny.
+constexpr std::uint64_t kCacheBytesPerBlock = 4096;
+constexpr std::uint64_t kBlocksAlwaysAllowed = 4096;
 
 }  // namespace
 
@@ -67,7 +70,12 @@ void DiskCache::write(const BlockId& id, base::ByteView stored) {
 
 void DiskCache::append(const BlockId& id, base::ByteView stored) {
   const std::scoped_lock append_lock(append_mutex_);
-  while (!segments_.empty() && bytes() + stored.size() > bytes_max_) {
+  const auto is_full = [&] {
+    const std::scoped_lock lock(mutex_);
+    return appended_bytes_ - segments_.front()->begin + stored.size() > bytes_max_ ||
+           places_.size() >= kBlocksAlwaysAllowed + (bytes_max_ / kCacheBytesPerBlock);
+  };
+  while (!segments_.empty() && is_full()) {
     evict_oldest();
   }
   if ((segments_.empty() || appended_bytes_ - segments_.back()->begin >= segment_bytes_) &&
