@@ -64,7 +64,8 @@ def cluster(args: argparse.Namespace, shard_count: int, *flags: str) -> Iterator
     with s3_server.S3Server(volume_mb=1024) as server, \
             standby.DelayingProxy(server.ports["s3"], ADDED_SECONDS / 2) as proxy:
         os.environ["AWS_ENDPOINT_URL"] = f"http://127.0.0.1:{proxy.server_address[1]}"
-        with shards.cluster(args, args.nodes, flags=("--store-flush-after", "5s", *flags)) as system:
+        flags += ("--store-flush-after", "5s")
+        with shards.cluster(args, args.nodes, flags=flags) as system:
             admin(system, "store", "add", "cold", f"s3://{s3_server.BUCKET}/bench")
             system.create_keyspace(shards.DATABASE, shard_count, *shards.NEVER_CUT, *SHARED,
                                    "--replicas", str(args.nodes))
@@ -107,9 +108,10 @@ def print_usage(system: Any) -> None:
 
 def read_at_random(args: argparse.Namespace, system: Any, keys: int, clients: int) -> None:
     before = requests(system, "get")
-    report = shards.end(shards.begin(system.ports, shards.DATABASE, "--read-ratio", 1, "--clients",
-                                     clients, "--duration", args.seconds * 3, "--seed", time.time_ns() % 10**9,
-                                     keys=keys), finds_all=True)
+    flags = ("--read-ratio", 1, "--clients", clients, "--duration", args.seconds * 3,
+             "--seed", time.time_ns() % 10**9)  # or each load would read the same keys
+    report = shards.end(shards.begin(system.ports, shards.DATABASE, *flags, keys=keys),
+                        finds_all=True)
     print(f"  GET, {clients} client(s): {report['throughput']:,.0f}/s, p50 {report['p50_ms']:.1f} "
           f"ms, {(requests(system, 'get') - before) / report['operations']:.2f} requests each",
           flush=True)

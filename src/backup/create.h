@@ -66,7 +66,9 @@ class Source {
   virtual void release_holds(codec::Timestamp timestamp, std::span<const RetentionHold> holds) = 0;
   // Replaces the lease that retains history for this directory's next restore point. It lasts for
   // CreateOptions::continuous_ms.
-  [[nodiscard]] virtual base::Status retain_for_next(std::span<const RetentionHold> holds) = 0;
+  [[nodiscard]] virtual base::Status retain_for_next(std::span<const RetentionHold> /*holds*/) {
+    return base::fail(base::ErrorCode::unsupported, "this source has no continuous backups");
+  }
   // The next page of the part's rows, in the format of codec::read_mvcc_rows(). `selection` is
   // an encoded codec::RowSelection, or empty for all rows.
   [[nodiscard]] virtual base::Result<std::string> rows(const Part& part, codec::Timestamp timestamp,

@@ -138,10 +138,6 @@ class ShardedSource final : public Source, public ProgressListener {
       Timestamp timestamp, std::span<const RetentionHold> holds) override {
     return hold(holds, timestamp, mvcc::kHourMs);
   }
-  base::Status retain_for_next(std::span<const RetentionHold> holds) override {
-    hold(holds, 1, mvcc::kHourMs);
-    return {};
-  }
   void release_holds(Timestamp timestamp, std::span<const RetentionHold> holds) override {
     if (!keeps_lease) {
       hold(holds, timestamp, 0);

@@ -163,6 +163,7 @@ ostraka_module(
     shared_storage.h
     deleted_replicas.h
     state_machine.h
+    state_machine_options.h
     dry_run.h
     evictor.h
     unresolved_txns.h
@@ -321,6 +322,7 @@ ostraka_module(
     change_log/change_log_test.cc
     change_log/change_log_world_test.h
     change_log/consumer_test.h
+    change_log/random_shard_write_test.h
     change_log/random_writes_test.h
     standby/apply_changes_test.cc
     standby/etcd_standby_test.cc

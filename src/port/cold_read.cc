@@ -65,9 +65,7 @@ bool remember(MissHashes& missed, const EngineMisses& misses) {
   return is_repeat;
 }
 
-bool is_of_range(const EngineMiss& miss) {
-  return miss.kind == EngineMiss::Kind::forward || miss.kind == EngineMiss::Kind::backward;
-}
+bool is_of_range(const EngineMiss& miss) { return miss.kind != EngineMiss::Kind::key; }
 
 }  // namespace
 

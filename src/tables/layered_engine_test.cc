@@ -216,6 +216,24 @@ TEST(LayeredEngine, AColdGetIsOneRequestOnceTheIndexIsCached) {
   EXPECT_EQ(shard.requests().gets, 3U);
 }
 
+TEST(LayeredEngine, AReadThatFindsItsBlocksOneByOneReadsAhead) {
+  Options options = kSmallTables;
+  options.table_bytes = options.memory_cache_bytes = 1 << 20;
+  options.read_ahead_bytes = 32 * options.block_bytes;
+  SharedShard shard(options);
+  shard.fill(1000);  // about 200 blocks
+  EXPECT_TRUE(shard.read([&shard] {
+    std::string value;
+    int found = 0;
+    while (shard.engine.get(Family::data, fmt::format("k{:04}", found * 7 % 1000), value, nullptr)
+               .value_or(false) &&
+           ++found < 1000) {
+    }
+    return found == 1000;
+  }));
+  EXPECT_LT(shard.requests().gets, 30U);
+}
+
 TEST(LayeredEngine, AMissingOrDamagedTableIsAnErrorAndNeverAMissingKey) {
   for (const bool is_missing : {false, true}) {
     SharedShard shard;

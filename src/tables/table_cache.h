@@ -36,6 +36,8 @@ struct BlockRequest {
   TableId table = {};
   BlockKind kind = BlockKind::rows;
   std::vector<BlockHandle> blocks = {};
+  std::shared_ptr<const Block> index = {};  // only for rows: lets a fetch read further ahead
+  std::size_t first_number = 0;             // in the index
 
   [[nodiscard]] BlockId id(std::size_t i = 0) const {
     return {.table = table, .offset = blocks[i].offset};

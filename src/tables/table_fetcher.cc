@@ -9,6 +9,25 @@ namespace {
 // One block from each run.
 constexpr std::size_t kSmallFetchMisses = 8;
 
+// A read that still misses after several fetches, such as a large ZADD, finds its blocks one by
+// one. Their neighbours are then likely to be needed too.
+constexpr std::size_t kReadAheadBytesMin = std::size_t{256} << 10;
+
+std::shared_ptr<const BlockRequest> with_read_ahead(std::shared_ptr<const BlockRequest> request,
+                                                    std::size_t bytes, std::size_t block_bytes) {
+  if (request->index == nullptr || request->blocks.size() >= bytes / block_bytes) {
+    return request;
+  }
+  const auto longer = std::make_shared<BlockRequest>(*request);
+  const std::size_t end =
+      std::min(request->index->size(), request->first_number + (bytes / block_bytes));
+  for (std::size_t i = request->first_number + request->blocks.size();
+       i < end && request->index->handle(i).offset - request->id().offset < bytes; ++i) {
+    longer->blocks.push_back(request->index->handle(i));
+  }
+  return longer;
+}
+
 std::vector<unsigned> lanes_from(unsigned first, unsigned count) {
   std::vector<unsigned> lanes;
   for (unsigned i = count; i > 0; --i) {
@@ -70,13 +89,20 @@ std::unique_ptr<port::EngineFetch> TableFetcher::fetch(port::EngineMisses misses
                                                        port::Closure on_done) {
   const auto waiter = std::make_shared<Waiter>();
   waiter->on_done = std::move(on_done);
+  const Options& options = tables_->options();
+  const std::size_t ahead_bytes = read_ahead_bytes < kReadAheadBytesMin
+                                      ? 0
+                                      : std::min({read_ahead_bytes, options.read_ahead_bytes,
+                                                  options.memory_cache_bytes / 8 / misses.size()});
   port::EngineMisses local_misses;
   for (port::EngineMiss& miss : misses) {
     if (miss.kind != port::EngineMiss::Kind::table_block) {
       local_misses.push_back(std::move(miss));
       continue;
     }
-    const auto request = std::static_pointer_cast<const BlockRequest>(miss.snapshot);
+    const auto request =
+        with_read_ahead(std::static_pointer_cast<const BlockRequest>(miss.snapshot), ahead_bytes,
+                        options.block_bytes);
     const auto [load, is_new] = loads_.try_emplace(request->id(), request);
     load->second.waiters.emplace_back(waiter);
     ++waiter->pending;
@@ -150,7 +176,7 @@ void TableFetcher::finish(const BlockId& id, const base::Result<Blocks>& blocks)
   for (const std::weak_ptr<Waiter>& each : load.mapped().waiters) {
     if (const std::shared_ptr<Waiter> waiter = each.lock()) {
       if (blocks.has_value()) {
-        waiter->held.push_back(blocks->front());
+        waiter->held.insert(waiter->held.end(), blocks->begin(), blocks->end());
       }
       waiter->finish_part(blocks.has_value());
     }

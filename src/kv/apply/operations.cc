@@ -276,10 +276,6 @@ base::Status Operations::perform_other(const Operation& operation, Writer& out) 
   if (operation.code == OpCode::script_done) {
     return scripts_.replay(operation, index_, out);
   }
-  if (operation.code == OpCode::store_failure) {
-    codec::answer_store_failure(operation, out);
-    return {};
-  }
   // Invalid here: only the leader runs a script, and transaction steps and MVCC reads have fixed
   // positions in a command (txn/participant.h).
   if (operation.code == OpCode::run_script || codec::is_txn_step(operation.code) ||
@@ -312,8 +308,9 @@ base::Status Operations::perform_other(const Operation& operation, Writer& out) 
   if (operation.code == OpCode::put_value) {
     return put_value(keys_, operation, index_, out);
   }
-  if (operation.code == OpCode::note) {
-    out.bytes(operation.value);
+  if (operation.code == OpCode::note || operation.code == OpCode::store_failure) {
+    operation.code == OpCode::note ? out.bytes(operation.value)
+                                   : codec::answer_store_failure(operation, out);
     return {};
   }
   if (operation.code == OpCode::refuse) {

@@ -4,7 +4,7 @@
 #include "codec/types/collection.h"
 #include "engine_memory/engine_memory.h"
 #include "kv/change_log/change_log_world_test.h"
-#include "kv/change_log/random_writes_test.h"
+#include "kv/change_log/random_shard_write_test.h"
 #include "kv/test_world.h"
 #include "port/cold_read.h"
 

@@ -3,7 +3,7 @@
 
 #include "engine_memory/engine_memory.h"
 #include "kv/change_log/change_log_world_test.h"
-#include "kv/change_log/random_writes_test.h"
+#include "kv/change_log/random_shard_write_test.h"
 #include "kv/test_world.h"
 #include "model/shard_id_ranges.h"
 #include "port/cold_read.h"

@@ -13,6 +13,10 @@ namespace {
 constexpr base::Duration kBusyRetry = base::Duration::milliseconds(20);
 // Retry interval for an object store that fails.
 constexpr base::Duration kStoreRetry = base::Duration::milliseconds(250);
+// An entry that keeps missing tables reads further ahead with each attempt.
+constexpr std::size_t kReadAheadPerMiss = std::size_t{128} << 10;
+// Bounds the memory, because the entry holds all its fetches.
+constexpr std::size_t kFetchesWithReadAhead = 64;
 // A failed engine has this long to be reopened.
 constexpr base::Duration kReopenTimeout = base::Duration::seconds(10);
 
@@ -146,7 +150,10 @@ void ApplyLoop::fetch_missed_tables() {
     return;
   }
   ++env_.counters.cold_applies;
-  missed_fetches_.push_back(env_.engine_cache->fetch(missed_, 0, [this] {
+  const std::size_t read_ahead = missed_fetches_.size() < kFetchesWithReadAhead
+                                     ? missed_fetches_.size() * kReadAheadPerMiss
+                                     : 0;
+  missed_fetches_.push_back(env_.engine_cache->fetch(missed_, read_ahead, [this] {
     if (missed_fetches_.back()->outcome() == port::EngineFetch::Outcome::fetched) {
       missed_.clear();
       run_later_.post();

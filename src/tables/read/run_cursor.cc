@@ -9,14 +9,23 @@
 namespace ostraka::tables {
 namespace {
 
-base::Result<std::shared_ptr<const Block>> cached_block(TableCache& tables,
+base::Result<std::shared_ptr<const Block>> cached_index(TableCache& tables,
                                                         const Location& location,
-                                                        const TableId& table, BlockKind kind,
-                                                        const BlockHandle& handle) {
-  if (std::shared_ptr<const Block> block = tables.find({.table = table, .offset = handle.offset})) {
-    return block;
+                                                        const TableRef& ref) {
+  if (auto index = tables.find({.table = ref.table, .offset = ref.index.offset})) {
+    return index;
   }
-  return tables.read({.location = location, .table = table, .kind = kind, .blocks = {handle}});
+  return tables.read(
+      {.location = location, .table = ref.table, .kind = BlockKind::index, .blocks = {ref.index}});
+}
+
+BlockRequest request_for(const Location& location, const TableId& table,
+                         const std::shared_ptr<const Block>& index, std::size_t number) {
+  return {.location = location,
+          .table = table,
+          .blocks = {index->handle(number)},
+          .index = index,
+          .first_number = number};
 }
 
 }  // namespace
@@ -31,16 +40,19 @@ base::Result<bool> find_in_tables(TableCache& tables, const Manifest& manifest, 
     if (ref == run.end() || !ref->keys.holds(key)) {
       continue;
     }
-    auto index = cached_block(tables, manifest.location, ref->table, BlockKind::index, ref->index);
+    auto index = cached_index(tables, manifest.location, *ref);
     if (!index.has_value()) {
       missed = missed.has_value() ? std::unexpected(std::move(index).error()) : missed;
     }
     if (!missed.has_value() || !(*index)->may_contain(hash)) {
       continue;
     }
-    OSTRAKA_ASSIGN(const std::shared_ptr<const Block> block,
-                   cached_block(tables, manifest.location, ref->table, BlockKind::rows,
-                                (*index)->handle((*index)->block_of(key))));
+    const std::size_t number = (*index)->block_of(key);
+    auto block = tables.find({.table = ref->table, .offset = (*index)->handle(number).offset});
+    if (block == nullptr) {
+      OSTRAKA_ASSIGN(block,
+                     tables.read(request_for(manifest.location, ref->table, *index, number)));
+    }
     if (const std::size_t i = block->lower_bound(key);
         i < block->size() && block->row(i).key == key) {
       value = block->row(i).value;
@@ -149,8 +161,7 @@ base::Status RunCursor::load_index() {
   block_.reset();
   indexed_ = ref_->table;
   if (path_ == ReadPath::cached) {
-    OSTRAKA_ASSIGN(index_,
-                   cached_block(tables_, location_, indexed_, BlockKind::index, ref_->index));
+    OSTRAKA_ASSIGN(index_, cached_index(tables_, location_, *ref_));
     return {};
   }
   OSTRAKA_ASSIGN(const Blocks read, tables_.read_once({.location = location_,
@@ -173,12 +184,16 @@ base::Status RunCursor::load_block(std::size_t number, bool is_sequential) {
   if (block_ != nullptr) {
     return {};
   }
-  BlockRequest request{.location = location_, .table = indexed_, .blocks = {first}};
-  const std::uint64_t end =
-      first.offset +
-      (is_sequential || path_ == ReadPath::once ? tables_.options().read_ahead_bytes : 0);
+  BlockRequest request = request_for(location_, indexed_, index_, number);
+  // Counted in blocks, because their stored size says little about their size in memory.
+  const std::size_t count = is_sequential || path_ == ReadPath::once
+                                ? tables_.options().read_ahead_bytes / tables_.options().block_bytes
+                                : 1;
   for (std::size_t i = number + 1;
-       i < index_->size() && index_->handle(i).offset < end && index_->row(i).key < upper(); ++i) {
+       i < std::min(index_->size(), number + count) &&
+       index_->handle(i).offset - first.offset < tables_.options().read_ahead_bytes &&
+       index_->row(i).key < upper();
+       ++i) {
     request.blocks.push_back(index_->handle(i));
   }
   if (path_ == ReadPath::cached) {
