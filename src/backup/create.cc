@@ -193,8 +193,19 @@ class BackupRun {
   // would bring databases 0 to 15 into the backup.
   [[nodiscard]] bool has_old_versions(const Part& part) const {
     return part.keyspace.history_ms != 0 ||
-           (options_.continuous_ms > 0 &&
+           ((options_.continuous_ms > 0 || follows_continuous_point()) &&
             (selected_.empty() || part.keyspace.id != kMetaShardPart));
+  }
+
+  // A manual backup between two scheduled ones must not leave a gap in their archive.
+  [[nodiscard]] bool follows_continuous_point() const {
+    if (folder_.points.empty()) {
+      return false;
+    }
+    const Manifest& before = folder_.points.rbegin()->second;
+    return std::ranges::any_of(with_timestamps(before.parts), [&before](const Part& part) {
+      return part.keyspace.history_ms == 0 && part.since < before.timestamp;
+    });
   }
 
   base::Status retain_for_next(codec::Timestamp from) {

@@ -116,6 +116,15 @@ TEST_F(Points, AContinuousBackupRetainsVersionsForTheNextOneAndReportsAGap) {
   EXPECT_THAT(cluster_.lines, Contains(HasSubstr("(database 17) cannot be restored to a time")));
 }
 
+TEST_F(Points, AManualBackupLeavesNoGapInAContinuousArchive) {
+  options_.continuous_ms = 600'000;
+  ASSERT_TRUE(make().has_value());
+  const codec::Timestamp second = make()->timestamp;
+  options_.continuous_ms = 0;
+  EXPECT_EQ(make()->parts.back().since, second);
+  EXPECT_EQ(cluster_.retained.at(kOrders), second);
+}
+
 TEST_F(Points, AFullBackupFollowsWhenTheLastOneIsOldEnough) {
   options_.full_every_ms = 150'000;
   std::vector<std::uint32_t> bases;

@@ -66,7 +66,8 @@ base::Error TableCache::last_error_of(const BlockRequest& request) {
   return store(request.location.url)
       .status()
       .read_error.value_or(
-          base::Error{base::ErrorCode::busy, "the command's data did not stay in the table cache"});
+          base::Error{base::ErrorCode::busy,
+                      "the command's data did not stay in the caches; see --store-cache-mb"});
 }
 
 Blocks TableCache::read_disk(const BlockRequest& request) {

@@ -14,13 +14,15 @@ constexpr std::size_t kSmallFetchMisses = 8;
 constexpr std::size_t kReadAheadBytesMin = std::size_t{256} << 10;
 
 std::shared_ptr<const BlockRequest> with_read_ahead(std::shared_ptr<const BlockRequest> request,
-                                                    std::size_t bytes, std::size_t block_bytes) {
-  if (request->index == nullptr || request->blocks.size() >= bytes / block_bytes) {
+                                                    std::size_t bytes, const Options& options) {
+  const bool is_scan = request->blocks.size() > 1;
+  bytes = is_scan ? bytes : std::min(bytes, options.read_ahead_bytes);
+  const std::size_t count = bytes / options.block_bytes;
+  if (request->index == nullptr || request->blocks.size() >= count) {
     return request;
   }
   const auto longer = std::make_shared<BlockRequest>(*request);
-  const std::size_t end =
-      std::min(request->index->size(), request->first_number + (bytes / block_bytes));
+  const std::size_t end = std::min(request->index->size(), request->first_number + count);
   for (std::size_t i = request->first_number + request->blocks.size();
        i < end && request->index->handle(i).offset - request->id().offset < bytes; ++i) {
     longer->blocks.push_back(request->index->handle(i));
@@ -90,19 +92,18 @@ std::unique_ptr<port::EngineFetch> TableFetcher::fetch(port::EngineMisses misses
   const auto waiter = std::make_shared<Waiter>();
   waiter->on_done = std::move(on_done);
   const Options& options = tables_->options();
-  const std::size_t ahead_bytes = read_ahead_bytes < kReadAheadBytesMin
-                                      ? 0
-                                      : std::min({read_ahead_bytes, options.read_ahead_bytes,
-                                                  options.memory_cache_bytes / 8 / misses.size()});
+  const std::size_t ahead_bytes =
+      read_ahead_bytes < kReadAheadBytesMin
+          ? 0
+          : std::min(read_ahead_bytes, options.memory_cache_bytes / 8 / misses.size());
   port::EngineMisses local_misses;
   for (port::EngineMiss& miss : misses) {
     if (miss.kind != port::EngineMiss::Kind::table_block) {
       local_misses.push_back(std::move(miss));
       continue;
     }
-    const auto request =
-        with_read_ahead(std::static_pointer_cast<const BlockRequest>(miss.snapshot), ahead_bytes,
-                        options.block_bytes);
+    const auto request = with_read_ahead(
+        std::static_pointer_cast<const BlockRequest>(miss.snapshot), ahead_bytes, options);
     const auto [load, is_new] = loads_.try_emplace(request->id(), request);
     load->second.waiters.emplace_back(waiter);
     ++waiter->pending;

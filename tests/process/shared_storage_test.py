@@ -3,11 +3,12 @@
 import os
 import pathlib
 import random
+import shutil
 import sys
 import tempfile
 
 from backups import ask, create, create_keyspace, restore, running
-from harness import RedisError, wait_until
+from harness import Cluster, RedisError, wait_until
 from nemesis_store import Store, store_warnings
 from program import FAILED, end, order, tool
 from s3_server import BUCKET, MISSING, S3Server, weed
@@ -189,11 +190,32 @@ def check_damage(node, store):
     check_values(node)
 
 
+def check_copied_cluster(node):
+    """A copy of the data directory must not delete the tables of the original."""
+    with Cluster(0) as other:
+        copy = other.add_node(node.name)
+        copy.flags = [*FLAGS, "--peer", f"127.0.0.1:{copy.peer}"]
+        node.stop()
+        shutil.copytree(node.folder, copy.folder)
+        node.start()
+        copy.start()
+        for each in (node, copy):
+            wait_until(lambda n=each: b"a copy of the cluster" in n.output(), "the twin is noticed")
+        ask(copy, ARCHIVE, ("FLUSHDB",))
+        skipped = metric(copy, "ostraka_table_collections_skipped_total")
+        wait_until(lambda: metric(copy, "ostraka_table_collections_skipped_total") > skipped + 2,
+                   "three more rounds")
+        assert not metric(copy, "ostraka_tables_deleted_total")
+    restart(node)
+    check_values(node)
+
+
 def check_failing_folder(top):
     store = Store(top)
     with running(1, FLAGS) as cluster:
         create_archive(cluster, store.url)
         check_damage(cluster.nodes[0], store)
+        check_copied_cluster(cluster.nodes[0])
         check_outage(cluster.nodes[0], store.set_reachable)
 
 

@@ -75,7 +75,8 @@ void SharedStorageService::check_on_members(const model::ObjectStoreRecord& stor
 void SharedStorageService::remove_marker(const model::ObjectStoreRecord& store) {
   parts_.run_blocking(
       tables::kAddStoreLane,
-      [store](tables::TableCache& cache) {
+      [store](tables::TableCache& cache) -> base::Status {
+        OSTRAKA_TRY(cache.store(store.url).remove(collector_key_of(store)));
         return cache.store(store.url).remove(marker_key_of(store));
       },
       [](const base::Status&) {});

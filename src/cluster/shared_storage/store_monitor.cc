@@ -16,6 +16,10 @@ constexpr base::Duration kStoreCheckPause = base::Duration::milliseconds(500);
 
 std::string marker_key_of(const model::ObjectStoreRecord& store) { return store.folder + "README"; }
 
+std::string collector_key_of(const model::ObjectStoreRecord& store) {
+  return store.folder + "COLLECTOR";
+}
+
 base::Status write_marker(tables::TableCache& tables, const model::ObjectStoreRecord& store) {
   return tables.store(store.url).put(marker_key_of(store), kStoreMarker);
 }

@@ -23,6 +23,8 @@ namespace ostraka::cluster {
 [[nodiscard]] base::Status read_marker(tables::TableCache& tables,
                                        const model::ObjectStoreRecord& store);
 [[nodiscard]] std::string marker_key_of(const model::ObjectStoreRecord& store);
+// The object that names the process which last searched the store for unused tables.
+[[nodiscard]] std::string collector_key_of(const model::ObjectStoreRecord& store);
 
 class StoreMonitor {
  public:

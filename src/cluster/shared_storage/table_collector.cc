@@ -2,6 +2,7 @@
 
 #include "cluster/rpc/admin_service.h"
 #include "cluster/shared_storage/store_definition.h"
+#include "cluster/shared_storage/store_monitor.h"
 #include "cluster/shared_storage/table_requests.h"
 
 #include <fmt/format.h>
@@ -12,6 +13,23 @@
 
 namespace ostraka::cluster {
 namespace {
+
+// Longer than any drift between the rounds of two clusters.
+constexpr int kRoundsAfterRival = 4;
+
+// Returns whether the object had this token already.
+base::Result<bool> claim_store(tables::StoreClient& store, const std::string& key,
+                               const std::string& token) {
+  const base::Result<std::string> found = store.get(key, {.bytes = token.size()});
+  if (found == token) {
+    return true;
+  }
+  if (!found.has_value() && found.error().code != base::ErrorCode::object_damaged) {
+    return std::unexpected(found.error());
+  }
+  OSTRAKA_TRY(store.put(key, token));
+  return false;
+}
 
 // Objects with other names are not ours, and stay.
 base::Result<std::set<tables::TableId>> list_tables(tables::TableCache& cache,
@@ -59,27 +77,54 @@ void TableCollector::tick(const model::Directory& directory) {
   }
   for (const auto& [name, store] : directory.stores.by_name) {
     for (const model::KeyspaceId keyspace : store.dropped) {
-      targets_.push_back({name, keyspace, location_of(store, keyspace), /*is_dropped=*/true});
+      targets_.push_back({name, keyspace, location_of(store, keyspace), collector_key_of(store),
+                          /*is_dropped=*/true});
     }
   }
   for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
     if (const model::ObjectStoreRecord* const store = store_of(directory, keyspace)) {
-      targets_.push_back({keyspace.store, keyspace.id, location_of(*store, keyspace.id)});
+      targets_.push_back({keyspace.store, keyspace.id, location_of(*store, keyspace.id),
+                          collector_key_of(*store)});
     }
   }
   std::erase_if(unused_before_, [this](const auto& each) {
     return std::ranges::find(targets_, each.first, &Target::keyspace) == targets_.end();
   });
-  list_next();
+  claim_next();
 }
 
-// The listing comes first, so every listed table was written by a shard that the directory has or
-// had when it is read.
-void TableCollector::list_next() {
+// A cluster that was copied, or recovered while its other nodes still run, has a twin with the same
+// folder. Each would delete tables that the other needs, so both stop while they see each other.
+void TableCollector::claim_next() {
   if (targets_.empty()) {
     round_at_ = base::Instant::never();
     return;
   }
+  token_ = token_.empty() ? fmt::format("{:016x}", parts_.prng.next()) : token_;
+  parts_.run_blocking(
+      tables::kCollectorLane,
+      [target = targets_.back(), token = token_](tables::TableCache& cache) {
+        return claim_store(cache.store(target.location.url), target.collector_key, token);
+      },
+      [this](const base::Result<bool>& was_ours) {
+        if (!was_ours.has_value()) {
+          skip(was_ours.error().context);
+          return;
+        }
+        const base::Instant now = parts_.executor.now();
+        const auto [resume_at, is_first] = resume_at_.try_emplace(targets_.back().collector_key);
+        if (!*was_ours && !is_first) {
+          resume_at->second = now + parts_.tables->options().collect_every * kRoundsAfterRival;
+        }
+        now < resume_at->second
+            ? skip("another node has collected there; if this goes on, a copy of the cluster runs")
+            : list_tables_of_target();
+      });
+}
+
+// The listing comes first, so every listed table was written by a shard that the directory has or
+// had when it is read.
+void TableCollector::list_tables_of_target() {
   parts_.run_blocking(
       tables::kCollectorLane,
       [location = targets_.back().location](tables::TableCache& cache) {
@@ -204,7 +249,7 @@ void TableCollector::skip(const std::string& reason) {
 
 void TableCollector::finish_keyspace() {
   targets_.pop_back();
-  list_next();
+  claim_next();
 }
 
 }  // namespace ostraka::cluster

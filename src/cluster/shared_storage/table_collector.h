@@ -36,10 +36,12 @@ class TableCollector {
     std::string store;
     model::KeyspaceId keyspace;
     tables::Location location;
+    std::string collector_key;
     bool is_dropped = false;
   };
 
-  void list_next();
+  void claim_next();
+  void list_tables_of_target();
   void ask_replicas(const model::Directory& directory);
   void on_answer(model::NodeId node, const base::Result<std::string>& answer);
   void delete_unused();
@@ -55,6 +57,8 @@ class TableCollector {
   std::size_t awaited_answers_ = 0;
   std::string objection_;  // why this keyspace must be skipped
   std::map<model::KeyspaceId, Tables> unused_before_;
+  std::string token_;                               // identifies this process in the stores
+  std::map<std::string, base::Instant> resume_at_;  // by collector key, once it has been claimed
   std::uint64_t deleted_tables_ = 0;
   std::uint64_t skipped_rounds_ = 0;
 };
