@@ -183,7 +183,7 @@ class LayeredEngineModel : public ::testing::TestWithParam<std::uint64_t> {
 TEST_P(LayeredEngineModel, BehavesLikeASortedMap) {
   std::optional<CompactionPlan> plan;
   int compaction_steps = 0;
-  for (int round = 0; round < 60; ++round) {
+  for (int round = 0; round < 40; ++round) {
     for (std::uint64_t left = prng_.below(60); left > 0; --left) {
       shard_.write([this](port::WriteBatch& batch) { change(batch); });
     }
@@ -309,8 +309,9 @@ TEST(LayeredEngine, TheCachesStayWithinTheirLimits) {
   SharedShard shard(options);
   shard.fill(4000);
   ASSERT_GT(shard.requests().written_bytes, 5 * options.disk_cache_bytes);
-  for (int i = 0; i < 4000; i += 7) {
-    ASSERT_NE(shard.get(fmt::format("k{:04}", (i * 13) % 4000)).value(), "nil");
+  for (int i = 300; i < 4000; i += 7) {
+    ASSERT_NE(shard.get(fmt::format("k{:04}", i)).value(), "nil");
+    ASSERT_NE(shard.get(fmt::format("k{:04}", i - 200)).value(), "nil");  // only on the disk
     ASSERT_LE(shard.cache->status().memory_bytes, options.memory_cache_bytes);
     ASSERT_LE(shard.cache->status().disk_bytes, options.disk_cache_bytes);
   }

@@ -23,7 +23,7 @@ namespace ostraka::cluster {
 
 class TableCollector {
  public:
-  explicit TableCollector(const SharedStorageParts& parts) : parts_(parts) {}
+  explicit TableCollector(SharedStorageParts& parts) : parts_(parts) {}
 
   // Call only while this node leads the meta shard.
   void tick(const model::Directory& directory);
@@ -49,7 +49,7 @@ class TableCollector {
   void skip(const std::string& reason);
   void finish_keyspace();
 
-  const SharedStorageParts& parts_;
+  SharedStorageParts& parts_;
   base::Instant round_at_ = base::Instant::never();
   std::vector<Target> targets_;  // the last is in progress
   Tables unused_;

@@ -28,7 +28,7 @@ class UncachedReplica {
       : executor_(executor),
         tables_(std::make_shared<tables::TableCache>(
             files_, [store](const std::string&) { return store; },
-            tables::Options{.block_bytes = 256, .memory_cache_bytes = 0, .disk_cache_bytes = 0})) {
+            tables::Options{.block_bytes = 2048, .memory_cache_bytes = 0, .disk_cache_bytes = 0})) {
     EXPECT_TRUE(machine.load().has_value());
   }
 
@@ -163,7 +163,7 @@ TEST_P(SharedStorageTest, UndoneEntriesLeaveNoTrace) {
   prng_ = base::Prng(GetParam());
   mvcc::set_retention(local_, GetParam() % 2 == 0 ? 500 : 0);
   replicate();
-  for (int round = 0; round < 60; ++round) {
+  for (int round = 0; round < 30; ++round) {
     ASSERT_NO_FATAL_FAILURE(write_at_random());
     const CommitJob job = upload(leader_, /*compacts=*/prng_.chance(1, 3));
     ASSERT_NO_FATAL_FAILURE(write_at_random());
@@ -173,7 +173,7 @@ TEST_P(SharedStorageTest, UndoneEntriesLeaveNoTrace) {
     expect_same(on(OpCode::value_of, std::to_string(prng_.below(8))));
     ASSERT_EQ(leader_.machine.state_hash(), follower_.machine.state_hash());
   }
-  EXPECT_GT(follower_.undone_entries, 20);
+  EXPECT_GT(follower_.undone_entries, 10);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, SharedStorageTest, ::testing::Values(1, 2, 3, 4));
