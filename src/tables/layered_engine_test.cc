@@ -224,12 +224,13 @@ TEST(LayeredEngine, AReadThatFindsItsBlocksOneByOneReadsAhead) {
   shard.fill(1000);  // about 200 blocks
   EXPECT_TRUE(shard.read([&shard] {
     std::string value;
-    int found = 0;
-    while (shard.engine.get(Family::data, fmt::format("k{:04}", found * 7 % 1000), value, nullptr)
-               .value_or(false) &&
-           ++found < 1000) {
+    for (int i = 0; i < 1000; ++i) {
+      const std::string key = fmt::format("k{:04}", i * 7 % 1000);
+      if (shard.engine.get(Family::data, key, value, nullptr) != true) {
+        return false;
+      }
     }
-    return found == 1000;
+    return true;
   }));
   EXPECT_LT(shard.requests().gets, 30U);
 }

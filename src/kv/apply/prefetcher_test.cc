@@ -45,7 +45,7 @@ class ColdFollower {
   // Applies the rest of the log as one batch, and returns the number of fetches.
   int catch_up() {
     const auto entries = std::span(leader_.log()).subspan(machine_.applied().value());
-    const int fetches = without_blocking([&] { machine_.prefetch(entries); });
+    const int fetches = without_blocking([&] { std::ignore = machine_.prefetch(entries); });
     told.results.clear();
     const std::uint64_t before = blocking_reads();
     EXPECT_TRUE(machine_.apply(entries, told).has_value());

@@ -40,9 +40,9 @@ base::Result<bool> find_in_tables(TableCache& tables, const Manifest& manifest, 
     if (ref == run.end() || !ref->keys.holds(key)) {
       continue;
     }
-    auto index = cached_index(tables, manifest.location, *ref);
-    if (!index.has_value()) {
-      missed = missed.has_value() ? std::unexpected(std::move(index).error()) : missed;
+    const auto index = cached_index(tables, manifest.location, *ref);
+    if (!index.has_value() && missed.has_value()) {
+      missed = std::unexpected(index.error());
     }
     if (!missed.has_value() || !(*index)->may_contain(hash)) {
       continue;
