@@ -94,7 +94,7 @@ class UncachedReplica {
   StateMachine machine{model::with_shared_storage(model::ShardId(2)),
                        *engine_,
                        {},
-                       {.learns_bounds = true, .tables = &fetcher_}};
+                       {.learns_bounds = true, .cache_bytes = 0, .tables = &fetcher_}};
   int undone_entries = 0;
 };
 

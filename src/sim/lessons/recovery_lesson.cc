@@ -74,6 +74,7 @@ class RecoveryLesson {
     bool is_recovered = false;
     // As of its last leader. A replica that has been moved away may still list itself.
     std::vector<model::Member> voters = {};
+    std::string leader = {};
   };
 
   [[nodiscard]] static WorldOptions world_options(const lab::Parameters& parameters) {
@@ -143,6 +144,7 @@ class RecoveryLesson {
       for (const std::string& name : world_.names()) {
         if (replica::Replica* const replica = replica_of(design, name)) {
           if (replica->leads()) {
+            design.leader = name;
             design.voters = replica->protocol().configuration().voters;
           }
           voters += votes(design, name) ? 1 : 0;
@@ -153,7 +155,7 @@ class RecoveryLesson {
       stored_.series[i].points.emplace_back(seconds, static_cast<double>(bytes) / 1024);
       if (voters >= 3 && lost_at_.has_value() && !std::exchange(design.is_recovered, true)) {
         stage_.told.tell(
-            "", lab::EventKind::output, "recovered",
+            design.leader, lab::EventKind::output, "recovered",
             fmt::format("{}: three replicas again after {} ms, with a copy of {} KiB", design.name,
                         (world_.now() - *lost_at_).as_milliseconds(), bytes / 1024));
       }
