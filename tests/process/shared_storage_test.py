@@ -105,6 +105,18 @@ def check_new_node_reads_the_store(cluster):
     assert stored < DATA_BYTES / 4, "the tables were copied"
 
 
+def check_warning_ends_without_an_upload(cluster, store):
+    """The node whose upload failed leads no shard when the store returns."""
+    first, leader = cluster.nodes[0], cluster.node("n4")
+    store.set_reachable(False)
+    ask(first, ARCHIVE, ("SET", "key0000", VALUES["key0000"]))
+    wait_until(lambda: b"a flush failed" in leader.output(), "an upload fails")
+    for shard in first.listed("shards"):
+        order(first, "shard", "transfer", shard["id"], "--to", "n1", "--pin")
+    store.set_reachable(True)
+    wait_until(lambda: metric(leader, "ostraka_store_up"), "the store counts as up")
+
+
 def check_garbage_collection(node, store):
     foreign = store.tables()[0].with_name("notes.txt")
     foreign.write_text("not a table")
@@ -140,6 +152,7 @@ def check_life_cycle(top):
         check_wrong_input(node, top)
         check_split_shares_tables(cluster, store)
         check_new_node_reads_the_store(cluster)
+        check_warning_ends_without_an_upload(cluster, store)
         order(node, "shard", "verify")
         end(create(f"{top}/backup", node))
         check_garbage_collection(node, store)

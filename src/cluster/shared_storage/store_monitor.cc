@@ -12,6 +12,13 @@ constexpr std::string_view kStoreMarker =
     "The objects in this folder are the data of a running Ostraka cluster. Do not change them.\n";
 constexpr base::Duration kStoreCheckPause = base::Duration::milliseconds(500);
 
+// A node that no longer leads a shard has no other upload that would clear its write error.
+base::Status probe_store(tables::TableCache& tables, const model::ObjectStoreRecord& store) {
+  OSTRAKA_TRY(read_marker(tables, store));
+  return tables.store(store.url).status().write_error.has_value() ? write_marker(tables, store)
+                                                                  : base::Status();
+}
+
 }  // namespace
 
 std::string marker_key_of(const model::ObjectStoreRecord& store) { return store.folder + "README"; }
@@ -36,13 +43,13 @@ base::Status read_marker(tables::TableCache& tables, const model::ObjectStoreRec
 void StoreMonitor::tick(const model::StoresRecord& stores) {
   for (const auto& [name, store] : stores.by_name) {
     if (is_checking_ || parts_.executor.now() < by_folder_[store.folder].again_at ||
-        (has_read_marker(store) && !parts_.tables->store(store.url).status().read_error)) {
+        (has_read_marker(store) && !error_of(store).has_value())) {
       continue;
     }
     is_checking_ = true;
     parts_.run_blocking(
         tables::kProbeLane,
-        [store](tables::TableCache& tables) { return read_marker(tables, store); },
+        [store](tables::TableCache& tables) { return probe_store(tables, store); },
         [this, name, store](base::Status marker) {
           is_checking_ = false;
           if (!marker.has_value()) {
