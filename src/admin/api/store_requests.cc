@@ -91,8 +91,7 @@ base::Result<model::ObjectStoreRecord> StoreRequests::parse_store(
   if (parts.shared_storage.is_node_encrypted() && !has_flag(body, "allow_plaintext")) {
     return cluster::invalid_field(
         "the nodes encrypt their data, but tables in a store are not encrypted: use the store's "
-        "own "
-        "encryption, and confirm with --allow-plaintext");
+        "own encryption, and confirm with --allow-plaintext");
   }
   return model::ObjectStoreRecord{.url = std::move(url),
                                   .folder = new_store_folder(name, parts.store.members())};
