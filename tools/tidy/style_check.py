@@ -38,7 +38,8 @@ def check(root, manifest=None, protocols=style_terms.PROTOCOLS):
     root = pathlib.Path(root)
     modules = modules_from_edges(root / "cmake" / "edges.cmake")
     names = tracked_files(root)
-    violations, sources = style_rules.check_file_names(names), []
+    violations = style_rules.check_file_names(names) + style_rules.check_root_entries(names)
+    sources = []
     for name in names:
         if pathlib.PurePosixPath(name).suffix not in TEXT_SUFFIXES:
             continue

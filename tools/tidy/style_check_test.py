@@ -31,8 +31,8 @@ class StyleCheckTest(unittest.TestCase):
                 path.parent.mkdir(parents=True, exist_ok=True)
                 path.write_text(text)
             if manifest is not None:
-                (root / "manifest").write_text(manifest)
-                manifest = root / "manifest"
+                (root / "cmake/manifest").write_text(manifest)
+                manifest = root / "cmake/manifest"
             return [v.split(": ")[1] for v in style_check.check(root, manifest, protocols=())]
 
     def found_in(self, path, text):
@@ -41,6 +41,11 @@ class StyleCheckTest(unittest.TestCase):
     def test_clean_files_pass(self):
         self.assertEqual(self.found_in("src/wal/a.h", "#include <vector>\nint f();\n"), [])
         self.assertEqual(self.found_in("src/base/a.cc", "#include <atomic>\n"), [])
+
+    def test_the_root_has_only_the_listed_entries(self):
+        self.assertEqual(self.run_on({"README.md": "a\n", "docs/17.5": ""}), [])
+        self.assertEqual(self.run_on({"17.5": ""}), ["root-entry"])
+        self.assertEqual(self.run_on({"notes/a": "", "notes/b": ""}), ["root-entry"])
 
     def test_banned_includes_by_layer(self):
         for header in ("boost/asio.hpp", "rocksdb/db.h", "thread", "mutex", "atomic", "filesystem",
@@ -116,7 +121,7 @@ class StyleCheckTest(unittest.TestCase):
 
     def test_words_and_names(self):
         for word in style_rules.BANNED_WORDS:
-            self.assertEqual(self.found_in("notes/a.md", f"see {word}: later\n"), ["banned-word"])
+            self.assertEqual(self.found_in("docs/a.md", f"see {word}: later\n"), ["banned-word"])
         self.assertEqual(self.run_on({"src/net/old_socket.cc": ""}), ["file-name"])
         self.assertEqual(self.run_on({"src/net/tcp.cc": "", "src/net/tcp2.cc": ""}), ["file-name"])
         self.assertEqual(self.run_on({"src/net/http2.cc": ""}), [])

@@ -41,6 +41,11 @@ PLANT_BUG = re.compile(r"\bPlantBug\b|#\s*include\s+\"base/plant_bug\.h\"")
 DETERMINISTIC_OUTSIDE_LAYERS = {
     "admin", "cluster", "node", "sim", "sim_ports", "lab/core", "lab/protocols"}
 
+ROOT_ENTRIES = {".ci", ".clang-format", ".clang-tidy", ".dockerignore", ".editorconfig",
+                ".gitignore", "CMakeLists.txt", "CMakePresets.json", "CONTRIBUTING.md",
+                "Containerfile", "LICENSE", "README.md", "SECURITY.md", "bench", "cmake", "docs",
+                "packaging", "scripts", "src", "tests", "tools", "web"}
+
 
 def is_deterministic(source):
     """Code that runs under the simulator and must behave the same in every run."""
@@ -76,6 +81,13 @@ def check_file_names(names):
         if twin and (name.rpartition("/")[0], twin.group(1).rstrip("_")) in beside:
             out.append(f"{name}:1: file-name: '{stem}' stands beside '{twin.group(1)}'")
     return out
+
+
+def check_root_entries(names):
+    """A stray redirection in a shell creates files that `git add` then commits unnoticed."""
+    entries = {name.partition("/")[0] for name in names}
+    return [f"{entry}:1: root-entry: not one of the expected entries of the repository's root"
+            for entry in sorted(entries - ROOT_ENTRIES)]
 
 
 def check_web(source):

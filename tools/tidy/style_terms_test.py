@@ -108,7 +108,7 @@ class WiringTest(unittest.TestCase):
             root = pathlib.Path(tmp)
             (root / "cmake").mkdir()
             (root / "cmake" / "edges.cmake").write_text("")
-            (root / "a.md").write_text("janitor\n")
+            (root / "README.md").write_text("janitor\n")
             rules = [violation.split(": ")[1] for violation in style_check.check(root)]
         self.assertEqual(rules,
                          ["retired-term"] + ["protocol-comment"] * len(style_terms.PROTOCOLS))
