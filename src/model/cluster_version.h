@@ -79,8 +79,20 @@ inline constexpr ClusterVersion kClusterVersionCaches{5};
 inline constexpr ClusterVersion kClusterVersionUsers{5};
 // Keyspaces with shared storage.
 inline constexpr ClusterVersion kClusterVersionSharedStorage{5};
+// Lineage: forked and rewound histories are detected.
+inline constexpr ClusterVersion kClusterVersionLineage{6};
+// A site expires a multi-leader key only if its TTL really lapsed; links compare clocks.
+inline constexpr ClusterVersion kClusterVersionSiteExpiry{6};
+// A standby receives every change separately, and the primary's users and consumer groups.
+inline constexpr ClusterVersion kClusterVersionCompleteStandby{6};
+// etcd leases restart after a promotion or recovery, and large deletes are bounded.
+inline constexpr ClusterVersion kClusterVersionEtcdRecovery{6};
+// A store's URL can change, and table collection has an owner.
+inline constexpr ClusterVersion kClusterVersionStoreChanges{6};
+// An admin request is applied at most once, and users have a generation.
+inline constexpr ClusterVersion kClusterVersionAdminOnce{6};
 // The highest version that this binary supports. Version 2 introduced the entry that raises the
-// version, larger entries and frames, and shards. Versions 3 to 5 introduced the features above.
-inline constexpr ClusterVersion kClusterVersionNewest{5};
+// version, larger entries and frames, and shards. Versions 3 to 6 introduced the features above.
+inline constexpr ClusterVersion kClusterVersionNewest{6};
 
 }  // namespace ostraka::model
