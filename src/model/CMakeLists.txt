@@ -2,8 +2,8 @@ ostraka_module(
   NAME model
   LAYER 0
   HEADERS primary_config.h cluster_version.h directory.h etcd_keyspace_id.h ids.h membership.h
-    object_stores.h
+          lineage.h object_stores.h
           replication.h replication_descriptor.h replication_names.h shard.h
           labels.h shard_id_ranges.h cache_limit.h cache_lookup.h sites.h timeouts.h
   DEPS base
-  TESTS replication_descriptor_test.cc)
+  TESTS lineage_test.cc replication_descriptor_test.cc)
