@@ -1,5 +1,6 @@
 """Checks which commands scripts/test runs, with stubs for the build and test tools."""
 
+import contextlib
 import os
 import pathlib
 import re
@@ -19,21 +20,48 @@ TOOLS = ("bin/cmake", "bin/ctest", "scripts/install-deps", "tools/cost.py", "too
          "build/release/bin/ostraka")
 
 
-def run(*options, failing=""):
-    """Returns the finished process and the recorded calls of the stubs."""
+@contextlib.contextmanager
+def checkout():
+    """A Git work tree with the test script and the stubs."""
     with tempfile.TemporaryDirectory() as name:
         folder = pathlib.Path(name)
         for tool in TOOLS:
             (folder / tool).parent.mkdir(parents=True, exist_ok=True)
             (folder / tool).write_text(STAND_IN)
             (folder / tool).chmod(0o755)
-        calls = folder / "calls"
-        calls.touch()
-        environment = os.environ | {"PATH": f"{folder}/bin:{os.environ['PATH']}",
-                                    "CALLS": str(calls), "FAILING": failing}
-        done = subprocess.run([shutil.copy(ROOT / "scripts/test", folder / "scripts"), *options],
-                              env=environment, capture_output=True, text=True, check=False)
-        return done, calls.read_text().splitlines()
+        for script in ("scripts/test", "tools/campaign.sh"):
+            shutil.copy(ROOT / script, folder / script)
+        for source in ("src/a.cc", "tests/a_test.py"):
+            (folder / source).parent.mkdir()
+            (folder / source).write_text("1")
+        for words in (["init"], ["commit", "--allow-empty", "--no-gpg-sign", "-m", "first"]):
+            subprocess.run(["git", "-c", "user.name=a", "-c", "user.email=a@example.org", *words],
+                           cwd=folder, capture_output=True, check=True)
+        yield folder
+
+
+def run_in(folder, *options, failing=""):
+    """Returns the finished process and the recorded calls of the stubs."""
+    calls = folder / "calls"
+    calls.write_text("")
+    environment = os.environ | {"PATH": f"{folder}/bin:{os.environ['PATH']}",
+                                "CALLS": str(calls), "FAILING": failing}
+    done = subprocess.run([folder / "scripts/test", *options], env=environment,
+                          capture_output=True, text=True, check=False)
+    return done, calls.read_text().splitlines()
+
+
+def run(*options, failing=""):
+    with checkout() as folder:
+        return run_in(folder, *options, failing=failing)
+
+
+def swarm(folder, seeds, *options, failing=""):
+    """Returns the finished process, and the seeds that it simulated."""
+    done, calls = run_in(folder, "--campaign", "--stage", "swarm", "--seeds", str(seeds), *options,
+                         failing=failing)
+    steps = re.findall(r"--scenario swarm --seed (\d+) --runs (\d+)", "\n".join(calls))
+    return done, [int(first) + i for first, count in steps for i in range(int(count))]
 
 
 def modules_with_reduced_seeds():
@@ -65,7 +93,9 @@ class Stages(unittest.TestCase):
 
     def test_wrong_options_run_nothing(self):
         for options in (["--stage"], ["--stage", "nothing"], ["--stage", "tsan"],
-                        ["--stage", "cost alone"], ["--quick", "--full"], ["cost"]):
+                        ["--stage", "cost alone"], ["--quick", "--full"], ["cost"],
+                        ["--seeds", "5"], ["--campaign", "--seeds"], ["--campaign", "--full"],
+                        ["--campaign", "--seeds", "many"], ["--full", "--restart"]):
             done, calls = run(*options)
             self.assertEqual((done.returncode, calls), (2, []), options)
 
@@ -77,6 +107,42 @@ class Stages(unittest.TestCase):
             remedy = f"add {module} to full_seed_modules in scripts/test"
             self.assertIn(module.replace("/", "_") + "_test", build.split(), remedy)
             self.assertRegex(f"{module}.Suite.Name", tests.split()[-1], remedy)
+
+
+class Campaign(unittest.TestCase):
+    def test_results_accumulate_while_the_source_is_unchanged(self):
+        with checkout() as folder:
+            _, first = swarm(folder, 60)
+            (folder / "tests/a_test.py").write_text("2")
+            (folder / "src/README.md").write_text("2")
+            done, more = swarm(folder, 70)
+            self.assertEqual(first + more, list(range(first[0], first[0] + 70)))
+            commit, seeds, _, counts = done.stdout.splitlines()[-4:]
+            self.assertRegex(commit, "^campaign of commit [0-9a-f]{7,} with uncommitted changes$")
+            # The stub reports one test for each step.
+            self.assertEqual(counts, "3 passed, 0 failed, 0 skipped")
+            self.assertEqual(seeds, f"swarm seeds {first[0]} to {more[-1]}: {counts}")
+            done, none = swarm(folder, 10)
+            self.assertEqual((none, done.stdout.splitlines()[-3]), ([], seeds))
+
+            (folder / "src/a.cc").write_text("2")
+            self.assertEqual(len(swarm(folder, 10)[1]), 10)
+            self.assertEqual(len(swarm(folder, 10, "--restart")[1]), 10)
+
+    def test_a_failure_stands_until_the_tests_change(self):
+        with checkout() as folder:
+            done, seeds = swarm(folder, 10, failing="ostraka")
+            self.assertEqual(done.returncode, 1)
+            done, again = swarm(folder, 10)
+            self.assertEqual((done.returncode, again), (1, []))
+            (folder / "tests/a_test.py").write_text("2")
+            done, again = swarm(folder, 10)
+            self.assertEqual((done.returncode, again), (0, seeds))
+
+    def test_a_failed_build_is_not_recorded(self):
+        with checkout() as folder:
+            self.assertEqual(swarm(folder, 10, failing="cmake")[0].returncode, 1)
+            self.assertEqual(swarm(folder, 10)[0].returncode, 0)
 
 
 if __name__ == "__main__":

@@ -3,7 +3,7 @@
 takes longer than most tests. All other tests are left to ctest.
 
     tools/unit_tests.py --preset asan-ubsan [--jobs N] [-R PATTERN] [--others FILE]
-                        [--leave-out FILE]
+                        [--leave-out FILE | --only FILE]
 
 Prints the failures (each ends with "failed: NAME" and up to three lines "why: ..."), the skipped
 and the slowest tests, and "N passed, N failed, N skipped"."""
@@ -71,13 +71,13 @@ def programs_of(listing: dict[str, typing.Any]) -> dict[Program, list[str]]:
     return programs
 
 
-def without(programs: dict[Program, list[str]], text: str) -> dict[Program, list[str]]:
-    """Leaves out the tests that the text names, one per line. An unknown name is an error, so that
-    the list stays true when tests are renamed."""
+def select(programs: dict[Program, list[str]], text: str, keep: bool) -> dict[Program, list[str]]:
+    """Keeps only the tests that the text names, one per line, or only the others. An unknown name
+    is an error, so that the list stays true when tests are renamed."""
     named = {line for line in text.splitlines() if line and not line.startswith("#")}
     if unknown := named.difference(*programs.values()):
         raise ValueError(f"no such test: {', '.join(sorted(unknown))}")
-    return {program: [name for name in names if name not in named]
+    return {program: [name for name in names if (name in named) == keep]
             for program, names in programs.items()}
 
 
@@ -201,8 +201,11 @@ def main() -> int:
     parser.add_argument("-R", dest="pattern", default=".", help="only tests that ctest -R names")
     parser.add_argument("--others", type=pathlib.Path,
                         help="gets the names of all other tests, as a pattern for ctest -R")
-    parser.add_argument("--leave-out", type=pathlib.Path, metavar="FILE",
-                        help="names the tests that are not run, one per line")
+    lists = parser.add_mutually_exclusive_group()
+    lists.add_argument("--leave-out", type=pathlib.Path, metavar="FILE",
+                       help="names the tests that are not run, one per line")
+    lists.add_argument("--only", type=pathlib.Path, metavar="FILE",
+                       help="names the only tests that are run, one per line")
     arguments = parser.parse_args()
     listing = subprocess.run(["ctest", "--preset", arguments.preset, "--show-only=json-v1",
                               "-R", arguments.pattern], stdout=subprocess.PIPE, check=True)
@@ -210,11 +213,11 @@ def main() -> int:
     if arguments.others:
         arguments.others.write_text(others_of(tests))
     programs = programs_of(tests)
-    if arguments.leave_out:
+    if listed := arguments.only or arguments.leave_out:
         try:
-            programs = without(programs, arguments.leave_out.read_text())
+            programs = select(programs, listed.read_text(), keep=bool(arguments.only))
         except ValueError as error:
-            parser.error(f"{arguments.leave_out}: {error}")
+            parser.error(f"{listed}: {error}")
     results = run_all(programs, arguments.jobs)
     for name, printed in sorted(results.failed.items()):
         print(f"{printed}\n  failed: {name}")

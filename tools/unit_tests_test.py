@@ -58,11 +58,13 @@ class UnitTestsTest(unittest.TestCase):
 
     def test_only_known_tests_are_left_out(self):
         programs = {"a": ["A.Fast", "A.Slow"], "b": ["B.Slow"]}
-        kept = unit_tests.without(programs, "# why\n\nA.Slow\nB.Slow\n")
+        kept = unit_tests.select(programs, "# why\n\nA.Slow\nB.Slow\n", keep=False)
         self.assertEqual(kept, {"a": ["A.Fast"], "b": []})
         self.assertEqual(unit_tests.batches(kept), [("a", ["A.Fast"])])
         with self.assertRaisesRegex(ValueError, "A.Renamed"):
-            unit_tests.without(programs, "A.Renamed\n")
+            unit_tests.select(programs, "A.Renamed\n", keep=False)
+        self.assertEqual(unit_tests.select(programs, "A.Slow\n", keep=True),
+                         {"a": ["A.Slow"], "b": []})
 
     def test_what_follows_a_crash_runs_all_the_same(self):
         results = self.run_tests("A.Passes", "A.Fails", "A.Skips", "A.Ends", "A.Last", "B.Ends")
