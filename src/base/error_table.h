@@ -43,6 +43,7 @@
   X(not_in_memory, 36, definite, retry, "the data must first be read from the disk")             \
   X(store_unavailable, 37, definite, final, "the keyspace's object store is unavailable")        \
   X(object_damaged, 38, definite, final, "a table in the object store is missing or damaged")    \
+  X(history_diverged, 39, definite, final, "the history was forked or has gone back in time")    \
   X(address_in_use, 40, definite, final, "the address is in use")                                \
   X(connection_closed, 41, indefinite, retry, "the connection was closed")                       \
   X(connection_refused, 42, definite, retry, "the connection was refused")                       \
