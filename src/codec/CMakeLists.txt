@@ -55,6 +55,7 @@ ostraka_module(
     types/collection.h
     log/configuration.h
     cluster/access.h
+    cluster/lineage.h
     cluster/directory.h
     cluster/directory_changes.h
     cluster/keyspace_record.h
