@@ -89,8 +89,10 @@ inline constexpr ClusterVersion kClusterVersionCompleteStandby{6};
 inline constexpr ClusterVersion kClusterVersionEtcdRecovery{6};
 // A store's URL can change, and table collection has an owner.
 inline constexpr ClusterVersion kClusterVersionStoreChanges{6};
-// An admin request is applied at most once, and users have a generation.
+// An admin request is applied at most once.
 inline constexpr ClusterVersion kClusterVersionAdminOnce{6};
+// Users have a generation, and cache invalidations name their keyspace.
+inline constexpr ClusterVersion kClusterVersionPermissions{6};
 // The highest version that this binary supports. Version 2 introduced the entry that raises the
 // version, larger entries and frames, and shards. Versions 3 to 6 introduced the features above.
 inline constexpr ClusterVersion kClusterVersionNewest{6};

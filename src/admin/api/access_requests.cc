@@ -132,8 +132,9 @@ void AccessRequests::commit(base::Result<Change> changed, const cluster::ReadDir
 
 base::Result<AccessRequests::Change> AccessRequests::with_users_changed(
     const std::string& body, const model::Directory& directory) const {
-  if (context_.parts().store.find(model::kMetaShard)->cluster_version() <
-      model::kClusterVersionUsers) {
+  const model::ClusterVersion version =
+      context_.parts().store.find(model::kMetaShard)->cluster_version();
+  if (version < model::kClusterVersionUsers) {
     return base::fail(base::ErrorCode::unsupported,
                       "replicated users need cluster version 5: upgrade every node, and see "
                       "--raise-version-after");
@@ -142,9 +143,19 @@ base::Result<AccessRequests::Change> AccessRequests::with_users_changed(
     return base::fail(base::ErrorCode::invalid_argument, "names and rules of users must be UTF-8");
   }
   OSTRAKA_ASSIGN(codec::Access access, codec::access_of(directory));
+  const gateway::auth::UserRules before = access.users;
   OSTRAKA_ASSIGN(
       const std::size_t deleted,
       gateway::auth::apply_changes(gateway::resp::command_catalog(), body, access.users));
+  std::erase_if(access.generations,
+                [&access](const auto& each) { return !access.users.contains(each.first); });
+  for (const auto& [name, rules] : access.users) {
+    // The default user exists before it is first stored.
+    if (version >= model::kClusterVersionPermissions && !before.contains(name) &&
+        name != gateway::auth::kDefaultUser) {
+      access.generations[name] = access.serial + 1;
+    }
+  }
   return Change{.access = std::move(access), .answer = {{"deleted", deleted}}};
 }
 

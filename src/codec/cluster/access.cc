@@ -9,13 +9,14 @@ namespace ostraka::codec {
 namespace {
 
 constexpr std::uint8_t kAccessFormat = 1;
+constexpr std::uint8_t kAccessFormatWithGenerations = 2;
 
 }  // namespace
 
 std::string encode_access(const Access& access) {
   std::string out;
   base::Writer writer(out);
-  writer.u8(kAccessFormat);
+  writer.u8(access.generations.empty() ? kAccessFormat : kAccessFormatWithGenerations);
   writer.varint(access.serial);
   writer.varint(access.users.size());
   for (const auto& [name, rules] : access.users) {
@@ -29,12 +30,17 @@ std::string encode_access(const Access& access) {
     writer.bytes(certificate.fingerprint);
     writer.u8(certificate.is_revoked ? 1 : 0);
   }
+  for (const auto& [name, generation] : access.generations) {
+    writer.bytes(name);
+    writer.varint(generation);
+  }
   return out;
 }
 
 base::Result<Access> decode_access(base::ByteView encoded) {
   base::Reader in(encoded);
-  if (const std::uint8_t version = in.u8(); in.ok() && version != kAccessFormat) {
+  const std::uint8_t version = in.u8();
+  if (in.ok() && version != kAccessFormat && version != kAccessFormatWithGenerations) {
     return base::fail(base::ErrorCode::format_unknown, "the record of users and certificates");
   }
   Access access{.serial = in.varint()};
@@ -47,6 +53,10 @@ base::Result<Access> decode_access(base::ByteView encoded) {
                                    .name = std::string(in.bytes()),
                                    .fingerprint = std::string(in.bytes()),
                                    .is_revoked = in.u8() != 0});
+  }
+  while (version == kAccessFormatWithGenerations && in.ok() && in.remaining() > 0) {
+    const std::string name(in.bytes());
+    access.generations[name] = in.varint();
   }
   if (!in.finished()) {
     return base::fail(base::ErrorCode::malformed, "the record of users and certificates");

@@ -30,6 +30,9 @@ struct Access {
   std::uint64_t serial = 0;                                    // increases with each change
   std::map<std::string, std::string, std::less<>> users = {};  // name -> ACL rules
   std::vector<MemberCertificate> certificates = {};            // oldest first
+  // User name -> the serial at its creation, which tells a recreated user from the deleted user.
+  // Users from before cluster version 6 have none.
+  std::map<std::string, std::uint64_t, std::less<>> generations = {};
   friend bool operator==(const Access&, const Access&) = default;
 };
 

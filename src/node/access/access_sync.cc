@@ -58,6 +58,14 @@ void AccessSync::on_directory(const model::Directory& directory) {
 }
 
 void AccessSync::adopt(codec::Access access) {
+  // This node may have skipped the record in which a recreated user was absent.
+  for (const auto& [name, generation] : access.generations) {
+    const auto known = access_.generations.find(name);
+    if (known == access_.generations.end() || known->second != generation) {
+      access_.users.erase(name);
+    }
+  }
+  node_.options.redis.users->follow(access_.users, /*closes_changed=*/true);
   access_ = std::move(access);
   // Until the confirmation, clients may have connected under outdated rules.
   node_.options.redis.users->follow(access_.users, /*closes_changed=*/!is_confirmed_);
