@@ -135,6 +135,7 @@ ostraka_module(
     tests/txn/mvcc_retention_test.cc
     tests/admin/keyspace_changes_test.cc
     access/audit_log_test.cc
+    tests/admin/permission_changes_test.cc
     tests/admin/users_test.cc
     tests/admin/keyspaces_test.cc
     tests/etcd/etcd_keyspaces_test.cc

@@ -12,16 +12,19 @@ constexpr base::Duration kTrust = base::Duration::milliseconds(1500);
 constexpr base::Duration kInterest = base::Duration::seconds(3);
 // A frame of this size is sent without waiting for the end of the turn.
 constexpr std::size_t kFrameBytes = std::size_t{1} << 20;
+// In place of a writer, which is 0 or odd: the keyspace of the following keys.
+constexpr std::uint64_t kKeyspaceMarker = 2;
 
 }  // namespace
 
 InvalidationFrames::InvalidationFrames(port::Executor& executor, peer::Transport& transport,
                                        gateway::resp::Tracking& tracking,
-                                       std::function<bool()> is_supported, std::uint64_t seed)
+                                       std::function<model::ClusterVersion()> version,
+                                       std::uint64_t seed)
     : executor_(executor),
       transport_(transport),
       tracking_(tracking),
-      is_supported_(std::move(is_supported)),
+      version_(std::move(version)),
       last_series_(seed),
       turn_end_(executor, [this] { send(); }) {
   tracking_.set_peers(this);
@@ -29,7 +32,8 @@ InvalidationFrames::InvalidationFrames(port::Executor& executor, peer::Transport
 
 InvalidationFrames::~InvalidationFrames() { tracking_.set_peers(nullptr); }
 
-void InvalidationFrames::notify(std::optional<base::ByteView> key, std::uint64_t writer) {
+void InvalidationFrames::notify(model::KeyspaceId keyspace, std::optional<base::ByteView> key,
+                                std::uint64_t writer) {
   if (listeners_.empty()) {
     return;
   }
@@ -42,6 +46,12 @@ void InvalidationFrames::notify(std::optional<base::ByteView> key, std::uint64_t
     return;
   }
   base::Writer out(changes_);
+  if ((changes_.empty() || keyspace != last_keyspace_) &&
+      version_() >= model::kClusterVersionPermissions) {
+    out.u64(kKeyspaceMarker);
+    out.u32(keyspace.value());
+  }
+  last_keyspace_ = keyspace;
   out.u64(writer);
   out.bytes(*key);
   if (changes_.size() >= kFrameBytes) {
@@ -128,14 +138,19 @@ void InvalidationFrames::on_invalidations(model::NodeId from, base::Reader& in) 
   if (requested_at != 0) {
     source.requested_at = base::Instant::from_nanoseconds(requested_at);
   }
+  model::KeyspaceId keyspace;
   while (in.remaining() > 0) {
-    const std::uint64_t writer = in.u64();
+    std::uint64_t writer = in.u64();
+    if (writer == kKeyspaceMarker) {
+      keyspace = model::KeyspaceId(in.u32());
+      writer = in.u64();
+    }
     const base::ByteView key = in.bytes();
     if (!in.ok()) {
       tracking_.on_invalidations_missed();
       return;
     }
-    tracking_.on_written(key, writer);
+    tracking_.on_written(keyspace, key, writer);
   }
 }
 
@@ -154,7 +169,7 @@ void InvalidationFrames::on_peer(model::NodeId peer, bool connected) {
 void InvalidationFrames::on_role(model::ShardId shard, bool leads) {
   const bool changes = leads ? led_.insert(shard).second : led_.erase(shard) > 0;
   if (changes) {
-    tracking_.on_written_in_shard(std::nullopt, 0);
+    tracking_.on_written_in_shard({}, std::nullopt, 0);
   }
 }
 
@@ -165,7 +180,7 @@ void InvalidationFrames::tick() {
     sources_.clear();
     return;
   }
-  if (!is_supported_()) {
+  if (version_() < model::kClusterVersionCollections) {
     return;
   }
   const auto silent = std::erase_if(

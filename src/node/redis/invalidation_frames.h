@@ -10,6 +10,7 @@
 #pragma once
 
 #include "gateway/resp/tracking/tracking.h"
+#include "model/cluster_version.h"
 #include "model/ids.h"
 #include "node/redis/end_of_turn_task.h"
 #include "peer/transport.h"
@@ -26,16 +27,16 @@ namespace ostraka::node {
 
 class InvalidationFrames final : public gateway::resp::InvalidationPeers {
  public:
-  // `is_supported`: whether all members can decode these frames; once true, it stays true. `seed`:
-  // makes the series numbers differ from those of earlier starts.
+  // `seed` makes the series numbers differ from those of earlier starts.
   InvalidationFrames(port::Executor& executor, peer::Transport& transport,
-                     gateway::resp::Tracking& tracking, std::function<bool()> is_supported,
-                     std::uint64_t seed);
+                     gateway::resp::Tracking& tracking,
+                     std::function<model::ClusterVersion()> version, std::uint64_t seed);
   ~InvalidationFrames() override;
 
   // gateway::resp::InvalidationPeers
   [[nodiscard]] bool listen() const override { return !listeners_.empty(); }
-  void notify(std::optional<base::ByteView> key, std::uint64_t writer) override;
+  void notify(model::KeyspaceId keyspace, std::optional<base::ByteView> key,
+              std::uint64_t writer) override;
   [[nodiscard]] bool are_all_reporting() const override;
 
   // True when the frame was of this kind.
@@ -65,13 +66,14 @@ class InvalidationFrames final : public gateway::resp::InvalidationPeers {
   port::Executor& executor_;
   peer::Transport& transport_;
   gateway::resp::Tracking& tracking_;
-  std::function<bool()> is_supported_;
+  std::function<model::ClusterVersion()> version_;
   std::uint64_t last_series_;
   std::set<model::NodeId> connected_;
   std::map<model::NodeId, Source> sources_;
   std::map<model::NodeId, Listener> listeners_;
   std::set<model::ShardId> led_;
-  std::string changes_;  // written in this turn
+  std::string changes_;              // written in this turn
+  model::KeyspaceId last_keyspace_;  // of the last key in changes_
   EndOfTurnTask turn_end_;
 };
 

@@ -57,14 +57,11 @@ void RedisFrontEnd::watch_keys() {
 void RedisFrontEnd::attach_to_cluster() {
   port::Executor& executor = node_.environment.executor;
   peer::Transport& transport = *node_.parts.transport;
-  const auto has_collections = [this] {
-    return info_.cluster_version() >= model::kClusterVersionCollections;
-  };
-  pubsub_frames_ = std::make_unique<PubSubFrames>(
-      executor, transport, channels_, [this] { return info_.cluster_version(); },
-      [this] { resume_subscriptions(); });
+  const auto version = [this] { return info_.cluster_version(); };
+  pubsub_frames_ = std::make_unique<PubSubFrames>(executor, transport, channels_, version,
+                                                  [this] { resume_subscriptions(); });
   invalidation_frames_ = std::make_unique<InvalidationFrames>(executor, transport, tracking_,
-                                                              has_collections, node_.prng.next());
+                                                              version, node_.prng.next());
   change_shards_ = std::make_unique<changes::RoutedShards>(
       executor, *node_.parts.router(), [this] { return info_.cluster_version(); },
       &node_.parts.standby->gate());

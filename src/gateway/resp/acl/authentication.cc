@@ -2,6 +2,7 @@
 
 #include "gateway/auth/permissions.h"
 #include "gateway/resp/acl/command_audit.h"
+#include "gateway/resp/acl/command_catalog.h"
 #include "gateway/resp/acl/command_permissions.h"
 #include "gateway/resp/acl/database_permissions.h"
 #include "gateway/resp/command/local.h"
@@ -9,6 +10,7 @@
 
 #include <algorithm>
 #include <array>
+#include <initializer_list>
 #include <vector>
 
 namespace ostraka::gateway::resp {
@@ -41,6 +43,35 @@ std::string deny(ServerContext& server, const ClientState& client,
         .client = {},
         .at = {}});
   return client_permission_error(missing);
+}
+
+bool may_run_now(const ServerContext& server, const ClientState& client, CommandId id,
+                 std::initializer_list<base::ByteView> args) {
+  return !missing_permission(server, *client.user, nullptr, spec_of(id), args).any;
+}
+
+bool may_keep_subscriptions(const ServerContext& server, ClientState& client,
+                            codec::ChannelKind kind, CommandId id) {
+  // The first condition avoids checking up to a million subscriptions.
+  return (client.user->has_all_channels && client.user->may_run(catalog_index(id))) ||
+         std::ranges::all_of(client.subscriptions.of(kind), [&](const std::string& name) {
+           return may_run_now(server, client, id, {spec_of(id).name, name});
+         });
+}
+
+// Whether the user could still start each command whose output the connection keeps receiving.
+bool may_keep_streaming(const ServerContext& server, ClientState& client) {
+  using codec::ChannelKind;
+  const bool broadcasts = client.tracking != nullptr && client.tracking->broadcasts;
+  const bool dumps = client.last_command == CommandId::sync && client.close_after_reply;
+  return (!client.is_monitor || may_run_now(server, client, CommandId::monitor, {"monitor"})) &&
+         (!broadcasts || may_run_now(server, client, CommandId::client_tracking,
+                                     {"client", "tracking", "on", "bcast"})) &&
+         (!dumps || (may_run_now(server, client, CommandId::sync, {"sync"}) &&
+                     (client.user->has_all_keys || client.sync.without_keys))) &&
+         may_keep_subscriptions(server, client, ChannelKind::channel, CommandId::subscribe) &&
+         may_keep_subscriptions(server, client, ChannelKind::pattern, CommandId::psubscribe) &&
+         may_keep_subscriptions(server, client, ChannelKind::shard, CommandId::ssubscribe);
 }
 
 }  // namespace
@@ -173,21 +204,12 @@ bool needs_current_users(const CommandSpec& spec, Arguments args) {
 
 bool may_stay_connected(const ServerContext& server, ClientState& client) {
   const std::uint64_t version = server.users().version();
-  if (client.user == nullptr || client.permissions_version == version || is_loading_users(server)) {
-    return true;
+  if (client.user != nullptr && client.permissions_version != version && !client.is_revoked &&
+      !is_loading_users(server)) {
+    client.permissions_version = version;
+    client.is_revoked = client.user->is_removed || !may_keep_streaming(server, client);
   }
-  client.permissions_version = version;
-  if (client.user->is_removed || client.user->has_all_channels) {
-    return !client.user->is_removed;  // avoids checking up to a million subscriptions
-  }
-  using codec::ChannelKind;
-  return std::ranges::all_of(
-      std::array{ChannelKind::channel, ChannelKind::pattern, ChannelKind::shard},
-      [&client](ChannelKind kind) {
-        return std::ranges::all_of(client.subscriptions.of(kind), [&](const std::string& name) {
-          return auth::may_subscribe(*client.user, name, kind == ChannelKind::pattern);
-        });
-      });
+  return !client.is_revoked;
 }
 
 }  // namespace ostraka::gateway::resp

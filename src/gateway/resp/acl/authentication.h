@@ -52,7 +52,8 @@ inline constexpr std::string_view kUsersAreLoading =
     "TRYAGAIN this node has just started and has not loaded the cluster's users yet: nothing was "
     "done, ask another node";
 
-// False if the client's user was removed, or has lost access to a subscribed channel.
+// False if the client's user was removed, or has lost the permission for a subscription, MONITOR,
+// a tracking broadcast or a dump. Once false it stays false, because output has been withheld.
 [[nodiscard]] bool may_stay_connected(const ServerContext& server, ClientState& client);
 
 }  // namespace ostraka::gateway::resp

@@ -2,6 +2,7 @@
 
 #include "gateway/auth/database_rules.h"
 #include "gateway/resp/database/databases.h"
+#include "gateway/resp/server/cache_commands.h"
 
 #include <algorithm>
 #include <array>
@@ -10,15 +11,43 @@
 namespace ostraka::gateway::resp {
 namespace {
 
+bool sets_only_cache_limits(Arguments args) {
+  for (std::size_t i = 2; i < args.size(); i += 2) {
+    if (!is_cache_setting(args[i])) {
+      return false;
+    }
+  }
+  return true;
+}
+
+// Whether the command shows the data of all databases, or changes something that their clients
+// share. An admin command does unless it is listed here, so a new command opens no hole.
 bool reaches_all_databases(const CommandSpec& spec, Arguments args) {
-  constexpr std::array kCommands{
-      CommandId::flushall,       CommandId::monitor,         CommandId::sync,
-      CommandId::ostraka_backup, CommandId::ostraka_standby, CommandId::ostraka_site};
-  // A broadcast names the written keys of every database.
-  return std::ranges::count(kCommands, spec.id) != 0 ||
-         (spec.id == CommandId::client_tracking &&
-          std::ranges::any_of(
-              args, [](base::ByteView word) { return equals_ignoring_case(word, "bcast"); }));
+  constexpr std::array kConfinedAdminCommands{
+      CommandId::client_list,     CommandId::client_no_evict, CommandId::config_get,
+      CommandId::latency_doctor,  CommandId::latency_graph,   CommandId::latency_histogram,
+      CommandId::latency_history, CommandId::latency_latest,  CommandId::module_list,
+      CommandId::psync,           CommandId::replconf,        CommandId::slowlog_len};
+  constexpr std::array kOtherCommands{CommandId::flushall,       CommandId::function_delete,
+                                      CommandId::function_flush, CommandId::function_kill,
+                                      CommandId::script_flush,   CommandId::script_kill};
+  const auto has_word = [args](std::string_view wanted) {
+    return std::ranges::any_of(
+        args, [wanted](base::ByteView word) { return equals_ignoring_case(word, wanted); });
+  };
+  if (spec.id == CommandId::config_set) {
+    return !sets_only_cache_limits(args);
+  }
+  if (spec.id == CommandId::client_tracking) {
+    return has_word("bcast");  // a broadcast names the written keys of every database
+  }
+  if (spec.id == CommandId::function_load || spec.id == CommandId::function_restore) {
+    return has_word("replace") || has_word("flush");
+  }
+  // The admin commands of Redis Cluster only describe the nodes, or are refused.
+  return has_flag(spec, "admin") && spec.group != "cluster"
+             ? std::ranges::count(kConfinedAdminCommands, spec.id) == 0
+             : std::ranges::count(kOtherCommands, spec.id) != 0;
 }
 
 }  // namespace
@@ -60,6 +89,9 @@ bool may_reach_other_databases(const ServerContext& server, const auth::User& us
 bool uses_selected_database(const CommandSpec& spec, Arguments args) {
   if (spec.id == CommandId::ostraka_scan) {
     return equals_ignoring_case(args[1], "plan");  // its other forms check the database they name
+  }
+  if (spec.id == CommandId::config_set) {
+    return true;  // a size limit applies to the selected database, and evicts its keys
   }
   // These are checked against the databases that they name, or that their transaction uses.
   constexpr std::array kOthers{CommandId::exec, CommandId::ostraka_commit, CommandId::swapdb,

@@ -3,6 +3,8 @@
 #include "base/assert.h"
 #include "codec/command/result_value.h"
 #include "codec/types/collection.h"
+#include "gateway/resp/acl/authentication.h"
+#include "gateway/resp/acl/command_permissions.h"
 #include "gateway/resp/blocking/blocking_arguments.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/txn/transaction_plan.h"
@@ -107,7 +109,25 @@ void BlockedCommand::start() {
   proceed();
 }
 
+bool BlockedCommand::has_permission() const {
+  const auth::User& user = *client_state_->user;
+  return user.may_run_all() ||
+         !missing_permission(all_.server_, user, &client_state_->database, spec_of(id_),
+                             std::vector<base::ByteView>(args_.begin(), args_.end()))
+              .any;
+}
+
 bool BlockedCommand::end_if_forbidden() {
+  if (!has_permission()) {
+    const std::string denial =
+        permission_error(all_.server_, *client_state_, spec_of(id_),
+                         std::vector<base::ByteView>(args_.begin(), args_.end()));
+    all_.server_.router.leave(*this);
+    BlockedClient& client = *std::exchange(client_, nullptr);
+    all_.remove(*this);
+    client.on_unblocked(denial);
+    return true;
+  }
   const base::Status access = all_.server_.info.check_access(wait_request.keyspace, may_write(id_));
   if (!access.has_value()) {
     fail(access.error());
@@ -136,6 +156,14 @@ void BlockedCommand::on_wakeup(std::size_t key) {
 }
 
 void BlockedCommand::take(Arguments args) {
+  if (!has_permission()) {
+    // The timer ends the command, because the router may be in the middle of waking its waiters.
+    unblock_reason_ = Unblock::as_error;
+    state_ = State::backing_off;
+    retry_at_ = all_.server_.executor.now();
+    arm();
+    return;
+  }
   codec::CommandBuilder builder;
   Plan plan(builder);
   const bool encoded = encode_(make_encode_context(all_.server_, *client_state_, id_), args, plan);

@@ -14,6 +14,7 @@
 // - The pop is rejected (overload, no leader): it is retried after a backoff.
 // - The pop is still in flight long after the timeout: the client gets an unknown outcome, and any
 //   popped element is put back.
+// - The user loses a permission: the command ends with an error at its next wakeup or timeout.
 // - The database migrates: the command waits in the new keyspace.
 // - This node dies between the commit of the pop and the reply: the element is lost.
 //
@@ -118,8 +119,10 @@ class BlockedCommand final : public WaitingCommand, public router::Waiter, publi
   };
 
   void wait();
-  // Answers with an error if the cluster's role or the failover lock forbids the command.
+  // Answers with an error if the user's permissions, the cluster's role or the failover lock
+  // forbid the command.
   [[nodiscard]] bool end_if_forbidden();
+  [[nodiscard]] bool has_permission() const;
   void on_empty_wakeup();
   void proceed();
   // Whether the client's database has moved to another keyspace.

@@ -137,8 +137,14 @@ void ChangeCommand::on_stream_found() {
 }
 
 bool ChangeCommand::check_permissions() {
-  const std::string refusal =
-      database_permission_error(server_, client_.state, keyspace_.database, key_);
+  std::string refusal = database_permission_error(server_, client_.state, keyspace_.database, key_);
+  if (refusal.empty()) {
+    refusal = permission_error(server_, client_.state, spec_, args_);
+  }
+  // Redis counts XREADGROUP as a read, but it takes changes away from the group's consumers.
+  if (refusal.empty() && spec_.id == CommandId::xreadgroup) {
+    refusal = key_permission_error(server_, client_.state, key_, /*reads=*/false, /*writes=*/true);
+  }
   if (!refusal.empty()) {
     fail(refusal);
   }

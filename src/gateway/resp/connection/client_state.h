@@ -99,6 +99,7 @@ struct ClientState {
   std::shared_ptr<const auth::User>
       user;                               // null inside a script, which carries its own permissions
   std::uint64_t permissions_version = 0;  // Users::version() at the last check
+  bool is_revoked = false;                // that check failed, so the connection will be closed
   bool close_after_reply = false;
   bool no_evict = false;
   bool blocked = false;             // in a blocking command, or held by CLIENT PAUSE

@@ -1,7 +1,11 @@
 #include "gateway/resp/connection/key_tracker.h"
 
+#include "gateway/auth/database_rules.h"
+#include "gateway/resp/acl/authentication.h"
+#include "gateway/resp/acl/database_permissions.h"
 #include "gateway/resp/txn/transaction_plan.h"
 
+#include <limits>
 #include <string>
 #include <utility>
 
@@ -91,6 +95,7 @@ void KeyTracker::track_write(base::ByteView key, TrackedReads& reads) {
 }
 
 std::unique_ptr<TrackedReads> KeyTracker::before_command(const CommandSpec& spec, Arguments args) {
+  follow_database_rules();
   TrackedClient& tracked = *client_.tracking;
   const bool is_named = tracked.caching_for == client_.commands;
   if (spec.id == CommandId::multi) {
@@ -124,7 +129,30 @@ void KeyTracker::after_command(std::unique_ptr<TrackedReads> reads, const Slot* 
   }
 }
 
+// Writes in a forbidden database are not reported, so the keys that the client cached under earlier
+// rules could stay stale for ever.
+void KeyTracker::follow_database_rules() {
+  const auto before = std::exchange(database_rules_, auth::databases_of(*client_.user));
+  if (before.has_value() && before != database_rules_) {
+    on_invalidate(std::nullopt);
+  }
+}
+
+bool KeyTracker::may_observe(model::KeyspaceId keyspace) {
+  if (client_.user->has_all_databases) {
+    return true;
+  }
+  follow_database_rules();
+  constexpr std::uint32_t kNoNumber = std::numeric_limits<std::uint32_t>::max();
+  return may_use_database(
+      server_, *client_.user,
+      {.number = database_of(keyspace).value_or(kNoNumber), .keyspace = keyspace});
+}
+
 void KeyTracker::on_invalidate(std::optional<base::ByteView> key) {
+  if (!may_stay_connected(server_, client_)) {
+    key.reset();  // a redirect target must not learn the key either
+  }
   TrackedClient& tracked = *client_.tracking;
   if (tracked.redirect != 0) {
     const bool was_broken = tracked.is_broken;

@@ -12,6 +12,7 @@
 
 #include <memory>
 #include <optional>
+#include <string>
 
 namespace ostraka::gateway::resp {
 
@@ -28,10 +29,12 @@ class KeyTracker final : public InvalidationListener {
   void after_command(std::unique_ptr<TrackedReads> reads, const Slot* last_before);
 
   void on_invalidate(std::optional<base::ByteView> key) override;
+  [[nodiscard]] bool may_observe(model::KeyspaceId keyspace) override;
   // Sends an invalidation on this connection, also for a connection that redirects to this one.
   void send_invalidation(std::optional<base::ByteView> key);
 
  private:
+  void follow_database_rules();
   [[nodiscard]] std::unique_ptr<TrackedReads> track(const CommandSpec& spec, Arguments args);
   void track_read(base::ByteView key, TrackedReads& reads);
   void track_write(base::ByteView key, TrackedReads& reads);
@@ -40,6 +43,7 @@ class KeyTracker final : public InvalidationListener {
   ClientState& client_;
   CommandPipeline& pipeline_;
   PushSender& pushes_;
+  std::optional<std::string> database_rules_;  // under which the client has cached its keys
 };
 
 }  // namespace ostraka::gateway::resp

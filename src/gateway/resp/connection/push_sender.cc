@@ -1,5 +1,7 @@
 #include "gateway/resp/connection/push_sender.h"
 
+#include "gateway/resp/acl/authentication.h"
+
 #include <utility>
 
 namespace ostraka::gateway::resp {
@@ -15,7 +17,7 @@ PushSender::PushSender(const ConnectionContext& context, CommandPipeline& pipeli
 
 // A message can go between any two replies.
 void PushSender::push(base::ByteView message) {
-  if (!socket_.is_open() || jobs_.has_long_reply()) {
+  if (!socket_.is_open() || jobs_.has_long_reply() || !may_stay_connected(server_, client_)) {
     return;
   }
   pipeline_.output_for_messages().append(message);

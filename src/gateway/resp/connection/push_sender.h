@@ -24,7 +24,7 @@ class PushSender final : public ChannelListener, public MonitorClient {
 
  private:
   ServerContext& server_;
-  const ClientState& client_;
+  ClientState& client_;
   const ClientSocket& socket_;
   ConnectionHost& host_;
   CommandPipeline& pipeline_;

@@ -19,9 +19,9 @@ kv::KeyWatcher::Subscription KeyspaceNotifier::subscription(model::ShardId shard
 void KeyspaceNotifier::on_change(model::ShardId shard, const kv::KeyChange& change) {
   const auto writer = static_cast<std::uint64_t>(change.writer);
   if (shard != model::kMetaShard) {
-    parts_.tracking.on_written_in_shard(change.key, writer);
+    parts_.tracking.on_written_in_shard(change.keyspace, change.key, writer);
   } else if (parts_.database(change.keyspace)) {
-    parts_.tracking.on_written(change.key, writer);
+    parts_.tracking.on_written(change.keyspace, change.key, writer);
   }
 }
 
@@ -36,7 +36,7 @@ void KeyspaceNotifier::on_all_changed(model::ShardId shard) {
   if (shard == model::kMetaShard) {
     parts_.tracking.on_all_written();
   } else if (parts_.leads(shard)) {
-    parts_.tracking.on_written_in_shard(std::nullopt, 0);
+    parts_.tracking.on_written_in_shard({}, std::nullopt, 0);
   }
 }
 

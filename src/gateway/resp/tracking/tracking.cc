@@ -46,7 +46,7 @@ void Tracking::remember(std::uint64_t number, base::ByteView key, std::size_t ke
 
 void Tracking::shrink_to(std::size_t keys_max) {
   while ((keys_max != 0 && table_.size() > keys_max) || bytes_ > kBytesMax) {
-    drop(entries_.begin(), 0);
+    drop(entries_.begin());
   }
 }
 
@@ -58,7 +58,7 @@ bool Tracking::forget(std::uint64_t number, base::ByteView key) {
   --items_;
   bytes_ -= sizeof(number);
   if (found->second->readers.empty()) {
-    drop(found->second, 0);
+    drop(found->second);
   }
   return true;
 }
@@ -93,28 +93,42 @@ void Tracking::notify(std::uint64_t number, base::ByteView key, std::uint64_t wr
   }
 }
 
-void Tracking::drop(Entries::iterator entry, std::uint64_t writer) {
+void Tracking::drop(Entries::iterator entry) {
   table_.erase(entry->key);
   items_ -= entry->readers.size();
   bytes_ -= kEntryBytes + entry->key.size() + entry->readers.size() * sizeof(std::uint64_t);
   const Entry dropped = std::move(*entry);
   entries_.erase(entry);
   for (const std::uint64_t number : dropped.readers) {
-    notify(number, dropped.key, writer);
+    notify(number, dropped.key, 0);
   }
 }
 
 // A NOLOOP client stays a reader of a key that it wrote. It may have read the key again before this
 // node applied the write, or in the script that made the write.
-void Tracking::on_written(base::ByteView key, std::uint64_t writer) {
-  if (const auto found = table_.find(key); found != table_.end()) {
-    const bool stays =
-        writer != 0 && subscribers_.contains(writer) &&
-        std::ranges::find(found->second->readers, writer) != found->second->readers.end();
-    drop(found->second, writer);
-    if (stays) {
-      remember(writer, key, 0);
+void Tracking::invalidate(Entries::iterator entry, model::KeyspaceId keyspace,
+                          std::uint64_t writer) {
+  const std::size_t erased = std::erase_if(entry->readers, [&](std::uint64_t number) {
+    const auto found = subscribers_.find(number);
+    if (found == subscribers_.end()) {
+      return true;
     }
+    if (!keyspace.is_none() && !found->second.subscriber->may_observe(keyspace)) {
+      return false;
+    }
+    notify(number, entry->key, writer);
+    return number != writer;
+  });
+  items_ -= erased;
+  bytes_ -= erased * sizeof(std::uint64_t);
+  if (entry->readers.empty()) {
+    drop(entry);
+  }
+}
+
+void Tracking::on_written(model::KeyspaceId keyspace, base::ByteView key, std::uint64_t writer) {
+  if (const auto found = table_.find(key); found != table_.end()) {
+    invalidate(found->second, keyspace, writer);
   }
   for (const auto& [length, count] : lengths_) {
     if (length > key.size()) {
@@ -135,14 +149,15 @@ bool Tracking::may_cache_sharded_keys() {
   return may;
 }
 
-void Tracking::on_written_in_shard(std::optional<base::ByteView> key, std::uint64_t writer) {
+void Tracking::on_written_in_shard(model::KeyspaceId keyspace, std::optional<base::ByteView> key,
+                                   std::uint64_t writer) {
   if (key) {
-    on_written(*key, writer);
+    on_written(keyspace, *key, writer);
   } else {
     on_invalidations_missed();
   }
   if (peers_ != nullptr) {
-    peers_->notify(key, writer);
+    peers_->notify(keyspace, key, writer);
   }
 }
 

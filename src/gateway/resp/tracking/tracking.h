@@ -3,7 +3,7 @@
 //
 // A client that has read a key gets one invalidation when the key is written. BCAST clients
 // register prefixes and get an invalidation for every matching write. As in Redis, keys are tracked
-// by name across all databases.
+// by name across all databases that the client may use.
 //
 // Invariant: a connected client gets an invalidation for every write to a key that it may have
 // cached. A key is tracked before it is read, so no write falls in between.
@@ -19,6 +19,7 @@
 
 #include "base/bytes.h"
 #include "base/hash.h"
+#include "model/ids.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -42,6 +43,8 @@ class InvalidationListener {
   virtual ~InvalidationListener() = default;
   // nullopt means all keys. Must not modify the tracking table.
   virtual void on_invalidate(std::optional<base::ByteView> key) = 0;
+  // Whether the client may learn of writes in the keyspace. Must not modify the table either.
+  [[nodiscard]] virtual bool may_observe(model::KeyspaceId keyspace) = 0;
 };
 
 // Exchanges invalidations with other nodes for sharded keys, whose writes this node may not apply.
@@ -54,7 +57,8 @@ class InvalidationPeers {
   // Whether another node wants invalidations for the writes on this node.
   [[nodiscard]] virtual bool listen() const = 0;
   // Reports a write in a shard that this node leads; nullopt means that any key may have changed.
-  virtual void notify(std::optional<base::ByteView> key, std::uint64_t writer) = 0;
+  virtual void notify(model::KeyspaceId keyspace, std::optional<base::ByteView> key,
+                      std::uint64_t writer) = 0;
   // Whether every node that may serve a read currently reports its writes to this node.
   [[nodiscard]] virtual bool are_all_reporting() const = 0;
 };
@@ -77,7 +81,8 @@ class Tracking {
   void add_prefix(std::uint64_t number, base::ByteView prefix);
   void remove_prefix(std::uint64_t number, base::ByteView prefix);
 
-  void on_written(base::ByteView key, std::uint64_t writer);
+  // A write in an unknown (none) keyspace invalidates the key for all clients.
+  void on_written(model::KeyspaceId keyspace, base::ByteView key, std::uint64_t writer);
   void on_all_written();
 
   // Null (the default) means that writes to sharded keys are not reported.
@@ -92,7 +97,8 @@ class Tracking {
     return watches_shards() || (peers_ != nullptr && peers_->listen());
   }
   // Reports a write in a shard that this node leads; nullopt means any key.
-  void on_written_in_shard(std::optional<base::ByteView> key, std::uint64_t writer);
+  void on_written_in_shard(model::KeyspaceId keyspace, std::optional<base::ByteView> key,
+                           std::uint64_t writer);
   // Call when writes to sharded keys may have been missed.
   void on_invalidations_missed();
 
@@ -117,7 +123,8 @@ class Tracking {
   };
 
   void notify(std::uint64_t number, base::ByteView key, std::uint64_t writer) const;
-  void drop(Entries::iterator entry, std::uint64_t writer);
+  void invalidate(Entries::iterator entry, model::KeyspaceId keyspace, std::uint64_t writer);
+  void drop(Entries::iterator entry);
 
   std::map<std::uint64_t, Subscriber> subscribers_;
   Entries entries_;
