@@ -48,7 +48,10 @@ std::string explain(const CLI::App& root, const CLI::ParseError& error) {
       what = what.substr(flag, value - flag) + " '" + what.substr(value + 3) + "' is not a number";
     }
   } else if (error.get_name() == "ArgumentMismatch") {
-    what = what.substr(0, what.find(':')) + " needs a value";
+    // "--db: At Most 1 required but received 2"; newer versions of CLI11 write "At most".
+    const bool is_repeated = what.contains(": At Most ") || what.contains(": At most ");
+    what = what.substr(0, what.find(':')) +
+           (is_repeated ? " is given more than once" : " needs a value");
   } else if (what == "A subcommand is required") {
     what = "a command is missing (" + choices_of(*named) + ")";
   }

@@ -50,6 +50,11 @@ base::Status RedisClient::log_in(std::string_view user, std::string_view passwor
   if (reply.is_ok()) {
     return {};
   }
+  // A secret that reaches the environment from a file keeps its line ending, which a server drops
+  // when it reads that file. The exact password goes first, because it may really end like this.
+  if (reply.text.starts_with("WRONGPASS") && password.ends_with('\n')) {
+    return log_in(user, password.substr(0, password.find_last_not_of("\r\n") + 1));
+  }
   return base::fail(
       reply.is_connection_limit() ? base::ErrorCode::busy : base::ErrorCode::unauthenticated,
       reply.text);

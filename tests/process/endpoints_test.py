@@ -82,6 +82,7 @@ def check_users(node, redis, http):
     printed("put", "k", "v", "--endpoint", redis, *app)
     assert printed("get", "k", "--endpoint", f"redis://app:app-secret@{redis}") == "v\n"
     printed("scan", "--endpoint", redis, OSTRAKA_USER="app", OSTRAKA_PASSWORD="app-secret")
+    printed("scan", "--endpoint", redis, OSTRAKA_USER="app", OSTRAKA_PASSWORD="app-secret\n")
     printed("bench", "--redis", redis, *app, "--clients", "1", "--duration", "0.1", "--warmup", "0",
             "--keys", "1")
     expect_refusal(["member", "list", "--endpoint", http], FAILED, "requires a password",

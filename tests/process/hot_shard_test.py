@@ -76,7 +76,8 @@ def check_hot_key(node, rng):
         wait_until(lambda: do_all_report(node), "each node tells what it uses")
         assert "cpu_percent" in ostraka(node, "node", "list", "--load")
         assert len(shards(node, "one")) == 1
-    assert "no other node can take" in ostraka(node, "node", "remove", "n3", code=1)
+    refusal = ostraka(node, "node", "remove", "n3", code=1)
+    assert "no other node can take" in refusal and "--replicas" in refusal, refusal
 
 
 def main():

@@ -92,6 +92,8 @@ def export(node, folder):
 def under_load(cluster):
     loads = [Load(node, bears_errors=False) for node in cluster.nodes]
     said = alter(cluster.nodes[0], "--partition", "range", "--split-at", "k3,k6")
+    assert shown(cluster.nodes[0])["pipeline_order"] == "connection"
+    assert "pipelined reads keep their order only" in said, said
     assert "SWAPDB" in said and "is sharded by range" in said, said
     assert len(shown(cluster.nodes[1])["shards"]) >= 3
     check_filled(cluster.nodes[2])

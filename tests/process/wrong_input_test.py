@@ -31,6 +31,7 @@ def check_parsing():
         expect_refusal(words.split(), USAGE, what, f"'ostraka {words.split()[0]}")
     for words in ("server --redis", "get a --endpoint", "bench --clients", "sim --seed"):
         expect_refusal(words.split(), USAGE, words.split()[-1], "value")
+    expect_refusal("get a --db 1 --db 2".split(), USAGE, "--db", "more than once")
     for words in ("server --reactors x", "demo --nodes 2", "demo --nodes x", "scan --limit -1",
                   "scan --limit x", "put a b --expire-ms -5", "get a --db x", "get a --db -1",
                   "bench --clients 0", "bench --clients -1", "bench --pipeline 0",

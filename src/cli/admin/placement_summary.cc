@@ -38,8 +38,9 @@ std::string placement_summary(const nlohmann::ordered_json& answer) {
 
 std::string why_replicas_stay(const nlohmann::ordered_json& node) {
   return fmt::format(
-      "no other node can take the replicas of {0}: {1}; run 'ostraka node undrain {0}' to cancel "
-      "the drain",
+      "no other node can take the replicas of {0}: {1}. The node stays draining. To shrink the "
+      "cluster, lower the replication factor of its keyspaces with 'ostraka keyspace alter NAME "
+      "--replicas N' and repeat this command; to cancel, run 'ostraka node undrain {0}'",
       cell(node, "name"),
       node.contains("no_room")
           ? cell(node, "no_room") + "; they will move when a node has space or a new node joins"

@@ -20,7 +20,7 @@ constexpr int kMoveFailedPollsMax = 300;
 constexpr const char* kShardingNotice =
     "Clients keep running and pause briefly at the cutover. After the cutover:\n"
     "  cross-shard commands run as transactions and are slower;\n"
-    "  pipelined commands keep their order only if they share a key;\n"
+    "  pipelined {} keep their order only if they share a key;\n"
     "  SWAPDB with this database copies its keys, and is rejected if there are many;\n"
     "  `redis-cli --rdb` is rejected (use `ostraka export`).\n";
 constexpr const char* kUnshardingNotice =
@@ -103,7 +103,11 @@ int migrate_database(const AdminEndpoint& endpoint, const Json& order, bool wait
   }
   const bool moves = keyspace.contains("move");
   if (moves && !endpoint.json && cell(keyspace["move"], "step") == "copying") {
-    fmt::print("{}{}", wanted == "whole" ? kUnshardingNotice : kShardingNotice, kSwitchChanges);
+    const char* const unordered =
+        cell(keyspace, "pipeline_order") == "connection" ? "reads" : "commands";
+    fmt::print("{}{}",
+               wanted == "whole" ? kUnshardingNotice : fmt::format(kShardingNotice, unordered),
+               kSwitchChanges);
   }
   if (waits || !moves) {
     return follow_move(endpoint, std::move(keyspace), wanted);
