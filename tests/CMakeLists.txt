@@ -1,7 +1,7 @@
 # Tests that span several modules.
 
-# Leaves these tests of the calling folder to scripts/test --full, so that the default run stays
-# within its time limit.
+# Leaves these tests of the calling folder to scripts/test --campaign and --full, so that the
+# default run stays within its time limit.
 function(ostraka_full_only)
   foreach(name IN LISTS ARGN)
     if(TEST ${name})

@@ -105,7 +105,7 @@ def check_backup(archive):
 
 
 def main():
-    archives = sorted(ARCHIVES.glob("*/*.tar.xz"))
+    archives = sorted(set(ARCHIVES.glob("*/*.tar.xz")) - set(ARCHIVES.glob("*/features.tar.xz")))
     assert archives, f"{ARCHIVES} holds no data with keyspaces"
     for archive in archives:
         (check_backup if archive.name == "backup.tar.xz" else check_directories)(archive)

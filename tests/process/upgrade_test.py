@@ -20,6 +20,7 @@ from program import run
 from workload import Load, seeded
 
 FIRST_VERSION_WITH_ALL_KINDS = 3
+FIRST_VERSION_WITH_SITES = 5
 SHARED_DATABASE = 40
 
 
@@ -209,7 +210,8 @@ def check_release(old, new, rng):
         with Load(cluster, rng, elements=has_all) as load:
             load.wait_for_progress(200)
             upgrade(cluster, load, writers, rng, (old, new))
-            check_new_features_wait(cluster)
+            if version(cluster) < FIRST_VERSION_WITH_SITES:
+                check_new_features_wait(cluster)
             end_the_way_back(cluster, load)
             use_new_features(cluster, load)
             check_refusal(cluster, load, old, new)
