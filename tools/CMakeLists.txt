@@ -13,6 +13,8 @@ ostraka_style_test(terms_self_test ${Python3_EXECUTABLE} tools/tidy/style_terms_
 ostraka_style_test(clang_tidy_self_test ${Python3_EXECUTABLE} tools/tidy/clang_tidy_test.py)
 ostraka_style_test(doc_links ${Python3_EXECUTABLE} tools/tidy/doc_links.py)
 ostraka_style_test(doc_links_self_test ${Python3_EXECUTABLE} tools/tidy/doc_links_test.py)
+ostraka_style_test(promises ${Python3_EXECUTABLE} tools/tidy/promises.py)
+ostraka_style_test(promises_self_test ${Python3_EXECUTABLE} tools/tidy/promises_test.py)
 ostraka_style_test(include_graph ${Python3_EXECUTABLE} tools/include_graph.py --manifest
                    ${CMAKE_BINARY_DIR}/ostraka_manifest.txt --dot
                    ${CMAKE_BINARY_DIR}/include_graph.dot)

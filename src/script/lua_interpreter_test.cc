@@ -72,6 +72,8 @@ TEST_F(Scripts, ValuesBecomeReplies) {
   EXPECT_EQ(run("return {1, 'b', {true}, nil, 5}"), "*3\r\n:1\r\n$1\r\nb\r\n*1\r\n:1\r\n");
   EXPECT_EQ(run("return {ok = 'fine\\r\\nthis'}"), "+fine  this\r\n");
   EXPECT_EQ(run("return {err = 'MY words'}"), "-MY words\r\n");
+  EXPECT_EQ(run("return {err = 'MY two\\r\\nlines'}"), "-MY two  lines\r\n");
+  EXPECT_EQ(run("error({err = 'MY two\\r\\nlines'})"), raised("MY two  lines"));
   EXPECT_EQ(run("return {double = 3.14}"), "$18\r\n3.1400000000000001\r\n");
 }
 
@@ -314,6 +316,7 @@ TEST_F(Scripts, PackStructures) {
   EXPECT_EQ(run("return {struct.unpack('>I2i4s', struct.pack('>I2i4s', 258, -5, 'abc'))}"),
             "*4\r\n:258\r\n:-5\r\n$3\r\nabc\r\n:11\r\n");
   EXPECT_EQ(run("return {struct.unpack('Bc0', '\\3abcd')}"), "*2\r\n$3\r\nabc\r\n:5\r\n");
+  EXPECT_EQ(run("return {not pcall(struct.size, 'c99999999999999999999')}"), "*1\r\n:1\r\n");
   EXPECT_EQ(run("return struct.size('!4 b i4')"), ":8\r\n");
   EXPECT_EQ(run("return {not pcall(struct.unpack, 'i4', 'abc')}"), "*1\r\n:1\r\n");
 }

@@ -25,6 +25,7 @@ ostraka_process_test(stop)
 ostraka_process_test(service)
 ostraka_process_test(clients)
 ostraka_process_test(tls)
+ostraka_process_test(peer_secret)
 ostraka_process_test(peer_tls)
 ostraka_process_test(tls_refusals)
 ostraka_process_test(tls_rotation)
@@ -170,8 +171,14 @@ endif()
 # Data directories and the program of a release: tests/released, OSTRAKA_RELEASED.
 ostraka_process_test(released_data)
 ostraka_process_test(released_keyspaces)
+ostraka_process_test(released_features)
 ostraka_process_test(upgrade)
+ostraka_process_test(upgrade_links)
 ostraka_process_test(two_programs)
+if(TEST process.released_features)
+  set_property(TEST process.released_features APPEND
+               PROPERTY ENVIRONMENT "OSTRAKA_CLOCK_LIBRARY=$<TARGET_FILE:clock_shift>")
+endif()
 
 # The same under the other replication engines.
 function(ostraka_process_engine_test name)
@@ -205,6 +212,12 @@ foreach(name IN ITEMS
     short_scan)
   if(TEST process.${name})
     set_tests_properties(process.${name} PROPERTIES LABELS "process;alone")
+  endif()
+endforeach()
+# These need the program of a release, which scripts/test --campaign and --full build.
+foreach(name IN ITEMS upgrade upgrade.multi-paxos upgrade.zab upgrade_links two_programs)
+  if(TEST process.${name})
+    set_property(TEST process.${name} APPEND PROPERTY LABELS released)
   endif()
 endforeach()
 # These measure latency, or need the full disk bandwidth to reply in time.

@@ -61,6 +61,9 @@ def main():
         assert "n3" in order(first, "revocation", "delete", as_openssl_prints)
         join(third, first, own, authority)
 
+        lost = authority.issue("lost", "IP:127.0.0.1")
+        join(second, first, lost, authority)
+        remove(second, first)
         order(first, "user", "set", "app", "on", ">pw")
         third.kill()
         assert first.stop() == 0, first.last_line()
@@ -68,6 +71,7 @@ def main():
         assert recovered.returncode == 0, recovered
         first.start()
         assert [user["name"] for user in first.listed("users")] == ["app"]
+        assert [each["sha256"] for each in first.listed("revocations")] == [fingerprint(lost)]
         join(third, first, own, authority)
     print("ok")
 

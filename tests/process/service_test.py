@@ -55,6 +55,8 @@ def check_admin(node, right, wrong):
             assert got == (401, 'Bearer realm="ostraka"'), (route, password, got)
     got = ask_admin(node, "GET", "/admin/members", right)
     assert got == (200, None), got
+    for path in ("/health", "/ready", "/metrics", "/status"):
+        wait_until(lambda: ask_admin(node, "GET", path, None)[0] == 200, f"{path} is open")
 
 
 def check_password_file(node, password):
