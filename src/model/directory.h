@@ -262,18 +262,6 @@ struct AccessRecord {
   }
 };
 
-// There is only one record.
-struct LineageId {
-  friend auto operator<=>(const LineageId&, const LineageId&) = default;
-};
-
-// The lineage of the cluster's data (model/lineage.h).
-struct LineageRecord {
-  LineageId id = {};
-  std::string contents = {};  // empty: there is no record
-  friend bool operator==(const LineageRecord&, const LineageRecord&) = default;
-};
-
 struct Directory {
   // The next unused identifiers.
   KeyspaceId next_keyspace = kPartitionedFirst;
@@ -288,7 +276,6 @@ struct Directory {
   AccessRecord access = {};
   std::vector<CacheRecord> caches = {};  // sorted by id
   StoresRecord stores = {};
-  LineageRecord lineage = {};
   friend bool operator==(const Directory&, const Directory&) = default;
 };
 

@@ -1,5 +1,5 @@
 // Lineage: tells a history from its forked and rewound copies. A history is a chain of timelines,
-// as in PostgreSQL. Its owner starts a timeline with a random ID whenever it continues from stored
+// as in PostgreSQL. Its owner starts a timeline with a unique ID whenever it continues from stored
 // state, because that state may be a copy or an old snapshot. An observer remembers the newest
 // point that it has seen, and asks whether the owner's history still contains it.
 #pragma once
