@@ -150,23 +150,25 @@ TEST_F(JsonGateway, LargeAndSlowRequestsAreRefused) {
   EXPECT_TRUE(half_head.is_closed && half_body.is_closed);
 }
 
-TEST_F(JsonGateway, ASlowReaderBlocksItsCallAndAStalledReaderIsDisconnected) {
+TEST_F(JsonGateway, ASlowReaderBlocksItsCallAndIsDisconnectedOnlyAfterTheCall) {
   serve();
   RawClient& raw = connect_raw();
   ask(raw, post("/stream", ""));
   raw.stream->pause_reading();
   served.at(0).call->send(std::string(1U << 20, '1'));
-  run_seconds(50);
+  run_seconds(400);
+  ASSERT_NE(served[0].call, nullptr);
   EXPECT_FALSE(served[0].call->is_writable());
   raw.stream->resume_reading();
   run();
   EXPECT_EQ(served[0].writable_count, 1);
   raw.stream->pause_reading();
   served[0].call->send(std::string(1U << 20, '1'));
+  served[0].call->finish({});
   run_seconds(50);
-  EXPECT_NE(served[0].call, nullptr);
+  EXPECT_EQ(server->stats().connections, 1U);
   run_seconds(12);
-  EXPECT_EQ(served[0].call, nullptr);
+  EXPECT_EQ(server->stats().connections, 0U);
 }
 
 TEST_F(JsonGateway, APageMayBeAnsweredLaterOrNever) {

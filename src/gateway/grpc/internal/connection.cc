@@ -156,7 +156,10 @@ void Connection::check_time(base::Instant now) {
     }
     return;
   }
-  if (stream_->pending_bytes() > 0 && now - write_progress() > options.write_timeout) {
+  // An open call stops sending while its client does not read, and continues later. The client
+  // memory budget bounds what such connections hold, and TCP detects a peer that is gone.
+  if (!has_calls() && stream_->pending_bytes() > 0 &&
+      now - write_progress() > options.write_timeout) {
     abort();
     return;
   }
