@@ -13,6 +13,7 @@ ostraka_module(
     lock_messages.cc
     messages.cc
     protobuf.cc
+    reply_head.cc
   HEADERS
     auth_messages.h
     base64.h
@@ -26,6 +27,7 @@ ostraka_module(
     lock_messages.h
     messages.h
     protobuf.h
+    reply_head.h
     schema.h
   INTERNAL_HEADERS field_access.h
   DEPS base model codec

@@ -9,6 +9,7 @@ ostraka_module(
     backup_rows.cc
     internal/change_log.cc
     internal/compaction.cc
+    internal/extension.cc
     internal/key_writer.cc
     internal/layout.cc
     internal/lease_commands.cc
@@ -19,12 +20,14 @@ ostraka_module(
     internal/staged_rows.cc
     internal/transaction.cc
     internal/validation.cc
+    revision_clock.cc
     store.cc
   HEADERS
     auth/auth.h
     backup_rows.h
     limits.h
     memory_rows.h
+    revision_clock.h
     rows.h
     store.h
   INTERNAL_HEADERS
@@ -33,6 +36,7 @@ ostraka_module(
     internal/change_log.h
     internal/compaction.h
     internal/context.h
+    internal/extension.h
     internal/key_writer.h
     internal/layout.h
     internal/lease_commands.h
@@ -46,6 +50,7 @@ ostraka_module(
   DEPS base etcd/api
   TESTS
     auth/auth_test.cc
+    extension_test.cc
     lease_load_test.cc
     store_model_test.cc
     store_test.cc

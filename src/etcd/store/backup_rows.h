@@ -6,7 +6,7 @@
 #include "etcd/api/internal_messages.h"
 
 #include <cstdint>
-#include <optional>
+#include <memory>
 
 namespace ostraka::etcd {
 
@@ -14,19 +14,25 @@ namespace ostraka::etcd {
 inline constexpr base::ByteView kValueRowsBegin = "V";
 inline constexpr base::ByteView kValueRowsEnd = "W";
 
+// Follows the header row. Only a store that has reached cluster version 6 has it.
+inline constexpr base::ByteView kExtensionRowKey = "I";
+
 // Whether a restore needs the row. The other rows are history and indexes, which a backup may omit.
 [[nodiscard]] bool is_restored_row(base::ByteView key);
+
+struct BackedUpHeader;
 
 // Give it the rows in ascending key order: the header row comes first, and leases precede keys.
 class BackupRowDecoder {
  public:
   // Adds the row's key, lease or auth row to `batch`, or sets the batch's revision and generation.
-  // Ignores the rows that a restore does not need. Errors: corruption (also for a row before the
-  // header row), format_unknown, invalid_argument (the backup was taken during a load).
+  // Ignores the rows that a restore does not need, and those of deleted keys and leases. Errors:
+  // corruption (also for a row before the header row), format_unknown, invalid_argument (the backup
+  // was taken during a load).
   [[nodiscard]] base::Status add(base::ByteView key, base::ByteView value, LoadRequest& batch);
 
  private:
-  std::optional<std::int64_t> lease_clock_ms_;  // from the header row
+  std::shared_ptr<const BackedUpHeader> known_;  // null before the header row
 };
 
 }  // namespace ostraka::etcd

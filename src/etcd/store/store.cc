@@ -5,12 +5,14 @@
 #include "etcd/store/auth/auth.h"
 #include "etcd/store/internal/compaction.h"
 #include "etcd/store/internal/context.h"
+#include "etcd/store/internal/key_writer.h"
 #include "etcd/store/internal/lease_commands.h"
 #include "etcd/store/internal/leases.h"
 #include "etcd/store/internal/load.h"
 #include "etcd/store/internal/read_steps.h"
 #include "etcd/store/internal/staged_rows.h"
 #include "etcd/store/internal/transaction.h"
+#include "etcd/store/revision_clock.h"
 
 #include <algorithm>
 #include <utility>
@@ -34,17 +36,37 @@ base::Result<Header> read_header(Rows& rows) {
   return is_present ? decode_header(row) : Header();
 }
 
+// None before cluster version 6, even if a newer primary has replicated the row.
+base::Result<std::optional<Extension>> read_extension(Rows& rows, const Limits& limits,
+                                                      const Header& header) {
+  if (!limits.is_extended) {
+    return std::nullopt;
+  }
+  std::string row;
+  OSTRAKA_ASSIGN(const bool is_present, rows.get(row_key(RowKind::extension), row));
+  if (!is_present) {
+    return std::nullopt;
+  }
+  return decode_extension(row, header);
+}
+
 StoreStatus status_of(const Context& context) {
   const Header& header = context.header;
-  return {.header = context.response_header(),
-          .compact_revision = header.compacted,
-          .key_count = header.key_count,
-          .lease_count = header.lease_count,
-          .live_bytes = header.live_bytes,
-          .history_bytes = header.history_bytes,
-          .settings = {.compact_after_ms = header.compact_after_ms},
-          .is_loading = header.is_loading,
-          .load_id = header.load_id};
+  StoreStatus status{.header = context.response_header(),
+                     .compact_revision = header.compacted,
+                     .key_count = header.key_count,
+                     .lease_count = header.lease_count,
+                     .live_bytes = header.live_bytes,
+                     .history_bytes = header.history_bytes,
+                     .settings = {.compact_after_ms = header.compact_after_ms},
+                     .is_loading = header.is_loading,
+                     .load_id = header.load_id};
+  for (const PendingDeletion& deletion : context.extension.deletions) {
+    status.key_count -= deletion.keys_left;
+    status.live_bytes -= deletion.bytes_left;
+    status.lease_count -= deletion.lease != 0 ? 1 : 0;
+  }
+  return status;
 }
 
 base::Result<PutResponse> run_put(Context& context, const PutRequest& request) {
@@ -74,6 +96,7 @@ base::Result<LeaseStepResponse> run_lease_step(Context& context, const LeaseStep
 
 base::Result<Empty> run_tick(Context& context, const Empty& /*request*/) {
   if (!context.header.is_loading) {
+    OSTRAKA_TRY(KeyWriter(context).continue_deletions());
     OSTRAKA_TRY(expire_leases(context));
   }
   OSTRAKA_TRY(compact_by_age(context));
@@ -175,19 +198,25 @@ base::Status admit(Context& context, const Command& command) {
   return error == Error::none ? base::Status() : context.refuse(error);
 }
 
-base::Status finish_recovery(Context& context, const Command& command) {
+base::Status finish_recovery(Context& context, const Command& command, const KnownRevision& known) {
   Header& header = context.header;
   if (is_read(command.kind)) {
     return context.refuse(Error::no_leader);
   }
-  restart_history(header, revision_after_loss(header.revision, context.now_ms));
+  if (context.limits.is_extended) {
+    restart_history(header, unseen_revision(known, context.now_ms));
+    context.extension.leases_restarted_ms = header.lease_clock_ms;
+  } else {
+    restart_history(header, revision_after_loss(header.revision, context.now_ms));
+  }
   header.is_recovered = false;
   return {};
 }
 
-base::Result<std::string> admit_and_dispatch(Context& context, const Command& command) {
+base::Result<std::string> admit_and_dispatch(Context& context, const Command& command,
+                                             const KnownRevision& known) {
   if (context.header.is_recovered) {
-    OSTRAKA_TRY(finish_recovery(context, command));
+    OSTRAKA_TRY(finish_recovery(context, command, known));
   }
   OSTRAKA_TRY(admit(context, command));
   return dispatch(context, command);
@@ -204,9 +233,17 @@ base::Result<Outcome> Store::execute(const Command& command, base::WallTime log_
   StagedRows staged(rows_);
   Context context{.rows = staged, .limits = limits_, .now_ms = milliseconds_of(log_time)};
   OSTRAKA_ASSIGN(context.header, read_header(rows_));
+  OSTRAKA_ASSIGN(const std::optional<Extension> stored,
+                 read_extension(rows_, limits_, context.header));
+  context.extension = stored.value_or(Extension());
+  // An unused or loading store may have missed the restore of an older release's backup.
+  const KnownRevision known{.revision = context.header.revision,
+                            .at_ms = context.header.advanced_at_ms,
+                            .may_be_long = !stored.has_value() || context.header.revision == 1 ||
+                                           context.header.is_loading};
   // A read does so too, without storing the result, so that it reports the present TTLs.
   advance_lease_clock(context.header, context.now_ms);
-  base::Result<std::string> body = admit_and_dispatch(context, command);
+  base::Result<std::string> body = admit_and_dispatch(context, command, known);
   if (!body.has_value()) {
     if (context.refusal == Error::none) {
       return std::unexpected(std::move(body).error());
@@ -220,6 +257,9 @@ base::Result<Outcome> Store::execute(const Command& command, base::WallTime log_
         auth::is_auth_command(command.kind) || command.kind == CommandKind::load;
     staged.commit();
     rows_.put(kHeaderRowKey, encode_header(context.header));
+    if (limits_.is_extended && (stored != context.extension || !stored->deletions.empty())) {
+      rows_.put(row_key(RowKind::extension), encode_extension(context.extension, context.header));
+    }
   }
   return Outcome{.body = *std::move(body)};
 }
@@ -228,7 +268,12 @@ base::Result<std::optional<base::WallTime>> Store::next_tick() {
   OSTRAKA_ASSIGN(const Header header, read_header(rows_));
   std::optional<std::int64_t> due_ms = next_compaction_ms(header);
   const auto at_latest = [&due_ms](std::int64_t ms) { due_ms = std::min(due_ms.value_or(ms), ms); };
-  if (has_garbage(header) || header.is_recovered) {
+  OSTRAKA_ASSIGN(const std::optional<Extension> extension, read_extension(rows_, limits_, header));
+  // An idle store needs the row too, or its backups would count as those of an older release.
+  const bool has_extension_work = extension.has_value()
+                                      ? !extension->deletions.empty()
+                                      : limits_.is_extended && header.revision > 1;
+  if (has_garbage(header) || header.is_recovered || has_extension_work) {
     at_latest(header.advanced_at_ms);
   }
   if (header.lease_count > 0 && !header.is_loading) {

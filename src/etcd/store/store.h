@@ -45,10 +45,10 @@ class Store {
   // another command can create work.
   [[nodiscard]] base::Result<std::optional<base::WallTime>> next_tick();
 
-  // For unsafe recovery, which may have lost revisions that clients have seen. A tick is then due,
-  // and reads get Error::no_leader until a write command succeeds. That command first raises the
-  // revision to max(revision + 10^9, log time in microseconds), compacts all before it, and raises
-  // the generation. The survivor's own log time would not do: it may precede a restore or an
+  // For an unsafe recovery or a promotion, which may have lost revisions and renewals. A tick is
+  // then due, and reads get Error::no_leader until a write command succeeds. That command first
+  // raises the revision and the generation, compacts all history and, with Limits::is_extended,
+  // restarts every lease. The survivor's own log time would not do: it may precede a restore or an
   // earlier recovery that the survivor has missed.
   [[nodiscard]] base::Status note_recovery();
 

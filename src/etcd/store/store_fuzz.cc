@@ -47,7 +47,7 @@ void check_history(StoreWorld& world) {
 
 // A backup is a file, so its rows may be anything.
 void decode_as_backup_rows(base::ByteView bytes, const std::string& header_row) {
-  for (const base::ByteView key : {"H", "L12345678", "Vkey"}) {
+  for (const base::ByteView key : {"H", "I", "L12345678", "Vkey"}) {
     etcd::BackupRowDecoder decoder;
     etcd::LoadRequest batch;
     static_cast<void>(decoder.add(etcd::kHeaderRowKey, header_row, batch));
@@ -67,7 +67,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                   .result_bytes = 500,
                   .lease_keys = 3,
                   .lease_bytes = 100,
-                  .tick = {.rows = 10, .bytes = 100}};
+                  .tick = {.rows = 10, .bytes = 100},
+                  .is_extended = size % 2 == 0};
   world.call<etcd::Empty>(CommandKind::tick, etcd::Empty());
   const std::string header_row = world.rows.all().begin()->second;
   while (in.remaining() > 0) {
@@ -87,6 +88,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       OSTRAKA_ASSERT(world.rows.all() == before, "it has no effect");
     }
     world.tick_if_due();
+  }
+  while (world.tick_if_due()) {
+    // The events of a pending deletion cannot be read yet.
   }
   check_history(world);
   return 0;

@@ -4,6 +4,7 @@
 #include "etcd/api/command.h"
 #include "etcd/api/internal_messages.h"
 #include "etcd/api/protobuf.h"
+#include "etcd/api/reply_head.h"
 #include "etcd/store/store.h"
 #include "kv/apply/limits.h"
 #include "kv/etcd/shard_rows.h"
@@ -11,6 +12,7 @@
 #include "kv/state/meta_record.h"
 #include "kv/state/state_hash.h"
 #include "kv/state/stored_keys.h"
+#include "model/cluster_version.h"
 #include "model/etcd_keyspace_id.h"
 
 namespace ostraka::kv {
@@ -22,6 +24,12 @@ std::string etcd_mark() { return {static_cast<char>(kMetaFormatVersion)}; }
 
 void put_etcd_mark(ShardState& state, model::ShardId shard) {
   state.buffer.batch->put(port::Family::meta, meta_key(shard, MetaKind::etcd), etcd_mark());
+}
+
+etcd::Limits etcd_limits(const ShardState& state) {
+  return state.meta.applied.cluster_version >= model::kClusterVersionEtcdRecovery
+             ? etcd::kExtendedLimits
+             : etcd::Limits();
 }
 
 // The store would take other keys for damaged rows, and that would stop the shard.
@@ -141,9 +149,14 @@ base::Status perform_etcd_operation(LiveKeys& keys, const codec::Operation& oper
     return {};
   }
   ShardRows rows(keys, index);
-  etcd::Store store(rows);
-  OSTRAKA_ASSIGN(const etcd::Outcome outcome, is_read ? execute_read(state, store, *command)
-                                                      : execute_write(state, store, *command));
+  etcd::Store store(rows, etcd_limits(state));
+  OSTRAKA_ASSIGN(etcd::Outcome outcome, is_read ? execute_read(state, store, *command)
+                                                : execute_write(state, store, *command));
+  // The front end's node may learn of a switchover only after the new primary's first write.
+  if (is_read && outcome.error == etcd::Error::none && !state.standby_fence.is_open() &&
+      etcd_limits(state).is_extended) {
+    etcd::encode_to(outcome.body, etcd::ReplyHead{.is_standby = true});
+  }
   out.bytes(etcd::encode_reply(outcome.reply()));
   return {};
 }
@@ -152,7 +165,7 @@ base::Result<std::optional<base::WallTime>> next_etcd_tick(ShardState& state) {
   OSTRAKA_TRY(state.buffer.check_epoch());
   LiveKeys keys(state);
   ShardRows rows(keys);
-  return etcd::Store(rows).next_tick();
+  return etcd::Store(rows, etcd_limits(state)).next_tick();
 }
 
 base::Result<std::string> due_etcd_tick(ShardState& state, base::WallTime now) {
@@ -180,7 +193,7 @@ base::Status raise_etcd_revision(LiveKeys& keys, model::LogIndex index) {
 
 base::Status tick_etcd_store(LiveKeys& keys, model::LogIndex index) {
   ShardRows rows(keys, index);
-  etcd::Store store(rows);
+  etcd::Store store(rows, etcd_limits(keys.state()));
   OSTRAKA_ASSIGN(const std::optional<base::WallTime> due, store.next_tick());
   if (due.has_value()) {
     OSTRAKA_TRY(store.execute({.kind = etcd::CommandKind::tick, .caller = {.is_internal = true}},

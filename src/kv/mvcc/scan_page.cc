@@ -48,6 +48,12 @@ class ScanPageBuilder {
     }
     OSTRAKA_TRY(added);
     revision_ = batch.revision;
+    LiveRecord extension;
+    OSTRAKA_ASSIGN(const bool is_extended,
+                   keys_.find(step_.keyspace, etcd::kExtensionRowKey, extension));
+    if (is_extended) {
+      OSTRAKA_TRY(etcd_rows_.add(etcd::kExtensionRowKey, extension.value, batch));
+    }
     return true;
   }
 
@@ -119,6 +125,9 @@ class ScanPageBuilder {
     }
     etcd::LoadRequest batch;
     OSTRAKA_TRY(etcd_rows_.add(key, live.value, batch));
+    if (batch.kvs.empty()) {
+      return {};  // deleted, but not yet removed
+    }
     const etcd::KeyValue& pair = batch.kvs.at(0);
     const codec::ScanEtcdFields fields{.create_revision = pair.create_revision,
                                        .mod_revision = pair.mod_revision,

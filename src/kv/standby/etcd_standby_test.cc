@@ -1,4 +1,5 @@
 // Tests of an etcd shard behind a standby fence.
+#include "etcd/api/reply_head.h"
 #include "etcd/store/store_world_test.h"
 #include "kv/standby/standby_world_test.h"
 
@@ -95,6 +96,25 @@ TEST_F(EtcdStandbyTest, ALeaseRunsOnlyAfterTheFenceOpens) {
   EXPECT_EQ(status(*standby).header.revision, 2);
   EXPECT_EQ(status(*standby).key_count, 1U);
   tick_for(*standby, 2000);
+  EXPECT_EQ(status(*standby).key_count, 0U);
+}
+
+TEST_F(EtcdStandbyTest, APromotionRestartsLeasesAndEndsTheMarkOnReads) {
+  standby->raise_version(model::kClusterVersionEtcdRecovery);
+  const auto is_marked = [this] {
+    std::string results;
+    EXPECT_TRUE(standby->machine().read(encode(Kind::status, etcd::Empty()), results));
+    return etcd::decode<etcd::ReplyHead>(etcd::decode_shard_results(results)->body)->is_standby;
+  };
+  grant_lease_with_key();
+  tick_for(*primary, 1500);
+  follow();
+  EXPECT_TRUE(is_marked());
+  set_fence(*standby, {.epoch = 2, .raises_revisions = true});
+  EXPECT_FALSE(is_marked());
+  tick_for(*standby, 1800);
+  EXPECT_EQ(status(*standby).key_count, 1U);
+  tick_for(*standby, 500);
   EXPECT_EQ(status(*standby).key_count, 0U);
 }
 

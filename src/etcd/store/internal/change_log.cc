@@ -74,21 +74,26 @@ struct CompactedChange {
 
 }  // namespace
 
-std::uint64_t ChangeLog::append(ChangePosition position, const Change& change) {
+base::Result<std::uint64_t> ChangeLog::append(ChangePosition position, const Change& change) {
   OSTRAKA_ASSERT(change.old_value.has_value() || change.new_value.has_value(), "nothing changed");
-  if (position.sequence > 0) {
-    OSTRAKA_ASSERT(
-        position.revision == appended_.revision && position.sequence == appended_.sequence + 1,
-        "the sequences of a revision are dense");
+  if (position.sequence == 0) {
+    appended_time_ms_ = change.time_ms;
+  } else {
+    const ChangePosition previous{.revision = position.revision, .sequence = position.sequence - 1};
+    if (appended_ != previous) {
+      OSTRAKA_ASSIGN(const Change last, read(previous));
+      appended_time_ms_ = last.time_ms;
+      appended_row_ = read_row_;
+    }
     appended_row_[0] = static_cast<char>(appended_row_[0] | kRevisionContinues);
-    rows_.put(change_row_key(appended_), appended_row_);
+    rows_.put(change_row_key(previous), appended_row_);
   }
   appended_ = position;
   appended_row_.clear();
   base::Writer out(appended_row_);
   out.u8(static_cast<std::uint8_t>((change.old_value.has_value() ? kHasOldValue : 0) |
                                    (change.new_value.has_value() ? kHasNewValue : 0)));
-  out.varint(static_cast<std::uint64_t>(change.time_ms));
+  out.varint(static_cast<std::uint64_t>(appended_time_ms_));
   out.bytes(change.key);
   if (change.old_value.has_value()) {
     out.bytes(*change.old_value);

@@ -37,8 +37,9 @@ class ChangeLog {
 
   explicit ChangeLog(Rows& rows) : rows_(rows) {}
 
-  // One object appends all changes of a revision, in order. Returns the bytes stored.
-  std::uint64_t append(ChangePosition position, const Change& change);
+  // The changes of a revision are appended in order, and all get the time of the first. Returns the
+  // bytes stored.
+  [[nodiscard]] base::Result<std::uint64_t> append(ChangePosition position, const Change& change);
 
   // The views are valid until the next find() or read(). None if the log has no such change.
   [[nodiscard]] base::Result<std::optional<Change>> find(ChangePosition position);
@@ -63,6 +64,7 @@ class ChangeLog {
   std::string read_row_;
   std::string appended_row_;
   ChangePosition appended_;
+  std::int64_t appended_time_ms_ = 0;
 };
 
 }  // namespace ostraka::etcd

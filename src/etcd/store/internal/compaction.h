@@ -33,6 +33,7 @@ namespace ostraka::etcd {
 // generation. Clients that cached an earlier state must then read it again.
 void restart_history(Header& header, std::int64_t revision);
 // A revision that no client has seen, although the revisions after `revision` may be lost.
+// For log entries before cluster version 6 and for older tools; otherwise see revision_clock.h.
 [[nodiscard]] std::int64_t revision_after_loss(std::int64_t revision, std::int64_t now_ms);
 
 }  // namespace ostraka::etcd

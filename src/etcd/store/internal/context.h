@@ -4,6 +4,7 @@
 #include "base/result.h"
 #include "etcd/api/error.h"
 #include "etcd/api/messages.h"
+#include "etcd/store/internal/extension.h"
 #include "etcd/store/internal/layout.h"
 #include "etcd/store/limits.h"
 #include "etcd/store/rows.h"
@@ -17,8 +18,9 @@ namespace ostraka::etcd {
 struct Context {
   Rows& rows;  // staged
   const Limits& limits;
-  std::int64_t now_ms = 0;  // log time
-  Header header = {};       // written back after a write command
+  std::int64_t now_ms = 0;   // log time
+  Header header = {};        // written back after a write command
+  Extension extension = {};  // likewise; empty without Limits::is_extended
   Error refusal = Error::none;
 
   // Refuses the command. The result travels up like a failure of the rows, and Store::execute()

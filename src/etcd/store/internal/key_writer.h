@@ -13,15 +13,31 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace ostraka::etcd {
 
+// Divides the keys of a deletion into those that the command removes, and the rest.
+struct DeletionPlan {
+  std::vector<std::string> keys =
+      {};  // never empty if there is a rest, so that the revision exists
+  PendingDeletion rest = {};
+
+  // For each live key, in key order. Returns whether the command removes it.
+  bool add(base::ByteView key, const Record& record, Budget& budget);
+};
+
 class KeyWriter {
  public:
-  explicit KeyWriter(Context& context) : context_(context), log_(context.rows), leases_(context) {}
+  explicit KeyWriter(Context& context)
+      : context_(context),
+        log_(context.rows),
+        leases_(context),
+        pending_before_(context.extension.deletions.size()) {}
 
-  // Selects the key for put() or remove(), and returns its current record. The key must outlive
-  // that call, and the record is valid until the next select().
+  // Selects the key for put() or remove(), and returns its current record. If a pending deletion
+  // covers the record, it removes the record now. The key must outlive that call, and the record is
+  // valid until the next select().
   [[nodiscard]] base::Result<std::optional<Record>> select(base::ByteView key);
   // Refuses the command if the lease is absent or full.
   [[nodiscard]] base::Status put(base::ByteView value, std::int64_t lease);
@@ -34,6 +50,15 @@ class KeyWriter {
   // absent.
   [[nodiscard]] base::Status revoke(std::int64_t id);
 
+  // Removes the plan's keys, and leaves its rest to the ticks.
+  [[nodiscard]] base::Status remove(DeletionPlan plan);
+  // Refuses the command if it has added pending deletions although too many were waiting.
+  [[nodiscard]] base::Status check_backlog();
+  // Does one tick's work on the pending deletions.
+  [[nodiscard]] base::Status continue_deletions();
+
+  // The size of the row that select() has read, even if the record was deleted.
+  [[nodiscard]] std::size_t selected_bytes() const { return old_row_.size(); }
   // The revision that reads see: it includes the changes so far.
   [[nodiscard]] std::int64_t revision() const {
     return context_.header.revision + (change_count_ > 0 ? 1 : 0);
@@ -45,11 +70,15 @@ class KeyWriter {
   [[nodiscard]] ChangePosition next_position() const {
     return {.revision = context_.header.revision + 1, .sequence = change_count_};
   }
-  [[nodiscard]] base::Status change(const std::optional<Record>& record);
+  [[nodiscard]] base::Status change(const std::optional<Record>& record, ChangePosition position);
+  // Removes the selected record as a change of the pending deletion that covers it.
+  [[nodiscard]] base::Status settle(const PendingDeletion& covering);
+  [[nodiscard]] base::Status revoke_large(const Lease& lease);
 
   Context& context_;
   ChangeLog log_;
   Leases leases_;
+  std::size_t pending_before_;
   std::uint32_t change_count_ = 0;  // in the open revision
   base::ByteView key_;
   std::optional<Record> old_;  // points into old_row_

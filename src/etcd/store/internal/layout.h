@@ -20,6 +20,7 @@ namespace ostraka::etcd {
 // auth::kRowPrefix is 'a'.
 enum class RowKind : char {
   header = 'H',
+  extension = 'I',
   lease = 'L',
   value = 'V',
   change = 'c',

@@ -17,6 +17,9 @@ base::Result<LeaseGrantResponse> grant_lease(Context& context, const LeaseGrantR
   if (request.ttl > kLeaseTtlMax) {
     return context.refuse(Error::lease_ttl_too_large);
   }
+  if (context.extension.has_ended(request.id)) {
+    return context.refuse(Error::too_many_requests);  // its predecessor still has rows
+  }
   Leases leases(context);
   OSTRAKA_ASSIGN(const std::optional<Lease> existing, leases.find(request.id));
   if (existing.has_value()) {
@@ -29,7 +32,9 @@ base::Result<LeaseGrantResponse> grant_lease(Context& context, const LeaseGrantR
 
 base::Result<LeaseRevokeResponse> revoke_lease(Context& context,
                                                const LeaseRevokeRequest& request) {
-  OSTRAKA_TRY(KeyWriter(context).revoke(request.id));
+  KeyWriter writer(context);
+  OSTRAKA_TRY(writer.revoke(request.id));
+  OSTRAKA_TRY(writer.check_backlog());
   return LeaseRevokeResponse{.header = context.response_header()};
 }
 
@@ -54,14 +59,19 @@ base::Result<LeaseTimeToLiveResponse> describe_lease(Context& context,
   if (!lease.has_value()) {
     return response;
   }
-  response.ttl = lease_record_of(*lease, context.header.lease_clock_ms).remaining_ms / 1000;
+  response.ttl = lease_record_of(*lease, context.header, context.extension).remaining_ms / 1000;
   response.granted_ttl = lease->ttl;
   if (request.keys && lease->key_count > 0) {
-    OSTRAKA_ASSIGN(response.keys, keys_of_lease(context.rows, request.id));
     std::uint64_t bytes = 0;
-    for (const std::string& key : response.keys) {
-      bytes += key.size();
-    }
+    const auto add = [&](base::ByteView key, base::ByteView row) -> base::Result<bool> {
+      OSTRAKA_ASSIGN(const Record record, decode_record(row));
+      if (context.extension.deletion_of(key, record) == nullptr) {
+        response.keys.emplace_back(key);
+        bytes += key.size();
+      }
+      return bytes <= context.limits.result_bytes;
+    };
+    OSTRAKA_TRY(Leases(context).scan_keys(request.id, {}, add));
     if (bytes > context.limits.result_bytes) {
       return context.refuse(Error::limit_exceeded, "the lease's keys are too large to list");
     }

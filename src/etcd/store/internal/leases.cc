@@ -50,25 +50,37 @@ base::Result<Lease> decode_lease_row(base::ByteView key, base::ByteView value) {
   return lease;
 }
 
-LeaseRecord lease_record_of(const Lease& lease, std::int64_t lease_clock_ms) {
-  return {.id = lease.id,
-          .granted_ttl = lease.ttl,
-          .remaining_ms = std::max<std::int64_t>(lease.deadline_ms - lease_clock_ms, 0)};
+LeaseRecord lease_record_of(const Lease& lease, const Header& header, const Extension& extension) {
+  std::int64_t remaining_ms = std::max<std::int64_t>(lease.deadline_ms - header.lease_clock_ms, 0);
+  if (extension.leases_restarted_ms.has_value()) {
+    // The rows of a backup may hold any numbers.
+    const std::int64_t ttl_ms = std::clamp<std::int64_t>(lease.ttl, 0, kLeaseTtlMax) * 1000;
+    const std::int64_t used_ms =
+        std::max<std::int64_t>(header.lease_clock_ms - *extension.leases_restarted_ms, 0);
+    remaining_ms = std::max(remaining_ms, ttl_ms - used_ms);
+  }
+  return {.id = lease.id, .granted_ttl = lease.ttl, .remaining_ms = remaining_ms};
 }
 
-base::Result<std::vector<std::string>> keys_of_lease(Rows& rows, std::int64_t id) {
+base::Status Leases::scan_keys(std::int64_t id, base::ByteView first, VisitRow visit) {
   // The ID after -1 is 0, which sorts first.
   const std::string upper =
       id == -1
           ? row_end(RowKind::attachment)
           : attachment_row_key(static_cast<std::int64_t>(static_cast<std::uint64_t>(id) + 1), {});
-  std::vector<std::string> keys;
-  OSTRAKA_TRY(rows.scan(attachment_row_key(id, {}), upper, Direction::forward,
-                        [&keys](base::ByteView row, base::ByteView) {
-                          keys.emplace_back(row.substr(1 + kIdBytes));
-                          return true;
-                        }));
-  return keys;
+  std::string record;
+  const auto visit_key = [&](base::ByteView row, base::ByteView) -> base::Result<bool> {
+    const base::ByteView key = row.substr(1 + kIdBytes);
+    OSTRAKA_ASSIGN(const bool is_present, context_.rows.get(row_key(RowKind::value, key), record));
+    return is_present ? visit(key, record) : corrupt_row("a lease names a key that is absent");
+  };
+  return scan_rows(context_.rows, attachment_row_key(id, first), upper, visit_key);
+}
+
+bool Leases::is_large(const Lease& lease) const {
+  const Limits& limits = context_.limits;
+  return limits.is_extended &&
+         (lease.key_count * kRowsPerRemoval > limits.tick.rows || lease.bytes > limits.tick.bytes);
 }
 
 void advance_lease_clock(Header& header, std::int64_t now_ms) {
@@ -80,6 +92,18 @@ void advance_lease_clock(Header& header, std::int64_t now_ms) {
 }
 
 base::Result<std::optional<Lease>> Leases::find(std::int64_t id) {
+  return context_.extension.has_ended(id) ? std::nullopt : read(id);
+}
+
+base::Result<Lease> Leases::stored(std::int64_t id) {
+  OSTRAKA_ASSIGN(const std::optional<Lease> lease, read(id));
+  if (!lease.has_value()) {
+    return corrupt_row("a lease is missing");
+  }
+  return *lease;
+}
+
+base::Result<std::optional<Lease>> Leases::read(std::int64_t id) {
   const std::string key = numbered_row_key(RowKind::lease, id);
   std::string value;
   OSTRAKA_ASSIGN(const bool is_present, context_.rows.get(key, value));
@@ -148,7 +172,7 @@ base::Status Leases::add_key(std::int64_t id, base::ByteView key, std::uint64_t 
 }
 
 base::Status Leases::remove_key(std::int64_t id, base::ByteView key, std::uint64_t bytes) {
-  OSTRAKA_ASSIGN(std::optional<Lease> lease, find(id));
+  OSTRAKA_ASSIGN(std::optional<Lease> lease, read(id));
   if (!lease.has_value() || lease->key_count == 0 || lease->bytes < bytes) {
     return corrupt_row("the lease of a key");
   }
@@ -167,15 +191,17 @@ base::Result<std::vector<std::int64_t>> Leases::take_expired() {
   }
   Budget budget = context_.limits.tick;
   std::int64_t next_deadline_ms = header.lease_clock_ms + kLookAheadMs;
+  const Extension& extension = context_.extension;
+  std::vector<LeaseRecord> restarted;
   const auto note = [&](base::ByteView row, base::ByteView) -> base::Result<bool> {
     if (row.size() != 1 + (2 * kIdBytes)) {
       return corrupt_row("a deadline");
     }
     if (number_in(row, 0) > header.lease_clock_ms || budget.is_spent()) {
-      next_deadline_ms = number_in(row, 0);
+      next_deadline_ms = std::min(next_deadline_ms, number_in(row, 0));
       return false;
     }
-    OSTRAKA_ASSIGN(const std::optional<Lease> lease, find(number_in(row, kIdBytes)));
+    OSTRAKA_ASSIGN(const std::optional<Lease> lease, read(number_in(row, kIdBytes)));
     if (planted(base::PlantedBug::etcd_stale_expiry) &&
         (!lease.has_value() || std::ranges::find(expired, lease->id) != expired.end())) {
       return true;
@@ -183,13 +209,26 @@ base::Result<std::vector<std::int64_t>> Leases::take_expired() {
     if (!lease.has_value()) {
       return corrupt_row("a deadline without a lease");
     }
-    expired.push_back(lease->id);
-    budget.spend(kRowsPerScan + (kRowsPerRemoval * lease->key_count), lease->bytes);
+    const LeaseRecord record = lease_record_of(*lease, header, extension);
+    if (extension.has_ended(lease->id) ||
+        (is_large(*lease) && extension.deletions.size() >= kPendingDeletionsMax)) {
+      next_deadline_ms = std::min(next_deadline_ms, lease->deadline_ms);
+      budget.spend(1, 0);
+    } else if (extension.leases_restarted_ms.has_value() && record.remaining_ms > 0) {
+      restarted.push_back(record);
+      budget.spend(kRowsPerRemoval, 0);
+    } else {
+      expired.push_back(lease->id);
+      budget.spend(kRowsPerScan + (kRowsPerRemoval * lease->key_count), lease->bytes);
+    }
     return true;
   };
   OSTRAKA_TRY(scan_rows(context_.rows, numbered_row_key(RowKind::deadline, header.next_deadline_ms),
                         numbered_row_key(RowKind::deadline, next_deadline_ms), note));
   header.next_deadline_ms = next_deadline_ms;
+  for (const LeaseRecord& record : restarted) {
+    OSTRAKA_TRY(start(record));
+  }
   return expired;
 }
 
@@ -201,7 +240,9 @@ base::Result<LeaseStepResponse> Leases::list(std::int64_t first_id) {
       response.next_id = lease.id;
       return false;
     }
-    response.leases.push_back(lease_record_of(lease, context_.header.lease_clock_ms));
+    if (!context_.extension.has_ended(lease.id)) {
+      response.leases.push_back(lease_record_of(lease, context_.header, context_.extension));
+    }
     return true;
   };
   OSTRAKA_TRY(scan_rows(context_.rows, numbered_row_key(RowKind::lease, first_id),

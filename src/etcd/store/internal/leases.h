@@ -28,11 +28,8 @@ struct Lease {
 
 // Errors: corruption.
 [[nodiscard]] base::Result<Lease> decode_lease_row(base::ByteView key, base::ByteView value);
-[[nodiscard]] LeaseRecord lease_record_of(const Lease& lease, std::int64_t lease_clock_ms);
-
-// The keys attached to a lease, in key order; none if there is no such lease. Limits::lease_keys
-// bounds their number. Errors: io_error, corruption.
-[[nodiscard]] base::Result<std::vector<std::string>> keys_of_lease(Rows& rows, std::int64_t id);
+[[nodiscard]] LeaseRecord lease_record_of(const Lease& lease, const Header& header,
+                                          const Extension& extension);
 
 // Brings the header's lease clock to the log time `now_ms`.
 void advance_lease_clock(Header& header, std::int64_t now_ms);
@@ -41,7 +38,14 @@ class Leases {
  public:
   explicit Leases(Context& context) : context_(context) {}
 
+  // None if the lease has ended, even if its keys are still being removed.
   [[nodiscard]] base::Result<std::optional<Lease>> find(std::int64_t id);
+  // For a lease whose row must exist, whether or not it has ended.
+  [[nodiscard]] base::Result<Lease> stored(std::int64_t id);
+  // Visits the lease's stored keys from `first` on, in key order, each with its encoded record.
+  [[nodiscard]] base::Status scan_keys(std::int64_t id, base::ByteView first, VisitRow visit);
+  // Whether its end needs a pending deletion.
+  [[nodiscard]] bool is_large(const Lease& lease) const;
   // Refuses the command if there is no such lease.
   [[nodiscard]] base::Result<Lease> require(std::int64_t id);
   // Creates the lease, or gives it a new TTL and deadline.
@@ -61,6 +65,7 @@ class Leases {
   [[nodiscard]] base::Result<LeaseStepResponse> list(std::int64_t first_id);
 
  private:
+  [[nodiscard]] base::Result<std::optional<Lease>> read(std::int64_t id);
   void write(const Lease& lease);
 
   Context& context_;

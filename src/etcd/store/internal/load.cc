@@ -133,6 +133,10 @@ base::Status load(Context& context, const LoadRequest& request) {
       (request.discard || (request.finish && !header.is_loading))) {
     return {};
   }
+  if (!context.extension.deletions.empty()) {
+    return context.refuse(Error::not_empty,
+                          "deleted keys are still being removed; try again in a few seconds");
+  }
   if (!header.is_loading && (header.key_count > 0 || header.lease_count > 0)) {
     return context.refuse(Error::not_empty);
   }
@@ -140,6 +144,7 @@ base::Status load(Context& context, const LoadRequest& request) {
     return context.refuse(Error::not_empty, "another restore or import has taken it over");
   }
   header.is_loading = true;
+  context.extension.leases_restarted_ms.reset();
   header.load_id = request.discard ? 0 : request.load_id;
   if (request.discard) {
     return discard(context);

@@ -41,7 +41,10 @@ base::Result<std::string> RangeReader::read(KeyRange range) {
 }
 
 void RangeReader::emit(base::ByteView key, const Record& record) {
-  is_stopped_ = !visit_(key, record);
+  const PendingDeletion* const deletion = context_.extension.deletion_of(key, record);
+  if (deletion == nullptr || (past_.has_value() && *past_ < deletion->position.revision)) {
+    is_stopped_ = !visit_(key, record);
+  }
 }
 
 base::Status RangeReader::read_single(base::ByteView key) {

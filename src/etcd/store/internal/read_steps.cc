@@ -35,9 +35,18 @@ base::Result<ChangePosition> append_events(Context& context, const ChangesReques
                                            ChangePosition start, std::vector<Event>& events) {
   const Header& header = context.header;
   const KeyRange range{.key = request.key, .range_end = request.range_end};
-  const std::int64_t last = request.last_revision > 0
-                                ? std::min(request.last_revision, header.revision)
-                                : header.revision;
+  std::int64_t last = request.last_revision > 0 ? std::min(request.last_revision, header.revision)
+                                                : header.revision;
+  // The reader repeats its request until the ticks have logged the whole revision.
+  for (const PendingDeletion& deletion : context.extension.deletions) {
+    if (deletion.keys_left > 0 && deletion.position.revision >= start.revision &&
+        deletion.position.revision <= last) {
+      last = deletion.position.revision - 1;
+      if (last < start.revision) {
+        return context.refuse(Error::too_many_requests);
+      }
+    }
+  }
   Budget budget = context.limits.step;
   if (request.max_bytes != 0) {
     budget.bytes = std::min(budget.bytes, request.max_bytes);

@@ -15,6 +15,10 @@ namespace {
 // What a returned key counts as besides its bytes: its revisions, version and lease.
 constexpr std::uint64_t kResultOverheadBytes = 32;
 
+// Bounds the memory of a command, which may examine far more than it copies.
+constexpr std::uint64_t kCopiedBytesMax = std::uint64_t{256} << 20;
+constexpr Budget kUnlimited = {.rows = UINT64_MAX, .bytes = UINT64_MAX};
+
 // As in etcd, an unknown target compares as equal.
 std::strong_ordering order_of(const Record& record, const Compare& compare) {
   switch (compare.target) {
@@ -80,6 +84,12 @@ void sort_results(const RangeRequest& request, std::vector<KeyValue>& kvs) {
 }
 
 }  // namespace
+
+Transaction::Transaction(Context& context)
+    : context_(context),
+      writer_(context),
+      budget_(context.limits.command),
+      removals_(context.limits.is_extended ? context.limits.tick : kUnlimited) {}
 
 base::Result<PutResponse> Transaction::run(const PutRequest& request) {
   OSTRAKA_TRY(validate(context_, request));
@@ -180,6 +190,7 @@ base::Result<RangeResponse> Transaction::apply(const RangeRequest& request) {
   const auto is_above_limit = [&] {
     return request.limit > 0 && std::cmp_greater(kvs.size(), request.limit);
   };
+  base::Status status;
   OSTRAKA_TRY(read({.key = request.key, .range_end = request.range_end}, past,
                    [&](base::ByteView key, Record record) {
                      ++response.count;
@@ -187,9 +198,11 @@ base::Result<RangeResponse> Transaction::apply(const RangeRequest& request) {
                          (sorts_all || !is_above_limit())) {
                        record.value = needs_values ? record.value : base::ByteView();
                        kvs.push_back(key_value_of(key, record));
+                       status = count_copy(key.size() + record.value.size());
                      }
-                     return true;
+                     return status.has_value();
                    }));
+  OSTRAKA_TRY(status);
   if (sorts) {
     sort_results(request, kvs);
   }
@@ -221,6 +234,7 @@ base::Result<PutResponse> Transaction::apply(const PutRequest& request) {
   }
   // The old value is copied to the change log, so a small request may cause a large write.
   budget_.spend(1, old.has_value() ? old->value.size() : 0);
+  OSTRAKA_TRY(count_copy(writer_.selected_bytes()));
   OSTRAKA_TRY(writer_.put(request.ignore_value ? old->value : base::ByteView(request.value),
                           request.ignore_lease ? old->lease : request.lease));
   response.header.revision = writer_.revision();
@@ -228,20 +242,26 @@ base::Result<PutResponse> Transaction::apply(const PutRequest& request) {
 }
 
 base::Result<DeleteRangeResponse> Transaction::apply(const DeleteRangeRequest& request) {
-  std::vector<std::string> keys;
-  OSTRAKA_TRY(read({.key = request.key, .range_end = request.range_end}, std::nullopt,
-                   [&keys](base::ByteView key, const Record&) {
-                     keys.emplace_back(key);
-                     return true;
-                   }));
-  DeleteRangeResponse response{.deleted = static_cast<std::int64_t>(keys.size())};
-  for (const std::string& key : keys) {
-    OSTRAKA_ASSIGN(const std::optional<Record> old, writer_.select(key));
-    OSTRAKA_TRY(writer_.remove());
-    if (request.prev_kv) {
-      OSTRAKA_TRY(count_result(response.prev_kvs.emplace_back(key_value_of(key, *old))));
+  DeleteRangeResponse response;
+  DeletionPlan plan{.rest = {.range_end = request.range_end}};
+  base::Status status;
+  const auto add = [&](base::ByteView key, const Record& record) {
+    ++response.deleted;
+    if (plan.add(key, record, removals_) || request.prev_kv) {
+      status = count_copy(key.size() + record.value.size());
     }
+    if (request.prev_kv) {
+      response.prev_kvs.push_back(key_value_of(key, record));
+    }
+    return status.has_value();
+  };
+  OSTRAKA_TRY(read({.key = request.key, .range_end = request.range_end}, std::nullopt, add));
+  OSTRAKA_TRY(status);
+  for (const KeyValue& kv : response.prev_kvs) {
+    OSTRAKA_TRY(count_result(kv));
   }
+  OSTRAKA_TRY(writer_.remove(std::move(plan)));
+  OSTRAKA_TRY(writer_.check_backlog());
   response.header.revision = writer_.revision();
   return response;
 }
@@ -250,7 +270,8 @@ base::Status Transaction::read(KeyRange range, std::optional<std::int64_t> past,
                                RangeReader::Visit visit) {
   OSTRAKA_ASSIGN(const std::string rest,
                  RangeReader(context_, past, budget_, std::move(visit)).read(range));
-  return rest.empty() ? base::Status() : refuse_work();
+  // A visitor that has refused the command stops early, and its caller has the reason.
+  return rest.empty() || context_.refusal != Error::none ? base::Status() : refuse_work();
 }
 
 std::unexpected<base::Error> Transaction::refuse_work() {
@@ -259,6 +280,16 @@ std::unexpected<base::Error> Transaction::refuse_work() {
                                                     std::to_string(limit.rows) + " keys and " +
                                                     std::to_string(limit.bytes) +
                                                     " bytes; use several smaller ranges");
+}
+
+base::Status Transaction::count_copy(std::uint64_t bytes) {
+  copied_bytes_ += bytes;
+  if (context_.limits.is_extended && copied_bytes_ > kCopiedBytesMax) {
+    return context_.refuse(Error::limit_exceeded,
+                           "one delete or transaction sorts, returns or replaces at most " +
+                               std::to_string(kCopiedBytesMax) + " bytes; use several calls");
+  }
+  return {};
 }
 
 base::Status Transaction::count_result(const KeyValue& result) {

@@ -18,8 +18,7 @@ namespace ostraka::etcd {
 
 class Transaction {
  public:
-  explicit Transaction(Context& context)
-      : context_(context), writer_(context), budget_(context.limits.command) {}
+  explicit Transaction(Context& context);
 
   [[nodiscard]] base::Result<PutResponse> run(const PutRequest& request);
   [[nodiscard]] base::Result<DeleteRangeResponse> run(const DeleteRangeRequest& request);
@@ -41,12 +40,16 @@ class Transaction {
                                   RangeReader::Visit visit);
   [[nodiscard]] std::unexpected<base::Error> refuse_work();
   [[nodiscard]] base::Status count_result(const KeyValue& result);
+  // For stored keys and values that the command sorts or copies to the change log.
+  [[nodiscard]] base::Status count_copy(std::uint64_t bytes);
   // Ends the revision, and returns the header of the whole response.
   [[nodiscard]] ResponseHeader finish();
 
   Context& context_;
   KeyWriter writer_;
   Budget budget_;
+  Budget removals_;  // what the command deletes at once
+  std::uint64_t copied_bytes_ = 0;
   std::uint64_t result_bytes_ = 0;
   std::vector<bool> outcomes_;  // of the transactions, in the order in which they run
   std::size_t outcomes_used_ = 0;

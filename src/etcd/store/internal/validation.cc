@@ -159,7 +159,7 @@ base::Status validate(Context& context, const DeleteRangeRequest& request) {
 }
 
 base::Status validate(Context& context, const TxnRequest& request, bool is_read_only) {
-  OSTRAKA_TRY(validate_operations(context, request, is_read_only, kTxnOperationsMax));
+  OSTRAKA_TRY(validate_operations(context, request, is_read_only, context.limits.txn_operations));
   if (has_duplicate_key(request.success) || has_duplicate_key(request.failure)) {
     return context.refuse(Error::duplicate_key);
   }
