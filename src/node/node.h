@@ -30,6 +30,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -46,6 +47,11 @@ struct EtcdOptions {
   bool is_https = false;  // the scheme of derived URLs
   // How often an idle watch that asked for progress notifications gets one.
   base::Duration progress_interval = base::Duration::seconds(600);
+  // Absent: etcd's defaults.
+  std::optional<std::size_t> request_bytes_max = {};
+  std::optional<std::size_t> txn_operations_max = {};
+  std::set<std::string, std::less<>> client_names =
+      {};  // of the permitted certificates; empty: all
 };
 
 struct Options {

@@ -123,6 +123,17 @@ class FlagDescription {
   nlohmann::ordered_json values_ = nlohmann::ordered_json::object();
 };
 
+template <typename Visitor>
+void visit_etcd_flags(Visitor& table, Flags& out) {
+  table.text("etcd", out.etcd);
+  table.text("advertise-etcd", out.advertise_etcd);
+  table.text("etcd-tls", out.etcd_tls);
+  table.text("etcd-progress-interval", out.etcd_progress_interval);
+  table.number("etcd-max-request-bytes", out.etcd_max_request_bytes);
+  table.number("etcd-max-txn-ops", out.etcd_max_txn_ops);
+  table.text("etcd-client-names", out.etcd_client_names);
+}
+
 // Passes every flag and its name to `table`.
 template <typename Visitor>
 void visit_flags(Visitor& table, Flags& out) {
@@ -183,10 +194,7 @@ void visit_flags(Visitor& table, Flags& out) {
   table.text("store-collect-every", out.store_collect_every);
   table.text("redis-cluster", out.redis_cluster);
   table.text("advertise-redis-cluster", out.advertise_redis_cluster);
-  table.text("etcd", out.etcd);
-  table.text("advertise-etcd", out.advertise_etcd);
-  table.text("etcd-tls", out.etcd_tls);
-  table.text("etcd-progress-interval", out.etcd_progress_interval);
+  visit_etcd_flags(table, out);
   table.text("standby-user", out.standby_user);
   table.text("standby-password-file", out.standby_password_file);
   table.text("standby-ca-cert-file", out.standby_ca_cert_file);

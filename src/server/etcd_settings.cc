@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <ranges>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -72,6 +73,37 @@ base::Result<base::Duration> parse_progress_interval(const std::string& text) {
   return *interval;
 }
 
+base::Result<std::optional<std::size_t>> parse_etcd_limit(const char* flag,
+                                                          std::optional<std::int64_t> given,
+                                                          std::int64_t min, std::int64_t max) {
+  if (!given.has_value()) {
+    return std::nullopt;
+  }
+  if (*given < min || *given > max) {
+    return bad_etcd_flag(
+        fmt::format("--{} {}: expected a number from {} to {}", flag, *given, min, max));
+  }
+  return static_cast<std::size_t>(*given);
+}
+
+// A client without a certificate has the empty name, and an empty list would admit everybody.
+base::Status resolve_client_names(const Flags& flags, Settings& out) {
+  if (!flags.etcd_client_names.has_value()) {
+    return {};
+  }
+  for (const auto name : std::views::split(*flags.etcd_client_names, ',')) {
+    out.etcd_client_names.emplace(name.begin(), name.end());
+  }
+  if (out.etcd_client_names.empty() || out.etcd_client_names.contains("")) {
+    return bad_etcd_flag("--etcd-client-names has an empty name: expected NAME,NAME,…");
+  }
+  if (!flags.tls_ca_cert_file.has_value()) {
+    return bad_etcd_flag(
+        "--etcd-client-names needs client certificates: set --etcd-tls on and --tls-ca-cert-file");
+  }
+  return {};
+}
+
 }  // namespace
 
 base::Status resolve_etcd(const Flags& flags, Settings& out) {
@@ -95,7 +127,12 @@ base::Status resolve_etcd(const Flags& flags, Settings& out) {
     OSTRAKA_ASSIGN(out.etcd_progress_interval,
                    parse_progress_interval(*flags.etcd_progress_interval));
   }
-  return {};
+  OSTRAKA_ASSIGN(
+      out.etcd_max_request_bytes,
+      parse_etcd_limit("etcd-max-request-bytes", flags.etcd_max_request_bytes, 1024, 16 << 20));
+  OSTRAKA_ASSIGN(out.etcd_max_txn_ops,
+                 parse_etcd_limit("etcd-max-txn-ops", flags.etcd_max_txn_ops, 1, 10'000));
+  return resolve_client_names(flags, out);
 }
 
 }  // namespace ostraka::server

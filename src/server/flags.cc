@@ -416,6 +416,9 @@ Flags merge(const Flags& given, const Flags& otherwise) {
   take(out.advertise_etcd, given.advertise_etcd);
   take(out.etcd_tls, given.etcd_tls);
   take(out.etcd_progress_interval, given.etcd_progress_interval);
+  take(out.etcd_max_request_bytes, given.etcd_max_request_bytes);
+  take(out.etcd_max_txn_ops, given.etcd_max_txn_ops);
+  take(out.etcd_client_names, given.etcd_client_names);
   take(out.standby_user, given.standby_user);
   take(out.standby_password_file, given.standby_password_file);
   take(out.standby_ca_cert_file, given.standby_ca_cert_file);

@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -68,6 +69,9 @@ struct Flags {
   std::optional<std::string> advertise_etcd = {};  // [NAME=]URL,…
   std::optional<std::string> etcd_tls = {};
   std::optional<std::string> etcd_progress_interval = {};  // as 5s, 10m
+  std::optional<std::int64_t> etcd_max_request_bytes = {};
+  std::optional<std::int64_t> etcd_max_txn_ops = {};
+  std::optional<std::string> etcd_client_names = {};
   std::optional<std::string> backup_dir = {};
   std::optional<std::string> backup_every = {};
   std::optional<std::string> backup_full_every = {};
@@ -170,6 +174,9 @@ struct Settings {
   std::map<std::string, std::string> etcd = {};               // keyspace -> HOST:PORT
   std::map<std::string, std::string> advertise_etcd = {};     // keyspace -> URL
   std::optional<base::Duration> etcd_progress_interval = {};  // absent: the default
+  std::optional<std::size_t> etcd_max_request_bytes = {};
+  std::optional<std::size_t> etcd_max_txn_ops = {};
+  std::set<std::string, std::less<>> etcd_client_names = {};
   BackupSettings backups = {};
   tables::Options tables = {};
   bool logs_json = false;

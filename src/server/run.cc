@@ -314,6 +314,9 @@ node::Options node_options(const RunOptions& options, Secrets secrets, const Mem
   out.etcd.advertise = settings.advertise_etcd;
   out.etcd.is_https = settings.tls.etcd == TlsMode::on;
   out.etcd.progress_interval = settings.etcd_progress_interval.value_or(out.etcd.progress_interval);
+  out.etcd.request_bytes_max = settings.etcd_max_request_bytes;
+  out.etcd.txn_operations_max = settings.etcd_max_txn_ops;
+  out.etcd.client_names = settings.etcd_client_names;
   out.store.clock_offset_max = settings.clock_offset_max.value_or(out.store.clock_offset_max);
   out.dead_after = settings.dead_after.value_or(out.dead_after);
   out.config_file = options.config_file;

@@ -8,6 +8,7 @@ import ssl
 import sys
 
 from certificates import Authority
+from etcd_backup_test import refusal
 from etcd_client import SECONDS, Gateway
 from etcd_servers import EtcdCluster
 from harness import free_ports
@@ -39,6 +40,11 @@ def check_connections(port, authority, client, stranger):
         assert gateway.serves()
 
 
+def check_unlisted_certificate(port, authority):
+    with Gateway(port, tls=context_for(authority, authority.issue("shop"))) as gateway:
+        assert "--etcd-client-names" in refusal(gateway.put, b"k", b"v")
+
+
 def check_users(cluster, authority, app):
     def etcdctl(certificate):
         return cluster.etcdctl("--cacert", authority.cert, "--cert", certificate.cert, "--key",
@@ -61,6 +67,9 @@ def check_exposure_guard(folder, server_tls):
     exposed = [*flags(folder / "exposed", others), "--etcd", f"0.0.0.0:{port}"]
     for protection in ([], ["--requirepass", "secret"], server_tls):
         expect_refusal([*exposed, *protection], USAGE, "--etcd", "--insecure")
+    for names, problem in (("app,", "empty name"), ("app", "needs client certificates")):
+        expect_refusal([*flags(folder / "exposed", others), "--etcd-client-names", names], USAGE,
+                       problem)
 
 
 def main():
@@ -71,10 +80,12 @@ def main():
         server_tls = ["--etcd-tls", "on", "--tls-cert-file", str(own.cert), "--tls-key-file",
                       str(own.key)]
         check_exposure_guard(folder, server_tls)
-        node.flags += [*server_tls, "--tls-ca-cert-file", str(authority.cert)]
+        node.flags += [*server_tls, "--tls-ca-cert-file", str(authority.cert),
+                       "--etcd-client-names", "root,app"]
         cluster.tls = context_for(authority, app)
         cluster.start_all()
         check_connections(node.etcd, authority, app, Authority(folder, "other").issue("stranger"))
+        check_unlisted_certificate(node.etcd, authority)
         check_users(cluster, authority, app)
     print("ok")
 

@@ -94,7 +94,7 @@ class Standby:
     def etcd_difference(self, member):
         def state(port, host):
             with Gateway(port, host, 10) as gateway:
-                found = gateway.call("kv/range", key=b"\0", range_end=b"\0")
+                found = gateway.call("kv/range", key=b"\0", range_end=b"\0", serializable=True)
             return found["header"]["revision"], found.get("kvs")
         if not self.cluster.serves_etcd:
             return None

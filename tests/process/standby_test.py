@@ -55,7 +55,8 @@ def etcd_state(cluster):
     """The revision and the keys, or None while the keyspace does not answer."""
     try:
         with cluster.gateway() as gateway:
-            return gateway.revision(), gateway.list(b"/")
+            found = gateway.call("kv/range", key=b"/", range_end=b"0", serializable=True)
+            return found["header"]["revision"], found.get("kvs", [])
     except (OSError, EtcdError):
         return None
 
@@ -125,6 +126,8 @@ def check_following(primary, standby, bank):
     with redis_py.connect(standby.nodes[0].redis) as client:
         assert client.info("replication")["role"] == "slave"
     assert error_of(standby.nodes[0], "SET", "k", "v").startswith("READONLY")
+    with standby.gateway() as gateway:
+        assert not gateway.serves(), "a standby answers a linearizable read"
     refuses(standby, ("keyspace", "create", "own", "--db", 30), [FAILED], "primary")
     check_import_is_refused(primary, standby)
     refuses(standby, ("standby", "promote", "--yes"), [FAILED], "switchover")
@@ -156,7 +159,7 @@ def check_promotion(primary, standby, bank):
         restart(standby)
         assert "may still accept writes" in standby_order(standby, "promote", "--yes")
         bank.wait_for(standby, "transfer")
-    assert etcd_put(standby, b"/promoted") > lost_revision + 1
+    assert lost_revision + 1 < etcd_put(standby, b"/promoted") < 10**14
     assert not status(standby)["promotion"]["old_primary_fenced"]
 
     restart(primary)

@@ -258,6 +258,13 @@ class ServerCommand final : public Command {
     app.add_option("--etcd-progress-interval", flags_.etcd_progress_interval,
                    "Interval of progress notifications to idle etcd watches that ask for them, "
                    "such as 5s (default: 10m)");
+    app.add_option("--etcd-max-request-bytes", flags_.etcd_max_request_bytes,
+                   "Largest etcd request, from 1024 to 16777216 bytes (default: 1572864)");
+    app.add_option("--etcd-max-txn-ops", flags_.etcd_max_txn_ops,
+                   "Most operations in an etcd transaction, from 1 to 10000 (default: 128)");
+    app.add_option("--etcd-client-names", flags_.etcd_client_names,
+                   "NAME,…: common names of the client certificates that may use the etcd "
+                   "addresses (default: all)");
   }
 
   void declare_secrets(CLI::App& app) {

@@ -8,6 +8,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <set>
+#include <string>
 
 namespace ostraka::gateway::etcd_api {
 
@@ -22,6 +25,8 @@ struct Options {
   base::Duration progress_interval = base::Duration::seconds(600);
   // etcd's default. A request is in one log entry, so a higher limit delays other clients' writes.
   std::size_t request_bytes_max = std::size_t{3} << 19;
+  // etcd's default. The store has its own upper limit.
+  std::size_t txn_operations_max = 128;
   // The keys and values in one response, which is built in memory. It also limits the results of
   // all reads that complete in one reactor turn.
   std::size_t response_bytes_max = std::size_t{256} << 20;
@@ -29,6 +34,10 @@ struct Options {
   base::Budget* response_budget = nullptr;
   // Renewals that one keep-alive stream may have in flight; the stream then pauses.
   std::size_t renewals_per_stream_max = 256;
+  // The common names of the client certificates that may make calls. Empty: all.
+  std::set<std::string, std::less<>> client_names = {};
+  // Whether this node knows that its cluster is not the primary of its pair.
+  std::function<bool()> is_standby = [] { return false; };
 };
 
 // Counters since the start.

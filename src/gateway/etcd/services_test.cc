@@ -1,6 +1,8 @@
 #include "gateway/etcd/services.h"
 
 #include "etcd/api/cluster_messages.h"
+#include "etcd/api/internal_messages.h"
+#include "etcd/api/reply_head.h"
 #include "gateway/etcd/testing/test_node.h"
 
 #include <gtest/gtest.h>
@@ -359,6 +361,58 @@ TEST(HealthPages, OnlyReadinessNeedsALeader) {
   EXPECT_EQ(get_page(node, "/health").body, R"({"health":"false","reason":"RAFT NO LEADER"})");
   EXPECT_EQ(get_page(node, "/health", "serializable=true").status, 200);
   EXPECT_EQ(get_page(node, "/livez").status, 200);
+}
+
+TEST(Services, ASerializableReadIsNeverOlderThanARevisionThatTheNodeHasSent) {
+  TestNode node;
+  const std::int64_t revision = node.put("k", "v");
+  const etcd::RangeRequest read{.key = "k", .serializable = true};
+  etcd::TxnRequest txn;
+  txn.success.push_back({.request = read});
+  const std::string old =
+      etcd::encode(etcd::RangeStepResponse{.header = {.revision = revision - 1}});
+  for (const Fault& behind : {Fault{.body = old}, Fault{.refusal = etcd::Error::future_revision}}) {
+    node.router.fault = [&node, behind](const etcd::Command&) {
+      return node.router.seen.back().consistency == router::ConsistencyKind::stale ? behind
+                                                                                   : Fault{};
+    };
+    EXPECT_EQ(node.call<etcd::RangeResponse>("/etcdserverpb.KV/Range", read).count, 1);
+    EXPECT_EQ(node.call<etcd::TxnResponse>("/etcdserverpb.KV/Txn", txn).header.revision, revision);
+    EXPECT_EQ(node.call<etcd::StatusResponse>(kStatus, etcd::Empty{}).header.revision, revision);
+  }
+}
+
+TEST(Services, AStandbyIsNotReadyAndRefusesLinearizableReads) {
+  bool is_standby = true;
+  TestNode node({.is_standby = [&is_standby] { return is_standby; }});
+  const auto read = [&node](bool is_serializable) {
+    return node
+        .status("/etcdserverpb.KV/Range",
+                etcd::RangeRequest{.key = "k", .serializable = is_serializable})
+        .code;
+  };
+  EXPECT_EQ(read(false), grpc::Code::failed_precondition);
+  EXPECT_EQ(read(true), grpc::Code::ok);
+  EXPECT_EQ(get_page(node, "/readyz").status, 503);
+  EXPECT_EQ(get_page(node, "/health").status, 503);
+  EXPECT_EQ(get_page(node, "/livez").status, 200);
+  is_standby = false;
+  EXPECT_EQ(read(false), grpc::Code::ok);
+  // The shard knows of a switchover before this node does.
+  node.router.fault = [](const etcd::Command&) {
+    return Fault{.body = etcd::encode(etcd::ReplyHead{.is_standby = true})};
+  };
+  EXPECT_EQ(read(false), grpc::Code::failed_precondition);
+}
+
+TEST(Services, EveryMethodRefusesACertificateThatIsNotListed) {
+  TestNode node({.client_names = {"apiserver"}});
+  for (const grpc::Method& method : node.services.methods()) {
+    FakeCall call(node.executor, {});
+    call.certificate_name = "app";
+    call.start(method);
+    EXPECT_EQ(call.status.value().code, grpc::Code::permission_denied) << method.path;
+  }
 }
 
 }  // namespace

@@ -102,6 +102,10 @@ void EtcdEndpoint::follow_directory() {
   }
   dismiss_server();
   parts_.options.services.keyspace = wanted;
+  parts_.options.services.is_standby = [&node = node_, wanted] {
+    const base::Status access = node.parts.standby->check_access(wanted, /*is_write=*/true);
+    return !access.has_value() && access.error().code == base::ErrorCode::read_only;
+  };
   base::Result<std::string> listening;
   if (wanted.is_none()) {
     KeyspaceHost host(host_parts(), wanted);

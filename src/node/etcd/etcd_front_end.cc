@@ -27,7 +27,17 @@ gateway::etcd_api::ServerOptions EtcdFrontEnd::server_options(const std::string&
     };
   }
   options.services.secrets = node_.environment.secrets;
-  options.services.progress_interval = node_.options.etcd.progress_interval;
+  const EtcdOptions& given = node_.options.etcd;
+  options.services.progress_interval = given.progress_interval;
+  options.services.client_names = given.client_names;
+  options.services.txn_operations_max =
+      given.txn_operations_max.value_or(options.services.txn_operations_max);
+  if (given.request_bytes_max.has_value()) {
+    // As in etcd, a request that is slightly too large gets etcd's error instead of gRPC's.
+    constexpr std::size_t kTransportMarginBytes = std::size_t{512} << 10;
+    options.services.request_bytes_max = *given.request_bytes_max;
+    options.transport.message_bytes_max = *given.request_bytes_max + kTransportMarginBytes;
+  }
   options.services.response_budget = &response_budget_;
   for (const std::unique_ptr<FrontEnd>& front_end : node_.parts.front_ends) {
     if (gateway::ClientMemory* const memory = front_end->client_memory()) {

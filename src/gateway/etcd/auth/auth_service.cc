@@ -75,10 +75,11 @@ class AuthenticateCall final : public PasswordCall {
     if (!parse(message, request_)) {
       return;
     }
-    lookup_ = context().client.send({.kind = CommandKind::auth_credentials,
-                                     .caller = {.is_internal = true},
-                                     .request = request_.name},
-                                    [this](const Outcome& outcome) { on_record(outcome); });
+    lookup_ = context().client.send(
+        {.kind = CommandKind::auth_credentials,
+         .caller = {.is_internal = true},
+         .request = request_.name},
+        [this](const Outcome& outcome) { on_record(outcome); }, ReadMode::leader);
   }
 
   void on_record(const Outcome& outcome) {

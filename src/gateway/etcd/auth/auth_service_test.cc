@@ -183,6 +183,53 @@ TEST_F(AuthServiceTest, AWatchOutlivesItsTokenButNotTheEnablingOfAuthentication)
   EXPECT_EQ(heard(*anonymous), "[0 user name is empty]");
 }
 
+TEST_F(AuthServiceTest, AStreamCreatesWatchesAfterItsTokenHasExpired) {
+  const std::unique_ptr<FakeCall> call = watch("a", ann);
+  node.run(base::Duration::seconds(3700));
+  const std::string create = etcd::encode(etcd::WatchRequest{etcd::WatchCreateRequest{.key = "b"}});
+  call->write(create);
+  EXPECT_EQ(put("b", log_in("root", "root's password")), "");
+  EXPECT_EQ(heard(*call), "b");
+  EXPECT_EQ(heard(*node.begin("/etcdserverpb.Watch/Watch", create, ann)),
+            "[-1 invalid auth token]");
+}
+
+TEST_F(AuthServiceTest, ARecreatedUserInheritsNoTokenOrStream) {
+  const std::unique_ptr<FakeCall> watcher = watch("a", ann);
+  const std::unique_ptr<FakeCall> renewer = node.open("/etcdserverpb.Lease/LeaseKeepAlive", ann);
+  EXPECT_EQ(auth("UserDelete", etcd::AuthUserDeleteRequest{"ann"}), "");
+  EXPECT_EQ(auth("UserAdd", etcd::AuthUserAddRequest{"ann", "ann's password"}), "");
+  EXPECT_EQ(auth("UserGrantRole", etcd::AuthUserGrantRoleRequest{"ann", "app"}), "");
+  renewer->write(etcd::encode(etcd::LeaseKeepAliveRequest{.id = 1}));
+  EXPECT_EQ(put("a", ann), kInvalidToken);
+  EXPECT_EQ(put("a", root), "");
+  EXPECT_EQ(heard(*watcher), "[0 invalid auth token]");
+  EXPECT_EQ(renewer->status.value().message, kInvalidToken);
+}
+
+TEST_F(AuthServiceTest, LockWaitsAndRenewalsEndWithThePermissionToWrite) {
+  const auto permit = [this](etcd::PermissionType type) {
+    return auth("RoleGrantPermission",
+                etcd::AuthRoleGrantPermissionRequest{"app", {{type, "l/", "l0"}}});
+  };
+  EXPECT_EQ(permit(etcd::PermissionType::read_write), "");
+  node.call<etcd::LeaseGrantResponse>("/etcdserverpb.Lease/LeaseGrant",
+                                      etcd::LeaseGrantRequest{.ttl = 60, .id = 1}, ann);
+  const std::string path = "/v3lockpb.Lock/Lock";
+  const auto owner =
+      node.call<etcd::LockResponse>(path, etcd::LockRequest{.name = "l", .lease = 1}, ann);
+  const auto renewer = node.open("/etcdserverpb.Lease/LeaseKeepAlive", ann);
+  const auto revoked = node.begin(path, etcd::encode(etcd::LockRequest{.name = "l"}), ann);
+  const auto next = node.begin(path, etcd::encode(etcd::LockRequest{.name = "l"}), root);
+  EXPECT_EQ(permit(etcd::PermissionType::read), "");
+  renewer->write(etcd::encode(etcd::LeaseKeepAliveRequest{.id = 1}));
+  node.call<etcd::UnlockResponse>("/v3lockpb.Lock/Unlock", etcd::UnlockRequest{owner.key}, root);
+  node.run(base::Duration::seconds(1));
+  EXPECT_EQ(renewer->status.value().code, grpc::Code::permission_denied);
+  EXPECT_EQ(revoked->status.value().code, grpc::Code::permission_denied);
+  EXPECT_EQ(next->status.value().code, grpc::Code::ok);
+}
+
 TEST_F(AuthServiceTest, AnObserverOutlivesItsToken) {
   const std::unique_ptr<FakeCall> observer = node.begin(
       "/v3electionpb.Election/Observe", etcd::encode(etcd::LeaderRequest{.name = "e"}), root);

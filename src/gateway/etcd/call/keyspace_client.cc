@@ -1,7 +1,9 @@
 #include "gateway/etcd/call/keyspace_client.h"
 
 #include "base/assert.h"
+#include "etcd/api/reply_head.h"
 
+#include <algorithm>
 #include <list>
 #include <string>
 #include <utility>
@@ -48,6 +50,12 @@ Outcome outcome_of(const base::Result<std::string>& results, bool is_write) {
     refused.status.message.append(": ").append(reply->body);
   }
   return refused;
+}
+
+Outcome refusal_of_standby() {
+  return {.status = {.code = grpc::Code::failed_precondition,
+                     .message = "ostraka: this cluster is a standby, so a linearizable read could "
+                                "be stale; use the primary cluster, or a serializable read"}};
 }
 
 }  // namespace
@@ -97,22 +105,24 @@ class KeyspaceClient::Impl : public std::enable_shared_from_this<Impl> {
   }
 
   Pending send(const etcd::Command& command, OnOutcome on_outcome, ReadMode mode) {
-    Request& request = requests_.emplace_back(*this);
-    request.position = std::prev(requests_.end());
-    request.command = base::Buffer::take(etcd::encode_shard_command(options_.keyspace, command));
+    Request& request =
+        add_request(base::Buffer::take(etcd::encode_shard_command(options_.keyspace, command)),
+                    executor_.now() + options_.request_timeout);
     request.read_only = etcd::is_read(command.kind);
-    request.deadline = executor_.now() + options_.request_timeout;
-    if (request.read_only && mode == ReadMode::local) {
-      request.consistency.kind = router::ConsistencyKind::stale;
+    if (request.read_only) {
+      request.mode = mode;
+      request.revision_min = highest_revision_;
+      request.was_standby = mode == ReadMode::linearizable && options_.is_standby();
+      if (mode != ReadMode::linearizable && mode != ReadMode::leader) {
+        request.consistency.kind = router::ConsistencyKind::stale;
+      }
     }
-    // Other calls of this turn can then share the write's log entry.
-    request.is_followed = true;
     auto ticket = std::make_unique<Ticket>(request, std::move(on_outcome));
-    ++(request.read_only ? stats_.reads : stats_.writes);
-    session_for(request).submit(request);
+    submit(request);
     return ticket;
   }
 
+  [[nodiscard]] std::int64_t highest_revision() const { return highest_revision_; }
   [[nodiscard]] std::size_t in_flight() const { return requests_.size(); }
 
  private:
@@ -137,6 +147,9 @@ class KeyspaceClient::Impl : public std::enable_shared_from_this<Impl> {
     Ticket* ticket = nullptr;  // null: cancelled
     std::unique_ptr<router::Session> read_session;
     base::Result<std::string> results;
+    ReadMode mode = ReadMode::leader;
+    std::int64_t revision_min = 0;  // for a serializable read
+    bool was_standby = false;       // when a linearizable read was sent
   };
 
   struct Ticket final : PendingOperation {
@@ -152,6 +165,29 @@ class KeyspaceClient::Impl : public std::enable_shared_from_this<Impl> {
     Request* request;  // null: finished
     OnOutcome on_outcome;
   };
+
+  Request& add_request(base::Buffer command, base::Instant deadline) {
+    Request& request = requests_.emplace_back(*this);
+    request.position = std::prev(requests_.end());
+    request.command = std::move(command);
+    request.deadline = deadline;
+    // Other calls of this turn can then share the write's log entry.
+    request.is_followed = true;
+    return request;
+  }
+
+  void submit(Request& request) {
+    ++(request.read_only ? stats_.reads : stats_.writes);
+    session_for(request).submit(request);
+  }
+
+  void repeat_at_leader(Request& local) {
+    Request& request = add_request(std::move(local.command), local.deadline);
+    request.read_only = true;
+    request.ticket = std::exchange(local.ticket, nullptr);
+    request.ticket->request = &request;
+    submit(request);
+  }
 
   router::Session& session_for(Request& request) {
     if (!request.read_only) {
@@ -199,7 +235,22 @@ class KeyspaceClient::Impl : public std::enable_shared_from_this<Impl> {
     if (request.read_session != nullptr && idle_read_sessions_.size() < kIdleReadSessionsMax) {
       idle_read_sessions_.push_back(std::move(request.read_session));
     }
-    const Outcome outcome = outcome_of(request.results, !request.read_only);
+    Outcome outcome = outcome_of(request.results, !request.read_only);
+    const auto head = etcd::decode<etcd::ReplyHead>(outcome.body).value_or(etcd::ReplyHead());
+    const std::int64_t revision = head.header.has_value() ? head.header->revision : 0;
+    highest_revision_ = std::max(highest_revision_, revision);
+    const bool is_refused = outcome.error != etcd::Error::none;
+    // A refusal has no revision. The replica may lack the requested revision or the caller's login.
+    const bool may_be_behind = outcome.ok() ? revision < request.revision_min
+                                            : is_refused && outcome.error != etcd::Error::compacted;
+    if (request.mode == ReadMode::serializable && may_be_behind && request.ticket != nullptr) {
+      repeat_at_leader(request);
+      return;
+    }
+    if (request.mode == ReadMode::linearizable && (outcome.ok() || is_refused) &&
+        (request.was_standby || head.is_standby)) {
+      outcome = refusal_of_standby();
+    }
     if (!request.read_only && !outcome.ok() &&
         outcome.status.message == etcd::text_of(etcd::Error::timeout)) {
       ++stats_.unknown_outcomes;
@@ -215,6 +266,7 @@ class KeyspaceClient::Impl : public std::enable_shared_from_this<Impl> {
   router::Router& router_;
   const Options& options_;
   Stats& stats_;
+  std::int64_t highest_revision_ = 0;
   std::list<Request> requests_;
   std::vector<Request*> completed_;
   std::size_t completed_bytes_ = 0;  // of their results
@@ -231,11 +283,13 @@ KeyspaceClient::~KeyspaceClient() {
 }
 
 Pending KeyspaceClient::send(const etcd::Command& command, OnOutcome on_outcome, ReadMode mode) {
-  if (mode == ReadMode::serializable) {
-    mode = is_replica_caught_up_ ? ReadMode::local : ReadMode::linearizable;
+  if (!is_replica_caught_up_ && (mode == ReadMode::serializable || mode == ReadMode::replica)) {
+    mode = ReadMode::leader;
   }
   return impl_->send(command, std::move(on_outcome), mode);
 }
+
+std::int64_t KeyspaceClient::highest_revision() const { return impl_->highest_revision(); }
 
 std::size_t KeyspaceClient::in_flight() const { return impl_->in_flight(); }
 

@@ -38,8 +38,10 @@ struct Outcome {
 };
 
 enum class ReadMode : std::uint8_t {
-  linearizable,
-  serializable,  // as `local`, but linearizable until the replica has caught up
+  linearizable,  // fails in a standby cluster
+  leader,        // the newest state in this cluster, even if it is a standby
+  serializable,  // as `replica`, but as `leader` if the replica is behind highest_revision()
+  replica,       // as `local`, but as `leader` until the replica has caught up after a start
   local,         // from the local replica if there is one
 };
 
@@ -60,6 +62,8 @@ class KeyspaceClient {
                              ReadMode mode = ReadMode::linearizable);
   // The commands without an outcome, including those whose handle is destroyed.
   [[nodiscard]] std::size_t in_flight() const;
+  // The highest revision in any outcome so far. A client of this node may have seen it.
+  [[nodiscard]] std::int64_t highest_revision() const;
   // True at first. See ReplicaCatchUp.
   void set_replica_caught_up(bool is_caught_up) { is_replica_caught_up_ = is_caught_up; }
 

@@ -50,7 +50,7 @@ void OpenCalls::guard(grpc::Method& method, bool may_wait) {
   method.start = [this, may_wait, start_call = std::move(method.start)](
                      grpc::Call& call) -> std::unique_ptr<grpc::CallHandler> {
     const bool needs_leader = call.metadata("hasleader") == "true";
-    if (const std::optional<grpc::Status> status = refusal(needs_leader)) {
+    if (const std::optional<grpc::Status> status = refusal(call, needs_leader)) {
       ++context_.stats.refused;
       return refuse_call(call, *status);
     }
@@ -71,7 +71,14 @@ void OpenCalls::drain() {
   }
 }
 
-std::optional<grpc::Status> OpenCalls::refusal(bool needs_leader) {
+std::optional<grpc::Status> OpenCalls::refusal(const grpc::Call& call, bool needs_leader) {
+  if (const auto& names = context_.options.client_names;
+      !names.empty() && !names.contains(call.common_name())) {
+    return grpc::Status{.code = grpc::Code::permission_denied,
+                        .message =
+                            "ostraka: the common name of the client's certificate is not in this "
+                            "node's --etcd-client-names"};
+  }
   if (is_draining_) {
     return status_of(etcd::Error::stopped);
   }

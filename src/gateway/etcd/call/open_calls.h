@@ -34,7 +34,7 @@ class OpenCalls {
     bool needs_leader = false;
   };
 
-  [[nodiscard]] std::optional<grpc::Status> refusal(bool needs_leader);
+  [[nodiscard]] std::optional<grpc::Status> refusal(const grpc::Call& call, bool needs_leader);
   [[nodiscard]] bool is_long_without_leader();
   void check_leader_later();
   void check_leader();

@@ -17,7 +17,7 @@ void ReplicaCatchUp::read_status() {
   read_ = client_.send(
       {.kind = etcd::CommandKind::status, .caller = {.is_internal = true}},
       [this](const Outcome& outcome) { on_status(outcome); },
-      target_.has_value() ? ReadMode::local : ReadMode::linearizable);
+      target_.has_value() ? ReadMode::local : ReadMode::leader);
 }
 
 void ReplicaCatchUp::on_status(const Outcome& outcome) {

@@ -15,7 +15,7 @@ class StatusCall : public UnaryCall {
 
  protected:
   // `check` is check_user or check_admin. Leads to on_status(), or fails the call. In the
-  // serializable mode, a node with a replica answers even without a leader.
+  // mode `replica`, a node with a replica answers even without a leader.
   void read_status(etcd::CommandKind check, ReadMode mode);
   virtual void on_status(const etcd::StoreStatus& status) = 0;
 };

@@ -16,7 +16,7 @@ class MemberListCall final : public StatusCall {
   void run(base::ByteView message) override {
     if (etcd::MemberListRequest request; parse(message, request)) {
       read_status(etcd::CommandKind::check_user,
-                  request.linearizable ? ReadMode::linearizable : ReadMode::serializable);
+                  request.linearizable ? ReadMode::leader : ReadMode::replica);
     }
   }
 

@@ -46,7 +46,7 @@ std::vector<Page> HealthPages::list() {
   const auto read_check = [this](ReadMode mode) {
     return [this, mode](std::string_view query, grpc::PageResponder respond) {
       const bool is_excluded = has_parameter(query, "exclude=linearizable_read");
-      check_read(is_excluded ? ReadMode::serializable : mode, has_parameter(query, "verbose"),
+      check_read(is_excluded ? ReadMode::replica : mode, has_parameter(query, "verbose"),
                  std::move(respond));
     };
   };
@@ -57,9 +57,9 @@ std::vector<Page> HealthPages::list() {
       // No read: on a node without a replica it would need the leader, and a failed liveness probe
       // restarts the node.
       {"/livez", [](std::string_view, grpc::PageResponder respond) { respond({.body = "ok\n"}); }},
-      {"/livez/serializable_read", read_check(ReadMode::serializable)},
+      {"/livez/serializable_read", read_check(ReadMode::replica)},
       {"/readyz", read_check(ReadMode::linearizable)},
-      {"/readyz/serializable_read", read_check(ReadMode::serializable)},
+      {"/readyz/serializable_read", read_check(ReadMode::replica)},
       {"/readyz/linearizable_read", read_check(ReadMode::linearizable)},
       {"/metrics",
        [this](std::string_view, grpc::PageResponder respond) {
@@ -76,7 +76,7 @@ void HealthPages::health(std::string_view query, grpc::PageResponder respond) {
   } else if (!is_serializable && !context_.host.has_leader()) {
     respond(health_page("RAFT NO LEADER"));
   } else {
-    probe(is_serializable ? ReadMode::serializable : ReadMode::linearizable,
+    probe(is_serializable ? ReadMode::replica : ReadMode::linearizable,
           [respond = std::move(respond)](const Outcome& outcome) mutable {
             respond(health_page(outcome.ok() ? "" : "RANGE ERROR:" + outcome.status.message));
           });
@@ -85,8 +85,7 @@ void HealthPages::health(std::string_view query, grpc::PageResponder respond) {
 
 void HealthPages::check_read(ReadMode mode, bool is_verbose, grpc::PageResponder respond) {
   probe(mode, [mode, is_verbose, respond = std::move(respond)](const Outcome& outcome) mutable {
-    const std::string check =
-        mode == ReadMode::serializable ? "serializable_read" : "linearizable_read";
+    const std::string check = mode == ReadMode::replica ? "serializable_read" : "linearizable_read";
     if (outcome.ok()) {
       respond({.body = is_verbose ? "[+]" + check + " ok\nok\n" : "ok\n"});
     } else {

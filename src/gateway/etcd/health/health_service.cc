@@ -19,8 +19,12 @@ class HealthCall final : public UnaryCall {
     }
     // The empty name means the whole server.
     const bool is_known = request.service.empty();
+    // A stream gets no second message, so it could not report a promotion.
+    const auto status = !is_watch_ && context().options.is_standby()
+                            ? etcd::ServingStatus::not_serving
+                            : etcd::ServingStatus::serving;
     const std::string response = etcd::encode(etcd::HealthCheckResponse{
-        .status = is_known ? etcd::ServingStatus::serving : etcd::ServingStatus::service_unknown});
+        .status = is_known ? status : etcd::ServingStatus::service_unknown});
     if (is_watch_) {
       call().send(response);  // the stream stays open until the node drains
     } else if (is_known) {

@@ -5,6 +5,7 @@
 #include "gateway/etcd/kv/count_cache.h"
 #include "gateway/etcd/kv/range_reader.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -88,18 +89,21 @@ class RangeCall final : public UnaryCall {
 
 // What a transaction may do, in either branch and at any depth.
 struct TxnUse {
+  std::size_t operations = 0;  // as etcd counts them: a nested transaction adds to its parents
   bool writes = false;
   bool has_serializable_range = false;
   bool has_linearizable_range = false;
 };
 
-void add_use(const etcd::TxnRequest& txn, TxnUse& use) {
+void add_use(const etcd::TxnRequest& txn, TxnUse& use, std::size_t operations = 0) {
+  operations += std::max({txn.compare.size(), txn.success.size(), txn.failure.size()});
+  use.operations = std::max(use.operations, operations);
   for (const std::vector<etcd::RequestOp>* branch : {&txn.success, &txn.failure}) {
     for (const etcd::RequestOp& operation : *branch) {
       if (const auto* range = std::get_if<etcd::RangeRequest>(&operation.request)) {
         (range->serializable ? use.has_serializable_range : use.has_linearizable_range) = true;
       } else if (const auto* nested = std::get_if<etcd::TxnRequest>(&operation.request)) {
-        add_use(*nested, use);
+        add_use(*nested, use, operations);
       } else {
         use.writes = true;
       }
@@ -119,6 +123,10 @@ class TxnCall final : public UnaryCall {
     }
     TxnUse use;
     add_use(request, use);
+    if (use.operations > context().options.txn_operations_max) {
+      fail(etcd::Error::too_many_operations);
+      return;
+    }
     const bool is_serializable = use.has_serializable_range && !use.has_linearizable_range;
     forward<etcd::TxnResponse>(use.writes ? etcd::CommandKind::txn : etcd::CommandKind::read_txn,
                                etcd::encode(request),

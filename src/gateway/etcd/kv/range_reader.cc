@@ -117,10 +117,10 @@ void RangeReader::on_refused(const Outcome& outcome) {
     progress_ = {.keys = RangeKeys(request_)};
     mode_ = mode_of(request_);
     send_step();
-  } else if (is_later_step_refused && mode_ == ReadMode::serializable) {
+  } else if (is_later_step_refused && mode_ == ReadMode::replica) {
     // The local replica may lack the revision or the caller's permissions.
     is_replica_behind_ = true;
-    mode_ = ReadMode::linearizable;
+    mode_ = ReadMode::leader;
     send_step();
   } else {
     report({.status = outcome.status});
@@ -132,7 +132,7 @@ void RangeReader::on_step(etcd::RangeStepResponse step) {
     // Clients start a watch after the header's revision, so later steps must not raise it.
     progress_.response.header = step.header;
     progress_.revision = step.revision;
-    mode_ = is_replica_behind_ ? ReadMode::linearizable : ReadMode::serializable;
+    mode_ = is_replica_behind_ ? ReadMode::leader : ReadMode::replica;
   }
   progress_.response.count += progress_.is_counting_gap ? -step.count : step.count;
   if (!progress_.is_counting_gap && !keep_keys(step)) {

@@ -109,7 +109,7 @@ class Contenders::Contender {
   void on_queue(const RangeResult& result) {
     const std::vector<etcd::KeyValue>& keys = result.response.kvs;
     if (is_temporary(result.status)) {
-      retry_later(&Contender::read_queue);
+      retry_later(&Contender::check_permission);
     } else if (result.status.code != grpc::Code::ok) {
       fail(result.status);
     } else if (keys.empty() || keys[0].key != key_ || keys[0].create_revision != create_revision_) {
@@ -129,7 +129,31 @@ class Contenders::Contender {
   std::unique_ptr<ChangeWait> await_deletion(const std::string& key, std::int64_t after) {
     OSTRAKA_ASSERT(context_.watches != nullptr, "the Watch service is registered");
     return context_.watches->wait_for(
-        {.key = key, .start_revision = after + 1, .only_deletes = true}, [this] { read_queue(); });
+        {.key = key, .start_revision = after + 1, .only_deletes = true},
+        [this] { check_permission(); });
+  }
+
+  // Reading the queue checks only the permission to read. The store checks both branches of a Txn,
+  // and without compares it never runs the failure branch.
+  void check_permission() {
+    if (bid_.caller.user.empty()) {
+      read_queue();
+      return;
+    }
+    stop_waiting();
+    etcd::TxnRequest txn;
+    txn.failure.push_back({.request = etcd::DeleteRangeRequest{.key = key_}});
+    send(etcd::CommandKind::txn, bid_.caller, etcd::encode(txn), &Contender::on_permission);
+  }
+
+  void on_permission(const Outcome& outcome) {
+    if (outcome.ok()) {
+      read_queue();
+    } else if (is_temporary(outcome.status)) {
+      retry_later(&Contender::check_permission);
+    } else {
+      fail(outcome.status);
+    }
   }
 
   void stop_waiting() {

@@ -14,6 +14,7 @@
 // - The abandoned attempt writes the key last: an attempt that found the key removes it only while
 //   an older key exists, because until then no attempt can have acquired the lock.
 // - The lease expires: the key disappears, and the wait fails.
+// - The caller loses its permissions or its password: the wait fails.
 // - The shard has no leader: the wait continues.
 // - This node crashes, the outcome of the put is unknown, or the response is lost: the key stays
 //   until the client unlocks it or its lease ends.

@@ -19,7 +19,7 @@ class MemberStatusCall final : public StatusCall {
 
  private:
   void run(base::ByteView /*message*/) override {
-    read_status(etcd::CommandKind::check_user, ReadMode::serializable);
+    read_status(etcd::CommandKind::check_user, ReadMode::replica);
   }
 
   void on_status(const etcd::StoreStatus& status) override {
@@ -63,7 +63,7 @@ class AlarmCall final : public StatusCall {
         request.alarm == etcd::AlarmType::none || request.alarm == etcd::AlarmType::no_space;
     if (is_listing_ || request.action == etcd::AlarmAction::deactivate) {
       read_status(is_listing_ ? etcd::CommandKind::check_user : etcd::CommandKind::check_admin,
-                  ReadMode::serializable);
+                  ReadMode::replica);
     } else {
       fail({.code = grpc::Code::unimplemented,
             .message = "ostraka: alarms cannot be raised by hand; `ostraka status` shows them"});
@@ -95,7 +95,7 @@ class DefragmentCall final : public StatusCall {
 
  private:
   void run(base::ByteView /*message*/) override {
-    read_status(etcd::CommandKind::check_admin, ReadMode::serializable);
+    read_status(etcd::CommandKind::check_admin, ReadMode::replica);
   }
 
   void on_status(const etcd::StoreStatus& status) override {
@@ -115,7 +115,7 @@ class HashCall final : public StatusCall {
   void run(base::ByteView message) override {
     if (etcd::HashKVRequest request; parse(message, request)) {
       response_.hash_revision = is_hash_kv_ ? request.revision : 0;
-      read_status(etcd::CommandKind::check_admin, ReadMode::serializable);
+      read_status(etcd::CommandKind::check_admin, ReadMode::replica);
     }
   }
 
@@ -132,7 +132,7 @@ class HashCall final : public StatusCall {
                                       .resume_key = std::move(resume_key)};
     send(
         etcd::CommandKind::range_step, etcd::encode(step),
-        [this](const Outcome& outcome) { on_step(outcome); }, ReadMode::serializable);
+        [this](const Outcome& outcome) { on_step(outcome); }, ReadMode::replica);
   }
 
   void on_step(const Outcome& outcome) {
@@ -142,6 +142,7 @@ class HashCall final : public StatusCall {
     }
     response_.hash_revision = step.revision;
     response_.header = step.header;
+    response_.header.revision = context().client.highest_revision();
     // Key by key, so that the hash does not depend on where the steps end.
     for (const etcd::KeyValue& kv : step.kvs) {
       hash_ = base::hash64(etcd::encode(kv), hash_);

@@ -74,7 +74,7 @@ class StoreRouter::Impl {
 
   port::Executor& executor;
   std::vector<router::Waiter*> waiters;
-  etcd::Limits limits;
+  etcd::Limits limits = etcd::kExtendedLimits;
 
  private:
   struct Held {

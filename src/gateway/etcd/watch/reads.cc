@@ -56,8 +56,9 @@ void RetryingRead::cancel() {
 }
 
 void RetryingRead::send() {
-  attempt_ = client_.send({.kind = kind_, .caller = caller_, .request = request_},
-                          [this](const Outcome& outcome) { on_attempt(outcome); });
+  attempt_ = client_.send(
+      {.kind = kind_, .caller = caller_, .request = request_},
+      [this](const Outcome& outcome) { on_attempt(outcome); }, ReadMode::leader);
 }
 
 void RetryingRead::on_attempt(const Outcome& outcome) {

@@ -1,5 +1,6 @@
 #include "gateway/etcd/watch/watch_hub.h"
 
+#include "gateway/etcd/auth/caller.h"
 #include "gateway/etcd/watch/dispatcher.h"
 #include "gateway/etcd/watch/watch_stream.h"
 
@@ -25,6 +26,7 @@ class DispatchedWait final : public ChangeWait, private watch::Subscriber {
   [[nodiscard]] bool is_stream() const override { return false; }
   [[nodiscard]] bool is_writable() const override { return true; }
   void on_changes(watch::Watcher& /*watcher*/, watch::Delivery& /*delivery*/) override { wake(); }
+  void on_auth_change() override { wake(); }
   void on_compacted(watch::Watcher& /*watcher*/, std::int64_t /*compact_revision*/) override {
     wake();
     close();
@@ -72,7 +74,10 @@ WatchHub::~WatchHub() = default;
 
 std::unique_ptr<grpc::CallHandler> WatchHub::start_stream(grpc::Call& call,
                                                           std::optional<etcd::Caller> caller) {
-  return std::make_unique<watch::WatchStream>(*dispatcher_, call, std::move(caller));
+  return std::make_unique<watch::WatchStream>(
+      *dispatcher_, call,
+      caller.has_value() ? *std::move(caller)
+                         : caller_of(call, dispatcher_->executor().wall_now()));
 }
 
 std::unique_ptr<ChangeWait> WatchHub::wait_for(AwaitedChange change, port::Closure done) {

@@ -75,13 +75,14 @@ class WatchHub {
   ~WatchHub();
 
   // The handler of a call of /etcdserverpb.Watch/Watch. It checks the permissions of `caller`, or
-  // without one, of the call's credentials at the time of each request.
+  // without one, of the call's credentials at its start.
   [[nodiscard]] std::unique_ptr<grpc::CallHandler> start_stream(
       grpc::Call& call, std::optional<etcd::Caller> caller = std::nullopt);
 
-  // Calls `done` once, never from within this function: after the change, or if the hub cannot tell
-  // because the history is compacted or the keyspace is gone. So read the keys again in `done`. The
-  // wait survives leader changes, has no deadline and checks no permissions.
+  // Calls `done` once, never from within this function: after the change, after a change of users
+  // or roles, or if the hub cannot tell because the history is compacted or the keyspace is gone.
+  // So read the keys again in `done`. The wait survives leader changes, has no deadline and checks
+  // no permissions.
   [[nodiscard]] std::unique_ptr<ChangeWait> wait_for(AwaitedChange change, port::Closure done);
 
   [[nodiscard]] WatchStats stats() const;

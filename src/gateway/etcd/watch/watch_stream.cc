@@ -1,7 +1,6 @@
 #include "gateway/etcd/watch/watch_stream.h"
 
 #include "base/planted_bug.h"
-#include "gateway/etcd/auth/caller.h"
 #include "gateway/etcd/watch/encoding.h"
 
 #include <algorithm>
@@ -33,11 +32,10 @@ bool has_filter(const etcd::WatchCreateRequest& request, etcd::FilterType filter
 
 }  // namespace
 
-WatchStream::WatchStream(Dispatcher& dispatcher, grpc::Call& call,
-                         std::optional<etcd::Caller> fixed_caller)
+WatchStream::WatchStream(Dispatcher& dispatcher, grpc::Call& call, etcd::Caller caller)
     : dispatcher_(&dispatcher),
       call_(call),
-      fixed_caller_(std::move(fixed_caller)),
+      caller_(std::move(caller)),
       create_read_(dispatcher.executor(), dispatcher.client()),
       recheck_(dispatcher.executor(), dispatcher.client()),
       progress_read_(dispatcher.executor(), dispatcher.client()) {
@@ -91,26 +89,21 @@ void WatchStream::check(etcd::WatchCreateRequest request) {
     request.key.assign(1, '\0');
   }
   std::string encoded = etcd::encode(request);
-  const etcd::Caller caller = fixed_caller_.has_value()
-                                  ? *fixed_caller_
-                                  : caller_of(call_, dispatcher_->executor().wall_now());
-  create_read_.start(etcd::CommandKind::check_watch, caller, std::move(encoded),
-                     [this, caller, checked = std::move(request),
+  create_read_.start(etcd::CommandKind::check_watch, caller_, std::move(encoded),
+                     [this, checked = std::move(request),
                       auth_changes = dispatcher_->auth_changes()](const Outcome& outcome) {
                        if (dispatcher_->auth_changes() != auth_changes) {
                          check(checked);  // the answer may be older than the change
                        } else {
-                         on_checked(checked, caller, outcome);
+                         on_checked(checked, outcome);
                        }
                      });
 }
 
-void WatchStream::on_checked(const etcd::WatchCreateRequest& request, const etcd::Caller& caller,
-                             const Outcome& outcome) {
+void WatchStream::on_checked(const etcd::WatchCreateRequest& request, const Outcome& outcome) {
   if (outcome.error != etcd::Error::none) {
     refuse(reason_for(outcome.error));
   } else if (const std::optional<etcd::StoreStatus> status = status_or_end(outcome)) {
-    caller_ = caller;
     create(request, *status);
     update_pause();
   }

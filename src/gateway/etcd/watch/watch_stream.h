@@ -25,7 +25,7 @@ namespace ostraka::gateway::etcd_api::watch {
 
 class WatchStream final : public grpc::CallHandler, private Subscriber {
  public:
-  WatchStream(Dispatcher& dispatcher, grpc::Call& call, std::optional<etcd::Caller> fixed_caller);
+  WatchStream(Dispatcher& dispatcher, grpc::Call& call, etcd::Caller caller);
   ~WatchStream() override { close(); }
 
   void on_message(base::ByteView message) override;
@@ -50,8 +50,7 @@ class WatchStream final : public grpc::CallHandler, private Subscriber {
   void on_end(const std::optional<grpc::Status>& status) override;
 
   void check(etcd::WatchCreateRequest request);
-  void on_checked(const etcd::WatchCreateRequest& request, const etcd::Caller& caller,
-                  const Outcome& outcome);
+  void on_checked(const etcd::WatchCreateRequest& request, const Outcome& outcome);
   [[nodiscard]] std::string obstacle_to(const etcd::WatchCreateRequest& request,
                                         const KeyRange& range) const;
   void create(const etcd::WatchCreateRequest& request, const etcd::StoreStatus& status);
@@ -72,7 +71,9 @@ class WatchStream final : public grpc::CallHandler, private Subscriber {
 
   Dispatcher* dispatcher_;  // null after close()
   grpc::Call& call_;
-  std::optional<etcd::Caller> fixed_caller_;  // replaces the call's credentials
+  // As of the start of the stream. A client cannot replace a stream's token, so its expiry neither
+  // ends a watch nor refuses a new watch. The store still checks the password and the permissions.
+  const etcd::Caller caller_;
   bool is_closing_ = false;
   bool is_paused_ = false;
   std::map<std::int64_t, Watch> watches_;
@@ -81,7 +82,6 @@ class WatchStream final : public grpc::CallHandler, private Subscriber {
   // The highest revision in a `created` response. Lower progress would move a client back.
   std::int64_t created_revision_ = 0;
 
-  etcd::Caller caller_;  // of the newest watch; the expiry of its token ends no watch
   PermissionCheck recheck_;
   bool is_suspended_ = false;  // while `recheck_` runs
 

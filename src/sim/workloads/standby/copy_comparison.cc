@@ -55,7 +55,7 @@ base::Status read_etcd_keys(World& cluster, std::uint32_t database, ClusterConte
   std::optional<etcd::RangeResponse> response;
   const std::string all(1, '\0');
   client.call("/etcdserverpb.KV/Range",
-              etcd::encode(etcd::RangeRequest{.key = all, .range_end = all}),
+              etcd::encode(etcd::RangeRequest{.key = all, .range_end = all, .serializable = true}),
               [&response](const gateway::grpc::Status& status, base::ByteView body) {
                 if (status.code == gateway::grpc::Code::ok) {
                   response = etcd::decode<etcd::RangeResponse>(body).value();
