@@ -26,6 +26,7 @@ ostraka_module(
     store/store_command.cc
     store/store_url.cc
     backup/etcd_loader.cc
+    backup/etcd_revisions.cc
     admin/resharding.cc
     demo/demo_cluster.cc
     demo/demo_data.cc
@@ -90,6 +91,7 @@ ostraka_module(
     backup/create_command.h
     store/store_url.h
     backup/etcd_loader.h
+    backup/etcd_revisions.h
     changes/change_lines.h
     changes/initial_keys.h
     data/import_etcd.h

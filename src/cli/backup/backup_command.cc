@@ -159,6 +159,13 @@ class BackupCommand final : public Command {
                      "Temporary directory with space for the largest value (default: TMPDIR or "
                      "/tmp; for an encrypted backup, memory)")
         ->check(CLI::ExistingDirectory);
+    restore_
+        ->add_option("--etcd-min-revision", restoring_.etcd_revisions.min,
+                     "Lowest revision at which restored etcd keyspaces continue")
+        ->check(CLI::Range(std::int64_t{1}, std::int64_t{1} << 61));
+    restore_->add_flag("--etcd-short-revisions", restoring_.etcd_revisions.is_short,
+                       "Keep etcd revisions below 10^14, also for a backup from before cluster "
+                       "version 6. Safe only if no client has seen a higher revision");
     restoring_.endpoints.declare(*restore_);
     restore_->footer(
         "The files are verified before anything is written. With --keyspace or --db, only the\n"

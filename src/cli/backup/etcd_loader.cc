@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,16 @@ base::Result<etcd::StoreStatus> ask_etcd(BackupClient& client,
                                          const std::vector<std::string>& words) {
   OSTRAKA_ASSIGN(const client::Reply reply, client.call(words));
   return etcd::decode<etcd::StoreStatus>(reply.text);
+}
+
+// Recoveries and promotions use the cluster's clock, so prefer it. The user may not be allowed to.
+std::int64_t cluster_time_ms(BackupClient& client) {
+  const base::Result<client::Reply> time = client.call({"TIME"});
+  if (!time.has_value() || time->items.size() != 2) {
+    return client::now_ms();
+  }
+  return (std::strtoll(time->items[0].text.c_str(), nullptr, 10) * 1000) +
+         (std::strtoll(time->items[1].text.c_str(), nullptr, 10) / 1000);
 }
 
 }  // namespace
@@ -92,7 +103,7 @@ base::Status EtcdLoader::add(etcd::LoadRequest part) {
   return {};
 }
 
-base::Result<etcd::StoreStatus> EtcdLoader::finish(bool skips_revisions) {
+base::Result<etcd::StoreStatus> EtcdLoader::finish(std::span<const etcd::KnownRevision> lost) {
   OSTRAKA_ASSIGN(const etcd::StoreStatus loaded, flush());
   if (loaded.key_count != keys_ || loaded.lease_count != leases_) {
     return base::fail(
@@ -101,7 +112,10 @@ base::Result<etcd::StoreStatus> EtcdLoader::finish(bool skips_revisions) {
                     loaded.key_count, loaded.lease_count, keys_, leases_));
   }
   batch_.finish = true;
-  batch_.skip_revisions = skips_revisions;
+  const std::int64_t now_ms = lost.empty() ? 0 : cluster_time_ms(client_);
+  for (const etcd::KnownRevision& known : lost) {
+    batch_.revision = std::max(batch_.revision, etcd::unseen_revision(known, now_ms));
+  }
   return flush();
 }
 

@@ -9,9 +9,11 @@
 
 #include "cli/backup/backup_client.h"
 #include "etcd/api/internal_messages.h"
+#include "etcd/store/revision_clock.h"
 #include "model/directory.h"
 
 #include <cstdint>
+#include <span>
 #include <utility>
 
 namespace ostraka::cli {
@@ -37,8 +39,9 @@ class EtcdLoader {
   [[nodiscard]] base::Status begin(bool has_auth);
   // Queues the part's leases, keys and auth rows. Add a lease before its keys, and each item once.
   [[nodiscard]] base::Status add(etcd::LoadRequest part);
-  // Opens the keyspace to clients and returns its status. See etcd::LoadRequest for the revision.
-  [[nodiscard]] base::Result<etcd::StoreStatus> finish(bool skips_revisions);
+  // Opens the keyspace to clients and returns its status. The revision exceeds those that the
+  // `lost` histories may have reached; see also etcd::LoadRequest.
+  [[nodiscard]] base::Result<etcd::StoreStatus> finish(std::span<const etcd::KnownRevision> lost);
 
   [[nodiscard]] bool has_begun() const { return has_begun_; }
   [[nodiscard]] std::uint64_t keys() const { return keys_; }

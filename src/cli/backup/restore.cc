@@ -92,6 +92,8 @@ class Restore {
         OSTRAKA_ASSIGN(const OpenPart part, open(restored.keyspace, timestamp_));
         OSTRAKA_ASSIGN(etcd_has_auth_[restored.database],
                        check_etcd_backup(*part.dump, *restored.keyspace));
+        OSTRAKA_ASSIGN(etcd_revisions_[restored.database],
+                       newest_etcd_revisions(files_, folder, *restored.keyspace));
       }
     }
     return {};
@@ -327,7 +329,9 @@ class Restore {
       }
       OSTRAKA_TRY(write_note(kAfterAllDatabases, 0));
       OSTRAKA_ASSIGN(const OpenPart part, open(restored.keyspace, timestamp_));
-      OSTRAKA_TRY(restore_etcd(*part.dump, *restored.keyspace, loader->second, progress_));
+      OSTRAKA_TRY(restore_etcd(*part.dump, *restored.keyspace, loader->second,
+                               etcd_revisions_.at(restored.database), options_.etcd_revisions,
+                               progress_));
       keys_ += loader->second.keys();
     }
     return {};
@@ -503,6 +507,7 @@ class Restore {
   std::set<std::string> finished_etcd_;  // the keyspaces that an earlier run has completed
   // By database number in the backup.
   std::map<std::uint32_t, bool> etcd_has_auth_;
+  std::map<std::uint32_t, std::vector<etcd::KnownRevision>> etcd_revisions_;
   std::map<std::uint32_t, EtcdLoader> etcd_loaders_;
   std::uint64_t keys_ = 0;
   std::uint64_t expired_ = 0;

@@ -16,6 +16,7 @@
 
 #include "backup/restore_plan.h"
 #include "cli/backup/backup_client.h"
+#include "cli/backup/etcd_revisions.h"
 #include "cli/backup/restore_keyspaces.h"
 #include "cli/data/load_endpoints.h"
 #include "console/progress.h"
@@ -29,6 +30,7 @@ struct RestoreOptions {
   backup::RestoreRequest request;
   RestoreHttp http;
   LoadEndpoints endpoints;
+  EtcdRevisionOptions etcd_revisions;
   std::string spool;     // a directory for temporary files of large values
   std::string new_name;  // of the only selected keyspace; empty: it keeps its name
 };

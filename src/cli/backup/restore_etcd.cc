@@ -1,8 +1,10 @@
 #include "cli/backup/restore_etcd.h"
 
+#include "cli/commands.h"
 #include "etcd/api/header_row.h"
 #include "etcd/store/auth/auth.h"
 #include "etcd/store/backup_rows.h"
+#include "etcd/store/store.h"
 #include "model/etcd_keyspace_id.h"
 #include "rdb/encoding.h"
 #include "rdb/file.h"
@@ -76,7 +78,18 @@ base::Result<bool> check_etcd_backup(kv::Dump& dump, const model::KeyspaceRecord
 }
 
 base::Status restore_etcd(kv::Dump& dump, const model::KeyspaceRecord& keyspace, EtcdLoader& loader,
-                          console::Progress& progress) {
+                          std::vector<etcd::KnownRevision> recorded,
+                          const EtcdRevisionOptions& options, console::Progress& progress) {
+  // An older release may have restored its own backup before.
+  OSTRAKA_ASSIGN(const auto extension, dump.strings(keyspace.id, etcd::kExtensionRowKey));
+  OSTRAKA_ASSIGN(const auto header, dump.strings(keyspace.id, etcd::kHeaderRowKey));
+  etcd::KnownRevision own{.at_ms = client::now_ms(),
+                          .may_be_long = extension.empty() && !options.is_short};
+  if (!header.empty()) {
+    OSTRAKA_ASSIGN(own.revision, etcd::revision_in_header_row(header.front()));
+  }
+  recorded.push_back(own);
+  OSTRAKA_TRY(loader.add({.revision = options.min}));
   EtcdRowSink rows(keyspace);
   for (bool has_more = true; has_more;) {
     OSTRAKA_ASSIGN(has_more, rows.read_more(dump));
@@ -85,10 +98,18 @@ base::Status restore_etcd(kv::Dump& dump, const model::KeyspaceRecord& keyspace,
       progress.show(fmt::format("keyspace '{}': {} keys", keyspace.name, loader.keys()));
     }
   }
-  OSTRAKA_ASSIGN(const etcd::StoreStatus status, loader.finish(/*skips_revisions=*/true));
+  OSTRAKA_ASSIGN(const etcd::StoreStatus status, loader.finish(recorded));
   progress.end();
   fmt::print("etcd keyspace '{}': {} keys, {} leases, now at revision {}\n", keyspace.name,
              loader.keys(), loader.leases(), status.header.revision);
+  if (status.header.revision >= etcd::kShortRevisionEnd) {
+    print_error(fmt::format(
+        "warning: Lua clients, such as APISIX, round revisions of more than 14 digits{}",
+        own.may_be_long && own.revision < etcd::kShortRevisionEnd
+            ? "; if no client has seen such a revision, drop the keyspace and restore it with "
+              "--etcd-short-revisions"
+            : ""));
+  }
   return {};
 }
 

@@ -7,8 +7,11 @@
 #pragma once
 
 #include "cli/backup/etcd_loader.h"
+#include "cli/backup/etcd_revisions.h"
 #include "console/progress.h"
 #include "kv/dump.h"
+
+#include <vector>
 
 namespace ostraka::cli {
 
@@ -19,8 +22,11 @@ namespace ostraka::cli {
                                                    const model::KeyspaceRecord& keyspace);
 
 // Loads all rows, opens the keyspace to clients and prints a summary. `keyspace` is the record in
-// the backup.
+// the backup, and `recorded` is the result of newest_etcd_revisions().
 [[nodiscard]] base::Status restore_etcd(kv::Dump& dump, const model::KeyspaceRecord& keyspace,
-                                        EtcdLoader& loader, console::Progress& progress);
+                                        EtcdLoader& loader,
+                                        std::vector<etcd::KnownRevision> recorded,
+                                        const EtcdRevisionOptions& options,
+                                        console::Progress& progress);
 
 }  // namespace ostraka::cli

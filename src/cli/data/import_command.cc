@@ -55,6 +55,10 @@ class ImportCommand final : public Command {
         ->check(non_negative_number());
     app->add_option("--keyspace", etcd_keyspace_,
                     "The empty etcd keyspace that receives an etcd source (default: etcd)");
+    app->add_option(
+           "--etcd-max-request-bytes", etcd_request_bytes_max_,
+           "The nodes' limit, which each key of an etcd source must fit (default: 1572864)")
+        ->check(CLI::Range(1024, 16 << 20));
     app->add_flag("--replace", replaces_,
                   "Allow non-empty target databases and overwrite keys with the same name");
     app->add_flag(
@@ -156,7 +160,7 @@ class ImportCommand final : public Command {
       return kExitUsage;
     }
     return import_etcd(source_, source_tls_, target_,
-                       etcd_keyspace_.empty() ? "etcd" : etcd_keyspace_);
+                       etcd_keyspace_.empty() ? "etcd" : etcd_keyspace_, etcd_request_bytes_max_);
   }
 
   // A later command may renew a key that has expired in the snapshot, so such keys are loaded too.
@@ -418,6 +422,7 @@ class ImportCommand final : public Command {
 
   std::string source_;
   std::string etcd_keyspace_;
+  std::size_t etcd_request_bytes_max_ = std::size_t{3} << 19;
   SourceTlsFlags source_tls_;
   RedisFlags target_;
   LoadEndpoints endpoints_;

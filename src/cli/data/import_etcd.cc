@@ -13,6 +13,7 @@
 #include <cstdlib>
 #include <random>
 #include <utility>
+#include <vector>
 
 namespace ostraka::cli {
 namespace {
@@ -70,6 +71,22 @@ std::uint64_t random_load_id() {
   return (std::uint64_t{device()} << 32) | device() | 1;
 }
 
+// Clients could read a larger value, but never write it again.
+base::Status check_request_sizes(const etcd::LoadRequest& part, std::size_t bytes_max) {
+  for (const etcd::KeyValue& kv : part.kvs) {
+    const std::size_t bytes =
+        etcd::encode(etcd::PutRequest{.key = kv.key, .value = kv.value, .lease = kv.lease}).size();
+    if (bytes > bytes_max) {
+      return base::fail(
+          base::ErrorCode::too_large,
+          fmt::format("writing key '{}' takes a request of {} bytes, and the limit is {}: give the "
+                      "nodes and this command a higher --etcd-max-request-bytes",
+                      console::printable(kv.key), bytes, bytes_max));
+    }
+  }
+  return {};
+}
+
 class EtcdImport {
  public:
   EtcdImport(migrate::EtcdServer server, EtcdLoader& loader, console::Progress& progress)
@@ -78,11 +95,12 @@ class EtcdImport {
         loader_(loader),
         progress_(progress) {}
 
-  base::Status run() {
+  base::Status run(std::size_t request_bytes_max) {
     OSTRAKA_TRY(from_source(source_.open()));
     for (bool has_more = true; has_more;) {
       etcd::LoadRequest part;
       OSTRAKA_ASSIGN(has_more, from_source(source_.next(part)));
+      OSTRAKA_TRY(check_request_sizes(part, request_bytes_max));
       OSTRAKA_TRY(loader_.add(std::move(part)));
       if (progress_.is_due()) {
         progress_.show(fmt::format("{} of {} keys, {} leases", loader_.keys(), source_.key_count(),
@@ -96,7 +114,11 @@ class EtcdImport {
     OSTRAKA_ASSIGN(const std::int64_t latest, from_source(source_.current_revision()));
     OSTRAKA_TRY(loader_.add(
         {.revision = std::max(copied + 1, latest), .generation = source_.header().raft_term}));
-    OSTRAKA_ASSIGN(const etcd::StoreStatus status, loader_.finish(latest != copied));
+    std::vector<etcd::KnownRevision> lost;
+    if (latest != copied) {
+      lost.push_back({.revision = latest, .at_ms = client::now_ms(), .may_be_long = false});
+    }
+    OSTRAKA_ASSIGN(const etcd::StoreStatus status, loader_.finish(lost));
     progress_.end();
     fmt::print("imported: {} keys and {} leases as of revision {}, now at revision {}\n",
                loader_.keys(), loader_.leases(), copied, status.header.revision);
@@ -139,7 +161,7 @@ int fail_import(const base::Error& error, bool has_written) {
 }  // namespace
 
 int import_etcd(const std::string& url, const SourceTlsFlags& source_tls, RedisFlags& target,
-                const std::string& keyspace) {
+                const std::string& keyspace, std::size_t request_bytes_max) {
   auto server = parse_etcd_url(url, source_tls);
   if (!server.has_value()) {
     print_error(server.error().context);
@@ -157,7 +179,8 @@ int import_etcd(const std::string& url, const SourceTlsFlags& source_tls, RedisF
     return fail_import(record.error(), /*has_written=*/false);
   }
   EtcdLoader loader(client, *record, random_load_id());
-  const base::Status imported = EtcdImport(*std::move(server), loader, progress).run();
+  const base::Status imported =
+      EtcdImport(*std::move(server), loader, progress).run(request_bytes_max);
   progress.end();
   return imported.has_value() ? kExitOk : fail_import(imported.error(), loader.has_begun());
 }

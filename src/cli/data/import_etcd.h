@@ -7,6 +7,7 @@
 #include "cli/flags/redis_flags.h"
 #include "cli/flags/tls_flags.h"
 
+#include <cstddef>
 #include <string>
 #include <string_view>
 
@@ -18,6 +19,7 @@ namespace ostraka::cli {
 
 // Requires is_etcd_url(url) and target.load().
 [[nodiscard]] int import_etcd(const std::string& url, const SourceTlsFlags& source_tls,
-                              RedisFlags& target, const std::string& keyspace);
+                              RedisFlags& target, const std::string& keyspace,
+                              std::size_t request_bytes_max);
 
 }  // namespace ostraka::cli
