@@ -203,8 +203,9 @@ class Node:
 
     def start(self, wait=True, seconds=HANG_SECONDS):
         assert self.process is None or self.process.poll() is not None, f"{self.name} runs"
+        redis = "off" if self.redis is None else f"{self.host}:{self.redis}"
         arguments = [*self.prefix, self.program, "server", "--name", self.name,
-                     "--data-dir", str(self.folder), "--redis", f"{self.host}:{self.redis}",
+                     "--data-dir", str(self.folder), "--redis", redis,
                      "--http", f"{self.host}:{self.http}", *self.flags]
         if ENGINE:
             arguments += ["--engine", ENGINE]
