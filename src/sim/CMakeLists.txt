@@ -121,6 +121,7 @@ set(scenario_names
     split_power_loss
     split_under_load
     standby_follow
+    standby_leases
     standby_pending_transaction
     standby_promotion
     standby_recovery
@@ -269,6 +270,7 @@ ostraka_module(
     workloads/txn/atomic_pair_workload.cc
     workloads/scan_workload.cc
     workloads/standby/copy_comparison.cc
+    workloads/standby/lease_holder.cc
     workloads/standby/site_client.cc
     workloads/standby/standby_load.cc
     workloads/standby/standby_operator.cc
@@ -376,6 +378,7 @@ ostraka_module(
     workloads/txn/atomic_pair_workload.h
     workloads/scan_workload.h
     workloads/standby/copy_comparison.h
+    workloads/standby/lease_holder.h
     workloads/standby/site.h
     workloads/standby/site_client.h
     workloads/standby/standby_load.h

@@ -43,6 +43,7 @@ class StandbyOperator {
   [[nodiscard]] const std::string& unfinished() const { return unfinished_; }
   [[nodiscard]] Site& primary() { return *primary_; }
   [[nodiscard]] Site& standby() { return *standby_; }
+  [[nodiscard]] bool is_synchronous() const { return is_synchronous_; }
   // The keys in all files of lost writes, and in those from asynchronous mode.
   [[nodiscard]] const std::set<std::string>& saved() const { return saved_; }
   [[nodiscard]] const std::set<std::string>& excused() const { return excused_; }

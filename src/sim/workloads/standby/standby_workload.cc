@@ -61,6 +61,12 @@ void StandbyWorkload::start() {
     world_.shard_inspector().allow_voter_changes();
   }
   operator_.start();
+  const bool promotes = std::ranges::any_of(settings_.plan.operations, [](const std::string& each) {
+    return each == "promote" || each == "failover";
+  });
+  if (promotes && !world_.options().etcd_keyspace.empty()) {
+    lease_holder_.emplace(operator_, stopped_, prng_.next());
+  }
   if (!settings_.faults.empty()) {
     schedule_random_faults(second_.world, {.from = world_.now() - base::Instant{},
                                            .until = settings_.plan.until,

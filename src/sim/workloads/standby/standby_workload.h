@@ -5,11 +5,13 @@
 // the end the standby must follow, and must equal the primary. Threads: one.
 #pragma once
 
+#include "sim/workloads/standby/lease_holder.h"
 #include "sim/workloads/standby/site.h"
 #include "sim/workloads/standby/standby_load.h"
 #include "sim/workloads/standby/standby_operator.h"
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -50,6 +52,7 @@ class StandbyWorkload final : public StandbyLoad {
   Site first_;
   Site second_;
   StandbyOperator operator_;
+  std::optional<LeaseHolder> lease_holder_;
 };
 
 }  // namespace ostraka::sim::internal
