@@ -15,6 +15,11 @@ struct EtcdRevisionOptions {
   bool is_short = false;  // the operator knows that no client has seen a long revision
 };
 
+struct EtcdRevisionPlan {
+  EtcdRevisionOptions options;
+  std::vector<etcd::KnownRevision> recorded;  // from newest_etcd_revisions()
+};
+
 // The revision in the newest readable point of the restored keyspace, and of each other etcd
 // keyspace that has had its name. A damaged point only causes a warning, because it may be the
 // reason for restoring an older point. Errors: those of an unavailable store.

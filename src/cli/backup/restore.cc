@@ -330,7 +330,7 @@ class Restore {
       OSTRAKA_TRY(write_note(kAfterAllDatabases, 0));
       OSTRAKA_ASSIGN(const OpenPart part, open(restored.keyspace, timestamp_));
       OSTRAKA_TRY(restore_etcd(*part.dump, *restored.keyspace, loader->second,
-                               etcd_revisions_.at(restored.database), options_.etcd_revisions,
+                               {options_.etcd_revisions, etcd_revisions_.at(restored.database)},
                                progress_));
       keys_ += loader->second.keys();
     }

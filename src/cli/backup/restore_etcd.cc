@@ -78,18 +78,17 @@ base::Result<bool> check_etcd_backup(kv::Dump& dump, const model::KeyspaceRecord
 }
 
 base::Status restore_etcd(kv::Dump& dump, const model::KeyspaceRecord& keyspace, EtcdLoader& loader,
-                          std::vector<etcd::KnownRevision> recorded,
-                          const EtcdRevisionOptions& options, console::Progress& progress) {
+                          EtcdRevisionPlan revisions, console::Progress& progress) {
   // An older release may have restored its own backup before.
   OSTRAKA_ASSIGN(const auto extension, dump.strings(keyspace.id, etcd::kExtensionRowKey));
   OSTRAKA_ASSIGN(const auto header, dump.strings(keyspace.id, etcd::kHeaderRowKey));
   etcd::KnownRevision own{.at_ms = client::now_ms(),
-                          .may_be_long = extension.empty() && !options.is_short};
+                          .may_be_long = extension.empty() && !revisions.options.is_short};
   if (!header.empty()) {
     OSTRAKA_ASSIGN(own.revision, etcd::revision_in_header_row(header.front()));
   }
-  recorded.push_back(own);
-  OSTRAKA_TRY(loader.add({.revision = options.min}));
+  revisions.recorded.push_back(own);
+  OSTRAKA_TRY(loader.add({.revision = revisions.options.min}));
   EtcdRowSink rows(keyspace);
   for (bool has_more = true; has_more;) {
     OSTRAKA_ASSIGN(has_more, rows.read_more(dump));
@@ -98,7 +97,7 @@ base::Status restore_etcd(kv::Dump& dump, const model::KeyspaceRecord& keyspace,
       progress.show(fmt::format("keyspace '{}': {} keys", keyspace.name, loader.keys()));
     }
   }
-  OSTRAKA_ASSIGN(const etcd::StoreStatus status, loader.finish(recorded));
+  OSTRAKA_ASSIGN(const etcd::StoreStatus status, loader.finish(revisions.recorded));
   progress.end();
   fmt::print("etcd keyspace '{}': {} keys, {} leases, now at revision {}\n", keyspace.name,
              loader.keys(), loader.leases(), status.header.revision);

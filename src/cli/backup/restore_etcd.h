@@ -11,8 +11,6 @@
 #include "console/progress.h"
 #include "kv/dump.h"
 
-#include <vector>
-
 namespace ostraka::cli {
 
 // Reads the first rows of `dump`, which cannot be used afterwards. Returns whether the backup has
@@ -22,11 +20,9 @@ namespace ostraka::cli {
                                                    const model::KeyspaceRecord& keyspace);
 
 // Loads all rows, opens the keyspace to clients and prints a summary. `keyspace` is the record in
-// the backup, and `recorded` is the result of newest_etcd_revisions().
+// the backup.
 [[nodiscard]] base::Status restore_etcd(kv::Dump& dump, const model::KeyspaceRecord& keyspace,
-                                        EtcdLoader& loader,
-                                        std::vector<etcd::KnownRevision> recorded,
-                                        const EtcdRevisionOptions& options,
+                                        EtcdLoader& loader, EtcdRevisionPlan revisions,
                                         console::Progress& progress);
 
 }  // namespace ostraka::cli
