@@ -1,5 +1,5 @@
 """A key expires on time by the server's own clock, even on an idle node and after the wall clock is
-set back."""
+set back or forward."""
 
 import sys
 
@@ -79,9 +79,25 @@ def clock_put_back():
         print("  the clock was put back by an hour: keys go on to expire", flush=True)
 
 
+def clock_put_forward():
+    with Cluster(1) as cluster:
+        node = cluster.nodes[0]
+        clock = ClockShift(node)
+        clock.set_wall(0)
+        node.start()
+        node.wait_until_serving()
+        with node.client() as client:
+            client.call("SET", "passed", "v", "EX", 1800)
+            client.call("SET", "later", "v", "EX", 7200)
+            clock.set_wall(3600)
+            wait_until(lambda: client.call("GET", "passed") is None, "log time follows the clock")
+            assert 0 < client.call("TTL", "later") <= 3600
+
+
 def main():
     short_locks()
     clock_put_back()
+    clock_put_forward()
     return 0
 
 

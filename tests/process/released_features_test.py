@@ -53,6 +53,19 @@ def check_restore(deployment, offset, parts, *words):
         return has_carts(cluster, parts)
 
 
+def check_etcd_revisions(deployment, offset):
+    """The release may have restored its backup before, at a revision of 16 digits."""
+    for flags, digits in (((), 16), (("--etcd-short-revisions",), 14)):
+        with EtcdCluster(1) as cluster:
+            set_clocks(cluster.nodes, offset, deployment.folder)
+            cluster.start_all()
+            deployment.order(cluster, "backup", "restore", *ENCRYPTED, "--point", 1, "--keyspace",
+                             "etcd", *flags, "--http", f"127.0.0.1:{cluster.nodes[0].http}",
+                             redis=True)
+            with cluster.gateway() as gateway:
+                assert len(str(gateway.revision())) == digits, gateway.revision()
+
+
 def check_archive(archive):
     with Deployment(fixed=True) as deployment:
         content = unpack(archive, deployment.folder)
@@ -80,6 +93,7 @@ def check_archive(archive):
         # The latest point builds on the points of the release.
         assert check_restore(deployment, offset, parts, *ENCRYPTED)
         check_restore(deployment, offset, parts[:2], "continuous", "--at", content["between_ms"])
+        check_etcd_revisions(deployment, offset)
 
 
 def main():
