@@ -1,5 +1,7 @@
 """A stock redis-server follows unsharded databases and a sharded keyspace with REPLICAOF, under
-random commands, a split, lost connections and a killed node, and then becomes a master."""
+random commands, a split, lost connections and a killed node, and then becomes a master.
+
+The replica is OSTRAKA_NEWER_REDIS, if that is set."""
 
 import contextlib
 import os
@@ -20,6 +22,7 @@ from harness import HANG_SECONDS, Cluster, Redis, skip, wait_until
 from program import order
 
 ORDERS = 17
+NEWER_REDIS = os.environ.get("OSTRAKA_NEWER_REDIS") or None
 FAR = 4102444800000  # 2100
 USERS = """user default on nopass ~* &* +@all
 user copy on >pw %R~* +psync +replconf +ping +select|17
@@ -61,7 +64,8 @@ class Gate:
 class Replica:
     def __init__(self, folder):
         self.log = pathlib.Path(folder, "redis.log")
-        self.server = differential.start_redis("--dir", folder, "--logfile", str(self.log))
+        self.server = differential.start_redis("--dir", folder, "--logfile", str(self.log),
+                                               program=NEWER_REDIS)
         if self.server is None:
             skip("redis-server is not installed")
         self.client = Redis(int(self.server.endpoint.rsplit(":", 1)[1]))
@@ -104,6 +108,8 @@ def stream_of(client, key):
     stream = fields(client.insist("XINFO", "STREAM", key, "FULL", "COUNT", 0))
     groups = [fields(group) for group in stream[b"groups"]]
     ids = {entry[0] for entry in stream[b"entries"]}
+    if NEWER_REDIS:  # it is lowered with the last ID
+        stream[b"max-deleted-entry-id"] = None
     return ([stream[name] for name in (b"entries", b"last-generated-id", b"max-deleted-entry-id",
                                        b"entries-added")],
             [(group[b"name"], group[b"last-delivered-id"], group[b"entries-read"],
@@ -151,6 +157,7 @@ def copy_during_writes(node, replica, targets, rng, *login):
     databases = list(targets)
     write_randomly(node, databases, rng, 600)
     ask(node, databases[0], *[("RPUSH", "!large", *[os.urandom(32_000)] * 32)] * 8)
+    rewind_streams(node, databases[0])
     gate = Gate(node)
     replica.follow(gate.port, *login)
     assert gate.is_holding.wait(HANG_SECONDS)
@@ -177,6 +184,15 @@ def edit_in_place(node, replica, database, target):
     wait_until(lambda: replica.read(target, "EXISTS", "{e}count"), "the HyperLogLog arrives")
     replica.read(target, "PFCOUNT", "{e}count")  # caches its result in the replica's value
     ask(node, database, ("PFADD", "{e}count", *range(3000, 3300)))
+
+
+def rewind_streams(node, database):
+    """Redis 7.0 lets the last ID fall below a deleted ID, and later versions do not."""
+    for key, rewind, added in (("{r}low", ["2-0"], "3-0"), ("{r}zero", ["0-0"], "0-1"),
+                               ("{r}both", ["2-0", "MAXDELETEDID", "1-0"], "3-0")):
+        ask(node, database, ("XADD", key, "5-0", "f", "v"), ("PEXPIREAT", key, FAR),
+            ("XGROUP", "CREATE", key, "g", "4-0"), ("XGROUP", "CREATECONSUMER", key, "g", "c"),
+            ("XDEL", key, "5-0"), ("XSETID", key, *rewind), ("XADD", key, added, "f", "w"))
 
 
 def handshake(node, *login):
@@ -217,6 +233,8 @@ def follow_unsharded(cluster, replica, rng):
     copy_during_writes(node, replica, targets, rng)
     assert replica.client.call("FCALL", "f", 0) == 1
     edit_in_place(node, replica, 2, 2)
+    rewind_streams(node, 2)
+    assert_follows(node, replica, targets)
     ask(node, 0, ("FUNCTION", "LOAD", "REPLACE", LIBRARY % 2), ("MULTI",), ("SET", "n", 0),
         ("SWAPDB", 0, 1), ("SET", "n", 1), ("SWAPDB", 2, 1), ("SWAPDB", 2, 2), ("MOVE", "n", 1),
         ("SWAPDB", 1, 0), ("EXEC",))

@@ -200,8 +200,12 @@ class KeyLoader::Pieces final : public rdb::Visitor {
 
   void on_stream(rdb::StreamState state) override {
     finish();
-    push({"XSETID", piece_.key, codec::text_of(state.last), "ENTRIESADDED",
+    // One XSETID refuses a last ID below the highest deleted ID.
+    push({"XSETID", piece_.key, codec::text_of(std::max(state.last, state.removed)), "ENTRIESADDED",
           std::to_string(state.added), "MAXDELETEDID", codec::text_of(state.removed)});
+    if (state.last < state.removed) {
+      push({"XSETID", piece_.key, codec::text_of(state.last)});
+    }
     for (const rdb::StreamGroup& group : state.groups) {
       push({"XGROUP", "CREATE", piece_.key, group.name, codec::text_of(group.last), "ENTRIESREAD",
             std::to_string(group.read)},

@@ -6,6 +6,7 @@
 #include "codec/types/stream.h"
 #include "gateway/resp/types/zset/score_text.h"
 
+#include <algorithm>
 #include <optional>
 #include <string_view>
 
@@ -31,6 +32,22 @@ constexpr std::string_view kRemoveEntriesScript =
     "local c,k=redis.call,KEYS[1] for _,id in ipairs(ARGV) do "
     "if c('xrange',k,'-','+','count',1)[1][1]==id then c('xtrim',k,'maxlen',c('xlen',k)-1) "
     "else c('xdel',k,id) end end";
+
+// ARGV: the last ID, the entries added, the highest deleted ID, and the lower of the two IDs. Since
+// Redis 7.2, XSETID refuses a last ID below the stream's highest deleted ID, so that ID is lowered
+// first. No command lowers it to 0-0; the stream is then empty, and is created again.
+constexpr std::string_view kRewindStreamScript =
+    "local c,k,new=redis.call,KEYS[1],redis.REDIS_VERSION_NUM>=0x70100 "
+    "if new and ARGV[1]=='0-0' then "
+    "local at,groups=c('pexpiretime',k),c('xinfo','groups',k) "
+    "for _,g in ipairs(groups) do g.users=c('xinfo','consumers',k,g[2]) end "
+    "c('del',k) c('xadd',k,'maxlen',0,'0-1','','') "
+    "for _,g in ipairs(groups) do c('xgroup','create',k,g[2],g[8],'entriesread',g[10] or -1) "
+    "for _,u in ipairs(g.users) do c('xgroup','createconsumer',k,g[2],u[2]) end end "
+    "if at>0 then c('pexpireat',k,string.format('%.0f',at)) end end "
+    "c('xsetid',k,'18446744073709551615-18446744073709551615',"
+    "'maxdeletedid',ARGV[new and 4 or 3]) "
+    "c('xsetid',k,ARGV[1],'entriesadded',ARGV[2])";
 
 std::unexpected<base::Error> bad_change() {
   return base::fail(base::ErrorCode::malformed, "a change of a key");
@@ -204,13 +221,16 @@ base::Status ChangeTranslator::set_stream_state(const codec::Change& change) {
   if (!change.had_value()) {  // creates an empty stream
     write({"XADD", change.key, "MAXLEN", "0", "0-1", "", ""});
   }
-  // One XSETID refuses a last ID below the highest deleted ID.
-  const bool is_rewound = state->last < state->max_removed;
-  write({"XSETID", change.key, codec::text_of(is_rewound ? state->max_removed : state->last),
-         "ENTRIESADDED", std::to_string(state->added), "MAXDELETEDID",
-         codec::text_of(state->max_removed)});
-  if (is_rewound) {
-    write({"XSETID", change.key, codec::text_of(state->last)});
+  const auto old = change.had_value() ? codec::decode_stream_state(change.old_value.value_or(""))
+                                      : std::optional(codec::StreamState());
+  const std::string last = codec::text_of(state->last);
+  const std::string added = std::to_string(state->added);
+  const std::string removed = codec::text_of(state->max_removed);
+  if (old.has_value() && state->last >= std::max(old->max_removed, state->max_removed)) {
+    write({"XSETID", change.key, last, "ENTRIESADDED", added, "MAXDELETEDID", removed});
+  } else {
+    write({"EVAL", kRewindStreamScript, "1", change.key, last, added, removed,
+           state->last < state->max_removed ? last : removed});
   }
   return {};
 }

@@ -1,8 +1,8 @@
-// Translates changes (codec/changes/change.h) into the commands that make them in Redis 7.0.
+// Translates changes (codec/changes/change.h) into the commands that make them in Redis 7 or 8.
 //
 // A replica only logs the error of a command, so no command may fail. The translator knows nothing
 // about the stored values. Where the right command depends on a value, a short script chooses it at
-// the replica: for an insertion into a list, and for the removal of stream entries.
+// the replica: for an insertion into a list, the removal of stream entries, and a lowered last ID.
 //
 // It does no I/O. Design: docs/design/0039. Threads: one at a time.
 #pragma once

@@ -127,16 +127,16 @@ TEST_F(TimestampWriterTest, AStreamIsCreatedAndItsLastIdMayBeBelowADeletedId) {
   const std::string id = codec::encode_stream_id({1, 0});
   const Change removal{
       .kind = ChangeKind::element, .type = DataType::stream, .key = "s", .name = id};
-  EXPECT_THAT(*translate({{.kind = ChangeKind::stream_state, .key = "s", .new_value = state},
-                          {.kind = ChangeKind::stream_pending,
-                           .key = "s",
-                           .group = "g",
-                           .name = id,
-                           .new_value = pending},
-                          removal}),
-              ElementsAre("XADD s MAXLEN 0 0-1  ", "XSETID s 5-0 ENTRIESADDED 3 MAXDELETEDID 5-0",
-                          "XSETID s 1-0", "XCLAIM s g c 0 1-0 TIME 77 RETRYCOUNT 2 FORCE JUSTID",
-                          "EVAL * 1 s 1-0"));
+  EXPECT_THAT(
+      *translate({{.kind = ChangeKind::stream_state, .key = "s", .new_value = state},
+                  {.kind = ChangeKind::stream_pending,
+                   .key = "s",
+                   .group = "g",
+                   .name = id,
+                   .new_value = pending},
+                  removal}),
+      ElementsAre("XADD s MAXLEN 0 0-1  ", "EVAL * 1 s 1-0 3 5-0 1-0",
+                  "XCLAIM s g c 0 1-0 TIME 77 RETRYCOUNT 2 FORCE JUSTID", "EVAL * 1 s 1-0"));
   EXPECT_EQ(translate({{.kind = ChangeKind::stream_state, .new_value = "\xff"}}).error().code,
             base::ErrorCode::malformed);
 }
