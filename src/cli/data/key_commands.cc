@@ -351,6 +351,13 @@ class ScanCommand final : public DataCommand {
         }
       }
     } while (cursor != "0");
+    if (printed == 0 && codec::ends_like_scan_token(pattern_)) {
+      print_error(
+          fmt::format("no key has this name, which looks like the end of a token: pass the "
+                      "whole token, from '{}' on",
+                      codec::kScanTokenPrefix));
+      return kExitFailed;
+    }
     return kExitOk;
   }
 

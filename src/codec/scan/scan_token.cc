@@ -140,6 +140,21 @@ bool is_cut_scan_token(base::ByteView text) {
   return false;
 }
 
+bool ends_like_scan_token(base::ByteView text) {
+  const std::string fields = from_scan_hex(text.substr(text.size() % 2)).value_or("");
+  for (std::size_t at = 0; at < fields.size(); ++at) {
+    base::Reader in(base::ByteView(fields).substr(at));
+    in.bytes();
+    in.bytes();
+    // A number with leading zeros would pass for two empty bounds.
+    const bool is_padded = in.raw(kScanChecksumBytes).starts_with(base::ByteView("\0\0", 2));
+    if (in.finished() && !is_padded) {
+      return true;
+    }
+  }
+  return false;
+}
+
 std::string encode_scan_cursor(const ScanToken& token, const ScanCursor& cursor) {
   std::string fields;
   base::Writer out(fields);

@@ -49,6 +49,9 @@ struct ScanToken {
 // Whether the text is a token that has lost up to 47 characters at its start. The timestamps and
 // lengths that remain tell it from other hexadecimal text.
 [[nodiscard]] bool is_cut_scan_token(base::ByteView text);
+// Whether the text could be the bounds and the checksum of a token. About one in a thousand hashes
+// has this form too, so look for a key of this name first.
+[[nodiscard]] bool ends_like_scan_token(base::ByteView text);
 
 struct ScanCursor {
   std::string position = {};  // the first unread position
