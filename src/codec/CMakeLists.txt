@@ -46,6 +46,7 @@ ostraka_module(
     types/repeated_key.h
     changes/change.h
     changes/change_log.h
+    changes/shard_lineage.h
     changes/changed_rows.h
     standby/steps.h
     command/cache_steps.h

@@ -116,6 +116,7 @@ ostraka_module(
     types/list/list_search.cc
     types/list/list_segments.cc
     types/list/segment_cursor.cc
+    state/lineage.cc
     state/live_keys.cc
     types/collection/live_members.cc
     types/stream/stream.cc
@@ -275,6 +276,7 @@ ostraka_module(
     types/list/list_scan.h
     types/list/list_segments.h
     types/list/segment_cursor.h
+    state/lineage.h
     state/live_keys.h
     types/collection/live_members.h
     state/stored_keys.h

@@ -3,6 +3,7 @@
 #include "codec/changes/change.h"
 #include "codec/changes/change_log.h"
 #include "codec/changes/changed_rows.h"
+#include "codec/changes/shard_lineage.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -46,6 +47,9 @@ void messages(base::ByteView input) {
   static_cast<void>(codec::change_log_error_of(input));
   if (const auto status = codec::read_change_log_status(input); status.has_value()) {
     OSTRAKA_ASSERT(status->resolved() < status->now, "the clock is not resolved");
+  }
+  if (const auto reply = codec::read_lineage_reply(input); reply.has_value()) {
+    static_cast<void>(codec::ancestry_at(reply->lineage, reply->complete_after));
   }
   if (const auto page = codec::read_change_page(input); page.has_value()) {
     for (const codec::ChangeRow& row : page->rows) {

@@ -151,6 +151,12 @@ void EntryBuilder::finish() {
   count_offset_ = 0;
 }
 
+void mark_as_continuing(std::string& entry) {
+  constexpr std::size_t kSemanticsOffset = 2;
+  char& semantics = entry.at(kSemanticsOffset);
+  semantics = static_cast<char>(static_cast<std::uint8_t>(semantics) | kContinuesTimeline);
+}
+
 base::Result<EntryHeader> EntryReader::header() {
   const std::uint8_t version = in_.u8();
   const std::uint8_t type = in_.u8();
@@ -158,7 +164,8 @@ base::Result<EntryHeader> EntryReader::header() {
   if (!in_.ok()) {
     return base::fail(base::ErrorCode::malformed, "log entry: too short");
   }
-  if (version != kEntryFormatVersion || !is_known_type(type) || semantics != kSemanticsVersion) {
+  if (version != kEntryFormatVersion || !is_known_type(type) ||
+      (semantics & ~unsigned{kContinuesTimeline}) != kSemanticsVersion) {
     in_.mark_bad();
     return base::fail(base::ErrorCode::format_unknown, "log entry: format, type or semantics");
   }

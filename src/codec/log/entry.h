@@ -16,6 +16,9 @@ namespace ostraka::codec {
 
 inline constexpr std::uint8_t kEntryFormatVersion = 1;
 inline constexpr std::uint8_t kSemanticsVersion = 1;
+// A bit of the semantics version, since cluster version 6: the leader of the previous entry has
+// proposed this entry too. Without it, the entry begins a timeline (kv/state/lineage.h).
+inline constexpr std::uint8_t kContinuesTimeline = 0x80;
 
 enum class EntryType : std::uint8_t {
   commands = 1,
@@ -105,6 +108,9 @@ class EntryBuilder {
   std::size_t count_offset_ = 0;
   std::uint32_t count_ = 0;
 };
+
+// Sets kContinuesTimeline in an encoded entry.
+void mark_as_continuing(std::string& entry);
 
 class EntryReader {
  public:

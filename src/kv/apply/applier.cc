@@ -108,9 +108,12 @@ base::Status Applier::apply_one(const port::LogEntry& entry, ApplyListener& list
   return {};
 }
 
-base::Status Applier::begin_entry(base::WallTime log_time) {
+base::Status Applier::begin_entry(const codec::EntryHeader& header) {
   is_inside_entry_ = true;
-  state_.meta.applied.log_time = std::max(state_.meta.applied.log_time, log_time);
+  state_.meta.applied.log_time = std::max(state_.meta.applied.log_time, header.log_time);
+  if ((header.semantics_version & codec::kContinuesTimeline) == 0) {
+    state_.lineage.branch(state_.meta.applied.log_time);
+  }
   state_.begin_timestamp();
   sessions_.expire();
   state_.begin_entry();
@@ -160,7 +163,7 @@ base::Status Applier::apply_data(const port::LogEntry& entry, ApplyListener& lis
       header.type == codec::EntryType::commands) [[unlikely]] {
     OSTRAKA_TRY(prepare_flush(reader, entry.meta.index, listener));
   }
-  OSTRAKA_TRY(begin_entry(header.log_time));
+  OSTRAKA_TRY(begin_entry(header));
   switch (header.type) {
     case codec::EntryType::commands:
       OSTRAKA_TRY(apply_commands(header, reader, entry.meta.index));
@@ -221,6 +224,9 @@ base::Status Applier::raise_cluster_version(codec::EntryReader& reader) {
   state_.meta.applied.cluster_version =
       std::max(state_.meta.applied.cluster_version,
                model::ClusterVersion(static_cast<model::ClusterVersion::rep>(version)));
+  if (state_.lineage.empty()) {
+    state_.lineage.branch(state_.meta.applied.log_time);
+  }
   return {};
 }
 

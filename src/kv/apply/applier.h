@@ -53,7 +53,7 @@ class Applier {
                                                  const port::LogEntry& entry);
   [[nodiscard]] base::Status apply_one(const port::LogEntry& entry, ApplyListener& listener);
   [[nodiscard]] base::Status apply_data(const port::LogEntry& entry, ApplyListener& listener);
-  [[nodiscard]] base::Status begin_entry(base::WallTime log_time);
+  [[nodiscard]] base::Status begin_entry(const codec::EntryHeader& header);
   // Returns the errors that the entry's writes could not return themselves.
   [[nodiscard]] base::Status end_commands();
   void note_applied(const port::LogEntry& entry);

@@ -174,6 +174,8 @@ void ChangeLog::trim_until(model::KeyspaceId keyspace, codec::Timestamp horizon)
     return;
   }
   ChangeStreamState& stream = found->second;
+  // The start of the log is always a valid cursor, so it must not be taken from a lost history.
+  horizon -= state_.lineage.excludes(horizon) ? 1 : 0;
   // One millisecond back, because this entry may still add rows at the log time.
   const codec::Timestamp until =
       std::min(horizon, MvccState::timestamp_of(state_.meta.applied.log_time) -
@@ -302,6 +304,7 @@ void ChangeLog::close_row(model::KeyspaceId keyspace, OpenRow& row) {
                                               .anchor = bounds.lower,
                                               .sequence = ++stream.rows_written});
   stream.note_row(row.timestamp);
+  state_.lineage.include(row.timestamp);
   is_dirty_ = true;
   row_bytes_ += key.size() + value.size();
   state_.buffer.batch->put(kChangeFamily, key, value);

@@ -2,6 +2,7 @@
 
 #include "base/planted_bug.h"
 #include "codec/changes/change_log.h"
+#include "codec/changes/shard_lineage.h"
 #include "codec/multi_leader/steps.h"
 #include "kv/change_log/page_reader.h"
 #include "kv/standby/fence.h"
@@ -53,6 +54,17 @@ base::Status read_changes(const ShardState& state, const codec::Operation& opera
     codec::write_change_page(status, rows, has_more, out);
   }
   return {};
+}
+
+void answer_lineage(const ShardState& state, model::KeyspaceId keyspace, codec::ResultWriter& out) {
+  const codec::ChangeLogStatus status = change_log_status_of(state, keyspace);
+  // An unsafe recovery is no rollback: its next entry invalidates all cursors by itself.
+  const ChangeStreamState* const stream = state.change_log.find(keyspace);
+  const bool is_recovered = stream != nullptr && stream->is_recovered;
+  codec::write_lineage_reply({.upper = status.upper,
+                              .complete_after = status.complete_after,
+                              .lineage = is_recovered ? model::Lineage() : state.lineage.current()},
+                             out);
 }
 
 void write_change_log(ShardState& state, const codec::Operation& operation,
@@ -109,6 +121,8 @@ base::Status perform_change_log_operation(ShardState& state, const codec::Operat
     out.failure(Failure::fence_closed);
   } else if (operation.code == OpCode::read_changes) {
     return read_changes(state, operation, out);
+  } else if (codec::ReadLineageStep::matches(operation) && !state.lineage.empty()) {
+    answer_lineage(state, operation.keyspace, out);
   } else if (operation.code == OpCode::change_log_status) {
     codec::write_change_log_status(change_log_status_of(state, operation.keyspace), out);
   } else {

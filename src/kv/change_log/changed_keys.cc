@@ -101,6 +101,10 @@ class ChangedKeysPage {
       }
       advance(read, *page);
     }
+    // A backup's timestamp was chosen under a lock of this very shard, so its clock has passed it.
+    if (page.has_value() && state_.lineage.excludes(read.after.timestamp)) {
+      reply_.gap = ChangeGap::incomplete;
+    }
     reply_.setting_ms = state_.change_log.setting_of(read.keyspace);
     reply_.prefix = prefix_;
     reply_.summaries = summaries_;

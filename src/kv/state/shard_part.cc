@@ -474,6 +474,40 @@ class SessionsPart final : public ShardPart {
   }
 };
 
+class LineagePart final : public ShardPart {
+ public:
+  std::string_view name() const override { return "lineage"; }
+
+  base::Status load(ShardState& state, Sessions*) const override { return state.lineage.load(); }
+
+  void split(ShardState& state, const NewShard& child) const override {
+    state.lineage.put(child.id);
+  }
+
+  void recover(ShardState& state, const NewShard& successor) const override {
+    state.lineage.put(successor.id);
+  }
+
+  base::Status merge(ShardState& state, const codec::ShardMerge& right,
+                     model::LogIndex) const override {
+    return state.lineage.absorb(right.other);
+  }
+
+  // Stored in the family `meta`, which MetadataPart covers.
+  void snapshot(const SnapshotScope&, Ranges&) const override {}
+
+  base::Status hash(ShardState& state, Sessions&, StateHasher& hasher) const override {
+    if (std::string record = state.lineage.encode(); !record.empty()) {
+      hasher.add(record);
+    }
+    return {};
+  }
+
+  void checksum(const ShardState& state, ChecksumPlan& plan) const override {
+    plan.fixed_metadata.append(state.lineage.encode());
+  }
+};
+
 constexpr MetadataPart kMetadataPart;
 constexpr MergeStatePart kMergeStatePart;
 constexpr KeysPart kKeysPart;
@@ -488,12 +522,13 @@ constexpr ChangeLogPart kChangeLogPart;
 constexpr StandbyFencePart kStandbyFencePart;
 constexpr CachesPart kCachesPart;
 constexpr ManifestPart kManifestPart;
+constexpr LineagePart kLineagePart;
 
 // The list of all parts. Append a new part at the end.
 constexpr auto kAllParts = std::to_array<const ShardPart*>(
     {&kMetadataPart, &kMergeStatePart, &kExpiryIndexPart, &kFencesPart, &kLocksPart, &kMvccPart,
      &kKeyspacesPart, &kKeysPart, &kSessionsPart, &kEtcdPart, &kChangeLogPart, &kStandbyFencePart,
-     &kCachesPart, &kManifestPart});
+     &kCachesPart, &kManifestPart, &kLineagePart});
 
 // All parts: those in `first`, then the others in the order of the list. An order can therefore not
 // omit a part.
@@ -517,7 +552,7 @@ constexpr auto kSplitOrder = starting_with({&kMetadataPart, &kExpiryIndexPart, &
 constexpr auto kRecoverOrder = starting_with(
     {&kMetadataPart, &kExpiryIndexPart, &kMergeStatePart, &kLocksPart, &kMvccPart, &kFencesPart});
 // KeysPart needs the new version offset, MvccPart needs the log time that KeysPart sets, and
-// ChangeLogPart needs the clock that MvccPart sets.
+// ChangeLogPart and LineagePart need the clock that MvccPart sets.
 constexpr auto kMergeOrder =
     starting_with({&kMergeStatePart, &kLocksPart, &kKeysPart, &kExpiryIndexPart, &kMvccPart});
 // These two are visible to other nodes, which may run another release.

@@ -15,6 +15,7 @@
 #include "kv/reshard/fences.h"
 #include "kv/standby/fence_state.h"
 #include "kv/state/keyspaces.h"
+#include "kv/state/lineage.h"
 #include "kv/state/shard_meta.h"
 #include "kv/state/write_buffer.h"
 #include "kv/state_machine.h"
@@ -165,6 +166,7 @@ class ShardState {
   model::LogIndex flush_copied_for;  // the entry whose flush has its old versions (mvcc_flush.h)
   MigrationFences fences{*this};
   ChangeLog change_log{*this};
+  ShardLineage lineage{*this};
   StandbyFence standby_fence;
   Caches caches{*this};
   Orphans orphans;

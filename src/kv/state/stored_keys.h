@@ -36,6 +36,7 @@ enum class MetaKind : std::uint8_t {
   standby_fence = 17,     // StandbyFence
   caches = 18,            // the size limits of the shard's databases
   manifest = 19,          // tables::ManifestRecord
+  lineage = 21,           // ShardLineage
 };
 
 inline void append_u32(std::string& out, std::uint32_t value) {

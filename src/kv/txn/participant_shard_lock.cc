@@ -65,6 +65,8 @@ base::Status TxnParticipant::end_shard_lock(const codec::UnlockShardStep& step, 
   state_.locks.set_shard_lock(*state_.buffer.batch, std::nullopt);
   state_.awaited.note_all();
   if (!step.resolution.commits) {
+    // A backup's timestamp, which a new leader may have skipped.
+    state_.lineage.include(MvccState::bounded(step.resolution.timestamp));
     state_.mvcc.reach(MvccState::bounded(step.resolution.timestamp) + 1);
   } else {
     write_at(step.resolution.timestamp);

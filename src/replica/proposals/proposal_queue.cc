@@ -156,6 +156,7 @@ base::Status ProposalQueue::raise_cluster_version(model::ClusterVersion version)
 void ProposalQueue::end_leadership(base::ErrorCode code) {
   eviction_deadline_.reset();
   raised_to_ = {};
+  has_timeline_ = false;
   expected_ = {};
   taken_.clear();
   logged_.clear();
@@ -374,6 +375,9 @@ std::optional<model::LogIndex> ProposalQueue::propose(Open& open) {
     }
   }
   open.builder.finish();
+  if (has_timeline_ && env_.driver.cluster_version() >= model::kClusterVersionLineage) {
+    codec::mark_as_continuing(open.bytes);
+  }
   const std::size_t size = open.bytes.size();
   size_hint_ = size;
   const base::Result<model::LogIndex> index =
@@ -383,6 +387,10 @@ std::optional<model::LogIndex> ProposalQueue::propose(Open& open) {
     refuse(open, index.error().code);
     return std::nullopt;
   }
+  // The step of the log time over an outage must fall between two timelines. It is still to come
+  // until the clock is ready, and a manifest step does not apply its log time.
+  has_timeline_ = has_timeline_ || (open.header.type != codec::EntryType::manifest_step &&
+                                    env_.clock.is_ready(env_.driver.sample_clocks()));
   if (const auto known = taken_.find(open.header.session); commands && known != taken_.end()) {
     model::Serial& proposed = known->second.proposed;
     proposed = std::max(proposed, open.header.first_serial + (open.header.command_count - 1));

@@ -185,6 +185,7 @@ class ProposalQueue {
   bool hurry_ = false;          // open_ holds more than client commands
   bool is_deferrable_ = false;  // every open entry can wait for a larger batch
   bool gathering_ = false;      // batch_timer_ is armed
+  bool has_timeline_ = false;   // an entry of this leadership has begun it
   base::Instant round_due_ = base::Instant::never();  // set while the throttle delays a round
   std::size_t size_hint_ = 0;                         // of the next entry
   std::optional<base::Instant> eviction_deadline_;    // set while proposals wait for eviction

@@ -45,9 +45,16 @@ void close_latest_clock(Coordinator& coordinator, model::KeyspaceId keyspace,
   const codec::RetainVersionsStep close{.keyspace = keyspace, .close_timestamp = timestamp};
   broadcast_to_shards(
       coordinator, {close.encode()}, deadline,
-      [timestamp, then = std::move(done)](const base::Result<MvccStatuses>& closed) mutable {
-        closed.has_value() ? then(scan_timestamp_results(timestamp, closed->front()))
-                           : then(std::unexpected(closed.error()));
+      [timestamp, is_own = timestamp == latest.now,
+       then = std::move(done)](const base::Result<MvccStatuses>& closed) mutable {
+        if (!closed.has_value()) {
+          then(std::unexpected(closed.error()));
+          return;
+        }
+        // The timestamp may become a cursor, which must lie in the lineage of one of these shards.
+        const codec::Timestamp closed_in_all =
+            std::ranges::min(closed->front(), {}, &codec::MvccStatus::now).now - 1;
+        then(scan_timestamp_results(is_own ? timestamp : closed_in_all, closed->front()));
       });
 }
 
