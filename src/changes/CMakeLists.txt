@@ -5,12 +5,14 @@ ostraka_module(
     internal/requests.cc
     internal/row_merge.cc
     internal/tracker.cc
+    lineage_check.cc
     merged_reader.cc
     reader.cc
     routed_shards.cc
     streams.cc
   HEADERS
     change_id.h
+    lineage_check.h
     merged_reader.h
     merged_row.h
     reader.h

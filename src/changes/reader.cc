@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "changes/internal/row_merge.h"
 #include "changes/internal/tracker.h"
+#include "changes/lineage_check.h"
 
 #include <algorithm>
 #include <utility>
@@ -15,6 +16,25 @@ std::size_t payload_bytes(const codec::Change& change) {
          change.old_value.value_or("").size() + change.new_value.value_or("").size();
 }
 
+// A client may have built the first or last ID of a millisecond from a time that the clock of an
+// idle shard has not reached. An entry then extends the shard's present timeline to that time.
+void extend_timeline_for(ChangeId id, const Tracker& tracker, port::Closure then) {
+  const codec::StreamId parts = to_stream_id(id);
+  const auto ms = static_cast<std::int64_t>(parts.ms);
+  if (parts.number != 1 && id != ChangeId::end_of(codec::last_timestamp_of(ms))) {
+    then();
+    return;
+  }
+  const codec::Timestamp now =
+      codec::last_timestamp_of(tracker.shards().log_time().as_milliseconds());
+  const codec::CloseTimestampStep step{.keyspace = tracker.keyspace(),
+                                       .timestamp = std::min(id.timestamp, now)};
+  codec::CommandBuilder close;
+  close.add(step.encode());
+  tracker.shards().ask(std::move(close), [next = std::move(then)](
+                                             const base::Result<std::string>&) mutable { next(); });
+}
+
 }  // namespace
 
 Reader::Reader(std::shared_ptr<Tracker> tracker, Start start, std::size_t budget_bytes)
@@ -25,6 +45,14 @@ Reader::Reader(std::shared_ptr<Tracker> tracker, Start start, std::size_t budget
   tracker_->subscribe(listener_);
   if (start.kind == Start::Kind::now) {
     catch_up();
+  } else if (start.kind == Start::Kind::resume) {
+    extend_timeline_for(start.id, *tracker_, [this, alive = std::weak_ptr(listener_)] {
+      if (!alive.expired()) {
+        const LineageCheck::Cursor cursor{start_.id.timestamp, {tracker_->keyspace()}};
+        check_ = std::make_unique<LineageCheck>(tracker_->executor(), tracker_->shards(),
+                                                std::vector{cursor}, [this] { wake(); });
+      }
+    });
   }
 }
 
@@ -51,18 +79,21 @@ void Reader::wake() {
 }
 
 bool Reader::find_start() {
-  if (!tracker_->view().has_value() || (start_.kind == Start::Kind::now && !barrier_->is_reached)) {
+  if (!tracker_->view().has_value() || (start_.kind == Start::Kind::now && !barrier_->is_reached) ||
+      (start_.kind == Start::Kind::resume &&
+       (check_ == nullptr || !check_->verdict().has_value()))) {
     return false;
   }
   switch (start_.kind) {
     case Start::Kind::after:
+    case Start::Kind::resume:
       last_taken_ = start_.id;
       break;
     case Start::Kind::oldest:
       last_taken_ = oldest_cursor();
       break;
     case Start::Kind::now:
-      last_taken_ = ChangeId::end_of(*barrier_->timestamp);
+      last_taken_ = ChangeId::end_of(barrier_->cursor);
       break;
   }
   position_ = last_taken_;
@@ -76,6 +107,10 @@ base::Result<Progress> Reader::take(Batch& batch, const Limits& limits) {
       step = std::unexpected(*tracker_->error());
     } else if (!position_.has_value() && !find_start()) {
       return Progress::loading;
+    } else if (check_ != nullptr && !check_->verdict()->has_value()) {
+      // An earlier start of the log need not lie in a timeline.
+      step = start_.id < oldest_cursor() ? base::fail(base::ErrorCode::cursor_too_old)
+                                         : std::unexpected(check_->verdict()->error());
     } else if (batch.events.size() >= limits.changes) {
       return Progress::full;
     } else if (*position_ >= limits.last) {
@@ -187,11 +222,17 @@ base::Result<std::optional<Progress>> Reader::next_change(Batch& batch, const Li
   return std::nullopt;
 }
 
-bool Reader::continues_after(model::KeyspaceId keyspace, ChangeId id) const {
+bool Reader::continues_at(model::KeyspaceId keyspace, Start start) const {
   // Before its first change, a reader from the oldest change would skip a gap without an error.
   const bool has_fixed_start = has_taken_ || start_.kind != Start::Kind::oldest;
-  return tracker_->keyspace() == keyspace && !has_failed_ && !tracker_->error().has_value() &&
-         has_fixed_start && position_.has_value() && last_taken_ <= id && id <= *position_;
+  if (tracker_->keyspace() != keyspace || has_failed_ || tracker_->error().has_value() ||
+      !has_fixed_start || !position_.has_value()) {
+    return false;
+  }
+  if (start.kind == Start::Kind::resume) {  // any other ID has to be checked
+    return start.id == last_taken_ && (has_taken_ || start_.kind != Start::Kind::after);
+  }
+  return start.kind == Start::Kind::after && last_taken_ <= start.id && start.id <= *position_;
 }
 
 ChangeId Reader::oldest_cursor() const {

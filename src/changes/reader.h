@@ -34,6 +34,7 @@
 
 namespace ostraka::changes {
 
+class LineageCheck;
 class RowMerge;  // internal/row_merge.h
 class Tracker;   // internal/tracker.h
 struct Barrier;
@@ -43,6 +44,7 @@ struct Start {
     after,   // after `id`, which need not be the ID of a change
     oldest,  // at the oldest retained change
     now,     // after the changes that are acknowledged by now; see Reader::catch_up()
+    resume,  // after `id`, which this history must have issued (lineage_check.h)
   };
   Kind kind = Kind::oldest;
   ChangeId id = {};
@@ -87,8 +89,8 @@ class Reader {
   Reader& operator=(const Reader&) = delete;
 
   // Appends the changes that have arrived, and requests more. Errors, after which the reader is
-  // useless but the batch is valid: cursor_too_old; not_found (the stream or the keyspace was
-  // removed); malformed, format_unknown; too_large (10^9 changes have one timestamp).
+  // useless but the batch is valid: cursor_too_old; history_diverged; not_found (the stream or the
+  // keyspace was removed); malformed, format_unknown; too_large (10^9 changes have one timestamp).
   [[nodiscard]] base::Result<Progress> take(Batch& batch, const Limits& limits);
   // Calls `on_progress` once, in a later turn, when take() may get further. It replaces an earlier
   // closure, and may destroy the reader.
@@ -99,8 +101,8 @@ class Reader {
 
   // Every change up to this ID has been taken. Nothing until the start is known.
   [[nodiscard]] std::optional<ChangeId> position() const { return position_; }
-  // Whether the reader would yield the same changes as a new reader that starts after `id`.
-  [[nodiscard]] bool continues_after(model::KeyspaceId keyspace, ChangeId id) const;
+  // Whether the reader would yield the same changes as a new reader with this start.
+  [[nodiscard]] bool continues_at(model::KeyspaceId keyspace, Start start) const;
   // The earliest ID after which a reader can start. Requires that take() has reported anything but
   // `loading`.
   [[nodiscard]] ChangeId oldest_cursor() const;
@@ -136,6 +138,8 @@ class Reader {
   codec::ChangeReader row_changes_{{}};
   std::uint32_t row_left_ = 0;
   ChangeId numbered_;  // the row's timestamp, and how many of its changes have been passed
+
+  std::unique_ptr<LineageCheck> check_;  // of the start
 };
 
 }  // namespace ostraka::changes

@@ -14,9 +14,8 @@ Streams::Streams(port::Executor& executor, Shards& shards, StreamOptions options
       timer_(executor.make_timer([this] { evict_parked(); })) {}
 
 std::unique_ptr<Reader> Streams::open(const Keyspace& keyspace, Start start) {
-  const auto parked = std::ranges::find_if(parked_, [&](const Parked& each) {
-    return start.kind == Start::Kind::after && each.reader->continues_after(keyspace.id, start.id);
-  });
+  const auto parked = std::ranges::find_if(
+      parked_, [&](const Parked& each) { return each.reader->continues_at(keyspace.id, start); });
   if (parked != parked_.end()) {
     std::unique_ptr<Reader> reader = std::move(parked->reader);
     parked_.erase(parked);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 namespace ostraka::multi_leader {
 namespace {
@@ -45,18 +46,44 @@ void CellFeed::survey(bool must_copy) {
   local_.survey([this, must_copy](const base::Result<codec::CellPage>& status) {
     if (!status.has_value()) {
       fail(status.error());
-      return;
+    } else if (must_copy || status->intact_since != position_.intact_since) {
+      begin(*status, /*must_copy=*/true);
+    } else {
+      check_lineage(*status);
     }
-    is_waiting_ = false;
-    if (must_copy || status->intact_since != position_.intact_since ||
-        position_.row < codec::ChangeRowId::end_of(status->complete_after)) {
-      position_ = {
-          .intact_since = status->intact_since,
-          .is_copying = true,
-          .row = codec::ChangeRowId::end_of(std::max(status->complete_after, status->resolved))};
-    }
-    parts_.on_progress();
   });
+}
+
+// A copy cannot repair a rollback. The site has continued its counters from older totals, which
+// would replace the newer totals, and it has keys whose tombstones the others have collected.
+void CellFeed::check_lineage(const codec::CellPage& status) {
+  const changes::LineageCheck::Cursor cursor{position_.row.timestamp, {local_.id()}};
+  check_ = std::make_unique<changes::LineageCheck>(
+      parts_.host.executor, parts_.shards, std::vector{cursor}, [this, status] {
+        if (check_->verdict()->has_value()) {
+          begin(status, position_.row < codec::ChangeRowId::end_of(status.complete_after));
+          return;
+        }
+        // An unsafe recovery since the first survey also loses writes, but begins new tallies.
+        local_.survey([this](const base::Result<codec::CellPage>& now) {
+          if (now.has_value() && now->intact_since != position_.intact_since) {
+            begin(*now, /*must_copy=*/true);
+          } else {
+            fail(now.has_value() ? check_->verdict()->error() : now.error());
+          }
+        });
+      });
+}
+
+void CellFeed::begin(const codec::CellPage& status, bool must_copy) {
+  is_waiting_ = false;
+  if (must_copy) {
+    position_ = {
+        .intact_since = status.intact_since,
+        .is_copying = true,
+        .row = codec::ChangeRowId::end_of(std::max(status.complete_after, status.resolved))};
+  }
+  parts_.on_progress();
 }
 
 void CellFeed::fill() {

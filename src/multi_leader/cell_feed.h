@@ -6,6 +6,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "changes/lineage_check.h"
 #include "changes/merged_reader.h"
 #include "changes/shards.h"
 #include "multi_leader/host.h"
@@ -52,6 +53,8 @@ class CellFeed {
 
  private:
   void survey(bool must_copy);
+  void check_lineage(const codec::CellPage& status);
+  void begin(const codec::CellPage& status, bool must_copy);
   void read_page();
   void on_page(codec::CellPage page);
   void read_log();
@@ -61,6 +64,7 @@ class CellFeed {
   const Parts parts_;
   LocalKeyspace local_;
   const std::unique_ptr<port::Timer> retry_;
+  std::unique_ptr<changes::LineageCheck> check_;
   std::unique_ptr<changes::MergedReader> reader_;
   Position position_;
   std::string ready_;

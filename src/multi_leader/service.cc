@@ -124,6 +124,12 @@ std::vector<KeyspaceStatus> Service::status() const {
   all.reserve(replicators_.size());
   for (const auto& [keyspace, replicator] : replicators_) {
     all.push_back(replicator->status());
+    if (const base::Error* const refusal = source_->refusal_of(keyspace)) {
+      for (LinkStatus& link : all.back().links) {
+        link.state = LinkStatus::State::failing;
+        link.error = refusal->to_string();
+      }
+    }
   }
   return all;
 }

@@ -49,7 +49,8 @@ base::Result<const model::KeyspaceRecord*> keyspace_for(const Host& host,
 class Source::Session {
  public:
   Session(Source& source, const model::KeyspaceRecord& keyspace, const PullRequest& request)
-      : host_(source.host_),
+      : source_(source),
+        host_(source.host_),
         request_(request),
         sites_(keyspace.sites),
         local_(host_.executor, host_.router, keyspace.id),
@@ -92,6 +93,13 @@ class Source::Session {
   void run_soon() { timer_->arm(host_.executor.now()); }
 
   void run() {
+    if (feed_.error().has_value() && feed_.error()->code == ErrorCode::history_diverged) {
+      source_.note_rollback(local_.id(), request_);
+    }
+    if (const base::Error* const refusal = source_.refusal_of(local_.id())) {
+      fail(*refusal);
+      return;
+    }
     const base::Instant now = host_.executor.now();
     if (now >= next_knowledge_at_ && !waiting_.empty()) {
       read_knowledge();
@@ -150,6 +158,7 @@ class Source::Session {
     });
   }
 
+  Source& source_;
   const Host& host_;
   const PullRequest request_;
   const model::Sites sites_;
@@ -193,6 +202,23 @@ void Source::answer(const std::string& request, OnReply on_reply) {
     session = std::make_unique<Session>(*this, **keyspace, *pull);
   }
   session->add(std::move(on_reply));
+}
+
+// The other neighbours are refused too, because they would relay this site's cells.
+void Source::note_rollback(model::KeyspaceId keyspace, const PullRequest& request) {
+  const base::Error refusal{ErrorCode::history_diverged,
+                            "site " + request.source +
+                                " runs on an older copy of its data than site " +
+                                request.sites.local.name + " has seen; drop the keyspace at site " +
+                                request.source + " and create it again"};
+  if (refusals_.try_emplace(keyspace, refusal).second) {
+    host_.warn("keyspace " + request.keyspace + " sends no more changes: " + refusal.context);
+  }
+}
+
+const base::Error* Source::refusal_of(model::KeyspaceId keyspace) const {
+  const auto found = refusals_.find(keyspace);
+  return found == refusals_.end() ? nullptr : &found->second;
 }
 
 void Source::drop_stale_sessions() {

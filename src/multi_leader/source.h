@@ -16,6 +16,8 @@
 
 namespace ostraka::multi_leader {
 
+struct PullRequest;
+
 class Source {
  public:
   using OnReply = std::move_only_function<void(base::Result<std::string>)>;
@@ -30,14 +32,19 @@ class Source {
   void drop_stale_sessions();
   // Fails the waiting requests.
   void stop();
+  // Why no site may follow the keyspace: this node has found that it was rolled back. Or null.
+  [[nodiscard]] const base::Error* refusal_of(model::KeyspaceId keyspace) const;
 
  private:
   class Session;
+
+  void note_rollback(model::KeyspaceId keyspace, const PullRequest& request);
 
   const Host& host_;
   changes::RoutedShards shards_;
   // By keyspace and requesting site.
   std::map<std::pair<std::string, std::string>, std::unique_ptr<Session>> sessions_;
+  std::map<model::KeyspaceId, base::Error> refusals_;
 };
 
 }  // namespace ostraka::multi_leader

@@ -131,6 +131,7 @@ ostraka_module(
     tests/standby/fenced_shards_test.cc
     tests/admin/change_stream_settings_test.cc
     tests/redis/change_streams_test.cc
+    tests/lifecycle/rollback_test.cc
     tests/admin/health_report_test.cc
     tests/txn/mvcc_retention_test.cc
     tests/admin/keyspace_changes_test.cc

@@ -51,6 +51,7 @@ ostraka_module(
     source/confirmation.cc
     source/copy_jobs.cc
     source/messages.cc
+    source/position_check.cc
     source/pull_cache.cc
     source/pull_job.cc
     source/source.cc
@@ -127,6 +128,7 @@ ostraka_module(
     lock/lock_seizure.h
     lock/lock_store.h
     source/messages.h
+    source/position_check.h
     source/pull_cache.h
     source/source_job.h
     source/unsharded_settings.h

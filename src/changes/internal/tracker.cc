@@ -285,13 +285,17 @@ bool Tracker::advance_barriers() {
     return false;
   }
   const Timestamp acknowledged = demand(/*includes_pending=*/true);
+  const Timestamp cursor = demand(/*includes_pending=*/true, candidate_);
   bool is_any_reached = false;
   std::erase_if(barriers_, [&](const std::weak_ptr<Barrier>& each) {
     const std::shared_ptr<Barrier> barrier = each.lock();
     if (barrier == nullptr || barrier->first_round > round_) {
       return barrier == nullptr;
     }
-    barrier->timestamp = barrier->timestamp.value_or(acknowledged);
+    if (!barrier->timestamp.has_value()) {
+      barrier->timestamp = acknowledged;
+      barrier->cursor = cursor;
+    }
     barrier->is_reached = view_.has_value() && *barrier->timestamp <= view_->frontier;
     is_any_reached = is_any_reached || barrier->is_reached;
     wanted_ = std::max(wanted_, *barrier->timestamp);
@@ -303,7 +307,7 @@ bool Tracker::advance_barriers() {
 // The frontier that covers the changes which the last survey has seen. A transaction can be
 // acknowledged while its write intents are pending; its timestamp is then not after the clocks of
 // its shards.
-Timestamp Tracker::demand(bool includes_pending) const {
+Timestamp Tracker::demand(bool includes_pending, std::optional<Timestamp> if_ahead) const {
   const Timestamp now = timestamp_of(shards_.log_time());
   Timestamp demanded = 0;
   for (const auto& [place, status] : last_survey_) {
@@ -312,7 +316,8 @@ Timestamp Tracker::demand(bool includes_pending) const {
     // A write to a shard that was closed ahead waits for real time. Closing its timestamp in all
     // shards would cost the entries that the lead saves. A larger distance is clock skew.
     const bool is_ahead = latest > now + kClockTolerance && latest <= now + kLeadMax;
-    demanded = std::max({demanded, is_ahead ? now : latest, status.complete_after});
+    demanded =
+        std::max({demanded, is_ahead ? if_ahead.value_or(now) : latest, status.complete_after});
   }
   return demanded;
 }

@@ -58,6 +58,8 @@ struct View {
 struct Barrier {
   std::uint64_t first_round = 0;
   std::optional<codec::Timestamp> timestamp = {};  // set by that round
+  // The same, but never taken from this node's clock, which is in no shard's lineage.
+  codec::Timestamp cursor = 0;
   bool is_reached = false;
 };
 
@@ -109,7 +111,8 @@ class Tracker : public std::enable_shared_from_this<Tracker> {
   void end_round();
   void publish();
   [[nodiscard]] bool advance_barriers();
-  [[nodiscard]] codec::Timestamp demand(bool includes_pending) const;
+  [[nodiscard]] codec::Timestamp demand(bool includes_pending,
+                                        std::optional<codec::Timestamp> if_ahead = {}) const;
   void schedule_round();
   [[nodiscard]] base::Duration interval() const;
   void fail(const base::Error& error);

@@ -18,6 +18,9 @@ namespace ostraka::standby {
 namespace {
 
 constexpr base::Duration kShardWatchInterval = base::Duration::milliseconds(500);
+constexpr const char* kPrimaryWentBack =
+    "the primary has gone back in time, and no longer has changes that this standby has. To keep "
+    "them, promote the standby. To discard them";
 constexpr const char* kCopyAgainAdvice = ": copy again with 'standby follow --discard'";
 
 using ShardsByPlace = std::map<std::pair<model::KeyspaceId, std::string>, model::ShardId>;
@@ -303,6 +306,9 @@ void Follower::Impl::keep_pulling() {
             if (error.code == base::ErrorCode::cursor_too_old) {
               fault_ =
                   fault_.value_or(Fault{.reason = "the primary no longer has the next changes"});
+              wake();
+            } else if (error.code == base::ErrorCode::history_diverged) {
+              fault_ = fault_.value_or(Fault{.reason = kPrimaryWentBack});
               wake();
             } else {
               note_error(pull_error_,

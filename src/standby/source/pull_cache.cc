@@ -17,9 +17,14 @@ PullCache::PullCache(port::Executor& executor, router::ClusterRouter& router)
       shards_(executor, router, [] { return model::kClusterVersionStandby; }),
       timer_(executor.make_timer([this] { parked_.reset(); })) {}
 
+bool PullCache::is_parked_at(const changes::KeyspaceStarts& keyspaces,
+                             const changes::MergedRowId& after) const {
+  return parked_ != nullptr && parked_->position() == after && parked_->keyspaces() == keyspaces;
+}
+
 std::unique_ptr<changes::MergedReader> PullCache::open(changes::KeyspaceStarts keyspaces,
                                                        const changes::MergedRowId& after) {
-  if (parked_ != nullptr && parked_->position() == after && parked_->keyspaces() == keyspaces) {
+  if (is_parked_at(keyspaces, after)) {
     return std::move(parked_);
   }
   return std::make_unique<changes::MergedReader>(executor_, shards_, std::move(keyspaces), after);

@@ -19,6 +19,8 @@ class PullCache {
  public:
   PullCache(port::Executor& executor, router::ClusterRouter& router);
 
+  [[nodiscard]] bool is_parked_at(const changes::KeyspaceStarts& keyspaces,
+                                  const changes::MergedRowId& after) const;
   // The parked reader if it is at this place, and otherwise a new reader.
   [[nodiscard]] std::unique_ptr<changes::MergedReader> open(changes::KeyspaceStarts keyspaces,
                                                             const changes::MergedRowId& after);

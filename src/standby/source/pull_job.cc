@@ -1,6 +1,7 @@
 // Answers a pull: waits for changes, collects a bounded batch, and then reads the directory.
 #include "router/callback_client.h"
 #include "standby/parts.h"
+#include "standby/source/position_check.h"
 #include "standby/source/source_job.h"
 
 #include <algorithm>
@@ -76,6 +77,10 @@ class PullJob final : public SourceJob {
     timer_->arm(arrived_at_);
   }
 
+  [[nodiscard]] std::string holdup() const override {
+    return is_checking() ? check_->holdup() : SourceJob::holdup();
+  }
+
  private:
   // A dropped part is left out. The catalog is read later, so it lacks that part too.
   base::Status open_reader() {
@@ -92,6 +97,11 @@ class PullJob final : public SourceJob {
       }
     }
     if (!keyspaces.empty()) {
+      if (!cache_.is_parked_at(keyspaces, request_.after)) {
+        check_ = std::make_unique<PositionCheck>(
+            dependencies_.executor, dependencies_.router, keyspaces, request_.after.row.timestamp,
+            [this] { timer_->arm(dependencies_.executor.now()); });
+      }
       reader_ = cache_.open(std::move(keyspaces), request_.after);
       reader_->advance_to(request_.wanted);
     }
@@ -114,6 +124,10 @@ class PullJob final : public SourceJob {
     return true;
   }
 
+  [[nodiscard]] bool is_checking() const {
+    return check_ != nullptr && !check_->verdict().has_value();
+  }
+
   // Returns whether the reply is due.
   base::Result<bool> advance() {
     if (reader_ == nullptr) {
@@ -122,6 +136,11 @@ class PullJob final : public SourceJob {
     if (reader_ == nullptr) {
       return true;
     }
+    // Not even the catalog of another history may reach the standby, which would drop keyspaces.
+    if (is_checking()) {
+      return false;
+    }
+    OSTRAKA_TRY(check_ == nullptr ? base::Status() : *check_->verdict());
     OSTRAKA_ASSIGN(const bool is_full, take_rows());
     const bool has_wanted =
         request_.wanted != 0 && reader_->position().finished_timestamp() >= request_.wanted;
@@ -131,14 +150,29 @@ class PullJob final : public SourceJob {
 
   void collect() {
     const base::Result<bool> is_due = advance();
-    if (!is_due.has_value()) {
+    if (!is_due.has_value() && is_due.error().code == base::ErrorCode::stale_epoch) {
+      explain_unknown_part(is_due.error());
+    } else if (!is_due.has_value()) {
       std::exchange(done_, nullptr)(std::unexpected(is_due.error()));
     } else if (*is_due) {
       end_batch();
-    } else {
+    } else if (!is_checking()) {
       reader_->wait([this] { collect(); });
       timer_->arm(arrived_at_ + kPullWait);
     }
+  }
+
+  // Either this node's directory is behind, or the cluster has gone back to before the keyspace.
+  void explain_unknown_part(const base::Error& stale) {
+    dependencies_.directory.read([this, stale, alive = std::weak_ptr(alive_)](
+                                     const base::Result<cluster::ReadDirectory>& now) {
+      if (!alive.expired()) {
+        const bool is_lost =
+            now.has_value() && request_.parts.rbegin()->first >= now->directory.next_keyspace;
+        std::exchange(done_, nullptr)(is_lost ? base::fail(base::ErrorCode::history_diverged)
+                                              : std::unexpected(stale));
+      }
+    });
   }
 
   void end_batch() {
@@ -222,6 +256,7 @@ class PullJob final : public SourceJob {
   const PullRequest request_;
   OnDone done_;
   const base::Instant arrived_at_;
+  std::unique_ptr<PositionCheck> check_;
   std::unique_ptr<changes::MergedReader> reader_;
   PullReply reply_;
   UnshardedSettings settings_;

@@ -50,8 +50,8 @@ class Source {
   Source& operator=(const Source&) = delete;
 
   // Calls back once, in a later turn and within a few seconds. Errors: identity_mismatch (another
-  // pair, term or role); cursor_too_old; past_is_gone (a copy's lease has ended); busy; malformed,
-  // format_unknown; retryable errors of the router.
+  // pair, term or role); cursor_too_old; history_diverged; past_is_gone (a copy's lease has ended);
+  // busy; malformed, format_unknown; retryable errors of the router.
   void handle(base::ByteView request, OnReply on_reply);
   [[nodiscard]] SourceStatus status() const;
 

@@ -189,7 +189,12 @@ void ChangeCommand::collect_if_retained(
   auto done = [this, next = std::move(then)](base::Result<Collected> collected) mutable {
     const std::shared_ptr<ChangeCommand> self = shared_from_this();
     began_ = std::exchange(is_waiting_, false) ? now() : began_;
-    if (!collected.has_value() && collected.error().code != base::ErrorCode::cursor_too_old) {
+    if (!collected.has_value() && collected.error().code == base::ErrorCode::history_diverged) {
+      fail_with({base::ErrorCode::history_diverged,
+                 "this cluster has not issued the ID, or was restarted from an older copy of its "
+                 "data; copy the database again"});
+    } else if (!collected.has_value() &&
+               collected.error().code != base::ErrorCode::cursor_too_old) {
       fail_with(collected.error());
     } else if (check_permissions()) {  // they may have changed while the command was blocked
       next(collected.has_value() ? std::optional(*std::move(collected)) : std::nullopt);

@@ -16,6 +16,15 @@ namespace {
 
 constexpr std::size_t kChangesPerReplyMax = 10'000;
 
+// A time is a valid cursor in any history. It has the rank 0, or a sequence beyond all ranks.
+changes::Start resume_after(codec::StreamId id) {
+  changes::Start start = start_after(id);
+  if (start.id.rank != 0 && changes::to_stream_id(start.id) == id) {
+    start.kind = changes::Start::Kind::resume;
+  }
+  return start;
+}
+
 class ReadChanges final : public ChangeTask {
  public:
   explicit ReadChanges(ChangeCommand& command) : command_(command) {}
@@ -27,7 +36,7 @@ class ReadChanges final : public ChangeTask {
     }
     const ChangeQuery query{
         .start = read->start == codec::StreamStart::newest ? changes::Start::now()
-                                                           : start_after(read->after),
+                                                           : resume_after(read->after),
         .limits = reply_limits(command_.operation().number, kChangesPerReplyMax),
         .block_until = read->block_until,
         .accepts_part = true};
@@ -61,7 +70,8 @@ class ReadChangeRange final : public ChangeTask {
       command_.reply(none);
       return;
     }
-    ChangeQuery query{.start = start_at(codec::decode_stream_id(range.key2)),
+    const auto before = codec::previous_id(codec::decode_stream_id(range.key2));
+    ChangeQuery query{.start = resume_after(before.value_or(codec::StreamId())),
                       .limits = reply_limits(range.number, kChangesPerReplyMax + 1)};
     query.limits.last =
         changes::from_stream_id(codec::decode_stream_id(range.key2.substr(codec::kStreamIdBytes)));

@@ -22,6 +22,7 @@ std::string_view definite_prefix(base::ErrorCode code) {
       {ErrorCode::too_stale, "TOOSTALE"},
       {ErrorCode::disk_full, "DISKFULL"},
       {ErrorCode::cursor_too_old, "CURSOREXPIRED"},
+      {ErrorCode::history_diverged, "CURSOREXPIRED"},
       {ErrorCode::read_only, "READONLY"},
       {ErrorCode::loading, "LOADING"},
       {ErrorCode::out_of_memory, "OOM"},
