@@ -15,6 +15,7 @@ ostraka_module(
     read_plan.cc
     restore_plan.cc
     settings.cc
+    timeline.cc
   HEADERS create.h directory.h manifest.h part_engine.h prune.h restore_plan.h settings.h
   INTERNAL_HEADERS
     format/block.h
@@ -24,6 +25,7 @@ ostraka_module(
     format/rows_writer.h
     format/sorted_run.h
     read_plan.h
+    timeline.h
   DEPS base model port codec
   EXTERNAL fmt::fmt lz4::lz4
   TESTS create_test.cc object_store_test.cc points_test.h prune_test.cc

@@ -5,6 +5,7 @@
 #include "backup/format/file_names.h"
 #include "backup/read_plan.h"
 #include "backup/settings.h"
+#include "backup/timeline.h"
 #include "codec/leaderless/backup_rows.h"
 
 #include <fmt/format.h>
@@ -235,7 +236,8 @@ class BackupRun {
     point_ = empty_point();
     const Manifest* const before =
         folder_.points.empty() ? nullptr : &folder_.points.rbegin()->second;
-    const codec::Timestamp from = before == nullptr ? kFullRetention : before->timestamp;
+    OSTRAKA_ASSIGN(const codec::Timestamp from,
+                   before == nullptr ? kFullRetention : timelines_.window_start_after(*before));
     OSTRAKA_ASSIGN(const std::uint64_t history_ms,
                    selected_.empty() ? source_.meta_shard_history_ms() : 0);
     OSTRAKA_ASSIGN(const std::vector<Part> listed, parts_at(0, history_ms));
@@ -269,6 +271,7 @@ class BackupRun {
         std::max(from, point_.timestamp - (options_.continuous_ms * codec::kTimestampsPerMs))));
     OSTRAKA_TRY(files_.make_directory(point_path(point_.number)));
     OSTRAKA_TRY(files_.sync_directory("."));
+    OSTRAKA_TRY(timelines_.record(point_));
     OSTRAKA_TRY(save());
     return fill();
   }
@@ -375,6 +378,7 @@ class BackupRun {
          place = {.part = place.part + 1, .saved_ms = place.saved_ms}) {
       OSTRAKA_TRY(fill_part(writing));
     }
+    OSTRAKA_TRY(timelines_.confirm(point_));
     point_.unfinished.reset();
     OSTRAKA_TRY(save());
     OSTRAKA_TRY(remove_unlisted());
@@ -416,6 +420,8 @@ class BackupRun {
       request.refusal = "--compare";
     } else if (has_begun && place.streamed == 0) {
       request.refusal = "as before the interruption";
+    } else {
+      OSTRAKA_ASSIGN(request.refusal, timelines_.refusal_of_base(chain_.front()));
     }
     OSTRAKA_ASSIGN(ReadPlan plan, plan_reads(request));
     if (has_begun && plan.streamed != place.streamed) {
@@ -512,6 +518,7 @@ class BackupRun {
   Source& source_;
   ProgressListener& watcher_;
   const CreateOptions& options_;
+  PointTimelines timelines_{files_, source_};
   std::vector<std::string> selected_;
   Folder folder_;
   std::string cluster_;

@@ -26,6 +26,7 @@
 
 #include "backup/manifest.h"
 #include "codec/changes/changed_rows.h"
+#include "model/lineage.h"
 #include "port/file_system.h"
 
 #include <cstdint>
@@ -51,6 +52,8 @@ class Source {
   virtual ~Source() = default;
 
   [[nodiscard]] virtual base::Result<std::string> identity() = 0;
+  // Of the meta shard; empty before cluster version 6.
+  [[nodiscard]] virtual base::Result<model::Lineage> lineage() { return model::Lineage(); }
   // The MVCC retention period of the meta shard (databases 0 to 15).
   [[nodiscard]] virtual base::Result<std::uint64_t> meta_shard_history_ms() = 0;
   // The keyspaces as of a timestamp; 0 means now.

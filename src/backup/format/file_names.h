@@ -33,6 +33,9 @@ inline constexpr std::string_view kRowsSuffix = ".rows";
 [[nodiscard]] inline std::string settings_path(std::uint32_t point) {
   return point_path(point) + "/settings";
 }
+[[nodiscard]] inline std::string timeline_path(std::uint32_t point) {
+  return point_path(point) + "/timeline";
+}
 [[nodiscard]] inline std::string rows_path(std::uint32_t point, std::uint32_t file) {
   return fmt::format("{}/{:06}{}", point_path(point), file, kRowsSuffix);
 }

@@ -2,6 +2,7 @@
 
 #include "cli/commands.h"
 #include "cli/flags/redis_flags.h"
+#include "codec/changes/shard_lineage.h"
 
 #include <fmt/format.h>
 
@@ -201,6 +202,20 @@ base::Result<std::string> BackupClient::changed_keys(const codec::ChangedKeysSte
                               ? "the user may not run OSTRAKA.BACKUP CHANGES"
                               : "change streams need cluster version 5")
              : std::unexpected(reply.error());
+}
+
+base::Result<model::Lineage> BackupClient::lineage() {
+  const base::Result<client::Reply> reply = call({kBackupCommand, "LINEAGE"});
+  if (!reply.has_value() && (reply.error().context.starts_with("ERR syntax error") ||
+                             reply.error().context.starts_with("NOPERM"))) {
+    return model::Lineage();  // as in changed_keys()
+  }
+  OSTRAKA_TRY(reply);
+  std::optional<codec::LineageReply> shard = codec::read_lineage_reply(reply->text);
+  if (!shard.has_value()) {
+    return base::fail(base::ErrorCode::malformed, "cannot decode the cluster's lineage");
+  }
+  return std::move(shard->lineage);
 }
 
 base::Result<std::string> BackupClient::gather(const backup::Part& part,

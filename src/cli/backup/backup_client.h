@@ -52,6 +52,7 @@ class BackupClient final : public backup::Source {
                                                const backup::Checkpoint& place,
                                                const std::string& selection) override;
   [[nodiscard]] base::Result<std::string> changed_keys(const codec::ChangedKeysStep& step) override;
+  [[nodiscard]] base::Result<model::Lineage> lineage() override;
   // Can also fail with no_quorum, which names the missing members.
   [[nodiscard]] base::Result<std::string> gather(const backup::Part& part,
                                                  const backup::Checkpoint& place) override;

@@ -1,6 +1,7 @@
 // OSTRAKA.BACKUP: the server side of `ostraka backup`. Each subcommand is one or two operations on
 // the shards' MVCC versions; the tool drives the backup. See docs/formats/backup.md.
 #include "codec/changes/changed_rows.h"
+#include "codec/changes/shard_lineage.h"
 #include "codec/cluster/directory.h"
 #include "codec/command/result_value.h"
 #include "codec/leaderless/backup_rows.h"
@@ -143,6 +144,11 @@ class BackupJob final : public Job {
         context.server.info.cluster_version() >= model::kClusterVersionChangeStreams;
     if (is("changes", 5, 5)) {
       return has_streams && ask_changes(context.call, arguments);
+    }
+    if (is("lineage", 0, 0)) {
+      answer_ = &BackupJob::answer_rows;
+      context.call.add(codec::ReadLineageStep{.keyspace = kBackupKeyspace}.encode());
+      return has_streams;
     }
     return is("rows", 5, has_streams ? 6 : 5) && ask_rows(context.call, arguments);
   }
