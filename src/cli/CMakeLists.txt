@@ -6,6 +6,7 @@ ostraka_module(
     changes/change_lines.cc
     changes/changes_command.cc
     changes/initial_keys.cc
+    changes/upserts.cc
     data/bench_command.cc
     admin/cluster_commands.cc
     commands.cc
@@ -94,6 +95,7 @@ ostraka_module(
     backup/etcd_revisions.h
     changes/change_lines.h
     changes/initial_keys.h
+    changes/upserts.h
     data/import_etcd.h
     data/load_endpoints.h
     data/omitted_keyspaces.h

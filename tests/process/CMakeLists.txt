@@ -109,6 +109,8 @@ ostraka_process_test(expiry)
 ostraka_process_test(clock_fence)
 ostraka_process_test(commit_wait)
 ostraka_process_test(changes)
+ostraka_process_test(changes_sink)
+ostraka_process_test(rollback)
 ostraka_process_test(standby)
 
 # Preloaded into a server to shift its clocks.

@@ -2,6 +2,7 @@
 // after a transient error the command continues on the next endpoint, and prints no change twice.
 #include "cli/changes/change_lines.h"
 #include "cli/changes/initial_keys.h"
+#include "cli/changes/upserts.h"
 #include "cli/commands.h"
 #include "cli/flags/number_validators.h"
 #include "cli/flags/redis_flags.h"
@@ -15,8 +16,9 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
-#include <cstdio>
+#include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -30,6 +32,9 @@ namespace {
 constexpr base::Duration kChangesReplyTimeout = base::Duration::seconds(15);
 constexpr std::chrono::milliseconds kChangesRetryPause{100};
 constexpr double kInitialWaitSecondsMax = 1e9;  // a longer time would overflow a deadline
+constexpr const char* kUpsertFormat = "debezium-upsert";
+constexpr std::uint64_t kTimeMarginMs = 1000;
+constexpr std::uint64_t kIdMarginMs = 86'400'000;
 
 std::optional<codec::StreamId> parse_change_id(std::string_view text) {
   const std::size_t dash = text.find('-');
@@ -60,8 +65,10 @@ class ChangesCommand final : public Command {
     app->add_flag("--until-now", stops_now_,
                   "With --from or --initial: exit after the changes that were made before the "
                   "start");
-    app->add_option("--format", format_, "Format of the lines (default: jsonl)")
-        ->check(CLI::IsMember({"jsonl", "debezium"}));
+    app->add_option("--format", format_,
+                    "Format of the lines; a sink or a compacted topic needs debezium-upsert "
+                    "(default: jsonl)")
+        ->check(CLI::IsMember({"jsonl", "debezium", kUpsertFormat}));
     app->add_flag("--keyed", style_.is_keyed,
                   "Begin each line with a message key and a tab, for kcat -K '\\t'");
     app->add_option("--wait-timeout", wait_seconds_,
@@ -73,7 +80,7 @@ class ChangesCommand final : public Command {
         "several endpoints, the command continues when a node fails. To resume later, pass the id "
         "of the last processed line to --from. The keys of --initial have no id, and end with "
         "the line initial_end, which has one.\n"
-        "Exit codes: 0 --until-now is complete, 1 refused or the ID has expired, 2 usage, 3 "
+        "Exit codes: 0 --until-now is complete, 1 refused, or the ID is invalid, 2 usage, 3 "
         "unavailable.\n"
         "Examples:\n"
         "  ostraka changes orders\n"
@@ -145,10 +152,12 @@ class ChangesCommand final : public Command {
         .cluster = {.servers = redis_.servers(), .wait_timeout = wait, .first_server = server_},
         .database = database,
         .lease_ms = lease_ms_};
-    return print_initial_keys(request, style_, [this](const std::string& id) -> base::Status {
-      OSTRAKA_TRY(call({"XREAD", "COUNT", "1", "STREAMS", stream_, id}));
-      return {};
-    });
+    Upserts* const upserts = upserts_.has_value() ? &*upserts_ : nullptr;
+    return print_initial_keys(request, style_, upserts,
+                              [this](const std::string& id) -> base::Status {
+                                OSTRAKA_TRY(call({"XREAD", "COUNT", "1", "STREAMS", stream_, id}));
+                                return {};
+                              });
   }
 
   // `$` would skip the changes between two requests, so the start is fixed as an ID.
@@ -161,14 +170,46 @@ class ChangesCommand final : public Command {
       is_stored = info.items[i].text == "length" ? info.items[i + 1].integer >= 0 : is_stored;
     }
     if (is_stored) {
-      return base::fail(base::ErrorCode::already_exists,
-                        fmt::format("the key {} in database 0 hides the change stream", stream_));
+      return base::fail(
+          base::ErrorCode::already_exists,
+          fmt::format("the key {} in database {} hides the change stream", stream_, database_));
     }
     return id;
   }
 
+  // A start in the future would silently skip all changes until then. Shards may be ahead of the
+  // wall clocks, so an ID gets a wide margin here, and the server checks it exactly.
+  base::Status check_start(const std::string& now) {
+    const codec::StreamId start = parse_change_id(from_).value_or(codec::StreamId());
+    const std::uint64_t margin_ms = start.number == 0 ? kTimeMarginMs : kIdMarginMs;
+    const auto local = std::chrono::duration_cast<std::chrono::milliseconds>(
+        std::chrono::system_clock::now().time_since_epoch());
+    std::uint64_t now_ms = std::max(static_cast<std::uint64_t>(local.count()),
+                                    parse_change_id(now).value_or(codec::StreamId()).ms);
+    if (start.ms <= now_ms + margin_ms) {
+      return {};
+    }
+    // This machine's clock may be behind. The user need not have the permission for TIME.
+    if (const auto time = call({"TIME"}); time.has_value() && !time->items.empty()) {
+      now_ms = std::max(now_ms, codec::parse_resp_unsigned(time->items[0].text).value_or(0) * 1000);
+    }
+    if (start.ms <= now_ms + margin_ms) {
+      return {};
+    }
+    return base::fail(base::ErrorCode::invalid_argument,
+                      fmt::format("--from {} is in the future: expected an ID, or a Unix time in "
+                                  "milliseconds, which is now {}",
+                                  from_, now_ms));
+  }
+
   base::Status follow() {
+    if (format_ == kUpsertFormat) {
+      OSTRAKA_ASSIGN(database_, database_number());
+      upserts_.emplace(style_, has_initial_, std::bind_front(&ChangesCommand::call, this),
+                       write_to_stdout);
+    }
     OSTRAKA_ASSIGN(const std::string now, current_id());
+    OSTRAKA_TRY(check_start(now));
     if (has_initial_) {
       OSTRAKA_ASSIGN(from_, print_initial());
     }
@@ -177,21 +218,25 @@ class ChangesCommand final : public Command {
         stops_now_ ? parse_change_id(now).value_or(codec::StreamId()) : codec::kStreamIdMax;
     for (bool has_ended = false; !has_ended;) {
       OSTRAKA_ASSIGN(const std::vector<client::Reply> entries, read_entries());
-      has_ended = stops_now_ && entries.empty();
-      for (const client::Reply& entry : entries) {
-        OSTRAKA_ASSIGN(const std::string line, change_line(entry, style_));
-        has_ended = parse_change_id(entry.items[0].text) > end;
-        if (has_ended) {
-          break;
-        }
-        fmt::print("{}", line);
-        from_ = entry.items[0].text;
-      }
-      if (std::fflush(stdout) != 0) {
-        return base::fail(base::ErrorCode::io_error, "cannot write to standard output");
-      }
+      const auto beyond = std::ranges::find_if(entries, [end](const client::Reply& entry) {
+        return !entry.items.empty() && parse_change_id(entry.items[0].text) > end;
+      });
+      has_ended = stops_now_ && (entries.empty() || beyond != entries.end());
+      const std::span wanted(entries.begin(), beyond);
+      OSTRAKA_TRY(upserts_.has_value() ? upserts_->print_changes(wanted, from_)
+                                       : print_changes(wanted));
+      from_ = wanted.empty() ? from_ : wanted.back().items[0].text;
     }
     return {};
+  }
+
+  [[nodiscard]] base::Status print_changes(std::span<const client::Reply> entries) const {
+    std::string lines;
+    for (const client::Reply& entry : entries) {
+      OSTRAKA_ASSIGN(const std::string line, change_line(entry, style_));
+      lines += line;
+    }
+    return write_to_stdout(lines);
   }
 
   // After an empty blocked read, the next read does not block. Only that form fails when the stream
@@ -217,6 +262,14 @@ class ChangesCommand final : public Command {
     if (!connection_.has_value()) {
       server_ = (server_ + 1) % redis_.servers().size();
       OSTRAKA_ASSIGN(connection_, redis_.servers()[server_].connect(kChangesReplyTimeout));
+      selected_ = 0;
+    }
+    if (selected_ != database_) {
+      OSTRAKA_ASSIGN(client::Reply reply, connection_->call({"SELECT", std::to_string(database_)}));
+      if (reply.is_error()) {
+        return reply;
+      }
+      selected_ = database_;
     }
     return connection_->call(words);
   }
@@ -264,6 +317,9 @@ class ChangesCommand final : public Command {
   std::string stream_;
   std::optional<client::RedisClient> connection_;
   std::size_t server_ = 0;
+  std::uint32_t database_ = 0;  // only upserts read keys
+  std::uint32_t selected_ = 0;  // on the connection
+  std::optional<Upserts> upserts_;
   bool has_timed_out_ = false;
 };
 

@@ -70,14 +70,15 @@ class ScanLeaseKeeper {
 };
 
 base::Status print_scanned_keys(ScanClient& client, const std::string& token, std::int64_t ms,
-                                const ChangeStyle& style) {
+                                const ChangeStyle& style, Upserts* upserts) {
   console::Progress progress;
   const bool shows_progress = ::isatty(STDOUT_FILENO) == 0;  // it would garble the lines
   std::uint64_t bytes = 0;
   return client.read_entries(token, [&](std::span<const client::Reply> entries) -> base::Status {
     std::string lines;
     for (const client::Reply& entry : entries) {
-      OSTRAKA_ASSIGN(const std::string line, initial_line(entry, ms, style));
+      OSTRAKA_ASSIGN(const std::string line, upserts != nullptr ? upserts->initial_line(entry, ms)
+                                                                : initial_line(entry, ms, style));
       lines += line;
     }
     bytes += lines.size();
@@ -91,7 +92,7 @@ base::Status print_scanned_keys(ScanClient& client, const std::string& token, st
 }  // namespace
 
 base::Result<std::string> print_initial_keys(
-    const ScanRequest& request, const ChangeStyle& style,
+    const ScanRequest& request, const ChangeStyle& style, Upserts* upserts,
     const std::function<base::Status(const std::string&)>& check_cursor) {
   ScanClient client(request.cluster);
   OSTRAKA_ASSIGN(const ScanPlan plan, client.plan(request.database, 1, request.lease_ms));
@@ -102,14 +103,18 @@ base::Result<std::string> print_initial_keys(
   const codec::StreamId end = id_at_end_of(*plan.timestamp);
   std::string id = codec::text_of(end);
   OSTRAKA_TRY(check_cursor(id));
-  const base::Status printed =
-      print_scanned_keys(client, plan.tokens.front(), static_cast<std::int64_t>(end.ms), style);
+  const base::Status printed = print_scanned_keys(
+      client, plan.tokens.front(), static_cast<std::int64_t>(end.ms), style, upserts);
   if (!printed.has_value()) {
     return base::fail(printed.error().code,
                       "the initial keys are incomplete, so discard them and start again: " +
                           printed.error().context);
   }
-  OSTRAKA_TRY(write_to_stdout(initial_end_line(id, style)));
+  if (upserts != nullptr) {  // a sink would take the marker for a row
+    fmt::print(stderr, "the initial keys are complete; the changes continue after {}\n", id);
+  } else {
+    OSTRAKA_TRY(write_to_stdout(initial_end_line(id, style)));
+  }
   return id;
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/result.h"
 #include "cli/changes/change_lines.h"
+#include "cli/changes/upserts.h"
 #include "cli/scan/scan_commands.h"
 
 #include <functional>
@@ -14,10 +15,10 @@
 namespace ostraka::cli {
 
 // Returns the ID after which the changes continue. `check_cursor` gets that ID before anything is
-// printed, so that no keyspace is copied in vain. Errors: those of ScanClient and of
-// `check_cursor`, and io_error.
+// printed, so that no keyspace is copied in vain. `upserts` is null in the other formats. Errors:
+// those of ScanClient and of `check_cursor`, and io_error.
 [[nodiscard]] base::Result<std::string> print_initial_keys(
-    const ScanRequest& request, const ChangeStyle& style,
+    const ScanRequest& request, const ChangeStyle& style, Upserts* upserts,
     const std::function<base::Status(const std::string&)>& check_cursor);
 
 }  // namespace ostraka::cli
