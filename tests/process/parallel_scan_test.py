@@ -48,6 +48,7 @@ def export(cluster, name, database, *flags, nodes=None):
 
 def lines_of(folder):
     """Checks the files against the manifest."""
+    assert folder.stat().st_mode & 0o077 == 0
     lines = []
     for file in json.loads((folder / "_manifest.json").read_text())["files"]:
         data = (folder / file["name"]).read_bytes()
