@@ -19,8 +19,8 @@ namespace {
 
 constexpr base::Duration kShardWatchInterval = base::Duration::milliseconds(500);
 constexpr const char* kPrimaryWentBack =
-    "the primary has gone back in time, and no longer has changes that this standby has. To keep "
-    "them, promote the standby. To discard them";
+    "the primary no longer has the next changes, because it has gone back in time. To keep the "
+    "standby's newer data, promote the standby. To discard that data";
 constexpr const char* kCopyAgainAdvice = ": copy again with 'standby follow --discard'";
 
 using ShardsByPlace = std::map<std::pair<model::KeyspaceId, std::string>, model::ShardId>;
