@@ -34,7 +34,9 @@ struct ObjectPage {
 
 enum class PutMode : std::uint8_t {
   replace,
-  create_new,  // fails with already_exists; of concurrent puts, at most one succeeds
+  // Fails with already_exists, but may succeed if the object has the same bytes. Of concurrent puts
+  // with different bytes, at most one succeeds.
+  create_new,
 };
 
 class ObjectStore {

@@ -16,27 +16,39 @@ constexpr std::size_t kXmlBytesMax = std::size_t{16} << 20;
 constexpr std::int64_t kFirstPauseMs = 100;
 constexpr std::int64_t kLongestPauseMs = 20'000;
 
-// S3 reports some failures of a POST after the status 200 has been sent.
+bool completes_upload(const HttpRequest& request) {
+  return request.method == "POST" && request.query.starts_with("uploadId=");
+}
+
+// S3 reports some failures of a POST after the status 200 has been sent, or just ends the reply.
 std::optional<S3Error> error_in(const HttpRequest& request, const HttpReply& reply) {
   if (reply.status / 100 != 2) {
     return parse_s3_error(reply.body).value_or(S3Error());
   }
+  if (completes_upload(request) && !is_completed_upload(reply.body)) {
+    return parse_s3_error(reply.body)
+        .value_or(S3Error{.code = "InternalError", .message = "the reply has no result"});
+  }
   return request.method == "POST" ? parse_s3_error(reply.body) : std::nullopt;
 }
 
-bool is_transient(const S3Reply& reply) {
-  constexpr std::array kStatuses{408, 429, 500, 502, 503, 504};
-  // The last two mean that the body was damaged on its way.
-  constexpr std::array<std::string_view, 7> kCodes{"InternalError",
-                                                   "SlowDown",
-                                                   "ServiceUnavailable",
-                                                   "RequestTimeout",
-                                                   "ConditionalRequestConflict",
-                                                   "BadDigest",
-                                                   "XAmzContentSHA256Mismatch"};
-  return reply.error.has_value() &&
-         (std::ranges::find(kStatuses, reply.http.status) != kStatuses.end() ||
-          std::ranges::find(kCodes, reply.error->code) != kCodes.end());
+bool is_transient(const HttpRequest& request, const S3Reply& reply) {
+  constexpr std::array kStatuses{408, 429, 500, 502, 503, 504, 509};
+  // The last three mean that the body was damaged on its way.
+  constexpr auto kCodes = std::to_array<std::string_view>(
+      {"InternalError", "SlowDown", "ServiceUnavailable", "RequestTimeout",
+       "RequestTimeoutException", "PriorRequestNotComplete", "OperationAborted",
+       "RequestLimitExceeded", "BandwidthLimitExceeded", "LimitExceededException",
+       "TooManyRequestsException", "IncompleteBody", "BadDigest", "XAmzContentSHA256Mismatch"});
+  if (!reply.error.has_value()) {
+    return false;
+  }
+  const std::string& code = reply.error->code;
+  if (code == kConditionalConflict) {
+    return !completes_upload(request);  // a multipart upload must begin again
+  }
+  return std::ranges::find(kStatuses, reply.http.status) != kStatuses.end() ||
+         std::ranges::find(kCodes, code) != kCodes.end() || code.contains("Throttl");
 }
 
 std::string describe(const S3Reply& reply) {
@@ -100,9 +112,9 @@ base::Result<S3Reply> S3Requester::send(const S3Request& request) const {
       }
       continue;
     }
-    S3Reply reply{.http = *std::move(received), .was_repeated = attempt > 0};
+    S3Reply reply{.http = *std::move(received)};
     reply.error = error_in(prepared, reply.http);
-    if (!is_transient(reply)) {
+    if (!is_transient(prepared, reply)) {
       return reply;
     }
     problem = describe(reply);

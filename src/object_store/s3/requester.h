@@ -33,8 +33,10 @@ struct S3Request {
 struct S3Reply {
   HttpReply http;
   std::optional<S3Error> error = {};  // none: success
-  bool was_repeated = false;          // an earlier attempt may have taken effect
 };
+
+// A concurrent request has interfered with a conditional write.
+inline constexpr const char* kConditionalConflict = "ConditionalRequestConflict";
 
 class S3Requester {
  public:

@@ -13,6 +13,7 @@ namespace ostraka::object_store {
 namespace {
 
 constexpr std::size_t kUploadPartsMax = 10'000;
+constexpr int kUploadAttemptsMax = 3;
 
 HttpHeaders condition_of(port::PutMode mode) {
   return mode == port::PutMode::create_new ? HttpHeaders{{"if-none-match", "*"}} : HttpHeaders();
@@ -46,13 +47,15 @@ class S3Store final : public port::ObjectStore {
     if (reply.http.status == 416) {  // the range begins after the last byte
       return std::string();
     }
-    if (reply.http.status == 200) {  // the whole object
+    // Some services send a part with the status 200, so only the header tells it from the whole.
+    const std::string sent = reply.http.header("content-range");
+    if (reply.http.status == 200 &&
+        (sent.empty() || sent.ends_with(fmt::format("/{}", body.size())))) {
       return body.substr(std::min<std::uint64_t>(offset, body.size()), length);
     }
     // A short reply must end at the end of the object, or the caller would take it for that.
     const std::uint64_t end = offset + body.size();
-    const std::string sent = reply.http.header("content-range");
-    if (reply.http.status != 206 || body.size() > length ||
+    if (reply.error.has_value() || body.size() > length ||
         !sent.starts_with(fmt::format("bytes {}-{}/", offset, end - 1)) ||
         (body.size() < length && !sent.ends_with(fmt::format("/{}", end)))) {
       return s3_.failure(key, reply);
@@ -97,6 +100,19 @@ class S3Store final : public port::ObjectStore {
     if (data.size() > kUploadPartsMax * s3_.settings().part_bytes) {
       return base::fail(base::ErrorCode::too_large, s3_.url_of(key) + " needs too many parts");
     }
+    for (int attempt = 1;; ++attempt) {
+      base::Status status = upload(key, data, mode);
+      if (status.has_value() || status.error().code != base::ErrorCode::conflict) {
+        return status;
+      }
+      if (attempt == kUploadAttemptsMax) {
+        return base::fail(base::ErrorCode::io_error, status.error().context);
+      }
+    }
+  }
+
+  // The error `conflict` means that a new upload may succeed.
+  base::Status upload(const std::string& key, base::ByteView data, port::PutMode mode) {
     OSTRAKA_ASSIGN(const S3Reply begun,
                    s3_.send({.method = "POST", .key = key, .query = {{"uploads", ""}}}));
     const std::optional<std::string> id = parse_upload_id(begun.http.body);
@@ -133,24 +149,23 @@ class S3Store final : public port::ObjectStore {
                                                   .query = {{"uploadId", id}},
                                                   .headers = headers,
                                                   .body = parts}));
-    return reply.error.has_value() || !is_completed_upload(reply.http.body)
-               ? refused_put(key, data, reply)
-               : base::Status();
+    return reply.error.has_value() ? refused_put(key, data, reply) : base::Status();
   }
 
-  // If the reply to an attempt was lost, the next attempt is refused because of the first one's
-  // effect. The put has then succeeded.
+  // If a reply was lost, the repeated request is refused because of the first one's effect, and
+  // the put has succeeded. Any request may be such a repetition: libcurl and proxies resend without
+  // notice.
   base::Status refused_put(const std::string& key, base::ByteView data, const S3Reply& reply) {
-    const bool may_be_own =
-        reply.was_repeated &&
-        (reply.http.status == 412 || reply.error.value_or(S3Error()).code == "NoSuchUpload");
-    if (may_be_own) {
+    const bool is_upload_gone =
+        reply.error->code == "NoSuchUpload" || reply.error->code == kConditionalConflict;
+    if (reply.http.status == 412 || is_upload_gone) {
       OSTRAKA_ASSIGN(const bool is_own, has_content(key, data));
       if (is_own) {
         return {};
       }
     }
-    return s3_.failure(key, reply);
+    const base::Error error = s3_.failure(key, reply).error();
+    return base::fail(is_upload_gone ? base::ErrorCode::conflict : error.code, error.context);
   }
 
   base::Result<bool> has_content(const std::string& key, base::ByteView data) {

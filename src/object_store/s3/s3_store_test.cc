@@ -51,6 +51,7 @@ class S3StoreTest : public ::testing::Test {
                              "<InitiateMultipartUploadResult><UploadId>u/1</UploadId>"
                              "</InitiateMultipartUploadResult>"};
   const HttpReply part_{.status = 200, .headers = {{"etag", "\"e\""}}};
+  const HttpReply completed_{.status = 200, .body = "<CompleteMultipartUploadResult/>"};
   Replies replies_;
   std::vector<std::string> sent_;
   std::vector<base::Duration> pauses_;
@@ -132,11 +133,9 @@ TEST_F(S3StoreTest, AnErrorInsideASuccessfulCompletionIsRetriedOrAbortsTheUpload
                          "POST /b/p/k?uploads=", "PUT /b/p/k?partNumber=1&uploadId=u%2F1",
                          "PUT /b/p/k?partNumber=2&uploadId=u%2F1",
                          "POST /b/p/k?uploadId=u%2F1 if new", "POST /b/p/k?uploadId=u%2F1 if new"));
-  for (const HttpReply& end : {s3_error(200, "InvalidPart"), HttpReply{.status = 200}}) {
-    replies_ = {begun_, part_, part_, end, part_};
-    EXPECT_FALSE(store_->put("k", "012345678", port::PutMode::replace).has_value());
-    EXPECT_EQ(sent_.back(), "DELETE /b/p/k?uploadId=u%2F1");
-  }
+  replies_ = {begun_, part_, part_, s3_error(200, "InvalidPart"), part_};
+  EXPECT_FALSE(store_->put("k", "012345678", port::PutMode::replace).has_value());
+  EXPECT_EQ(sent_.back(), "DELETE /b/p/k?uploadId=u%2F1");
 }
 
 TEST_F(S3StoreTest, AListingFollowsEmptyPagesAndIsNeverCutShort) {
@@ -154,6 +153,48 @@ TEST_F(S3StoreTest, AListingFollowsEmptyPagesAndIsNeverCutShort) {
                                   HttpReply{.status = 200, .body = "<html/>"}}) {
     replies_ = {empty, broken};
     EXPECT_EQ(port::list_objects(*store_, "").error().code, base::ErrorCode::io_error);
+  }
+}
+
+TEST_F(S3StoreTest, APartWithTheStatus200IsNotTakenForTheWholeObject) {
+  const auto ranged = [](const char* range, const char* body) {
+    return HttpReply{.status = 200, .headers = {{"content-range", range}}, .body = body};
+  };
+  replies_ = {ranged("bytes 2-5/10", "2345"), ranged("bytes 0-9/10", "0123456789")};
+  EXPECT_EQ(store_->get("k", 2, 4), "2345");
+  EXPECT_EQ(store_->get("k", 2, 4), "2345");
+  EXPECT_EQ(error_of_get(ranged("bytes 0-3/10", "0123")), base::ErrorCode::io_error);
+}
+
+TEST_F(S3StoreTest, ACreationThatWasResentWithoutNoticeSucceeds) {
+  replies_ = {s3_error(412, "PreconditionFailed"), HttpReply{.status = 200, .body = "mine"}};
+  EXPECT_EQ(store_->put("k", "mine", port::PutMode::create_new), base::Status());
+  const HttpReply stored{.status = 200, .body = "012345678"};
+  replies_ = {begun_, part_, part_, s3_error(404, "NoSuchUpload"), stored, stored};
+  EXPECT_EQ(store_->put("k", stored.body, port::PutMode::create_new), base::Status());
+}
+
+TEST_F(S3StoreTest, AConflictAtTheEndOfAnUploadBeginsANewUpload) {
+  replies_ = {begun_,
+              part_,
+              part_,
+              s3_error(409, "ConditionalRequestConflict"),
+              s3_error(404, "NoSuchKey"),
+              part_,
+              begun_,
+              part_,
+              part_,
+              completed_};
+  EXPECT_EQ(store_->put("k", "012345678", port::PutMode::create_new), base::Status());
+  EXPECT_THAT(sent_, ::testing::Contains("POST /b/p/k?uploads=").Times(2));
+}
+
+TEST_F(S3StoreTest, ThrottlingAndACompletionWithoutAResultAreRetried) {
+  for (const HttpReply& passing : {s3_error(400, "Throttling"), s3_error(409, "OperationAborted"),
+                                   HttpReply{.status = 509}, HttpReply{.status = 200}}) {
+    replies_ = {begun_, part_, part_, passing, completed_};
+    EXPECT_EQ(store_->put("k", "012345678", port::PutMode::replace), base::Status());
+    EXPECT_THAT(replies_, ::testing::IsEmpty());
   }
 }
 
