@@ -344,12 +344,14 @@ class BackupRun {
     return numbers;
   }
 
-  // Removes the files that an interrupted attempt wrote after its last checkpoint.
+  // Removes the files that an interrupted attempt wrote after its last checkpoint. The last
+  // file stays until the point is finished, so that no later attempt reuses a name.
   base::Status remove_unlisted() {
     const std::set<std::uint32_t> listed = listed_files();
     OSTRAKA_ASSIGN(const auto stored, stored_files());
     for (const std::uint32_t number : stored) {
-      if (!listed.contains(number)) {
+      if (!listed.contains(number) &&
+          (!point_.unfinished.has_value() || number != *stored.rbegin())) {
         OSTRAKA_TRY(files_.remove(rows_path(point_.number, number)));
       }
     }

@@ -118,8 +118,8 @@ struct CreateOptions {
   // interval in between. 0: only keyspaces with a history policy have old versions.
   std::int64_t continuous_ms = 0;
   std::vector<std::string> keyspaces = {};  // the names of the only keyspaces; empty: everything
-  // Keeps the files of an interrupted attempt until the point is finished, so that no name is used
-  // twice. An object store needs this, because a writer that has lost the lock may still delete.
+  // Keeps the files of an interrupted attempt until the point is finished. An object store needs
+  // this, because a writer that has lost the lock may still delete.
   bool defers_removal = false;
 };
 

@@ -2,6 +2,7 @@
 #include "backup/create.h"
 
 #include "backup/points_test.h"
+#include "backup/settings.h"
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
@@ -297,6 +298,26 @@ TEST_F(Points, EveryDamagedByteIsNamedAndNothingIsBuiltOnIt) {
   EXPECT_THAT(troubles(1), ElementsAre(rows + " is missing"));
   options_.is_full = true;
   expect_point(make()->number);
+}
+
+TEST_F(Points, APointThatStartsAgainReusesNoFileName) {
+  change(300);
+  std::map<std::string, std::string> copied;
+  for (const int answers : {12, 1, 12, 1000}) {
+    cluster_.clock_ms += options_.lease_ms + 1;
+    cluster_.breaks_at = cluster_.answers + answers;
+    if (!make().has_value()) {
+      ASSERT_TRUE(write_settings(*files_, *folder().unfinished, {.changes_ms = {1}}));
+    }
+    for (const std::string& path : disk_.paths()) {
+      const std::string contents = disk_.contents(path).value_or("");
+      EXPECT_TRUE(path.ends_with("unfinished") ||
+                  copied.emplace(path, contents).first->second == contents)
+          << path;
+    }
+  }
+  expect_point(1);
+  EXPECT_EQ(read_settings(*files_, folder().points.at(1)), Settings());
 }
 
 }  // namespace

@@ -11,6 +11,11 @@ namespace {
 constexpr std::uint8_t kSettingsFormat = 1;
 constexpr std::uint64_t kSettingsBytesMax = 4096;
 
+// A point that has started again must not reuse the name of its first attempt's file.
+std::string later_settings_path(const Manifest& point) {
+  return fmt::format("{}.{}", settings_path(point.number), point.timestamp);
+}
+
 }  // namespace
 
 std::string encode(const Settings& settings, codec::Timestamp timestamp) {
@@ -37,16 +42,18 @@ std::optional<Settings> decode_settings(base::ByteView encoded, codec::Timestamp
 
 base::Status write_settings(port::FileSystem& files, const Manifest& point,
                             const Settings& settings) {
-  const std::string path = settings_path(point.number);
-  if (settings != Settings()) {
-    return port::replace_file(files, path, encode(settings, point.timestamp));
+  if (read_settings(files, point) == settings) {
+    return {};
   }
-  OSTRAKA_ASSIGN(const bool is_left_over, files.exists(path));  // by an earlier attempt
-  return is_left_over ? files.remove(path) : base::Status();
+  const std::string first = settings_path(point.number);
+  OSTRAKA_ASSIGN(const bool is_taken, files.exists(first));
+  return port::replace_file(files, is_taken ? later_settings_path(point) : first,
+                            encode(settings, point.timestamp));
 }
 
 base::Result<Settings> read_settings(port::FileSystem& files, const Manifest& point) {
-  const std::string path = settings_path(point.number);
+  OSTRAKA_ASSIGN(const bool is_later, files.exists(later_settings_path(point)));
+  const std::string path = is_later ? later_settings_path(point) : settings_path(point.number);
   const auto encoded = port::read_whole_file(files, path, kSettingsBytesMax);
   if (!encoded.has_value() && encoded.error().code == base::ErrorCode::not_found) {
     return Settings();

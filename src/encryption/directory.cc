@@ -53,7 +53,7 @@ DataKeyUses find_data_keys(port::FileSystem& stored, std::optional<Content> cont
     const base::Result<std::vector<std::string>> names = stored.list(path);
     if (!names.has_value()) {
       note_file(stored, path, uses);
-    } else if (depth > 0 && std::ranges::find(*names, kKeyringName) != names->end()) {
+    } else if (depth > 0 && !keyrings_among(*names).empty()) {
       continue;  // a directory with its own keys, such as a backup that the operator keeps here
     } else if (depth < kDepthMax) {
       for (const std::string& name : *names) {
@@ -105,11 +105,11 @@ base::Result<std::shared_ptr<Keyring>> open_keyring(port::FileSystem& stored,
     return access == Access::create && content.has_value() ? has_no_data(stored, *content) : false;
   };
   // The lock is a file, so a directory that will be refused is not locked.
-  if (access != Access::read && (stored.exists(kKeyringName) == true || may_create() == true)) {
+  if (access != Access::read && (is_encrypted(stored) == true || may_create() == true)) {
     OSTRAKA_TRY(stored.lock());
   }
-  OSTRAKA_ASSIGN(const bool is_encrypted, stored.exists(kKeyringName));
-  if (is_encrypted) {
+  OSTRAKA_ASSIGN(const bool has_keyring, is_encrypted(stored));
+  if (has_keyring) {
     return Keyring::load(stored, masters);
   }
   OSTRAKA_ASSIGN(const bool creates, may_create());
@@ -152,8 +152,11 @@ base::Result<Directory> open_encrypted(std::unique_ptr<port::FileSystem> stored,
 
 base::Result<Directory> open_plaintext(std::unique_ptr<port::FileSystem> stored,
                                        std::optional<Content> content) {
-  // If the directory cannot be searched, the caller's first access reports that.
-  if (stored->exists(kKeyringName) == true) {
+  // If a data directory cannot be searched, the caller's first access reports that.
+  OSTRAKA_ASSIGN(const bool has_keyring, content == Content::backup
+                                             ? is_encrypted(*stored)
+                                             : is_encrypted(*stored) == true);
+  if (has_keyring) {
     return key_refusal("it is encrypted; specify its key file with --encryption-key-file");
   }
   // The IDENTITY of a data directory records that it is encrypted, but a backup has no such file.
@@ -164,6 +167,11 @@ base::Result<Directory> open_plaintext(std::unique_ptr<port::FileSystem> stored,
 }
 
 }  // namespace
+
+base::Result<bool> is_encrypted(port::FileSystem& stored) {
+  OSTRAKA_ASSIGN(const auto names, stored.list("."));
+  return !keyrings_among(names).empty();
+}
 
 base::Result<std::optional<MasterKeys>> read_master_keys(const std::string& key_file,
                                                          const std::string& directory) {

@@ -35,6 +35,8 @@ struct Directory {
   std::map<KeyId, Usage> usage = {};           // of each data key, when it was opened
 };
 
+[[nodiscard]] base::Result<bool> is_encrypted(port::FileSystem& stored);
+
 // Reads the keys for `directory` from the key file; none if `key_file` is empty. Errors:
 // invalid_argument, with a context that names the flag and the file.
 [[nodiscard]] base::Result<std::optional<MasterKeys>> read_master_keys(

@@ -158,5 +158,57 @@ TEST(EncryptedDirectory, AFailedRotationKeepsTheKeysInUse) {
   EXPECT_NE(directory.keyring->data_key(), before);
 }
 
+base::Status add_point(sim_ports::SimDisk& disk, std::string_view letters,
+                       const std::string& name) {
+  OSTRAKA_ASSIGN(const Directory directory, open_with(disk, letters, Content::backup));
+  OSTRAKA_TRY(directory.keyring->rotate(*directory.files, keys_named(letters)));
+  return port::replace_file(*directory.files, name, name);
+}
+
+void copy_new_files(const sim_ports::SimDisk& from, sim_ports::SimDisk& to) {
+  for (const auto& [path, contents] : stored_files(from)) {
+    to.set_contents(path, to.contents(path).value_or(contents));
+  }
+}
+
+TEST(EncryptedBackup, ACopyThatReceivesOnlyNewNamesSurvivesRotations) {
+  for (const bool rotates_copy : {false, true}) {
+    sim_ports::SimDisk disk;
+    sim_ports::SimDisk copy;
+    ASSERT_TRUE(add_point(disk, "a", "point-1"));
+    copy_new_files(disk, copy);
+    disk.crash_process();
+    ASSERT_TRUE(add_point(disk, "ba", "point-2"));
+    ASSERT_TRUE(!rotates_copy || add_point(copy, "ba", "point-3"));
+    copy_new_files(disk, copy);
+    copy.crash_process();
+    const Directory copied = open_with(copy, "b", Content::backup).value();
+    EXPECT_EQ(read_text(*copied.files, "point-1"), "point-1");
+    EXPECT_EQ(read_text(*copied.files, "point-2"), "point-2");
+    EXPECT_EQ(keyrings_among(disk.paths()).size(), 1U);
+    EXPECT_TRUE(refusal(disk, keys_named("a"), Content::backup).contains("not in the key file"));
+    EXPECT_TRUE(refusal(disk, std::nullopt, Content::backup).contains("it is encrypted"));
+  }
+}
+
+TEST(EncryptedBackup, RotationSurvivesAPowerLossAtEveryStep) {
+  base::Prng prng(1);
+  bool is_done = false;
+  for (std::uint64_t step = 0; !is_done; ++step) {
+    sim_ports::SimDisk disk;
+    ASSERT_TRUE(add_point(disk, "a", "point-1"));
+    disk.crash_process();
+    disk.crash_at_event(disk.events() + step + 1);
+    is_done = add_point(disk, "ba", "point-2").has_value();
+    disk.crash_power(prng);
+    disk.crash_at_event(UINT64_MAX);
+    ASSERT_TRUE(add_point(disk, "ba", "point-3")) << step;
+    disk.crash_process();
+    EXPECT_EQ(read_text(*open_with(disk, "b", Content::backup).value().files, "point-1"),
+              "point-1");
+    EXPECT_EQ(keyrings_among(disk.paths()).size(), 1U) << step;
+  }
+}
+
 }  // namespace
 }  // namespace ostraka::encryption

@@ -6,7 +6,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
+#include <charconv>
+#include <functional>
 #include <string>
 #include <utility>
 
@@ -106,7 +109,50 @@ base::Result<std::vector<Key>> unwrap(const WrappedKeys& wrapped, const MasterKe
   return keys;
 }
 
+// 1 for KEYRING, N for KEYRING.N.ID, and 0 for any other name.
+std::uint32_t generation_of(std::string_view name) {
+  constexpr std::string_view kPrefix = "KEYRING.";
+  constexpr std::ptrdiff_t kSuffixBytes = 17;
+  if (!name.starts_with(kPrefix)) {
+    return name == kKeyringName ? 1 : 0;
+  }
+  std::uint32_t generation = 0;
+  const auto parsed = std::from_chars(name.begin() + kPrefix.size(), name.end(), generation);
+  return name.end() - parsed.ptr == kSuffixBytes ? generation : 0;
+}
+
+struct StoredKeys {
+  Content content = Content::node;
+  KeyId master = 0;
+  std::vector<Key> keys;
+  bool has_damaged_copy = false;
+};
+
+base::Result<StoredKeys> read_keyring(port::FileSystem& files, const std::string& name,
+                                      const MasterKeys& masters) {
+  const base::Result<std::string> bytes = port::read_whole_file(files, name, kKeyringBytesMax);
+  if (!bytes.has_value()) {
+    return bytes.error().code == ErrorCode::too_large ? damaged_keyring()
+                                                      : std::unexpected(bytes.error());
+  }
+  const base::ByteView first = base::ByteView(*bytes).substr(0, bytes->size() / 2);
+  const base::ByteView second = base::ByteView(*bytes).substr(first.size());
+  base::Result<WrappedKeys> wrapped = decode_copy(first);
+  if (!wrapped.has_value() && wrapped.error().code == ErrorCode::corruption) {
+    wrapped = decode_copy(second);
+  }
+  OSTRAKA_TRY(wrapped);
+  OSTRAKA_ASSIGN(std::vector<Key> keys, unwrap(*wrapped, masters));
+  return StoredKeys{wrapped->content, wrapped->master, std::move(keys), first != second};
+}
+
 }  // namespace
+
+std::vector<std::string> keyrings_among(std::vector<std::string> names) {
+  std::erase_if(names, [](const std::string& name) { return generation_of(name) == 0; });
+  std::ranges::stable_sort(names, std::greater(), generation_of);
+  return names;
+}
 
 Keyring::Keyring(Content content) : content_(content), writer_(id_of(generate_key())) {}
 
@@ -119,25 +165,30 @@ base::Result<std::shared_ptr<Keyring>> Keyring::create(port::FileSystem& files,
 
 base::Result<std::shared_ptr<Keyring>> Keyring::load(port::FileSystem& files,
                                                      const MasterKeys& masters) {
-  const base::Result<std::string> bytes =
-      port::read_whole_file(files, kKeyringName, kKeyringBytesMax);
-  if (!bytes.has_value()) {
-    return bytes.error().code == ErrorCode::too_large ? damaged_keyring()
-                                                      : std::unexpected(bytes.error());
+  OSTRAKA_ASSIGN(const auto listed, files.list("."));
+  const std::vector<std::string> names = keyrings_among(listed);
+  OSTRAKA_ASSIGN(StoredKeys all,
+                 read_keyring(files, names.empty() ? kKeyringName : names.front(), masters));
+  // Older keyrings remain after an interrupted rotation, and in a copy of a backup. They have keys
+  // of their own only if the copy and the original were rotated separately.
+  for (std::size_t i = 1; i < names.size(); ++i) {
+    const base::Result<StoredKeys> older = read_keyring(files, names[i], masters);
+    if (!older.has_value() && (older.error().code == ErrorCode::unauthenticated ||
+                               older.error().code == ErrorCode::corruption)) {
+      continue;  // open_directory() notices if a file needs it
+    }
+    OSTRAKA_TRY(older);
+    for (const Key& key : older->keys) {
+      if (std::ranges::find(all.keys, key) == all.keys.end()) {
+        all.keys.insert(all.keys.begin(), key);
+        all.master = older->master == id_of(masters.current()) ? all.master : older->master;
+      }
+    }
   }
-  const base::ByteView first = base::ByteView(*bytes).substr(0, bytes->size() / 2);
-  const base::ByteView second = base::ByteView(*bytes).substr(first.size());
-  base::Result<WrappedKeys> wrapped = decode_copy(first);
-  if (!wrapped.has_value() && wrapped.error().code == ErrorCode::corruption) {
-    wrapped = decode_copy(second);
-  }
-  if (!wrapped.has_value()) {
-    return std::unexpected(wrapped.error());
-  }
-  OSTRAKA_ASSIGN(std::vector<Key> keys, unwrap(*wrapped, masters));
-  std::shared_ptr<Keyring> keyring(new Keyring(wrapped->content));
-  keyring->adopt(wrapped->master, std::move(keys));
-  keyring->needs_rewrite_ = first != second;
+  std::shared_ptr<Keyring> keyring(new Keyring(all.content));
+  keyring->adopt(all.master, std::move(all.keys));
+  keyring->names_ = names;
+  keyring->needs_rewrite_ = all.has_damaged_copy || names.size() > 1;
   return keyring;
 }
 
@@ -164,9 +215,24 @@ base::Result<bool> Keyring::rotate(port::FileSystem& files, const MasterKeys& ma
 }
 
 base::Status Keyring::store(port::FileSystem& files, const Key& master, std::vector<Key> keys) {
-  OSTRAKA_TRY(port::replace_file(files, kKeyringName, wrap(content_, master, keys)));
+  const std::string name = next_name();
+  std::erase(names_, name);
+  names_.insert(names_.begin(), name);  // the file may exist even if the write fails
+  OSTRAKA_TRY(port::replace_file(files, name, wrap(content_, master, keys)));
+  // With an old keyring, a leaked master key would still open the backup.
+  for (; names_.size() > 1; names_.pop_back()) {
+    OSTRAKA_TRY(files.remove_tree(names_.back()));
+    OSTRAKA_TRY(files.sync_directory("."));
+  }
   adopt(id_of(master), std::move(keys));
   return {};
+}
+
+std::string Keyring::next_name() const {
+  return content_ == Content::node || names_.empty()
+             ? kKeyringName
+             : fmt::format("{}.{}.{}", kKeyringName, generation_of(names_.front()) + 1,
+                           id_text(writer_));
 }
 
 void Keyring::adopt(KeyId master, std::vector<Key> keys) {

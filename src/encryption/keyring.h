@@ -1,7 +1,8 @@
 // The data keys of one directory. They are stored in its file KEYRING, wrapped by a master key.
 //
 // Key rotation. rotate() adds a data key, wraps all data keys with the current master key, and
-// replaces KEYRING atomically.
+// replaces KEYRING atomically. A backup gets a file with a new name instead, and then loses the old
+// file, because tools that copy backups skip a file whose name and size are unchanged.
 //
 // Invariant: a data key is in a durable KEYRING before any file uses it, and is never removed.
 //
@@ -25,6 +26,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <string>
 #include <vector>
 
 namespace ostraka::encryption {
@@ -34,6 +36,9 @@ inline constexpr std::size_t kDataKeysMax = 10'000;
 
 // What a directory holds. It determines how each file is encrypted.
 enum class Content : std::uint8_t { node = 1, backup = 2 };
+
+// The keyrings among the names in a directory, newest first. Empty: it is not encrypted.
+[[nodiscard]] std::vector<std::string> keyrings_among(std::vector<std::string> names);
 
 class Keyring final : public port::FileCiphers {
  public:
@@ -70,6 +75,7 @@ class Keyring final : public port::FileCiphers {
   explicit Keyring(Content content);
   [[nodiscard]] base::Status store(port::FileSystem& files, const Key& master,
                                    std::vector<Key> keys);
+  [[nodiscard]] std::string next_name() const;
   void adopt(KeyId master, std::vector<Key> keys);
 
   const Content content_;
@@ -79,6 +85,7 @@ class Keyring final : public port::FileCiphers {
   KeyId data_key_ = 0;
   std::vector<Key> keys_;  // oldest first
   std::map<KeyId, std::size_t> positions_;
+  std::vector<std::string> names_;  // of the stored keyrings, newest first
   bool needs_rewrite_ = false;
 };
 

@@ -254,7 +254,7 @@ def check_backups():
         rows = max(folder.glob("point-000001/*.rows"), key=lambda path: path.stat().st_size)
         flip(rows, rows.stat().st_size // 2)
         backup("verify", folder, FLAG, key_file, code=FAILED, says=[rows.name, "was modified"])
-        (folder / "KEYRING").unlink()
+        next(folder.glob("KEYRING*")).unlink()
         backup("create", folder, "--full", code=FAILED, says=["KEYRING is missing"])
 
 

@@ -40,17 +40,29 @@ base::Result<encryption::Directory> open_with_keys(const std::string& path,
   return encryption::open_directory(std::move(stored), masters, std::nullopt, access);
 }
 
+// The path of the newest keyring in a local directory.
+std::string keyring_path(const std::string& path) {
+  std::vector<std::string> names;
+  if (directory_of(path) == path) {
+    names = open_location(path)
+                .and_then([](const auto& files) { return files->list("."); })
+                .transform(encryption::keyrings_among)
+                .value_or(names);
+  }
+  return path + "/" + (names.empty() ? encryption::kKeyringName : names.front());
+}
+
 // Returns whether the master key has changed. Files that root creates are given to the owner of the
 // old keyring, because the server could not open them otherwise.
 base::Result<bool> rewrap_directory(const std::string& path, const MasterKeys& masters) {
-  const std::string keyring = fmt::format("{}/{}", path, encryption::kKeyringName);
   struct stat old{};
-  const bool is_foreign = ::geteuid() == 0 && ::stat(keyring.c_str(), &old) == 0 && old.st_uid != 0;
+  const bool is_foreign =
+      ::geteuid() == 0 && ::stat(keyring_path(path).c_str(), &old) == 0 && old.st_uid != 0;
   const auto directory = open_with_keys(path, masters, Access::write);
   base::Result<bool> rotated = directory.has_value()
                                    ? directory->keyring->rotate(*directory->files, masters)
                                    : std::unexpected(directory.error());
-  for (const std::string& file : {keyring, path + "/LOCK"}) {
+  for (const std::string& file : {keyring_path(path), path + "/LOCK"}) {
     if (is_foreign && ::lchown(file.c_str(), old.st_uid, old.st_gid) != 0 && rotated.has_value()) {
       return base::fail(base::ErrorCode::io_error,
                         fmt::format("cannot give {} back to user {}: {}", file, old.st_uid,

@@ -27,6 +27,8 @@ std::string_view final_name(std::string_view path) {
                                           : path;
 }
 
+bool is_keyring_file(const std::string& path) { return path.starts_with(kKeyringName); }
+
 std::string stored_path(const std::string& path) { return path == kMarker ? kStoredMarker : path; }
 
 class EncryptedFileSystem final : public port::FileSystem {
@@ -38,7 +40,8 @@ class EncryptedFileSystem final : public port::FileSystem {
   base::Result<std::unique_ptr<port::File>> open(const std::string& path,
                                                  port::OpenMode mode) override {
     OSTRAKA_ASSIGN(std::unique_ptr<port::File> file, stored_->open(stored_path(path), mode));
-    if (std::ranges::find(kPlaintextFiles, final_name(path)) != kPlaintextFiles.end()) {
+    if (is_keyring_file(path) ||
+        std::ranges::find(kPlaintextFiles, final_name(path)) != kPlaintextFiles.end()) {
       return file;
     }
     // The path chooses the mode. If the header did, a forged backup could avoid authentication.
@@ -55,8 +58,7 @@ class EncryptedFileSystem final : public port::FileSystem {
   base::Result<std::vector<std::string>> list(const std::string& folder) override {
     OSTRAKA_ASSIGN(std::vector<std::string> names, stored_->list(folder));
     if (folder == ".") {
-      std::erase_if(names,
-                    [](const std::string& name) { return final_name(name) == kKeyringName; });
+      std::erase_if(names, is_keyring_file);
       std::ranges::replace(names, std::string(kStoredMarker), std::string(kMarker));
       std::ranges::sort(names);
     }
