@@ -2,6 +2,7 @@ ostraka_module(
   NAME encryption
   LAYER 2
   SOURCES
+    backup_locations.cc
     directory.cc
     internal/authenticated_file.cc
     internal/ciphers.cc
@@ -12,7 +13,7 @@ ostraka_module(
     key_file.cc
     keyring.cc
     master_keys.cc
-  HEADERS directory.h key_file.h keyring.h keys.h master_keys.h
+  HEADERS backup_locations.h directory.h key_file.h keyring.h keys.h master_keys.h
   INTERNAL_HEADERS
     internal/ciphers.h
     internal/encrypted_file_system.h

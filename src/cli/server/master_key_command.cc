@@ -2,6 +2,7 @@
 // encrypted directories. It works on local files and contacts no server.
 #include "cli/commands.h"
 #include "cli/store/store_url.h"
+#include "encryption/backup_locations.h"
 #include "encryption/directory.h"
 #include "encryption/key_file.h"
 
@@ -10,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
@@ -89,6 +91,16 @@ base::Result<bool> report_keys(const std::string& path, const MasterKeys& master
                id == keyring.data_key() ? "current" : "old", usage.files, usage.bytes);
   }
   return is_current;
+}
+
+// As report_keys(), for a location that may hold no encrypted backup yet.
+base::Result<bool> report_keys_of_backups(const std::string& location, const MasterKeys& masters) {
+  if (const std::string problem = check_key_location(location); !problem.empty()) {
+    return base::fail(base::ErrorCode::not_found, problem);  // its volume may not be mounted here
+  }
+  OSTRAKA_ASSIGN(const auto stored, open_location(location));
+  OSTRAKA_ASSIGN(const bool has_keys, encryption::is_encrypted(*stored));
+  return has_keys ? report_keys(location, masters) : true;
 }
 
 base::Status copy_to_stdout(port::FileSystem& files, const std::string& path) {
@@ -239,6 +251,34 @@ class MasterKeyCommand final : public Command {
     return code;
   }
 
+  // Fails unless the backups of the node at `path` have the current master key.
+  [[nodiscard]] base::Status check_backups_of(const std::string& path,
+                                              const MasterKeys& masters) const {
+    OSTRAKA_ASSIGN(const auto stored, open_location(path));
+    OSTRAKA_ASSIGN(const auto locations, encryption::read_backup_locations(*stored));
+    for (const std::string& location : locations) {
+      if (masters.keys.size() == 1 || std::ranges::count(directories_, location) != 0) {
+        continue;
+      }
+      const base::Result<bool> is_current = report_keys_of_backups(location, masters);
+      if (!is_current.has_value()) {
+        return base::fail(
+            is_current.error().code,
+            fmt::format("the node's backups in {} cannot be checked: {}. If they are gone or "
+                        "you have checked them elsewhere, remove their line from {}/{}",
+                        location, is_current.error().context, path,
+                        encryption::kBackupLocationsName));
+      }
+      if (!*is_current) {
+        return base::fail(base::ErrorCode::conflict,
+                          fmt::format("the node's backups in {0} still need an old master key; run "
+                                      "'ostraka key rewrap --encryption-key-file {1} {0}'",
+                                      location, key_file_));
+      }
+    }
+    return {};
+  }
+
   [[nodiscard]] bool are_all_current(const MasterKeys& masters) const {
     bool all = true;
     for (const std::string& path : directories_) {
@@ -249,6 +289,10 @@ class MasterKeyCommand final : public Command {
                               " still needs an old master key; send SIGHUP to its node, or run "
                               "'ostraka key rewrap'"
                         : is_current.error().context);
+        all = false;
+      } else if (const base::Status checked = check_backups_of(path, masters);
+                 !checked.has_value()) {
+        print_error(checked.error().context);
         all = false;
       }
     }

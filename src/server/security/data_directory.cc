@@ -1,9 +1,11 @@
 #include "server/security/data_directory.h"
 
+#include "encryption/backup_locations.h"
 #include "encryption/key_file.h"
 
 #include <fmt/format.h>
 
+#include <filesystem>
 #include <utility>
 
 namespace ostraka::server {
@@ -11,6 +13,19 @@ namespace {
 
 // One lane, so that two rotations never overlap.
 constexpr unsigned kRotationLane = 0;
+
+// The backups are listed first: once the directory has rotated, only that list keeps `key retire`
+// from removing the master key that they still need.
+base::Result<bool> rotate_keys(const Settings& settings, const encryption::Directory& directory,
+                               const encryption::MasterKeys& masters) {
+  if (std::string location = settings.backups.location; !location.empty()) {
+    if (std::error_code unused; !location.contains("://")) {
+      location = std::filesystem::current_path(unused) / location;
+    }
+    OSTRAKA_TRY(encryption::add_backup_location(*directory.files, location));
+  }
+  return directory.keyring->rotate(*directory.files, masters);
+}
 
 base::Result<bool> rotate_with_key_file(const Settings& settings,
                                         const encryption::Directory& directory) {
@@ -25,7 +40,7 @@ base::Result<bool> rotate_with_key_file(const Settings& settings,
                                   "next start also needs",
                                   settings.encryption_key_file));
   }
-  return directory.keyring->rotate(*directory.files, *masters);
+  return rotate_keys(settings, directory, *masters);
 }
 
 }  // namespace
@@ -47,7 +62,7 @@ base::Status DataDirectory::open(std::unique_ptr<port::FileSystem> stored) {
                                             encryption::Access::create));
   if (masters_.has_value()) {
     // A failure, as on a full disk, does not prevent the start: the old keys still work.
-    report(directory_.keyring->rotate(files(), *masters_));
+    report(rotate_keys(settings_, directory_, *masters_));
     masters_.reset();
   }
   return {};
@@ -71,10 +86,16 @@ void DataDirectory::report(const base::Result<bool>& rotated) {
                            rotated.error().context, master));
     return;
   }
-  log_.write(
-      node::LogLevel::info,
-      fmt::format("the data directory is encrypted with master key {}{}", master,
-                  *rotated ? "; the keys were rotated, and it needs no older master key" : ""));
+  const std::string& backups = settings_.backups.location;
+  const std::string outcome =
+      "; the keys were rotated, and it needs no older master key" +
+      (backups.empty()
+           ? ""
+           : fmt::format(", but the backups in {} do until the next backup or 'ostraka key rewrap'",
+                         backups));
+  log_.write(node::LogLevel::info,
+             fmt::format("the data directory is encrypted with master key {}{}", master,
+                         *rotated ? outcome : ""));
 }
 
 }  // namespace ostraka::server
