@@ -489,7 +489,7 @@ ExitCode run(const RunOptions& options) {
   if (!open_encryption(encryption, directory, prepared->redis.memory_bytes_max)) {
     return ExitCode::usage;
   }
-  ScheduledBackups schedule(options.settings, reactor, log);
+  ScheduledBackups schedule(options.settings, *prepared->redis.users, reactor, log);
   LinuxProcess process(loops.group(), encryption, schedule);
   if (!open_directories(options.settings, loops.group().network(), directory, audit_files)) {
     return ExitCode::failed;

@@ -456,7 +456,14 @@ void Users::replace(ByName read) {
   ++version_;
 }
 
+void Users::set_node_user(const std::string& name, base::ByteView rules) {
+  node_user_ = read_stored(catalog_, name, rules);
+}
+
 std::shared_ptr<const User> Users::find(base::ByteView name) const {
+  if (node_user_ != nullptr && node_user_->name == name) {
+    return node_user_;
+  }
   const auto found = users_.find(name);
   return found == users_.end() ? nullptr : found->second;
 }

@@ -94,6 +94,9 @@ class Users {
   // `closes_changed`, the connections of every user whose rules change are closed. A user whose
   // rules this release cannot read is disabled.
   void follow(const UserRules& stored, bool closes_changed);
+  // Defines the user with which the node's own tools log in. No change of the other users affects
+  // it, and all() does not list it.
+  void set_node_user(const std::string& name, base::ByteView rules);
   [[nodiscard]] bool has_file() const { return has_file_; }
   // Returns null if there is no such user.
   [[nodiscard]] std::shared_ptr<const User> find(base::ByteView name) const;
@@ -109,6 +112,7 @@ class Users {
   UserRules followed_;
   bool has_file_ = false;
   std::uint64_t version_ = 1;
+  std::shared_ptr<const User> node_user_;
 };
 
 }  // namespace ostraka::gateway::auth

@@ -3,6 +3,7 @@
 #include "admin/status/backup_status.h"
 #include "cluster/membership/wildcard_address.h"
 #include "codec/time_text.h"
+#include "encryption/master_keys.h"
 
 #include <string>
 #include <vector>
@@ -11,6 +12,8 @@ namespace ostraka::server {
 namespace {
 
 constexpr base::Duration kScheduleTick = base::Duration::seconds(1);
+// Not `default`, which a closed cluster disables.
+constexpr const char* kScheduleUser = "(scheduled-backup)";
 
 std::vector<std::string> flags_of_schedule(const Settings& settings) {
   const BackupSettings& backups = settings.backups;
@@ -28,9 +31,7 @@ std::vector<std::string> flags_of_schedule(const Settings& settings) {
     flags.insert(flags.end(), {"--rate-mb", std::to_string(*backups.rate_mb)});
   }
   // Each backup reads the file, and so follows a changed password.
-  const std::string& file =
-      backups.login.password_file.empty() ? settings.requirepass_file : backups.login.password_file;
-  if (!file.empty()) {
+  if (const std::string& file = backups.login.password_file; !file.empty()) {
     flags.push_back("--password-file=" + file);
   }
   return flags;
@@ -38,11 +39,16 @@ std::vector<std::string> flags_of_schedule(const Settings& settings) {
 
 }  // namespace
 
-ScheduledBackups::ScheduledBackups(const Settings& settings, port::Executor& executor,
-                                   node::Log& log)
+ScheduledBackups::ScheduledBackups(const Settings& settings, gateway::auth::Users& users,
+                                   port::Executor& executor, node::Log& log)
     : settings_(settings), executor_(executor), runner_(settings, flags_of_schedule(settings)) {
   if (settings.backups.every.has_value()) {
     schedule_.emplace(*settings.backups.every, runner_, log);
+  }
+  if (schedule_.has_value() && settings.backups.login.user.empty()) {
+    const encryption::Key random = encryption::generate_key();
+    own_password_ = gateway::auth::password_hash({random.data(), random.size()});
+    users.set_node_user(kScheduleUser, "on ~* +ostraka.backup >" + own_password_);
   }
 }
 
@@ -68,11 +74,12 @@ std::optional<BackupSchedule::Duty> ScheduledBackups::duty_of(node::Node& node) 
   if (cluster::is_wildcard(endpoint)) {  // the certificate names the node's own host
     endpoint.replace(0, endpoint.rfind(':'), duty->host);
   }
-  return BackupSchedule::Duty{.last_backup = duty->last_scheduled,
-                              .request = {.endpoint = std::move(endpoint),
-                                          .uses_tls = uses_tls,
-                                          .user = settings_.backups.login.user,
-                                          .password = settings_.requirepass}};
+  return BackupSchedule::Duty{
+      .last_backup = duty->last_scheduled,
+      .request = {.endpoint = std::move(endpoint),
+                  .uses_tls = uses_tls,
+                  .user = own_password_.empty() ? settings_.backups.login.user : kScheduleUser,
+                  .password = own_password_}};
 }
 
 void ScheduledBackups::append_metrics(base::MetricsText& out) const {

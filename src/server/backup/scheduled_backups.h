@@ -4,6 +4,7 @@
 #pragma once
 
 #include "base/metrics_text.h"
+#include "gateway/auth/users.h"
 #include "node/node.h"
 #include "port/executor.h"
 #include "server/backup/backup_schedule.h"
@@ -12,13 +13,15 @@
 
 #include <memory>
 #include <optional>
+#include <string>
 
 namespace ostraka::server {
 
 class ScheduledBackups {
  public:
-  // All of them outlive this object.
-  ScheduledBackups(const Settings& settings, port::Executor& executor, node::Log& log);
+  // Adds the backups' own user to `users`. The other arguments outlive this object.
+  ScheduledBackups(const Settings& settings, gateway::auth::Users& users, port::Executor& executor,
+                   node::Log& log);
 
   // `node` has started, and lives until stop().
   void start(node::Node& node);
@@ -32,6 +35,7 @@ class ScheduledBackups {
   const Settings& settings_;
   port::Executor& executor_;
   ChildBackups runner_;
+  std::string own_password_;  // empty with --backup-user
   std::optional<BackupSchedule> schedule_;
   std::unique_ptr<port::Timer> timer_;
 };
