@@ -23,6 +23,7 @@ ostraka_module(
     format/merging_iterator.h
     format/file_names.h
     format/rows_writer.h
+    format/second_read.h
     format/sorted_run.h
     read_plan.h
     timeline.h

@@ -1,6 +1,7 @@
 #include "backup/directory.h"
 
 #include "backup/format/file_names.h"
+#include "backup/format/second_read.h"
 #include "backup/format/sorted_run.h"
 #include "base/hash.h"
 
@@ -21,9 +22,7 @@ std::string problem_with(const std::string& path, const base::Error& error) {
              : fmt::format("{} cannot be read: {}", path, error.context);
 }
 
-base::Result<Manifest> read_manifest(port::FileSystem& files, std::uint32_t point,
-                                     bool is_finished) {
-  const std::string path = is_finished ? manifest_path(point) : unfinished_path(point);
+base::Result<Manifest> read_manifest_at(port::FileSystem& files, const std::string& path) {
   const auto encoded = port::read_whole_file(files, path, kManifestBytesMax);
   if (!encoded.has_value()) {
     return base::fail(encoded.error().code, problem_with(path, encoded.error()));
@@ -32,7 +31,15 @@ base::Result<Manifest> read_manifest(port::FileSystem& files, std::uint32_t poin
   if (!manifest.has_value()) {
     return base::fail(manifest.error().code, path + " " + manifest.error().context);
   }
-  if (manifest->number != point || manifest->unfinished.has_value() == is_finished) {
+  return manifest;
+}
+
+base::Result<Manifest> read_manifest(port::FileSystem& files, std::uint32_t point,
+                                     bool is_finished) {
+  const std::string path = is_finished ? manifest_path(point) : unfinished_path(point);
+  OSTRAKA_ASSIGN(Manifest manifest,
+                 with_second_read(files, path, [&] { return read_manifest_at(files, path); }));
+  if (manifest.number != point || manifest.unfinished.has_value() == is_finished) {
     return base::fail(base::ErrorCode::corruption, path + " does not match its file name");
   }
   return manifest;
@@ -82,7 +89,9 @@ base::Result<std::vector<Manifest>> Folder::chain(std::uint32_t point) const {
   std::vector<Manifest> found;
   do {
     if (const auto wrong = damaged.find(point); wrong != damaged.end()) {
-      return base::fail(base::ErrorCode::corruption, wrong->second);
+      return base::fail(inaccessible.contains(point) ? base::ErrorCode::permission_denied
+                                                     : base::ErrorCode::corruption,
+                        wrong->second);
     }
     const auto at = points.find(point);
     if (at == points.end()) {
@@ -106,6 +115,12 @@ base::Result<std::vector<Manifest>> Folder::chain(std::uint32_t point) const {
 base::Result<Folder> read_folder(port::FileSystem& files) {
   OSTRAKA_ASSIGN(const auto names, files.list("."));
   Folder folder;
+  const auto note_problem = [&folder](std::uint32_t point, const base::Error& error) {
+    folder.damaged[point] = error.context;
+    if (is_inaccessible(error)) {
+      folder.inaccessible.insert(point);
+    }
+  };
   std::uint32_t begun = 0;
   for (const std::string& name : names) {
     const std::uint32_t point = point_named(name);
@@ -114,7 +129,7 @@ base::Result<Folder> read_folder(port::FileSystem& files) {
     }
     const base::Result<bool> is_finished = was_finished(files, point);
     if (!is_finished.has_value()) {
-      folder.damaged[point] = problem_with(name, is_finished.error());
+      note_problem(point, {is_finished.error().code, problem_with(name, is_finished.error())});
     } else if (!*is_finished) {
       begun = std::max(begun, point);
     } else if (auto manifest = read_manifest(files, point, true); manifest.has_value()) {
@@ -122,7 +137,7 @@ base::Result<Folder> read_folder(port::FileSystem& files) {
     } else if (manifest.error().code == base::ErrorCode::deadline_exceeded) {
       return std::unexpected(manifest.error());  // an outage of an object store is not damage
     } else {
-      folder.damaged[point] = manifest.error().context;
+      note_problem(point, manifest.error());
     }
   }
   if (begun > folder.latest()) {
@@ -134,17 +149,22 @@ base::Result<Folder> read_folder(port::FileSystem& files) {
   return folder;
 }
 
-std::vector<std::string> verify_files(port::FileSystem& files, const Manifest& point,
+std::vector<base::Error> verify_files(port::FileSystem& files, const Manifest& point,
                                       const std::function<void(std::uint64_t)>& on_read) {
-  std::vector<std::string> troubles;
+  std::vector<base::Error> troubles;
   for (const Part& part : point.parts) {
     for (const RowsFile& file : part.files) {
       const std::string path = rows_path(point.number, file.number);
-      base::Result<std::string> trouble = compare_file(files, path, file, on_read);
-      if (!trouble.has_value()) {
-        troubles.push_back(problem_with(path, trouble.error()));
-      } else if (!trouble->empty()) {
-        troubles.push_back(*std::move(trouble));
+      const base::Status intact = with_second_read(files, path, [&]() -> base::Status {
+        const base::Result<std::string> trouble = compare_file(files, path, file, on_read);
+        if (!trouble.has_value()) {
+          return base::fail(trouble.error().code, problem_with(path, trouble.error()));
+        }
+        return trouble->empty() ? base::Status()
+                                : base::fail(base::ErrorCode::corruption, *trouble);
+      });
+      if (!intact.has_value()) {
+        troubles.push_back(intact.error());
       }
     }
   }

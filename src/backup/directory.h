@@ -10,6 +10,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -20,10 +21,17 @@ namespace ostraka::backup {
 // number of restore points that one damaged file can affect.
 inline constexpr std::size_t kChainMax = 100;
 
+// Whether a read has failed for a reason that says nothing about the file's integrity.
+[[nodiscard]] inline bool is_inaccessible(const base::Error& error) {
+  return error.code == base::ErrorCode::deadline_exceeded ||
+         error.code == base::ErrorCode::permission_denied;
+}
+
 struct Folder {
   std::map<std::uint32_t, Manifest> points = {};
   // Finished points without a readable manifest, each with a description of the problem.
   std::map<std::uint32_t, std::string> damaged = {};
+  std::set<std::uint32_t> inaccessible = {};  // those in `damaged` that may be intact
   // The unfinished point after all finished points. `unfinished` is empty if its checkpoint cannot
   // be read.
   std::optional<std::uint32_t> begun = {};
@@ -32,16 +40,16 @@ struct Folder {
   // The highest number of a finished point, damaged or not; 0 if there is none.
   [[nodiscard]] std::uint32_t latest() const;
   // The point and the points that it builds on, newest first. Errors: not_found; corruption, which
-  // names the missing point.
+  // names the missing point; permission_denied.
   [[nodiscard]] base::Result<std::vector<Manifest>> chain(std::uint32_t point) const;
 };
 
 // Reads the manifests. Fails only if a directory cannot be listed, or its store is unavailable.
 [[nodiscard]] base::Result<Folder> read_folder(port::FileSystem& files);
 
-// Reads all files of the point (not of its chain) and returns a line for each damaged file.
-// `on_read` reports the progress in bytes.
-[[nodiscard]] std::vector<std::string> verify_files(
+// Reads all files of the point (not of its chain) and returns an error for each that is damaged or
+// inaccessible. `on_read` reports the progress in bytes.
+[[nodiscard]] std::vector<base::Error> verify_files(
     port::FileSystem& files, const Manifest& point,
     const std::function<void(std::uint64_t)>& on_read);
 

@@ -116,5 +116,26 @@ TEST_F(StoredPoints, RandomErrorsOfBackupsAndPruningNeverBreakAListedPoint) {
                                                                 fmt::format("point-{:06}", last)));
 }
 
+TEST_F(StoredPoints, AnObjectThatIsDamagedInTransitIsReadAgain) {
+  const auto intact = store_->objects();
+  for (const bool verifies_first : {true, false}) {
+    std::set<std::string> sent;
+    store_->faults().before_request = [&](const std::string& key) {
+      store_->objects() = intact;
+      if (intact.contains(key) && sent.insert(key).second) {
+        store_->objects()[key][5] ^= 1;
+      }
+    };
+    files_ = open().value();
+    ASSERT_THAT(folder().damaged, ::testing::IsEmpty());
+    if (verifies_first) {
+      EXPECT_THAT(troubles(1), ::testing::IsEmpty());
+    }
+    const std::vector<Manifest> chain = folder().chain(1).value();
+    expect_family(*open_part(*files_, chain, kOrders), port::Family::data, cluster_.of(kOrders));
+    store_->faults() = {};
+  }
+}
+
 }  // namespace
 }  // namespace ostraka::backup::points_test

@@ -144,7 +144,12 @@ class Points : public ::testing::Test {
   base::Result<Manifest> make() { return create(*files_, cluster_, cluster_, options_); }
   Folder folder() { return read_folder(*files_).value(); }
   std::vector<std::string> troubles(std::uint32_t point) {
-    return verify_files(*files_, folder().points.at(point), [](std::uint64_t) {});
+    std::vector<std::string> lines;
+    for (const auto& error :
+         verify_files(*files_, folder().points.at(point), [](std::uint64_t) {})) {
+      lines.push_back(error.context);
+    }
+    return lines;
   }
 
   std::string some_key(std::size_t kind) {

@@ -1,6 +1,8 @@
 #include "backup/settings.h"
 
+#include "backup/directory.h"
 #include "backup/format/file_names.h"
+#include "backup/format/second_read.h"
 #include "base/hash.h"
 
 #include <fmt/format.h>
@@ -54,18 +56,23 @@ base::Status write_settings(port::FileSystem& files, const Manifest& point,
 base::Result<Settings> read_settings(port::FileSystem& files, const Manifest& point) {
   OSTRAKA_ASSIGN(const bool is_later, files.exists(later_settings_path(point)));
   const std::string path = is_later ? later_settings_path(point) : settings_path(point.number);
-  const auto encoded = port::read_whole_file(files, path, kSettingsBytesMax);
-  if (!encoded.has_value() && encoded.error().code == base::ErrorCode::not_found) {
-    return Settings();
-  }
-  const auto settings = decode_settings(encoded.value_or(""), point.timestamp);
-  if (!settings.has_value()) {
-    return base::fail(base::ErrorCode::corruption,
-                      fmt::format("{} is damaged or unreadable (delete it to restore without the "
-                                  "change stream settings of databases 0 to 15)",
-                                  path));
-  }
-  return *settings;
+  return with_second_read(files, path, [&]() -> base::Result<Settings> {
+    const auto encoded = port::read_whole_file(files, path, kSettingsBytesMax);
+    if (!encoded.has_value() && encoded.error().code == base::ErrorCode::not_found) {
+      return Settings();
+    }
+    if (!encoded.has_value() && is_inaccessible(encoded.error())) {
+      return std::unexpected(encoded.error());
+    }
+    const auto settings = decode_settings(encoded.value_or(""), point.timestamp);
+    if (!settings.has_value()) {
+      return base::fail(base::ErrorCode::corruption,
+                        fmt::format("{} is damaged or unreadable (delete it to restore without the "
+                                    "change stream settings of databases 0 to 15)",
+                                    path));
+    }
+    return *settings;
+  });
 }
 
 }  // namespace ostraka::backup

@@ -30,7 +30,7 @@ struct Settings {
 // Default settings have no file. The caller syncs the point's directory.
 [[nodiscard]] base::Status write_settings(port::FileSystem& files, const Manifest& point,
                                           const Settings& settings);
-// Errors: corruption, which names the file.
+// Errors: corruption, which names the file; those of is_inaccessible().
 [[nodiscard]] base::Result<Settings> read_settings(port::FileSystem& files, const Manifest& point);
 
 }  // namespace ostraka::backup

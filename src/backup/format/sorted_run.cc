@@ -1,6 +1,7 @@
 #include "backup/format/sorted_run.h"
 
 #include "backup/format/file_names.h"
+#include "backup/format/second_read.h"
 
 #include <algorithm>
 #include <iterator>
@@ -12,6 +13,24 @@ namespace {
 
 std::unexpected<base::Error> damage_in(const Run& run, const RowsFile& file) {
   return base::fail(base::ErrorCode::corruption, rows_path(run.point, file.number) + " is damaged");
+}
+
+base::Result<std::shared_ptr<const Block>> read_block(port::FileSystem& files, const Run& run,
+                                                      const RowsFile& file, std::uint64_t offset,
+                                                      std::uint64_t bytes) {
+  OSTRAKA_ASSIGN(const auto opened,
+                 files.open(rows_path(run.point, file.number), port::OpenMode::read_only));
+  OSTRAKA_ASSIGN(const std::uint64_t size, opened->size());
+  if (offset > size || bytes > std::min<std::uint64_t>(size - offset, 2 * kBlockBytesMax)) {
+    return damage_in(run, file);
+  }
+  std::string encoded(bytes, '\0');
+  OSTRAKA_TRY(opened->read_at(offset, encoded));
+  std::shared_ptr<const Block> block = decode_block(encoded, seed_of(run.timestamp, file.number));
+  if (block == nullptr) {
+    return damage_in(run, file);
+  }
+  return block;
 }
 
 std::size_t weight_of(const Block& block) {
@@ -54,22 +73,14 @@ base::Result<std::shared_ptr<const Block>> BlockCache::read(const Run& run, cons
     return at->second;
   }
   const std::string path = rows_path(run.point, file.number);
-  const auto opened = files_.open(path, port::OpenMode::read_only);
-  if (!opened.has_value()) {
-    return opened.error().code == base::ErrorCode::not_found
+  const auto read =
+      with_second_read(files_, path, [&] { return read_block(files_, run, file, offset, bytes); });
+  if (!read.has_value()) {
+    return read.error().code == base::ErrorCode::not_found
                ? base::fail(base::ErrorCode::corruption, path + " is missing")
-               : std::unexpected(opened.error());
+               : std::unexpected(read.error());
   }
-  OSTRAKA_ASSIGN(const std::uint64_t size, (*opened)->size());
-  if (offset > size || bytes > std::min<std::uint64_t>(size - offset, 2 * kBlockBytesMax)) {
-    return damage_in(run, file);
-  }
-  std::string encoded(bytes, '\0');
-  OSTRAKA_TRY((*opened)->read_at(offset, encoded));
-  std::shared_ptr<const Block> block = decode_block(encoded, seed_of(run.timestamp, file.number));
-  if (block == nullptr) {
-    return damage_in(run, file);
-  }
+  const std::shared_ptr<const Block>& block = *read;
   for (bytes_ += weight_of(*block); bytes_ > bytes_max_ && !order_.empty(); order_.pop_front()) {
     bytes_ -= weight_of(*kept_.extract(order_.front()).mapped());
   }

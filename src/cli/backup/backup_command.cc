@@ -50,7 +50,8 @@ class BackupCommand final : public Command {
     list_->add_flag("--json", as_json_, "Print JSON");
     list_->footer("Example: ostraka backup list /backups/shop");
     verify_->footer(
-        "Exit codes: 0 intact, 1 damaged, 2 invalid flags or no such directory.\n"
+        "Exit codes: 0 intact, 1 damaged, 2 invalid flags or no such directory, 3 not checked,\n"
+        "because the store is unreachable or refuses a read.\n"
         "Example: ostraka backup verify /backups/shop");
     declare_prune();
     declare_restore();
@@ -79,14 +80,17 @@ class BackupCommand final : public Command {
     if (const int code = restore_->parsed() ? read_restore_flags() : kExitOk; code != kExitOk) {
       return code;
     }
-    if (const int code = location_.open(encryption::Access::read); code != kExitOk) {
+    // For `verify`, kExitFailed would say that the backup is damaged.
+    const int code_if_refused = verify_->parsed() ? kExitUnreachable : kExitFailed;
+    if (const int code = location_.open(encryption::Access::read, code_if_refused);
+        code != kExitOk) {
       return code;
     }
     const auto folder = backup::read_folder(location_.files());
     if (!folder.has_value()) {
       print_error(folder.error().context);
       return folder.error().code == base::ErrorCode::deadline_exceeded ? kExitUnreachable
-                                                                       : kExitFailed;
+                                                                       : code_if_refused;
     }
     if (list_->parsed()) {
       return list_backups(*folder, as_json_);

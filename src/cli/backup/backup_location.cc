@@ -34,7 +34,7 @@ int BackupLocation::load_keys() {
 
 bool BackupLocation::is_object_store() const { return !directory_of(location_).has_value(); }
 
-int BackupLocation::open(encryption::Access access) {
+int BackupLocation::open(encryption::Access access, int code_if_refused) {
   const std::optional<std::string> directory = directory_of(location_);
   const bool creates = access == encryption::Access::create;
   if (std::error_code unused;
@@ -49,13 +49,16 @@ int BackupLocation::open(encryption::Access access) {
     if (directory.has_value() ? creates : code == base::ErrorCode::invalid_argument) {
       return kExitUsage;
     }
-    return code == base::ErrorCode::deadline_exceeded ? kExitUnreachable : kExitFailed;
+    return code == base::ErrorCode::deadline_exceeded ? kExitUnreachable : code_if_refused;
   }
   if (const base::Status opened = lock_and_decrypt(*std::move(stored), access);
       !opened.has_value()) {
     print_error(opened.error().code == base::ErrorCode::busy
                     ? fmt::format("{} is locked: another backup is writing to it", location_)
                     : opened.error().context);
+    if (opened.error().code == base::ErrorCode::permission_denied) {
+      return code_if_refused;
+    }
     return opened.error().code == base::ErrorCode::deadline_exceeded ? kExitUnreachable
                                                                      : kExitFailed;
   }

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "cli/commands.h"
 #include "encryption/directory.h"
 #include "port/file_system.h"
 
@@ -22,8 +23,9 @@ class BackupLocation {
   // Call it before opening.
   [[nodiscard]] int load_keys();
   // For Access::write and Access::create, takes the lock. Only Access::create accepts a missing
-  // directory, and rotates the keys if the key file has a new master key.
-  [[nodiscard]] int open(encryption::Access access);
+  // directory, and rotates the keys if the key file has a new master key. `code_if_refused` is for
+  // a store that refuses a request.
+  [[nodiscard]] int open(encryption::Access access, int code_if_refused = kExitFailed);
 
   // After open().
   [[nodiscard]] port::FileSystem& files() const { return *files_; }

@@ -8,7 +8,9 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include <map>
 #include <set>
+#include <span>
 
 namespace ostraka::cli {
 namespace {
@@ -78,6 +80,46 @@ void print_begun(const backup::Folder& folder) {
   }
 }
 
+std::vector<std::vector<base::Error>> verify_restore_points(
+    port::FileSystem& files, std::span<const backup::Manifest> points) {
+  std::uint64_t all = 0;
+  for (const backup::Manifest& point : points) {
+    all += point.bytes();
+  }
+  console::Progress progress;
+  std::uint64_t done = 0;
+  std::vector<std::vector<base::Error>> troubles;
+  for (const backup::Manifest& point : points) {
+    troubles.push_back(backup::verify_files(files, point, [&](std::uint64_t bytes) {
+      done += bytes;
+      if (progress.is_due()) {
+        progress.show(
+            fmt::format("{} of {} verified", backup_size_text(done), backup_size_text(all)));
+      }
+    }));
+  }
+  return troubles;
+}
+
+// `troubles` has the worst problem with the files of each point. Damage outweighs an outage.
+base::Status verdict_on(port::FileSystem& files, const backup::Folder& folder, std::uint32_t point,
+                        const std::map<std::uint32_t, base::Error>& troubles) {
+  OSTRAKA_ASSIGN(const auto chain, folder.chain(point));
+  base::Status verdict;
+  for (const backup::Manifest& each : chain) {
+    const auto trouble = troubles.find(each.number);
+    if (trouble != troubles.end() && !backup::is_inaccessible(trouble->second)) {
+      verdict = base::fail(base::ErrorCode::corruption,
+                           fmt::format("it depends on the files of point {}", each.number));
+    } else if (trouble != troubles.end() && verdict.has_value()) {
+      verdict = std::unexpected(trouble->second);
+    }
+  }
+  OSTRAKA_TRY(verdict);
+  OSTRAKA_TRY(backup::read_settings(files, chain.front()));
+  return {};
+}
+
 }  // namespace
 
 std::string backup_size_text(std::uint64_t bytes) {
@@ -128,25 +170,30 @@ int list_backups(const backup::Folder& folder, bool as_json) {
   return kExitOk;
 }
 
-std::vector<std::vector<std::string>> verify_restore_points(
-    port::FileSystem& files, std::span<const backup::Manifest> points) {
-  std::uint64_t all = 0;
-  for (const backup::Manifest& point : points) {
-    all += point.bytes();
+base::Status verify_parts(port::FileSystem& files, std::vector<backup::Manifest> chain,
+                          const std::set<model::KeyspaceId>& parts) {
+  for (backup::Manifest& each : chain) {
+    std::erase_if(each.parts, [&](const auto& part) { return !parts.contains(part.keyspace.id); });
+    for (backup::Part& part : each.parts) {
+      std::erase_if(part.files, [&](const backup::RowsFile& file) {
+        return each.number != chain.front().number && !backup::is_inherited(file.kind);
+      });
+    }
   }
-  console::Progress progress;
-  std::uint64_t done = 0;
-  std::vector<std::vector<std::string>> troubles;
-  for (const backup::Manifest& point : points) {
-    troubles.push_back(backup::verify_files(files, point, [&](std::uint64_t bytes) {
-      done += bytes;
-      if (progress.is_due()) {
-        progress.show(
-            fmt::format("{} of {} verified", backup_size_text(done), backup_size_text(all)));
+  base::Status accessible;
+  std::vector<std::string> damage;
+  for (const std::vector<base::Error>& troubles : verify_restore_points(files, chain)) {
+    for (const base::Error& trouble : troubles) {
+      if (backup::is_inaccessible(trouble)) {
+        accessible = std::unexpected(trouble);
+      } else {
+        damage.push_back(trouble.context);
       }
-    }));
+    }
   }
-  return troubles;
+  return damage.empty()
+             ? accessible
+             : base::fail(base::ErrorCode::corruption, fmt::to_string(fmt::join(damage, "; ")));
 }
 
 int verify_backups(port::FileSystem& files, const backup::Folder& folder, std::uint32_t point) {
@@ -166,31 +213,32 @@ int verify_backups(port::FileSystem& files, const backup::Folder& folder, std::u
     }
   }
   const auto troubles = verify_restore_points(files, points);
-  std::set<std::uint32_t> broken;
+  std::map<std::uint32_t, base::Error> worst;
   for (std::size_t i = 0; i < points.size(); ++i) {
-    for (const std::string& trouble : troubles[i]) {
-      fmt::print("{}\n", trouble);
-      broken.insert(points[i].number);
-    }
-  }
-  bool is_all_intact = true;
-  for (const std::uint32_t number : numbers) {
-    const auto chain = folder.chain(number);
-    std::string trouble = chain.has_value() ? "" : chain.error().context;
-    for (std::size_t i = 0; chain.has_value() && i < chain->size(); ++i) {
-      if (broken.contains((*chain)[i].number)) {
-        trouble = fmt::format("it depends on the files of point {}", (*chain)[i].number);
+    for (const base::Error& trouble : troubles[i]) {
+      if (backup::is_inaccessible(trouble)) {
+        worst.emplace(points[i].number, trouble);
+      } else {
+        fmt::print("{}\n", trouble.context);
+        worst.insert_or_assign(points[i].number, trouble);
       }
     }
-    if (chain.has_value() && trouble.empty()) {
-      const auto settings = backup::read_settings(files, chain->front());
-      trouble = settings.has_value() ? "" : settings.error().context;
+  }
+  int code = kExitOk;
+  for (const std::uint32_t number : numbers) {
+    const base::Status verdict = verdict_on(files, folder, number, worst);
+    if (verdict.has_value()) {
+      fmt::print("point {} is intact\n", number);
+    } else if (backup::is_inaccessible(verdict.error())) {
+      fmt::print("point {} could not be checked: {}\n", number, verdict.error().context);
+      code = code == kExitOk ? kExitUnreachable : code;
+    } else {
+      fmt::print("point {} is damaged: {}\n", number, verdict.error().context);
+      code = kExitFailed;
     }
-    is_all_intact = is_all_intact && trouble.empty();
-    fmt::print("point {} is {}\n", number, trouble.empty() ? "intact" : "damaged: " + trouble);
   }
   print_begun(folder);
-  return is_all_intact ? kExitOk : kExitFailed;
+  return code;
 }
 
 }  // namespace ostraka::cli

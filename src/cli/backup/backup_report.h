@@ -8,7 +8,7 @@
 #include "port/file_system.h"
 
 #include <cstdint>
-#include <span>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -22,9 +22,11 @@ namespace ostraka::cli {
 void warn_of_absent(const backup::Part& part);
 
 [[nodiscard]] int list_backups(const backup::Folder& folder, bool as_json);
-// Shows progress. Returns, for each restore point, one line per damaged or missing file.
-[[nodiscard]] std::vector<std::vector<std::string>> verify_restore_points(
-    port::FileSystem& files, std::span<const backup::Manifest> points);
+// Verifies the files that a restore of these parts from `chain` reads; other files may be damaged.
+// Shows progress. Errors: corruption; those of backup::is_inaccessible().
+[[nodiscard]] base::Status verify_parts(port::FileSystem& files,
+                                        std::vector<backup::Manifest> chain,
+                                        const std::set<model::KeyspaceId>& parts);
 // Verifies `point` and the points that it depends on, or all points if `point` is 0.
 [[nodiscard]] int verify_backups(port::FileSystem& files, const backup::Folder& folder,
                                  std::uint32_t point);

@@ -148,23 +148,7 @@ class Restore {
     if (options_.request.is_for_all()) {
       needed.insert(backup::kMetaShardPart);
     }
-    std::vector<backup::Manifest> points = chain_;
-    for (backup::Manifest& each : points) {
-      std::erase_if(each.parts,
-                    [&](const auto& part) { return !needed.contains(part.keyspace.id); });
-      for (backup::Part& part : each.parts) {
-        std::erase_if(part.files, [&](const backup::RowsFile& file) {
-          return each.number != point().number && !backup::is_inherited(file.kind);
-        });
-      }
-    }
-    std::vector<std::string> all;
-    for (const std::vector<std::string>& troubles : verify_restore_points(files_, points)) {
-      all.insert(all.end(), troubles.begin(), troubles.end());
-    }
-    return all.empty()
-               ? base::Status()
-               : base::fail(base::ErrorCode::corruption, fmt::to_string(fmt::join(all, "; ")));
+    return verify_parts(files_, chain_, needed);
   }
 
   base::Status write() {
@@ -524,7 +508,7 @@ int refuse_restore(const base::Error& error, int code_of_wrong_input) {
   }
   print_error(error.context);
   if (error.code == base::ErrorCode::connection_refused || error.code == base::ErrorCode::busy ||
-      error.code == base::ErrorCode::deadline_exceeded) {
+      backup::is_inaccessible(error)) {
     return kExitUnreachable;
   }
   return error.code == base::ErrorCode::invalid_argument || error.code == base::ErrorCode::not_found

@@ -39,12 +39,21 @@ class StoredFile final : public port::File {
       : reads_(reads), path_(std::move(path)), bytes_(bytes) {}
 
   base::Result<std::size_t> read_at(std::uint64_t offset, std::span<char> out) override {
-    return reads_.read(path_, offset, out);
+    base::Result<std::size_t> count = reads_.read(path_, offset, out);
+    if (!count.has_value() && count.error().code != base::ErrorCode::not_found &&
+        count.error().code != base::ErrorCode::corruption &&
+        count.error().code != base::ErrorCode::deadline_exceeded) {
+      count.error().code = base::ErrorCode::permission_denied;
+    }
+    return count;
   }
   base::Status write_at(std::uint64_t, std::span<const base::ByteView>) override {
     return not_for_objects(path_);
   }
-  base::Status sync() override { return {}; }
+  base::Status sync() override {
+    reads_.forget(path_);
+    return {};
+  }
   base::Status preallocate(std::uint64_t) override { return not_for_objects(path_); }
   base::Status truncate(std::uint64_t) override { return not_for_objects(path_); }
   base::Result<std::uint64_t> size() override { return bytes_; }

@@ -6,6 +6,8 @@
 // - Writing requires lock(). Every put and removal first checks that the lock is still held.
 // - A new file stays in memory until sync() uploads it. A file that was not listed is uploaded
 //   with PutMode::create_new, so that it cannot replace another writer's file.
+// - Reads are cached until the file's sync(). A read that the store refuses, for whatever reason,
+//   fails with permission_denied, so that it is not taken for the io_error of a damaged disk.
 // - rename() serves port::replace_file() only: a file named *.new stays in memory until then.
 //
 // Threads: one. Files must be destroyed before the file system.
