@@ -64,15 +64,16 @@ class BackupRun {
     OSTRAKA_TRY(check_selection());
     OSTRAKA_TRY(choose_base());
     base::Status done = folder_.begun.has_value() ? proceed() : begin();
-    for (int tried = 1; !done.has_value() && is_timestamp_lost(done.error()); ++tried) {
-      if (tried == kTimestampAttemptsMax) {
+    for (int tried = 1; !done.has_value(); ++tried) {
+      if (!chain_.empty() && done.error().code == base::ErrorCode::corruption) {
+        OSTRAKA_TRY(abandon_chain(done.error()));
+      } else if (!is_timestamp_lost(done.error()) || tried >= kTimestampAttemptsMax) {
         return std::unexpected(done.error());
       }
       watcher_.report(fmt::format("restarting the backup: {}", done.error().context));
       watcher_.pause();
       done = begin();
     }
-    OSTRAKA_TRY(done);
     // If this fails, the lease that begin() took still covers the next point, but ends earlier.
     static_cast<void>(retain_for_next(point_.timestamp));
     source_.release_holds(point_.timestamp, holds_of(point_.parts));
@@ -105,12 +106,26 @@ class BackupRun {
     return {};
   }
 
+  base::Status abandon_chain(const base::Error& damage) {
+    // If no manifest may be read, the points may be those of another cluster.
+    if (!options_.replaces_damaged_chain || (folder_.points.empty() && is_inaccessible(damage))) {
+      return std::unexpected(damage);
+    }
+    watcher_.report(fmt::format("warning: {}: creating a full backup", damage.context));
+    chain_.clear();
+    return {};
+  }
+
   base::Status choose_base() {
     const bool was_full = folder_.unfinished.has_value() && folder_.unfinished->base == 0;
     if (options_.is_full || was_full || folder_.latest() == 0) {
       return {};
     }
-    OSTRAKA_ASSIGN(chain_, folder_.chain(folder_.latest()));
+    base::Result<std::vector<Manifest>> chain = folder_.chain(folder_.latest());
+    if (!chain.has_value()) {
+      return abandon_chain(chain.error());
+    }
+    chain_ = *std::move(chain);
     if (options_.full_every_ms > 0 &&
         watcher_.now_ms() - chain_.back().timestamp / codec::kTimestampsPerMs >=
             options_.full_every_ms) {

@@ -121,6 +121,8 @@ struct CreateOptions {
   // Keeps the files of an interrupted attempt until the point is finished. An object store needs
   // this, because a writer that has lost the lock may still delete.
   bool defers_removal = false;
+  // Creates a full backup instead of failing if the earlier points are damaged.
+  bool replaces_damaged_chain = false;
 };
 
 // Errors: identity_mismatch (the directory holds another cluster or other keyspaces), corruption

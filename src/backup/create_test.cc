@@ -320,5 +320,21 @@ TEST_F(Points, APointThatStartsAgainReusesNoFileName) {
   EXPECT_EQ(read_settings(*files_, folder().points.at(1)), Settings());
 }
 
+TEST_F(Points, AScheduleReplacesADamagedChainByAFullBackup) {
+  options_.replaces_damaged_chain = true;
+  change(20);
+  std::uint32_t full = make().value().number;
+  for (const char* lost : {"/manifest", "", "/000001.rows"}) {
+    ASSERT_EQ(make().value().base, full);
+    ASSERT_TRUE(files_->remove_tree(fmt::format("point-{:06}{}", full, lost)));
+    cluster_.lines.clear();
+    const Manifest point = make().value();
+    EXPECT_EQ(point.base, 0U);
+    EXPECT_THAT(cluster_.lines, Contains(HasSubstr("is missing: creating a full backup")));
+    expect_point(point.number);
+    full = point.number;
+  }
+}
+
 }  // namespace
 }  // namespace ostraka::backup::points_test

@@ -149,6 +149,7 @@ int BackupCreation::run() {
   if (options_.full_every_ms == 0) {
     options_.full_every_ms = retention_.period_ms();
   }
+  options_.replaces_damaged_chain = is_scheduled_ || options_.full_every_ms > 0;
   BackupClient client(server_.server(),
                       {.wait_timeout = std::chrono::seconds(timeout_seconds_),
                        .lease_ms = options_.lease_ms,
