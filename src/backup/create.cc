@@ -6,6 +6,7 @@
 #include "backup/read_plan.h"
 #include "backup/settings.h"
 #include "backup/timeline.h"
+#include "codec/command/store_failure.h"
 #include "codec/leaderless/backup_rows.h"
 
 #include <fmt/format.h>
@@ -391,9 +392,10 @@ class BackupRun {
       OSTRAKA_ASSIGN(const Settings settings, selected_.empty() ? current_settings() : Settings());
       OSTRAKA_TRY(write_settings(files_, point_, settings));
     }
-    for (Checkpoint& place = *point_.unfinished; place.part < point_.parts.size();
-         place = {.part = place.part + 1, .saved_ms = place.saved_ms}) {
-      OSTRAKA_TRY(fill_part(writing));
+    for (Checkpoint& place = *point_.unfinished; place.part < point_.parts.size();) {
+      const base::Status filled = fill_part(writing);
+      OSTRAKA_TRY(filled.has_value() ? filled : omit_part(filled.error()));
+      place = {.part = place.part + (filled.has_value() ? 1 : 0), .saved_ms = place.saved_ms};
     }
     OSTRAKA_TRY(timelines_.confirm(point_));
     point_.unfinished.reset();
@@ -401,6 +403,21 @@ class BackupRun {
     OSTRAKA_TRY(remove_unlisted());
     OSTRAKA_TRY(files_.remove(unfinished_path(point_.number)));
     return files_.sync_directory(point_path(point_.number));
+  }
+
+  // Removes the current part if only its shared storage has failed.
+  base::Status omit_part(const base::Error& error) {
+    const auto part = point_.parts.begin() + static_cast<std::ptrdiff_t>(point_.unfinished->part);
+    if (!codec::is_store_error(error.code) || part->keyspace.store.empty()) {
+      return std::unexpected(error);
+    }
+    const std::string problem = name_of(part->keyspace) + " could not be read: " + error.context;
+    if (!options_.skips_unreadable) {
+      return base::fail(error.code, problem);
+    }
+    point_.omitted.push_back({part->keyspace.id, problem});
+    point_.parts.erase(part);
+    return {};
   }
 
   // Also checkpoint by time, because a backup can resume only within a lease of its checkpoint.

@@ -8,7 +8,7 @@
 //
 // A continuous backup leaves a second lease behind, so that the next one finds every version since.
 //
-// Invariant: a restore point that has a manifest is complete and never changes. The manifest is
+// Invariant: a restore point that has a manifest is finished and never changes. The manifest is
 // written last, after every file that it lists is durable.
 //
 // Failures:
@@ -19,6 +19,8 @@
 // - A shard splits, moves or changes its leader: no effect, because a page is addressed by key.
 // - A stream lacks changes: all rows of its database are read. If a resumed part had already
 //   skipped rows, the point starts again.
+// - The shared storage of a keyspace cannot be read: the backup fails, or on request omits that
+//   keyspace and records this in the manifest.
 // - The lease is not released: it expires.
 //
 // Threads: one; blocking. The caller holds the lock of the directory.
@@ -123,6 +125,7 @@ struct CreateOptions {
   bool defers_removal = false;
   // Creates a full backup instead of failing if the earlier points are damaged.
   bool replaces_damaged_chain = false;
+  bool skips_unreadable = false;  // see Omission
 };
 
 // Errors: identity_mismatch (the directory holds another cluster or other keyspaces), corruption

@@ -336,5 +336,30 @@ TEST_F(Points, AScheduleReplacesADamagedChainByAFullBackup) {
   }
 }
 
+TEST_F(Points, AnUnreadableKeyspaceIsNamedOrOmittedAndLaterReadInFull) {
+  const model::KeyspaceId later(kOrders.value() + 1);
+  cluster_.now.keyspaces.front().store = "cold";
+  cluster_.now.keyspaces.push_back(keyspace_named("later", later, 18));
+  cluster_.of(later)["d1"] = "x";
+  cluster_.of(kOrders) = {{"d1", "kept"}, {"d2", "deleted"}};
+  ASSERT_TRUE(make().has_value());
+  cluster_.break_code = base::ErrorCode::object_damaged;
+  cluster_.breaks_at = cluster_.answers + 7;
+  EXPECT_THAT(make().error().context,
+              HasSubstr("'orders' (database 17) could not be read: broken"));
+
+  options_.skips_unreadable = true;
+  cluster_.breaks_at = cluster_.answers + 7;
+  const Manifest point = make().value();
+  EXPECT_EQ(folder().points.at(2).omitted.at(0).keyspace, kOrders);
+  EXPECT_EQ(point.find(kOrders), nullptr);
+  cluster_.kept.at(point.timestamp).rows.erase(kOrders);
+  expect_point(2);
+
+  cluster_.of(kOrders).erase("d2");
+  EXPECT_THAT(make().value().omitted, IsEmpty());
+  expect_point(3);
+}
+
 }  // namespace
 }  // namespace ostraka::backup::points_test

@@ -17,6 +17,8 @@ constexpr base::ByteView kManifestMagic = "OSTRKBAK";
 constexpr std::uint16_t kManifestFormat = 1;
 // Releases without it would restore databases 0 to 15 as empty.
 constexpr std::uint16_t kSelectiveManifestFormat = 2;
+// Releases without it would prune the last backup of an omitted keyspace.
+constexpr std::uint16_t kIncompleteManifestFormat = 3;
 
 void write_part(const Part& part, base::Writer& out) {
   const bool is_meta_shard = part.keyspace.id == kMetaShardPart;
@@ -143,6 +145,14 @@ std::string partial_read_warning(const Part& part) {
 std::string encode(const Manifest& manifest) {
   std::string encoded(kManifestMagic);
   base::Writer out(encoded);
+  if (!manifest.omitted.empty()) {
+    out.u16(kIncompleteManifestFormat);
+    out.varint(manifest.omitted.size());
+    for (const Omission& omission : manifest.omitted) {
+      out.u32(omission.keyspace.value());
+      out.bytes(omission.problem);
+    }
+  }
   out.u16(manifest.selected.empty() ? kManifestFormat : kSelectiveManifestFormat);
   if (!manifest.selected.empty()) {
     out.varint(manifest.selected.size());
@@ -185,12 +195,18 @@ base::Result<Manifest> decode_manifest(base::ByteView encoded) {
     return base::fail(base::ErrorCode::corruption, "is damaged: checksum mismatch");
   }
   base::Reader in(body.substr(kManifestMagic.size()));
-  const std::uint16_t format = in.u16();
+  Manifest manifest;
+  std::uint16_t format = in.u16();
+  if (format == kIncompleteManifestFormat) {
+    for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
+      manifest.omitted.push_back({model::KeyspaceId(in.u32()), std::string(in.bytes())});
+    }
+    format = in.u16();
+  }
   if (format != kManifestFormat && format != kSelectiveManifestFormat) {
     return base::fail(base::ErrorCode::format_unknown,
                       fmt::format("has format {}, which requires a newer release", format));
   }
-  Manifest manifest;
   if (format == kSelectiveManifestFormat) {
     for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
       manifest.selected.emplace_back(in.bytes());

@@ -73,6 +73,13 @@ struct Checkpoint {
   friend bool operator==(const Checkpoint&, const Checkpoint&) = default;
 };
 
+// A keyspace that a restore point lacks, because its shared storage could not be read.
+struct Omission {
+  model::KeyspaceId keyspace;
+  std::string problem = {};  // names the keyspace
+  friend bool operator==(const Omission&, const Omission&) = default;
+};
+
 struct Manifest {
   std::string cluster = {};
   std::uint32_t number = 0;
@@ -85,6 +92,7 @@ struct Manifest {
   // The sorted names of the only keyspaces in the backup. The meta shard's part then lacks
   // databases 0 to 15. Empty: the whole cluster.
   std::vector<std::string> selected = {};
+  std::vector<Omission> omitted = {};
   friend bool operator==(const Manifest&, const Manifest&) = default;
 
   // Returns null if the point has no such part.

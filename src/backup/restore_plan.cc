@@ -167,6 +167,19 @@ base::Result<std::vector<RestoredDatabase>> plan_restore(const Manifest& point,
   std::vector<RestoredDatabase> plan;
   std::set<std::string> lacks;
   for (auto& [database, restored] : chosen) {
+    const auto omission =
+        std::ranges::find(point.omitted, restored.keyspace ? restored.keyspace->id : kMetaShardPart,
+                          &Omission::keyspace);
+    if (omission != point.omitted.end()) {
+      if (restore_request.skips_unreadable && chosen.size() > 1) {
+        continue;
+      }
+      return base::fail(
+          base::ErrorCode::invalid_argument,
+          fmt::format("point {} is incomplete, because {}. Restore the other data with "
+                      "--skip-unreadable, and this keyspace with --keyspace and an earlier --point",
+                      point.number, omission->problem));
+    }
     lacks.insert(missing_error(restored, point, restore_request));
     plan.push_back(std::move(restored));
   }

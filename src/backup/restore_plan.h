@@ -19,6 +19,7 @@ struct RestoreRequest {
   std::optional<std::int64_t> at_ms = {};   // none: the timestamp of the point
   std::vector<std::string> keyspaces = {};  // selected by name
   std::vector<std::uint32_t> databases = {};  // selected by number; both empty: all
+  bool skips_unreadable = false;              // leaves out the keyspaces that the point has omitted
 
   [[nodiscard]] bool is_for_all() const { return keyspaces.empty() && databases.empty(); }
 };

@@ -85,8 +85,9 @@ bool is_unknown_command(std::string_view error) {
 }
 
 bool is_retryable(std::string_view error) {
-  constexpr std::array<std::string_view, 8> kPassing = {
-      "BUSY ", "NOLEADER", "NOQUORUM", "UNKNOWN", "LOADING", "TRYAGAIN", "CLUSTERDOWN", "DISKFULL"};
+  constexpr std::array<std::string_view, 9> kPassing = {"BUSY ",       "NOLEADER", "NOQUORUM",
+                                                        "UNKNOWN",     "LOADING",  "TRYAGAIN",
+                                                        "CLUSTERDOWN", "DISKFULL", "STOREDOWN"};
   return std::ranges::any_of(kPassing,
                              [error](std::string_view each) { return error.starts_with(each); });
 }

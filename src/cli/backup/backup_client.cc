@@ -34,6 +34,10 @@ base::Error error_in(const std::string& reply) {
   if (reply.starts_with(fmt::format("ERR {}", text_of(base::ErrorCode::not_found)))) {
     return {base::ErrorCode::not_found, "a keyspace was created or dropped during the backup"};
   }
+  if (const std::size_t at = reply.find(text_of(base::ErrorCode::object_damaged));
+      at != std::string::npos) {
+    return {base::ErrorCode::object_damaged, reply.substr(at)};
+  }
   return {base::ErrorCode::invalid_argument,
           client::is_unknown_command(reply)
               ? "this server is not an Ostraka release that supports backups"
@@ -80,7 +84,11 @@ base::Result<client::Reply> BackupClient::call(const std::vector<std::string>& w
       OSTRAKA_TRY(wait(since, reply.error().to_string()));
     } else if (!reply->is_error()) {
       return reply;
-    } else if (base::Error error = error_in(reply->text); error.code != base::ErrorCode::busy) {
+    } else if (base::Error error = error_in(reply->text);
+               error.code == base::ErrorCode::not_found && options_.waits_for_keyspaces) {
+      client_.reset();  // its SELECT may have found a dropped keyspace with the same number
+      OSTRAKA_TRY(wait(since, "the node does not know the keyspace, which may have been dropped"));
+    } else if (error.code != base::ErrorCode::busy) {
       return std::unexpected(std::move(error));
     } else {
       OSTRAKA_TRY(wait(since, error.context));
@@ -91,6 +99,9 @@ base::Result<client::Reply> BackupClient::call(const std::vector<std::string>& w
 base::Status BackupClient::wait(std::chrono::steady_clock::time_point since,
                                 const std::string& problem) {
   if (std::chrono::steady_clock::now() - since >= options_.wait_timeout) {
+    if (problem.starts_with("STOREDOWN")) {
+      return base::fail(base::ErrorCode::store_unavailable, problem);
+    }
     return base::fail(base::ErrorCode::connection_refused,
                       fmt::format("{} was unavailable for {} s: {}", server_.address,
                                   options_.wait_timeout.count(), problem));

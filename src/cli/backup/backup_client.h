@@ -2,7 +2,8 @@
 // retryable errors, so the cluster may receive any request twice.
 //
 // Threads: one. Errors: connection_refused (no reply within the wait timeout), past_is_gone,
-// not_found (a keyspace), invalid_argument (with the cluster's message), malformed.
+// not_found (a keyspace), invalid_argument (with the cluster's message), malformed; for shared
+// storage, store_unavailable (after the wait timeout) and object_damaged.
 #pragma once
 
 #include "backup/create.h"
@@ -26,6 +27,8 @@ class BackupClient final : public backup::Source {
     std::uint64_t location_hash = 0;  // identifies the lease of a continuous backup
     bool allows_clock_skew = false;   // choose a timestamp however far it is ahead of a shard
     bool skips_absent = false;        // read leaderless keyspaces from reachable members only
+    // A node learns of a new keyspace a moment after it lists it. False: fails with not_found.
+    bool waits_for_keyspaces = true;
   };
   BackupClient(client::RedisServer server, Options options, console::Progress& progress);
 

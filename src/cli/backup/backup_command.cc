@@ -170,6 +170,8 @@ class BackupCommand final : public Command {
     restore_->add_flag("--etcd-short-revisions", restoring_.etcd_revisions.is_short,
                        "Keep etcd revisions below 10^14, also for a backup from before cluster "
                        "version 6. Safe only if no client has seen a higher revision");
+    restore_->add_flag("--skip-unreadable", restoring_.request.skips_unreadable,
+                       "Restore an incomplete point without the keyspaces that it lacks");
     restoring_.endpoints.declare(*restore_);
     restore_->footer(
         "The files are verified before anything is written. With --keyspace or --db, only the\n"

@@ -31,6 +31,10 @@ nlohmann::ordered_json point_as_json(const backup::Folder& folder, const backup:
       parts.back()["absent"] = part.absent;
     }
   }
+  Json omitted = Json::array();
+  for (const backup::Omission& omission : point.omitted) {
+    omitted.push_back(omission.problem);
+  }
   const auto chain = folder.chain(point.number);
   return {{"point", point.number},
           {"time", backup::format_timestamp(point.timestamp)},
@@ -38,11 +42,13 @@ nlohmann::ordered_json point_as_json(const backup::Folder& folder, const backup:
           {"stands_on", point.base == 0 ? Json() : Json(point.base)},
           {"bytes", point.bytes()},
           {"parts", std::move(parts)},
+          {"omitted", std::move(omitted)},
           {"trouble", chain.has_value() ? Json() : Json(chain.error().context)}};
 }
 
 void print_point(const backup::Folder& folder, const backup::Manifest& point) {
   fmt::print("{}\n", describe_restore_point(point));
+  print_omissions(point);
   if (const auto chain = folder.chain(point.number); !chain.has_value()) {
     fmt::print("  cannot be restored: {}\n", chain.error().context);
     return;
@@ -143,6 +149,12 @@ void warn_of_absent(const backup::Part& part) {
   }
 }
 
+void print_omissions(const backup::Manifest& point) {
+  for (const backup::Omission& omission : point.omitted) {
+    fmt::print("  incomplete: {}\n", omission.problem);
+  }
+}
+
 int list_backups(const backup::Folder& folder, bool as_json) {
   using Json = nlohmann::ordered_json;
   Json points = Json::array();
@@ -229,6 +241,7 @@ int verify_backups(port::FileSystem& files, const backup::Folder& folder, std::u
     const base::Status verdict = verdict_on(files, folder, number, worst);
     if (verdict.has_value()) {
       fmt::print("point {} is intact\n", number);
+      print_omissions(folder.points.at(number));
     } else if (backup::is_inaccessible(verdict.error())) {
       fmt::print("point {} could not be checked: {}\n", number, verdict.error().context);
       code = code == kExitOk ? kExitUnreachable : code;

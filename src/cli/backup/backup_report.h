@@ -21,6 +21,9 @@ namespace ostraka::cli {
 // Prints nothing if no member was absent.
 void warn_of_absent(const backup::Part& part);
 
+// Prints a line for each keyspace that the point lacks.
+void print_omissions(const backup::Manifest& point);
+
 [[nodiscard]] int list_backups(const backup::Folder& folder, bool as_json);
 // Verifies the files that a restore of these parts from `chain` reads; other files may be damaged.
 // Shows progress. Errors: corruption; those of backup::is_inaccessible().

@@ -4,6 +4,8 @@
 #include "cli/backup/backup_report.h"
 #include "cli/commands.h"
 #include "cli/store/store_url.h"
+#include "codec/command/store_failure.h"
+#include "gateway/resp/backup/backup_keys.h"
 
 #include <fmt/format.h>
 #include <sys/prctl.h>
@@ -12,6 +14,7 @@
 #include <algorithm>
 #include <chrono>
 #include <csignal>
+#include <cstdio>
 #include <cstdlib>
 #include <string>
 #include <thread>
@@ -113,6 +116,9 @@ void BackupCreation::declare(CLI::App& app) {
   app.add_flag(
       "--skip-absent", skips_absent_,
       "Skip unreachable replicas of leaderless keyspaces; writes stored only there are omitted");
+  app.add_flag(
+      "--skip-unreadable", options_.skips_unreadable,
+      "Omit keyspaces whose shared storage cannot be read, store the rest, and exit with 1");
   app.footer(
       "The first backup is full; later backups are incremental. They read only the changed keys\n"
       "of a keyspace whose change stream covers the interval. To resume an interrupted backup,\n"
@@ -156,7 +162,8 @@ int BackupCreation::run() {
                        .continuous_ms = options_.continuous_ms,
                        .location_hash = base::hash64(location_.text()),
                        .allows_clock_skew = allows_clock_skew_,
-                       .skips_absent = skips_absent_},
+                       .skips_absent = skips_absent_,
+                       .waits_for_keyspaces = false},
                       progress_);
   if (const int code = refuse_own_cluster(client); code != kExitOk) {
     return code;
@@ -165,18 +172,41 @@ int BackupCreation::run() {
     return code;
   }
   BackupWatcher watcher(progress_, rate_mb_);
-  const auto point = backup::create(location_.files(), client, watcher, options_);
+  const auto point = check_version(client).and_then(
+      [&] { return backup::create(location_.files(), client, watcher, options_); });
   progress_.end();
-  if (!point.has_value()) {
-    return refuse(point.error());
+  return point.has_value() ? finish(client, *point) : refuse(point.error());
+}
+
+// Nodes of earlier releases could not continue a schedule after an incomplete point.
+base::Status BackupCreation::check_version(BackupClient& client) {
+  const auto version = client.call({kBackupCommand, "VERSION"});
+  if (version.has_value()) {
+    options_.skips_unreadable = options_.skips_unreadable || is_scheduled_;
+  } else if (version.error().code != base::ErrorCode::invalid_argument) {
+    return std::unexpected(version.error());
+  } else if (options_.skips_unreadable) {
+    return base::fail(
+        base::ErrorCode::unsupported,
+        fmt::format("--skip-unreadable needs cluster version 6 and OSTRAKA.BACKUP VERSION ({})",
+                    version.error().context));
   }
-  for (const backup::Part& part : point->parts) {
+  return {};
+}
+
+int BackupCreation::finish(BackupClient& client, const backup::Manifest& point) const {
+  for (const backup::Part& part : point.parts) {
     warn_of_absent(part);
   }
-  record_completion(client, *point);
-  fmt::print("{}\n", describe_restore_point(*point));
-  return retention_.is_given() ? retention_.prune(location_.files(), /*is_dry_run=*/false)
-                               : kExitOk;
+  record_completion(client, point);
+  fmt::print("{}\n", describe_restore_point(point));
+  const int code =
+      retention_.is_given() ? retention_.prune(location_.files(), /*is_dry_run=*/false) : kExitOk;
+  std::fflush(stdout);  // a node logs only the last lines
+  for (const backup::Omission& omission : point.omitted) {
+    print_error(fmt::format("{}; {}", omission.problem, gateway::resp::kIncompletePointText));
+  }
+  return point.omitted.empty() ? code : kExitFailed;
 }
 
 // Such a backup would be lost together with the data, and each would contain all earlier ones.
@@ -208,7 +238,8 @@ int BackupCreation::refuse_own_cluster(BackupClient& client) const {
 // its age would say that all data is safe.
 void BackupCreation::record_completion(BackupClient& client, const backup::Manifest& point) const {
   const auto lacks_members = [](const backup::Part& part) { return !part.absent.empty(); };
-  if (!point.selected.empty() || std::ranges::any_of(point.parts, lacks_members)) {
+  if (!point.selected.empty() || !point.omitted.empty() ||
+      std::ranges::any_of(point.parts, lacks_members)) {
     return;
   }
   std::vector<std::string> words{kBackupCommand, "COMPLETED",
@@ -236,6 +267,12 @@ int BackupCreation::refuse(const base::Error& error) const {
         ". Run the same command to resume this backup when those nodes are back or removed" +
         way_out);
     return kExitFailed;
+  }
+  if (codec::is_store_error(error.code)) {
+    print_error(error.context +
+                "; run the same command to resume this backup, or add --skip-unreadable to back up "
+                "the other keyspaces");
+    return error.code == base::ErrorCode::store_unavailable ? kExitUnreachable : kExitFailed;
   }
   if (error.code == base::ErrorCode::connection_refused) {
     print_error(error.context + "; run the same command against any node to resume this backup");

@@ -23,6 +23,8 @@ class BackupCreation {
 
  private:
   [[nodiscard]] int refuse_own_cluster(BackupClient& client) const;
+  [[nodiscard]] base::Status check_version(BackupClient& client);
+  [[nodiscard]] int finish(BackupClient& client, const backup::Manifest& point) const;
   void record_completion(BackupClient& client, const backup::Manifest& point) const;
   [[nodiscard]] int refuse(const base::Error& error) const;
 

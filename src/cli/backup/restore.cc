@@ -179,6 +179,7 @@ class Restore {
     fmt::print("restored point {} as of {}: {} keys, already expired: {}, function libraries: {}\n",
                point().number, backup::format_timestamp(timestamp_), keys_ - expired_, expired_,
                libraries_);
+    print_omissions(point());
     if (!options_.new_name.empty()) {
       OSTRAKA_ASSIGN(const auto there, keyspaces_.find(plan_.front()));
       fmt::print("the data is in {}\n", backup::name_of(there.value_or(*plan_.front().keyspace)));

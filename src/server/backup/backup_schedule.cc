@@ -1,5 +1,7 @@
 #include "server/backup/backup_schedule.h"
 
+#include "gateway/resp/backup/backup_keys.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -60,8 +62,10 @@ void BackupSchedule::finish(base::Instant now, const web_console::BackupJob& job
     log_.write(cluster::LogLevel::info, "scheduled backup: " + last_lines_of(job.output));
   } else {
     ++failures_;
-    retry_pause_ =
-        std::min({std::max(retry_pause_ * 2, kFirstRetryPause), kLongestRetryPause, interval_});
+    // Each such attempt adds a point, and a table may be missing for weeks.
+    const base::Duration longest =
+        job.output.contains(gateway::resp::kIncompletePointText) ? interval_ : kLongestRetryPause;
+    retry_pause_ = std::min({std::max(retry_pause_ * 2, kFirstRetryPause), longest, interval_});
     not_before_ = now + retry_pause_;
     log_.write(cluster::LogLevel::warning,
                fmt::format("the scheduled backup to {} failed: {}", runner_.directory(),

@@ -29,7 +29,7 @@ class ScheduleTest : public ::testing::Test, public web_console::BackupRunner, p
     if (outcome_ == BackupState::done && records_) {
       record(starts_.back());
     }
-    return {.state = outcome_, .output = "first\nsecond\n"};
+    return {.state = outcome_, .output = output_};
   }
   web_console::BackupJob listing() override { return {}; }
   void write(cluster::LogLevel /*level*/, std::string_view line) override { logged_ = line; }
@@ -48,6 +48,7 @@ class ScheduleTest : public ::testing::Test, public web_console::BackupRunner, p
   BackupSchedule schedule_{base::Duration::seconds(kInterval), *this, *this};
   BackupSchedule::Duty duty_{.request = {.endpoint = "n1:6379"}};
   BackupState outcome_ = BackupState::done;
+  std::string output_ = "first\nsecond\n";
   bool leads_ = true;
   bool records_ = true;
   std::int64_t second_ = 0;
@@ -93,6 +94,15 @@ TEST_F(ScheduleTest, ARecordFromTheFarFutureDoesNotStopTheBackups) {
   record(1000 * kInterval);
   run_until(100);
   EXPECT_THAT(starts_, ElementsAre(2));
+}
+
+TEST_F(ScheduleTest, IncompletePointsSlowDownToOnePerInterval) {
+  outcome_ = BackupState::failed;
+  output_ = "the restore point is incomplete\n";
+  run_until(2 * kInterval);
+  starts_.clear();
+  run_until(5 * kInterval);
+  EXPECT_EQ(starts_.size(), 3U);
 }
 
 }  // namespace

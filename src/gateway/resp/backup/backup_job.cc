@@ -104,6 +104,9 @@ class BackupJob final : public Job {
     if (is("identity", 0, 0)) {
       return ask_identity(context);
     }
+    if (is("version", 0, 0)) {
+      return ask_version(context);
+    }
     if (is("restoring", 0, 1)) {
       return ask_restoring(context.call, arguments);
     }
@@ -166,6 +169,24 @@ class BackupJob final : public Job {
                       .value = drawn});
     context.call.add(
         {.code = codec::OpCode::get, .keyspace = kBackupKeyspace, .key = kIdentityKey});
+    answer_ = &BackupJob::answer_text;
+    return true;
+  }
+
+  // Stored, so that the next restore point contains it.
+  bool ask_version(JobContext& context) {
+    const model::ClusterVersion version = context.server.info.cluster_version();
+    const std::string text = std::to_string(version.value());
+    context.call.add({.code = codec::OpCode::set,
+                      .keyspace = kBackupKeyspace,
+                      .key = kBackupVersionKey,
+                      .value = text});
+    return version >= kClusterVersionBackupUsers &&
+           ask_value(context.call, kBackupKeyspace, kBackupVersionKey);
+  }
+
+  bool ask_value(codec::CommandBuilder& call, model::KeyspaceId keyspace, base::ByteView key) {
+    call.add({.code = codec::OpCode::get, .keyspace = keyspace, .key = key});
     answer_ = &BackupJob::answer_text;
     return true;
   }

@@ -16,4 +16,12 @@ inline constexpr base::ByteView kLastBackupKey = "last";
 inline constexpr base::ByteView kLastScheduledKey = "scheduled";
 inline constexpr model::ClusterVersion kClusterVersionBackupTimes{5};
 
+// The cluster version at the start of the last backup, in decimal. Absent before the version from
+// which restore points may be incomplete, and are restored with their users and consumer groups.
+inline constexpr base::ByteView kBackupVersionKey = "version";
+inline constexpr model::ClusterVersion kClusterVersionBackupUsers{6};
+
+// The tool ends with these words after it has stored a point without some keyspace.
+inline constexpr base::ByteView kIncompletePointText = "the restore point is incomplete";
+
 }  // namespace ostraka::gateway::resp
