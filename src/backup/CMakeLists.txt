@@ -11,12 +11,13 @@ ostraka_module(
     format/sorted_run.cc
     manifest.cc
     part_engine.cc
+    pins.cc
     prune.cc
     read_plan.cc
     restore_plan.cc
     settings.cc
     timeline.cc
-  HEADERS create.h directory.h manifest.h part_engine.h prune.h restore_plan.h settings.h
+  HEADERS create.h directory.h manifest.h part_engine.h pins.h prune.h restore_plan.h settings.h
   INTERNAL_HEADERS
     format/block.h
     format/delta_writer.h

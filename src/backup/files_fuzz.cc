@@ -2,6 +2,7 @@
 // corrected first; otherwise no input would get past them.
 #include "backup/format/block.h"
 #include "backup/manifest.h"
+#include "backup/pins.h"
 #include "backup/restore_plan.h"
 #include "backup/settings.h"
 #include "base/assert.h"
@@ -31,6 +32,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (const auto key = codec::decode_merged_key(bytes); key.has_value()) {
     OSTRAKA_ASSERT(codec::decode_merged_key(codec::encode(*key)) == key, "as it was");
   }
+  static_cast<void>(backup::pin_named(bytes));
   static_cast<void>(backup::decode_settings(sealed, 0));
   static_cast<void>(codec::read_merged_key_rows(bytes));
   return 0;

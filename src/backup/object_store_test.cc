@@ -1,4 +1,5 @@
 // Backups in an object store that fails, and with a second writer.
+#include "backup/pins.h"
 #include "backup/points_test.h"
 #include "backup/prune.h"
 #include "object_store/files/object_files.h"
@@ -33,7 +34,7 @@ class StoredPoints : public Points {
     OSTRAKA_TRY(files->lock());
     OSTRAKA_ASSIGN(const Folder points, read_folder(*files));
     OSTRAKA_ASSIGN(const std::uint32_t first, first_kept_point(*files, points, {}, 0));
-    return delete_points_before(*files, first, [](std::uint32_t) {});
+    return delete_points_before(*files, points, first, 0, [](std::uint32_t) {});
   }
   // Every listed point has the rows of its timestamp.
   void expect_intact() {
@@ -135,6 +136,25 @@ TEST_F(StoredPoints, AnObjectThatIsDamagedInTransitIsReadAgain) {
     expect_family(*open_part(*files_, chain, kOrders), port::Family::data, cluster_.of(kOrders));
     store_->faults() = {};
   }
+}
+
+TEST_F(StoredPoints, PruningSparesAChainThatWasPinnedDuringTheBackupUntilThePinExpires) {
+  using ::testing::ElementsAre;
+  for (const bool is_full : {false, false, true}) {
+    options_.is_full = is_full;
+    ASSERT_TRUE(run().has_value());
+  }
+  files_ = open().value();
+  ASSERT_TRUE(files_->lock());
+  ASSERT_TRUE(add_pin(*open().value(), {.point = 2, .expires_ms = 100}));
+  std::vector<std::uint32_t> deleted;
+  const auto note = [&deleted](std::uint32_t point) { deleted.push_back(point); };
+  ASSERT_TRUE(delete_points_before(*files_, folder(), 4, 99, note));
+  EXPECT_THAT(deleted, ElementsAre(3));
+  expect_point(2);
+  ASSERT_TRUE(delete_points_before(*files_, folder(), 4, 100, note));
+  EXPECT_THAT(deleted, ElementsAre(3, 2, 1));
+  EXPECT_TRUE(read_pins(*files_).value().empty());
 }
 
 }  // namespace

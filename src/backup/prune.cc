@@ -1,6 +1,7 @@
 #include "backup/prune.h"
 
 #include "backup/format/file_names.h"
+#include "backup/pins.h"
 #include "base/assert.h"
 
 #include <algorithm>
@@ -29,6 +30,29 @@ std::uint32_t first_retained(const Folder& folder, const Retention& retention,
     follows_cutoff = is_in_period;
   }
   return first;
+}
+
+void spare_chain(const Folder& folder, std::uint32_t point, std::string_view reason,
+                 SparedPoints& spared) {
+  while ((folder.points.contains(point) || folder.damaged.contains(point)) &&
+         spared.emplace(point, reason).second) {
+    point = folder.points.contains(point) ? folder.points.at(point).base : point - 1;
+  }
+}
+
+// Goes on to earlier points while the backup that it finds lacks a file.
+void spare_last_backup(port::FileSystem& files, const Folder& folder, model::KeyspaceId keyspace,
+                       SparedPoints& spared) {
+  for (auto at = folder.points.rbegin(); at != folder.points.rend(); ++at) {
+    if (at->second.find(keyspace) == nullptr) {
+      continue;
+    }
+    spare_chain(folder, at->first, "the last backup of an unreadable keyspace needs it", spared);
+    const auto chain = folder.chain(at->first);
+    if (chain.has_value() && check_file_sizes(files, *chain, keyspace).has_value()) {
+      return;
+    }
+  }
 }
 
 base::Status delete_point(port::FileSystem& files, std::uint32_t point) {
@@ -72,7 +96,28 @@ base::Result<std::uint32_t> first_kept_point(port::FileSystem& files, const Fold
   return first;
 }
 
-base::Status delete_points_before(port::FileSystem& files, std::uint32_t first_kept,
+base::Result<SparedPoints> spared_points(port::FileSystem& files, const Folder& folder,
+                                         std::int64_t now_ms) {
+  SparedPoints spared;
+  OSTRAKA_ASSIGN(const auto pins, read_pins(files));
+  for (const Pin& pin : pins) {
+    if (pin.expires_ms > now_ms) {
+      spare_chain(folder, pin.point, "an unfinished restore needs it", spared);
+    }
+  }
+  if (!folder.points.empty()) {
+    for (const Omission& omission : folder.points.rbegin()->second.omitted) {
+      spare_last_backup(files, folder, omission.keyspace, spared);
+    }
+  }
+  for (const std::uint32_t point : folder.inaccessible) {
+    spare_chain(folder, point, "a manifest of its chain cannot be read", spared);
+  }
+  return spared;
+}
+
+base::Status delete_points_before(port::FileSystem& files, const Folder& folder,
+                                  std::uint32_t first_kept, std::int64_t now_ms,
                                   const std::function<void(std::uint32_t)>& on_deleted) {
   OSTRAKA_ASSIGN(const auto names, files.list("."));
   std::set<std::uint32_t, std::greater<>> expired;
@@ -81,11 +126,19 @@ base::Status delete_points_before(port::FileSystem& files, std::uint32_t first_k
       expired.insert(point);
     }
   }
+  SparedPoints spared;  // only grows, because a point that has been passed over needs its base
   for (const std::uint32_t point : expired) {
-    OSTRAKA_TRY(delete_point(files, point));
-    on_deleted(point);
+    if (!spared.contains(point)) {
+      OSTRAKA_TRY(files.lock());  // an object store then shows the pins of restores begun since
+      OSTRAKA_ASSIGN(SparedPoints now, spared_points(files, folder, now_ms));
+      spared.merge(now);
+    }
+    if (!spared.contains(point)) {
+      OSTRAKA_TRY(delete_point(files, point));
+      on_deleted(point);
+    }
   }
-  return {};
+  return remove_pins(files, [now_ms](const Pin& pin) { return pin.expires_ms <= now_ms; });
 }
 
 }  // namespace ostraka::backup

@@ -12,6 +12,8 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
+#include <string_view>
 
 namespace ostraka::backup {
 
@@ -30,9 +32,17 @@ struct Retention {
                                                            const Retention& retention,
                                                            std::int64_t now_ms);
 
-// Also deletes what an interrupted call has left. Reports each point after its deletion.
+// The points that stay whatever the retention, each with the reason: those of unfinished restores,
+// the last backup of a keyspace that the latest point lacks, those that cannot be read at the
+// moment, and the points that these build on.
+using SparedPoints = std::map<std::uint32_t, std::string_view>;
+[[nodiscard]] base::Result<SparedPoints> spared_points(port::FileSystem& files,
+                                                       const Folder& folder, std::int64_t now_ms);
+
+// Leaves out spared_points(). Also deletes expired pins, and what an interrupted call has left.
+// Reports each point after its deletion.
 [[nodiscard]] base::Status delete_points_before(
-    port::FileSystem& files, std::uint32_t first_kept,
+    port::FileSystem& files, const Folder& folder, std::uint32_t first_kept, std::int64_t now_ms,
     const std::function<void(std::uint32_t)>& on_deleted);
 
 }  // namespace ostraka::backup

@@ -74,7 +74,9 @@ TEST_F(Pruning, AfterAPowerLossAtAnyStepEveryListedPointCanBeRestored) {
       before[path] = *contents;
     }
   }
-  const auto prune = [this] { return delete_points_before(*files_, 3, [](std::uint32_t) {}); };
+  const auto prune = [this] {
+    return delete_points_before(*files_, folder(), 3, 0, [](std::uint32_t) {});
+  };
   for (std::uint64_t step = 1;; ++step) {
     disk_.crash_at_event(disk_.events() + step);
     const bool is_done = prune().has_value();
@@ -97,6 +99,21 @@ TEST_F(Pruning, AfterAPowerLossAtAnyStepEveryListedPointCanBeRestored) {
     }
   }
   expect_point(4);
+}
+
+TEST_F(Pruning, TheLastBackupOfAnOmittedKeyspaceStays) {
+  using ::testing::Key;
+  cluster_.now.keyspaces.front().store = "cold";
+  make_points("FFi");
+  options_.skips_unreadable = true;
+  cluster_.break_code = base::ErrorCode::store_unavailable;
+  for (int i = 0; i < 2; ++i) {
+    cluster_.breaks_at = cluster_.answers + 7;
+    make_points("F");
+  }
+  ASSERT_TRUE(delete_points_before(*files_, folder(), first_kept({}).value(), 0, [](auto) {}));
+  EXPECT_THAT(folder().points, ::testing::ElementsAre(Key(2), Key(3), Key(5)));
+  expect_point(3);
 }
 
 }  // namespace

@@ -45,6 +45,7 @@ ostraka_module(
     backup/restore_etcd.cc
     backup/restore_caches.cc
     backup/restore_keyspaces.cc
+    backup/restore_outcome.cc
     admin/shard_moves.cc
     admin/shard_recover.cc
     admin/shard_verify.cc
@@ -117,6 +118,7 @@ ostraka_module(
     backup/restore_etcd.h
     backup/restore_caches.h
     backup/restore_keyspaces.h
+    backup/restore_outcome.h
     admin/shard_moves.h
     admin/shard_recover.h
     admin/shard_verify.h

@@ -39,7 +39,9 @@ base::Status BackupRetention::delete_expired(port::FileSystem& files, bool is_dr
   const backup::Retention retention{period_ms_, std::max(latest_points_, 1U)};
   OSTRAKA_ASSIGN(const std::uint32_t first,
                  backup::first_kept_point(files, folder, retention, client::now_ms()));
+  std::size_t kept = folder.points.size();
   const auto report = [&](std::uint32_t number) {
+    kept -= folder.points.count(number);
     const auto point = folder.points.find(number);
     fmt::print("{} {}\n", is_dry_run ? "would delete" : "deleted",
                point != folder.points.end() ? describe_restore_point(point->second)
@@ -47,15 +49,17 @@ base::Status BackupRetention::delete_expired(port::FileSystem& files, bool is_dr
     std::fflush(stdout);
   };
   if (!is_dry_run) {
-    OSTRAKA_TRY(backup::delete_points_before(files, first, report));
+    OSTRAKA_TRY(backup::delete_points_before(files, folder, first, client::now_ms(), report));
   }
-  for (std::uint32_t number = is_dry_run ? first : 0; number-- > 0;) {
-    if (folder.points.contains(number) || folder.damaged.contains(number)) {
+  OSTRAKA_ASSIGN(const auto spared, backup::spared_points(files, folder, client::now_ms()));
+  for (std::uint32_t number = first; number-- > 0;) {
+    if (spared.contains(number)) {
+      fmt::print("point {} stays: {}\n", number, spared.at(number));
+    } else if (is_dry_run && (folder.points.contains(number) || folder.damaged.contains(number))) {
       report(number);
     }
   }
-  fmt::print("restore points kept: {}\n",
-             std::distance(folder.points.lower_bound(first), folder.points.end()));
+  fmt::print("restore points kept: {}\n", kept);
   return {};
 }
 

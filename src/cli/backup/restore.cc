@@ -8,6 +8,7 @@
 #include "cli/backup/restore_caches.h"
 #include "cli/backup/restore_etcd.h"
 #include "cli/backup/restore_keyspaces.h"
+#include "cli/backup/restore_outcome.h"
 #include "cli/commands.h"
 #include "codec/cluster/position.h"
 #include "codec/leaderless/backup_rows.h"
@@ -61,8 +62,7 @@ class Restore {
           const RestoreOptions& options)
       : files_(files), client_(client), progress_(progress), options_(options) {}
 
-  base::Status choose(const backup::Folder& folder) {
-    OSTRAKA_ASSIGN(const std::uint32_t number, backup::choose_point(folder, options_.request));
+  base::Status choose(const backup::Folder& folder, std::uint32_t number) {
     OSTRAKA_ASSIGN(chain_, folder.chain(number));
     timestamp_ = backup::timestamp_of(point(), options_.request);
     OSTRAKA_ASSIGN(meta_shard_,
@@ -99,6 +99,12 @@ class Restore {
     return {};
   }
 
+  // False if the data has been flushed since, which abandons a restore.
+  bool has_written(std::string_view note) {
+    return read_note(note) && (!check_target().has_value() || !with_keys_.empty() ||
+                               done_.first == kAfterAllDatabases);
+  }
+
   base::Status check_addresses() { return keyspaces_.check(plan_, meta_shard_history_ms()); }
 
   // The target must be empty, unless this same restore was interrupted there.
@@ -130,9 +136,10 @@ class Restore {
       if (!goes_on || database > done_.first) {  // a marker precedes a database's first key
         return base::fail(
             base::ErrorCode::already_exists,
-            fmt::format(
-                "the cluster is not empty: database {} has keys{}", database,
-                note.text.empty() ? "" : ", possibly from a different interrupted restore"));
+            fmt::format("the cluster is not empty: database {} has keys{}", database,
+                        note.text.empty() ? ""
+                                          : ", possibly from a different interrupted restore, or "
+                                            "from one whose point is gone"));
       }
       with_keys_.insert(database);
     }
@@ -153,7 +160,7 @@ class Restore {
 
   base::Status write() {
     if (!with_keys_.empty() || !finished_etcd_.empty()) {
-      print_error("resuming the interrupted restore");
+      print_error(fmt::format("resuming the interrupted restore of point {}", point().number));
     }
     // `status` shows the marker. This marker has no position, so it cannot make a later run skip
     // keys.
@@ -499,22 +506,22 @@ class Restore {
   std::size_t libraries_ = 0;
 };
 
-int refuse_restore(const base::Error& error, int code_of_wrong_input) {
-  if (error.code == base::ErrorCode::corruption) {
-    print_error(
-        fmt::format("{}; nothing was written. Run 'ostraka backup verify' to find an intact "
-                    "restore point, and select it with --point",
-                    error.context));
-    return kExitFailed;
+// The point that an interrupted run of this command has begun to load, though it may no longer be
+// the latest. The marker has only a hash, so each point is tried.
+base::Result<std::uint32_t> point_to_restore(port::FileSystem& files, const backup::Folder& folder,
+                                             BackupClient& client, console::Progress& progress,
+                                             const RestoreOptions& options) {
+  if (options.request.point == 0 && !options.request.at_ms.has_value()) {
+    const std::string note =
+        client.call({kBackupCommand, "RESTORING"}).value_or(client::Reply()).text;
+    for (auto at = folder.points.rbegin(); note.contains(' ') && at != folder.points.rend(); ++at) {
+      Restore earlier(files, client, progress, options);
+      if (earlier.choose(folder, at->first).has_value() && earlier.has_written(note)) {
+        return at->first;
+      }
+    }
   }
-  print_error(error.context);
-  if (error.code == base::ErrorCode::connection_refused || error.code == base::ErrorCode::busy ||
-      backup::is_inaccessible(error)) {
-    return kExitUnreachable;
-  }
-  return error.code == base::ErrorCode::invalid_argument || error.code == base::ErrorCode::not_found
-             ? code_of_wrong_input
-             : kExitFailed;
+  return backup::choose_point(folder, options.request);
 }
 
 }  // namespace
@@ -526,7 +533,9 @@ int restore_backup(port::FileSystem& files, const backup::Folder& folder, Backup
     progress.end();
     return refuse_restore(status.error(), code_of_wrong_input);
   };
-  if (const base::Status chosen = restore.choose(folder); !chosen.has_value()) {
+  const auto point = point_to_restore(files, folder, client, progress, options);
+  const auto chosen = point.and_then([&](auto number) { return restore.choose(folder, number); });
+  if (!chosen.has_value()) {
     return refuse(chosen, kExitUsage);
   }
   if (const base::Status empty = restore.check_target(); !empty.has_value()) {
@@ -535,18 +544,15 @@ int restore_backup(port::FileSystem& files, const backup::Folder& folder, Backup
   if (const base::Status reached = restore.check_addresses(); !reached.has_value()) {
     return refuse(reached, kExitUsage);
   }
+  const backup::Pin pin = pin_restore_point(files, *point, client, options);
   if (const base::Status whole = restore.verify(); !whole.has_value()) {
+    static_cast<void>(  // otherwise it expires
+        backup::remove_pins(files, [&pin](const backup::Pin& each) { return each == pin; }));
     return refuse(whole, kExitFailed);
   }
   const base::Status written = restore.write();
-  if (written.has_value()) {
-    return kExitOk;
-  }
   progress.end();
-  print_error(fmt::format("{}; the restore is incomplete: run the same command to resume it",
-                          written.error().context));
-  return written.error().code == base::ErrorCode::connection_refused ? kExitUnreachable
-                                                                     : kExitFailed;
+  return end_restore(files, pin, written);
 }
 
 }  // namespace ostraka::cli

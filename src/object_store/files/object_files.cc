@@ -20,6 +20,7 @@ namespace ostraka::object_store {
 namespace {
 
 constexpr std::string_view kTemporarySuffix = ".new";
+constexpr const char* kLockFreePrefix = "PIN.";
 // A file of a backup has at most 2 GiB of rows, and one more block of 1 GiB.
 constexpr std::uint64_t kNewFileBytesMax = std::uint64_t{4} << 30;
 
@@ -223,8 +224,8 @@ class ObjectFiles final : public port::FileSystem {
     if (!sizes_.contains(path)) {
       return missing(path);
     }
-    OSTRAKA_TRY(check_lock());
-    OSTRAKA_TRY(store_.remove(path));
+    OSTRAKA_ASSIGN(port::ObjectStore* const store, store_to_change(path));
+    OSTRAKA_TRY(store->remove(path));
     sizes_.erase(path);
     reads_.forget(path);
     return {};
@@ -242,6 +243,10 @@ class ObjectFiles final : public port::FileSystem {
 
   base::Status lock() override {
     if (is_locked_) {
+      OSTRAKA_ASSIGN(port::ObjectSizes pins, port::list_objects(store_, kLockFreePrefix));
+      std::erase_if(sizes_,
+                    [](const auto& each) { return each.first.starts_with(kLockFreePrefix); });
+      sizes_.merge(pins);
       return {};
     }
     OSTRAKA_TRY(store_.call([this] { return lock_.acquire(options_.wait); }));
@@ -267,17 +272,21 @@ class ObjectFiles final : public port::FileSystem {
            (first != sizes_.end() && first->first.starts_with(path + "/"));
   }
 
-  base::Status check_lock() {
+  base::Result<port::ObjectStore*> store_to_change(const std::string& path) {
+    if (path.starts_with(kLockFreePrefix)) {
+      return owned_.get();  // a store that fails writes may still serve reads
+    }
     if (!is_locked_) {
       return base::fail(base::ErrorCode::lock_not_held, root() + " is not locked for writing");
     }
-    return store_.call([this] { return lock_.check(); });
+    OSTRAKA_TRY(store_.call([this] { return lock_.check(); }));
+    return &store_;
   }
 
   base::Status upload(const std::string& path, base::ByteView bytes) {
-    OSTRAKA_TRY(check_lock());
+    OSTRAKA_ASSIGN(port::ObjectStore* const store, store_to_change(path));
     reads_.forget(path);
-    OSTRAKA_TRY(store_.put(
+    OSTRAKA_TRY(store->put(
         path, bytes, sizes_.contains(path) ? port::PutMode::replace : port::PutMode::create_new));
     sizes_[path] = bytes.size();
     return {};

@@ -8,6 +8,8 @@
 //   with PutMode::create_new, so that it cannot replace another writer's file.
 // - Reads are cached until the file's sync(). A read that the store refuses, for whatever reason,
 //   fails with permission_denied, so that it is not taken for the io_error of a damaged disk.
+// - Files named PIN.* let a reader leave a message for the writer. They need no lock, and lock()
+//   lists them again whenever it is called.
 // - rename() serves port::replace_file() only: a file named *.new stays in memory until then.
 //
 // Threads: one. Files must be destroyed before the file system.
