@@ -44,6 +44,7 @@ ostraka_module(
     backup/restore.cc
     backup/restore_etcd.cc
     backup/restore_caches.cc
+    backup/restore_clients.cc
     backup/restore_keyspaces.cc
     backup/restore_outcome.cc
     admin/shard_moves.cc
@@ -117,6 +118,7 @@ ostraka_module(
     backup/restore.h
     backup/restore_etcd.h
     backup/restore_caches.h
+    backup/restore_clients.h
     backup/restore_keyspaces.h
     backup/restore_outcome.h
     admin/shard_moves.h

@@ -115,6 +115,7 @@ class BackupCommand final : public Command {
       print_error("--as needs exactly one keyspace: select it with --keyspace");
       return kExitUsage;
     }
+    restoring_.uses_password = !server_.server().password.empty();
     BackupClient client(server_.server(), {}, progress_);
     return restore_backup(location_.files(), *folder, client, progress_, restoring_);
   }
@@ -172,6 +173,11 @@ class BackupCommand final : public Command {
                        "version 6. Safe only if no client has seen a higher revision");
     restore_->add_flag("--skip-unreadable", restoring_.request.skips_unreadable,
                        "Restore an incomplete point without the keyspaces that it lacks");
+    restore_->add_flag_function(
+        "--users,!--no-users",
+        [this](std::int64_t count) { restoring_.restores_users = count > 0; },
+        "Add the backup's users that the target lacks (default: with a whole cluster that was "
+        "backed up at cluster version 6 or later)");
     restoring_.endpoints.declare(*restore_);
     restore_->footer(
         "The files are verified before anything is written. With --keyspace or --db, only the\n"

@@ -6,6 +6,7 @@
 #include "cli/backup/backup_report.h"
 #include "cli/backup/etcd_loader.h"
 #include "cli/backup/restore_caches.h"
+#include "cli/backup/restore_clients.h"
 #include "cli/backup/restore_etcd.h"
 #include "cli/backup/restore_keyspaces.h"
 #include "cli/backup/restore_outcome.h"
@@ -105,7 +106,12 @@ class Restore {
                                done_.first == kAfterAllDatabases);
   }
 
-  base::Status check_addresses() { return keyspaces_.check(plan_, meta_shard_history_ms()); }
+  base::Status check_addresses() {
+    // The newest users even with --at, so that a revoked password does not return.
+    OSTRAKA_ASSIGN(const OpenPart newest, open(std::nullopt, point().timestamp));
+    OSTRAKA_TRY(clients_.read(*newest.dump, plan_));
+    return keyspaces_.check(plan_, meta_shard_history_ms());
+  }
 
   // The target must be empty, unless this same restore was interrupted there.
   base::Status check_target() {
@@ -181,8 +187,13 @@ class Restore {
       return base::fail(base::ErrorCode::invalid_argument,
                         fmt::format("the cluster rejected {} writes", refusals_.count()));
     }
-    OSTRAKA_TRY(client_.call({kBackupCommand, "RESTORING", ""}));
     progress_.end();
+    OSTRAKA_TRY(clients_.write());
+    OSTRAKA_TRY(client_.call({kBackupCommand, "RESTORING", ""}));
+    if (base::Status last = clients_.write_default_user(); !last.has_value()) {
+      static_cast<void>(write_note(kAfterAllDatabases, 0));  // if it may, the next run resumes
+      return last;
+    }
     fmt::print("restored point {} as of {}: {} keys, already expired: {}, function libraries: {}\n",
                point().number, backup::format_timestamp(timestamp_), keys_ - expired_, expired_,
                libraries_);
@@ -474,6 +485,7 @@ class Restore {
   console::Progress& progress_;
   const RestoreOptions& options_;
   RestoredKeyspaces keyspaces_{client_, options_.http};
+  RestoredClients clients_{client_, options_};
   migrate::Rejections refusals_{progress_};
   migrate::KeyLoader loader_{
       options_.endpoints.servers(),

@@ -22,6 +22,7 @@
 #include "console/progress.h"
 #include "port/file_system.h"
 
+#include <optional>
 #include <string>
 
 namespace ostraka::cli {
@@ -31,8 +32,10 @@ struct RestoreOptions {
   RestoreHttp http;
   LoadEndpoints endpoints;
   EtcdRevisionOptions etcd_revisions;
-  std::string spool;     // a directory for temporary files of large values
-  std::string new_name;  // of the only selected keyspace; empty: it keeps its name
+  std::string spool;                   // a directory for temporary files of large values
+  std::string new_name;                // of the only selected keyspace; empty: it keeps its name
+  std::optional<bool> restores_users;  // none: neither --users nor --no-users
+  bool uses_password = false;          // to log in at the target
 };
 
 [[nodiscard]] int restore_backup(port::FileSystem& files, const backup::Folder& folder,

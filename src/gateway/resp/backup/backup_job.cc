@@ -107,6 +107,10 @@ class BackupJob final : public Job {
     if (is("version", 0, 0)) {
       return ask_version(context);
     }
+    if (is("users", 0, 0)) {
+      return ask_value(context.call, model::kDirectoryKeyspace,
+                       codec::directory_key(model::AccessId()));
+    }
     if (is("restoring", 0, 1)) {
       return ask_restoring(context.call, arguments);
     }
