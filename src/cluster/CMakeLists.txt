@@ -137,6 +137,7 @@ ostraka_module(
     membership/member_certificates.h
     membership/member_changes.h
     membership/members.h
+    membership/fork_file.h
     membership/origin.h
     membership/seeds.h
     membership/version_upgrade.h
