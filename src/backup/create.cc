@@ -58,9 +58,10 @@ class BackupRun {
     OSTRAKA_ASSIGN(folder_, read_folder(files_));
     OSTRAKA_ASSIGN(cluster_, source_.identity());
     if (!folder_.points.empty() && folder_.points.rbegin()->second.cluster != cluster_) {
-      return base::fail(base::ErrorCode::identity_mismatch,
-                        "the directory holds backups of a different cluster (a restored cluster "
-                        "counts as a different cluster): use a separate directory");
+      return base::fail(
+          base::ErrorCode::identity_mismatch,
+          "the directory holds backups of a different cluster (a restored or forked cluster "
+          "counts as a different cluster): use a separate directory");
     }
     OSTRAKA_TRY(check_selection());
     OSTRAKA_TRY(choose_base());

@@ -150,7 +150,7 @@ base::Result<StoredKeys> read_keyring(port::FileSystem& files, const std::string
 
 std::vector<std::string> keyrings_among(std::vector<std::string> names) {
   std::erase_if(names, [](const std::string& name) { return generation_of(name) == 0; });
-  std::ranges::stable_sort(names, std::greater(), generation_of);
+  std::ranges::sort(names, std::greater(), generation_of);
   return names;
 }
 

@@ -1,5 +1,6 @@
 #include "cli/backup/backup_location.h"
 
+#include "backup/directory.h"
 #include "cli/commands.h"
 #include "cli/store/store_url.h"
 
@@ -65,14 +66,23 @@ int BackupLocation::open(encryption::Access access, int code_if_refused) {
   return kExitOk;
 }
 
+base::Status BackupLocation::rotate_keys(const std::string& cluster) {
+  if (keyring_ == nullptr) {
+    return {};
+  }
+  OSTRAKA_ASSIGN(const backup::Folder folder, backup::read_folder(*files_));
+  if (folder.points.empty() || folder.points.rbegin()->second.cluster == cluster) {
+    OSTRAKA_TRY(keyring_->rotate(*files_, *masters_));
+  }
+  return {};
+}
+
 base::Status BackupLocation::lock_and_decrypt(std::unique_ptr<port::FileSystem> stored,
                                               encryption::Access access) {
   OSTRAKA_TRY(access == encryption::Access::read ? base::Status() : stored->lock());
   OSTRAKA_ASSIGN(auto directory, encryption::open_directory(std::move(stored), masters_,
                                                             encryption::Content::backup, access));
-  if (masters_.has_value() && access == encryption::Access::create) {
-    OSTRAKA_TRY(directory.keyring->rotate(*directory.files, *masters_));
-  }
+  keyring_ = std::move(directory.keyring);
   files_ = std::move(directory.files);
   return {};
 }

@@ -23,9 +23,12 @@ class BackupLocation {
   // Call it before opening.
   [[nodiscard]] int load_keys();
   // For Access::write and Access::create, takes the lock. Only Access::create accepts a missing
-  // directory, and rotates the keys if the key file has a new master key. `code_if_refused` is for
-  // a store that refuses a request.
+  // directory. `code_if_refused` is for a store that refuses a request.
   [[nodiscard]] int open(encryption::Access access, int code_if_refused = kExitFailed);
+
+  // Switches to the key file's current master key, unless the backups are another cluster's, which
+  // may lack that key. Needs the lock, and prints nothing.
+  [[nodiscard]] base::Status rotate_keys(const std::string& cluster);
 
   // After open().
   [[nodiscard]] port::FileSystem& files() const { return *files_; }
@@ -41,6 +44,7 @@ class BackupLocation {
   std::string key_file_;
   std::optional<encryption::MasterKeys> masters_;
   std::unique_ptr<port::FileSystem> files_;
+  std::shared_ptr<encryption::Keyring> keyring_;
 };
 
 }  // namespace ostraka::cli

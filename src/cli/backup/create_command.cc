@@ -171,11 +171,17 @@ int BackupCreation::run() {
   if (const int code = location_.open(encryption::Access::create); code != kExitOk) {
     return code;
   }
-  BackupWatcher watcher(progress_, rate_mb_);
-  const auto point = check_version(client).and_then(
-      [&] { return backup::create(location_.files(), client, watcher, options_); });
+  const auto point = create(client);
   progress_.end();
   return point.has_value() ? finish(client, *point) : refuse(point.error());
+}
+
+base::Result<backup::Manifest> BackupCreation::create(BackupClient& client) {
+  OSTRAKA_ASSIGN(const std::string cluster, client.identity());
+  OSTRAKA_TRY(check_version(client));
+  OSTRAKA_TRY(location_.rotate_keys(cluster));
+  BackupWatcher watcher(progress_, rate_mb_);
+  return backup::create(location_.files(), client, watcher, options_);
 }
 
 // Nodes of earlier releases could not continue a schedule after an incomplete point.

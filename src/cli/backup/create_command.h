@@ -23,6 +23,7 @@ class BackupCreation {
 
  private:
   [[nodiscard]] int refuse_own_cluster(BackupClient& client) const;
+  [[nodiscard]] base::Result<backup::Manifest> create(BackupClient& client);
   [[nodiscard]] base::Status check_version(BackupClient& client);
   [[nodiscard]] int finish(BackupClient& client, const backup::Manifest& point) const;
   void record_completion(BackupClient& client, const backup::Manifest& point) const;

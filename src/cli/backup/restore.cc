@@ -546,7 +546,7 @@ int restore_backup(port::FileSystem& files, const backup::Folder& folder, Backup
     return refuse_restore(status.error(), code_of_wrong_input);
   };
   const auto point = point_to_restore(files, folder, client, progress, options);
-  const auto chosen = point.and_then([&](auto number) { return restore.choose(folder, number); });
+  const auto chosen = point ? restore.choose(folder, *point) : std::unexpected(point.error());
   if (!chosen.has_value()) {
     return refuse(chosen, kExitUsage);
   }

@@ -46,10 +46,8 @@ base::Result<encryption::Directory> open_with_keys(const std::string& path,
 std::string keyring_path(const std::string& path) {
   std::vector<std::string> names;
   if (directory_of(path) == path) {
-    names = open_location(path)
-                .and_then([](const auto& files) { return files->list("."); })
-                .transform(encryption::keyrings_among)
-                .value_or(names);
+    const auto files = open_location(path);
+    names = files ? encryption::keyrings_among((*files)->list(".").value_or(names)) : names;
   }
   return path + "/" + (names.empty() ? encryption::kKeyringName : names.front());
 }

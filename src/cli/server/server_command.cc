@@ -183,8 +183,8 @@ class ServerCommand final : public Command {
                    "Read rate limit of scheduled backups in MB per second; 0 = unlimited "
                    "(default: 8)");
     app.add_option("--backup-user", flags_.backup_user,
-                   "User that scheduled backups log in as (default: the default user, with this "
-                   "node's password)");
+                   "User that scheduled backups log in as (default: a built-in user that can only "
+                   "back up)");
     app.add_option("--backup-password-file", flags_.backup_password_file,
                    "File with the password of --backup-user");
   }

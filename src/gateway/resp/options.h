@@ -115,7 +115,8 @@ struct Options {
   StandbyHandler site = {};     // likewise for OSTRAKA.SITE
   // Size of the tracking table (tracking-table-max-keys); 0: limited only by memory.
   std::size_t tracked_keys_max = 1'000'000;
-  std::string password;  // of the default user; empty: no password is required
+  std::uint64_t fork_id = 0;  // of a cluster that `ostraka fork` has made
+  std::string password;       // of the default user; empty: no password is required
   // Shared by all servers of a node, so a reload affects all of them.
   std::shared_ptr<auth::Users> users = std::make_shared<auth::Users>(command_catalog());
   // The cluster's users. Must outlive the server. Null: commands cannot change users.

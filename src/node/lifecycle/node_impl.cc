@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/planted_bug.h"
 #include "cluster/membership/engine_choice.h"
+#include "cluster/membership/fork_file.h"
 #include "cluster/membership/members.h"
 #include "cluster/membership/wildcard_address.h"
 #include "node/access/access_sync.h"
@@ -272,6 +273,8 @@ base::Status Node::Impl::open_transport() {
                                                   transport, context_.prng.next());
   OSTRAKA_TRY(context_.parts.transport->start("", serving_));
   context_.parts.transport->set_members(cluster::all_members(context_.origin.members));
+  OSTRAKA_ASSIGN(const cluster::Fork own, cluster::read_fork(environment.files));
+  context_.options.redis.fork_id = own.id;
   return {};
 }
 

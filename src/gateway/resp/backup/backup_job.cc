@@ -166,15 +166,15 @@ class BackupJob final : public Job {
         auth::password_hash(generate_secret ? generate_secret(kIdentityBytes)
                                             : std::to_string(context.server.prng.next()))
             .substr(0, kIdentityBytes);
+    // A fork has its original's keys, but must not continue or prune its original's backups.
+    const std::uint64_t fork = context.server.options.fork_id;
+    const std::string key = std::string(kIdentityKey) + (fork == 0 ? "" : std::to_string(fork));
     context.call.add({.code = codec::OpCode::set,
                       .keyspace = kBackupKeyspace,
                       .flags = codec::kSetIfAbsent,
-                      .key = kIdentityKey,
+                      .key = key,
                       .value = drawn});
-    context.call.add(
-        {.code = codec::OpCode::get, .keyspace = kBackupKeyspace, .key = kIdentityKey});
-    answer_ = &BackupJob::answer_text;
-    return true;
+    return ask_value(context.call, kBackupKeyspace, key);
   }
 
   // Stored, so that the next restore point contains it.
