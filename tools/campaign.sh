@@ -94,9 +94,20 @@ stage_faults() {
   ((seed == first_seed)) || summarize "nemesis seeds $first_seed to $((seed - 1))"
 }
 
+# For tests/process/s3_services_test.py, which is skipped without them.
+install_s3_servers() {
+  if [[ ! -x build/rclone/bin/rclone ]] && command -v micromamba >/dev/null; then
+    bounded micromamba create -q -y -p "$PWD/build/rclone" -c conda-forge rclone=1.73
+  fi
+  if [[ ! -x build/moto/bin/moto_server ]] && python3 -m venv build/moto; then
+    bounded build/moto/bin/pip install -q 'moto[s3]==5.2.*' flask flask-cors
+  fi
+}
+
 stage_slow() {
   stage "slow process tests" 12 40
   needs_release || return
+  install_s3_servers
   at_once=$((2 * jobs)) once slow-process run_ctest release -L full -LE alone
   once slow-alone run_ctest release -L full -L alone
   summarize "slow process tests"

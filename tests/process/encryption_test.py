@@ -234,6 +234,7 @@ def check_backups():
         write(node, expected, "late")
         key("rotate", key_file)
         backup("create", folder, FLAG, key_file, says=["point 2"])
+        key("status", key_file, folder)
         key("rotate", key_file)
         key("rewrap", key_file, folder, says=["switched"])
         key("retire", key_file, folder, "--yes")

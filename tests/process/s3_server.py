@@ -17,10 +17,23 @@ SERVICES = ("master", "volume", "filer", "s3")
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
-def weed():
+def find_program(package, name):
     """The path of the program, or None."""
-    installed = pathlib.Path(__file__).parents[2] / "build/seaweedfs/bin"
-    return shutil.which("weed", path=f"{os.environ['PATH']}:{installed}")
+    installed = pathlib.Path(__file__).parents[2] / "build" / package / "bin"
+    return shutil.which(name, path=f"{os.environ['PATH']}:{installed}")
+
+
+def weed():
+    return find_program("seaweedfs", "weed")
+
+
+def use_endpoint(port):
+    for name in [name for name in os.environ if name.startswith("AWS_")]:
+        del os.environ[name]
+    os.environ.update(AWS_ENDPOINT_URL=f"http://127.0.0.1:{port}",
+                      AWS_ACCESS_KEY_ID="test", AWS_SECRET_ACCESS_KEY="se/cr+et",
+                      AWS_CONFIG_FILE=os.devnull, AWS_SHARED_CREDENTIALS_FILE=os.devnull,
+                      AWS_EC2_METADATA_DISABLED="true", no_proxy="*")
 
 
 class S3Server:
@@ -43,12 +56,7 @@ class S3Server:
         self.process = None
 
     def __enter__(self):
-        for name in [name for name in os.environ if name.startswith("AWS_")]:
-            del os.environ[name]
-        os.environ.update(AWS_ENDPOINT_URL=f"http://127.0.0.1:{self.ports['s3']}",
-                          AWS_ACCESS_KEY_ID="test", AWS_SECRET_ACCESS_KEY="se/cr+et",
-                          AWS_CONFIG_FILE=os.devnull, AWS_SHARED_CREDENTIALS_FILE=os.devnull,
-                          no_proxy="*")
+        use_endpoint(self.ports["s3"])
         self.start()
         return self
 

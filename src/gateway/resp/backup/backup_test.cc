@@ -29,6 +29,15 @@ TEST(Backup, IsNoPartOfATransactionOrScript) {
               HasSubstr("not allowed from script"));
 }
 
+TEST(Backup, TheVersionIsRecordedOnlyFromVersion6) {
+  testing::World world;
+  const auto client = world.connect();
+  world.info.version = model::ClusterVersion(5);
+  EXPECT_THAT(client->command("OSTRAKA.BACKUP VERSION"), StartsWith("-ERR syntax error"));
+  world.info.version = model::ClusterVersion(6);
+  EXPECT_EQ(client->command("OSTRAKA.BACKUP VERSION"), "$1\r\n6\r\n");
+}
+
 TEST(Backup, WaitsForTheClusterVersionAndThenHasOneIdentity) {
   testing::World world;
   const auto client = world.connect();
