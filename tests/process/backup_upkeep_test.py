@@ -14,6 +14,8 @@ from program import FAILED, UNREACHABLE, USAGE, begin, end, order
 from relay import Relay
 from shared_storage_test import FLAGS, check_values, create_archive, restart
 
+FIRST_KEYSPACE_ID = 0x10000
+
 
 def check_closed_cluster_and_lost_manifest(top):
     folder = pathlib.Path(top, "closed")
@@ -58,8 +60,7 @@ def check_store_outage(folder, node, store):
         return reply
     store.set_reachable(False)
     end(create(folder, node, "--retry-timeout", 1), UNREACHABLE, "keyspace 'archive'", "STOREDOWN")
-    keyspace = next(each["id"] for each in node.listed("keyspaces") if each["name"] == "archive")
-    with Relay(node, ("ROWS", keyspace), recover) as relay:
+    with Relay(node, ("ROWS", FIRST_KEYSPACE_ID), recover) as relay:
         end(create(folder, relay), 0, "point 1 at")
 
 

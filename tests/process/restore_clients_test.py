@@ -27,8 +27,12 @@ def check_resumed_point(folder, source, target):
     def interrupt(_):
         back_up("second", "point 1 stays: an unfinished restore")
         return b"-ERR interrupted\r\n"
+
+    def after_first_key(send):
+        relay.words, relay.act = {b"RESTORING"}, interrupt
+        return send()
     back_up("first")
-    with Relay(target, ("k2",), interrupt) as relay:
+    with Relay(target, ("k1",), after_first_key) as relay:
         end(restore(folder, relay), FAILED, "run the same command")
     back_up("third", "deleted point 2", "point 1 stays")
     end(restore(folder, target), 0, "resuming", "restored point 1")

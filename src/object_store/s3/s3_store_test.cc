@@ -51,7 +51,7 @@ class S3StoreTest : public ::testing::Test {
                              "<InitiateMultipartUploadResult><UploadId>u/1</UploadId>"
                              "</InitiateMultipartUploadResult>"};
   const HttpReply part_{.status = 200, .headers = {{"etag", "\"e\""}}};
-  const HttpReply completed_{.status = 200, .body = "<CompleteMultipartUploadResult/>"};
+  const HttpReply completed_{.status = 200, .body = "<CompleteMultipartUploadResponse/>"};
   Replies replies_;
   std::vector<std::string> sent_;
   std::vector<base::Duration> pauses_;

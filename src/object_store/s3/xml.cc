@@ -66,7 +66,9 @@ std::optional<std::string> parse_upload_id(base::ByteView body) {
 
 bool is_completed_upload(base::ByteView body) {
   pugi::xml_document document;
-  return !root_of(document, body, "CompleteMultipartUploadResult").empty();
+  // The second name is moto's.
+  return !root_of(document, body, "CompleteMultipartUploadResult").empty() ||
+         !root_of(document, body, "CompleteMultipartUploadResponse").empty();
 }
 
 std::string format_parts(std::span<const std::string> etags) {
