@@ -105,7 +105,7 @@ ostraka_edges(gateway/http 4b base model port codec router gateway/memory)
 ostraka_edges(cluster 5a base codec kv leaderless model peer placement port protocol/core
               protocol/engines replica router store txn tables)
 ostraka_edges(standby 5a base model port codec etcd/api router changes gateway/resp cluster)
-ostraka_edges(multi_leader 5a base model port codec router changes standby)
+ostraka_edges(multi_leader 5a base model port codec crdt router changes standby)
 ostraka_edges(admin 5a base cluster codec gateway/http gateway/memory gateway/resp leaderless model
               peer placement port replica router store changes standby multi_leader gateway/auth
               etcd/api tables)
