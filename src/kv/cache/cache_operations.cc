@@ -3,6 +3,7 @@
 #include "kv/cache/cache.h"
 #include "kv/standby/admission.h"
 #include "kv/state/state_hash.h"
+#include "model/cluster_version.h"
 
 #include <algorithm>
 #include <iterator>
@@ -13,6 +14,8 @@ namespace ostraka::kv {
 namespace {
 
 using codec::OpCode;
+
+constexpr model::ClusterVersion kVersionOfShareCheck{6};
 
 bool adds_data(const codec::Operation& operation) {
   constexpr OpCode kAdding[] = {OpCode::set,
@@ -161,6 +164,21 @@ bool adds_to_full_cache(const ShardState& state, std::span<const codec::Operatio
     const Cache* const cache =
         state.caches.find(each.keyspace2.is_none() ? each.keyspace : each.keyspace2);
     return cache != nullptr && cache->setting.is_full && adds_data(each);
+  });
+}
+
+bool exceeds_cache_share(const ShardState& state, std::span<const codec::Operation> operations) {
+  if (state.meta.applied.cluster_version < kVersionOfShareCheck ||
+      !state.meta.extent.bounds().has_value()) {
+    return false;
+  }
+  return std::ranges::any_of(operations, [&state](const codec::Operation& each) {
+    const Cache* const cache = state.caches.find(each.keyspace);
+    const auto offset = static_cast<std::uint64_t>(
+        each.code == OpCode::set_range ? std::max<std::int64_t>(each.number, 0) : 0);
+    return cache != nullptr && !each.value.empty() &&
+           each.key.size() + offset + each.value.size() > cache->setting.share.bytes &&
+           cache->may_evict(each.expiry_ms) && adds_data(each);
   });
 }
 

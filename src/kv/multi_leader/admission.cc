@@ -3,15 +3,18 @@
 #include "codec/command/fence_error.h"
 #include "codec/command/write_reason.h"
 #include "codec/txn/transaction.h"
+#include "codec/types/repeated_key.h"
 #include "kv/multi_leader/cell_keys.h"
 #include "kv/multi_leader/cell_merge.h"
 #include "kv/types/collection/collection.h"
 #include "kv/types/dump/serialized_value.h"
 #include "kv/types/string/stored_string.h"
+#include "model/cluster_version.h"
 
 #include <algorithm>
 #include <array>
 #include <string_view>
+#include <vector>
 
 namespace ostraka::kv {
 namespace {
@@ -56,6 +59,20 @@ constexpr std::string_view kNoStreams = "streams: two sites could assign the sam
 constexpr std::string_view kNoFieldTtls = "TTLs of hash fields";
 constexpr std::string_view kNoLongValues = "values above 1 MiB";
 constexpr std::string_view kNoLargeCollections = "collections above 100,000 members";
+
+constexpr std::string_view kNoLongKeys =
+    "this many members under a key above 1 KiB: use a shorter key";
+
+// The cell of each member repeats the key, on disk, in the change log and between sites. The limit
+// is on the whole collection, because one DEL or expiry rewrites all of its cells.
+std::uint64_t members_max_for(const ShardState& state, base::ByteView key) {
+  constexpr std::uint64_t kRepeatedBytesMax = std::uint64_t{4} << 20;
+  if (key.size() <= codec::kShortKeyBytes ||
+      state.meta.applied.cluster_version < model::kClusterVersionSiteExpiry) {
+    return kMultiLeaderMembersMax;
+  }
+  return std::min(kRepeatedBytesMax / (key.size() - codec::kShortKeyBytes), kMultiLeaderMembersMax);
+}
 
 std::string not_supported(std::string_view what) {
   return what.empty() ? std::string()
@@ -168,12 +185,12 @@ std::optional<AddedNames> added_names_of(const codec::Operation& operation) {
 }
 
 base::Result<bool> adds_too_many(LiveKeys& keys, model::KeyspaceId keyspace,
-                                 const AddedNames& names) {
+                                 const AddedNames& names, std::uint64_t members_max) {
   Collection collection(keys, names.type);
   OSTRAKA_ASSIGN(const Collection::Found found, collection.open(keyspace, names.key));
   const bool is_present = found == Collection::Found::present;
   const std::uint64_t size = is_present ? collection.size() : 0;
-  if (size + (codec::count_items(names.list) / names.step) <= kMultiLeaderMembersMax) {
+  if (size + (codec::count_items(names.list) / names.step) <= members_max) {
     return false;
   }
   // Merging may have taken the collection above the limit. Its members can still be changed.
@@ -187,7 +204,41 @@ base::Result<bool> adds_too_many(LiveKeys& keys, model::KeyspaceId keyspace,
       added += old.has_value() ? 0U : 1U;
     }
   }
-  return added > 0 && size + added > kMultiLeaderMembersMax;
+  return added > 0 && size + added > members_max;
+}
+
+// The keys whose members the operation stores under another key.
+std::vector<base::ByteView> copied_keys_of(const codec::Operation& operation) {
+  const OpCode code = operation.code;
+  if (code == OpCode::rename || code == OpCode::copy || code == OpCode::sorted_range_store) {
+    return {operation.key};
+  }
+  std::vector<base::ByteView> sources;
+  if (code == OpCode::set_store || code == OpCode::sorted_combine_store) {
+    codec::ListReader list(operation.value);
+    for (base::ByteView key; list.next(key);) {
+      sources.push_back(key);
+    }
+  }
+  return sources;
+}
+
+// Counts all members of the sources, because the size of the result is not known yet.
+base::Result<bool> copies_too_many(LiveKeys& keys, const codec::Operation& operation) {
+  const std::uint64_t members_max = members_max_for(
+      keys.state(), codec::has_second_key(operation.code) ? operation.key2 : operation.key);
+  if (members_max == kMultiLeaderMembersMax) {
+    return false;
+  }
+  std::uint64_t members = 0;
+  for (const base::ByteView key : copied_keys_of(operation)) {
+    for (const DataType type : {DataType::hash, DataType::set, DataType::sorted_set}) {
+      Collection source(keys, type);
+      OSTRAKA_ASSIGN(const Collection::Found found, source.open(operation.keyspace, key));
+      members += found == Collection::Found::present ? source.size() : 0;
+    }
+  }
+  return members > members_max;
 }
 
 }  // namespace
@@ -221,10 +272,32 @@ base::Result<std::string> multi_leader_size_refusal(LiveKeys& keys,
   }
   const std::optional<AddedNames> names = added_names_of(operation);
   if (!names.has_value()) {
+    OSTRAKA_ASSIGN(const bool copies_many, copies_too_many(keys, operation));
+    return not_supported(copies_many ? kNoLongKeys : "");
+  }
+  const std::uint64_t members_max = members_max_for(keys.state(), names->key);
+  OSTRAKA_ASSIGN(const bool is_large, adds_too_many(keys, operation.keyspace, *names, members_max));
+  if (!is_large) {
     return std::string();
   }
-  OSTRAKA_ASSIGN(const bool is_large, adds_too_many(keys, operation.keyspace, *names));
-  return not_supported(is_large ? kNoLargeCollections : "");
+  return not_supported(members_max < kMultiLeaderMembersMax ? kNoLongKeys : kNoLargeCollections);
+}
+
+std::string multi_leader_transfer_refusal(const ShardState& state,
+                                          std::span<const codec::Operation> operations) {
+  if (state.meta.applied.cluster_version < model::kClusterVersionSiteExpiry) {
+    return {};
+  }
+  for (const codec::Operation& operation : operations) {
+    if (operation.code == OpCode::put_value && operation.key.size() > codec::kShortKeyBytes) {
+      const std::optional<SerializedValue> whole = decode_serialized_value(operation.value);
+      if (whole.has_value() && whole->type != DataType::string &&
+          whole->elements.size() > members_max_for(state, operation.key)) {
+        return not_supported(kNoLongKeys);
+      }
+    }
+  }
+  return {};
 }
 
 }  // namespace ostraka::kv

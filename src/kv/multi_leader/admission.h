@@ -26,6 +26,10 @@ inline constexpr std::uint64_t kMultiLeaderMembersMax = 100'000;
 // This one depends on the size of the key. Errors: io_error, corruption.
 [[nodiscard]] base::Result<std::string> multi_leader_size_refusal(
     LiveKeys& keys, const codec::Operation& operation);
+// This one is for whole values that arrive from another shard, and depends on the cluster version.
+// It refuses the whole command, because put_value must not fail once its transaction has committed.
+[[nodiscard]] std::string multi_leader_transfer_refusal(
+    const ShardState& state, std::span<const codec::Operation> operations);
 
 // Writes the failure for the whole command if the shard is multi-leader and refuses an operation.
 [[nodiscard]] inline bool refuses_unmergeable(const ShardState& state,

@@ -217,6 +217,52 @@ TEST_F(SitesMerging, RefusesWhatCannotMergeByName) {
   EXPECT_THAT(say("a1", "OSTRAKA.CONFLICTS k"), HasSubstr("only for multi-leader"));
 }
 
+TEST_F(SitesMerging, RefusesManyMembersUnderALongKeyByEveryRoute) {
+  begin({"a"});
+  const auto members = [](int count) {
+    std::string text;
+    for (int i = 0; i < count; ++i) {
+      text += " m" + std::to_string(i);
+    }
+    return text;
+  };
+  const auto is_refused = HasSubstr("use a shorter key");
+  const std::string key = "{a}" + std::string(60'000, 'k');
+  EXPECT_THAT(at("a", "SADD " + key + members(72)), is_refused);
+  ASSERT_EQ(at("a", "SADD " + key + members(71)), "71");
+  for (const std::string source : {"a", "b"}) {  // in the key's shard, and in the other
+    at("a", "SADD " + source + members(100));
+    const std::string both = source + " " + key;
+    for (const std::string& line :
+         {"RENAME " + both, "COPY " + both + " REPLACE", "SUNIONSTORE " + key + " " + source}) {
+      EXPECT_THAT(at("a", line), is_refused) << line.substr(0, 12);
+    }
+    EXPECT_THAT(at("a", "SMOVE " + both + " m99"), AnyOf(is_refused, HasSubstr("size limit")));
+    EXPECT_EQ(at("a", "SCARD " + source), "100");
+  }
+  EXPECT_EQ(at("a", "SCARD " + key), "71");
+}
+
+TEST_F(SitesMerging, ARefusedCommandUndoesItsScript) {
+  begin({"a"});
+  EXPECT_THAT(at("a", R"x(EVAL "redis.call('SET','k',1) redis.pcall('LPUSH','{k}l',1)" 1 k)x"),
+              HasSubstr("does not support lists"));
+  EXPECT_EQ(at("a", "DBSIZE"), "0");
+}
+
+TEST_F(SitesMerging, AppendAndRenameWriteTheWholeValue) {
+  begin({"a", "b"});
+  at("a", "SET text x");
+  at("a", "SADD old one");
+  apart({{"a", "APPEND text a"},
+         {"b", "APPEND text b"},
+         {"a", "RENAME old new"},
+         {"b", "SADD old two"}});
+  expect_everywhere("GET text", "xb");
+  expect_everywhere("SMEMBERS new", "one");
+  expect_everywhere("SMEMBERS old", "two");
+}
+
 TEST_F(SitesMerging, ClientsSeeRemoteWritesButNoCells) {
   begin({"a", "b"}, R"(,"changes_ms":60000,"history_ms":60000)");
   ASSERT_EQ(say("b1", "CONFIG SET notify-keyspace-events KA"), "OK");

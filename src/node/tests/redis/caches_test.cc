@@ -152,6 +152,21 @@ TEST_F(CacheDatabases, AFullDatabaseRefusesOnlyWritesThatAddData) {
   EXPECT_EQ(info("evicted_keys"), 0);
 }
 
+TEST_F(CacheDatabases, AValueAboveTheShareOfItsShardIsKeptOrRefused) {
+  limit(4'000, "allkeys-lru");  // 1,000 bytes for each shard
+  write("a", 5);
+  const std::string value(1'500, 'v');
+  for (const std::string command : {"SET a ", "HSET a f ", "APPEND a ", "MSET b 1 a "}) {
+    EXPECT_EQ(say(0, command + value), kOom) << command;
+  }
+  EXPECT_EQ(say(0, "DBSIZE"), "5");
+  limit(4'000, "volatile-lru");
+  EXPECT_EQ(say(0, "SETEX a 100 " + value), kOom);
+  EXPECT_EQ(say(0, "SET a " + value), "OK");
+  scheduler_.run_until(scheduler_.now() + Duration::seconds(2));
+  EXPECT_EQ(say(0, "GET a"), value);
+}
+
 TEST_F(CacheDatabases, AnEvictionIsADeleteForWatchNotificationsAndChangeStreams) {
   select("1");
   order("keyspace/alter", R"({"name":"1","changes_ms":3600000})");
