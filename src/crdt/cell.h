@@ -42,9 +42,10 @@ struct Write {
   std::uint8_t rank = 0;  // of the site
   // Only policies that let a removal win write one. The others just overwrite what they have seen.
   bool is_removal = false;
-  bool is_extension = false;   // a TTL that was set on its own, and not together with a value
-  std::int64_t expiry_ms = 0;  // of a TTL; 0: none
-  std::string value = {};
+  bool is_extension = false;  // a TTL that was set on its own, and not together with a value
+  // Of a TTL; 0: none. An expired write that has kept its value has its phase here (expiry.h).
+  std::int64_t expiry_ms = 0;
+  std::string value = {};  // a TTL has the start of the key's life here
   friend auto operator<=>(const Write&, const Write&) = default;
 
   [[nodiscard]] bool is_live() const { return !is_overwritten && !expiration.is_expired(); }

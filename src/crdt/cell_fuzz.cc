@@ -1,6 +1,7 @@
 // Fuzzes the decoder of cells. The input is two cells, the first with a length prefix.
 #include "base/assert.h"
 #include "crdt/cell.h"
+#include "crdt/expiry.h"
 #include "crdt/view.h"
 
 #include <cstddef>
@@ -23,6 +24,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   std::string bytes;
   crdt::encode(forward, bytes);
   OSTRAKA_ASSERT(crdt::decode_cell(bytes) == forward, "a cell survives a round trip");
+  crdt::revive(forward, {.before = *one, .sent = *other, .head = backward});
   for (const crdt::Arithmetic arithmetic : {crdt::Arithmetic::integer, crdt::Arithmetic::score}) {
     static_cast<void>(crdt::value_of(forward, model::ConflictPolicy::merge, arithmetic));
   }

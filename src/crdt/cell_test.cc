@@ -3,6 +3,7 @@
 #include "base/prng.h"
 #include "codec/types/score.h"
 #include "crdt/edit.h"
+#include "crdt/expiry.h"
 #include "crdt/view.h"
 
 #include <gtest/gtest.h>
@@ -49,7 +50,7 @@ void exchange(Site& one, Site& other) { one.cell = other.cell = merged(one.cell,
 void edit_at_random(Site& site, const Cell& other, base::Prng& prng) {
   const Author author = site.at(prng.between(1, 50) * 1000);
   const std::int64_t at_ms = prng.between(1, 50);
-  const std::uint64_t kind = prng.below(9);
+  const std::uint64_t kind = prng.below(14);
   if (kind < 2) {
     assign(site.cell, author, prng.chance(1, 4) ? "text" : std::to_string(prng.below(3)));
   } else if (kind == 2 && keeps_additions(site.local.policy)) {
@@ -64,6 +65,16 @@ void edit_at_random(Site& site, const Cell& other, base::Prng& prng) {
   } else if (kind == 6) {
     prng.chance(1, 4) ? overwrite_all(site.cell)
                       : resolve(site.cell, site.local.policy, Arithmetic::integer);
+  } else if (kind == 7) {
+    prng.chance(1, 2) ? extend_life(site.cell, author, at_ms) : begin_life(site.cell, author);
+  } else if (kind == 8) {
+    lapse(site.cell, site.cell, at_ms, Lapsed::earlier_writes);
+    lapse_increments(site.cell, other, at_ms);
+  } else if (kind < 12) {
+    const Cell before = site.cell;
+    merge(site.cell, other);
+    drop_outlived_ttls(site.cell, before, at_ms);
+    revive(site.cell, {before, other, site.cell, at_ms, site.local.policy});
   } else {
     const Cell before = site.cell;
     merge(site.cell, other);

@@ -32,8 +32,10 @@ enum class TtlKind : bool { with_value, extension };
 void set_expiry(Cell& head, const Author& author, std::int64_t expiry_ms, TtlKind kind);
 void clear_expiries(Cell& head);
 
-// The key's expiry `at_ms` has passed. expire() ends all writes and increments. expire_earlier() is
-// for those that arrive afterwards: it spares the ones that were made after the expiry.
+// These three apply log entries before model::kClusterVersionSiteExpiry; see expiry.h for later
+// ones. The key's expiry `at_ms` has passed. expire() ends all writes and increments.
+// expire_earlier() is for those that arrive afterwards: it spares the ones that were made after the
+// expiry.
 void expire(Cell& cell, std::int64_t at_ms);
 void expire_earlier(Cell& cell, std::int64_t at_ms);
 // Undoes the expiry of what was live in `before`, if `ttl` has extended the key's life before that

@@ -80,6 +80,9 @@ void write_cell_page(const CellPage& page, ResultWriter& out);
 
 // A write that merges cells of one key from the site `source`, and updates the visible key. It is
 // idempotent. Reply: [the number of new conflicts, the shard's clock].
+//
+// From model::kClusterVersionSiteExpiry on, earlier tallies of a cell may directly precede it under
+// the same name. They tell which increments were made before an expiry.
 struct MergeCellsStep {
   model::KeyspaceId keyspace = {};
   base::ByteView key = {};

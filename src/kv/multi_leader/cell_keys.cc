@@ -8,6 +8,7 @@ namespace {
 
 // Code that looks for the rows of a collection judges any record but a string by its first byte.
 constexpr std::uint8_t kCellRecordFormat = 2;
+constexpr std::uint8_t kUnloggedCellsFormat = 3;
 static_assert(kCellRecordFormat > static_cast<std::uint8_t>(Form::spread));
 
 }  // namespace
@@ -58,7 +59,7 @@ std::optional<codec::DataType> type_of_cell(base::ByteView name) {
 void encode_cell_record(const CellRecord& record, std::string& out) {
   out.clear();
   base::Writer writer(out);
-  writer.u8(kCellRecordFormat);
+  writer.u8(record.has_unlogged_cells ? kUnloggedCellsFormat : kCellRecordFormat);
   writer.i64(record.changed_at);
   for (const std::uint64_t count : record.counts.with_value) {
     writer.varint(count);
@@ -69,10 +70,11 @@ void encode_cell_record(const CellRecord& record, std::string& out) {
 
 base::Result<CellRecord> decode_cell_record(base::ByteView value) {
   base::Reader in(value);
-  if (in.u8() != kCellRecordFormat && in.ok()) {
+  const std::uint8_t format = in.u8();
+  if (format != kCellRecordFormat && format != kUnloggedCellsFormat && in.ok()) {
     return base::fail(base::ErrorCode::format_unknown, "record of a cell");
   }
-  CellRecord record{.changed_at = in.i64()};
+  CellRecord record{.changed_at = in.i64(), .has_unlogged_cells = format == kUnloggedCellsFormat};
   for (std::uint64_t& count : record.counts.with_value) {
     count = in.varint();
   }

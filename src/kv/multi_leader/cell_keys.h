@@ -57,7 +57,8 @@ struct MemberCounts {
 struct CellRecord {
   codec::Timestamp changed_at = 0;  // in the shard's change log
   MemberCounts counts = {};
-  base::ByteView state = {};  // an encoded crdt::Cell
+  base::ByteView state = {};        // an encoded crdt::Cell
+  bool has_unlogged_cells = false;  // of a head; see KeyCells::put_unlogged()
 };
 void encode_cell_record(const CellRecord& record, std::string& out);
 // Errors: corruption, format_unknown.

@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -22,7 +23,7 @@ bool is_cell_valid(const codec::NamedCell& named) {
     return false;
   }
   const auto fits_type = [&type](const crdt::Write& write) {
-    if (!write.is_live() || write.is_removal) {
+    if (!crdt::has_kept_value(write) || write.is_removal) {
       return true;
     }
     return type == codec::DataType::sorted_set
@@ -40,9 +41,18 @@ class CellMerger {
   CellMerger(KeyCells& cells, base::ByteView source)
       : cells_(cells), state_(cells.keys().state()), source_(source) {}
 
-  base::Status merge(const codec::NamedCell& named) {
-    const crdt::Cell sent = crdt::decode_cell(named.state).value_or(crdt::Cell());
-    return named.name.empty() ? merge_head(sent) : merge_member(named.name, sent);
+  base::Status merge(std::span<const codec::NamedCell> all) {
+    for (std::size_t i = 0; i < all.size(); ++i) {
+      const codec::NamedCell& named = all[i];
+      if (cells_.tracks_lives() && i + 1 < all.size() && all[i + 1].name == named.name) {
+        earlier_.push_back(named.state);
+        continue;
+      }
+      const crdt::Cell sent = crdt::decode_cell(named.state).value_or(crdt::Cell());
+      OSTRAKA_TRY(named.name.empty() ? merge_head(sent) : merge_member(named.name, sent));
+      earlier_.clear();
+    }
+    return {};
   }
   base::Status finish(bool had_type_conflict) {
     conflicts_ += !had_type_conflict && cells_.has_type_conflict() ? 1 : 0;
@@ -54,12 +64,11 @@ class CellMerger {
             passed_ms(crdt::string_expiry_of(cells_.head(), cells_.policy()));
         at_ms != 0) {
       crdt::Cell head = cells_.head();
-      crdt::expire_earlier(head, at_ms);
+      cells_.expire(head, at_ms, crdt::Lapsed::earlier_writes);
       cells_.put_head(std::move(head));
     }
     OSTRAKA_TRY(update_visible_key(cells_, changed_));
-    cells_.commit();
-    return {};
+    return cells_.commit();
   }
   [[nodiscard]] std::int64_t conflicts() const { return conflicts_; }
 
@@ -72,11 +81,37 @@ class CellMerger {
     return crdt::collection_expiry_of(cells_.head(), cells_.policy());
   }
 
-  void apply_ttl(crdt::Cell& merged, const crdt::Cell& before, const crdt::Write* ttl) const {
-    if (passed_ms(ttl) != 0) {
-      crdt::expire_earlier(merged, ttl->expiry_ms);
+  // Expires or revives the merge of two cells. Returns true if all that has happened is that a site
+  // whose clock is ahead has reached the end of the key's TTL.
+  bool apply_ttl(crdt::Cell& merged, const crdt::Evidence& evidence, const crdt::Write* ttl) const {
+    if (const std::int64_t at_ms = passed_ms(ttl); at_ms != 0) {
+      cells_.expire(merged, at_ms, crdt::Lapsed::earlier_writes);
+      if (cells_.tracks_lives()) {
+        crdt::lapse_increments(merged, evidence.before, at_ms);
+        crdt::lapse_increments(merged, evidence.sent, at_ms);
+      }
+      for (const base::ByteView state : earlier_) {
+        crdt::lapse_increments(merged, crdt::decode_cell(state).value_or(crdt::Cell()), at_ms);
+      }
+    } else if (cells_.tracks_lives()) {
+      const std::int64_t undone_ms = crdt::revive(merged, evidence);
+      return undone_ms != 0 && undone_ms == cells_.visible_expiry_ms() &&
+             crdt::has_same_content(merged, evidence.before);
     } else if (ttl != nullptr) {
-      crdt::undo_expiry(merged, before, *ttl);
+      crdt::undo_expiry(merged, evidence.before, *ttl);
+    }
+    return false;
+  }
+
+  // The site that knows of a TTL may get these states only through this site.
+  void relay_earlier_states(base::ByteView name) {
+    if (!state_.records_changes()) {
+      return;
+    }
+    for (const base::ByteView state : earlier_) {
+      std::string cell;
+      codec::append_cell(cell, {cells_.key(), name, state, source_});
+      state_.change_log.append_cell(cells_.keyspace(), cell);
     }
   }
 
@@ -93,21 +128,53 @@ class CellMerger {
 
   base::Status merge_head(const crdt::Cell& sent) {
     const std::int64_t passed_before_ms = passed_ms(collection_ttl());
-    crdt::Cell merged = cells_.head();
-    crdt::merge(merged, sent);
-    apply_ttl(merged, cells_.head(), crdt::string_expiry_of(merged, cells_.policy()));
-    count_conflict(cells_.head(), merged, {});
-    const base::ByteView source = source_of(merged, sent);
-    cells_.put_head(std::move(merged), source);
+    const std::int64_t expiry_before_ms = cells_.visible_expiry_ms();
+    put_merged_head(sent);
+    // A site whose clock is only slightly ahead has expired the key and created it again.
+    if (cells_.has_unlogged_cells() && expiry_before_ms != 0 &&
+        expiry_before_ms <= now_ms_ + crdt::kClockToleranceMs &&
+        !crdt::outlives(cells_.head(), expiry_before_ms, now_ms_)) {
+      if (crdt::is_revived(cells_.head())) {
+        cells_.expire(cells_.edit_head(), expiry_before_ms, crdt::Lapsed::earlier_writes);
+      }
+      OSTRAKA_TRY(expire_members(expiry_before_ms, crdt::is_revived));
+    }
     const std::int64_t passed_now_ms = passed_ms(collection_ttl());
     if (passed_now_ms == 0 || passed_now_ms == passed_before_ms) {
       return {};
     }
+    return expire_members(passed_now_ms, [](const crdt::Cell& /*cell*/) { return true; });
+  }
+
+  void put_merged_head(const crdt::Cell& sent) {
+    const crdt::Cell& before = cells_.head();
+    crdt::Cell merged = before;
+    crdt::merge(merged, sent);
+    if (cells_.tracks_lives() && cells_.policy() == model::ConflictPolicy::site_priority) {
+      crdt::drop_outlived_ttls(merged, before, now_ms_);
+    }
+    const crdt::Write* const ttl = crdt::string_expiry_of(merged, cells_.policy());
+    // A hidden string has no timer, so the clock of the first site that expires it has to decide.
+    const bool is_hidden = cells_.visible_type() > codec::DataType::string;
+    const bool may_skip = is_hidden && cells_.tracks_lives() && passed_ms(ttl) == 0;
+    if (!may_skip && apply_ttl(merged, {before, sent, merged, now_ms_, cells_.policy()}, ttl)) {
+      cells_.put_unlogged({}, merged);
+    } else if (merged != before) {
+      count_conflict(before, merged, {});
+      relay_earlier_states({});
+      const base::ByteView source = source_of(merged, sent);
+      cells_.put_head(std::move(merged), source);
+    }
+  }
+
+  base::Status expire_members(std::int64_t at_ms, bool (*is_affected)(const crdt::Cell&)) {
     OSTRAKA_ASSIGN(const std::vector<KeyCells::Member> members, cells_.members());
     for (const KeyCells::Member& member : members) {
-      crdt::Cell cell = member.cell;
-      crdt::expire_earlier(cell, passed_now_ms);
-      put_member(member, std::move(cell), {});
+      if (is_affected(member.cell)) {
+        crdt::Cell cell = member.cell;
+        cells_.expire(cell, at_ms, crdt::Lapsed::earlier_writes);
+        put_member(member, std::move(cell), {});
+      }
     }
     return {};
   }
@@ -116,10 +183,15 @@ class CellMerger {
     OSTRAKA_ASSIGN(const KeyCells::Member old, cells_.find_member(name));
     crdt::Cell merged = old.cell;
     crdt::merge(merged, sent);
-    apply_ttl(merged, old.cell, collection_ttl());
-    count_conflict(old.cell, merged, name);
-    const base::ByteView source = source_of(merged, sent);
-    put_member(old, std::move(merged), source);
+    if (apply_ttl(merged, {old.cell, sent, cells_.head(), now_ms_, cells_.policy()},
+                  collection_ttl())) {
+      cells_.put_unlogged(name, merged);
+    } else if (merged != old.cell) {
+      count_conflict(old.cell, merged, name);
+      relay_earlier_states(name);
+      const base::ByteView source = source_of(merged, sent);
+      put_member(old, std::move(merged), source);
+    }
     return {};
   }
 
@@ -133,6 +205,8 @@ class CellMerger {
   KeyCells& cells_;
   ShardState& state_;
   const base::ByteView source_;
+  const std::int64_t now_ms_ = cells_.author().now / codec::kTimestampsPerMs;
+  std::vector<base::ByteView> earlier_;  // states of the cell that is merged next
   std::vector<KeyCells::Member> changed_;
   std::int64_t conflicts_ = 0;
 };
@@ -190,10 +264,8 @@ base::Status merge_cells(LiveKeys& keys, const codec::Operation& operation, mode
   OSTRAKA_TRY(cells.load());
   const bool had_type_conflict = cells.has_type_conflict();
   CellMerger merger(cells, operation.key2);
-  for (const codec::NamedCell& cell :
-       codec::decode_cells(operation.value).value_or(std::vector<codec::NamedCell>())) {
-    OSTRAKA_TRY(merger.merge(cell));
-  }
+  OSTRAKA_TRY(
+      merger.merge(codec::decode_cells(operation.value).value_or(std::vector<codec::NamedCell>())));
   OSTRAKA_TRY(merger.finish(had_type_conflict));
   out.array(2);
   out.integer(merger.conflicts());
@@ -211,7 +283,7 @@ base::Status collect_cells(LiveKeys& keys, const codec::Operation& operation, mo
       OSTRAKA_TRY(collect_cell(cells, name, operation.number));
     }
   }
-  cells.commit();
+  OSTRAKA_TRY(cells.commit());
   out.ok();
   return {};
 }

@@ -132,8 +132,7 @@ base::Status resolve_conflicts(LiveKeys& keys, const codec::Operation& operation
   }
   cells.put_head(resolved(cells, visible, {}, cells.head()));
   OSTRAKA_TRY(update_visible_key(cells, {}));
-  cells.commit();
-  return {};
+  return cells.commit();
 }
 
 }  // namespace ostraka::kv

@@ -4,6 +4,7 @@
 #include "codec/multi_leader/steps.h"
 #include "kv/state/cursor.h"
 #include "kv/types/string/string_form.h"
+#include "model/cluster_version.h"
 
 #include <algorithm>
 #include <utility>
@@ -91,8 +92,25 @@ base::Status KeyCells::load() {
     head_changed_at_ = record->changed_at;
     was_tombstone_ = is_tombstone();
     had_conflict_ = has_conflict();
+    if (record->has_unlogged_cells) {
+      note_unlogged_cells();
+    }
   }
   return {};
+}
+
+bool KeyCells::tracks_lives() const {
+  return state_.meta.applied.cluster_version >= model::kClusterVersionSiteExpiry;
+}
+
+void KeyCells::expire(crdt::Cell& cell, std::int64_t at_ms, crdt::Lapsed which) const {
+  if (tracks_lives()) {
+    crdt::lapse(cell, head_, at_ms, which);
+  } else if (which == crdt::Lapsed::all_writes) {
+    crdt::expire(cell, at_ms);
+  } else {
+    crdt::expire_earlier(cell, at_ms);
+  }
 }
 
 crdt::Cell& KeyCells::edit_head() {
@@ -154,6 +172,43 @@ void KeyCells::put_member(const Member& old, const crdt::Cell& cell, base::ByteV
   are_members_changed_ = true;
 }
 
+void KeyCells::note_unlogged_cells() {
+  if (!std::exchange(has_unlogged_cells_, true)) {
+    unlogged_ttls_ = head_.expiries;
+    unlogged_type_ = visible_type();
+  }
+}
+
+void KeyCells::put_unlogged(base::ByteView name, const crdt::Cell& cell) {
+  if (name.empty()) {
+    head_ = cell;
+  } else {
+    std::string state;
+    crdt::encode(cell, state);
+    write(CellKind::member, name, {.changed_at = state_.change_log.timestamp(), .state = state});
+  }
+  note_unlogged_cells();
+  are_members_changed_ = true;  // stores the head without logging it
+}
+
+base::Status KeyCells::log_revivals_if_due() {
+  if (!has_unlogged_cells_ || state_.is_dry_run() ||
+      (head_.expiries == unlogged_ttls_ && visible_type() == unlogged_type_)) {
+    return {};
+  }
+  has_unlogged_cells_ = false;
+  is_head_changed_ = true;
+  OSTRAKA_ASSIGN(const std::vector<Member> all, members());
+  for (const Member& member : all) {
+    if (crdt::is_revived(member.cell)) {
+      std::string state;
+      crdt::encode(member.cell, state);
+      codec::append_cell(changed_members_.emplace_back(), {key_, member.name, state});
+    }
+  }
+  return {};
+}
+
 void KeyCells::forget_member(base::ByteView name) { erase(CellKind::tombstone, name); }
 
 base::Result<std::vector<KeyCells::Member>> KeyCells::members() {
@@ -207,17 +262,22 @@ bool KeyCells::has_conflict() const {
           crdt::has_conflict(head_, policy(), crdt::Arithmetic::integer));
 }
 
-void KeyCells::commit() {
+base::Status KeyCells::commit() {
   if (!is_changed()) {
-    return;
+    return {};
   }
+  OSTRAKA_TRY(log_revivals_if_due());
   std::string state;
   crdt::encode(head_, state);
   const CellRecord marker{.changed_at = state_.change_log.timestamp()};
   if (head_.empty() && counts_ == MemberCounts()) {
     erase(CellKind::head, {});
   } else {
-    write(CellKind::head, {}, {.changed_at = marker.changed_at, .counts = counts_, .state = state});
+    write(CellKind::head, {},
+          {.changed_at = marker.changed_at,
+           .counts = counts_,
+           .state = state,
+           .has_unlogged_cells = has_unlogged_cells_});
   }
   if (is_tombstone() || was_tombstone_) {
     is_tombstone() ? write(CellKind::tombstone, {}, marker) : erase(CellKind::tombstone, {});
@@ -235,6 +295,7 @@ void KeyCells::commit() {
       state_.change_log.append_cell(keyspace_, cell);
     }
   }
+  return {};
 }
 
 }  // namespace ostraka::kv

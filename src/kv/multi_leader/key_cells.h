@@ -9,6 +9,7 @@
 #include "base/result.h"
 #include "crdt/cell.h"
 #include "crdt/edit.h"
+#include "crdt/expiry.h"
 #include "kv/multi_leader/cell_keys.h"
 #include "kv/state/live_keys.h"
 
@@ -34,7 +35,7 @@ class KeyCells {
 
   [[nodiscard]] base::Status load();
   // Stores the head if it or any member has changed.
-  void commit();
+  [[nodiscard]] base::Status commit();
 
   [[nodiscard]] LiveKeys& keys() const { return keys_; }
   [[nodiscard]] model::KeyspaceId keyspace() const { return keyspace_; }
@@ -42,6 +43,10 @@ class KeyCells {
   [[nodiscard]] model::LogIndex index() const { return index_; }
   [[nodiscard]] const crdt::Author& author() const { return author_; }
   [[nodiscard]] model::ConflictPolicy policy() const { return author_.site.policy; }
+  // Whether the shard's cluster version has the rules of crdt/expiry.h.
+  [[nodiscard]] bool tracks_lives() const;
+  // Expires a cell of this key by the rules of that version.
+  void expire(crdt::Cell& cell, std::int64_t at_ms, crdt::Lapsed which) const;
 
   [[nodiscard]] const crdt::Cell& head() const { return head_; }
   [[nodiscard]] codec::Timestamp head_changed_at() const { return head_changed_at_; }
@@ -56,6 +61,10 @@ class KeyCells {
   [[nodiscard]] base::Result<Member> find_member(base::ByteView name);
   // `old` is the result of find_member(). Does nothing if the cell is unchanged.
   void put_member(const Member& old, const crdt::Cell& cell, base::ByteView source = {});
+  // Stores a revival of the head or a member that changes no content. The site that expired the
+  // cell would only expire it again, so commit() logs it once the key's TTL or type has changed.
+  void put_unlogged(base::ByteView name, const crdt::Cell& cell);
+  [[nodiscard]] bool has_unlogged_cells() const { return has_unlogged_cells_; }
   // Removes a tombstone without telling other sites.
   void forget_member(base::ByteView name);
   // The members of all types that have a value.
@@ -75,6 +84,8 @@ class KeyCells {
   [[nodiscard]] base::Result<std::optional<CellRecord>> read(CellKind kind, base::ByteView name);
   void write(CellKind kind, base::ByteView name, const CellRecord& record);
   void erase(CellKind kind, base::ByteView name);
+  [[nodiscard]] base::Status log_revivals_if_due();
+  void note_unlogged_cells();
   void count(base::ByteView name, const crdt::Cell& cell, int step);
   [[nodiscard]] bool is_tombstone() const { return !head_.empty() && !visible_type(); }
 
@@ -91,6 +102,10 @@ class KeyCells {
   base::ByteView head_source_;
   bool was_tombstone_ = false;
   bool had_conflict_ = false;
+  bool has_unlogged_cells_ = false;
+  // The TTLs and the type under which those cells were stored.
+  std::vector<crdt::Write> unlogged_ttls_;
+  std::optional<codec::DataType> unlogged_type_;
   bool is_head_changed_ = false;
   bool are_members_changed_ = false;
   // Logged after the head: a site must know an extended TTL before it merges the members.

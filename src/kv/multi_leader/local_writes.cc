@@ -91,13 +91,15 @@ class LocalWrite {
     }
     if (std::exchange(is_new_, false) && !cells_.head().expiries.empty()) {
       crdt::Cell head = cells_.head();
-      crdt::clear_expiries(head);  // they belong to the key's previous life
+      cells_.tracks_lives() ? crdt::begin_life(head, cells_.author()) : crdt::clear_expiries(head);
       cells_.put_head(std::move(head));
     }
     if (change.kind == ChangeKind::element) {
       return record_member(change);
     }
-    if (change.kind == ChangeKind::key_expiry) {
+    if (change.kind == ChangeKind::key_expiry && cells_.tracks_lives()) {
+      crdt::extend_life(cells_.edit_head(), cells_.author(), change.expiry_ms);
+    } else if (change.kind == ChangeKind::key_expiry) {
       crdt::set_expiry(cells_.edit_head(), cells_.author(), change.expiry_ms,
                        crdt::TtlKind::extension);
     } else if (change.kind == ChangeKind::patch) {
@@ -147,7 +149,7 @@ class LocalWrite {
   // Also removes the values of other types that the key has hidden.
   base::Status record_removal(const Change& change) {
     const auto end = [&](crdt::Cell cell) {
-      change.is_expired ? crdt::expire(cell, change.old_expiry_ms)
+      change.is_expired ? cells_.expire(cell, change.old_expiry_ms, crdt::Lapsed::all_writes)
                         : crdt::remove(cell, cells_.author());
       return cell;
     };
@@ -182,8 +184,7 @@ base::Status record_key(KeyCells cells, const codec::Operation& operation,
   if (!added.empty()) {
     OSTRAKA_TRY(write.add_again(changes, added));
   }
-  cells.commit();
-  return {};
+  return cells.commit();
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 // Shards of several sites make random writes and exchange their logs with random delays.
 #include "base/prng.h"
 #include "codec/multi_leader/steps.h"
+#include "codec/types/collection.h"
 #include "codec/types/score.h"
 #include "kv/change_log/change_log_world_test.h"
 #include "kv/multi_leader/admission.h"
@@ -35,12 +36,15 @@ std::string list_of(std::initializer_list<base::ByteView> items) {
 // One shard that holds a whole site. An empty name gives an ordinary keyspace.
 class SiteShard {
  public:
-  SiteShard(std::string name, ConflictPolicy policy, std::uint8_t rank) : name_(std::move(name)) {
+  SiteShard(std::string name, ConflictPolicy policy, std::uint8_t rank,
+            model::ClusterVersion version = model::kClusterVersionNewest)
+      : name_(std::move(name)) {
     shard->define({.keyspace = kInPieces,
                    .partition = model::Partition::slots,
                    .lower = {},
                    .upper = {},
                    .site = {name_, policy, rank, 3600}});
+    shard->raise_version(version);
   }
 
   std::string run(Operation operation) {
@@ -186,10 +190,11 @@ Operation draw_write(base::Prng& prng, std::deque<std::string>& storage) {
 
 class SitesModel : public ::testing::TestWithParam<ConflictPolicy> {
  protected:
-  void begin() {
+  void begin(model::ClusterVersion of_last_site = model::kClusterVersionNewest) {
     sites_.clear();
     for (const char* name : {"a", "b", "c"}) {
-      sites_.emplace_back(name, GetParam(), static_cast<std::uint8_t>(sites_.size()));
+      sites_.emplace_back(name, GetParam(), static_cast<std::uint8_t>(sites_.size()),
+                          sites_.size() == 2 ? of_last_site : model::kClusterVersionNewest);
     }
   }
 
@@ -250,7 +255,7 @@ TEST_P(SitesModel, SitesConvergeAndMayCollectTombstonesAtDifferentTimes) {
   for (std::uint64_t seed = 0; seed < 12 && !HasFailure(); ++seed) {
     SCOPED_TRACE(seed);
     base::Prng prng(seed);
-    begin();
+    begin(seed % 3 == 2 ? model::kClusterVersionMultiLeader : model::kClusterVersionNewest);
     for (int round = 0; round < 3; ++round) {
       write_and_pull(prng);
       exchange_all();
@@ -292,6 +297,63 @@ TEST_P(SitesModel, SitesThatTakeTurnsBehaveLikeAnOrdinaryKeyspace) {
       ASSERT_EQ(sites_[prng.below(sites_.size())].contents(), ordinary.contents());
       pass(prng.between(1, 40));
       ordinary.shard->now_ms = sites_[0].shard->now_ms;
+    }
+  }
+}
+
+TEST_P(SitesModel, SitesWithDifferentClocksFallSilentAndConverge) {
+  for (std::uint64_t seed = 0; seed < 12 && !HasFailure(); ++seed) {
+    SCOPED_TRACE(seed);
+    base::Prng prng(seed);
+    begin(seed % 3 == 2 ? model::kClusterVersionMultiLeader : model::kClusterVersionNewest);
+    const std::int64_t ahead_ms = seed % 2 == 0 ? 150 : 5000;
+    sites_[2].shard->now_ms += ahead_ms;
+    for (int round = 0; round < 2; ++round) {
+      write_and_pull(prng);
+      exchange_all();
+    }
+    pass(ahead_ms + 400);
+    // A string that a collection hides expires only at the next merge of its key.
+    sites_[0].merge(sites_[0].scan(ScanMode::copy).cells, "a");
+    exchange_all();
+    expect_equal_sites();
+  }
+}
+
+// Sites that agree can still be wrong. Site a keeps a string, a counter and a hash alive, while the
+// others hear of it late. Site c may also have a wrong clock, or the previous cluster version.
+TEST_P(SitesModel, AKeyThatNobodyDeletedAndThatNeverLapsedExistsWhole) {
+  for (std::uint64_t seed = 0; seed < 8 && !HasFailure(); ++seed) {
+    SCOPED_TRACE(seed);
+    base::Prng prng(seed);
+    begin(seed % 2 == 0 ? model::kClusterVersionNewest : model::kClusterVersionMultiLeader);
+    sites_[2].shard->now_ms += seed % 4 < 2 ? 0 : 7'200'000;
+    SiteShard intended("", GetParam(), 0);
+    const auto write = [&](const Operation& operation) {
+      intended.shard->now_ms = sites_[0].shard->now_ms;
+      EXPECT_EQ(sites_[0].run(operation), intended.run(operation));
+    };
+    write({.code = OpCode::set_for, .expiry_ms = 100, .key = "k1", .value = "text"});
+    for (int step = 0; step < 30; ++step) {
+      const std::string field = std::to_string(step / 10);
+      write({.code = OpCode::increment, .number = 1, .key = "k2"});
+      write({.code = OpCode::hash_increment, .number = 1, .key = "k3", .key2 = field});
+      for (const base::ByteView key : kSiteKeys) {
+        write({.code = OpCode::expire_in, .expiry_ms = 100, .key = key});
+      }
+      const std::size_t site = prng.below(3);
+      sites_[site].remove_expired_keys();
+      sites_[site].pull_from(sites_[(site + 1 + prng.below(2)) % 3]);
+      ASSERT_EQ(sites_[0].contents(), intended.contents()) << "step " << step;
+      pass(prng.between(1, 90));
+    }
+    exchange_all();
+    for (const base::ByteView key : kSiteKeys) {
+      write({.code = OpCode::persist, .key = key});
+    }
+    exchange_all();
+    for (SiteShard& site : sites_) {
+      EXPECT_EQ(site.contents(), intended.contents());
     }
   }
 }
