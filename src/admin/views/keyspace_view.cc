@@ -141,6 +141,9 @@ Json definition_of(const model::KeyspaceRecord& keyspace) {
     definition["sites"] = sites.names;
     definition["topology"] = model::name_of(sites.topology);
     definition["conflict"] = model::name_of(sites.local.policy);
+    if (sites.local.policy == model::ConflictPolicy::site_priority) {
+      definition["site_rank"] = sites.local.rank + 1;
+    }
     definition["site_retention_ms"] = std::uint64_t{sites.local.retention_s} * 1000;
   }
   if (keyspace.engine != 0) {

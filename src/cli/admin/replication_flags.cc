@@ -61,6 +61,9 @@ void ReplicationFlags::declare(CLI::App& app, const std::string& heading) {
   app.add_option("--site", site_,
                  "Multi-leader: this cluster's name (default: the one site that was not added)")
       ->group(heading);
+  app.add_option("--site-rank", site_rank_,
+                 "Multi-leader: this site's rank for site-priority (default: its place in --sites)")
+      ->group(heading);
   app.add_option("--topology", topology_,
                  "Multi-leader: mesh (the default), star (the first site is the hub) or ring")
       ->group(heading);
@@ -87,6 +90,7 @@ void ReplicationFlags::add_to(nlohmann::ordered_json& body) const {
   put("write_quorum", write_quorum_);
   put("conflict", conflict_);
   put("site", site_);
+  put("site_rank", site_rank_);
   put("topology", topology_);
   put("site_retention_ms", site_retention_ms_);
   if (!sites_.empty()) {

@@ -32,6 +32,7 @@ class ReplicationFlags {
   std::vector<std::string> sites_;
   std::optional<std::string> site_;
   std::optional<std::string> topology_;
+  std::optional<std::uint32_t> site_rank_;
   std::optional<std::uint64_t> site_retention_ms_;
 };
 

@@ -16,9 +16,10 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-constexpr std::array kSiteFields{"sites", "site", "topology", "site_retention_ms"};
+constexpr std::array kSiteFields{"sites", "site", "site_rank", "topology", "site_retention_ms"};
 constexpr std::uint64_t kSiteRetentionMsUsual = std::uint64_t{24} * 3600 * 1000;
 constexpr std::uint64_t kSiteRetentionMsMin = 10'000;
+constexpr std::uint64_t kSiteRankMax = 256;
 
 base::Result<std::vector<std::string>> site_names_in(const Json& json) {
   const Json list = json.value("sites", Json());
@@ -53,12 +54,18 @@ base::Result<std::string> local_site_in(const Json& json, std::vector<std::strin
   return names.front();
 }
 
-base::Result<std::uint8_t> rank_of_local_site(const model::Sites& sites) {
+base::Result<std::uint8_t> place_of_local_site(const model::Sites& sites) {
   const auto own = std::ranges::find(sites.names, sites.local.name);
   if (own == sites.names.end()) {
     return invalid_field(fmt::format("'sites' must include this site, '{}'", sites.local.name));
   }
   return static_cast<std::uint8_t>(own - sites.names.begin());
+}
+
+bool keeps_order(std::vector<std::string> before, std::vector<std::string> after) {
+  std::erase_if(before, [&](const auto& name) { return std::ranges::count(after, name) == 0; });
+  std::erase_if(after, [&](const auto& name) { return std::ranges::count(before, name) == 0; });
+  return before == after;
 }
 
 base::Status refuse_site_fields(const Json& json) {
@@ -101,7 +108,10 @@ base::Status take_sites(Json& json, const model::SettingsRecord& settings,
   model::Sites& sites = record.sites;
   OSTRAKA_ASSIGN(sites.names, site_names_in(json));
   OSTRAKA_ASSIGN(sites.local.name, local_site_in(json, sites.names, settings));
-  OSTRAKA_ASSIGN(sites.local.rank, rank_of_local_site(sites));
+  OSTRAKA_ASSIGN(const std::uint8_t place, place_of_local_site(sites));
+  OSTRAKA_ASSIGN(const std::uint64_t rank,
+                 number_field(json, "site_rank", place + 1U, place + 1U, kSiteRankMax));
+  sites.local.rank = static_cast<std::uint8_t>(rank - 1);
   OSTRAKA_TRY(read_choice(json, "topology", model::kTopologyNames, sites.topology));
   OSTRAKA_TRY(read_choice(json, "conflict", model::kConflictPolicyNames, sites.local.policy));
   OSTRAKA_ASSIGN(const std::uint64_t retention_ms,
@@ -121,7 +131,7 @@ base::Status take_altered_sites(Json& json, model::KeyspaceRecord& record) {
   if (!sites.is_multi_leader()) {
     return refuse_site_fields(json);
   }
-  for (const char* field : {"site", "topology", "conflict", "site_retention_ms"}) {
+  for (const char* field : {"site", "site_rank", "topology", "conflict", "site_retention_ms"}) {
     if (json.contains(field)) {
       return invalid_field(fmt::format(
           "'{}' of a keyspace cannot change: create another keyspace and copy the keys", field));
@@ -130,13 +140,15 @@ base::Status take_altered_sites(Json& json, model::KeyspaceRecord& record) {
   if (!json.contains("sites")) {
     return {};
   }
+  const std::vector<std::string> before = sites.names;
   OSTRAKA_ASSIGN(sites.names, site_names_in(json));
-  OSTRAKA_ASSIGN(const std::uint8_t rank, rank_of_local_site(sites));
-  if (sites.local.policy == model::ConflictPolicy::site_priority && rank != sites.local.rank) {
-    return invalid_field(fmt::format(
-        "with site-priority, '{}' must stay number {} in 'sites', because its writes carry that "
-        "priority",
-        sites.local.name, sites.local.rank + 1));
+  OSTRAKA_ASSIGN(const std::uint8_t place, place_of_local_site(sites));
+  if (sites.local.policy == model::ConflictPolicy::site_priority &&
+      (place > sites.local.rank || !keeps_order(before, sites.names))) {
+    return invalid_field(
+        fmt::format("with site-priority, 'sites' must keep its order and '{}' must stay among the "
+                    "first {}, because its writes carry that rank: add new sites at the end",
+                    sites.local.name, sites.local.rank + 1));
   }
   json.erase("sites");
   return {};
