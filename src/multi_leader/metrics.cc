@@ -28,6 +28,12 @@ void Service::append_metrics(base::MetricsText& out) const {
     out.counter({"ostraka_site_conflicts_total", "Conflicts that the site's changes have caused"},
                 link.conflicts, labels);
   });
+  for_links([&out](const LinkStatus& link, const auto& labels) {
+    if (link.clock_offset_ms.has_value()) {
+      out.gauge({"ostraka_site_clock_offset_seconds", "How far the site's clock is ahead"},
+                static_cast<double>(*link.clock_offset_ms) / 1000, labels);
+    }
+  });
   const auto add_counts = [&](const base::MetricFamily& family, const auto member) {
     for (const KeyspaceStatus& keyspace : keyspaces) {
       if (const std::optional<std::uint64_t>& count = keyspace.*member) {

@@ -1,8 +1,10 @@
 #include "multi_leader/puller.h"
 
+#include "crdt/cell.h"
 #include "standby/versioned_key.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 namespace ostraka::multi_leader {
@@ -18,22 +20,48 @@ constexpr Duration kPullRetryFirst = Duration::milliseconds(100);
 constexpr Duration kPullRetryMax = Duration::seconds(2);
 constexpr std::size_t kMergeBatchBytes = std::size_t{256} << 10;
 
+// Appends the last total of each millisecond, which is the resolution of an expiry.
+void append_earlier_tallies(std::string& cells, base::ByteView name,
+                            std::span<const base::ByteView> states) {
+  crdt::Cell earlier;
+  for (const base::ByteView state : states) {
+    std::vector<crdt::Tally> next = crdt::decode_cell(state).value_or(crdt::Cell()).tallies;
+    std::erase_if(earlier.tallies, [&next](const crdt::Tally& tally) {
+      return !tally.is_live() || std::ranges::any_of(next, [&tally](const crdt::Tally& later) {
+        return later.site == tally.site && later.start == tally.start &&
+               later.total.timestamp / codec::kTimestampsPerMs ==
+                   tally.total.timestamp / codec::kTimestampsPerMs;
+      });
+    });
+    if (!earlier.empty()) {
+      std::string encoded;
+      crdt::encode(earlier, encoded);
+      codec::append_cell(cells, {.name = name, .state = encoded});
+    }
+    earlier.tallies = std::move(next);
+  }
+}
+
 }  // namespace
 
 void add_merges(const std::vector<PullReply>& replies, model::KeyspaceId keyspace,
-                const std::string& source, codec::CommandBuilder& command) {
+                const std::string& source, model::ClusterVersion version,
+                codec::CommandBuilder& command) {
   // By key and name. The head has the empty name, and so comes first.
-  std::map<std::pair<base::ByteView, base::ByteView>, base::ByteView> states;
+  std::map<std::pair<base::ByteView, base::ByteView>, std::vector<base::ByteView>> states;
   for (const PullReply& reply : replies) {
     for (const codec::NamedCell& cell :
          codec::decode_cells(reply.cells).value_or(std::vector<codec::NamedCell>())) {
-      states[{cell.key, cell.name}] = cell.state;
+      states[{cell.key, cell.name}].push_back(cell.state);
     }
   }
   std::string of_key;
   for (auto cell = states.begin(); cell != states.end();) {
     const auto [key, name] = cell->first;
-    codec::append_cell(of_key, {.name = name, .state = cell->second});
+    if (cell->second.size() > 1 && version >= model::kClusterVersionSiteExpiry) {
+      append_earlier_tallies(of_key, name, cell->second);
+    }
+    codec::append_cell(of_key, {.name = name, .state = cell->second.back()});
     if (++cell == states.end() || cell->first.first != key) {
       command.add(codec::MergeCellsStep{keyspace, key, source, of_key}.encode());
       of_key.clear();
@@ -178,7 +206,7 @@ void Puller::merge_next() {
   }
   codec::CommandBuilder command =
       standby::compare_and_set(progress_key(local_.id(), neighbour_), version_, encode(record));
-  add_merges(batch, local_.id(), neighbour_, command);
+  add_merges(batch, local_.id(), neighbour_, host_.cluster_version(), command);
   is_committing_ = true;
   local_.ask(
       std::move(command), [this, record, complete_as_of](const base::Result<std::string>& results) {

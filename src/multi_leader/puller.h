@@ -23,9 +23,10 @@
 
 namespace ostraka::multi_leader {
 
-// One merge operation per key, with the last state of each cell. The cells must be well formed.
+// One merge operation per key, as codec::MergeCellsStep describes. The cells must be well formed.
 void add_merges(const std::vector<PullReply>& replies, model::KeyspaceId keyspace,
-                const std::string& source, codec::CommandBuilder& command);
+                const std::string& source, model::ClusterVersion version,
+                codec::CommandBuilder& command);
 
 class Puller {
  public:

@@ -1,5 +1,6 @@
 #include "multi_leader/service.h"
 
+#include "multi_leader/clock_probe.h"
 #include "multi_leader/collector.h"
 #include "multi_leader/puller.h"
 #include "multi_leader/source.h"
@@ -19,8 +20,10 @@ class Service::Replicator {
         collector_(host, keyspace.id, [this](const auto& status) { return on_status(status); }) {
     for (const std::string& neighbour : sites_.neighbours()) {
       const auto known = addresses_.find(neighbour);
-      pullers_.try_emplace(neighbour, host, keyspace, neighbour,
-                           known != addresses_.end() ? known->second : std::vector<std::string>());
+      const std::vector<std::string> addresses =
+          known != addresses_.end() ? known->second : std::vector<std::string>();
+      pullers_.try_emplace(neighbour, host, keyspace, neighbour, addresses);
+      clocks_.try_emplace(neighbour, host, neighbour, addresses);
     }
   }
 
@@ -44,6 +47,7 @@ class Service::Replicator {
     KeyspaceStatus status{.name = name_};
     for (const auto& [neighbour, puller] : pullers_) {
       status.links.push_back(puller.status());
+      status.links.back().clock_offset_ms = clocks_.at(neighbour).offset_ms();
     }
     if (const std::optional<Collector::Sweep>& sweep = collector_.last_sweep()) {
       status.tombstones = sweep->tombstones;
@@ -56,6 +60,7 @@ class Service::Replicator {
   Timestamp on_status(const codec::CellPage& status) {
     LinksProgress links;
     for (auto& [neighbour, puller] : pullers_) {
+      clocks_.at(neighbour).note_timestamps(status.now, puller.progress().merged_until);
       puller.check_intact(status.intact_since);
       if (puller.progress().local_intact_since == status.intact_since) {
         links[neighbour] = puller.progress();
@@ -68,6 +73,7 @@ class Service::Replicator {
   const model::Sites sites_;
   const std::map<std::string, std::vector<std::string>> addresses_;
   std::map<std::string, Puller> pullers_;
+  std::map<std::string, ClockProbe> clocks_;
   Collector collector_;
 };
 
@@ -114,6 +120,8 @@ void Service::answer(const std::string& request,
                      std::move_only_function<void(base::Result<std::string>)> on_reply) {
   if (is_stopped_) {
     on_reply(base::fail(base::ErrorCode::shutting_down));
+  } else if (request == kClockRequest) {
+    on_reply(encode_clock_reply(host_.router.log_time_now()));
   } else {
     source_->answer(request, std::move(on_reply));
   }

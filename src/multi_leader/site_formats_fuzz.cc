@@ -1,6 +1,7 @@
 // Fuzzes the decoders of what sites exchange and store: accepted input must survive a round trip.
 #include "base/assert.h"
 #include "codec/multi_leader/steps.h"
+#include "multi_leader/clock_probe.h"
 #include "multi_leader/messages.h"
 #include "multi_leader/progress.h"
 
@@ -26,5 +27,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   check_round_trip(input, multi_leader::decode_pull_reply);
   check_round_trip(input, multi_leader::decode_link_progress);
   static_cast<void>(codec::read_cell_page(input));
+  static_cast<void>(multi_leader::decode_clock_reply(input));
   return 0;
 }

@@ -24,6 +24,24 @@ std::string describe(const model::Sites& sites) {
          " --conflict " + std::string(model::name_of(sites.local.policy));
 }
 
+// A site keeps its rank when an earlier site is removed, so a site that is set up afterwards cannot
+// take its own rank from the list.
+base::Status check_ranks(const model::Sites& sites, const model::LocalSite& other) {
+  const bool is_first =
+      std::ranges::find(sites.names, sites.local.name) < std::ranges::find(sites.names, other.name);
+  const model::LocalSite& first = is_first ? sites.local : other;
+  const model::LocalSite& second = is_first ? other : sites.local;
+  if (sites.local.policy != model::ConflictPolicy::site_priority || first.rank < second.rank) {
+    return {};
+  }
+  return base::fail(ErrorCode::invalid_argument,
+                    "site '" + first.name + "' has rank " + std::to_string(first.rank + 1) +
+                        " and site '" + second.name + "' has rank " +
+                        std::to_string(second.rank + 1) +
+                        ", but ranks must ascend along --sites: at the new site, drop the keyspace "
+                        "and create it with --site-rank");
+}
+
 // Sites with different policies would show different data, and sites with different lists could
 // collect a tombstone that one of them lacks.
 base::Result<const model::KeyspaceRecord*> keyspace_for(const Host& host,
@@ -41,6 +59,7 @@ base::Result<const model::KeyspaceRecord*> keyspace_for(const Host& host,
     return base::fail(ErrorCode::invalid_argument,
                       "the keyspace has " + describe(sites) + " there");
   }
+  OSTRAKA_TRY(check_ranks(sites, request.sites.local));
   return keyspace;
 }
 
@@ -125,13 +144,32 @@ class Source::Session {
                           .until = feed_.position(),
                           .behind_ms = complete_as_of.transform(
                               [now](base::Instant then) { return (now - then).as_milliseconds(); }),
-                          .knowledge = knowledge_,
+                          .knowledge = knowledge_to_send(now),
                           .cells = feed_.take()};
     feed_.advance_to(knowledge_.valid_from);
     sent_at_ = now;
     OnReply on_reply = std::move(waiting_.front());
     waiting_.pop_front();
     on_reply(encode(reply));
+  }
+
+  // A site whose clock is ahead must keep the tombstone of an expired key while the key can still
+  // be extended here. This site therefore acknowledges a timestamp only when its own clock has
+  // reached it, and its changes up to then have been sent.
+  [[nodiscard]] Knowledge knowledge_to_send(base::Instant now) const {
+    Knowledge knowledge = knowledge_;
+    Timestamp reached = feed_.position().complete_until();
+    knowledge.valid_from = std::max(knowledge.valid_from, reached);
+    if (const std::optional<base::Instant> complete_as_of = feed_.complete_as_of()) {
+      reached = std::max(reached, local_.log_time() - (now - *complete_as_of).as_microseconds());
+    }
+    if (const auto own = knowledge.acknowledged.find(sites_.local.name);
+        own != knowledge.acknowledged.end()) {
+      for (auto& [site, timestamp] : own->second) {
+        timestamp = std::min(timestamp, reached);
+      }
+    }
+    return knowledge;
   }
 
   // A failure only delays the collection of tombstones.

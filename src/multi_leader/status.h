@@ -17,6 +17,8 @@ struct LinkStatus {
   // The age of the oldest write of that site that may be missing here; nothing if it is unknown.
   std::optional<std::int64_t> lag_ms = {};
   std::uint64_t conflicts = 0;  // that merging the site's changes has caused
+  // How far that site's clock is ahead, or behind if negative; nothing if it is unknown.
+  std::optional<std::int64_t> clock_offset_ms = {};
 };
 
 struct KeyspaceStatus {

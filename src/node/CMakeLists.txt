@@ -149,6 +149,7 @@ ostraka_module(
     tests/leaderless/guarantees_test.cc
     tests/leaderless/members_test.cc
     tests/leaderless/leaderless_test.cc
+    tests/multi_leader/expiry_test.cc
     tests/multi_leader/links_test.cc
     tests/multi_leader/merging_test.cc
     tests/multi_leader/sites_world_test.h

@@ -30,6 +30,7 @@ Json view_of_link(const multi_leader::LinkStatus& link) {
   return {{"site", link.site},
           {"state", kLinkStateNames.at(std::to_underlying(link.state))},
           {"lag_ms", number_or_null(link.lag_ms)},
+          {"clock_offset_ms", number_or_null(link.clock_offset_ms)},
           {"conflicts", link.conflicts},
           {"error", link.error.empty() ? Json() : Json(link.error)}};
 }

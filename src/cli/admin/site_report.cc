@@ -4,6 +4,8 @@
 
 #include <fmt/format.h>
 
+#include <cmath>
+
 namespace ostraka::cli {
 namespace {
 
@@ -14,6 +16,17 @@ Json list_in(const Json& object, const char* key) {
   return list.is_array() ? list : Json::array();
 }
 
+// Differences of up to a second are harmless.
+std::string clock_remark(const Json& link) {
+  const Json offset_ms = link.is_object() ? link.value("clock_offset_ms", Json()) : Json();
+  const double seconds = offset_ms.is_number() ? offset_ms.get<double>() / 1000 : 0;
+  if (std::abs(seconds) <= 1) {
+    return {};
+  }
+  return fmt::format("; its clock is {:.1f} s {} this site's: check the time service of both",
+                     std::abs(seconds), seconds > 0 ? "ahead of" : "behind");
+}
+
 }  // namespace
 
 std::string site_lines(const Json& sites) {
@@ -22,10 +35,10 @@ std::string site_lines(const Json& sites) {
     for (const Json& link : list_in(keyspace, "links")) {
       const std::string lag = cell(link, "lag_ms");
       const std::string error = cell(link, "error");
-      text +=
-          fmt::format("keyspace {}, site {}: {}, lag {}, conflicts {}{}\n", cell(keyspace, "name"),
-                      cell(link, "site"), cell(link, "state"), lag == "-" ? "unknown" : lag + " ms",
-                      cell(link, "conflicts"), error == "-" ? "" : "; " + error);
+      text += fmt::format("keyspace {}, site {}: {}, lag {}, conflicts {}{}{}\n",
+                          cell(keyspace, "name"), cell(link, "site"), cell(link, "state"),
+                          lag == "-" ? "unknown" : lag + " ms", cell(link, "conflicts"),
+                          clock_remark(link), error == "-" ? "" : "; " + error);
     }
   }
   return text;

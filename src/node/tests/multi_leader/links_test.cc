@@ -22,16 +22,6 @@ class SiteLinks : public SitesTest {
     const auto error = [&] { return status(site)["links"][0]["error"].dump(); };
     EXPECT_TRUE(poll([&] { return error().contains(text); })) << error();
   }
-  void set_sites(const Names& sites) {
-    sites_ = sites;
-    for (const std::string& site : sites) {
-      add_other_sites(site);
-      const nlohmann::json body{{"name", "carts"}, {"sites", sites}};
-      if (!status(site).is_null()) {
-        ASSERT_THAT(post(site + "1", "keyspace/alter", body.dump()), HasSubstr(" 200 "));
-      }
-    }
-  }
 };
 
 TEST_F(SiteLinks, RefusesWrongDefinitions) {
@@ -133,6 +123,39 @@ TEST_F(SiteLinks, ALostSiteIsReplacedAndOthersJoinOrLeave) {
   EXPECT_TRUE(is_ok(post("a1", "site/remove", R"({"name":"b"})")));
 }
 
+TEST_F(SiteLinks, TheSiteWithTheHighestPriorityCanBeRemoved) {
+  const std::string policy = R"(,"conflict":"site-priority")";
+  const auto expect_priority = [this](const std::string& first, const std::string& second) {
+    await_following();
+    partition(first, second);
+    at(first, "SET key " + first);
+    at(second, "SET key " + second);
+    heal(first, second);
+    expect_everywhere("GET key", first);
+  };
+  begin({"a", "b", "c"}, policy);
+  crash_cluster("a");
+  EXPECT_THAT(post("b1", "keyspace/alter", R"({"name":"carts","sites":["c","b"]})"),
+              HasSubstr("must keep its order"));
+  set_sites({"b", "c"});
+  expect_priority("b", "c");
+
+  start_cluster("d", 1);
+  set_sites({"c", "d"});
+  create("d", policy);
+  expect_error("d", "--site-rank");
+  ASSERT_TRUE(is_ok(post("d1", "keyspace/drop", R"({"name":"carts"})")));
+  create("d", policy + R"(,"site_rank":4)");
+  expect_priority("c", "d");
+}
+
+TEST_F(SiteLinks, ARingSurvivesTheLossOfASite) {
+  begin({"a", "b", "c", "d"}, R"(,"topology":"ring")");
+  crash_cluster("b");
+  at("a", "SET key v");
+  EXPECT_TRUE(poll([&] { return at("c", "GET key") == "v"; }));
+}
+
 TEST_F(SiteLinks, ContinuesWhenLeadersFail) {
   begin({"a", "b"}, {}, 3);
   for (const char* site : {"a", "b"}) {
@@ -188,6 +211,15 @@ TEST_F(SiteLinks, IdleSitesWriteNothing) {
   EXPECT_EQ(applied(), before);
   at("b", "SET key again");
   expect_everywhere("GET key", "again");
+}
+
+TEST_F(SiteLinks, SitesWithDifferentListsExchangeNothing) {
+  begin({"a", "b"});
+  ASSERT_TRUE(is_ok(post("a1", "keyspace/alter", R"({"name":"carts","sites":["b","a"]})")));
+  expect_error("b", "--sites b,a");
+  at("a", "SET key v");
+  run_for(Duration::seconds(3));
+  EXPECT_EQ(at("b", "DBSIZE"), "0");
 }
 
 }  // namespace

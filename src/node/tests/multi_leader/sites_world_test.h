@@ -42,6 +42,17 @@ class SitesTest : public TwoClustersTest {
     }
   }
 
+  void set_sites(const Names& sites) {
+    sites_ = sites;
+    for (const std::string& site : sites) {
+      add_other_sites(site);
+      const nlohmann::json body{{"name", "carts"}, {"sites", sites}};
+      if (!status(site).is_null()) {
+        ASSERT_THAT(post(site + "1", "keyspace/alter", body.dump()), ::testing::HasSubstr(" 200 "));
+      }
+    }
+  }
+
   // The keyspace's entry in /admin/sites; null while there is no leader.
   nlohmann::json status(const std::string& site) {
     const std::string response = http(leader_of(site), "GET", "/admin/sites");
