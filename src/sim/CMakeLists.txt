@@ -115,6 +115,7 @@ set(scenario_names
     slow_disk_leader
     sites_mesh
     sites_reseed
+    sites_sessions
     snapshot_concurrent_streams
     snapshot_install
     snapshot_power_loss

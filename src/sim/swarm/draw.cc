@@ -257,12 +257,14 @@ class Draw {
         some_of({"crash", "bounce", "power", "power_all", "pause", "slow_disk", "full_disk",
                  "clock_rate", "shard_split_inside", "shard_merge"},
                 one_of({0U, 30U, 60U}));
+    const int session_ms = one_of({0, 3'000, 3'000});
+    const int clock_ahead_ms = one_of({0, 0, 700, 8'000});
     line(
         "workload sites sites={} nodes={} topology={} conflict={} shards={} replicas={} "
         "site_retention_ms={} link_ms={} cut_ms={} cut_max_ms={} until_ms={} think_ms=600 "
-        "fault_ms=2000 faults={}",
+        "session_ms={} clock_ahead_ms={} fault_ms=2000 faults={}",
         sites, nodes, topology, policy, shards, loses_data_ ? most : 3, retention_ms, link_ms,
-        cut_ms, cut_max_ms, kRunMs, fmt::join(kinds, ","));
+        cut_ms, cut_max_ms, kRunMs, session_ms, clock_ahead_ms, fmt::join(kinds, ","));
   }
 
   void faults() {

@@ -256,7 +256,9 @@ internal::SitesOptions sites_options(Parameters& rest) {
   options.load = {.database = take_count(rest, "database", 30),
                   .think_ms_max = take_number(rest, "think_ms", 300),
                   .adds_increments = policy == "merge" || policy == "siblings",
-                  .is_ordered_across_shards = take_number(rest, "ordered", 0) != 0};
+                  .is_ordered_across_shards = take_number(rest, "ordered", 0) != 0,
+                  .session_ms = take_number(rest, "session_ms", 0),
+                  .clock_ahead_ms = take_number(rest, "clock_ahead_ms", 0)};
   return options;
 }
 

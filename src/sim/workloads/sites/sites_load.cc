@@ -13,7 +13,8 @@ namespace ostraka::sim::internal {
 namespace {
 
 constexpr std::array kVariedKeys{"v1", "v2", "v3", "v4"};
-constexpr std::size_t kLanesPerSite = 4;
+// Covers the drift between the clocks of one site's nodes.
+constexpr std::int64_t kSessionMarginMs = 1000;
 
 std::vector<std::int64_t> numbers_in_note(const std::string& note) {
   std::vector<std::int64_t> numbers;
@@ -36,8 +37,13 @@ SitesLoad::SitesLoad(World& world, SitesLoadOptions options)
     : ClientWorkload(world, "sites"), options_(options) {}
 
 void SitesLoad::add_clients(World& site) {
-  for (const Act act : std::array<Act, kLanesPerSite>{&SitesLoad::write_note, &SitesLoad::count,
-                                                      &SitesLoad::change_set, &SitesLoad::vary}) {
+  std::vector<Act> acts{&SitesLoad::write_note, &SitesLoad::count, &SitesLoad::change_set,
+                        &SitesLoad::vary};
+  if (options_.session_ms != 0) {
+    const bool has_wrong_clock = options_.clock_ahead_ms != 0 && views_.size() == 1;
+    acts.push_back(has_wrong_clock ? &SitesLoad::vary : &SitesLoad::refresh_session);
+  }
+  for (const Act act : acts) {
     const std::string host = unique_key(std::to_string(lanes_.size() + 1));
     lanes_.push_back({views_.size(), std::make_unique<SiteClient>(site, host, prng_.next()), act});
   }
@@ -185,6 +191,39 @@ void SitesLoad::change_set(std::size_t at) {
   });
 }
 
+void SitesLoad::refresh_session(std::size_t at) {
+  Session& session = views_[lanes_[at].site].session;
+  const std::string field = std::to_string(++serial_);
+  if (session.key.empty()) {
+    session = {.key = "session" + field, .alive_until = base::Instant::never()};
+  }
+  const bool persists = prng_.chance(1, 40);
+  const base::Instant until =
+      world_.now() + base::Duration::milliseconds(options_.session_ms - kSessionMarginMs);
+  const auto check = [this, &session, at, field, persists, until](const Reply& reply) {
+    if (reply.outcome != Outcome::ok || world_.now() > session.alive_until) {
+      session = {};
+      return;
+    }
+    session.fields.insert(field);
+    session.alive_until = until;
+    const Words& found = reply.parts.at(2).items;
+    if (std::set(found.begin(), found.end()) != session.fields) {
+      fail(fmt::format("I-M6: {} never lapsed at site {}, but has {} of its {} fields there",
+                       session.key, lanes_[at].site + 1, found.size(), session.fields.size()));
+    }
+    if (persists) {
+      persisted_.push_back(std::exchange(session, {}));
+    }
+  };
+  send(at,
+       {{prng_.chance(1, 2) ? "HSET" : "HINCRBY", session.key, field, "1"},
+        persists ? Words{"PERSIST", session.key}
+                 : Words{"PEXPIRE", session.key, std::to_string(options_.session_ms)},
+        {"HKEYS", session.key}},
+       check);
+}
+
 void SitesLoad::vary(std::size_t at) {
   const std::string key = kVariedKeys.at(prng_.below(kVariedKeys.size()));
   const std::string name = std::to_string(prng_.below(3));
@@ -219,11 +258,14 @@ SitesLoad::Contents SitesLoad::read_contents(std::size_t site) {
     }
     reads.push_back({"ZRANGE", key, "0", "-1", "WITHSCORES"});
   }
+  for (const Session& session : persisted_) {
+    reads.push_back({"HKEYS", session.key});
+  }
   Contents contents;
   for (const Words& read : reads) {
     const auto answer = std::make_shared<std::optional<Reply>>();
-    lanes_[site * kLanesPerSite].client->run({{options_.database, read}},
-                                             [answer](const Reply& reply) { *answer = reply; });
+    lanes_[site * lanes_.size() / views_.size()].client->run(
+        {{options_.database, read}}, [answer](const Reply& reply) { *answer = reply; });
     while (!answer->has_value() && !world_.violation()) {
       world_.run_for(base::Duration::milliseconds(10));
     }
@@ -243,6 +285,11 @@ std::string SitesLoad::check_acknowledged(Contents contents) const {
       (count < increments_ok_ || count > increments_ok_ + increments_unknown_)) {
     return fmt::format("I-M4: the counter is {} after {} acknowledged and {} unknown increments",
                        count, increments_ok_, increments_unknown_);
+  }
+  for (const Session& session : persisted_) {
+    if (!std::ranges::equal(contents["HKEYS " + session.key], session.fields)) {
+      return "I-M6: " + session.key + " never lapsed, but is not whole at the end";
+    }
   }
   const Words& members = contents["SMEMBERS members"];
   for (const std::string& member : added_) {

@@ -4,6 +4,7 @@
 //   note must also see those (causal order).
 // - Transfers between counters keep a total of 0 at every site, because they arrive whole.
 // - A member of a set is added once. Once a site has seen it go, it never returns there.
+// - Each site keeps extending the TTL of a hash. While it does so in time, the hash stays whole.
 // - Other writes cover the data types, TTLs and conflicts. Only the final comparison checks those.
 //
 // Threads: one. Ownership: the clusters outlive it.
@@ -29,6 +30,8 @@ struct SitesLoadOptions {
   // No site needs a copy, and a commit wait covers the clock skew. The notes can then be in several
   // shards, and transfers must be whole.
   bool is_ordered_across_shards = false;
+  std::int64_t session_ms = 0;      // the TTL that the sites keep extending; 0: none
+  std::int64_t clock_ahead_ms = 0;  // the clocks of the second site jump by this much
 };
 
 class SitesLoad : public ClientWorkload {
@@ -56,7 +59,13 @@ class SitesLoad : public ClientWorkload {
     std::unique_ptr<SiteClient> client;
     Act act = nullptr;
   };
+  struct Session {
+    std::string key = {};
+    std::set<std::string> fields = {};  // acknowledged
+    base::Instant alive_until = {};
+  };
   struct SiteView {
+    Session session;
     std::int64_t note = 0;
     std::set<std::string> present;
     std::set<std::string> gone;
@@ -70,6 +79,7 @@ class SitesLoad : public ClientWorkload {
   void count(std::size_t at);
   void change_set(std::size_t at);
   void check_set(std::size_t site, const Reply& members);
+  void refresh_session(std::size_t at);
   void vary(std::size_t at);
   [[nodiscard]] Words read_notes() const;
   // An unsafe recovery may undo writes.
@@ -83,6 +93,7 @@ class SitesLoad : public ClientWorkload {
   std::set<std::string> added_;     // acknowledged
   std::set<std::string> removing_;  // attempted
   std::set<std::string> removed_;   // acknowledged
+  std::vector<Session> persisted_;
   std::uint64_t serial_ = 0;
   std::uint64_t writes_ok_ = 0;
 };

@@ -107,6 +107,23 @@ void SitesWorkload::start() {
                                            .kinds = settings_.faults});
   }
   schedule_link_fault();
+  if (settings_.load.clock_ahead_ms != 0) {
+    schedule_wrong_clock();
+  }
+}
+
+// The site's log time stays ahead after its clocks are corrected.
+void SitesWorkload::schedule_wrong_clock() {
+  base::Instant at = world_.now();
+  for (const std::int64_t ms : {settings_.load.clock_ahead_ms, -settings_.load.clock_ahead_ms}) {
+    at = at + Duration::milliseconds(prng_.between(0, settings_.until.as_milliseconds() / 3));
+    world_.scheduler().schedule(at, sim_ports::OwnerId{}, [this, ms] {
+      world_.note(fmt::format("fault: the clocks of site 2 jump by {} ms", ms));
+      for (const std::string& node : sites_[1]->names()) {
+        sites_[1]->machine(node).clock().jump_wall(Duration::milliseconds(ms));
+      }
+    });
+  }
 }
 
 void SitesWorkload::schedule_link_fault() {
@@ -139,7 +156,9 @@ void SitesWorkload::cut_link() {
 }
 
 std::string SitesWorkload::await(const std::function<std::string()>& objection) {
-  const base::Instant limit = world_.now() + kSitesSettleWithin;
+  // A TTL of the site whose clock is ahead, and both acknowledgements, wait for the other clocks.
+  const base::Instant limit =
+      world_.now() + kSitesSettleWithin + Duration::milliseconds(3 * settings_.load.clock_ahead_ms);
   std::string problem = objection();
   for (; !problem.empty() && !world_.violation() && world_.now() < limit; problem = objection()) {
     world_.run_for(kSitesPoll);

@@ -47,6 +47,7 @@ class SitesWorkload final : public SitesLoad {
   [[nodiscard]] std::string unsettled_site(bool needs_collection);
   [[nodiscard]] std::string difference();
   void schedule_link_fault();
+  void schedule_wrong_clock();
   void cut_link();
 
   const SitesOptions settings_;
