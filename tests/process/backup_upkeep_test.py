@@ -52,6 +52,19 @@ def check_retire_finds_the_backups(top):
     end(begin("backup", "verify", folder, *key), 0, "point 1 is intact")
 
 
+def check_fork_leaves_the_backups_alone(top):
+    folder = pathlib.Path(top, "original")
+    with running(1) as cluster:
+        node = cluster.nodes[0]
+        end(create(folder, node))
+        node.stop()
+        end(begin("fork", "--cluster-name", "rehearsal", "--data-dir", node.folder))
+        node.start()
+        end(create(folder, node, "--full", "--keep-last", 1), FAILED, "different cluster")
+        assert [point.name for point in folder.glob("point-*")] == ["point-000001"]
+        end(create(f"{top}/fork", node), 0, "point 1")
+
+
 def check_store_outage(folder, node, store):
     def recover(send):
         reply = send()
@@ -100,6 +113,7 @@ def main():
     with tempfile.TemporaryDirectory() as top:
         check_closed_cluster_and_lost_manifest(top)
         check_retire_finds_the_backups(top)
+        check_fork_leaves_the_backups_alone(top)
         check_shared_storage(top)
     print("ok")
 
