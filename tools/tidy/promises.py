@@ -20,7 +20,7 @@ DEFINITIONS = {
     ".cc": r"^(?:\w*TEST\w*|RC_GTEST\w*)\(\s*\w+,\s*{}\s*[,)]",
     ".h": r"^\w*TEST\w*\(\s*\w+,\s*{}\s*\)",
     ".py": r"^\s*def {}\(",
-    ".mjs": r"""function {0}\(|\(\s*["'`]{0}["'`]""",
+    ".mjs": r"""(?:function|async) {0}\(|\(\s*["'`]{0}["'`]""",
 }
 
 
