@@ -38,7 +38,11 @@ base::Result<HttpAnswer> http_call(const std::string& endpoint, const HttpCall& 
         fmt::format("Content-Type: application/json\r\nContent-Length: {}\r\n", call.body.size());
   }
   request += "\r\n" + call.body;
-  OSTRAKA_TRY(socket.write(request));
+  // A server that has rejected the client's certificate has left the reason to be read.
+  if (base::Status sent = socket.write(request);
+      !sent.has_value() && sent.error().code != base::ErrorCode::connection_closed) {
+    return std::unexpected(std::move(sent).error());
+  }
   std::string answer;
   base::Status more;
   while (more.has_value()) {
@@ -53,10 +57,9 @@ base::Result<HttpAnswer> http_call(const std::string& endpoint, const HttpCall& 
   const std::size_t end = answer.find("\r\n\r\n");
   const int status = status_of(answer);
   if (end == std::string::npos || status == 0) {
-    if (more.error().code == base::ErrorCode::deadline_exceeded) {
+    if (end == std::string::npos) {
       return std::unexpected(std::move(more).error());
     }
-    // A Redis port closes the connection at the first header.
     return base::fail(base::ErrorCode::malformed, "not an HTTP response");
   }
   return HttpAnswer{.status = status, .body = answer.substr(end + 4)};

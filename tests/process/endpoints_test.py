@@ -88,6 +88,9 @@ def check_users(node, redis, http):
     expect_refusal(["member", "list", "--endpoint", http], FAILED, "requires a password",
                    "--password-file")
     expect_refusal(["member", "list", "--endpoint", http, *app], FAILED, "rejected the password")
+    printed("member", "list", "--endpoint", http, OSTRAKA_PASSWORD="admin-secret\r\n")
+    printed("leader", "transfer", "--to", "n1", "--endpoint", http,
+            OSTRAKA_PASSWORD="admin-secret\n")
     admin = ("--endpoint", http, "--password-file", str(top / "admin"))
     printed("put", "k", "kept", "--db", "18", "--endpoint", redis, *app)
     printed("backup", "create", str(top / "backup"), "--endpoint", redis, *app)
@@ -100,6 +103,15 @@ def check_users(node, redis, http):
     assert "warning: --http-password-file" in errors, errors
     printed(*restore, "--http-password-file", str(top / "admin"))
     assert printed("get", "k", "--db", "18", "--endpoint", redis, *app) == "kept\n"
+
+
+def check_missing_client_certificate(node, port, authority):
+    assert node.stop() == 0
+    node.flags += ["--tls-ca-cert-file", str(authority.cert)]
+    node.start()
+    at = ["--endpoint", f"https://127.0.0.1:{port}", "--cacert", str(authority.cert)]
+    for command in (["status"], ["shard", "merge", "2"]):
+        expect_refusal([*command, *at], UNREACHABLE, "asks for a certificate")
 
 
 def main():
@@ -118,6 +130,7 @@ def main():
         check_keyspace_numbers(node, redis)
         check_connection_limit(node, redis)
         check_users(node, redis, http)
+        check_missing_client_certificate(node, tls_ports[1], authority)
     print("ok")
 
 

@@ -1,5 +1,6 @@
 #include "cli/admin/admin_client.h"
 
+#include "base/error_table.h"
 #include "cli/commands.h"
 #include "cli/flags/password_flags.h"
 #include "console/printable.h"
@@ -20,6 +21,22 @@ using Json = nlohmann::ordered_json;
 
 const base::Duration kAdminLimit = base::Duration::seconds(15);
 const client::EndpointFlag kHttpFlag{.example = "127.0.0.1:8379", .kind = "HTTP"};
+
+// Some queries use POST, because they have a body.
+bool is_admin_change(const client::HttpCall& call) {
+  return call.method != "GET" && call.path != "/admin/keyspace/show" &&
+         call.path != "/admin/user/export";
+}
+
+// False also for a name that is not in the error table, such as a proxy's.
+bool is_definite_error(std::string_view name) {
+#define OSTRAKA_ERROR_CODE(code, ...) base::ErrorCode::code,
+  constexpr std::array kErrorCodes{OSTRAKA_ERROR_TABLE(OSTRAKA_ERROR_CODE)};
+#undef OSTRAKA_ERROR_CODE
+  return std::ranges::any_of(kErrorCodes, [name](base::ErrorCode code) {
+    return base::name_of(code) == name && base::certainty_of(code) == base::Certainty::definite;
+  });
+}
 
 // One request to one node.
 class NodeRequest {
@@ -44,10 +61,14 @@ class NodeRequest {
       return judged;
     }
     const base::ErrorCode code = answer.error().code;
-    const bool unsent =
-        code == base::ErrorCode::connection_refused || code == base::ErrorCode::invalid_argument ||
-        code == base::ErrorCode::malformed || code == base::ErrorCode::unauthenticated;
-    may_try_next_ = unsent || reads;
+    // Any other error may have come after the node received the request.
+    const bool unsent = code == base::ErrorCode::connection_refused ||
+                        code == base::ErrorCode::invalid_argument ||
+                        code == base::ErrorCode::unauthenticated;
+    may_try_next_ = unsent || !is_admin_change(call_);
+    if (!may_try_next_ && code != base::ErrorCode::deadline_exceeded) {
+      return lost_reply();
+    }
     // The node may be alive but waiting for a leader that is down.
     const std::string quorum = code == base::ErrorCode::deadline_exceeded && call_.path != "/status"
                                    ? lost_quorum()
@@ -71,8 +92,19 @@ class NodeRequest {
     return client::error_message_about(address_, error, flag);
   }
 
+  [[nodiscard]] Answer lost_reply() const {
+    return {.code = kExitUnknown, .error_message = "the reply of " + address_ + " was lost"};
+  }
+
   [[nodiscard]] Answer judge(const client::HttpAnswer& answer) const {
     Json json = Json::parse(answer.body, nullptr, /*allow_exceptions=*/false);
+    const bool may_have_changed =
+        is_admin_change(call_) && (answer.status == 200 || answer.status >= 500);
+    // The body was cut off, or a proxy has answered in place of the node.
+    if (may_have_changed &&
+        (!json.is_object() || (answer.status != 200 && !json.contains("text")))) {
+      return lost_reply();
+    }
     if (!json.is_object()) {
       return {.code = kExitFailed,
               .error_message = error_message({base::ErrorCode::malformed, {}})};
@@ -84,8 +116,9 @@ class NodeRequest {
     std::string text = answer.status == 401
                            ? password_error(address_, !call_.password.empty(), "--password-file")
                            : cell(json, "text");
-    const bool unknown =
-        error == "unknown_outcome" || error == "deadline_exceeded" || error == "connection_closed";
+    const bool unknown = error == "unknown_outcome" || error == "deadline_exceeded" ||
+                         error == "connection_closed" ||
+                         (may_have_changed && !is_definite_error(error));
     const bool unreachable =
         error == "no_leader" || error == "no_quorum" || error == "connection_refused";
     if (unknown || unreachable || error == "not_leader") {
@@ -159,19 +192,22 @@ std::string_view heading_of(std::string_view field) {
 // password is also the node's. Nodes of older releases accept only that password.
 base::Result<client::HttpAnswer> http_call_as(const std::string& user, const std::string& address,
                                               const client::HttpCall& call, base::Duration limit) {
+  // A password from the environment may end like the file that it was read from.
+  client::HttpCall as_node = call;
+  as_node.password.erase(as_node.password.find_last_not_of("\r\n") + 1);
   if (user.empty()) {
-    return client::http_call(address, call, limit);
+    return client::http_call(address, as_node, limit);
   }
   client::HttpCall as_user = call;
   as_user.password.clear();
   as_user.token = "Basic ";
-  etcd::append_base64(user + ":" + call.password, as_user.token);
+  etcd::append_base64(user + ":" + as_node.password, as_user.token);
   OSTRAKA_ASSIGN(client::HttpAnswer answer, client::http_call(address, as_user, limit));
   const bool lacks_any_role = answer.status == 403 && answer.body.contains("has no role");
   if (answer.status != 401 && !lacks_any_role) {
     return answer;
   }
-  return client::http_call(address, call, limit);
+  return client::http_call(address, as_node, limit);
 }
 
 std::string password_error(const std::string& address, bool was_given, const char* flag) {
@@ -240,6 +276,9 @@ Answer request_quietly(const AdminEndpoint& endpoint, client::HttpCall call) {
     call.password = each.password.empty() ? endpoint.password : each.password;
     NodeRequest request(each.address, each.user.empty() ? endpoint.user : each.user, call);
     answer = request.run();
+    if (answer.code == kExitUnknown && is_admin_change(call)) {
+      answer.error_message += "; the outcome is unknown, so check it before you repeat the command";
+    }
     if (!request.may_try_next()) {
       return answer;
     }

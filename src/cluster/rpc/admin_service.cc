@@ -39,6 +39,8 @@ AdminService::AdminService(Parts parts, LocalStatus local_status)
                      [this](const ShardStep& confirmation, OnReply on_reply) {
                        request_confirmation(confirmation, std::move(on_reply));
                      }),
+      // A late reply to the previous process must not be taken for the reply to a new request.
+      next_id_(static_cast<std::uint64_t>(parts.executor.wall_now().as_milliseconds()) << 20U),
       timer_(parts.executor.make_timer([this] { expire(); })) {}
 
 const model::Configuration* AdminService::configuration() const {
@@ -517,7 +519,7 @@ void AdminService::stop() {
   confirmations_.stop();
   auto waiting = std::exchange(waiting_, {});
   for (auto& [id, each] : waiting) {
-    each.on_reply(base::fail(base::ErrorCode::shutting_down));
+    each.on_reply(base::fail(base::ErrorCode::connection_closed, "this node is shutting down"));
   }
 }
 

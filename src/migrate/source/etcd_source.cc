@@ -73,7 +73,9 @@ base::Result<std::string> EtcdSource::post_once(std::string_view path, const std
                                   kEtcdAnswerMax);
   if (!answer.has_value()) {
     const base::ErrorCode code = answer.error().code;
-    const bool may_need_tls = code == base::ErrorCode::malformed && server_.tls == nullptr;
+    const bool may_need_tls =
+        (code == base::ErrorCode::malformed || code == base::ErrorCode::connection_closed) &&
+        server_.tls == nullptr;
     return base::fail(
         code == base::ErrorCode::too_large ? code : base::ErrorCode::connection_refused,
         answer.error().to_string() + (may_need_tls ? " (for a port with TLS, use etcds://)" : ""));
