@@ -71,6 +71,7 @@ ostraka_module(
     scan/scan_commands.cc
     server/master_key_command.cc
     server/recover_command.cc
+    server/fork_command.cc
     server/server_command.cc
     tools/bundle_collector.cc
     tools/cert_command.cc

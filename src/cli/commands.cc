@@ -26,16 +26,16 @@ class ExternalCommand final : public Command {
   const LaboratoryCommand& command_;
 };
 
-constexpr std::array<CommandFactory, 34> kCommands{
-    make_server_command,     make_demo_command,    make_status_command, make_leader_command,
-    make_member_command,     make_cluster_command, make_node_command,   make_keyspace_command,
-    make_shard_command,      make_standby_command, make_site_command,   make_user_command,
-    make_revocation_command, make_recover_command, make_get_command,    make_put_command,
-    make_del_command,        make_scan_command,    make_txn_command,    make_changes_command,
-    make_backup_command,     make_store_command,   make_key_command,    make_import_command,
-    make_export_command,     make_bench_command,   make_cert_command,   make_debug_command,
-    name_sim_command,        name_check_command,   name_lab_command,    make_version_command,
-    make_completion_command, make_manual_command,
+constexpr std::array<CommandFactory, 35> kCommands{
+    make_server_command,     make_demo_command,       make_status_command, make_leader_command,
+    make_member_command,     make_cluster_command,    make_node_command,   make_keyspace_command,
+    make_shard_command,      make_standby_command,    make_site_command,   make_user_command,
+    make_revocation_command, make_recover_command,    make_fork_command,   make_get_command,
+    make_put_command,        make_del_command,        make_scan_command,   make_txn_command,
+    make_changes_command,    make_backup_command,     make_store_command,  make_key_command,
+    make_import_command,     make_export_command,     make_bench_command,  make_cert_command,
+    make_debug_command,      name_sim_command,        name_check_command,  name_lab_command,
+    make_version_command,    make_completion_command, make_manual_command,
 };
 
 }  // namespace

@@ -54,6 +54,7 @@ std::unique_ptr<Command> make_status_command();
 std::unique_ptr<Command> make_leader_command();
 std::unique_ptr<Command> make_member_command();
 std::unique_ptr<Command> make_recover_command();
+std::unique_ptr<Command> make_fork_command();
 std::unique_ptr<Command> make_key_command();
 std::unique_ptr<Command> make_keyspace_command();
 std::unique_ptr<Command> make_shard_command();

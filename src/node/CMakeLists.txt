@@ -42,10 +42,14 @@ ostraka_module(
     redis/redis_front_end.cc
     redis/redis_server_info.cc
     survivor.cc
+    peers/copy_guard.cc
+    fork/fork_directory.cc
+    fork/fork_isolation.cc
   HEADERS
     environment.h
     node.h
     survivor.h
+    fork/fork_directory.h
   INTERNAL_HEADERS
     client_listeners.h
     access/access_file.h
@@ -60,6 +64,8 @@ ostraka_module(
     etcd/shared_listener.h
     front_end.h
     peers/address_change.h
+    peers/copy_guard.h
+    fork/fork_isolation.h
     redis/pubsub_frames.h
     recovery/contribution.h
     redis/invalidation_frames.h
@@ -93,6 +99,8 @@ ostraka_module(
     redis/redis_server_info.h
   TESTS
     tests/membership/addresses_test.cc
+    tests/membership/copies_test.cc
+    tests/membership/fork_test.cc
     tests/replication/primary_backup_recovery_test.cc
     tests/replication/primary_backup_test.cc
     tests/txn/batches_test.cc
@@ -139,8 +147,10 @@ ostraka_module(
     tests/admin/permission_changes_test.cc
     tests/admin/users_test.cc
     tests/admin/keyspaces_test.cc
+    tests/admin/lost_replies_test.cc
     tests/etcd/etcd_keyspaces_test.cc
     tests/fixtures/host_ports_test.h
+    tests/fixtures/copies_world_test.h
     tests/fixtures/increment_call_test.h
     tests/fixtures/keyspaces_world_test.h
     tests/leaderless/backup_test.cc

@@ -9,8 +9,10 @@ ostraka_module(
     internal/session.cc
     internal/transport_impl.cc
     internal/transport_links.cc
+    lineage.cc
     metrics.cc
   HEADERS
+    lineage.h
     metrics.h
     transport.h
   INTERNAL_HEADERS

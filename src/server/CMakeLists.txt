@@ -20,6 +20,7 @@ ostraka_module(
     process/service_manager.cc
     process/stderr_log.cc
     recover.cc
+    fork.cc
     process/stop_limit.cc
     run.cc
     secrets.cc
@@ -31,6 +32,7 @@ ostraka_module(
     flags.h
     json_log.h
     recover.h
+    fork.h
     run.h
     secrets.h
   INTERNAL_HEADERS

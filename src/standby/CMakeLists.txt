@@ -72,6 +72,7 @@ ostraka_module(
     sync/sync_service.cc
     sync/write_survey.cc
     versioned_key.cc
+    roles/forked_role.cc
   HEADERS
     follow/drop_keyspaces.h
     follow/follower.h
@@ -93,6 +94,7 @@ ostraka_module(
     source/confirmation.h
     source/source.h
     sync/mode.h
+    roles/forked_role.h
     sync/sync_service.h
     versioned_key.h
   INTERNAL_HEADERS

@@ -169,6 +169,11 @@ base::Status finish_identity_change(port::FileSystem& files) {
   return files.sync_directory(".");
 }
 
+base::Status replace_identity(port::FileSystem& files, const Identity& identity) {
+  OSTRAKA_TRY(port::replace_file(files, kNextName, encode(identity, is_encrypted(files))));
+  return finish_identity_change(files);
+}
+
 base::Status drop_identity(port::FileSystem& files) {
   for (const char* name : {kNextName, kName, kDisabledName}) {
     OSTRAKA_ASSIGN(const bool found, files.exists(name));

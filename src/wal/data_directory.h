@@ -64,6 +64,9 @@ struct DirectoryState {
 // removed. May be called again after an interruption.
 [[nodiscard]] base::Status drop_identity(port::FileSystem& files);
 
+// Gives a disabled directory this identity, and then enables it.
+[[nodiscard]] base::Status replace_identity(port::FileSystem& files, const Identity& identity);
+
 // Refuses the data of another cluster or node. Errors: identity_mismatch.
 [[nodiscard]] base::Status check_identity(const Identity& found, model::ClusterId cluster,
                                           model::NodeId node);

@@ -318,7 +318,8 @@ Json warnings_about(const Json& nodes) {
     const bool votes = node["voter"] == true;
     voters += votes ? 1 : 0;
     reachable += votes && node.value("reachable", Json()) == true ? 1 : 0;
-    for (const char* const field : {"kept_warning", "changes_warning", "store_warning"}) {
+    for (const char* const field :
+         {"kept_warning", "changes_warning", "store_warning", "copy_warning"}) {
       if (const Json warning = node.value(field, Json()); warning.is_string()) {
         warnings.push_back(warning);
       }
@@ -389,6 +390,9 @@ std::string local_status_json(const NodeFacts& facts) {
         "{} keeps its unassigned replica of shard {}, which may be the last one: {}{}", facts.name,
         shard.value(), reason,
         facts.kept.size() == 1 ? "" : fmt::format(" ({} more in its log)", facts.kept.size() - 1));
+  }
+  if (!facts.copy_warning.empty()) {
+    out["copy_warning"] = facts.copy_warning;
   }
   if (!facts.store_warning.empty()) {
     out["store_warning"] = facts.name + " " + facts.store_warning;

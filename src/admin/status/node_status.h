@@ -71,6 +71,7 @@ struct NodeFacts {
     std::uint64_t lost_writes = 0;  // acknowledged here, since the process started
   } shards;
   std::map<model::ShardId, std::string> kept;  // as ReplicaManager::kept()
+  std::string copy_warning;                    // about a copied data directory
   std::string store_warning;                   // as SharedStorageService::warning()
   std::vector<peer::PeerConnectionStatus> peers;
   std::uint64_t free_disk_bytes = 0;

@@ -35,6 +35,8 @@ enum class SessionFrame : std::uint8_t {
   refuse = 243,
   ping = 244,  // body: u64, echoed in the pong
   pong = 245,
+  lineage = 246,
+  confirm = 247,
 };
 
 [[nodiscard]] bool is_known_peer_frame(std::uint8_t type);

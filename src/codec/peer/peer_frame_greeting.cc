@@ -90,6 +90,8 @@ std::string_view name_of(RefuseReason reason) {
       return "another replication engine: a cluster has one, give every node the same --engine";
     case RefuseReason::certificate:
       return "not its certificate";
+    case RefuseReason::duplicate:
+      return "two processes use copies of one data directory";
   }
   return "unknown";
 }
@@ -195,7 +197,7 @@ base::Result<PeerRefusal> decode_refusal(base::ByteView encoded) {
   refusal.text = std::string(reader.bytes());
   OSTRAKA_TRY(finished(reader, "refusal"));
   if (reason < static_cast<std::uint8_t>(RefuseReason::malformed) ||
-      reason > static_cast<std::uint8_t>(RefuseReason::certificate)) {
+      reason > static_cast<std::uint8_t>(RefuseReason::duplicate)) {
     return base::fail(base::ErrorCode::format_unknown, "refusal: unknown reason");
   }
   if (refusal.text.size() > kTextMax) {

@@ -73,6 +73,7 @@ enum class RefuseReason : std::uint8_t {
   incarnation = 7,      // the member's disk was replaced
   engine = 8,           // it uses another replication engine
   certificate = 9,      // issued for another name; only on encrypted connections
+  duplicate = 10,       // another process runs on a copy of the same data directory
 };
 
 struct PeerRefusal {

@@ -18,9 +18,9 @@ constexpr std::string_view kTemporarySuffix = ".new";  // of port::replace_file(
 constexpr const char* kMarker = "CONTRIBUTES";
 constexpr const char* kStoredMarker = "CONTRIBUTES.encrypted";
 
-constexpr std::array<std::string_view, 10> kPlaintextFiles{
-    kKeyringName, "LOCK",   "IDENTITY", "IDENTITY.next", "BARRED",
-    kMarker,      "origin", "timeouts", "standby_sync",  "start_room"};
+constexpr std::array<std::string_view, 12> kPlaintextFiles{
+    kKeyringName, "LOCK",     "IDENTITY",     "IDENTITY.next", "BARRED",  kMarker,
+    "origin",     "timeouts", "standby_sync", "start_room",    "LINEAGE", "FORK"};
 
 std::string_view final_name(std::string_view path) {
   return path.ends_with(kTemporarySuffix) ? path.substr(0, path.size() - kTemporarySuffix.size())

@@ -1,6 +1,7 @@
 #include "node/lifecycle/cluster_join.h"
 
 #include "cluster/membership/engine_choice.h"
+#include "node/fork/fork_directory.h"
 
 #include <fmt/format.h>
 
@@ -118,7 +119,9 @@ void ClusterJoin::admitted(const cluster::JoinReply& answer) {
   node_.origin.members = answer.members;
   node_.origin.joined = true;
   transport_->stop();
-  if (const base::Status opened = on_admitted_(); !opened.has_value()) {
+  const base::Status inherited = inherit_fork(node_.environment.files, answer.text);
+  if (const base::Status opened = inherited.has_value() ? on_admitted_() : inherited;
+      !opened.has_value()) {
     node_.fatal(opened.error());
   }
 }

@@ -3,6 +3,7 @@
 #include "cluster/membership/engine_choice.h"
 #include "cluster/membership/member_changes.h"
 #include "cluster/membership/seeds.h"
+#include "node/fork/fork_directory.h"
 #include "node/recovery/contribution.h"
 
 #include <fmt/format.h>
@@ -272,8 +273,11 @@ void Discovery::finish(const cluster::JoinReply& membership, bool joined) {
   node_.log(LogLevel::info,
             fmt::format("{} cluster {:016x} as node {}", joined ? "joined" : "formed",
                         membership.cluster.value(), self->id.value()));
+  const base::Status inherited =
+      inherit_fork(node_.environment.files, joined ? membership.text : "");
   stop();  // frees the peer address
-  if (const base::Status opened = on_identity_(); !opened.has_value()) {
+  if (const base::Status opened = inherited.has_value() ? on_identity_() : inherited;
+      !opened.has_value()) {
     node_.fatal(opened.error());
   }
 }

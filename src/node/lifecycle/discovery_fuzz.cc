@@ -2,10 +2,12 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/testing/one_of_test.h"
+#include "cluster/membership/fork_file.h"
 #include "cluster/membership/seeds.h"
 #include "cluster/rpc/admin_frame.h"
 #include "node/lifecycle/discovery_state.h"
 #include "node/lifecycle/seed_answers.h"
+#include "peer/lineage.h"
 #include "sim_ports/sim_disk.h"
 
 #include <algorithm>
@@ -70,7 +72,21 @@ void seed_answer(base::ByteView input) {
   }
 }
 
+// The other records that identify a directory.
+void lineage_and_fork(base::ByteView input) {
+  if (const auto stored = peer::decode_directory_lineage(input)) {
+    OSTRAKA_ASSERT(stored->own.ends.size() <= model::Lineage::kTimelinesMax, "it is bounded");
+  }
+  if (const auto offer = peer::decode_lineage_offer(input)) {
+    OSTRAKA_ASSERT(peer::decode_lineage_offer(encode(*offer)) == *offer, "comes back");
+  }
+  if (const auto fork = cluster::decode_fork(input)) {
+    OSTRAKA_ASSERT(cluster::encode_fork(*fork) == input, "comes back");
+  }
+}
+
 void state_file(base::ByteView input) {
+  lineage_and_fork(input);
   sim_ports::SimDisk disk;
   const auto files = disk.open_process();
   disk.set_contents(node::kDiscoveryFile, std::string(input));

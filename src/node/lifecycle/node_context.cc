@@ -3,6 +3,7 @@
 #include "cluster/membership/members.h"
 #include "cluster/membership/wildcard_address.h"
 #include "node/access/access_sync.h"
+#include "node/fork/fork_isolation.h"
 #include "replica/membership_target.h"
 
 #include <algorithm>
@@ -18,6 +19,9 @@ void Components::destroy() {
   }
   if (access != nullptr) {
     access->stop();
+  }
+  if (fork != nullptr) {
+    fork->stop();
   }
   http.reset();
   // A front end may use the memory budget of an earlier front end.
@@ -42,6 +46,8 @@ void Components::destroy() {
   tables.reset();
   engine.reset();
   log.reset();
+  copies.reset();
+  fork.reset();
   access.reset();
   audit.reset();
 }

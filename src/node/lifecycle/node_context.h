@@ -32,8 +32,10 @@
 
 namespace ostraka::node {
 
-class AccessSync;  // node/access/access_sync.h
-class AuditLog;    // node/access/audit_log.h
+class AccessSync;     // node/access/access_sync.h
+class AuditLog;       // node/access/audit_log.h
+class CopyGuard;      // node/peers/copy_guard.h
+class ForkIsolation;  // node/fork/fork_isolation.h
 
 inline constexpr model::ShardId kShard = model::kMetaShard;
 // The interval of a running node's periodic work, and between attempts to join.
@@ -44,6 +46,8 @@ struct Components {
   // Shared pointers, because they work with incomplete types.
   std::shared_ptr<AuditLog> audit;  // null: there is no audit log
   std::shared_ptr<AccessSync> access;
+  std::shared_ptr<ForkIsolation> fork;
+  std::shared_ptr<CopyGuard> copies;
   std::unique_ptr<wal::Wal> log;
   std::unique_ptr<port::Engine> engine;
   std::shared_ptr<tables::TableCache> tables;

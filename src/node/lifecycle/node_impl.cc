@@ -11,9 +11,11 @@
 #include "node/access/audit_log.h"
 #include "node/client_listeners.h"
 #include "node/etcd/etcd_front_end.h"
+#include "node/fork/fork_isolation.h"
 #include "node/lifecycle/console_host.h"
 #include "node/lifecycle/standby_parts.h"
 #include "node/lifecycle/startup_reserve.h"
+#include "node/peers/copy_guard.h"
 #include "node/recovery/contribution.h"
 #include "node/redis/redis_front_end.h"
 
@@ -43,7 +45,8 @@ base::Status refuse_foreign_files(port::FileSystem& files) {
     if (name == "IDENTITY" || name == "wal" || name == kContributionMarker) {
       return {};  // an Ostraka directory, complete or not
     }
-    if (std::ranges::find(kFresh, name) == kFresh.end() && !name.starts_with(kDiscoveryFile)) {
+    if (std::ranges::find(kFresh, name) == kFresh.end() && !name.starts_with(kDiscoveryFile) &&
+        !name.starts_with(cluster::kForkFile)) {
       foreign = name;
     }
   }
@@ -269,8 +272,13 @@ base::Status Node::Impl::open_transport() {
     context_.log(LogLevel::warning, std::string(line));
   };
   const Environment& environment = context_.environment;
-  context_.parts.transport = peer::make_transport(environment.executor, environment.to_peers(),
-                                                  transport, context_.prng.next());
+  OSTRAKA_ASSIGN(cluster::Fork fork, cluster::read_fork(environment.files));
+  context_.parts.fork = std::make_shared<ForkIsolation>(context_, std::move(fork));
+  context_.parts.copies = std::make_shared<CopyGuard>(context_);
+  OSTRAKA_TRY(context_.parts.copies->open());
+  context_.parts.transport =
+      peer::make_transport(environment.executor, environment.to_peers(), transport,
+                           context_.prng.next(), *context_.parts.copies);
   OSTRAKA_TRY(context_.parts.transport->start("", serving_));
   context_.parts.transport->set_members(cluster::all_members(context_.origin.members));
   OSTRAKA_ASSIGN(const cluster::Fork own, cluster::read_fork(environment.files));

@@ -7,6 +7,7 @@
 #include "cluster/membership/members.h"
 #include "cluster/shared_storage/shared_storage_service.h"
 #include "node/access/audit_log.h"
+#include "node/peers/copy_guard.h"
 #include "node/peers/peer_monitor.h"
 
 #include <fmt/format.h>
@@ -74,6 +75,7 @@ admin::NodeFacts Reporting::node_facts() const {
     }
   }
   facts.waiting_for = describe_wait();
+  facts.copy_warning = parts.copies->warning();
   facts.kept = parts.agent->kept();
   facts.store_warning = parts.agent->shared_storage().warning();
   facts.store = parts.store->status();
@@ -120,6 +122,9 @@ void Reporting::append_metrics(base::MetricsText& out) const {
   if (node_.parts.checks != nullptr) {
     admin::add_backup_metrics(*node_.parts.store, out);
     node_.parts.checks->append_metrics(out);
+    out.counter({"ostraka_peer_copies_total",
+                 "Contacts with a process on a copied or rolled-back data directory."},
+                node_.parts.copies->copies_noticed());
     node_.parts.standby->append_metrics(out);
     node_.parts.sites->append_metrics(out);
     node_.parts.agent->shared_storage().append_metrics(out);

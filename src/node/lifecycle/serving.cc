@@ -2,7 +2,9 @@
 
 #include "cluster/membership/members.h"
 #include "node/access/access_sync.h"
+#include "node/fork/fork_isolation.h"
 #include "node/lifecycle/seed_answers.h"
+#include "node/peers/copy_guard.h"
 #include "replica/membership_target.h"
 
 #include <fmt/format.h>
@@ -52,6 +54,9 @@ std::optional<cluster::JoinReply> immediate_reply(const NodeContext& node, base:
   if (request->op == cluster::AdminOp::discover) {
     return answer_as_member(node, *request);
   }
+  if (request->op == cluster::AdminOp::greet) {
+    return node.parts.copies->on_greeting(*request);
+  }
   const bool joins =
       request->op == cluster::AdminOp::join || request->op == cluster::AdminOp::member_replace;
   if (joins && node.parts.access->is_removal_pending(request->name)) {
@@ -60,6 +65,18 @@ std::optional<cluster::JoinReply> immediate_reply(const NodeContext& node, base:
         .text = "the removal of the member with this name is not complete yet"};
   }
   return std::nullopt;
+}
+
+// A node that a fork admits becomes part of the fork. Only an admission names another node.
+std::string with_fork(const NodeContext& node, const std::string& answer) {
+  const cluster::Fork& fork = node.parts.fork->fork();
+  base::Result<cluster::JoinReply> reply = cluster::decode_join_reply(answer);
+  if (fork.id == 0 || !reply.has_value() || reply->error != 0 ||
+      reply->node == node.identity.node) {
+    return answer;
+  }
+  reply->text = cluster::encode_fork(fork);
+  return encode(*reply);
 }
 
 }  // namespace
@@ -77,6 +94,8 @@ Serving::Serving(NodeContext& node)
 void Serving::begin() {
   no_leader_since_ = node_.now();
   housekeeping_->arm(node_.now() + kHousekeeping);
+  node_.parts.fork->tick();
+  node_.parts.copies->begin();
   address_change_.begin();
   // This node's removal may be in the checkpoint, in which case it is not applied again.
   if (replica::Replica* const meta_shard = node_.replica()) {
@@ -111,14 +130,14 @@ void Serving::on_frame(model::NodeId from, peer::FrameType type, model::ShardId 
     const auto objection = [&parts, shard](const std::string& name, const std::string& address) {
       return parts.transport->caller_certificate_error(shard, name, address);
     };
-    parts.admin->on_join(
-        body, objection, [this, alive = node_.alive(), shard](const std::string& answer) {
-          if (!alive.expired()) {
-            static_cast<void>(
-                node_.parts.transport->send_frame(model::NodeId{}, peer::Channel::control,
-                                                  peer::FrameType::join_reply, shard, answer));
-          }
-        });
+    parts.admin->on_join(body, objection,
+                         [this, alive = node_.alive(), shard](const std::string& answer) {
+                           if (!alive.expired()) {
+                             static_cast<void>(node_.parts.transport->send_frame(
+                                 model::NodeId{}, peer::Channel::control,
+                                 peer::FrameType::join_reply, shard, with_fork(node_, answer)));
+                           }
+                         });
     return;
   }
   if (type == peer::FrameType::shard_report && !from.is_none()) {
@@ -304,6 +323,8 @@ void Serving::on_version_checked(bool supports_keyspaces) {
 void Serving::run_housekeeping() {
   housekeeping_->arm(node_.now() + kHousekeeping);
   peer_monitor_.tick();
+  node_.parts.fork->tick();
+  node_.parts.copies->tick();
   node_.parts.access->tick();
   replica::Replica* replica = node_.replica();
   for (const std::unique_ptr<FrontEnd>& front_end : node_.parts.front_ends) {

@@ -2,6 +2,7 @@
 
 #include "admin/views/standby_view.h"
 #include "cluster/membership/members.h"
+#include "node/fork/fork_isolation.h"
 #include "standby/link/resp_link.h"
 
 #include <algorithm>
@@ -21,29 +22,33 @@ standby::Host standby_host_of(NodeContext& node) {
   const Environment& environment = node.environment;
   cluster::ShardAgent& agent = *node.parts.agent;
   port::Network& to_pair = network_to_other_clusters(environment);
-  return {
-      .executor = environment.executor,
-      .router = agent.router(),
-      .directory = agent.directory(),
-      .log = agent.log(),
-      .files = environment.files,
-      .file_lane = store::Options().blocking_lane,
-      .self = node.identity.node,
-      .members = [&node] { return cluster::all_members(node.members()); },
-      .leads_meta_shard = [&node] { return node.replica() != nullptr && node.replica()->leads(); },
-      .cluster_version =
-          [&node] {
-            const replica::Replica* const meta_shard = node.replica();
-            return meta_shard == nullptr ? model::ClusterVersion() : meta_shard->cluster_version();
-          },
-      .refresh_routes = [&agent] { agent.refresh_routes(); },
-      .make_link =
-          [&node, &to_pair] {
-            return standby::make_resp_link(node.environment.executor, to_pair,
-                                           node.options.standby);
-          },
-      .choose_initial_members = std::bind_front(&cluster::Controller::choose_initial_members,
-                                                &node.parts.control_plane->controller())};
+  return {.executor = environment.executor,
+          .router = agent.router(),
+          .directory = agent.directory(),
+          .log = agent.log(),
+          .files = environment.files,
+          .file_lane = store::Options().blocking_lane,
+          .self = node.identity.node,
+          .members = [&node] { return cluster::all_members(node.members()); },
+          .leads_meta_shard =
+              [&node] {
+                return node.replica() != nullptr && node.replica()->leads() &&
+                       !node.parts.fork->is_isolated();
+              },
+          .cluster_version =
+              [&node] {
+                const replica::Replica* const meta_shard = node.replica();
+                return meta_shard == nullptr ? model::ClusterVersion()
+                                             : meta_shard->cluster_version();
+              },
+          .refresh_routes = [&agent] { agent.refresh_routes(); },
+          .make_link =
+              [&node, &to_pair] {
+                return standby::make_resp_link(node.environment.executor, to_pair,
+                                               node.options.standby);
+              },
+          .choose_initial_members = std::bind_front(&cluster::Controller::choose_initial_members,
+                                                    &node.parts.control_plane->controller())};
 }
 
 }  // namespace
@@ -82,8 +87,8 @@ std::unique_ptr<standby::Service> make_standby_service(NodeContext& node,
   const std::uint64_t seed = node.options.seed ^ node.identity.incarnation.value();
   return std::make_unique<standby::Service>(standby::Service::Parts{
       .host = standby_host_of(node),
-      .plain_network = environment.network,
-      .lock_network = environment.lock_network,
+      .plain_network = *node.parts.fork->guard(&environment.network),
+      .lock_network = node.parts.fork->guard(environment.lock_network),
       .options = node.options.standby,
       .node_name = node.origin.name,
       .seed = seed,

@@ -2,6 +2,7 @@
 
 #include "cluster/membership/members.h"
 #include "node/lifecycle/bootstrap.h"
+#include "node/peers/copy_guard.h"
 
 #include <fmt/format.h>
 
@@ -71,11 +72,13 @@ void PeerHandshake::greet(bool include_all) {
   }
   const std::string greeting = cluster::encode(request);
   for (const model::Member& member : members) {
-    if (member.id == node_.identity.node || (!include_all && !strangers.contains(member.id))) {
+    const std::string address = node_.parts.copies->address_to_dial(member.id, member.peer_address);
+    if (member.id == node_.identity.node || address.empty() ||
+        (!include_all && !strangers.contains(member.id))) {
       continue;
     }
     node_.parts.transport->call_address(
-        member.peer_address, peer::FrameType::join_request, greeting, node_.now() + kGreetLimit,
+        address, peer::FrameType::join_request, greeting, node_.now() + kGreetLimit,
         [this, alive = node_.alive(), name = member.name](const base::Result<base::Buffer>& reply) {
           if (alive.expired() || !reply.has_value()) {
             return;

@@ -18,7 +18,7 @@ namespace ostraka::peer::internal {
 
 inline constexpr std::uint16_t kVersionMin = 1;
 inline constexpr std::uint16_t kVersionMax = 1;
-inline constexpr std::uint64_t kFeatures = 0;
+inline constexpr std::uint64_t kFeatureLineage = 2;  // peer/lineage.h
 
 // The encoded handshake so far, which the proofs cover.
 struct Transcript {

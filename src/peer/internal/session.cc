@@ -50,6 +50,8 @@ base::ErrorCode code_of(RefuseReason reason) {
     case RefuseReason::incarnation:
     case RefuseReason::engine:
       return base::ErrorCode::identity_mismatch;
+    case RefuseReason::duplicate:
+      return base::ErrorCode::history_diverged;
   }
   return base::ErrorCode::malformed;
 }
@@ -208,13 +210,38 @@ base::Duration Session::tick(base::Instant now, base::Duration ping_interval,
   if (pings && is_idle && now - last_ping_ < idle_interval) {
     last_progress_ = now;  // nothing is owed to this side
   } else if (pings && now - last_ping_ >= ping_interval) {
-    last_ping_ = now;
-    std::string body;
-    base::Writer(body).i64(now.as_nanoseconds());
-    send_session_frame(SessionFrame::ping, body);
-    has_sent_ = false;
+    ping();
   }
   return now - last_progress_;
+}
+
+void Session::ping() {
+  last_ping_ = executor_.now();
+  std::string body;
+  base::Writer out(body);
+  out.i64(last_ping_.as_nanoseconds());
+  if (!timeline_.is_none()) {
+    out.varint(local_.keeper->own().present().position);
+  }
+  send_session_frame(SessionFrame::ping, body);
+  has_sent_ = false;
+}
+
+base::Status Session::handle_ping() {
+  base::Reader in(reader_.body());
+  const base::ByteView stamp = in.raw(sizeof(std::int64_t));
+  const std::uint64_t position = timeline_.is_none() ? 0 : in.varint();
+  if (!in.finished()) {
+    return base::fail(base::ErrorCode::malformed, "ping from " + address_);
+  }
+  if (!timeline_.is_none()) {
+    const model::LineagePoint seen = local_.keeper->seen(peer_).point;
+    if (seen.timeline == timeline_ && seen.position < position) {
+      local_.keeper->remember(peer_, {incarnation_, {timeline_, position}});
+    }
+  }
+  send_session_frame(SessionFrame::pong, stamp);
+  return {};
 }
 
 std::size_t Session::on_bytes(base::ByteView bytes) {
@@ -257,25 +284,39 @@ base::Status Session::handle_greeting(SessionFrame type) {
   if (type == SessionFrame::welcome && greeting && dialled_ && !transcript_.hello.empty()) {
     return handle_welcome();
   }
+  if (type == SessionFrame::lineage && state_ == State::comparing) {
+    return handle_offer();
+  }
+  if (type == SessionFrame::confirm && is_unconfirmed() && dialled_) {
+    become_ready();
+    return {};
+  }
   if (type == SessionFrame::refuse && dialled_) {
     OSTRAKA_ASSIGN(const codec::PeerRefusal refusal, codec::decode_refusal(reader_.body()));
+    if (refusal.reason == RefuseReason::duplicate && is_unconfirmed()) {
+      owner_.on_refused_as_duplicate(*this);
+    }
     return base::fail(code_of(refusal.reason),
                       "refused by " + address_ + ": " + std::string(name_of(refusal.reason)) +
                           (refusal.text.empty() ? "" : ", ") + refusal.text);
   }
-  if (type == SessionFrame::ping && state_ == State::ready && !dialled_ &&
-      reader_.body().size() == sizeof(std::int64_t)) {
-    send_session_frame(SessionFrame::pong, reader_.body());
-    return {};
+  if (type == SessionFrame::ping && state_ == State::ready && !dialled_) {
+    return handle_ping();
   }
   if (type == SessionFrame::pong && state_ == State::ready && dialled_) {
     base::Reader body(reader_.body());
     if (body.i64() == last_ping_.as_nanoseconds() && body.finished()) {
       round_trip_ = executor_.now() - last_ping_;
+      answered_ping_ = last_ping_;
     }
     return {};
   }
   return base::fail(base::ErrorCode::malformed, "peer frame out of place from " + address_);
+}
+
+std::uint64_t Session::features() const {
+  const bool has_lineage = local_.keeper != nullptr && !local_.keeper->own().ends.empty();
+  return has_lineage && channel_ != kCall ? kFeatureLineage : 0;
 }
 
 base::Status Session::handle_challenge() {
@@ -284,11 +325,14 @@ base::Status Session::handle_challenge() {
     return refuse(RefuseReason::version);
   }
   transcript_.challenge = std::string(reader_.body());
+  if (local_.keeper != nullptr) {
+    seen_before_ = local_.keeper->seen(peer_);
+  }
   sign_hello(
       local_.secret,
       codec::PeerHello{.version_min = kVersionMin,
                        .version_max = local_.version_max,
-                       .features = kFeatures,
+                       .features = features(),
                        .cluster = local_.cluster,
                        .node = local_.node,
                        .incarnation = local_.incarnation,
@@ -311,7 +355,7 @@ base::Status Session::handle_hello() {
   }
   sign_welcome(local_.secret,
                codec::PeerWelcome{.version = version_,
-                                  .features = kFeatures & hello.features,
+                                  .features = features() & hello.features,
                                   .cluster = local_.cluster,
                                   .node = local_.node,
                                   .incarnation = local_.incarnation,
@@ -320,7 +364,7 @@ base::Status Session::handle_hello() {
                                   .mac = {}},
                transcript_);
   send_session_frame(SessionFrame::welcome, transcript_.welcome);
-  become_ready();
+  on_authenticated(features() & hello.features);
   return {};
 }
 
@@ -359,7 +403,7 @@ base::Status Session::handle_welcome() {
   if (const auto reason = validate_welcome(welcome); reason.has_value()) {
     return refuse(*reason);
   }
-  become_ready();
+  on_authenticated(features() & welcome.features);
   return {};
 }
 
@@ -413,7 +457,7 @@ base::Status Session::refuse(RefuseReason reason) {
           ": " + std::string(name_of(reason)) + (text.empty() ? "" : ", ") + text);
 }
 
-void Session::become_ready() {
+void Session::on_authenticated(std::uint64_t common_features) {
   const FrameSeeds seeds = frame_seeds(local_.secret, transcript_);
   // Callers are not members, and there may be many of them.
   const std::size_t bytes_max = channel_ == kBulk
@@ -422,6 +466,47 @@ void Session::become_ready() {
   reader_.set(bytes_max, dialled_ ? seeds.from_acceptor : seeds.from_dialler);
   writer_.set_seed(dialled_ ? seeds.from_dialler : seeds.from_acceptor);
   transcript_ = {};
+  if ((common_features & kFeatureLineage) == 0) {
+    become_ready();
+    return;
+  }
+  state_ = State::comparing;
+  since_ = executor_.now();
+  if (!dialled_) {
+    seen_before_ = local_.keeper->seen(peer_);
+    send_offer();
+  }
+}
+
+void Session::send_offer() {
+  send_session_frame(SessionFrame::lineage,
+                     encode(LineageOffer{.own = local_.keeper->own(), .seen = seen_before()}));
+}
+
+base::Status Session::handle_offer() {
+  OSTRAKA_ASSIGN(const LineageOffer offer, decode_lineage_offer(reader_.body()));
+  timeline_ = offer.own.present().timeline;
+  state_ = State::unconfirmed;
+  since_ = executor_.now();
+  if (dialled_) {
+    send_offer();  // whatever the verdict, so that both sides can report it
+  }
+  return owner_.on_offer(*this, offer);
+}
+
+void Session::confirm() {
+  // The membership may have changed while the session waited.
+  if (const auto reason = owner_.admit(*this); reason.has_value()) {
+    fail(refuse(*reason).error());
+    return;
+  }
+  send_session_frame(SessionFrame::confirm, {});
+  become_ready();
+}
+
+void Session::refuse_duplicate() { fail(refuse(RefuseReason::duplicate).error()); }
+
+void Session::become_ready() {
   state_ = State::ready;
   owner_.on_ready(*this);
 }

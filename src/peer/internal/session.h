@@ -15,6 +15,7 @@
 #include "model/cluster_version.h"
 #include "model/ids.h"
 #include "peer/internal/handshake.h"
+#include "peer/lineage.h"
 #include "port/executor.h"
 #include "port/network.h"
 
@@ -47,6 +48,7 @@ struct LocalIdentity {
   std::uint64_t nonces = 0;  // issued so far
   std::size_t frame_bytes_max = 0;
   std::uint16_t version_max = kVersionMax;  // announced
+  LineageKeeper* keeper = nullptr;          // may be null
 };
 
 class Session;
@@ -60,6 +62,11 @@ class SessionOwner {
   // Decides whether to admit a peer that has proved that it knows the secret. Returning a reason
   // refuses it. Version, secret and cluster are already checked.
   virtual std::optional<codec::RefuseReason> admit(Session& session) = 0;
+  // The peer's offer has arrived. An error ends the session. An accepted session then waits for
+  // Session::confirm().
+  virtual base::Status on_offer(Session& session, const LineageOffer& offer) = 0;
+  // The peer has a working link to another process with this node's identity.
+  virtual void on_refused_as_duplicate(Session& session) = 0;
   virtual void on_ready(Session& session) = 0;
   // A frame for the layer above. An error ends the session.
   virtual base::Status on_frame(Session& session, codec::PeerFrameReader& frame) = 0;
@@ -108,6 +115,19 @@ class Session final : public port::StreamHandler {
   [[nodiscard]] const std::string& address() const { return address_; }
   [[nodiscard]] base::Instant since() const { return since_; }
 
+  // The peer's process; none before its offer, and if either side compares no lineages.
+  [[nodiscard]] model::TimelineId timeline() const { return timeline_; }
+  // What this node had seen of the peer before the peer made its offer.
+  [[nodiscard]] model::LineagePoint seen_before() const { return seen_before_.of(incarnation_); }
+  [[nodiscard]] bool is_unconfirmed() const { return state_ == State::unconfirmed; }
+  // Both require an accepted session that is_unconfirmed().
+  void confirm();
+  void refuse_duplicate();
+  // Requires a dialled link that is_ready().
+  void ping();
+  // Whether the peer has answered a ping that was sent at `time` or later.
+  [[nodiscard]] bool was_alive_at(base::Instant time) const { return answered_ping_ >= time; }
+
   // Append the body to the string from begin_frame(), then call send_frame(). Requires is_ready().
   [[nodiscard]] std::string& begin_frame();
   void send_frame(std::uint8_t type, model::ShardId shard,
@@ -129,13 +149,18 @@ class Session final : public port::StreamHandler {
   void on_closed(const base::Error& reason) override;
 
  private:
-  enum class State : std::uint8_t { greeting, ready, ended };
+  enum class State : std::uint8_t { greeting, comparing, unconfirmed, ready, ended };
 
   [[nodiscard]] base::Status handle_frame();
   [[nodiscard]] base::Status handle_greeting(codec::SessionFrame type);
   [[nodiscard]] base::Status handle_challenge();
   [[nodiscard]] base::Status handle_hello();
   [[nodiscard]] base::Status handle_welcome();
+  [[nodiscard]] base::Status handle_offer();
+  [[nodiscard]] base::Status handle_ping();
+  [[nodiscard]] std::uint64_t features() const;
+  void send_offer();
+  void on_authenticated(std::uint64_t common_features);
   [[nodiscard]] std::optional<codec::RefuseReason> validate_hello(const codec::PeerHello& hello);
   [[nodiscard]] std::optional<codec::RefuseReason> validate_welcome(
       const codec::PeerWelcome& welcome);
@@ -163,6 +188,9 @@ class Session final : public port::StreamHandler {
   base::Instant since_;
   base::Instant last_progress_;
   base::Instant last_ping_;
+  std::optional<base::Instant> answered_ping_;
+  Sighting seen_before_;
+  model::TimelineId timeline_;
   bool has_sent_ = false;      // a frame since the last ping
   std::uint64_t written_ = 0;  // total bytes
   std::uint64_t last_sent_ = 0;

@@ -29,7 +29,7 @@ constexpr std::size_t kCopiedTwiceMax = 256U << 10;
 }  // namespace
 
 TransportImpl::TransportImpl(port::Executor& executor, port::Network& network,
-                             TransportOptions options, std::uint64_t seed)
+                             TransportOptions options, std::uint64_t seed, LineageKeeper* keeper)
     : executor_(executor),
       network_(network),
       options_(std::move(options)),
@@ -44,7 +44,8 @@ TransportImpl::TransportImpl(port::Executor& executor, port::Network& network,
              .nonces = 0,
              .frame_bytes_max = options_.frame_bytes_max,
              .version_max = static_cast<std::uint16_t>(
-                 kVersionMax + (planted(base::PlantedBug::sim_next_version) ? 1 : 0))},
+                 kVersionMax + (planted(base::PlantedBug::sim_next_version) ? 1 : 0)),
+             .keeper = keeper},
       log_(options_.log, options_.log_interval) {
   tick_ = executor_.make_timer([this] { tick(); });
 }
@@ -223,7 +224,9 @@ void TransportImpl::on_ready(Session& session) {
   }
   const bool both = std::ranges::all_of(
       peer->out, [](const Session* one) { return one != nullptr && one->is_ready(); });
-  if (both) {
+  if (both && peer->out[kControl]->timeline() != peer->out[kBulk]->timeline()) {
+    link_failed(*peer, {base::ErrorCode::connection_closed, "two processes have answered"});
+  } else if (both) {
     peer->up = true;
     peer->is_unknown_to_peer = false;
     peer->failures = 0;
@@ -313,7 +316,7 @@ void TransportImpl::set_cluster_version(model::ClusterVersion version) {
   local_.cluster_version = version;
   std::vector<std::uint64_t> version_error;
   for (const auto& [number, session] : sessions_) {
-    if (session->is_ready() && session->knows() < version) {
+    if (!session->version_error().empty()) {
       version_error.push_back(number);
     }
   }
@@ -329,6 +332,7 @@ void TransportImpl::set_cluster_version(model::ClusterVersion version) {
 
 void TransportImpl::tick() {
   tick_->arm(executor_.now() + kTick);
+  refuse_duplicates();
   const base::Instant now = executor_.now();
   const base::Duration idle = base::Duration::seconds(idle_interval_s(members_.size()));
   const bool may_idle = local_.cluster_version >= model::kClusterVersionReportDeltas;
@@ -350,8 +354,11 @@ void TransportImpl::tick() {
     const auto found = sessions_.find(number);
     if (found != sessions_.end()) {
       Session& session = *found->second;
-      const base::Error reason{base::ErrorCode::deadline_exceeded,
-                               "nothing heard from " + session.address()};
+      const base::Error reason{
+          base::ErrorCode::deadline_exceeded,
+          session.is_unconfirmed()
+              ? "the connection with " + session.address() + " works in one direction only"
+              : "nothing heard from " + session.address()};
       session.end();
       on_ended(session, reason);
     }
@@ -396,7 +403,15 @@ namespace ostraka::peer {
 
 std::unique_ptr<Transport> make_transport(port::Executor& executor, port::Network& network,
                                           TransportOptions options, std::uint64_t seed) {
-  return std::make_unique<internal::TransportImpl>(executor, network, std::move(options), seed);
+  return std::make_unique<internal::TransportImpl>(executor, network, std::move(options), seed,
+                                                   nullptr);
+}
+
+std::unique_ptr<Transport> make_transport(port::Executor& executor, port::Network& network,
+                                          TransportOptions options, std::uint64_t seed,
+                                          LineageKeeper& keeper) {
+  return std::make_unique<internal::TransportImpl>(executor, network, std::move(options), seed,
+                                                   &keeper);
 }
 
 }  // namespace ostraka::peer

@@ -18,6 +18,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -27,7 +28,7 @@ namespace ostraka::peer::internal {
 class TransportImpl final : public Transport, private SessionOwner, private SessionPool {
  public:
   TransportImpl(port::Executor& executor, port::Network& network, TransportOptions options,
-                std::uint64_t seed);
+                std::uint64_t seed, LineageKeeper* keeper);
 
   base::Status start(const std::string& listen_address, TransportHandler& handler) override;
   base::Status listen(const std::string& listen_address) override;
@@ -64,6 +65,7 @@ class TransportImpl final : public Transport, private SessionOwner, private Sess
     bool waiting = false;                // for the retry timer
     bool is_disconnect_pending = false;  // on_disconnected is owed
     bool is_unknown_to_peer = false;
+    std::optional<base::Instant> unconfirmed_at;  // its last connection that had to wait
   };
   using CallNumber = OutgoingCalls::CallNumber;
 
@@ -79,6 +81,13 @@ class TransportImpl final : public Transport, private SessionOwner, private Sess
   void dial_again_now(Peer& peer);
   [[nodiscard]] bool may_queue(const Session& session, std::size_t bytes) const;
   [[nodiscard]] Session* ready_session(model::NodeId to, Channel channel);
+
+  // Lineage (peer/lineage.h).
+  base::Status on_offer(Session& session, const LineageOffer& offer) override;
+  void on_refused_as_duplicate(Session& session) override;
+  void adopt(Peer& peer, const Sighting& process);
+  void refuse_duplicates();
+  [[nodiscard]] std::vector<Session*> awaiting_confirmation() const;
 
   // Sessions.
   std::optional<codec::RefuseReason> admit(Session& session) override;

@@ -1,4 +1,4 @@
-// The part of TransportImpl that manages links to peers: dialling, failure and redialling.
+// The part of TransportImpl that manages links to peers: dialling, lineage, failure and redialling.
 #include "base/assert.h"
 #include "peer/internal/transport_impl.h"
 
@@ -15,6 +15,13 @@ constexpr base::Duration kRetryMax = base::Duration::seconds(1);
 // accepted and then closed. Such an attempt is repeated before its result is trusted.
 constexpr base::Duration kDyingRetry = base::Duration::milliseconds(10);
 constexpr std::uint32_t kDyingRetries = 3;
+constexpr base::Duration kHeldDialRetry = base::Duration::milliseconds(2);
+// Longer than a peer takes to give up an unconfirmed connection and to dial again.
+constexpr base::Duration kUnconfirmedCountsFor = base::Duration::seconds(5);
+
+bool lacks(const model::Lineage& lineage, const model::LineagePoint& point) {
+  return lineage.ancestry_of(point) == model::Ancestry::diverged;
+}
 
 // A short reason, for display next to an address.
 std::string reason_of(const base::Error& failure) {
@@ -104,6 +111,9 @@ void TransportImpl::try_address(model::NodeId member, const std::string& address
 void TransportImpl::move_to(Peer& peer, const std::string& address) {
   if (peer.address == address) {
     peer.other.clear();
+  } else if (local_.keeper != nullptr &&
+             local_.keeper->address_to_dial(peer.member.id, address).empty()) {
+    peer.address = address;  // the node is starting, and its first addresses may be an original's
   } else if (peer.up) {
     peer.other = address;
   } else {
@@ -122,6 +132,14 @@ TransportImpl::Peer* TransportImpl::find(model::NodeId id) {
 void TransportImpl::dial(Peer& peer) {
   peer.waiting = false;
   ++peer.generation;
+  if (local_.keeper != nullptr) {
+    std::string address = local_.keeper->address_to_dial(peer.member.id, peer.address);
+    if (address.empty()) {
+      peer.retry->arm(executor_.now() + kHeldDialRetry);
+      return;
+    }
+    peer.address = std::move(address);
+  }
   dial_channel(peer, kControl);
   dial_channel(peer, kBulk);
 }
@@ -149,6 +167,87 @@ void TransportImpl::on_dialled(model::NodeId id, std::uint8_t channel, std::uint
   Session& session = add_session();
   peer->out[channel] = &session;
   session.dialled(std::move(*stream), id, channel);
+}
+
+base::Status TransportImpl::on_offer(Session& session, const LineageOffer& offer) {
+  LineageKeeper& keeper = *local_.keeper;
+  Peer* const peer = find(session.peer());
+  if (peer == nullptr) {
+    return base::fail(base::ErrorCode::connection_closed, "the member was removed");
+  }
+  if (lacks(offer.own, session.seen_before())) {
+    keeper.on_copy(session.peer(), session.address());
+    return base::fail(base::ErrorCode::history_diverged,
+                      session.address() + " has a copied or rolled-back data directory");
+  }
+  if (lacks(keeper.own(), offer.seen)) {
+    if (session.is_dialled()) {
+      on_refused_as_duplicate(session);
+    }
+    return base::fail(base::ErrorCode::history_diverged,
+                      session.address() + " knows another copy of this node's data directory");
+  }
+  const model::LineagePoint seen = keeper.seen(session.peer()).of(session.incarnation());
+  if (session.timeline() == seen.timeline) {
+    if (!session.is_dialled()) {
+      session.confirm();
+    }
+  } else if (lacks(offer.own, seen)) {
+    // This proves no copy: the sender may have restarted while its offer was on the way.
+    return base::fail(base::ErrorCode::connection_closed, "an outdated handshake");
+  } else if (session.is_dialled()) {
+    adopt(*peer, {.incarnation = session.incarnation(), .point = offer.own.present()});
+  } else {
+    peer->unconfirmed_at = executor_.now();
+    // The ping breaks a half-open link, or shows that the known process is alive.
+    peer->up ? peer->out[kControl]->ping() : dial_again_now(*peer);
+  }
+  return {};
+}
+
+// Only the process at a member's own address is trusted. Any other may itself be a copy.
+void TransportImpl::on_refused_as_duplicate(Session& session) {
+  const Peer& peer = *find(session.peer());
+  if (peer.address == local_.keeper->address_to_dial(peer.member.id, peer.member.peer_address)) {
+    local_.keeper->on_superseded(peer.member.id);
+  }
+}
+
+void TransportImpl::adopt(Peer& peer, const Sighting& process) {
+  local_.keeper->remember(peer.member.id, process);
+  peer.unconfirmed_at.reset();
+  for (Session*& earlier : peer.in) {
+    if (earlier != nullptr) {
+      remove_session(*std::exchange(earlier, nullptr));
+    }
+  }
+  for (Session* session : awaiting_confirmation()) {
+    if (session->peer() == peer.member.id) {
+      session->timeline() == process.point.timeline ? session->confirm() : remove_session(*session);
+    }
+  }
+}
+
+void TransportImpl::refuse_duplicates() {
+  for (Session* session : awaiting_confirmation()) {
+    const Peer* const peer = find(session->peer());
+    // A process without a lineage may be an older release that has replaced the waiting process.
+    if (peer != nullptr && peer->up && !peer->out[kControl]->timeline().is_none() &&
+        peer->out[kControl]->was_alive_at(session->since())) {
+      local_.keeper->on_copy(session->peer(), session->address());
+      session->refuse_duplicate();
+    }
+  }
+}
+
+std::vector<Session*> TransportImpl::awaiting_confirmation() const {
+  std::vector<Session*> found;
+  for (const auto& [number, session] : sessions_) {
+    if (session->is_unconfirmed() && !session->is_dialled()) {
+      found.push_back(session.get());
+    }
+  }
+  return found;
 }
 
 // Drops both connections of the link without notifying the handler.
@@ -216,7 +315,9 @@ std::vector<PeerConnectionStatus> TransportImpl::status() const {
     one.connected = peer.up;
     one.is_unknown_to_peer = peer.is_unknown_to_peer;
     one.has_inbound_connection =
-        std::ranges::any_of(peer.in, [](const Session* in) { return in != nullptr; });
+        std::ranges::any_of(peer.in, [](const Session* in) { return in != nullptr; }) ||
+        (peer.unconfirmed_at.has_value() &&
+         executor_.now() - *peer.unconfirmed_at < kUnconfirmedCountsFor);
     one.address = peer.up ? peer.address : peer.member.peer_address;
     one.failure = peer.failed ? reason_of(peer.failure) : std::string();
     for (const Session* session : peer.out) {
