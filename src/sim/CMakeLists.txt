@@ -23,6 +23,7 @@ set(scenario_names
     dead_node_returns
     disk_full
     disk_full_reserve
+    directory_copies
     election_long_links
     election_prevote
     election_removed_node
@@ -53,6 +54,7 @@ set(scenario_names
     lists_and_sets_snapshot
     long_lists
     lossy
+    lost_admin_replies
     members
     membership_single_change
     membership_uncommitted_removal
@@ -246,6 +248,8 @@ ostraka_module(
     lessons/lesson_record.cc
     lessons/lesson_cluster.cc
     faults/log_damage.cc
+    faults/directory_copies.cc
+    faults/lost_admin_replies.cc
     workloads/txn/snapshot_workload.cc
     workloads/txn/mvcc_workload.cc
     workloads/pipeline_workload.cc
@@ -354,6 +358,8 @@ ostraka_module(
     lessons/lesson_record.h
     lessons/lesson_cluster.h
     faults/log_damage.h
+    faults/directory_copies.h
+    faults/lost_admin_replies.h
     workloads/txn/snapshot_workload.h
     workloads/txn/mvcc_workload.h
     workloads/pipeline_workload.h

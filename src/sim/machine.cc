@@ -108,14 +108,28 @@ Machine::Machine(sim_ports::SimScheduler& scheduler, sim_ports::SimFabric& fabri
       disk_(std::make_unique<sim_ports::SimDisk>()),
       rot_(std::make_shared<internal::EngineCorruption>()) {}
 
-Machine::~Machine() = default;
+Machine::~Machine() { crash(CrashKind::process); }
+
+std::weak_ptr<Machine> Machine::make_copy(const std::string& host) {
+  copy_ = std::make_shared<Machine>(scheduler_, fabric_, host, prng_.next());
+  copy_->disk_ = std::move(snapshot_);
+  copy_->original_ = name_;
+  copy_->open_store_ = [](const std::string& url) {
+    return base::fail(base::ErrorCode::store_unavailable, url);
+  };
+  return copy_;
+}
 
 base::Status Machine::start(node::Options options, OnFatal on_fatal, OnStateHash on_state_hash) {
   OSTRAKA_ASSERT(!is_running(), "a machine runs one process");
-  options.name = name_;
+  if (copy_ != nullptr && copy_->name_ == name_) {
+    copy_.reset();
+  }
+  const bool is_copy = !original_.empty();
+  options.name = is_copy ? original_ : name_;
   options.peer_listen = name_ + ":7379";
-  options.redis_listen = name_ + ":6379";
-  options.http_listen = name_ + ":8379";
+  options.redis_listen = name_ + (is_copy ? ":6380" : ":6379");
+  options.http_listen = name_ + (is_copy ? ":8380" : ":8379");
   options.seed = prng_.next();
   process_ =
       std::make_unique<Process>(*this, std::move(on_fatal), std::move(on_state_hash), prng_.next());

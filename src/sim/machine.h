@@ -52,6 +52,12 @@ class Machine {
   void spoil();
   [[nodiscard]] bool is_invalidated() const;
 
+  // An earlier copy of the disk; may be null.
+  [[nodiscard]] std::unique_ptr<sim_ports::SimDisk>& snapshot() { return snapshot_; }
+  // Moves the snapshot to a machine on `host`, which replaces the previous such machine. It has no
+  // clients and no object store. On this machine's own host, it lasts until the next start().
+  [[nodiscard]] std::weak_ptr<Machine> make_copy(const std::string& host);
+
   // Submits an internal command directly to the node's router. The callback runs in a world event,
   // with an error if the process is down or dies.
   void ask(codec::CommandBuilder command, router::CallbackClient::OnResults on_results);
@@ -76,6 +82,9 @@ class Machine {
   tables::OpenStore open_store_;
   sim_ports::SimClock clock_;
   std::unique_ptr<sim_ports::SimDisk> disk_;
+  std::unique_ptr<sim_ports::SimDisk> snapshot_;
+  std::shared_ptr<Machine> copy_;
+  std::string original_;  // empty unless this machine is a copy
   std::shared_ptr<internal::EngineCorruption> rot_;
   std::unique_ptr<Process> process_;
   std::vector<std::string> log_lines_;  // bounded

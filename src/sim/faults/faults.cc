@@ -1,7 +1,9 @@
 #include "sim/faults/faults.h"
 
 #include "sim/faults/compound_faults.h"
+#include "sim/faults/directory_copies.h"
 #include "sim/faults/log_damage.h"
+#include "sim/faults/lost_admin_replies.h"
 #include "sim/faults/resharding.h"
 #include "sim/faults/shard_faults.h"
 #include "sim/shared_storage/store_faults.h"
@@ -205,6 +207,12 @@ base::Status strike_after_events(World& world, const Words& words) {
 bool strike_compound(World& world, const std::string& kind) {
   if (kind == "lose_replies") {
     internal::lose_replies(world);
+  } else if (kind == "lose_admin_replies") {
+    internal::lose_admin_replies(world);
+  } else if (kind == "clone") {
+    internal::clone_directory(world);
+  } else if (kind == "rollback") {
+    internal::roll_back_directory(world);
   } else if (kind == "member") {
     internal::change_membership(world);
   } else if (kind == "crash_committed") {

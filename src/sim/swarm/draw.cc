@@ -33,6 +33,18 @@ std::int64_t draw_reactors(std::uint64_t seed) {
   return prng.chance(1, 3) ? prng.between(2, 4) : 1;
 }
 
+// Like draw_reactors(), with a generator of its own.
+std::string draw_operator_mishaps(std::uint64_t seed) {
+  base::Prng prng(seed ^ 0x636f70696573);
+  std::string lines;
+  for (const char* kinds : {"clone,rollback", "lose_admin_replies"}) {
+    if (prng.chance(1, 4)) {
+      lines += fmt::format("random 1000 {} every 2500 {}\n", kRunMs - 4'000, kinds);
+    }
+  }
+  return lines;
+}
+
 class Draw {
  public:
   explicit Draw(std::uint64_t seed)
@@ -345,7 +357,7 @@ class Draw {
 }  // namespace
 
 std::string draw_swarm(std::uint64_t seed, const protocol::EngineProbe* engine) {
-  return Draw(seed).scenario(engine);
+  return Draw(seed).scenario(engine) + draw_operator_mishaps(seed);
 }
 
 }  // namespace ostraka::sim::internal
