@@ -29,7 +29,8 @@ def check_units(root, program):
         path = next(line for line in unit.splitlines() if line.startswith("ExecStart="))
         assert path.startswith(f"ExecStart=/{program.relative_to(root)} server --config "), path
         for needed in ("Type=notify", "User=ostraka", "LimitNOFILE=", "io_uring_setup",
-                       "Restart=on-failure", "RestartPreventExitStatus=2 5 6"):
+                       "Restart=on-failure", "RestartPreventExitStatus=2 5 6",
+                       "ProtectSystem=strict", "ExecReload="):
             assert needed in unit, f"{name}: {needed} is missing"
 
 
