@@ -9,7 +9,7 @@ ostraka_module(
     sim_reactor_group.cc
     sim_scheduler.cc
   HEADERS
-    disk_copy.h
+    disk_snapshot.h
     sim_disk.h
     sim_executor.h
     sim_network.h

@@ -2,7 +2,7 @@
 
 #include "peer/lineage.h"
 #include "sim/node_settings.h"
-#include "sim_ports/disk_copy.h"
+#include "sim_ports/disk_snapshot.h"
 
 #include <algorithm>
 #include <memory>
