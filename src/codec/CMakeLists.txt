@@ -10,6 +10,7 @@ ostraka_module(
     log/configuration.cc
     cluster/access.cc
     cluster/directory.cc
+    cluster/store_state.cc
     cluster/directory_changes.cc
     cluster/keyspace_record.cc
     log/entry.cc
@@ -58,6 +59,7 @@ ostraka_module(
     cluster/access.h
     cluster/lineage.h
     cluster/directory.h
+    cluster/store_state.h
     cluster/directory_changes.h
     cluster/keyspace_record.h
     types/element_cursor.h

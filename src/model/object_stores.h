@@ -19,7 +19,7 @@ struct ObjectStoreRecord {
   // Keyspaces whose objects are still to be deleted. A keyspace that is merely absent from the
   // directory keeps its objects, because a recovered cluster may have forgotten it.
   std::set<KeyspaceId> dropped = {};
-  std::string lineage = {};  // encoded; the table collector compares it with the store's copy
+  std::string state = {};  // an encoded codec::StoreState; empty before cluster version 6
   friend bool operator==(const ObjectStoreRecord&, const ObjectStoreRecord&) = default;
 };
 

@@ -1,12 +1,17 @@
 #include "cluster/shared_storage/store_definition.h"
 
+#include "base/hash.h"
 #include "cluster/directory/definition_fields.h"
+#include "codec/cluster/store_state.h"
+#include "codec/resp/resp_number.h"
+#include "model/cache_lookup.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
 #include <string_view>
+#include <utility>
 
 namespace ostraka::cluster {
 
@@ -68,6 +73,93 @@ const model::ObjectStoreRecord* store_of(const model::Directory& directory,
                                          const model::KeyspaceRecord& keyspace) {
   const auto store = directory.stores.by_name.find(keyspace.store);
   return store == directory.stores.by_name.end() ? nullptr : &store->second;
+}
+
+std::optional<ChunkStorePath> chunk_store_path(const std::string& url) {
+  const std::size_t hosts_end = url.find('/', url.find("://") + 3);
+  if (!url.starts_with("ostraka") || hosts_end == std::string::npos) {
+    return std::nullopt;
+  }
+  const std::string path = url.substr(hosts_end + 1) + "/";
+  const auto database = codec::parse_resp_unsigned(path.substr(0, path.find('/')));
+  if (!database.has_value() || !std::in_range<std::uint32_t>(*database)) {
+    return std::nullopt;
+  }
+  return ChunkStorePath{.database = static_cast<std::uint32_t>(*database),
+                        .prefix = path.substr(path.find('/') + 1)};
+}
+
+std::optional<std::uint32_t> own_chunk_database(const model::Directory& directory,
+                                                const model::ObjectStoreRecord& store) {
+  const std::optional<ChunkStorePath> path = chunk_store_path(store.url);
+  if (!path.has_value()) {
+    return std::nullopt;
+  }
+  const bool may_be_own =
+      path->database < model::kDatabasesWithOwnLimit ||
+      std::ranges::any_of(
+          directory.keyspaces,
+          [&path](const model::KeyspaceRecord& keyspace) {
+            return keyspace.database == path->database && keyspace.store.empty();
+          });
+  return may_be_own && codec::state_of(store).is_own_keyspace.value_or(true)
+             ? std::optional(path->database)
+             : std::nullopt;
+}
+
+base::Status check_holds_no_store(const model::Directory& directory, std::uint32_t database,
+                                  DatabaseChange change) {
+  const char* const action = change == DatabaseChange::drop ? "be dropped" : "evict keys";
+  for (const auto& [name, store] : directory.stores.by_name) {
+    if (change == DatabaseChange::drop &&
+        std::ranges::count(directory.keyspaces, name, &model::KeyspaceRecord::store) == 0) {
+      continue;
+    }
+    const codec::StoreState state = codec::state_of(store);
+    if (std::ranges::any_of(state.sources, [&](const codec::StoreState::Source& source) {
+          return own_chunk_database(directory, {.url = source.url}) == database;
+        })) {
+      return invalid_field(
+          fmt::format("the store '{}' may still copy tables from database {}, so it cannot {}: "
+                      "wait until 'ostraka store list' shows no source",
+                      name, database, action));
+    }
+    if (own_chunk_database(directory, store) == database) {
+      return invalid_field(fmt::format(
+          "database {} holds the tables of the store '{}', so it cannot {}: first remove the store "
+          "and its keyspaces, or move it with 'ostraka store alter'{}",
+          database, name, action,
+          state.is_own_keyspace.has_value()
+              ? ""
+              : ". If the store is in another cluster, repeat its 'ostraka store add'"));
+    }
+  }
+  return {};
+}
+
+model::ObjectStoreRecord moved_store(model::ObjectStoreRecord store, const tables::Location& to) {
+  codec::StoreState state = codec::state_of(store);
+  state.sources.insert(state.sources.begin(), {.url = store.url, .folder = store.folder});
+  std::erase(state.sources, codec::StoreState::Source{.url = to.url, .folder = to.folder});
+  state.sources.resize(std::min(state.sources.size(), codec::StoreState::kSourcesMax));
+  store.url = to.url;
+  store.folder = to.folder;
+  store.state = codec::encode_store_state(state);
+  return store;
+}
+
+model::ObjectStoreRecord store_of_fork(model::ObjectStoreRecord store, std::uint64_t fork) {
+  codec::StoreState state = codec::state_of(store);
+  if (std::exchange(state.fork, fork) == fork) {
+    return store;
+  }
+  store.state = codec::encode_store_state(state);
+  return moved_store(
+      store, {.url = store.url, .folder = store_folder_name(base::hash64(store.folder, fork))});
+}
+
+std::string store_folder_name(std::uint64_t random) {
+  return fmt::format("ostraka-{:016x}/", random);
 }
 
 }  // namespace ostraka::cluster

@@ -2,6 +2,7 @@
 
 #include "codec/cluster/directory_changes.h"
 #include "codec/cluster/keyspace_record.h"
+#include "codec/cluster/store_state.h"
 #include "codec/log/configuration.h"
 #include "codec/multi_leader/sites.h"
 #include "model/replication_descriptor.h"
@@ -21,6 +22,8 @@ constexpr std::uint8_t kSplitsTags = 0x80;
 constexpr std::uint8_t kHasSite = 0x40;
 // Likewise: the member order is `redis`.
 constexpr std::uint8_t kHasRedisOrder = 0x20;
+// Since cluster version 6: each store ends with its state.
+constexpr std::uint8_t kStoresWithState = 2;
 // For a shard with primary-backup replication.
 constexpr std::uint8_t kShardWithPrimaryConfig = 2;
 constexpr std::uint8_t kExpected = 1;
@@ -254,13 +257,17 @@ void read_settings(base::Reader& in, model::SettingsRecord& record) {
   }
 }
 
-void read_stores(base::Reader& in, model::StoresRecord& record) {
+void read_stores(base::Reader& in, std::uint8_t version, model::StoresRecord& record) {
   while (in.ok() && in.remaining() > 0) {
     model::ObjectStoreRecord& store = record.by_name[std::string(in.bytes())];
     store.url = in.bytes();
     store.folder = in.bytes();
     for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
       store.dropped.insert(read_id<model::KeyspaceId>(in));
+    }
+    store.state = version == kStoresWithState ? in.bytes() : base::ByteView();
+    if (!decode_store_state(store.state).has_value()) {
+      in.mark_bad();
     }
   }
 }
@@ -399,7 +406,9 @@ std::string directory_key(model::StoresId /*stores*/) { return key_of(Kind::stor
 std::string encode(const model::StoresRecord& record) {
   std::string out;
   base::Writer writer(out);
-  writer.u8(kDirectoryFormat);
+  const bool has_state = std::ranges::any_of(
+      record.by_name, [](const auto& each) { return !each.second.state.empty(); });
+  writer.u8(has_state ? kStoresWithState : kDirectoryFormat);
   for (const auto& [name, store] : record.by_name) {
     writer.bytes(name);
     writer.bytes(store.url);
@@ -407,6 +416,9 @@ std::string encode(const model::StoresRecord& record) {
     writer.varint(store.dropped.size());
     for (const model::KeyspaceId keyspace : store.dropped) {
       writer.varint(keyspace.value());
+    }
+    if (has_state) {
+      writer.bytes(store.state);
     }
   }
   return out;
@@ -431,6 +443,7 @@ base::Status decode_directory_record(base::ByteView key, base::ByteView value,
   const bool is_known = version == kDirectoryFormat ||
                         (is_keyspace && is_keyspace_format(version)) ||
                         (version == kNodeWithEtcdUrls && is_node) ||
+                        (version == kStoresWithState && key == directory_key(model::StoresId())) ||
                         (version == kShardWithPrimaryConfig && is_shard) ||
                         (version == kHeadWithSteps && key == kDirectoryHead);
   if (in.ok() && !is_known) {
@@ -470,7 +483,7 @@ base::Status decode_directory_record(base::ByteView key, base::ByteView value,
   } else if (key == directory_key(model::AccessId())) {
     directory.access.contents = std::make_shared<const std::string>(in.bytes());
   } else if (key == directory_key(model::StoresId())) {
-    read_stores(in, directory.stores);
+    read_stores(in, version, directory.stores);
   } else {
     known = false;
   }
