@@ -151,6 +151,7 @@ ostraka_module(
     types/bitmap/bit_tally.cc
     key_count.cc
     dump.cc
+    deferred_log.cc
     deleted_replicas.cc
     state_machine.cc
   HEADERS
@@ -162,6 +163,7 @@ ostraka_module(
     list_limits.h
     manifest_step.h
     shared_storage.h
+    deferred_log.h
     deleted_replicas.h
     state_machine.h
     state_machine_options.h

@@ -4,6 +4,7 @@
 #include "base/testing/one_of_test.h"
 #include "codec/command/result_value.h"
 #include "codec/standby/steps.h"
+#include "kv/deferred_log.h"
 #include "kv/test_world.h"
 #include "kv/unresolved_txns.h"
 
@@ -185,6 +186,7 @@ void applied_changes(base::ByteView input) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size);
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  static_cast<void>(kv::decode_deferred_entry(std::string(data, data + size)));
   return base::testing::run_one_of(
       data, size, {engine, entries, commands, bounded, serialized_value, applied_changes});
 }

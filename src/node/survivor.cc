@@ -30,6 +30,7 @@ class Survivor::Impl {
   [[nodiscard]] const SurvivorReport& report() const { return report_; }
   void recover(OnDone on_done);
   void contribute(OnDone on_done);
+  [[nodiscard]] store::SalvageGaps gaps() const;
   tables::OpenStore open_store;
 
  private:
@@ -237,6 +238,17 @@ base::Status Survivor::Impl::finish() {
   return wal::finish_identity_change(files_);
 }
 
+store::SalvageGaps Survivor::Impl::gaps() const {
+  if (keyspace_shards_ == nullptr) {  // an earlier run has applied the logs
+    return {};
+  }
+  store::SalvageGaps all = keyspace_shards_->gaps();
+  if (salvage_->lost_entries() > 0) {
+    all.lost_entries[kShard] = salvage_->lost_entries();
+  }
+  return all;
+}
+
 Survivor::Survivor(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 Survivor::~Survivor() = default;
 
@@ -255,6 +267,8 @@ void Survivor::set_stores(tables::OpenStore open_store) {
 }
 
 const SurvivorReport& Survivor::report() const { return impl_->report(); }
+
+store::SalvageGaps Survivor::gaps() const { return impl_->gaps(); }
 
 void Survivor::recover(std::move_only_function<void(base::Status)> on_done) {
   impl_->recover(std::move(on_done));

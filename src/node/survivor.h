@@ -5,7 +5,8 @@
 // new incarnation, and this node as its only member. The procedure can be interrupted after any
 // durable step, and is then run again from the start:
 // 1. IDENTITY.next stores the new identity, and the directory is barred to servers.
-// 2. The keyspace logs are applied, and their replicas are marked as salvaged.
+// 2. The keyspace logs are applied, and their replicas are marked as salvaged. Entries that need
+//    an unreadable table are left to the server.
 // 3. The storage engine gets the meta shard's log and then the new membership, in one checkpoint.
 // 4. The log is removed, and `origin` lists the new members.
 // 5. IDENTITY.next becomes IDENTITY, and the bar is removed.
@@ -80,6 +81,8 @@ class Survivor final {
   // The alternative to recover(). Afterwards a server can use the directory only to join a cluster.
   // Neither method continues the other's unfinished work (invalid_argument).
   void contribute(std::move_only_function<void(base::Status)> on_done);
+  // Afterwards: what either of them could not apply.
+  [[nodiscard]] store::SalvageGaps gaps() const;
 
  private:
   class Impl;

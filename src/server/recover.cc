@@ -41,8 +41,9 @@ base::Error explained(const std::string& data_dir, base::Error error) {
 
 }  // namespace
 
-base::Result<bool> recover(const RecoverOptions& options,
-                           const std::function<bool(const node::SurvivorReport&)>& confirm) {
+base::Result<std::optional<store::SalvageGaps>> recover(
+    const RecoverOptions& options,
+    const std::function<bool(const node::SurvivorReport&)>& confirm) {
   if (!is_folder(options.data_dir)) {  // opening would create it
     return std::unexpected(
         explained(options.data_dir, {base::ErrorCode::not_found, "no such directory"}));
@@ -72,7 +73,7 @@ base::Result<bool> recover(const RecoverOptions& options,
   }
   (*survivor)->set_stores(options.open_store);
   if (!confirm((*survivor)->report())) {
-    return false;
+    return std::nullopt;
   }
   std::optional<base::Status> done;
   const auto on_done = [&](base::Status status) {
@@ -90,7 +91,7 @@ base::Result<bool> recover(const RecoverOptions& options,
   if (!done->has_value()) {
     return std::unexpected(explained(options.data_dir, std::move(*done).error()));
   }
-  return true;
+  return (*survivor)->gaps();
 }
 
 }  // namespace ostraka::server

@@ -8,6 +8,7 @@
 #include "node/survivor.h"
 
 #include <functional>
+#include <optional>
 #include <string>
 
 namespace ostraka::server {
@@ -20,9 +21,9 @@ struct RecoverOptions {
   tables::OpenStore open_store = {};
 };
 
-// Shows the survey to `agrees` before changing anything. Returns false, with nothing changed, if
-// `agrees` declines. Errors: as node::Survivor, with the remedy in the context.
-[[nodiscard]] base::Result<bool> recover(
+// Shows the survey to `confirm` before changing anything. Returns none, with nothing changed, if
+// `confirm` declines. Errors: as node::Survivor, with the remedy in the context.
+[[nodiscard]] base::Result<std::optional<store::SalvageGaps>> recover(
     const RecoverOptions& options, const std::function<bool(const node::SurvivorReport&)>& confirm);
 
 }  // namespace ostraka::server

@@ -8,7 +8,7 @@ ostraka_module(
           snapshot/catch_up_tracker.cc snapshot/snapshot_bounds.cc snapshot/staged_snapshot.cc
           snapshot/snapshot_frame.cc snapshot/snapshot_receiver.cc snapshot/snapshot_sender.cc
           internal/store_impl.cc internal/store_impl_opening.cc recovery/unsafe_recoveries.cc quiescence/wake_queue.cc recovery/salvage.cc store.cc
-          recovery/keyspace_shard_salvage.cc
+          recovery/keyspace_shard_salvage.cc recovery/deferred_logs.cc recovery/table_wait.cc
           reactors/client_proxy.cc reactors/host_proxy.cc reactors/hosted_replica.cc reactors/log_proxy.cc
           reactors/peers_proxy.cc reactors/read_relay.cc reactors/shard_reactors.cc
   HEADERS integrity_status.h options.h recovery/keyspace_shard_salvage.h recovery/salvage.h replica_proxy.h shared_bytes.h store.h
@@ -18,7 +18,7 @@ ostraka_module(
                    internal/deletions.h recovery/log_tail_replay.h internal/peer_link.h recovery/recovery.h repair/repair.h
                    repair/scrubber.h internal/shard_scan.h quiescence/silent_nodes.h snapshot/snapshot_frame.h
                    snapshot/catch_up_tracker.h snapshot/snapshot_bounds.h snapshot/snapshot_receiver.h
-                   recovery/rollback.h snapshot/staged_snapshot.h
+                   recovery/deferred_logs.h recovery/table_wait.h recovery/rollback.h snapshot/staged_snapshot.h
                    snapshot/snapshot_sender.h internal/store_impl.h
                    recovery/unsafe_recoveries.h quiescence/wake_queue.h
                    reactors/client_proxy.h reactors/host_proxy.h reactors/hosted_replica.h reactors/log_proxy.h

@@ -59,6 +59,24 @@ void Store::recover_as(model::ShardId shard, model::ShardId successor, const mod
   exclusive().unsafe_recoveries().begin(shard, successor, alone, std::move(on_done));
 }
 
+bool Store::complete_salvage(model::ShardId shard) {
+  return exclusive().deferred_logs().complete(shard);
+}
+
+std::map<model::ShardId, base::Error> Store::stalled_recoveries() {
+  std::map<model::ShardId, base::Error> stalled;
+  for (const auto& [shard, wait] : impl_->table_waits()) {
+    if (wait->obstacle().has_value()) {
+      stalled.emplace(shard, *wait->obstacle());
+    }
+  }
+  return stalled;
+}
+
+void Store::skip_unreadable_writes(model::ShardId shard) {
+  impl_->table_waits().at(shard)->skip_unreadable();
+}
+
 base::Status Store::quarantine(model::ShardId shard, model::LogIndex checked_at,
                                const std::string& reason) {
   return exclusive().quarantine(shard, checked_at, reason);

@@ -38,6 +38,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -177,6 +178,13 @@ class Store final {
   // closed).
   void recover_as(model::ShardId shard, model::ShardId successor, const model::Member& alone,
                   std::move_only_function<void(base::Status)> on_done);
+  // For an open, salvaged replica: true if no deferred log entry can change it any more. Otherwise
+  // the entries are applied in the background.
+  [[nodiscard]] bool complete_salvage(model::ShardId shard);
+  // The replicas whose recovery waits for a table, and why that table cannot be read.
+  [[nodiscard]] std::map<model::ShardId, base::Error> stalled_recoveries();
+  // Lets such a recovery discard the writes that need a missing or damaged table.
+  void skip_unreadable_writes(model::ShardId shard);
   // A consistency check at `checked_at` found this replica diverged: it stops serving, its data is
   // saved, and it is rebuilt. Errors: not_found (the checked data is gone), busy (try again).
   [[nodiscard]] base::Status quarantine(model::ShardId shard, model::LogIndex checked_at,

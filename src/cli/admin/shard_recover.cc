@@ -74,6 +74,8 @@ void ShardRecover::declare(CLI::App& shard) {
   app_->add_flag("--yes", confirmed_, "Skip the confirmation prompt");
   app_->add_flag("--dry-run", dry_run_, "Only report what may be lost");
   app_->add_flag("--force", force_, "Proceed even if a missing node was seen recently");
+  app_->add_flag("--skip-unreadable", skips_unreadable_,
+                 "Let recoveries that wait for a lost table discard the writes that need it");
   endpoint_.declare(*app_);
   app_->footer(
       "Use this command after the permanent loss of several nodes, or of a primary without "
@@ -88,25 +90,76 @@ void ShardRecover::declare(CLI::App& shard) {
       "  ostraka shard recover 7 12");
 }
 
+int ShardRecover::request(const Json& body, Json& answer) const {
+  return ask(endpoint_, {.method = "POST", .path = "/admin/shard/recover", .body = to_body(body)},
+             answer);
+}
+
+bool ShardRecover::confirm(const std::string& effect) const {
+  if (confirmed_) {
+    return true;
+  }
+  fmt::print("{}. This cannot be undone. Type 'yes' to continue: ", effect);
+  std::fflush(stdout);
+  if (std::string typed; !std::getline(std::cin, typed) || typed != "yes") {
+    print_error("nothing was changed");
+    return false;
+  }
+  return true;
+}
+
 int ShardRecover::run() {
-  Json body{{"shards", shards_}, {"force", force_}};
-  const auto ask_about = [this, &body](Json& answer) {
-    return ask(endpoint_, {.method = "POST", .path = "/admin/shard/recover", .body = to_body(body)},
-               answer);
-  };
   Json answer;
-  if (const int code = ask_about(answer); code != kExitOk) {
+  if (const int code = request({{"shards", shards_}, {"force", force_}}, answer); code != kExitOk) {
     return code;
   }
   const Json lost = answer.value("lost", Json::array());
+  Json waiting = Json::array();
+  for (const Json& shard : answer.value("waiting", Json::array())) {
+    if (shards_.empty() || std::ranges::count(shards_, shard.value("id", std::uint64_t{0})) != 0) {
+      waiting.push_back(shard);
+      print_error(fmt::format("the recovery of shard {} on {} waits: {}", cell(shard, "id"),
+                              cell(shard, "node"), cell(shard, "problem")));
+    }
+  }
+  if (skips_unreadable_ && !dry_run_) {
+    return skip_unreadable(waiting);
+  }
+  int code = kExitOk;
   if (endpoint_.json && (dry_run_ || lost.empty())) {
     fmt::print("{}\n", answer.dump());
-    return kExitOk;
-  }
-  if (lost.empty()) {
+  } else if (!lost.empty()) {
+    code = recover(lost);
+  } else if (waiting.empty()) {
     fmt::print("every shard has a quorum of its replicas, or its primary or a backup\n");
-    return kExitOk;
   }
+  return code == kExitOk && !dry_run_ && !waiting.empty() ? kExitFailed : code;
+}
+
+int ShardRecover::skip_unreadable(const Json& waiting) {
+  Json body{{"skip_unreadable", Json::array()}};
+  for (const Json& shard : waiting) {
+    if (shard.value("lacks_table", false)) {
+      body["skip_unreadable"].push_back(shard["id"]);
+    }
+  }
+  if (body["skip_unreadable"].empty()) {
+    print_error("no recovery waits for a missing or damaged table");
+    return kExitFailed;
+  }
+  if (!confirm("The writes that need these tables will be lost, even if the tables return")) {
+    return kExitFailed;
+  }
+  Json answer;
+  const int code = request(body, answer);
+  if (code == kExitOk) {
+    fmt::print("{}\n",
+               endpoint_.json ? body.dump() : "the recovery continues; see 'ostraka shard list'");
+  }
+  return code;
+}
+
+int ShardRecover::recover(const Json& lost) {
   std::size_t possible = 0;
   if (!endpoint_.json || !confirmed_) {
     for (const Json& shard : lost) {
@@ -118,25 +171,17 @@ int ShardRecover::run() {
   if (dry_run_ || possible == 0) {
     return dry_run_ ? kExitOk : kExitFailed;
   }
-  if (!confirmed_) {
-    fmt::print(
-        "{} {} will be recovered from these replicas. This cannot be undone. Type 'yes' to "
-        "continue: ",
-        possible, possible == 1 ? "shard" : "shards");
-    std::fflush(stdout);
-    std::string typed;
-    if (!std::getline(std::cin, typed) || typed != "yes") {
-      print_error("nothing was changed");
-      return kExitFailed;
-    }
+  if (!confirm(fmt::format("{} {} will be recovered from these replicas", possible,
+                           possible == 1 ? "shard" : "shards"))) {
+    return kExitFailed;
   }
   // Recover only the shards that were shown, not shards that lost their quorum since then.
-  body["shards"] = Json::array();
+  Json body{{"shards", Json::array()}, {"force", force_}, {"recover", true}};
   for (const Json& shard : lost) {
     body["shards"].push_back(shard["id"]);
   }
-  body["recover"] = true;
-  if (const int code = ask_about(answer); code != kExitOk) {
+  Json answer;
+  if (const int code = request(body, answer); code != kExitOk) {
     return code;
   }
   return await_leaders(answer.value("recovering", Json::array()));
@@ -164,7 +209,8 @@ int ShardRecover::await_leaders(const Json& begun) {
     }
     std::this_thread::sleep_for(kLeaderPollInterval);
   }
-  print_error("some recovered shards are not available yet; see 'ostraka shard list'");
+  print_error(
+      "some recovered shards are not available yet; see 'ostraka shard list' and 'ostraka status'");
   return kExitUnknown;
 }
 

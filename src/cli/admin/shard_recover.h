@@ -6,6 +6,7 @@
 #include <CLI/CLI.hpp>
 
 #include <cstdint>
+#include <string>
 #include <vector>
 
 namespace ostraka::cli {
@@ -17,12 +18,17 @@ class ShardRecover {
   [[nodiscard]] int run();
 
  private:
+  int recover(const nlohmann::ordered_json& lost);
+  int skip_unreadable(const nlohmann::ordered_json& waiting);
+  int request(const nlohmann::ordered_json& body, nlohmann::ordered_json& answer) const;
+  [[nodiscard]] bool confirm(const std::string& effect) const;
   int await_leaders(const nlohmann::ordered_json& begun);
 
   AdminEndpoint endpoint_;
   std::vector<std::uint64_t> shards_;
   bool confirmed_ = false;
   bool force_ = false;
+  bool skips_unreadable_ = false;
   bool dry_run_ = false;
   CLI::App* app_ = nullptr;
 };

@@ -146,6 +146,25 @@ void print_survivor(const node::SurvivorReport& report) {
       report.name, others_of(report));
 }
 
+// Returns the exit code. A deferred entry is not lost, and needs nothing more from this command.
+int report_gaps(const store::SalvageGaps& gaps) {
+  for (const auto& [shard, reason] : gaps.deferred) {
+    fmt::print("shard {} waits for its store: {}\n", shard.value(), reason);
+  }
+  if (!gaps.deferred.empty()) {
+    fmt::print(
+        "Their newest writes are kept. The server applies them and serves these shards once it can "
+        "read the tables; see 'ostraka status'. Do not start an older release here.\n");
+  }
+  for (const auto& [shard, count] : gaps.lost_entries) {
+    print_error(
+        fmt::format("shard {}: {} log entries needed damaged data on this node and are lost; "
+                    "prefer another survivor if there is one",
+                    shard.value(), count));
+  }
+  return gaps.lost_entries.empty() ? kExitOk : kExitFailed;
+}
+
 class RecoverCommand final : public Command {
  public:
   CLI::App* declare(CLI::App& root) override {
@@ -162,19 +181,18 @@ class RecoverCommand final : public Command {
     app->add_flag("--yes", yes_, "Skip the confirmation prompt");
     app->footer(
         "Reports what may be lost and asks for confirmation first. If interrupted, run it again.\n"
-        "Exit codes: 0 success, 1 rejected, failed or cancelled, 2 invalid flags.\n"
+        "Exit codes: 0 success, 1 rejected, failed, cancelled or damaged data, 2 invalid flags.\n"
         "Example: ostraka recover --data-dir /var/lib/ostraka");
     return app;
   }
 
   int run() override {
     options_.open_store = open_store_for_node;
-    const base::Result<bool> done =
-        server::recover(options_, [this](const node::SurvivorReport& report) {
-          name_ = report.name;
-          options_.contribute ? print_contribution(report) : print_survivor(report);
-          return agrees();
-        });
+    const auto done = server::recover(options_, [this](const node::SurvivorReport& report) {
+      name_ = report.name;
+      options_.contribute ? print_contribution(report) : print_survivor(report);
+      return agrees();
+    });
     if (!done.has_value()) {
       print_error(done.error().context);
       return kExitFailed;
@@ -183,16 +201,17 @@ class RecoverCommand final : public Command {
       print_error("nothing was changed");
       return kExitFailed;
     }
+    const int code = report_gaps(**done);
     if (options_.contribute) {
       fmt::print("Done. Start it: ostraka server --name {} --data-dir {} --join HOST:PORT …\n",
                  name_, options_.data_dir);
-      return kExitOk;
+      return code;
     }
     fmt::print(
         "Done. Start it without --cluster: ostraka server --name {} --data-dir {} …\n"
         "Then start the other nodes with --join.\n",
         name_, options_.data_dir);
-    return kExitOk;
+    return code;
   }
 
  private:

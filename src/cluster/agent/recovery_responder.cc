@@ -16,6 +16,8 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
+constexpr std::size_t kStalledListedMax = 256;
+
 std::vector<std::uint32_t> ids_of(const std::vector<model::Member>& members) {
   std::vector<std::uint32_t> ids;
   ids.reserve(members.size());
@@ -29,6 +31,23 @@ std::vector<std::uint32_t> ids_of(const std::vector<model::Member>& members) {
 bool knows_live_leader(const replica::Replica& replica, model::NodeId self) {
   return !replica.leader().is_none() &&
          protocol::find_member(replica.protocol().configuration().voters, self) != nullptr;
+}
+
+// Lists the recoveries that wait for a table, and lets the requested ones skip it.
+Json stalled_recoveries_of(store::Store& store, const Json& request) {
+  const std::vector<std::uint64_t> skipping = number_list_field(request, "skip_unreadable");
+  Json rows = Json::array();
+  for (const auto& [shard, error] : store.stalled_recoveries()) {
+    const bool lacks_table = error.code == base::ErrorCode::object_damaged;
+    if (lacks_table && std::ranges::count(skipping, shard.value()) != 0) {
+      store.skip_unreadable_writes(shard);
+    }
+    if (rows.size() < kStalledListedMax) {
+      rows.push_back(
+          {{"id", shard.value()}, {"problem", error.to_string()}, {"lacks_table", lacks_table}});
+    }
+  }
+  return rows;
 }
 
 }  // namespace
@@ -50,9 +69,11 @@ void RecoveryResponder::answer(const std::string& body, OnReply on_reply) {
   };
   auto answer = std::make_shared<Answer>();
   answer->on_reply = std::move(on_reply);
-  const auto count_down = [answer] {
+  const auto count_down = [answer,
+                           stalled = std::make_shared<Json>(stalled_recoveries_of(store_, json))] {
     if (--answer->waiting == 0) {
-      answer->on_reply(to_text(Json{{"copies", std::move(answer->replicas)}}));
+      answer->on_reply(
+          to_text(Json{{"copies", std::move(answer->replicas)}, {"waiting", *stalled}}));
     }
   };
   for (const std::uint64_t id : number_list_field(json, "shards")) {

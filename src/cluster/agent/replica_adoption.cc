@@ -132,7 +132,8 @@ void ReplicaAdoption::follow(const ReadDirectory& now) {
   std::vector<SalvagedReplica> salvaged;
   for (const model::ShardId shard : parts_.store.shards()) {
     const kv::StateMachine& state = parts_.store.find(shard)->state_machine();
-    if (store::is_salvaged(state) && !(state.freeze().has_value() && state.freeze()->absorbed)) {
+    if (store::is_salvaged(state) && parts_.store.complete_salvage(shard) &&
+        !(state.freeze().has_value() && state.freeze()->absorbed)) {
       salvaged.push_back({.shard = shard, .bounds = *state.bounds()});
     }
   }

@@ -45,6 +45,16 @@ model::ShardRecord successor_of(const model::ShardRecord& old,
   return successor;
 }
 
+void add_stalled(const std::string& answer, const std::string& node, Json& stalled) {
+  const Json json = Json::parse(answer, nullptr, /*allow_exceptions=*/false);
+  for (Json row : json.is_object() ? json.value("waiting", Json()) : Json()) {
+    if (row.is_object()) {
+      row["node"] = node;
+      stalled.push_back(std::move(row));
+    }
+  }
+}
+
 }  // namespace
 
 // A query to all reachable nodes about shards without a leader.
@@ -54,6 +64,8 @@ struct ShardRecovery::Search {
   std::vector<model::NodeId> nodes;
   std::map<model::ShardId, std::vector<SurvivingReplica>> found;
   std::map<model::NodeId, base::Duration> silence;
+  std::vector<std::uint64_t> skip_unreadable;
+  Json stalled = Json::array();  // recoveries that wait for a table
   std::size_t waiting = 0;
   bool named = false;
   bool recovers = false;
@@ -77,6 +89,7 @@ void ShardRecovery::handle(const std::string& body, ReadDirectory now,
   }
   const std::vector<std::uint64_t> named = number_list_field(json, "shards");
   auto search = std::make_shared<Search>();
+  search->skip_unreadable = number_list_field(json, "skip_unreadable");
   search->named = !named.empty();
   search->recovers = bool_field_or_false(json, "recover");
   search->force = bool_field_or_false(json, "force");
@@ -117,11 +130,12 @@ void ShardRecovery::ask(const std::shared_ptr<Search>& search) {
   for (const model::ShardRecord& shard : search->shards) {
     shards.push_back(shard.id.value());
   }
-  if (shards.empty()) {
+  if (shards.empty() && search->now.directory.recoveries.empty()) {
     finish(*search);
     return;
   }
-  const std::string question = to_text(Json{{"shards", std::move(shards)}});
+  const std::string question =
+      to_text(Json{{"shards", std::move(shards)}, {"skip_unreadable", search->skip_unreadable}});
   search->waiting = search->nodes.size();
   for (const model::NodeId node : search->nodes) {
     auto take = [this, alive = std::weak_ptr<bool>(alive_), search,
@@ -130,6 +144,7 @@ void ShardRecovery::ask(const std::shared_ptr<Search>& search) {
         return;
       }
       if (answer.has_value()) {
+        add_stalled(*answer, admin_->name_of(node), search->stalled);
         for (auto& [shard, copy] : read_replicas(node, *answer)) {
           search->found[shard].push_back(std::move(copy));
         }
@@ -149,6 +164,12 @@ void ShardRecovery::ask(const std::shared_ptr<Search>& search) {
 void ShardRecovery::finish(Search& search) {
   std::vector<LostShard> all;
   for (const model::ShardRecord& shard : search.shards) {
+    if (search.found[shard.id].empty() &&
+        std::ranges::any_of(search.stalled, [&shard](const Json& row) {
+          return number_field_or_zero(row, "id") == shard.id.value();
+        })) {
+      continue;  // it has a replica, so nobody should be told to drop the keyspace
+    }
     std::optional<LostShard> lost = find_loss(shard, std::move(search.found[shard.id]));
     if (lost.has_value()) {
       all.push_back(*std::move(lost));
@@ -174,7 +195,11 @@ void ShardRecovery::finish(Search& search) {
   for (const LostShard& lost : all) {
     list.push_back(view_of(lost, search.now.directory, search.silence, name_of));
   }
-  search.on_reply(to_text(Json{{"lost", std::move(list)}}));
+  Json answer{{"lost", std::move(list)}};
+  if (!search.stalled.empty()) {
+    answer["waiting"] = std::move(search.stalled);
+  }
+  search.on_reply(to_text(answer));
 }
 
 void ShardRecovery::recover(Search& search, const std::vector<LostShard>& lost) {

@@ -36,6 +36,7 @@ enum class MetaKind : std::uint8_t {
   standby_fence = 17,     // StandbyFence
   caches = 18,            // the size limits of the shard's databases
   manifest = 19,          // tables::ManifestRecord
+  deferred_log = 20,      // a log entry that `ostraka recover` could not apply
   lineage = 21,           // ShardLineage
 };
 

@@ -71,6 +71,12 @@ Store::Impl::Impl(Environment environment, Options options)
       unsafe_recoveries_(
           *this, [this](model::ShardId shard, model::ShardId child) { expect_child(shard, child); },
           [this](model::ShardId shard) { deletions_.begin(shard); }),
+      deferred_logs_(
+          *this,
+          [this](model::ShardId shard, model::ShardId child) {
+            expect_child(shard, child);
+            open_new_shards();  // a closed replica that the directory lacks would be deleted
+          }),
       wake_queue_(*this),
       silence_(*this, wake_queue_),
       new_shards_timer_(environment_.executor.make_timer([this] { open_new_shards(); })),
@@ -144,6 +150,13 @@ std::vector<model::ShardId> Store::Impl::stored_keyspace_shards() {
            deletions_.is_deleting(shard) || unsafe_recoveries_.is_running(shard);
   });
   return {found.begin(), found.end()};
+}
+
+std::map<model::ShardId, TableWait*> Store::Impl::table_waits() {
+  std::map<model::ShardId, TableWait*> waits;
+  unsafe_recoveries_.add_waits(waits);
+  deferred_logs_.add_waits(waits);
+  return waits;
 }
 
 void Store::Impl::on_split(model::ShardId shard, model::ShardId child) {
@@ -323,6 +336,7 @@ void Store::Impl::stop() {
   checkpointer_.stop();
   repair_.stop();
   rollback_.stop();
+  deferred_logs_.stop();
   scrubber_.stop();
   quarantine_.stop();
   silence_.stop();

@@ -15,6 +15,7 @@
 #include "store/quiescence/wake_queue.h"
 #include "store/reactors/shard_reactors.h"
 #include "store/reactors/stopping_executor.h"
+#include "store/recovery/deferred_logs.h"
 #include "store/recovery/recovery.h"
 #include "store/recovery/rollback.h"
 #include "store/recovery/unsafe_recoveries.h"
@@ -70,6 +71,8 @@ class Store::Impl final : public Context, public replica::Host {
   [[nodiscard]] WakeQueue& wake_queue() { return wake_queue_; }
   [[nodiscard]] Checkpointer& checkpointer() { return checkpointer_; }
   [[nodiscard]] UnsafeRecoveries& unsafe_recoveries() { return unsafe_recoveries_; }
+  [[nodiscard]] DeferredLogs& deferred_logs() { return deferred_logs_; }
+  [[nodiscard]] std::map<model::ShardId, TableWait*> table_waits();
   [[nodiscard]] base::Status quarantine(model::ShardId shard, model::LogIndex checked_at,
                                         const std::string& reason);
   [[nodiscard]] QuarantineStatus quarantine_status() const { return quarantine_.status(); }
@@ -198,6 +201,7 @@ class Store::Impl final : public Context, public replica::Host {
   Deletions deletions_;
   Rollback rollback_;
   UnsafeRecoveries unsafe_recoveries_;
+  DeferredLogs deferred_logs_;
   WakeQueue wake_queue_;
   SilentNodes silence_;
   StoreListener* listener_ = nullptr;

@@ -1,5 +1,7 @@
 #include "store/recovery/keyspace_shard_salvage.h"
 
+#include "codec/command/store_failure.h"
+#include "kv/deferred_log.h"
 #include "model/replication_descriptor.h"
 #include "store/recovery/log_tail_replay.h"
 #include "store/recovery/recovery.h"
@@ -17,14 +19,19 @@ bool is_salvaged(const kv::StateMachine& state) {
   return state.bounds().has_value() && members != nullptr && members->voters.empty();
 }
 
-kv::StateMachine KeyspaceShardSalvage::state_of(model::ShardId shard) const {
+kv::StateMachine salvage_state(model::ShardId shard, port::Engine& engine,
+                               tables::TableFetcher* tables) {
   kv::StateMachineOptions options;
   options.learns_bounds = true;
   options.write_behind_bytes = 0;
   options.cache_bytes = 0;
   options.tolerates_log_gaps = true;
-  options.tables = tables_;
-  return kv::StateMachine(shard, engine_, Options{}.sessions, options);
+  options.tables = tables;
+  return kv::StateMachine(shard, engine, Options{}.sessions, options);
+}
+
+kv::StateMachine KeyspaceShardSalvage::state_of(model::ShardId shard) const {
+  return salvage_state(shard, engine_, tables_);
 }
 
 base::Result<KeyspaceShardSalvage::Found> KeyspaceShardSalvage::examine(
@@ -49,6 +56,11 @@ base::Result<KeyspaceShardSalvage::Found> KeyspaceShardSalvage::examine(
       continue;  // a new replica that has not received anything
     }
     OSTRAKA_ASSIGN(found[shard], newest_write(applied.log_time, recovered.entries));
+    OSTRAKA_ASSIGN(const bool is_deferred, kv::has_deferred_log(engine_, shard));
+    if (is_deferred) {
+      gaps_.deferred[shard] = "an earlier recovery could not read its tables";
+      continue;
+    }
     OSTRAKA_TRY(take_log(shard, applied, std::move(recovered)));
   }
   return found;
@@ -86,6 +98,10 @@ base::Result<bool> KeyspaceShardSalvage::advance(model::ShardId shard, bool skip
   bool is_blocked = false;
   base::Status looked;
   const auto neighbour_state = [&](model::ShardId right, model::LogIndex frozen_at) {
+    if (const auto deferred = gaps_.deferred.find(right); deferred != gaps_.deferred.end()) {
+      looked = base::fail(base::ErrorCode::store_unavailable, deferred->second);
+      return LogTailReplay::NeighbourState::coming;
+    }
     const auto other = replicas_.find(right);
     const bool is_behind = other != replicas_.end() && (other->second.waiting_log.has_value() ||
                                                         !other->second.unapplied.empty());
@@ -103,15 +119,33 @@ base::Result<bool> KeyspaceShardSalvage::advance(model::ShardId shard, bool skip
   };
   const base::Status applied =
       LogTailReplay(neighbour_state, [](model::ShardId) {}).apply(state, piece.unapplied);
-  OSTRAKA_TRY(looked);
-  if (!is_blocked) {
-    OSTRAKA_TRY(applied);
+  if (!applied.has_value() && !is_blocked) {
+    OSTRAKA_TRY(step_around(shard, (looked.has_value() ? applied : looked).error()));
+    return true;
   }
   OSTRAKA_TRY(state.write_out());
   if (!is_blocked) {
     piece.unapplied.clear();
   }
   return !is_blocked || state.applied() > before.index;
+}
+
+// The store may return, but damaged local data does not. Other errors concern the whole node.
+base::Status KeyspaceShardSalvage::step_around(model::ShardId shard, const base::Error& error) {
+  OSTRAKA_ASSIGN(const kv::AppliedState applied, state_of(shard).load());
+  std::vector<port::LogEntry>& entries = replicas_.at(shard).unapplied;
+  const auto next = first_after(entries, applied.index);
+  if (codec::is_store_error(error.code)) {
+    OSTRAKA_TRY(kv::defer_log(engine_, shard, applied.configuration_index, {next, entries.end()}));
+    gaps_.deferred[shard] = error.to_string();
+    entries.clear();
+  } else if (error.code == base::ErrorCode::corruption && next != entries.end()) {
+    entries.erase(next);
+    ++gaps_.lost_entries[shard];
+  } else {
+    return std::unexpected(error);
+  }
+  return {};
 }
 
 base::Result<bool> KeyspaceShardSalvage::advance_all(bool skips_blocked_merge) {

@@ -5,6 +5,9 @@
 // configuration, which marks it as salvaged: it belongs to no group and serves nothing until the
 // new cluster adopts it (docs/design/0029). An interrupted run can be repeated.
 //
+// No shard holds up another. If a log needs a table that cannot be read, the rest of that log is
+// stored for the server to apply (deferred_logs.h). An entry that needs damaged local data is lost.
+//
 // Threads: one reactor. Ownership: the engine and this object outlive carry_out().
 #pragma once
 
@@ -14,6 +17,7 @@
 #include "model/ids.h"
 #include "port/engine.h"
 #include "port/log_store.h"
+#include "store/recovery/salvage.h"
 
 #include <functional>
 #include <map>
@@ -24,6 +28,9 @@
 namespace ostraka::store {
 
 [[nodiscard]] bool is_salvaged(const kv::StateMachine& state);
+// A state machine that accepts gaps in its log, and writes each entry to the engine at once.
+[[nodiscard]] kv::StateMachine salvage_state(model::ShardId shard, port::Engine& engine,
+                                             tables::TableFetcher* tables);
 
 class KeyspaceShardSalvage {
  public:
@@ -41,6 +48,8 @@ class KeyspaceShardSalvage {
   [[nodiscard]] base::Result<Found> examine(port::LogStore& log, model::ShardId external_log);
   // After examine(), once. Calls back on the reactor when everything is durable.
   void carry_out(OnDone on_done);
+  // After carry_out().
+  [[nodiscard]] const SalvageGaps& gaps() const { return gaps_; }
 
  private:
   struct ShardReplica {
@@ -50,6 +59,7 @@ class KeyspaceShardSalvage {
   };
 
   [[nodiscard]] kv::StateMachine state_of(model::ShardId shard) const;
+  [[nodiscard]] base::Status step_around(model::ShardId shard, const base::Error& error);
   [[nodiscard]] base::Status take_log(model::ShardId shard, const kv::AppliedState& applied,
                                       port::RecoveredLog log);
   [[nodiscard]] base::Result<bool> advance(model::ShardId shard, bool skips_blocked_merge);
@@ -61,6 +71,7 @@ class KeyspaceShardSalvage {
   bool keeps_slots_;
   tables::TableFetcher* tables_;
   std::map<model::ShardId, ShardReplica> replicas_;
+  SalvageGaps gaps_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -156,7 +156,17 @@ base::Status Salvage::apply_entries() {
       continue;
     }
     done = state_->apply({&entry, 1}, nobody);
-    next_ += done.has_value() ? 1U : 0U;
+    if (!done.has_value() && done.error().code == base::ErrorCode::corruption &&
+        entry.meta.kind == protocol::EntryKind::data && survivor_.has_value()) {
+      state_ = open_state(/*tolerates_log_gaps=*/true);
+      OSTRAKA_TRY(state_->load());
+      entries_[next_] = noop_entry(entry.meta.index, entry.meta.term);
+      ++lost_entries_;
+      done = {};
+      continue;
+    }
+    // `busy` may also come after the entry was applied.
+    next_ += state_->applied() >= entry.meta.index ? 1U : 0U;
   }
   return done.has_value() ? state_->write_out() : done;
 }

@@ -19,6 +19,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -34,6 +35,12 @@ struct SalvageReport {
   model::LogIndex last;                // in the log
   std::uint64_t missing = 0;           // slots before `last` that this member never received
   base::WallTime written;              // log time of the newest write; 0 = none
+};
+
+// What a salvage could not apply, by shard.
+struct SalvageGaps {
+  std::map<model::ShardId, std::string> deferred = {};        // why the server must apply the rest
+  std::map<model::ShardId, std::uint64_t> lost_entries = {};  // they needed damaged local data
 };
 
 class Salvage {
@@ -56,6 +63,8 @@ class Salvage {
   [[nodiscard]] const std::vector<port::LogEntry>& unapplied() const { return entries_; }
   // After examine(), once. Calls back on the reactor. Errors: those of the engine; format_unknown.
   void carry_out(const model::Member& survivor, OnDone on_done, LastCommand last_command = {});
+  // After carry_out(): the number of entries that needed damaged data, and were skipped.
+  [[nodiscard]] std::uint64_t lost_entries() const { return lost_entries_; }
   // Instead of carry_out(): removes the shard's state from the engine, durably.
   void erase(OnDone on_done);
 
@@ -72,6 +81,7 @@ class Salvage {
   SalvageReport report_;
   std::vector<port::LogEntry> entries_;  // to be applied
   std::size_t next_ = 0;
+  std::uint64_t lost_entries_ = 0;
   std::optional<model::Member> survivor_;  // until its configuration entry is added
   LastCommand last_command_;
   OnDone on_done_;

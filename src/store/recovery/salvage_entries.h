@@ -48,4 +48,9 @@ namespace ostraka::store {
   return newest;
 }
 
+[[nodiscard]] inline auto first_after(std::vector<port::LogEntry>& entries, model::LogIndex index) {
+  return std::ranges::upper_bound(entries, index, {},
+                                  [](const port::LogEntry& entry) { return entry.meta.index; });
+}
+
 }  // namespace ostraka::store

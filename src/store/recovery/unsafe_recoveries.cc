@@ -5,7 +5,6 @@
 #include "model/shard_id_ranges.h"
 #include "store/internal/checkpointer.h"
 #include "store/recovery/log_tail_replay.h"
-#include "tables/table_cache.h"
 
 #include <algorithm>
 #include <iterator>
@@ -108,7 +107,7 @@ UnsafeRecoveries::Running* UnsafeRecoveries::take(replica::Replica& replica, mod
   if (stored < replica.applied() || context_.is_installing(shard) || context_.is_damaged()) {
     return nullptr;
   }
-  auto running = std::make_unique<Running>();
+  auto running = std::make_unique<Running>(context_.environment(), *timer_);
   running->shard = shard;
   running->next = stored.next();
   running->last = replica.protocol().status().last_index;
@@ -116,6 +115,12 @@ UnsafeRecoveries::Running* UnsafeRecoveries::take(replica::Replica& replica, mod
   context_.environment().log.attach(shard, *running);
   arm({});  // in a separate turn: the replica may be on the call stack
   return running_.emplace(shard, std::move(running)).first->second.get();
+}
+
+void UnsafeRecoveries::add_waits(std::map<model::ShardId, TableWait*>& waits) {
+  for (const auto& [shard, running] : running_) {
+    waits[shard] = &running->tables;
+  }
 }
 
 void UnsafeRecoveries::arm(base::Duration pause) {
@@ -128,7 +133,7 @@ void UnsafeRecoveries::work() {
       running->closed.reset();
       read(*running);
     } else if (running->is_read && !running->flushing) {
-      hand_over(*running);
+      running->tables.is_ready() ? hand_over(*running) : arm(TableWait::kRetry);
     }
   }
 }
@@ -223,8 +228,7 @@ base::Status UnsafeRecoveries::apply_and_recover(Running& running) {
           copy->state_machine().relinquish_keys();
         }
       });
-  const tables::AllowStoreWaits waits;
-  const base::Status applied = rest.apply(state, running.rest);
+  const base::Status applied = running.tables.apply(rest, state, running.rest);
   // Shared storage writes each entry at once, so the next attempt does not repeat a split.
   if (model::has_shared_storage(running.shard)) {
     std::ranges::move(std::exchange(rest.children(), {}),
@@ -263,8 +267,7 @@ void UnsafeRecoveries::hand_over(Running& running) {
 
 // Engine errors are transient and are retried. A replica that cannot be read stays closed.
 void UnsafeRecoveries::finish_or_retry(Running& running, const base::Error& error) {
-  if (base::is_retryable(error.code) || error.code == base::ErrorCode::io_error ||
-      error.code == base::ErrorCode::store_unavailable) {
+  if (base::is_retryable(error.code) || error.code == base::ErrorCode::io_error) {
     arm(kAskAgain);
     return;
   }

@@ -5,7 +5,8 @@
 // The log tail and the id change are one engine write, so a crash leaves either the old replica or
 // the new shard, never the old shard with uncommitted entries applied. The new shard opens once it
 // is durable, and the old log is then deleted. The old group cannot reach it, because the ids
-// differ. Engine errors are retried; a replica that cannot be read stays closed.
+// differ. Errors of the engine and the object store are retried; a replica that cannot be read
+// stays closed.
 //
 // If the log merges a neighbour (docs/design/0009), the neighbour's local replica must be at its
 // freeze. Its log is applied first, and a frozen replica waits for its left neighbour.
@@ -21,6 +22,7 @@
 #include "replica/replica.h"
 #include "store/internal/context.h"
 #include "store/recovery/log_tail_replay.h"
+#include "store/recovery/table_wait.h"
 
 #include <functional>
 #include <map>
@@ -48,12 +50,15 @@ class UnsafeRecoveries {
   void begin(model::ShardId shard, model::ShardId successor, const model::Member& alone,
              OnDone on_done);
   [[nodiscard]] bool is_running(model::ShardId shard) const { return running_.contains(shard); }
+  void add_waits(std::map<model::ShardId, TableWait*>& waits);
 
  private:
   struct Running final : port::DurableListener {
+    Running(const Environment& environment, port::Timer& wake) : tables(environment, wake) {}
     void on_durable(std::uint64_t /*cookie*/) override {}
     void on_space(bool /*full*/) override {}
 
+    TableWait tables;
     model::ShardId shard;
     model::ShardId successor;  // none: the log is applied only for a neighbour's merge
     std::shared_ptr<const model::Configuration> alone;
