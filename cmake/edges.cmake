@@ -103,7 +103,7 @@ ostraka_edges(gateway/http 4b base model port codec router gateway/memory)
 
 # Layer 5: cluster management, administration, composition
 ostraka_edges(cluster 5a base codec kv leaderless model peer placement port protocol/core
-              protocol/engines replica router store txn tables)
+              protocol/engines replica router store txn tables object_store)
 ostraka_edges(standby 5a base model port codec etcd/api router changes gateway/resp cluster)
 ostraka_edges(multi_leader 5a base model port codec crdt router changes standby)
 ostraka_edges(admin 5a base cluster codec gateway/http gateway/memory gateway/resp leaderless model
