@@ -105,6 +105,7 @@ void add_keyspace_routes(gateway::http::Server& server, const RouteTargets& node
                              Route{"POST", "site/remove"},
                              Route{"GET", "stores"},
                              Route{"POST", "store/add"},
+                             Route{"POST", "store/alter"},
                              Route{"POST", "store/remove"},
                              Route{"GET", "users"},
                              Route{"POST", "user/export"},

@@ -237,4 +237,13 @@ std::unique_ptr<port::ObjectStore> make_chunk_store(Options options) {
   return std::make_unique<ChunkStore>(std::move(options));
 }
 
+bool is_store_key(std::string_view key) {
+  constexpr std::string_view kPrefix = "chunk:";
+  constexpr std::size_t kIdEnd = kPrefix.size() + 32;
+  return key == kIndexKey || key == kUploadsKey ||
+         (key.starts_with(kPrefix) &&
+          key.find_first_not_of("0123456789abcdef", kPrefix.size()) == kIdEnd &&
+          key[kIdEnd] == ':');
+}
+
 }  // namespace ostraka::chunk_store

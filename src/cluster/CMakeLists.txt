@@ -75,9 +75,12 @@ ostraka_module(
     rpc/admin_frame.cc
     rpc/admin_service.cc
     shared_storage/shared_storage_service.cc
+    shared_storage/store_checks.cc
     shared_storage/store_definition.cc
+    shared_storage/store_history.cc
     shared_storage/store_monitor.cc
     shared_storage/table_collector.cc
+    shared_storage/table_objects.cc
     shared_storage/table_requests.cc
     shared_storage/table_uploader.cc
     rpc/log_progress.cc
@@ -160,9 +163,12 @@ ostraka_module(
     rpc/admin_service.h
     shared_storage/parts.h
     shared_storage/shared_storage_service.h
+    shared_storage/store_checks.h
     shared_storage/store_definition.h
+    shared_storage/store_history.h
     shared_storage/store_monitor.h
     shared_storage/table_collector.h
+    shared_storage/table_objects.h
     shared_storage/table_requests.h
     shared_storage/table_uploader.h
     rpc/log_progress.h
@@ -189,6 +195,6 @@ ostraka_module(
     reports/load_samples_test.cc
     reports/shard_report_test.cc
   DEPS base codec kv leaderless model peer placement port protocol/core protocol/engines replica
-       router store txn tables
+       router store txn tables object_store
   EXTERNAL fmt::fmt
   PUBLIC_EXTERNAL nlohmann_json::nlohmann_json)

@@ -205,7 +205,11 @@ ostraka_module(
     tests/membership/stale_knowledge_test.cc
     lifecycle/startup_reserve_test.cc
     tests/fixtures/status_client_test.h
+    tests/fixtures/recovery_world_test.h
     tests/membership/survivor_test.cc
+    tests/stores/store_changes_test.cc
+    tests/stores/store_recovery_test.cc
+    tests/stores/stores_world_test.h
     tests/membership/version_upgrade_test.cc
     tests/membership/voters_test.cc
   DEPS web_console base model port protocol/core protocol/engines codec placement wal peer kv replica store router

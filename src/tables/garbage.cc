@@ -1,5 +1,7 @@
 #include "tables/garbage.h"
 
+#include "base/hash.h"
+
 namespace ostraka::tables {
 
 std::string encode(const TableUse& use) {
@@ -43,6 +45,34 @@ void remove_needed(const TableUse& use, std::set<TableId>& candidates) {
     return use.tables.contains(table) ||
            (replica != use.replicas.end() && table.sequence >= replica->second.sequence);
   });
+}
+
+std::string encode_unused_times(const UnusedTimes& times) {
+  constexpr std::uint8_t kFormat = 1;
+  std::string encoded;
+  base::Writer out(encoded);
+  out.u8(kFormat);
+  out.varint(times.size());
+  for (const auto& [table, ms] : times) {
+    out.varint(table.shard.value());
+    out.varint(table.sequence);
+    out.u64(table.random);
+    out.varint(ms);
+  }
+  out.u64(base::hash64(encoded));
+  return encoded;
+}
+
+UnusedTimes decode_unused_times(base::ByteView encoded) {
+  base::Reader in(encoded);
+  static_cast<void>(in.u8());
+  UnusedTimes times;
+  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
+    const TableId table{
+        .shard = model::ShardId(in.varint()), .sequence = in.varint(), .random = in.u64()};
+    times[table] = in.varint();
+  }
+  return encode_unused_times(times) == encoded ? times : UnusedTimes();  // format and checksum
 }
 
 }  // namespace ostraka::tables

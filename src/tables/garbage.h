@@ -37,4 +37,10 @@ struct TableUse {
 // them.
 void remove_needed(const TableUse& use, std::set<TableId>& candidates);
 
+// For how many milliseconds each table has been found unused.
+using UnusedTimes = std::map<TableId, std::uint64_t>;
+[[nodiscard]] std::string encode_unused_times(const UnusedTimes& times);
+// Empty if the input is damaged or has another format, which only restarts the grace periods.
+[[nodiscard]] UnusedTimes decode_unused_times(base::ByteView encoded);
+
 }  // namespace ostraka::tables

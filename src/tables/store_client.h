@@ -53,12 +53,13 @@ class StoreClient {
   // Makes requests in progress fail soon, so that the process can exit.
   void abort();
   [[nodiscard]] StoreStatus status() const;
+  // The store itself, whose requests are not counted.
+  [[nodiscard]] base::Result<std::shared_ptr<port::ObjectStore>> open();
 
  private:
   // Counts the request. Opening is repeated after an error, such as missing credentials.
   template <typename Request>
   [[nodiscard]] auto send(std::uint64_t StoreStatus::* count, Request request);
-  [[nodiscard]] base::Result<std::shared_ptr<port::ObjectStore>> open();
   [[nodiscard]] base::Result<std::string> send_get(const std::string& key, const BlockHandle& part);
 
   const std::string url_;

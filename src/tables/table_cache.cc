@@ -15,6 +15,11 @@ std::string object_key_of(const Location& location, const TableId& table) {
   return location.folder + name_of(table);
 }
 
+// "/17/" for "ostraka-…/17/". It stays the same when a store moves.
+std::string keyspace_part_of(const std::string& folder) {
+  return folder.substr(std::min(folder.find('/'), folder.size()));
+}
+
 void add_tables(const Manifest& manifest, std::set<TableId>& tables) {
   for (const Run& run : manifest.runs) {
     for (const TableRef& ref : run) {
@@ -34,6 +39,36 @@ TableCache::TableCache(port::FileSystem& files, OpenStore open_store, const Opti
 StoreClient& TableCache::store(const std::string& url) {
   const std::scoped_lock lock(mutex_);
   return stores_.try_emplace(url, url, open_store_).first->second;
+}
+
+void TableCache::set_routes(const std::vector<Route>& routes) {
+  const std::scoped_lock lock(mutex_);
+  routes_.clear();
+  for (const Route& route : routes) {
+    routes_[keyspace_part_of(route.front().folder)] = route;
+  }
+}
+
+TableCache::Route TableCache::route_of(const Location& location) const {
+  const std::scoped_lock lock(mutex_);
+  const auto route = routes_.find(keyspace_part_of(location.folder));
+  return route == routes_.end() ? Route{location} : route->second;
+}
+
+// An earlier URL may be gone for good, so its failure is not an outage of the store.
+base::Result<std::string> TableCache::get(const Route& route, const TableId& table,
+                                          const BlockHandle& part) {
+  base::Result<std::string> bytes;
+  for (const Location& location : route) {
+    auto found = store(location.url).get(object_key_of(location, table), part);
+    if (found.has_value() || location.url == route.front().url) {
+      bytes = std::move(found);
+    }
+    if (bytes.has_value() || bytes.error().code != base::ErrorCode::object_damaged) {
+      break;
+    }
+  }
+  return bytes;
 }
 
 base::Result<std::shared_ptr<const Block>> TableCache::read(BlockRequest request) {
@@ -63,7 +98,7 @@ base::Error TableCache::last_error_of(const BlockRequest& request) {
   if (const std::scoped_lock lock(mutex_); damaged_.contains(request.id())) {
     return damaged_.at(request.id());
   }
-  return store(request.location.url)
+  return store(route_of(request.location).front().url)
       .status()
       .read_error.value_or(
           base::Error{base::ErrorCode::busy,
@@ -90,11 +125,12 @@ Blocks TableCache::read_disk(const BlockRequest& request) {
 
 // Damage in the read-ahead does not fail a read that may not need those blocks.
 base::Result<Blocks> TableCache::read_store(const BlockRequest& request, bool fills_disk) {
-  const std::string key = object_key_of(request.location, request.table);
+  const Route route = route_of(request.location);
+  const std::string key = object_key_of(route.front(), request.table);
   const std::uint64_t begin = request.blocks.front().offset;
   const std::uint64_t end = request.blocks.back().offset + request.blocks.back().bytes;
   OSTRAKA_ASSIGN(const std::string bytes,
-                 store(request.location.url).get(key, {.offset = begin, .bytes = end - begin}));
+                 get(route, request.table, {.offset = begin, .bytes = end - begin}));
   Blocks blocks;
   for (std::size_t i = 0; i < request.blocks.size(); ++i) {
     const base::ByteView stored =
@@ -102,7 +138,7 @@ base::Result<Blocks> TableCache::read_store(const BlockRequest& request, bool fi
     auto block = Block::parse(request.id(i), request.kind, stored);
     if (!block.has_value() && i == 0) {
       return base::fail(block.error().code,
-                        fmt::format("the block at byte {} of {}/{} {}", begin, request.location.url,
+                        fmt::format("the block at byte {} of {}/{} {}", begin, route.front().url,
                                     key, block.error().context));
     }
     if (!block.has_value()) {
@@ -179,7 +215,7 @@ std::set<TableId> TableCache::tables_in_use(const std::string& folder) const {
   const std::scoped_lock lock(mutex_);
   for (const std::weak_ptr<const Manifest>& each : manifests_) {
     if (const auto manifest = each.lock();
-        manifest != nullptr && manifest->location.folder.starts_with(folder)) {
+        manifest != nullptr && manifest->location.folder.ends_with(keyspace_part_of(folder))) {
       add_tables(*manifest, tables);
     }
   }

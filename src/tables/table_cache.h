@@ -75,6 +75,10 @@ class TableCache {
   [[nodiscard]] const Options& options() const { return options_; }
   // Valid as long as the cache.
   [[nodiscard]] StoreClient& store(const std::string& url);
+  // The locations of one keyspace's tables: the present one, then earlier ones that are tried for a
+  // table that it lacks. A route overrides the location in a manifest, which may be out of date.
+  using Route = std::vector<Location>;
+  void set_routes(const std::vector<Route>& routes);
 
   // Null unless the block is in memory.
   [[nodiscard]] std::shared_ptr<const Block> find(const BlockId& id) { return memory_.find(id); }
@@ -100,6 +104,9 @@ class TableCache {
   void abort();
 
  private:
+  [[nodiscard]] Route route_of(const Location& location) const;
+  [[nodiscard]] base::Result<std::string> get(const Route& route, const TableId& table,
+                                              const BlockHandle& part);
   [[nodiscard]] Blocks read_disk(const BlockRequest& request);
   [[nodiscard]] base::Result<Blocks> read_store(const BlockRequest& request, bool fills_disk);
   [[nodiscard]] Blocks keep_in_memory(const BlockRequest& request, Blocks blocks);
@@ -115,6 +122,7 @@ class TableCache {
   std::map<std::string, StoreClient> stores_;
   std::map<BlockId, base::Error> damaged_;
   std::vector<std::weak_ptr<const Manifest>> manifests_;
+  std::map<std::string, Route> routes_;  // by the keyspace's part of the folder
 };
 
 }  // namespace ostraka::tables

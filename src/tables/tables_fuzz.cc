@@ -50,6 +50,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (const auto use = tables::decode_table_use(bytes); use.has_value()) {
     OSTRAKA_ASSERT(tables::decode_table_use(tables::encode(*use)) == use, "round trip");
   }
+  static_cast<void>(tables::decode_unused_times(bytes));
   if (const auto table = tables::parse_table_name(bytes); table.has_value()) {
     OSTRAKA_ASSERT(tables::name_of(*table) == bytes, "a table has one name");
   }

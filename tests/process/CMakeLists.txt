@@ -108,6 +108,7 @@ ostraka_process_test(restore_model)
 ostraka_full_only(process.s3_services process.backup_upkeep process.restore_model)
 ostraka_process_test(chunk_store)
 ostraka_process_test(shared_storage)
+ostraka_process_test(store_changes)
 ostraka_process_test(leaderless_backup)
 ostraka_process_test(etcd_backup)
 ostraka_process_test(etcd_limits)
@@ -242,6 +243,7 @@ endforeach()
 foreach(name IN ITEMS membership recover shards pause partition)
   ostraka_full_only(process.${name}.multi-paxos process.${name}.zab)
 endforeach()
+ostraka_full_only(process.store_changes)
 # Large outside programs, and tests of scale.
 ostraka_full_only(process.python_apps process.node_apps process.queues process.thousand_shards
                   process.many_connections process.repeated_keys process.largest

@@ -22,7 +22,8 @@ class Store:
         self.objects.mkdir()
         self.other.touch()
         self.url = f"file://{self.objects}"
-        self.add_command = ("store", "add", NAME, self.url, "--allow-plaintext")
+        self.add_command = ("store", "add", NAME, self.url, "--allow-plaintext",
+                            "--keep-unused", "0s")
 
     def set_reachable(self, is_reachable):
         """Below a file, each request fails with an I/O error and not as a missing object. The

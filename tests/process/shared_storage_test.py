@@ -35,6 +35,7 @@ def wait_until_flushed(nodes):
 def create_archive(cluster, url, *flags):
     node = cluster.nodes[0]
     wait_until(lambda: tool(node, "store", "add", "cold", url).returncode == 0, "cold is added")
+    order(node, "store", "alter", "cold", "--keep-unused", "0s")
     create_keyspace(cluster, "archive", ARCHIVE, *SHARED, "--partition", "range", *flags)
     ask(node, ARCHIVE, *(("SET", key, value) for key, value in VALUES.items()))
     wait_until_flushed(cluster.nodes)
@@ -219,6 +220,7 @@ def check_copied_cluster(node):
         wait_until(lambda: metric(copy, "ostraka_table_collections_skipped_total") > skipped + 2,
                    "three more rounds")
         assert not metric(copy, "ostraka_tables_deleted_total")
+    order(node, "store", "alter", "cold", "--take-over")
     restart(node)
     check_values(node)
 

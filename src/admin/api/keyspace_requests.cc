@@ -223,6 +223,12 @@ void KeyspaceRequests::drop(const std::string& body, cluster::ReadDirectory now,
     on_reply(std::unexpected(allowed.error()));
     return;
   }
+  if (const auto unused = cluster::check_holds_no_store(now.directory, keyspace->database,
+                                                        cluster::DatabaseChange::drop);
+      !unused.has_value()) {
+    on_reply(std::unexpected(unused.error()));
+    return;
+  }
   cluster::DirectoryChange change;
   const changes::Keyspace dropped{.id = keyspace->id, .database = keyspace->database};
   change.set_frees_space();

@@ -116,6 +116,9 @@ class Restore {
   // The target must be empty, unless this same restore was interrupted there.
   base::Status check_target() {
     OSTRAKA_ASSIGN(const auto there, client_.keyspaces(0));
+    if (options_.request.is_for_all()) {
+      keyspaces_.find_chunk_stores(plan_);
+    }
     std::set<std::uint32_t> databases;
     for (std::uint32_t database = 0; database < backup::kMetaShardDatabases; ++database) {
       databases.insert(database);
@@ -135,7 +138,7 @@ class Restore {
       if (!options_.request.is_for_all() && (planned == plan_.end() || is_etcd(*planned))) {
         continue;
       }
-      OSTRAKA_ASSIGN(const bool is_used, has_keys(database));
+      OSTRAKA_ASSIGN(const bool is_used, keyspaces_.has_keys(database));
       if (!is_used) {
         continue;
       }
@@ -340,27 +343,10 @@ class Restore {
     return {};
   }
 
-  base::Result<bool> has_keys(std::uint32_t database) {
-    OSTRAKA_ASSIGN(const auto there, keyspaces_.find(database));
-    if (!there.has_value() || !backup::is_leaderless(*there)) {
-      OSTRAKA_ASSIGN(const client::Reply key, client_.call({"RANDOMKEY"}, database));
-      return key.kind != client::Reply::Kind::nil;
-    }
-    std::string cursor = "0";
-    do {
-      OSTRAKA_ASSIGN(const client::Reply page, client_.call({"SCAN", cursor}, database));
-      if (page.items.size() != 2 || !page.items[1].items.empty()) {
-        return true;
-      }
-      cursor = page.items[0].text;
-    } while (cursor != "0");
-    return false;
-  }
-
   base::Status load(const backup::RestoredDatabase& restored) {
     Loading loading{.database = restored.database};
     // Check again: verifying the files and loading earlier databases may have taken a long time.
-    OSTRAKA_ASSIGN(const bool is_used, has_keys(loading.database));
+    OSTRAKA_ASSIGN(const bool is_used, keyspaces_.has_keys(loading.database));
     if (is_used && !with_keys_.contains(loading.database)) {
       return base::fail(
           base::ErrorCode::already_exists,
@@ -413,6 +399,9 @@ class Restore {
       OSTRAKA_ASSIGN(own, open(restored.keyspace, timestamp_));
     }
     migrate::ValueAssembler whole(options_.spool, [&](const rdb::FileItem& key) -> base::Status {
+      if (keyspaces_.is_of_chunk_store(loading.database, key.key)) {
+        return {};
+      }
       OSTRAKA_ASSIGN(const bool is_wanted, is_due(loading, key.expires_ms, key.value.size()));
       return is_wanted ? loader_.add(key) : base::Status();
     });

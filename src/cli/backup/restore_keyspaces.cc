@@ -1,7 +1,9 @@
 #include "cli/backup/restore_keyspaces.h"
 
+#include "chunk_store/chunk_store.h"
 #include "cli/admin/admin_client.h"
 #include "cli/backup/etcd_loader.h"
+#include "cli/commands.h"
 #include "client/http_client.h"
 #include "codec/command/cache_text.h"
 #include "model/replication_descriptor.h"
@@ -17,6 +19,8 @@
 
 namespace ostraka::cli {
 namespace {
+
+using Json = nlohmann::ordered_json;
 
 const base::Duration kKeyspaceAnswerMax = base::Duration::seconds(15);
 // Indexed by model::ReadRouting.
@@ -243,6 +247,50 @@ base::Status RestoredKeyspaces::rename(backup::RestoredDatabase& restored,
   return {};
 }
 
+// check() reports an HTTP port that does not answer.
+void RestoredKeyspaces::find_chunk_stores(std::span<const backup::RestoredDatabase> plan) {
+  const Json listed =
+      http_.address.empty() ? Json::object() : ask("stores", nullptr).value_or(Json::object());
+  for (const Json& store : listed.value("stores", Json::array())) {
+    if (!store.value("database", Json()).is_number_unsigned()) {
+      continue;
+    }
+    const auto database = store["database"].get<std::uint32_t>();
+    if (chunk_stores_.insert(database).second &&
+        std::ranges::count(plan, database, &backup::RestoredDatabase::database) != 0) {
+      print_error(
+          fmt::format("database {} holds the store '{}', so the backup's objects in it are left "
+                      "out: restored keyspaces write new tables. If it had other objects, restore "
+                      "it separately with --keyspace and --as",
+                      database, cell(store, "name")));
+    }
+  }
+}
+
+bool RestoredKeyspaces::is_of_chunk_store(std::uint32_t database, std::string_view key) const {
+  return chunk_stores_.contains(database) && chunk_store::is_store_key(key);
+}
+
+base::Result<bool> RestoredKeyspaces::has_keys(std::uint32_t database) {
+  OSTRAKA_ASSIGN(const auto there, find(database));
+  if (!chunk_stores_.contains(database) && (!there.has_value() || !backup::is_leaderless(*there))) {
+    OSTRAKA_ASSIGN(const client::Reply key, client_.call({"RANDOMKEY"}, database));
+    return key.kind != client::Reply::Kind::nil;
+  }
+  const auto is_data = [&](const client::Reply& key) {
+    return !is_of_chunk_store(database, key.text);
+  };
+  std::string cursor = "0";
+  do {
+    OSTRAKA_ASSIGN(const client::Reply page, client_.call({"SCAN", cursor}, database));
+    if (page.items.size() != 2 || std::ranges::any_of(page.items[1].items, is_data)) {
+      return true;
+    }
+    cursor = page.items[0].text;
+  } while (cursor != "0");
+  return false;
+}
+
 base::Status RestoredKeyspaces::check(std::span<const backup::RestoredDatabase> plan,
                                       std::uint64_t meta_shard_history_ms) {
   OSTRAKA_ASSIGN(const auto there, client_.keyspaces(0));
@@ -305,7 +353,8 @@ base::Status RestoredKeyspaces::check_store(const model::KeyspaceRecord& keyspac
   }
   return base::fail(base::ErrorCode::invalid_argument,
                     fmt::format("{0} had its data in the store '{1}': run 'ostraka store add {1} "
-                                "URL', or first create the keyspace with other storage",
+                                "URL' (for a chunk store in this cluster, after creating its "
+                                "keyspace), or first create the keyspace with other storage",
                                 backup::name_of(keyspace), keyspace.store));
 }
 

@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -36,6 +37,11 @@ class RestoredKeyspaces {
   // Makes `restored` target the keyspace with this name, which gets an unused database number
   // unless it exists.
   [[nodiscard]] base::Status rename(backup::RestoredDatabase& restored, const std::string& name);
+  // For a full restore: finds the databases that are the cluster's own chunk stores. Their objects
+  // are neither data that is in the way, nor may those of the backup replace them.
+  void find_chunk_stores(std::span<const backup::RestoredDatabase> plan);
+  [[nodiscard]] bool is_of_chunk_store(std::uint32_t database, std::string_view key) const;
+  [[nodiscard]] base::Result<bool> has_keys(std::uint32_t database);
   // A dry run: checks that the other steps can succeed. A `meta_shard_history_ms` of 0 leaves that
   // setting unchanged.
   [[nodiscard]] base::Status check(std::span<const backup::RestoredDatabase> plan,
@@ -68,6 +74,7 @@ class RestoredKeyspaces {
   BackupClient& client_;
   RestoreHttp http_;
   bool is_renamed_ = false;
+  std::set<std::uint32_t> chunk_stores_;
 };
 
 }  // namespace ostraka::cli

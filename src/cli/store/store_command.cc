@@ -2,6 +2,7 @@
 #include "cli/admin/admin_client.h"
 #include "cli/commands.h"
 #include "cli/store/store_url.h"
+#include "codec/time_text.h"
 #include "object_store/probe.h"
 
 #include <CLI/CLI.hpp>
@@ -11,6 +12,7 @@
 #include <cstdio>
 #include <random>
 #include <string>
+#include <thread>
 #include <utility>
 
 namespace ostraka::cli {
@@ -18,6 +20,8 @@ namespace {
 
 // Above the size from which S3 uploads use several parts.
 constexpr std::size_t kCheckedObjectBytes = std::size_t{17} << 20;
+constexpr auto kStoreCheckLimit = std::chrono::minutes(10);
+constexpr auto kStoreRequestPause = std::chrono::milliseconds(250);
 
 class StoreCommand final : public Command {
  public:
@@ -40,7 +44,7 @@ class StoreCommand final : public Command {
   }
 
   int run() override {
-    if (add_->parsed() || remove_->parsed() || list_->parsed()) {
+    if (add_->parsed() || alter_->parsed() || remove_->parsed() || list_->parsed()) {
       return ask_cluster();
     }
     const auto store = open_store(url_);
@@ -58,17 +62,31 @@ class StoreCommand final : public Command {
  private:
   void declare_cluster_commands(CLI::App& app) {
     add_ = app.add_subcommand("add", "Add a store for keyspaces with shared storage");
+    alter_ = app.add_subcommand("alter", "Change a store's URL or settings");
     list_ = app.add_subcommand("list", "List the cluster's stores and their keyspaces");
     remove_ = app.add_subcommand("remove", "Forget a store that no keyspace uses");
-    for (CLI::App* each : {add_, remove_}) {
+    for (CLI::App* each : {add_, alter_, remove_}) {
       each->add_option("name", name_, "Name of the store")->required();
     }
     add_->add_option("url", url_, "URL of the store, as every node reaches it")->required();
-    add_->add_flag("--allow-plaintext", allows_plaintext_,
-                   "Confirm that tables are uploaded unencrypted, although the nodes encrypt their "
-                   "disks");
+    alter_->add_option("url,--url", url_, "New URL, which must have the cluster's tables");
+    alter_->add_flag("--force", is_forced_,
+                     "Accept a URL that lacks tables; they are copied while the old URL works");
+    alter_->add_flag("--take-over", takes_over_,
+                     "Give up the other history that the store shows, and delete its tables");
+    for (CLI::App* each : {add_, alter_}) {
+      each->add_option("--keep-unused", keep_unused_,
+                       "Grace period before an unused table is deleted (initially 24h)")
+          ->check([](const std::string& text) {
+            return codec::parse_span(text).has_value() ? "" : "must be a duration, such as 6h";
+          });
+      each->add_flag(
+          "--allow-plaintext", allows_plaintext_,
+          "Confirm that tables are uploaded unencrypted, although the nodes encrypt their "
+          "disks");
+    }
     remove_->add_flag("--force", is_forced_, "Leave the tables of dropped keyspaces in the store");
-    for (CLI::App* each : {add_, list_, remove_}) {
+    for (CLI::App* each : {add_, alter_, list_, remove_}) {
       endpoint_.declare(*each);
     }
     add_->footer(fmt::format(
@@ -78,30 +96,62 @@ class StoreCommand final : public Command {
         "  ostraka store add cold s3://data/ostraka\n"
         "  ostraka keyspace create archive --storage shared --store cold",
         kStoreUrlHelp));
+    alter_->footer("Example: ostraka store alter cold s3://new-bucket/ostraka");
     list_->footer("Example: ostraka store list");
     remove_->footer("Example: ostraka store remove cold");
   }
 
+  [[nodiscard]] std::string definition() const {
+    nlohmann::ordered_json body{{"name", name_}, {"allow_plaintext", allows_plaintext_}};
+    if (add_->parsed() || alter_->count("url") > 0) {
+      body["url"] = url_;
+    }
+    if (const auto keep = codec::parse_span(keep_unused_)) {
+      body["keep_unused_ms"] = keep->as_milliseconds();
+    }
+    if (alter_->parsed()) {
+      body["force"] = is_forced_;
+      body["take_over"] = takes_over_;
+    }
+    return to_body(body);
+  }
+
+  // The cluster answers `busy`, and has changed nothing, while it probes a slow store.
+  [[nodiscard]] Answer ask_until_checked(const client::HttpCall& call) const {
+    for (const auto end = std::chrono::steady_clock::now() + kStoreCheckLimit;;) {
+      Answer answer = request_quietly(endpoint_, call);
+      if (cell(answer.json, "error") != "busy" || std::chrono::steady_clock::now() >= end) {
+        return answer;
+      }
+      std::this_thread::sleep_for(kStoreRequestPause);
+    }
+  }
+
   [[nodiscard]] int ask_cluster() const {
     client::HttpCall call{.path = "/admin/stores"};
-    if (add_->parsed()) {
+    if (add_->parsed() || alter_->parsed()) {
       call = {.method = "POST",
-              .path = "/admin/store/add",
-              .body = to_body(
-                  {{"name", name_}, {"url", url_}, {"allow_plaintext", allows_plaintext_}})};
+              .path = add_->parsed() ? "/admin/store/add" : "/admin/store/alter",
+              .body = definition()};
     } else if (remove_->parsed()) {
       call = {.method = "POST",
               .path = "/admin/store/remove",
               .body = to_body({{"name", name_}, {"force", is_forced_}})};
     }
-    nlohmann::ordered_json answer;
-    const int code = ask(endpoint_, call, answer);
-    if (code == kExitOk && endpoint_.json) {
+    auto [code, answer, error] = ask_until_checked(call);
+    if (code != kExitOk) {
+      print_error(error);
+    } else if (endpoint_.json) {
       fmt::print("{}\n", answer.dump());
-    } else if (code == kExitOk && answer["stores"].empty()) {
+    } else if (answer["stores"].empty()) {
       fmt::print("the cluster has no stores\n");
-    } else if (code == kExitOk) {
-      print_table(flat(answer["stores"]), {"name", "url", "folder", "keyspaces", "deleting"});
+    } else {
+      for (auto& store : answer["stores"]) {
+        store["keep_unused"] = codec::span_text(
+            base::Duration::milliseconds(store.value("keep_unused_ms", std::int64_t{0})));
+      }
+      print_table(flat(answer["stores"]), {"name", "url", "folder", "keyspaces", "deleting",
+                                           "keep_unused", "copying_from"});
     }
     return code;
   }
@@ -124,11 +174,14 @@ class StoreCommand final : public Command {
 
   AdminEndpoint endpoint_;
   CLI::App* add_ = nullptr;
+  CLI::App* alter_ = nullptr;
   CLI::App* list_ = nullptr;
   CLI::App* remove_ = nullptr;
   std::string name_;
   bool allows_plaintext_ = false;
   bool is_forced_ = false;
+  bool takes_over_ = false;
+  std::string keep_unused_;
   std::string url_;
   std::size_t objects_ = 10;
 };

@@ -1,6 +1,7 @@
 #include "cluster/agent/shard_agent.h"
 
 #include "cluster/json_text.h"
+#include "cluster/membership/fork_file.h"
 #include "cluster/rpc/admin_service.h"
 #include "cluster/shared_storage/shared_storage_service.h"
 #include "txn/transaction_layer.h"
@@ -17,6 +18,11 @@ constexpr base::Duration kAnnounceAgain = base::Duration::seconds(5);
 // wait.
 constexpr base::Duration kAnnounceEtcdAgain = base::Duration::milliseconds(500);
 constexpr base::Duration kReadAgain = base::Duration::milliseconds(500);
+
+std::optional<std::uint64_t> fork_id_in(port::FileSystem& files) {
+  const base::Result<Fork> fork = read_fork(files);
+  return fork.has_value() ? std::optional(fork->id) : std::nullopt;
+}
 
 }  // namespace
 
@@ -75,7 +81,8 @@ ShardAgent::ShardAgent(const Parts& parts, Listener& listener)
                              .tables = parts.tables,
                              .log = log_,
                              .prng = base::Prng(~parts.seed),
-                             .is_encrypted = parts.files.ciphers() != nullptr})),
+                             .is_encrypted = parts.files.ciphers() != nullptr,
+                             .fork = fork_id_in(parts.files)})),
       timer_(parts.executor.make_timer([this] { tick(); })) {
   router_.set_leaderless(leaderless_);
 }

@@ -1,5 +1,6 @@
 #include "cluster/caches/cache_limits.h"
 
+#include "cluster/shared_storage/store_definition.h"
 #include "model/cache_lookup.h"
 #include "model/shard.h"
 
@@ -99,6 +100,13 @@ void CacheLimits::store(const Shared& request, const ReadDirectory& now) {
   const model::KeyspaceRecord* const keyspace = model::keyspace_of(now.directory, *id);
   request->record = {
       .id = *id, .version = old.version, .limit = request->change.applied_to(old.limit)};
+  if (const auto unused = check_holds_no_store(
+          now.directory, keyspace != nullptr ? keyspace->database : id->keyspace.value() - 1,
+          DatabaseChange::eviction);
+      !unused.has_value() && request->record.limit.policy != model::EvictionPolicy::noeviction) {
+    request->done(std::unexpected(unused.error()));
+    return;
+  }
   request->targets.clear();
   if (!model::is_partitioned(id->keyspace)) {  // the database may return to the meta shard
     request->targets.push_back({.keyspace = id->keyspace});

@@ -10,7 +10,9 @@
 #include "store/store.h"
 #include "tables/table_cache.h"
 
+#include <cstdint>
 #include <memory>
+#include <optional>
 #include <type_traits>
 #include <utility>
 
@@ -22,14 +24,19 @@ struct SharedStorageParts {
   port::Executor& executor;
   store::Store& store;
   port::Engine& engine;
-  const router::ClusterRouter& router;
+  router::ClusterRouter& router;
   DirectoryAccess& directory;
   std::shared_ptr<tables::TableCache> tables;
   Log& log;
   base::Prng prng;
-  bool is_encrypted = false;      // the data directory
-  AdminService* admin = nullptr;  // set before the first tick
+  bool is_encrypted = false;               // the data directory
+  std::optional<std::uint64_t> fork = {};  // none: unknown, so this node writes to no store
+  AdminService* admin = nullptr;           // set before the first tick
   std::shared_ptr<bool> alive = std::make_shared<bool>(true);
+
+  [[nodiscard]] bool may_record_state() const {
+    return store.find(model::kMetaShard)->cluster_version() >= model::kClusterVersionStoreChanges;
+  }
 
   // Runs `job` with the table cache on a pool thread, and passes its result to `done`.
   template <typename Job, typename Done>

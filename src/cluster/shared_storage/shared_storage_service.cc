@@ -1,6 +1,8 @@
 #include "cluster/shared_storage/shared_storage_service.h"
 
 #include "cluster/rpc/admin_service.h"
+#include "cluster/shared_storage/store_definition.h"
+#include "cluster/shared_storage/table_objects.h"
 
 #include <fmt/format.h>
 
@@ -19,14 +21,21 @@ void SharedStorageService::attach(AdminService& admin) {
 }
 
 void SharedStorageService::tick() {
+  checks_.tick();
   const model::Directory& directory = parts_.router.map().directory();
   if (directory.stores.by_name.empty() || parts_.alive == nullptr) {
     return;
   }
+  update_routes(directory);
   monitor_.tick(directory.stores);
   uploader_.tick();
   if (parts_.store.leads(model::kMetaShard)) {
+    history_.tick(directory);
     collector_.tick(directory);
+  } else {
+    history_.forget();
+    collector_.forget();
+    collector_.hurry();
   }
 }
 
@@ -36,53 +45,54 @@ void SharedStorageService::stop() {
   parts_.tables->abort();
 }
 
-void SharedStorageService::prepare_store(const model::ObjectStoreRecord& store, OnDone on_done) {
-  parts_.run_blocking(
-      tables::kAddStoreLane,
-      [store](tables::TableCache& cache) { return write_marker(cache, store); },
-      [this, store, done = std::move(on_done)](base::Status written) mutable {
-        written.has_value() ? check_on_members(store, std::move(done)) : done(std::move(written));
-      });
-}
-
-// A member that is down checks the store before its first upload.
-void SharedStorageService::check_on_members(const model::ObjectStoreRecord& store, OnDone on_done) {
-  struct Check {
-    std::size_t awaited = 0;
-    base::Status status;
-    OnDone on_done;
-  };
-  const std::vector<model::Member> members = parts_.store.members();
-  const auto check = std::make_shared<Check>(members.size(), base::Status(), std::move(on_done));
-  const std::string request =
-      encode(TableRequest{.kind = TableRequest::Kind::read_marker,
-                          .location = {.url = store.url, .folder = store.folder}});
-  for (const model::Member& member : members) {
-    parts_.admin->request_check(
-        member.id, AdminOp::tables, request,
-        parts_.guarded([check, name = member.name](const base::Result<std::string>& answer) {
-          if (!answer.has_value() && answer.error().code == base::ErrorCode::store_unavailable) {
-            check->status = base::fail(answer.error().code,
-                                       fmt::format("on {}: {}", name, answer.error().context));
-          }
-          if (--check->awaited == 0) {
-            check->on_done(check->status);
-          }
-        }));
+void SharedStorageService::update_routes(const model::Directory& directory) {
+  if (routed_stores_ == directory.stores && routed_next_keyspace_ == directory.next_keyspace) {
+    return;
   }
-}
-
-void SharedStorageService::remove_marker(const model::ObjectStoreRecord& store) {
-  parts_.run_blocking(
-      tables::kAddStoreLane,
-      [store](tables::TableCache& cache) -> base::Status {
-        OSTRAKA_TRY(cache.store(store.url).remove(collector_key_of(store)));
-        return cache.store(store.url).remove(marker_key_of(store));
-      },
-      [](const base::Status&) {});
+  for (const auto& [name, store] : directory.stores.by_name) {
+    if (const auto old = routed_stores_.by_name.find(name);
+        old != routed_stores_.by_name.end() &&
+        (old->second.url != store.url || old->second.folder != store.folder)) {
+      uploader_.stop();  // its jobs would go on writing to the old location
+      collector_.forget();
+      collector_.hurry();
+    }
+  }
+  routed_stores_ = directory.stores;
+  routed_next_keyspace_ = directory.next_keyspace;
+  std::vector<tables::TableCache::Route> routes;
+  for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
+    if (const model::ObjectStoreRecord* const store = store_of(directory, keyspace)) {
+      routes.push_back(route_of(*store, keyspace.id));
+    }
+  }
+  parts_.tables->set_routes(routes);
 }
 
 std::string SharedStorageService::warning() const {
+  std::string text = access_problem();
+  for (const auto& [name, store] : parts_.router.map().directory().stores.by_name) {
+    if (history_.has_diverged(store)) {
+      text += fmt::format(
+          "{0}deletes no tables in the store '{1}', which shows two histories: a copy of the "
+          "cluster has used it, or this cluster is an older copy that was superseded. Stop one for "
+          "good, and run 'ostraka store alter {1} --take-over' in the other",
+          text.empty() ? "" : "; it also ", name);
+      break;
+    }
+  }
+  return text;
+}
+
+std::string SharedStorageService::access_problem() const {
+  if (const auto stalled = parts_.store.stalled_recoveries(); !stalled.empty()) {
+    const auto& [shard, error] = *stalled.begin();
+    return fmt::format("cannot recover {} shard(s) yet, such as {}: {}; {}", stalled.size(),
+                       shard.value(), error.to_string(),
+                       error.code == base::ErrorCode::object_damaged
+                           ? "put the table back, or see 'ostraka shard recover --skip-unreadable'"
+                           : "repair the store, or see 'ostraka store alter'");
+  }
   if (const std::vector<base::Error> damaged = parts_.tables->status().damaged_tables;
       !damaged.empty()) {
     return fmt::format("cannot read {} table(s) of shared storage: {}", damaged.size(),

@@ -8,12 +8,13 @@
 #include "base/metrics_text.h"
 #include "base/result.h"
 #include "cluster/shared_storage/parts.h"
+#include "cluster/shared_storage/store_checks.h"
+#include "cluster/shared_storage/store_history.h"
 #include "cluster/shared_storage/store_monitor.h"
 #include "cluster/shared_storage/table_collector.h"
 #include "cluster/shared_storage/table_requests.h"
 #include "cluster/shared_storage/table_uploader.h"
 
-#include <functional>
 #include <string>
 #include <utility>
 
@@ -21,8 +22,6 @@ namespace ostraka::cluster {
 
 class SharedStorageService {
  public:
-  using OnDone = std::move_only_function<void(base::Status)>;
-
   explicit SharedStorageService(SharedStorageParts parts) : parts_(std::move(parts)) {}
   ~SharedStorageService() { stop(); }
   SharedStorageService(const SharedStorageService&) = delete;
@@ -32,26 +31,31 @@ class SharedStorageService {
   void tick();
   void stop();
 
-  // Writes the marker of a new store, and has every connected member read it.
-  void prepare_store(const model::ObjectStoreRecord& store, OnDone on_done);
-  // Without waiting for the result.
-  void remove_marker(const model::ObjectStoreRecord& store);
-  [[nodiscard]] bool is_node_encrypted() const { return parts_.is_encrypted; }
+  [[nodiscard]] StoreChecks& checks() { return checks_; }
+  [[nodiscard]] const SharedStorageParts& parts() const { return parts_; }
+  // A store's settings have changed.
+  void collect_soon() { collector_.hurry(); }
 
   // What an operator must know about this node's stores; empty if all is well.
   [[nodiscard]] std::string warning() const;
   void append_metrics(base::MetricsText& out) const;
 
  private:
-  void check_on_members(const model::ObjectStoreRecord& store, OnDone on_done);
+  [[nodiscard]] std::string access_problem() const;
+  void update_routes(const model::Directory& directory);
   void append_store_metrics(const tables::TableCacheStatus& status, base::MetricsText& out) const;
   void append_keyspace_metrics(base::MetricsText& out) const;
 
   SharedStorageParts parts_;
   StoreMonitor monitor_{parts_};
   TableUploader uploader_{parts_, monitor_};
-  TableCollector collector_{parts_};
+  StoreHistory history_{parts_};
+  TableCollector collector_{parts_, history_};
+  StoreChecks checks_{parts_};
   TableResponder responder_{parts_};
+  // What the routes of the table cache were computed from.
+  model::StoresRecord routed_stores_;
+  model::KeyspaceId routed_next_keyspace_;
 };
 
 }  // namespace ostraka::cluster

@@ -1,5 +1,8 @@
 #include "cluster/shared_storage/store_monitor.h"
 
+#include "cluster/shared_storage/store_definition.h"
+#include "codec/cluster/store_state.h"
+
 #include <fmt/format.h>
 
 #include <string_view>
@@ -13,10 +16,12 @@ constexpr std::string_view kStoreMarker =
 constexpr base::Duration kStoreCheckPause = base::Duration::milliseconds(500);
 
 // A node that no longer leads a shard has no other upload that would clear its write error.
-base::Status probe_store(tables::TableCache& tables, const model::ObjectStoreRecord& store) {
+base::Status probe_store(tables::TableCache& tables, const model::ObjectStoreRecord& store,
+                         bool may_write) {
   OSTRAKA_TRY(read_marker(tables, store));
-  return tables.store(store.url).status().write_error.has_value() ? write_marker(tables, store)
-                                                                  : base::Status();
+  return may_write && tables.store(store.url).status().write_error.has_value()
+             ? write_marker(tables, store)
+             : base::Status();
 }
 
 }  // namespace
@@ -40,8 +45,42 @@ base::Status read_marker(tables::TableCache& tables, const model::ObjectStoreRec
   return found;
 }
 
+void StoreMonitor::follow(const std::string& name, const model::ObjectStoreRecord& store) {
+  Checked& checked = by_folder_[store.folder];
+  if (checked.record == store) {
+    return;
+  }
+  const codec::StoreState state = codec::state_of(store);
+  if (checked.record.url != store.url) {
+    checked = {};
+    if (parts_.is_encrypted && !state.allows_plaintext.has_value()) {
+      parts_.log.write(LogLevel::warning,
+                       fmt::format("this node encrypts its data, but uploads unencrypted tables: "
+                                   "confirm that with 'ostraka store alter {} --allow-plaintext'",
+                                   name));
+    }
+  }
+  checked.record = store;
+  checked.ban.reset();
+  if (state.fork != parts_.fork) {
+    checked.ban.emplace(base::ErrorCode::store_unavailable,
+                        own_chunk_database(parts_.router.map().directory(), store).has_value()
+                            ? fmt::format("its URL names the original of this fork: run 'ostraka "
+                                          "store alter {} URL' with this cluster's addresses",
+                                          name)
+                            : "its folder belongs to the original of this fork, which needs "
+                              "cluster version 6 and write access to create its own");
+  } else if (parts_.is_encrypted && !state.allows_plaintext.value_or(true)) {
+    checked.ban.emplace(base::ErrorCode::store_unavailable,
+                        fmt::format("this node encrypts its data, and uploads no unencrypted "
+                                    "tables before 'ostraka store alter {} --allow-plaintext'",
+                                    name));
+  }
+}
+
 void StoreMonitor::tick(const model::StoresRecord& stores) {
   for (const auto& [name, store] : stores.by_name) {
+    follow(name, store);
     if (is_checking_ || parts_.executor.now() < by_folder_[store.folder].again_at ||
         (has_read_marker(store) && !error_of(store).has_value())) {
       continue;
@@ -49,28 +88,37 @@ void StoreMonitor::tick(const model::StoresRecord& stores) {
     is_checking_ = true;
     parts_.run_blocking(
         tables::kProbeLane,
-        [store](tables::TableCache& tables) { return probe_store(tables, store); },
+        [store, may_write = !by_folder_[store.folder].ban.has_value()](tables::TableCache& tables) {
+          return probe_store(tables, store, may_write);
+        },
         [this, name, store](base::Status marker) {
           is_checking_ = false;
           if (!marker.has_value()) {
             parts_.log.write(LogLevel::warning,
                              fmt::format("store '{}' fails: {}", name, marker.error().context));
           }
-          by_folder_[store.folder] = {.marker = std::move(marker),
-                                      .again_at = parts_.executor.now() + kStoreCheckPause};
+          if (Checked& checked = by_folder_[store.folder]; checked.record.url == store.url) {
+            checked.marker = std::move(marker);
+            checked.again_at = parts_.executor.now() + kStoreCheckPause;
+          }
         });
   }
 }
 
 bool StoreMonitor::has_read_marker(const model::ObjectStoreRecord& store) const {
   const auto checked = by_folder_.find(store.folder);
-  return checked != by_folder_.end() && checked->second.marker == base::Status();
+  return checked != by_folder_.end() && checked->second.marker == base::Status() &&
+         checked->second.record.url == store.url && !checked->second.ban.has_value();
 }
 
 std::optional<base::Error> StoreMonitor::error_of(const model::ObjectStoreRecord& store) const {
   if (const auto checked = by_folder_.find(store.folder);
       checked != by_folder_.end() && !checked->second.marker.value_or(base::Status())) {
     return checked->second.marker->error();
+  }
+  if (const auto checked = by_folder_.find(store.folder);
+      checked != by_folder_.end() && checked->second.ban.has_value()) {
+    return checked->second.ban;
   }
   const tables::StoreStatus status = parts_.tables->store(store.url).status();
   return status.read_error.has_value() ? status.read_error : status.write_error;

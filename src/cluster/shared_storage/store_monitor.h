@@ -2,6 +2,7 @@
 //
 // `store add` writes a marker object. A node uploads nothing before it has read that marker: with a
 // folder that is not shared, or with another S3 endpoint, no other node could read its tables.
+// It also uploads nothing to the folder of a fork's original, nor plaintext without consent.
 //
 // Threads: one reactor. One check runs at a time.
 #pragma once
@@ -39,7 +40,11 @@ class StoreMonitor {
   struct Checked {
     std::optional<base::Status> marker;
     base::Instant again_at;
+    std::optional<base::Error> ban = {};  // why this node must not write
+    model::ObjectStoreRecord record = {};
   };
+
+  void follow(const std::string& name, const model::ObjectStoreRecord& store);
 
   const SharedStorageParts& parts_;
   std::map<std::string, Checked> by_folder_;

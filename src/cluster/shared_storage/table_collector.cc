@@ -4,6 +4,7 @@
 #include "cluster/shared_storage/store_definition.h"
 #include "cluster/shared_storage/store_monitor.h"
 #include "cluster/shared_storage/table_requests.h"
+#include "codec/cluster/store_state.h"
 
 #include <fmt/format.h>
 
@@ -31,26 +32,6 @@ base::Result<bool> claim_store(tables::StoreClient& store, const std::string& ke
   return false;
 }
 
-// Objects with other names are not ours, and stay.
-base::Result<std::set<tables::TableId>> list_tables(tables::TableCache& cache,
-                                                    const tables::Location& location) {
-  std::set<tables::TableId> found;
-  std::string token;
-  for (std::size_t pages = 0; pages == 0 || !token.empty(); ++pages) {
-    if (std::max(found.size(), pages) > port::kListedObjectsMax) {
-      break;  // a later round gets further
-    }
-    OSTRAKA_ASSIGN(port::ObjectPage page, cache.store(location.url).list(location.folder, token));
-    for (const port::ObjectInfo& object : page.objects) {
-      if (const auto table = tables::parse_table_name(object.key.substr(location.folder.size()))) {
-        found.insert(*table);
-      }
-    }
-    token = std::move(page.next);
-  }
-  return found;
-}
-
 std::vector<model::ShardRecord> shard_records_of(const model::Directory& directory,
                                                  model::KeyspaceId keyspace) {
   std::vector<model::ShardRecord> shards;
@@ -70,41 +51,71 @@ bool is_settled(const model::Directory& directory, const std::vector<model::Shar
 }  // namespace
 
 void TableCollector::tick(const model::Directory& directory) {
+  if (!targets_.empty()) {
+    return;
+  }
   const base::Instant now = parts_.executor.now();
   round_at_ = std::min(round_at_, now + parts_.tables->options().collect_every);
-  if (!targets_.empty() || now < round_at_) {
+  if (now < round_at_) {
     return;
   }
+  round_at_ = base::Instant::never();
   for (const auto& [name, store] : directory.stores.by_name) {
+    if (codec::state_of(store).fork != parts_.fork) {
+      continue;
+    }
     for (const model::KeyspaceId keyspace : store.dropped) {
-      targets_.push_back({name, keyspace, location_of(store, keyspace), collector_key_of(store),
-                          /*is_dropped=*/true});
+      targets_.push_back({store, keyspace, location_of(store, keyspace), /*is_dropped=*/true});
+    }
+    bool is_complete = true;
+    for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
+      if (keyspace.store == name) {
+        targets_.push_back({store, keyspace.id, location_of(store, keyspace.id)});
+        // A job that began at the old location may commit just after the first round has asked.
+        is_complete = is_complete && rounds_[keyspace.id].complete >= 2;
+      }
+    }
+    if (is_complete && !codec::state_of(store).sources.empty()) {
+      forget_sources(store);
     }
   }
-  for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
-    if (const model::ObjectStoreRecord* const store = store_of(directory, keyspace)) {
-      targets_.push_back({keyspace.store, keyspace.id, location_of(*store, keyspace.id),
-                          collector_key_of(*store)});
-    }
-  }
-  std::erase_if(unused_before_, [this](const auto& each) {
+  std::erase_if(rounds_, [this](const auto& each) {
     return std::ranges::find(targets_, each.first, &Target::keyspace) == targets_.end();
   });
-  claim_next();
+  begin_keyspace();
 }
 
-// A cluster that was copied, or recovered while its other nodes still run, has a twin with the same
-// folder. Each would delete tables that the other needs, so both stop while they see each other.
-void TableCollector::claim_next() {
+void TableCollector::forget_sources(const model::ObjectStoreRecord& store) {
+  change_store(
+      parts_, store,
+      [](model::ObjectStoreRecord& now) {
+        codec::StoreState state = codec::state_of(now);
+        state.sources.clear();
+        now.state = codec::encode_store_state(state);
+      },
+      [](const base::Status&) {});  // after an error, the next round tries again
+}
+
+void TableCollector::begin_keyspace() {
   if (targets_.empty()) {
-    round_at_ = base::Instant::never();
     return;
   }
+  history_.check(targets_.back().store, [this](const base::Status& is_alone) {
+    if (history_.has_diverged(targets_.back().store)) {
+      rounds_.erase(targets_.back().keyspace);  // this time does not count towards the grace period
+    }
+    is_alone.has_value() ? claim() : skip(is_alone.error().to_string());
+  });
+}
+
+// A copy of the cluster that runs at cluster version 5 records no history. The token stops both
+// clusters while they see each other.
+void TableCollector::claim() {
   token_ = token_.empty() ? fmt::format("{:016x}", parts_.prng.next()) : token_;
   parts_.run_blocking(
       tables::kCollectorLane,
       [target = targets_.back(), token = token_](tables::TableCache& cache) {
-        return claim_store(cache.store(target.location.url), target.collector_key, token);
+        return claim_store(cache.store(target.location.url), collector_key_of(target.store), token);
       },
       [this](const base::Result<bool>& was_ours) {
         if (!was_ours.has_value()) {
@@ -112,7 +123,7 @@ void TableCollector::claim_next() {
           return;
         }
         const base::Instant now = parts_.executor.now();
-        const auto [resume_at, is_first] = resume_at_.try_emplace(targets_.back().collector_key);
+        const auto [resume_at, is_first] = resume_at_.try_emplace(targets_.back().store.folder);
         if (!*was_ours && !is_first) {
           resume_at->second = now + parts_.tables->options().collect_every * kRoundsAfterRival;
         }
@@ -130,13 +141,23 @@ void TableCollector::list_tables_of_target() {
       [location = targets_.back().location](tables::TableCache& cache) {
         return list_tables(cache, location);
       },
-      [this](base::Result<Tables> listed) {
+      [this](const base::Result<TableSizes>& listed) {
         if (!listed.has_value()) {
           skip(listed.error().context);
           return;
         }
-        unused_ = *std::move(listed);
-        if (targets_.back().is_dropped || unused_.empty()) {
+        const Target& target = targets_.back();
+        unused_.clear();
+        std::uint64_t hash = 0;
+        for (const auto& [table, bytes] : *listed) {
+          unused_.insert(table);
+          hash += table.random;
+        }
+        if (std::exchange(rounds_[target.keyspace].listing_hash, hash) != hash) {
+          history_.note_change(target.store);
+        }
+        if (target.is_dropped ||
+            (unused_.empty() && codec::state_of(target.store).sources.empty())) {
           delete_unused();
           return;
         }
@@ -159,6 +180,7 @@ void TableCollector::ask_replicas(const model::Directory& directory) {
     }
   }
   objection_.clear();
+  needed_.clear();
   awaited_answers_ = nodes.size();
   const std::string request = encode(TableRequest{.kind = TableRequest::Kind::list_use,
                                                   .location = targets_.back().location,
@@ -181,6 +203,7 @@ void TableCollector::on_answer(model::NodeId node, const base::Result<std::strin
   };
   if (use.has_value() && std::ranges::all_of(shards_, is_current)) {
     tables::remove_needed(*use, unused_);
+    needed_.insert(use->tables.begin(), use->tables.end());
   } else {
     objection_ = fmt::format("node {}: {}", node.value(),
                              use.has_value() ? "a replica is behind" : use.error().to_string());
@@ -195,48 +218,65 @@ void TableCollector::on_answer(model::NodeId node, const base::Result<std::strin
   parts_.directory.read(parts_.guarded([this](const base::Result<ReadDirectory>& now) {
     const bool is_unchanged = now.has_value() && is_settled(now->directory, shards_) &&
                               shard_records_of(now->directory, targets_.back().keyspace) == shards_;
-    is_unchanged ? delete_unused() : skip("its shards are changing");
+    is_unchanged ? copy_missing() : skip("its shards are changing");
   }));
+}
+
+void TableCollector::copy_missing() {
+  const tables::TableCache::Route route = route_of(targets_.back().store, targets_.back().keyspace);
+  if (route.size() == 1) {
+    delete_unused();
+    return;
+  }
+  parts_.run_blocking(
+      tables::kCollectorLane,
+      [route, needed = needed_](tables::TableCache& cache) {
+        return copy_missing_tables(cache, route, needed);
+      },
+      [this](const base::Result<CopiedTables>& result) {
+        int& complete = rounds_[targets_.back().keyspace].complete;
+        complete = result.has_value() && result->missing == 0 ? complete + 1 : 0;
+        if (!result.has_value()) {
+          skip(result.error().context);
+        } else {
+          result->copied > 0 ? copy_missing() : delete_unused();
+        }
+      });
 }
 
 void TableCollector::delete_unused() {
   const Target& target = targets_.back();
-  const auto [before, is_first] = unused_before_.try_emplace(target.keyspace);
-  if (target.is_dropped && !is_first && before->second.empty() && unused_.empty()) {
+  Rounds& rounds = rounds_[target.keyspace];
+  if (target.is_dropped && rounds.unused == Tables() && unused_.empty()) {
     forget_dropped();
     return;
   }
-  std::vector<tables::TableId> twice_unused;
-  std::ranges::set_intersection(before->second, unused_, std::back_inserter(twice_unused));
-  before->second = std::move(unused_);
+  const base::Instant now = parts_.executor.now();
+  UnusedTables twice{.location = target.location,
+                     .elapsed = now - std::exchange(rounds.unused_at, now),
+                     .grace = codec::state_of(target.store).keep_unused};
+  std::ranges::set_intersection(rounds.unused.value_or(Tables()), unused_,
+                                std::back_inserter(twice.tables));
+  rounds.unused = std::move(unused_);
+  if (twice.tables.empty()) {
+    finish_keyspace();
+    return;
+  }
   parts_.run_blocking(
       tables::kCollectorLane,
-      [location = target.location, twice_unused](tables::TableCache& cache) {
-        const auto failed = std::ranges::find_if(twice_unused, [&](const tables::TableId& table) {
-          return !cache.store(location.url).remove(location.folder + name_of(table)).has_value();
-        });
-        return static_cast<std::uint64_t>(failed - twice_unused.begin());
-      },
-      [this](std::uint64_t deleted) {
-        deleted_tables_ += deleted;
-        finish_keyspace();
+      [twice](tables::TableCache& cache) { return delete_after_grace(cache, twice); },
+      [this](const base::Result<std::uint64_t>& deleted) {
+        deleted_tables_ += deleted.value_or(0);
+        deleted.has_value() ? finish_keyspace() : skip(deleted.error().context);
       });
 }
 
+// After an error, the next round tries again.
 void TableCollector::forget_dropped() {
-  parts_.directory.read(parts_.guarded([this](base::Result<ReadDirectory> now) {
-    const Target& target = targets_.back();
-    if (!now.has_value() || !now->directory.stores.by_name.contains(target.store)) {
-      finish_keyspace();
-      return;
-    }
-    now->directory.stores.by_name[target.store].dropped.erase(target.keyspace);
-    DirectoryChange change;
-    change.put(now->directory.stores);
-    // After an error, the next round tries again.
-    parts_.directory.change(*now, change,
-                            parts_.guarded([this](const base::Status&) { finish_keyspace(); }));
-  }));
+  change_store(
+      parts_, targets_.back().store,
+      [this](model::ObjectStoreRecord& now) { now.dropped.erase(targets_.back().keyspace); },
+      [this](const base::Status&) { finish_keyspace(); });
 }
 
 void TableCollector::skip(const std::string& reason) {
@@ -249,7 +289,7 @@ void TableCollector::skip(const std::string& reason) {
 
 void TableCollector::finish_keyspace() {
   targets_.pop_back();
-  claim_next();
+  begin_keyspace();
 }
 
 }  // namespace ostraka::cluster

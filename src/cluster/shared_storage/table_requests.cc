@@ -2,11 +2,17 @@
 
 #include "base/hash.h"
 #include "base/planted_bug.h"
+#include "cluster/shared_storage/store_definition.h"
 #include "cluster/shared_storage/store_monitor.h"
+#include "cluster/shared_storage/table_objects.h"
 #include "kv/shared_storage.h"
 #include "model/shard_id_ranges.h"
+#include "store/recovery/keyspace_shard_salvage.h"
+
+#include <fmt/format.h>
 
 #include <utility>
+#include <vector>
 
 namespace ostraka::cluster {
 namespace {
@@ -47,15 +53,55 @@ void TableResponder::answer(base::ByteView encoded, OnReply on_reply) {
         [location = request.location](tables::TableCache& cache) {
           return read_marker(cache, {.url = location.url, .folder = location.folder});
         },
-        [done = std::move(on_reply)](const base::Status& read) mutable {
-          done(read.has_value() ? base::Result<std::string>() : std::unexpected(read.error()));
+        [this, done = std::move(on_reply)](const base::Status& read) mutable {
+          done(read.has_value()
+                   ? base::Result<std::string>(parts_.is_encrypted ? kEncryptedNode : "")
+                   : std::unexpected(read.error()));
         });
+  } else if (in.finished() && kind == std::to_underlying(TableRequest::Kind::find_tables)) {
+    find_tables(request.location, std::move(on_reply));
   } else {
     on_reply(base::fail(base::ErrorCode::malformed, "request about tables"));
   }
 }
 
+void TableResponder::find_tables(const tables::Location& store, OnReply on_reply) const {
+  const model::ObjectStoreRecord moved{.url = store.url, .folder = store.folder};
+  const model::Directory& directory = parts_.router.map().directory();
+  std::vector<tables::Location> folders;
+  for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
+    if (const auto* const own = store_of(directory, keyspace);
+        own != nullptr && own->folder == store.folder) {
+      folders.push_back(location_of(moved, keyspace.id));
+    }
+  }
+  parts_.run_blocking(
+      tables::kAddStoreLane,
+      [moved, folders](tables::TableCache& cache) -> base::Result<std::string> {
+        OSTRAKA_TRY(read_marker(cache, moved));
+        for (const tables::Location& location : folders) {
+          std::set<tables::TableId> missing = cache.tables_in_use(location.folder);
+          OSTRAKA_ASSIGN(const TableSizes found, list_tables(cache, location));
+          std::erase_if(missing, [&found](const auto& table) { return found.contains(table); });
+          if (!missing.empty()) {
+            return base::fail(
+                base::ErrorCode::store_unavailable,
+                fmt::format("{}/{} lacks {} table(s), such as {}", location.url, location.folder,
+                            missing.size(), name_of(*missing.begin())));
+          }
+        }
+        return {};
+      },
+      std::move(on_reply));
+}
+
 base::Result<tables::TableUse> TableResponder::use_of(const TableRequest& request) const {
+  const model::KeyspaceRecord* const keyspace = parts_.router.map().keyspace(request.keyspace);
+  const model::ObjectStoreRecord* const known =
+      keyspace == nullptr ? nullptr : store_of(parts_.router.map().directory(), *keyspace);
+  if (known == nullptr || location_of(*known, request.keyspace) != request.location) {
+    return base::fail(base::ErrorCode::busy, "it may still upload to another location");
+  }
   const bool ignores_siblings = planted(base::PlantedBug::tables_sibling_ignored);
   tables::TableUse use;
   for (const model::ShardId shard : parts_.store.shards()) {
@@ -65,10 +111,12 @@ base::Result<tables::TableUse> TableResponder::use_of(const TableRequest& reques
       continue;
     }
     const kv::SharedStorage& storage = *state->shared_storage();
-    // A repair may take the replica back to an earlier manifest.
+    // A repair may take the replica back to an earlier manifest. A salvaged replica may have
+    // deferred entries with later ones.
     if (!storage.is_manifest_written() || parts_.store.is_damaged() ||
-        parts_.store.is_diverged(shard)) {
-      return base::fail(base::ErrorCode::busy, "a replica is being reloaded or repaired");
+        parts_.store.is_diverged(shard) || store::is_salvaged(*state)) {
+      return base::fail(base::ErrorCode::busy,
+                        "a replica is being reloaded, repaired or recovered");
     }
     use.replicas[shard] = {.epoch = state->bounds()->epoch,
                            .sequence = storage.manifest().sequence};

@@ -15,10 +15,13 @@
 
 namespace ostraka::cluster {
 
+inline constexpr base::ByteView kEncryptedNode = "\1";
+
 struct TableRequest {
   enum class Kind : std::uint8_t {
-    read_marker = 1,  // of the store whose folder `location` names -> nothing
+    read_marker = 1,  // of the store whose folder `location` names -> kEncryptedNode, or nothing
     list_use = 2,     // of the keyspace -> tables::TableUse
+    find_tables = 3,  // that the node needs of the store with this folder, at this URL -> nothing
   };
   Kind kind = Kind::read_marker;
   tables::Location location = {};
@@ -35,6 +38,7 @@ class TableResponder {
 
  private:
   [[nodiscard]] base::Result<tables::TableUse> use_of(const TableRequest& request) const;
+  void find_tables(const tables::Location& store, OnReply on_reply) const;
   void list_use(const TableRequest& request, OnReply on_reply);
 
   const SharedStorageParts& parts_;

@@ -205,7 +205,7 @@ bool TableUploader::start_job(unsigned slot, kv::BegunJob begun) {
       .lane = tables::kFirstJobLane + slot,
       .local = parts_.engine,
       .tables = parts_.tables,
-      .location = manifest.location.url.empty() ? running.location : manifest.location,
+      .location = running.location,
       .random = parts_.prng.next(),
       .on_done = [this, slot](auto result) { on_uploaded(slot, std::move(result)); }};
   if (running.work == Work::flush) {

@@ -33,23 +33,25 @@ class SimulatedStore::Connection final : public port::ObjectStore {
       : store_(store), machine_(std::move(machine)) {}
 
   base::Status put(const std::string& key, base::ByteView data, port::PutMode mode) override {
-    return admit(Request::put) ? store_.objects_.put(key, data, mode) : unreachable();
+    return admit(Request::put, key) ? store_.objects_.put(key, data, mode) : unreachable();
   }
   base::Result<std::string> get(const std::string& key, std::uint64_t offset,
                                 std::size_t length) override {
-    return admit(Request::get) ? store_.objects_.get(key, offset, length) : unreachable();
+    return admit(Request::get, key) ? store_.objects_.get(key, offset, length) : unreachable();
   }
   base::Result<port::ObjectPage> list(const std::string& prefix,
                                       const std::string& token) override {
-    return admit(Request::list) ? store_.objects_.list(prefix, token) : unreachable();
+    return admit(Request::list, prefix) ? store_.objects_.list(prefix, token) : unreachable();
   }
   base::Status remove(const std::string& key) override {
-    return admit(Request::remove) ? store_.objects_.remove(key) : unreachable();
+    return admit(Request::remove, key) ? store_.objects_.remove(key) : unreachable();
   }
   [[nodiscard]] std::string url() const override { return store_.objects_.url(); }
 
  private:
-  bool admit(Request request) { return store_.admit(machine_, request); }
+  bool admit(Request request, const std::string& key) {
+    return store_.admit(machine_, request, key);
+  }
   static std::unexpected<base::Error> unreachable() {
     return base::fail(base::ErrorCode::deadline_exceeded, "the store cannot be reached");
   }
@@ -69,7 +71,8 @@ tables::OpenStore SimulatedStore::opener_for(std::string machine) {
 void SimulatedStore::add_to_cluster() {
   const auto is_answered = std::make_shared<bool>(false);
   world_.admin_operator().insist(
-      "store/add", fmt::format(R"({{"name":"{}","url":"s3://simulated"}})", kSimulatedStore),
+      "store/add",
+      fmt::format(R"({{"name":"{}","url":"s3://simulated","keep_unused_ms":0}})", kSimulatedStore),
       [this, is_answered](const Operator::Answer& answer) {
         *is_answered = true;
         is_added_ = answer.status == 200;
@@ -81,13 +84,15 @@ void SimulatedStore::add_to_cluster() {
   is_added_ ? check_tables_exist() : world_.fail("the store was not added");
 }
 
-bool SimulatedStore::admit(const std::string& machine, Request request) {
+bool SimulatedStore::admit(const std::string& machine, Request request, const std::string& key) {
   constexpr std::array kMarks{"table_read", "table_uploaded", "tables_listed", "table_collected"};
   if (cut_off_.contains("") || cut_off_.contains(machine)) {
     world_.mark("store_unreachable");
     return false;
   }
-  world_.mark(kMarks.at(std::to_underlying(request)));
+  if (request == Request::list || key.ends_with(".table")) {
+    world_.mark(kMarks.at(std::to_underlying(request)));
+  }
   if (crash_.has_value() && crash_->request == request) {
     world_.after_events(machine, std::exchange(crash_, std::nullopt)->events, [this, machine] {
       world_.mark("crash_at_store_request");
@@ -129,6 +134,9 @@ std::optional<std::set<std::string>> SimulatedStore::needed_objects() {
 }
 
 void SimulatedStore::check_tables_exist() {
+  if (!is_added_) {
+    return;
+  }
   for (const std::string& key : needed_objects().value_or(std::set<std::string>())) {
     if (!objects_.objects().contains(key)) {
       world_.fail("I-O1: a manifest refers to " + key + ", which is not in the store");

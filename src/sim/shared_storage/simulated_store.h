@@ -38,6 +38,8 @@ class SimulatedStore {
   // first event is the request itself.
   void crash_after(Request request, std::uint64_t events) { crash_ = {request, events}; }
   void end_faults();
+  // Ends the check of I-O1, which knows the machines by the node IDs of the first cluster.
+  void end_checks() { is_added_ = false; }
 
   // I-O2: runs until the store has only the tables that the leaders refer to, or fails the run.
   void await_collection();
@@ -51,7 +53,7 @@ class SimulatedStore {
   };
 
   // Returns false if the request does not reach the store.
-  [[nodiscard]] bool admit(const std::string& machine, Request request);
+  [[nodiscard]] bool admit(const std::string& machine, Request request, const std::string& key);
   // The object keys of the tables of all assigned replicas. None while no node leads.
   [[nodiscard]] std::optional<std::set<std::string>> needed_objects();
   void check_tables_exist();

@@ -2,9 +2,11 @@
 // cluster.
 #include "node/survivor.h"
 
-#include "node/tests/fixtures/keyspaces_world_test.h"
+#include "kv/state/stored_keys.h"
+#include "node/tests/fixtures/recovery_world_test.h"
 #include "node/tests/fixtures/redis_client_test.h"
 #include "protocol/engines/engines.h"
+#include "store/testing/slow_engine_test.h"
 #include "wal/data_directory.h"
 
 #include <gmock/gmock.h>
@@ -20,59 +22,8 @@
 namespace ostraka::node::testing {
 namespace {
 
-using Disk = sim_ports::SimDisk;
-
-std::unique_ptr<Disk> copy_of(const Disk& disk) {
-  auto copy = std::make_unique<Disk>();
-  const auto files = copy->open_process();
-  for (const std::string& path : disk.paths()) {
-    for (std::size_t end = path.find('/'); end != std::string::npos;
-         end = path.find('/', end + 1)) {
-      const std::string folder = path.substr(0, end);
-      const std::size_t parent = folder.rfind('/');
-      EXPECT_TRUE(files->make_directory(folder).has_value());
-      EXPECT_TRUE(
-          files->sync_directory(parent == std::string::npos ? "." : folder.substr(0, parent))
-              .has_value());
-    }
-    if (const auto contents = disk.contents(path); contents.has_value()) {
-      copy->set_contents(path, *contents);
-    }
-  }
-  copy->crash_process();
-  return copy;
-}
-
-class SurvivorTest : public KeyspacesTest {
+class SurvivorTest : public RecoveryWorld {
  protected:
-  // One run of `ostraka recover`. Returns an error if it refuses or fails, or the disk dies.
-  base::Result<SurvivorReport> recover(Disk& disk, const std::string& engine = {},
-                                       bool contributes = false) {
-    sim_ports::SimClock clock;
-    sim_ports::SimExecutor executor(scheduler_, clock, prng_.next());
-    const std::unique_ptr<port::FileSystem> files = disk.open_process();
-    auto survivor = Survivor::open(
-        executor, *files,
-        [](port::FileSystem& fs, port::Executor& reactor) {
-          return engine_memory::open(fs, reactor, {});
-        },
-        engine, prng_.next());
-    if (!survivor.has_value()) {
-      return std::unexpected(survivor.error());
-    }
-    const SurvivorReport report = (*survivor)->report();
-    std::optional<base::Status> done;
-    const auto on_done = [&done](base::Status status) { done = std::move(status); };
-    contributes ? (*survivor)->contribute(on_done) : (*survivor)->recover(on_done);
-    static_cast<void>(
-        run_until([&] { return done.has_value() || disk.is_dead(); }, Duration::seconds(5)));
-    if (!done.has_value()) {
-      return base::fail(base::ErrorCode::io_error, "the disk died");
-    }
-    return done->has_value() ? base::Result<SurvivorReport>(report)
-                             : std::unexpected(done->error());
-  }
-
   // Starts three nodes, sets k = 7 on all of them, and crashes them.
   void die_with_data(const std::string& engine) {
     for (std::size_t i = 0; i < 3; ++i) {
@@ -401,6 +352,31 @@ TEST_F(SurvivorKeyspaces, ARecoveryOrContributionMayDieAtEveryDurableStep) {
     crash_all();
   }
   EXPECT_GT(step, 10U);
+}
+
+TEST_F(SurvivorKeyspaces, DamagedDataCostsOnlyTheEntriesThatNeedIt) {
+  start_cluster();
+  create_filled(17, R"("partition":"range")");
+  create_filled(18, R"("partition":"range")");
+  fill(0, 1);
+  ASSERT_EQ(add(0, 17, "after the checkpoint", 1), 1);
+  wait(Duration::seconds(1));
+  const model::ShardId damaged = pieces(0).front();
+  auto ranges = machines_[0]->node->store()->find(damaged)->state_machine().ranges();
+  std::string database_0;
+  kv::append_u32(database_0, 1);
+  ranges.push_back(
+      {.family = port::Family::data, .lower = database_0, .upper = database_0 + '\xff'});
+  wrap_engine_ = [ranges](EnginePointer engine) {
+    auto spoiled = std::make_unique<store::testing::SlowEngine>(std::move(engine));
+    spoiled->spoil(ranges);
+    return spoiled;
+  };
+  crash_all();
+  ASSERT_NO_FATAL_FAILURE(recover_first());
+  EXPECT_THAT(gaps_.lost_entries,
+              ::testing::ElementsAre(::testing::Key(model::kMetaShard), ::testing::Key(damaged)));
+  expect_served(18);
 }
 
 TEST_F(SurvivorKeyspaces, AContributedDirectoryCanOnlyJoin) {
