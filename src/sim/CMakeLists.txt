@@ -111,6 +111,7 @@ set(scenario_names
     session_all_keyspace_kinds
     session_leaderless
     session_shard_changes
+    recover_cluster
     shared_crashes
     shared_shard_changes
     slow_disk_all_nodes
@@ -269,6 +270,7 @@ ostraka_module(
     workloads/select_workload.cc
     swarm/convergence.cc
     swarm/draw.cc
+    swarm/recovery_drill.cc
     swarm/member_operator.cc
     swarm/random_operator.cc
     swarm/user_operator.cc
@@ -379,6 +381,7 @@ ostraka_module(
     workloads/select_workload.h
     swarm/convergence.h
     swarm/draw.h
+    swarm/recovery_drill.h
     swarm/member_operator.h
     swarm/random_operator.h
     swarm/user_operator.h

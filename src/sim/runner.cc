@@ -10,6 +10,7 @@
 #include "sim/swarm/convergence.h"
 #include "sim/swarm/draw.h"
 #include "sim/swarm/random_operator.h"
+#include "sim/swarm/recovery_drill.h"
 
 #include <algorithm>
 #include <memory>
@@ -136,6 +137,9 @@ class Run {
       return std::unexpected(*bad_action_);
     }
     quiet_end();
+    if (Parameters more = scenario_.options; take_number(more, "recover", 0) != 0) {
+      internal::run_recovery_drill(world_);
+    }
     return result();
   }
 

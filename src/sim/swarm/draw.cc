@@ -50,6 +50,7 @@ class Draw {
   explicit Draw(std::uint64_t seed)
       : prng_(seed ^ 0x737761726d),
         has_standby_(base::Prng(seed ^ 0x7374616e646279).chance(1, kStandbyOneIn)),
+        recovers_(base::Prng(seed ^ 0x7265636f766572).chance(1, 5)),
         cached_keys_(draw_cached_keys(seed)),
         cache_kind_(base::Prng(seed ^ 0x6576696374).below(6)),
         reactors_(draw_reactors(seed)),
@@ -98,9 +99,9 @@ class Draw {
     const int dead_after_ms = one_of({4'000, 10'000, 300'000});
     line(
         "options dead_after_ms={} verify_every_ms={} cached_keys={} reactors={} "
-        "list_segments={:d} sentinel={:d}",
-        dead_after_ms, one_of({0, 4'000}), cached_keys_, reactors_, has_long_lists_,
-        has_sentinels_);
+        "list_segments={:d} sentinel={:d} recover={:d}",
+        dead_after_ms, one_of({0, 4'000}), cached_keys_, reactors_, has_long_lists_, has_sentinels_,
+        recovers_);
     loses_data_ = prng_.chance(1, 3);
   }
 
@@ -337,6 +338,7 @@ class Draw {
 
   base::Prng prng_;
   bool has_standby_;  // a second cluster follows the first
+  bool recovers_;     // the run ends with `ostraka recover`
   int cached_keys_;
   std::uint64_t cache_kind_;  // 0: database 1 has a size limit; 1: a keyspace has; otherwise none
   std::int64_t reactors_;
