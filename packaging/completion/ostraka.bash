@@ -45,7 +45,7 @@ _ostraka() {
     'shard move') words='--cacert --cert --endpoint --force --from --help --json --key --no-wait --password --password-file --pin --shard --tls --to --user' ;;
     'shard transfer') words='--cacert --cert --endpoint --help --json --key --password --password-file --pin --shard --tls --to --user' ;;
     'shard unpin') words='--cacert --cert --endpoint --help --json --key --password --password-file --shard --tls --user' ;;
-    'shard recover') words='--cacert --cert --dry-run --endpoint --force --help --json --key --password --password-file --shard --tls --user --yes' ;;
+    'shard recover') words='--cacert --cert --dry-run --endpoint --force --help --json --key --password --password-file --shard --skip-unreadable --tls --user --yes' ;;
     'shard verify') words='--cacert --cert --endpoint --help --json --key --keyspace --password --password-file --shard --tls --user' ;;
     'standby') words='--help detach follow mode promote status switchover' ;;
     'standby follow') words='--advertise --cacert --cert --discard --endpoint --help --json --key --no-wait --of --password --password-file --retention --skip-unsupported --tls --user' ;;
@@ -80,8 +80,9 @@ _ostraka() {
     'backup verify') words='--encryption-key-file --help --point' ;;
     'backup restore') words='--all-endpoints --as --at --cacert --cert --db --encryption-key-file --endpoint --etcd-min-revision --etcd-short-revisions --help --http --http-password --http-password-file --key --keyspace --password --password-file --point --spool --tls --user' ;;
     'backup prune') words='--dry-run --encryption-key-file --help --keep --keep-last' ;;
-    'store') words='--help add check list remove' ;;
-    'store add') words='--allow-plaintext --cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
+    'store') words='--help add alter check list remove' ;;
+    'store add') words='--allow-plaintext --cacert --cert --endpoint --help --json --keep-unused --key --password --password-file --tls --user' ;;
+    'store alter') words='--allow-plaintext --cacert --cert --endpoint --force --help --json --keep-unused --key --password --password-file --take-over --tls --url --user' ;;
     'store list') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
     'store remove') words='--cacert --cert --endpoint --force --help --json --key --password --password-file --tls --user' ;;
     'store check') words='--help --objects' ;;

@@ -79,8 +79,12 @@ class Probe {
 
   base::Status create_once(const std::string& key, base::ByteView first, base::ByteView second) {
     OSTRAKA_TRY(store_.put(key, first, PutMode::create_new));
-    OSTRAKA_TRY(expect_error(store_.put(key, second, PutMode::create_new),
-                             base::ErrorCode::already_exists,
+    const base::Status repeated = store_.put(key, second, PutMode::create_new);
+    if (repeated.has_value() && !options_.needs_conditional_put) {
+      OSTRAKA_TRY(store_.put(key, first, PutMode::replace));
+      return expect_range(key, 0, first.size() + 1, first);
+    }
+    OSTRAKA_TRY(expect_error(repeated, base::ErrorCode::already_exists,
                              "ignores conditional writes (If-None-Match)"));
     return expect_range(key, 0, first.size() + 1, first);
   }

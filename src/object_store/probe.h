@@ -18,6 +18,9 @@ struct ProbeOptions {
   std::size_t large_bytes = 0;
   std::size_t listed_objects = 0;
   std::function<void(std::string_view step)> on_passed;
+  // False accepts a store that overwrites despite the condition. Backups need it, but tables do
+  // not.
+  bool needs_conditional_put = true;
 };
 
 // Removes its objects afterwards. Errors: those of the store; corruption, if it breaks the

@@ -34,7 +34,8 @@ base::Status probe_and_leave_token(tables::TableCache& cache, const std::string&
   OSTRAKA_TRY(object_store::probe(*store, {.prefix = token + "-probe/",
                                            .large_bytes = cache.options().table_bytes / 8 * 9,
                                            .listed_objects = 10,
-                                           .on_passed = [](std::string_view) {}}));
+                                           .on_passed = [](std::string_view) {},
+                                           .needs_conditional_put = false}));
   return cache.store(url).put(token, "\n");
 }
 
