@@ -13,6 +13,7 @@ from backups import ask
 from etcd_client import EtcdError
 from etcd_servers import EtcdCluster
 from harness import HANG_SECONDS, RedisError, wait_until
+from program import USAGE
 from released_keyspaces_test import as_text
 from standbys import addresses, wait_for_status, wait_until_equal
 
@@ -66,6 +67,7 @@ class Deployment(contextlib.ExitStack):
         """Repeats a command that is refused during an election or before a version is raised."""
         def output():
             done = self.tool(cluster, *words, redis=redis)
+            assert done.returncode != USAGE, done
             print(done.stderr if done.returncode else "", end="", flush=True)
             return done.returncode == 0 and [done.stdout]
         return wait_until(output, f"{words} succeeds")[0]

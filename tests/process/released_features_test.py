@@ -84,7 +84,7 @@ def check_archive(archive):
         deployment.kill()
         deployment.start()
         check(deployment, content, parts)
-        for words in (ENCRYPTED, ("continuous", "--continuous")):
+        for words in (ENCRYPTED, ("continuous", "--continuous", "6h")):
             deployment.order(deployment.primary, "backup", "create", *words, redis=True)
         deployment.switch_over_and_back("switched")
         deployment.check([*parts, "switched"])

@@ -26,7 +26,8 @@ PARTS = ["first", "second", "third"]
 
 
 def back_up(deployment: Deployment) -> None:
-    for words in (("encrypted", "--encryption-key-file", KEY_FILE), ("continuous", "--continuous")):
+    for words in (("encrypted", "--encryption-key-file", KEY_FILE),
+                  ("continuous", "--continuous", "6h")):
         deployment.order(deployment.primary, "backup", "create", *words, redis=True)
 
 
