@@ -87,10 +87,10 @@ inline constexpr ClusterVersion kClusterVersionSiteExpiry{6};
 inline constexpr ClusterVersion kClusterVersionCompleteStandby{6};
 // etcd leases restart after a promotion or recovery, and large deletes are bounded.
 inline constexpr ClusterVersion kClusterVersionEtcdRecovery{6};
-// A store's URL can change, and table collection has an owner.
+// A store's URL can change, and table collection has a lineage.
 inline constexpr ClusterVersion kClusterVersionStoreChanges{6};
-// An admin request is applied at most once.
-inline constexpr ClusterVersion kClusterVersionAdminOnce{6};
+// A sharded cache refuses a write that exceeds a shard's share of its limit.
+inline constexpr ClusterVersion kClusterVersionCacheShare{6};
 // Users have a generation, and cache invalidations name their keyspace.
 inline constexpr ClusterVersion kClusterVersionPermissions{6};
 // The highest version that this binary supports. Version 2 introduced the entry that raises the

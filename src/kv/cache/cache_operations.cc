@@ -15,8 +15,6 @@ namespace {
 
 using codec::OpCode;
 
-constexpr model::ClusterVersion kVersionOfShareCheck{6};
-
 bool adds_data(const codec::Operation& operation) {
   constexpr OpCode kAdding[] = {OpCode::set,
                                 OpCode::set_for,
@@ -168,7 +166,7 @@ bool adds_to_full_cache(const ShardState& state, std::span<const codec::Operatio
 }
 
 bool exceeds_cache_share(const ShardState& state, std::span<const codec::Operation> operations) {
-  if (state.meta.applied.cluster_version < kVersionOfShareCheck ||
+  if (state.meta.applied.cluster_version < model::kClusterVersionCacheShare ||
       !state.meta.extent.bounds().has_value()) {
     return false;
   }
