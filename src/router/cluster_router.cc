@@ -139,6 +139,11 @@ void ClusterRouter::trust_map(bool is_trusted) { impl_->map_is_trusted = is_trus
 
 bool ClusterRouter::knows_databases() const { return impl_->map_is_trusted; }
 
+void ClusterRouter::set_script_check(
+    std::function<base::Status(model::KeyspaceId, base::ByteView)> check) {
+  impl_->context.script_check = std::move(check);
+}
+
 void ClusterRouter::set_leaderless(KeyspaceServer& server) { impl_->leaderless = &server; }
 
 NodeRouter& ClusterRouter::meta_shard() { return impl_->meta_shard; }

@@ -28,6 +28,7 @@
 #include "router/shard_map.h"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -67,6 +68,9 @@ class ClusterRouter final : public Router, public replica::SessionListener {
   void trust_map(bool is_trusted);
   // Applies to sessions that are opened afterwards.
   void set_leaderless(KeyspaceServer& server);
+  // `check` sees each command of a script that this node runs across shards, with the keyspace in
+  // which the script was called. An error ends the script without effect. Null: no check.
+  void set_script_check(std::function<base::Status(model::KeyspaceId, base::ByteView)> check);
   // The router of the meta shard, which holds the unsharded databases 0 to 15.
   [[nodiscard]] NodeRouter& meta_shard();
 

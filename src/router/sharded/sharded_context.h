@@ -14,6 +14,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -53,6 +54,8 @@ class ShardedContext {
   const RouterOptions options;
   RouteFinder finder;
   RouterCounters counters;  // for calls that reached no shard
+  // ClusterRouter::set_script_check()
+  std::function<base::Status(model::KeyspaceId, base::ByteView)> script_check;
 
  private:
   void on_boundaries_changed(const ShardMap& before);

@@ -13,12 +13,6 @@
 namespace ostraka::standby {
 namespace {
 
-// A keyspace that the map lacks counts as followed, which is the safe assumption.
-bool must_be_confirmed(const router::ShardMap& map, model::KeyspaceId keyspace) {
-  const model::KeyspaceRecord* const record = map.keyspace(keyspace);
-  return holds_client_data(keyspace) && (record == nullptr || can_be_followed(*record));
-}
-
 Access access_of_operation(const codec::Operation& operation) {
   using codec::OpCode;
   if (codec::has_no_key(operation.code) ||
@@ -43,6 +37,11 @@ Access access_of_operation(const codec::Operation& operation) {
 }
 
 }  // namespace
+
+bool must_be_confirmed(const router::ShardMap& map, model::KeyspaceId keyspace) {
+  const model::KeyspaceRecord* const record = map.keyspace(keyspace);
+  return holds_client_data(keyspace) && (record == nullptr || can_be_followed(*record));
+}
 
 // The router refuses a malformed command, so its unreadable operations do not matter.
 Access access_of(base::ByteView command) {
@@ -75,7 +74,8 @@ void Footprint::add_command(const router::ShardMap& map, base::ByteView command)
     if (access == Access::none) {
       continue;
     }
-    if (access == Access::runs_script && must_be_confirmed(map, operation.keyspace)) {
+    if (access == Access::runs_script && (must_be_confirmed(map, operation.keyspace) ||
+                                          (operation.flags & codec::kScriptMayReplay) != 0)) {
       add_everything(map.directory());  // it can select another database
     } else if (access == Access::runs_script || codec::is_range_operation(operation.code)) {
       add_keyspace(map, operation.keyspace);

@@ -25,6 +25,8 @@ enum class Access : std::uint8_t {
 };
 
 [[nodiscard]] Access access_of(base::ByteView command);
+// Whether a standby follows the keyspace. One that the map lacks counts, which is safe.
+[[nodiscard]] bool must_be_confirmed(const router::ShardMap& map, model::KeyspaceId keyspace);
 // Whether the command names a keyspace of one of these parts (parts.h), which are ascending.
 [[nodiscard]] bool uses_any_part(base::ByteView command, std::span<const model::KeyspaceId> parts);
 
@@ -42,6 +44,7 @@ class Footprint {
  public:
   // Includes the keys that are only read: the result of a write may depend on them.
   void add_command(const router::ShardMap& map, base::ByteView command);
+  void add_keyspace(const router::ShardMap& map, model::KeyspaceId keyspace);
   void add_everything(const model::Directory& directory);
   void add(const Footprint& other) { ranges_.insert(other.ranges_.begin(), other.ranges_.end()); }
 
@@ -52,7 +55,6 @@ class Footprint {
 
  private:
   void add_key(const router::ShardMap& map, model::KeyspaceId keyspace, base::ByteView key);
-  void add_keyspace(const router::ShardMap& map, model::KeyspaceId keyspace);
 
   std::set<PositionRange> ranges_;
 };

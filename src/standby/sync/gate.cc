@@ -150,6 +150,20 @@ base::Status Gate::check(model::KeyspaceId keyspace, bool is_write) const {
   return check(is_write ? Access::writes : Access::reads, command.take());
 }
 
+base::Status Gate::check_script_command(model::KeyspaceId called_in, base::ByteView command) {
+  if (must_be_confirmed(cluster_.map(), called_in) || access_of(command) != Access::writes) {
+    return {};
+  }
+  Footprint footprint;
+  footprint.add_command(cluster_.map(), command);
+  if (footprint.empty()) {
+    return {};
+  }
+  base::Status admitted = policy_.holds_writes ? holder_.admit() : base::Status();
+  ++(admitted.has_value() ? unforeseen_writes_ : refusals_);
+  return admitted;
+}
+
 std::unique_ptr<router::Session> Gate::open_session() {
   return std::make_unique<GatedSession>(*this, router_.open_session());
 }

@@ -50,6 +50,11 @@ class Gate final : public router::Router {
   // Why such a command may not start now. Errors: read_only, loading, lock_not_held.
   [[nodiscard]] base::Status check(Access access, base::ByteView command) const;
   [[nodiscard]] base::Status check(model::KeyspaceId keyspace, bool is_write) const;
+  // For ClusterRouter::set_script_check(). A script that is called in a keyspace without a standby
+  // has an empty footprint, until it writes to a followed keyspace. Errors: those of
+  // ReplyHolder::admit().
+  [[nodiscard]] base::Status check_script_command(model::KeyspaceId called_in,
+                                                  base::ByteView command);
   [[nodiscard]] bool lacks_lock() const { return policy_.needs_lock && !holds_lock_(); }
   [[nodiscard]] std::uint64_t refusals() const { return refusals_; }
 
@@ -84,6 +89,9 @@ class Gate final : public router::Router {
   bool is_open_ = true;  // the policy is the default
   std::list<GatedCalls*> sessions_;
   std::uint64_t refusals_ = 0;
+  // Counts the writes of scripts outside their footprints. The router combines scripts into shared
+  // transactions, so such a write is charged to all scripts in flight.
+  std::uint64_t unforeseen_writes_ = 0;
 };
 
 }  // namespace ostraka::standby

@@ -25,7 +25,8 @@ GatedCalls::Proxy::Proxy(GatedCalls& calls, router::Call& call, CallEffect call_
     : owner(calls),
       client(call),
       effect(std::move(call_effect)),
-      pair_id(calls.gate_.policy_.pair_id) {
+      pair_id(calls.gate_.policy_.pair_id),
+      unforeseen_writes(calls.gate_.unforeseen_writes_) {
   command = call.command;
   read_only = call.read_only;
   consistency = call.consistency;
@@ -75,7 +76,15 @@ base::Result<router::Call*> GatedCalls::admit(router::Call& call, CallEffect eff
   return &*place;
 }
 
+bool GatedCalls::may_have_left_footprint(const Proxy& proxy) const {
+  return has_deferred_unforeseen_ || (proxy.effect.access == Access::runs_script &&
+                                      proxy.unforeseen_writes != gate_.unforeseen_writes_);
+}
+
 void GatedCalls::on_complete(Proxy& proxy, const base::Result<base::ByteView>& results) {
+  if (proxy.effect.is_deferred) {
+    has_deferred_unforeseen_ = may_have_left_footprint(proxy);
+  }
   if (!results.has_value() || proxy.effect.access == Access::none) {
     finish(proxy, results);
     return;
@@ -90,6 +99,9 @@ void GatedCalls::on_complete(Proxy& proxy, const base::Result<base::ByteView>& r
       !planted(base::PlantedBug::standby_acknowledges_early)) {
     footprint = std::move(proxy.effect.committed);
     footprint.add_command(map(), proxy.command.view());
+    if (may_have_left_footprint(proxy)) {
+      footprint.add_everything(map().directory());
+    }
   }
   if (footprint.empty() && !gate_.policy_.is_uncertain) {
     finish(proxy, results);

@@ -56,12 +56,14 @@ class GatedCalls {
     router::Call& client;
     CallEffect effect;
     const std::uint64_t pair_id;
+    const std::uint64_t unforeseen_writes;  // the gate's count when the call began
     std::list<Proxy>::iterator place;
     ReplyHolder::Ticket ticket = 0;  // not 0: it is in `held_`
     std::string held_results;
   };
 
   void on_complete(Proxy& proxy, const base::Result<base::ByteView>& results);
+  [[nodiscard]] bool may_have_left_footprint(const Proxy& proxy) const;
   void hold(Proxy& proxy, const Footprint& footprint, base::ByteView results);
   // The client's callback may destroy this object.
   void finish(Proxy& proxy, const base::Result<base::ByteView>& results);
@@ -73,6 +75,8 @@ class GatedCalls {
   std::list<Proxy> passed_;
   std::list<Proxy> held_;
   bool had_unchecked_ = false;
+  bool has_deferred_unforeseen_ =
+      false;  // a script of this transaction may have left its footprint
 };
 
 }  // namespace ostraka::standby

@@ -7,6 +7,7 @@
 #include "standby/sync/mode_watcher.h"
 #include "standby/sync/reply_holder.h"
 
+#include <functional>
 #include <optional>
 #include <utility>
 
@@ -28,6 +29,7 @@ class SyncService::Impl {
              .node_name = std::move(parts.node_name),
              .members = std::move(parts.members),
              .has_applied_admission = std::move(parts.has_applied_admission)},
+        router(parts.router),
         directory(parts.directory),
         holder(host.cluster, [this](const ModeRecord& record) { watcher.on_record(record); }),
         gate(host.cluster, holder, [this] { return watcher.holds_lock(); }),
@@ -37,9 +39,15 @@ class SyncService::Impl {
                                               .directory = parts.directory,
                                               .local = watcher.local(),
                                               .leads_meta_shard = std::move(parts.leads_meta_shard),
-                                              .promote = std::move(parts.promote)}) {}
+                                              .promote = std::move(parts.promote)}) {
+    router.set_script_check(std::bind_front(&Gate::check_script_command, &gate));
+  }
+  ~Impl() { router.set_script_check(nullptr); }
+  Impl(const Impl&) = delete;
+  Impl& operator=(const Impl&) = delete;
 
   const SyncHost host;
+  router::ClusterRouter& router;
   cluster::DirectoryAccess& directory;
   ReplyHolder holder;
   Gate gate;

@@ -96,6 +96,13 @@ class CrossShardScripts::Run final : public port::ScriptState,
 
  private:
   void send(base::Buffer command) {
+    if (const auto& check = owner_.context_.script_check) {
+      if (const base::Status allowed = check(script_.keyspace, command.view());
+          !allowed.has_value()) {
+        end(std::unexpected(allowed.error()));
+        return;
+      }
+    }
     sent_at_ = owner_.context_.executor.now();
     execute_in_buffer(
         txn_buffer_, std::move(command), [weak = weak_from_this()](router::Answer answer) {

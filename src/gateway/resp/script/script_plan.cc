@@ -161,6 +161,11 @@ SelectedDatabase database_of(const EncodeContext& context) {
           .partition = context.partition};
 }
 
+bool may_write_other_database(const ScriptStep& step) {
+  const CommandSpec* const spec = step.is_script ? nullptr : resolve_command(step.args);
+  return spec == nullptr || spec->id == CommandId::move || spec->id == CommandId::copy;
+}
+
 // `key` selects the shard on which the step starts.
 bool add_step(const EncodeContext& context, ScriptStep step, base::ByteView key,
               const std::optional<IdempotencyKey>& once, Plan& plan) {
@@ -168,6 +173,7 @@ bool add_step(const EncodeContext& context, ScriptStep step, base::ByteView key,
       !once.has_value() && (step.is_script ? step.is_read_only : !may_write(context.command));
   const std::string permissions =
       step.is_script ? script_permissions(context.server, context.user) : "";
+  const bool may_replay = once.has_value() && may_write_other_database(step);
   step.database = database_of(context);
   ScriptRequest request{.protocol = context.protocol,
                         .has_one_database = context.server.options.cluster != nullptr,
@@ -177,7 +183,8 @@ bool add_step(const EncodeContext& context, ScriptStep step, base::ByteView key,
   const std::string encoded = encode_script_request(request);
   plan.add({.code = codec::OpCode::run_script,
             .keyspace = context.keyspace,
-            .flags = is_read_only ? codec::kScriptReadOnly : 0,
+            .flags = (is_read_only ? codec::kScriptReadOnly : 0) |
+                     (may_replay ? codec::kScriptMayReplay : 0),
             .number = context.writer,
             .key = key,
             .key2 = keys_named_in(context.server, request),
