@@ -59,7 +59,7 @@ class ChangeBatchTest : public ::testing::Test {
   ChangeBatch batch_{map_};
 };
 
-TEST_F(ChangeBatchTest, GroupsByKeyAndKeepsOnlyTheLastOfConsecutivePuts) {
+TEST_F(ChangeBatchTest, GroupsByKeyAndKeepsEveryChange) {
   add(kSharded, {put_of("b", "1"),
                  put_of("a", "2"),
                  put_of("b", "3"),
@@ -68,7 +68,7 @@ TEST_F(ChangeBatchTest, GroupsByKeyAndKeepsOnlyTheLastOfConsecutivePuts) {
                  put_of("a", "5"),
                  put_of("a", "6")});
   EXPECT_THAT(lines_of(batch_.take_command().value()),
-              ElementsAre("65536 a=2 a=nil a=6", "65536 b=3 b=4"));
+              ElementsAre("65536 a=2 a=nil a=5 a=6", "65536 b=1 b=3 b=4"));
 }
 
 TEST_F(ChangeBatchTest, AppliesASwapOnceWhenBothDatabasesHaveReachedIt) {

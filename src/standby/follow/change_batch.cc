@@ -10,23 +10,32 @@
 namespace ostraka::standby {
 namespace {
 
-// Of consecutive puts only the last has an effect, because a put replaces a string and its expiry.
-std::string encode_key_changes(std::span<const codec::Change> changes) {
+// A shard makes one edit of an operation's consecutive changes to a collection. Its change stream
+// would then miss a collection that the edit creates and empties, and the intermediate states of a
+// consumer group.
+bool needs_new_operation(std::span<const codec::Change> changes, std::size_t next) {
+  using codec::ChangeKind;
+  const ChangeKind previous = changes[next - 1].kind;
+  const codec::Change& change = changes[next];
+  const bool may_empty = change.kind == ChangeKind::element && !change.new_value.has_value() &&
+                         next + 1 < changes.size() &&
+                         changes[next + 1].kind == ChangeKind::remove &&
+                         changes[next + 1].key == change.key;
+  return may_empty || previous == ChangeKind::stream_group ||
+         previous == ChangeKind::stream_consumer;
+}
+
+void add_apply_steps(model::KeyspaceId keyspace, base::ByteView key,
+                     std::span<const codec::Change> changes, codec::CommandBuilder& command) {
   std::string encoded;
-  while (!changes.empty()) {
-    std::size_t last = 0;
-    while (last + 1 < changes.size() && changes[last].kind == codec::ChangeKind::put &&
-           changes[last + 1].kind == codec::ChangeKind::put) {
-      ++last;
+  for (std::size_t i = 0; i < changes.size(); ++i) {
+    codec::append_change(encoded, changes[i], /*repeats_key=*/!encoded.empty() && !key.empty());
+    if (i + 1 == changes.size() || needs_new_operation(changes, i + 1)) {
+      command.add(
+          codec::ApplyChangesStep{.keyspace = keyspace, .key = key, .changes = encoded}.encode());
+      encoded.clear();
     }
-    codec::Change change = changes[last];
-    change.old_value = changes.front().old_value;
-    change.is_old_value_omitted = changes.front().is_old_value_omitted;
-    change.old_expiry_ms = changes.front().old_expiry_ms;
-    codec::append_change(encoded, change, /*repeats_key=*/!encoded.empty());
-    changes = changes.subspan(last + 1);
   }
-  return encoded;
 }
 
 void add_changes_by_key(model::KeyspaceId keyspace, const std::vector<codec::Change>& changes,
@@ -42,9 +51,7 @@ void add_changes_by_key(model::KeyspaceId keyspace, const std::vector<codec::Cha
     const auto [key, index] = order[i];
     of_key.push_back(changes[index]);
     if (i + 1 == order.size() || order[i + 1].first != key) {
-      const std::string encoded = encode_key_changes(of_key);
-      command.add(
-          codec::ApplyChangesStep{.keyspace = keyspace, .key = key, .changes = encoded}.encode());
+      add_apply_steps(keyspace, key, of_key, command);
       of_key.clear();
     }
   }
@@ -84,7 +91,7 @@ base::Status ChangeBatch::add(model::KeyspaceId keyspace, const codec::Change& c
   }
   runs.back().swap = swap_partner_of(keyspace, change);
   if (runs.back().swap.is_none()) {
-    codec::append_change(runs.back().changes, change);
+    runs.back().changes.push_back(change);
   }
   return {};
 }
@@ -100,15 +107,12 @@ base::Status ChangeBatch::add(const Progress& progress, const Segment& segment) 
 
 // Returns false if the keyspace has ended, or waits at a swap for the other database.
 bool ChangeBatch::add_next_run(model::KeyspaceId keyspace, codec::CommandBuilder& command) {
-  const auto apply = [&](const std::string& changes) {
-    command.add(codec::ApplyChangesStep{.keyspace = keyspace, .changes = changes}.encode());
-  };
   std::deque<Run>& runs = runs_.at(keyspace);
   if (runs.empty()) {
     return false;
   }
   if (!runs.front().changes.empty()) {
-    apply(std::exchange(runs.front().changes, {}));
+    add_apply_steps(keyspace, {}, std::exchange(runs.front().changes, {}), command);
     return true;
   }
   if (const model::KeyspaceId partner = runs.front().swap; !partner.is_none()) {
@@ -118,9 +122,8 @@ bool ChangeBatch::add_next_run(model::KeyspaceId keyspace, codec::CommandBuilder
       return false;
     }
     other->second.pop_front();
-    std::string swap;
-    codec::append_change(swap, {.kind = codec::ChangeKind::swap, .offset = partner.value()});
-    apply(swap);
+    const codec::Change swap{.kind = codec::ChangeKind::swap, .offset = partner.value()};
+    add_apply_steps(keyspace, {}, {&swap, 1}, command);
   }
   runs.pop_front();
   return true;

@@ -39,9 +39,9 @@ class ChangeBatch {
   [[nodiscard]] base::Result<std::string> take_command();
 
  private:
-  // Changes for one operation. In an unsharded database a swap follows them, if `swap` is set.
+  // Consecutive changes. In an unsharded database a swap follows them, if `swap` is set.
   struct Run {
-    std::string changes = {};
+    std::vector<codec::Change> changes = {};
     model::KeyspaceId swap = {};
   };
 
