@@ -129,6 +129,7 @@ set(scenario_names
     standby_pending_transaction
     standby_promotion
     standby_recovery
+    standby_streams_and_sites
     standby_switchover
     standby_synchronous
     states_compared

@@ -81,7 +81,8 @@ class Draw {
     }
     if (has_standby_) {
       standby();
-    } else if (prng_.chance(1, kSitesOneIn)) {
+    }
+    if (prng_.chance(1, kSitesOneIn)) {
       sites();
     }
     line("run {}", kRunMs);
@@ -248,9 +249,10 @@ class Draw {
                 one_of({0U, 30U, 60U}));
     line(
         "workload standby nodes={} spares={} link_ms={} start_ms={} until_ms={} cut_ms={} "
-        "think_ms={} databases={} fault_ms={} faults={} operations={} switch_back=1",
+        "think_ms={} databases={} fault_ms={} faults={} operations={} switch_back=1 traced={}",
         nodes, spares, link_ms, start_ms, kRunMs, cut_ms, replaces_data ? 300 : 800,
-        fmt::join(databases_, ","), one_of({600, 1500}), fmt::join(kinds, ","), operations);
+        fmt::join(databases_, ","), one_of({600, 1500}), fmt::join(kinds, ","), operations,
+        has_streams_ ? databases_.front() : 0);
   }
 
   // The shortest retention makes a site catch up by a copy after a long cut.

@@ -223,6 +223,7 @@ internal::StandbyOptions standby_options(Parameters& rest) {
   options.cut_every = take_ms("cut_ms", 0);
   options.load.databases = take_databases(rest);
   options.load.flushed = take_count(rest, "flushed", 0);
+  options.load.traced = take_count(rest, "traced", 0);
   options.load.think_ms_max = take_number(rest, "think_ms", 200);
   options.plan.start = take_ms("start_ms", 0);
   options.plan.until = take_ms("until_ms", 20'000);

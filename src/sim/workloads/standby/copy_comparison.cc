@@ -93,7 +93,7 @@ base::Result<ClusterContents> read_contents(World& cluster) {
   ClusterContents contents;
   std::set<std::uint32_t> databases{0, 1, 2};
   for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
-    if (!has_change_stream(keyspace.replication)) {
+    if (!has_change_stream(keyspace.replication) || keyspace.sites.is_multi_leader()) {
       continue;
     }
     contents[{keyspace.database, ""}] = keyspace.name + " with ";
@@ -108,6 +108,38 @@ base::Result<ClusterContents> read_contents(World& cluster) {
     OSTRAKA_TRY(read_database(client, cluster, database, contents));
   }
   return contents;
+}
+
+base::Status add_traced_changes(World& cluster, std::uint32_t database, ClusterContents& contents) {
+  const std::string stream = fmt::format("ostraka:changes:{}", database);
+  Reply page;
+  Client client(cluster, "comparer", cluster.prng().next());
+  for (std::string cursor = "0";;) {
+    client.send({"XREAD", "STREAMS", stream, cursor},
+                [&page](const Reply& reply) { page = reply; });
+    while (client.in_flight() != 0 && !cluster.violation()) {
+      cluster.run_for(kContentsPoll);
+    }
+    if (page.outcome != Outcome::ok || cluster.violation()) {
+      return base::fail(base::ErrorCode::not_found, fmt::format("XREAD gives '{}'", page.text));
+    }
+    if (page.parts.empty()) {
+      return {};
+    }
+    for (const Reply& entry : page.parts.at(0).parts.at(1).parts) {
+      cursor = entry.parts.at(0).text;
+      const std::vector<Reply>& words = entry.parts.at(1).parts;
+      std::map<std::string, std::string> fields;
+      for (std::size_t i = 0; i + 1 < words.size(); i += 2) {
+        fields[words[i].text] = words[i + 1].text;
+      }
+      if (fields["key"].contains(kTracedKeyMark)) {
+        contents[{database, "the changes of " + fields["key"]}] +=
+            fmt::format("{} {}>{}, ", fields["op"], fields["old"], fields["new"]);
+        cluster.mark("standby_changes_compared");
+      }
+    }
+  }
 }
 
 std::string first_difference(const ClusterContents& primary, const ClusterContents& standby) {

@@ -19,6 +19,12 @@ using ClusterContents = std::map<std::pair<std::uint32_t, std::string>, std::str
 
 // Covers the first three unsharded databases. Errors: the cluster did not answer a read.
 [[nodiscard]] base::Result<ClusterContents> read_contents(World& cluster);
+// Is part of the keys whose changes must be the same in both clusters.
+inline constexpr const char* kTracedKeyMark = "traced";
+// Adds all changes of those keys, without their IDs. Errors: as above.
+[[nodiscard]] base::Status add_traced_changes(World& cluster, std::uint32_t database,
+                                              ClusterContents& contents);
+
 // Empty if they are equal.
 [[nodiscard]] std::string first_difference(const ClusterContents& primary,
                                            const ClusterContents& standby);

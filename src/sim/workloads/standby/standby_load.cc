@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 
 namespace ostraka::sim::internal {
 namespace {
@@ -20,8 +21,12 @@ StandbyLoad::StandbyLoad(World& world, StandbyLoadOptions options)
     : ClientWorkload(world, "standby"), options_(std::move(options)) {}
 
 void StandbyLoad::add_clients(Site& site) {
-  for (const Act act : {&StandbyLoad::transfer, &StandbyLoad::transfer, &StandbyLoad::audit,
-                        &StandbyLoad::vary, &StandbyLoad::persist_late}) {
+  std::vector<Act> acts{&StandbyLoad::transfer, &StandbyLoad::transfer, &StandbyLoad::audit,
+                        &StandbyLoad::vary, &StandbyLoad::persist_late};
+  if (options_.traced != 0) {
+    acts.push_back(&StandbyLoad::overwrite);
+  }
+  for (const Act act : acts) {
     if (act == &StandbyLoad::transfer) {
       transferring_.push_back(lanes_.size());
     }
@@ -192,6 +197,26 @@ StandbyLoad::Commands StandbyLoad::draw_write() {
 
 void StandbyLoad::vary(std::size_t at) {
   write(at, draw_write(), [this, at](const Reply&) { next(at); });
+}
+
+// Makes changes that later changes undo. They begin after the first copy, which has no history.
+void StandbyLoad::overwrite(std::size_t at) {
+  if (!std::ranges::all_of(lanes_, [](const Lane& lane) { return lane.site->has_writers; })) {
+    next(at);
+    return;
+  }
+  const std::size_t place = prng_.below(2);
+  Commands commands;
+  for (std::uint64_t left = 1 + prng_.below(4); left > 0; --left) {
+    const std::string value = std::to_string(++serial_);
+    const std::array<std::vector<std::string>, 3> writes{
+        {{"SET", value}, {"HSET", "f", value}, {"ZADD", value, "m"}}};
+    const std::vector<std::string>& words = writes.at(prng_.below(writes.size()));
+    commands.push_back(at_place(place, kTracedKeyMark + words.front(),
+                                prng_.chance(1, 5) ? std::vector<std::string>{"DEL"} : words));
+    commands.back().database = options_.traced;
+  }
+  write(at, std::move(commands), [this, at](const Reply&) { next(at); });
 }
 
 // The standby often receives the PERSIST after the key's expiry time, and must still have the key.

@@ -28,6 +28,7 @@ namespace ostraka::sim::internal {
 struct StandbyLoadOptions {
   std::vector<std::uint32_t> databases;
   std::uint32_t flushed = 0;  // a sharded database that clients also flush; 0: none
+  std::uint32_t traced = 0;   // a database whose change streams are compared; 0: none
   std::int64_t think_ms_max = 0;
 };
 
@@ -70,6 +71,7 @@ class StandbyLoad : public ClientWorkload {
   void check_counters(const Floors& before, const Floors& found, Floors& floors);
   void vary(std::size_t at);
   void persist_late(std::size_t at);
+  void overwrite(std::size_t at);
   [[nodiscard]] Commands draw_write();
   // A command on a key whose database and shard depend on `place`.
   [[nodiscard]] Command at_place(std::size_t place, const std::string& name,

@@ -112,11 +112,20 @@ void StandbyWorkload::strike_link() {
 }
 
 std::string StandbyWorkload::compare(ClusterContents& primary) {
-  const base::Result<ClusterContents> original = read_contents(operator_.primary().world);
+  const auto read = [this](World& cluster) -> base::Result<ClusterContents> {
+    OSTRAKA_ASSIGN(ClusterContents contents, read_contents(cluster));
+    // A new copy and an unsafe recovery start a stream again.
+    if (settings_.load.traced != 0 && first_.copies + second_.copies == 0 &&
+        !world_.marks().contains("operator_recover_lost")) {
+      OSTRAKA_TRY(add_traced_changes(cluster, settings_.load.traced, contents));
+    }
+    return contents;
+  };
+  const base::Result<ClusterContents> original = read(operator_.primary().world);
   if (!original.has_value()) {
     return "on the primary, " + original.error().context;
   }
-  const base::Result<ClusterContents> copy = read_contents(operator_.standby().world);
+  const base::Result<ClusterContents> copy = read(operator_.standby().world);
   if (!copy.has_value()) {
     return "on the standby, " + copy.error().context;
   }
