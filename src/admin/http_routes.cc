@@ -116,6 +116,8 @@ void add_keyspace_routes(gateway::http::Server& server, const RouteTargets& node
                              Route{"POST", "standby/switchover"},
                              Route{"POST", "standby/promote"},
                              Route{"POST", "standby/detach"},
+                             Route{"POST", "standby/exclude"},
+                             Route{"POST", "standby/include"},
                              Route{"POST", "standby/mode"}}) {
     add_guarded(server, node, route.method, std::string("/admin/") + route.what,
                 [node, what = route.what](const Request& request, Responder responder) {

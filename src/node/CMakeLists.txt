@@ -135,6 +135,7 @@ ostraka_module(
     tests/standby/roles_world_test.h
     tests/standby/switchover_test.cc
     tests/standby/synchronous_mode_test.cc
+    tests/standby/takeover_state_test.cc
     tests/admin/concurrent_changes_test.cc
     tests/standby/fenced_shards_test.cc
     tests/admin/change_stream_settings_test.cc

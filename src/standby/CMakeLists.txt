@@ -2,6 +2,7 @@ ostraka_module(
   NAME standby
   LAYER 5a
   SOURCES
+    consumer_groups.cc
     follow/catalog_match.cc
     follow/change_applier.cc
     follow/change_batch.cc
@@ -9,9 +10,11 @@ ostraka_module(
     follow/drop_keyspaces.cc
     follow/follower.cc
     follow/follower_task.cc
+    follow/group_copier.cc
     follow/keyspace_plan.cc
     follow/part_copier.cc
     follow/puller.cc
+    follow/settings_plan.cc
     follow/staging.cc
     link/link_connection.cc
     link/resp_link.cc
@@ -34,6 +37,7 @@ ostraka_module(
     roles/demoting_duty.cc
     roles/fenced_duty.cc
     roles/follow_order.cc
+    roles/inventory.cc
     roles/orders.cc
     roles/peer_call.cc
     roles/peer_requests.cc
@@ -98,14 +102,17 @@ ostraka_module(
     sync/sync_service.h
     versioned_key.h
   INTERNAL_HEADERS
+    consumer_groups.h
     follow/catalog_match.h
     follow/change_applier.h
     follow/change_batch.h
     follow/confirmer.h
     follow/follower_task.h
+    follow/group_copier.h
     follow/keyspace_plan.h
     follow/part_copier.h
     follow/puller.h
+    follow/settings_plan.h
     follow/staging.h
     encoded_lists.h
     lost/lost_file.h
@@ -114,6 +121,7 @@ ostraka_module(
     roles/agent.h
     roles/control.h
     roles/duty.h
+    roles/inventory.h
     roles/local_follower.h
     roles/orders.h
     roles/peer_call.h

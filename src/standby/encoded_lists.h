@@ -16,6 +16,9 @@ inline void read_item(base::Reader& in, std::string& text) { text = in.bytes(); 
 inline void write_item(model::KeyspaceId id, base::Writer& out) { out.u32(id.value()); }
 inline void read_item(base::Reader& in, model::KeyspaceId& id) { id = model::KeyspaceId(in.u32()); }
 
+inline void write_item(std::uint64_t digest, base::Writer& out) { out.u64(digest); }
+inline void read_item(base::Reader& in, std::uint64_t& digest) { digest = in.u64(); }
+
 template <typename Item>
 void write_items(const std::vector<Item>& items, base::Writer& out) {
   out.varint(items.size());

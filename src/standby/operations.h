@@ -39,6 +39,7 @@ struct SwitchoverResult {
 struct Status {
   RoleRecord record = {};
   bool is_stopped = false;  // a standby that needs a new copy
+  bool is_stalled = false;  // the standby cannot apply what the primary sends
   std::string error = {};
   std::optional<codec::Timestamp> applied = {};
   std::optional<std::int64_t> lag_ms = {};

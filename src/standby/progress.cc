@@ -10,6 +10,7 @@ namespace ostraka::standby {
 namespace {
 
 constexpr std::uint8_t kProgressFormat = 1;
+constexpr std::uint8_t kProgressFormatExtended = 2;
 
 std::vector<PartMapping> mapping_of_parts(const std::vector<PartProgress>& parts, bool visible) {
   std::vector<PartMapping> mapping;
@@ -84,6 +85,17 @@ std::vector<PartMapping> Progress::visible_parts() const { return mapping_of_par
 
 std::vector<PartMapping> Progress::hidden_parts() const { return mapping_of_parts(parts, false); }
 
+std::vector<model::KeyspaceId> Progress::consistent_parts() const {
+  std::vector<model::KeyspaceId> ids;
+  for (const PartMapping& part : visible_parts()) {
+    ids.push_back(part.local);
+  }
+  for (const RetiredPart& part : retired) {
+    ids.push_back(part.local);
+  }
+  return ids;
+}
+
 const PartProgress* Progress::find_part(model::KeyspaceId source) const {
   const auto found = std::ranges::lower_bound(parts, source, {}, &PartProgress::source);
   return found == parts.end() || found->source != source ? nullptr : &*found;
@@ -97,7 +109,8 @@ PartProgress* Progress::find_part(model::KeyspaceId source) {
 std::string encode(const Progress& progress) {
   std::string encoded;
   base::Writer out(encoded);
-  out.u8(kProgressFormat);
+  const bool is_extended = !progress.retired.empty() || !progress.excluded.empty();
+  out.u8(is_extended ? kProgressFormatExtended : kProgressFormat);
   out.varint(progress.fence_epoch);
   out.bytes(progress.role_state);
   out.u64(progress.pair.id);
@@ -126,6 +139,14 @@ std::string encode(const Progress& progress) {
   }
   out.bytes(progress.stop_reason);
   out.u8(progress.is_damaged ? 1 : 0);
+  if (is_extended) {
+    out.varint(progress.retired.size());
+    for (const RetiredPart& part : progress.retired) {
+      out.u32(part.local.value());
+      out.i64(part.applied);
+    }
+    write_items(progress.excluded, out);
+  }
   return encoded;
 }
 
@@ -134,7 +155,8 @@ base::Result<Progress> decode_progress(base::ByteView encoded) {
     return Progress();
   }
   base::Reader in(encoded);
-  if (in.u8() != kProgressFormat) {
+  const std::uint8_t format = in.u8();
+  if (format != kProgressFormat && format != kProgressFormatExtended) {
     return base::fail(base::ErrorCode::format_unknown, "the standby's progress record");
   }
   Progress progress{.fence_epoch = in.varint(),
@@ -148,6 +170,12 @@ base::Result<Progress> decode_progress(base::ByteView encoded) {
   progress.staged = read_staged_timestamp(in);
   progress.stop_reason = in.bytes();
   progress.is_damaged = in.u8() != 0;
+  if (format == kProgressFormatExtended) {
+    for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
+      progress.retired.push_back({.local = model::KeyspaceId(in.u32()), .applied = in.i64()});
+    }
+    progress.excluded = read_items<std::string>(in);
+  }
   if (!in.finished()) {
     return base::fail(base::ErrorCode::malformed, "the standby's progress record");
   }

@@ -40,6 +40,15 @@ struct PartProgress {
   friend bool operator==(const PartProgress&, const PartProgress&) = default;
 };
 
+// A keyspace that the primary has dropped, with its change log. The standby keeps its copy until it
+// has everything that the primary had at the drop, because the data may have moved elsewhere.
+struct RetiredPart {
+  model::KeyspaceId local;
+  codec::Timestamp applied = 0;  // it has the primary's state at this timestamp
+
+  friend bool operator==(const RetiredPart&, const RetiredPart&) = default;
+};
+
 // The stored changes of one local keyspace, as numbered pieces.
 struct StagedChanges {
   model::KeyspaceId keyspace;
@@ -72,6 +81,9 @@ struct Progress {
   StagedTimestamp staged = {};
   std::string stop_reason = {};  // why following needs a new copy; empty: it does not
   bool is_damaged = false;       // the copy is no state of the primary, so it must not be promoted
+  // These need cluster version 6.
+  std::vector<RetiredPart> retired = {};
+  std::vector<std::string> excluded = {};  // names of keyspaces that are not followed
   friend bool operator==(const Progress&, const Progress&) = default;
 
   // These three keep `fence_epoch` and `role_state`.
@@ -88,6 +100,8 @@ struct Progress {
   // The parts that are visible, or the others.
   [[nodiscard]] std::vector<PartMapping> visible_parts() const;
   [[nodiscard]] std::vector<PartMapping> hidden_parts() const;
+  // The local IDs of the visible and the retired parts.
+  [[nodiscard]] std::vector<model::KeyspaceId> consistent_parts() const;
   // Null if there is none.
   [[nodiscard]] const PartProgress* find_part(model::KeyspaceId source) const;
   [[nodiscard]] PartProgress* find_part(model::KeyspaceId source);

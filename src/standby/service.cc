@@ -3,6 +3,7 @@
 #include "base/prng.h"
 #include "standby/metrics.h"
 #include "standby/roles/control.h"
+#include "standby/roles/inventory.h"
 #include "standby/roles/orders.h"
 #include "standby/roles/peer_requests.h"
 #include "standby/source/source.h"
@@ -15,6 +16,7 @@ namespace {
 
 // A forwarded administrative request has ten seconds.
 constexpr base::Duration kServiceRequestLimit = base::Duration::seconds(9);
+constexpr base::Duration kInventoryLimit = base::Duration::seconds(1);
 
 }  // namespace
 
@@ -68,6 +70,48 @@ struct Service::Impl {
       }
       done(std::move(status));
     };
+  }
+
+  [[nodiscard]] bool keeps_inventory() const {
+    const RoleRecord record = control.agent.record();
+    return record.role == model::ClusterRole::primary && record.is_paired() &&
+           host.cluster_version() >= model::kClusterVersionCompleteStandby;
+  }
+
+  void refresh_inventory(const std::function<void(bool)>& then) {
+    const Pairing pairing = control.agent.record().pairing;
+    control.call(
+        pairing.peer_addresses, {.kind = ControlKind::inventory, .pair = pairing.pair},
+        kInventoryLimit,
+        [this, pair = pairing.pair, then](const base::Result<ControlReply>& reply) {
+          std::optional<Inventory> inventory = inventory_in(reply);
+          if (!inventory.has_value() || inventory == control.agent.record().state.inventory) {
+            then(inventory.has_value());
+            return;
+          }
+          control.agent.change(
+              store_inventory(pair, *std::move(inventory)),
+              [then](const base::Result<RoleRecord>& stored) { then(stored.has_value()); });
+        });
+  }
+
+  void set_mode(ModeOrder order, const Answer<Status>& answer) {
+    if (is_stopped) {
+      return;  // stop() has answered
+    }
+    const Inventory inventory = control.agent.record().state.inventory.value_or(Inventory());
+    if (const base::Status complete = check_none_excluded(inventory.excluded, "synchronous mode");
+        order.is_synchronous && !complete.has_value()) {
+      answer(std::unexpected(complete.error()));
+      return;
+    }
+    sync.set_mode(std::move(order), [this, answer](const base::Status& set) {
+      if (set.has_value()) {
+        control.current_status(answer);
+      } else {
+        answer(std::unexpected(set.error()));
+      }
+    });
   }
 
   void fail_over(PairId pair) {
@@ -198,12 +242,39 @@ void Service::end_pairing(bool is_forced, Callback<Status> on_done) {
 
 void Service::set_mode(ModeOrder order, Callback<Status> on_done) {
   impl_->serve(impl_->with_sync_status(std::move(on_done)), [&](const Answer<Status>& answer) {
-    impl_->sync.set_mode(std::move(order), [this, answer](const base::Status& set) {
-      if (set.has_value()) {
-        impl_->control.current_status(answer);
-      } else {
-        answer(std::unexpected(set.error()));
-      }
+    if (order.is_synchronous && impl_->keeps_inventory()) {
+      impl_->refresh_inventory([this, order, answer](bool) { impl_->set_mode(order, answer); });
+    } else {
+      impl_->set_mode(std::move(order), answer);
+    }
+  });
+}
+
+void Service::exclude(std::string keyspace, bool is_excluded, Callback<Status> on_done) {
+  if (impl_->host.cluster_version() < model::kClusterVersionCompleteStandby) {
+    on_done(base::fail(base::ErrorCode::unsupported,
+                       "excluding a keyspace needs cluster version 6: upgrade every node, and see "
+                       "--raise-version-after"));
+    return;
+  }
+  impl_->serve(impl_->with_sync_status(std::move(on_done)), [&](const Answer<Status>& answer) {
+    impl_->control.change(
+        [name = std::move(keyspace), is_excluded](Draft& draft) {
+          return set_excluded(draft, name, is_excluded);
+        },
+        answer, [this, answer](const RoleRecord&) { impl_->control.current_status(answer); });
+  });
+}
+
+void Service::refresh_inventory(Callback<bool> on_done) {
+  if (!impl_->keeps_inventory()) {
+    on_done(false);
+    return;
+  }
+  impl_->serve(std::move(on_done), [this](const Answer<bool>& answer) {
+    impl_->refresh_inventory([this, answer](bool is_fresh) {
+      answer(impl_->is_stopped ? base::fail(base::ErrorCode::shutting_down)
+                               : base::Result<bool>(is_fresh));
     });
   });
 }

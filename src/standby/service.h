@@ -68,6 +68,10 @@ class Service {
   void promote(bool is_forced, Callback<Status> on_done);
   void end_pairing(bool is_forced, Callback<Status> on_done);
   void set_mode(ModeOrder order, Callback<Status> on_done);
+  void exclude(std::string keyspace, bool is_excluded, Callback<Status> on_done);
+  // On a primary: updates RoleState::inventory if the standby answers within a second. The result
+  // says whether it has. Without a standby, `on_done` is called at once.
+  void refresh_inventory(Callback<bool> on_done);
 
   // As this node knows it.
   [[nodiscard]] RoleRecord record() const;

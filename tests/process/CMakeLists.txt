@@ -120,6 +120,7 @@ ostraka_process_test(changes)
 ostraka_process_test(changes_sink)
 ostraka_process_test(rollback)
 ostraka_process_test(standby)
+ostraka_process_test(standby_stores)
 
 # Preloaded into a server to shift its clocks.
 _ostraka_record_files(test tests/process clock_shift.cc)
@@ -245,6 +246,7 @@ foreach(name IN ITEMS membership recover shards pause partition)
 endforeach()
 ostraka_full_only(process.store_changes)
 # Large outside programs, and tests of scale.
+ostraka_full_only(process.standby_stores)
 ostraka_full_only(process.python_apps process.node_apps process.queues process.thousand_shards
                   process.many_connections process.repeated_keys process.largest
                   process.small_disk process.rdb_stream)

@@ -53,6 +53,12 @@ void AdminApi::handle(const std::string& what, const std::string& body, OnReply 
 void AdminApi::dispatch(const std::string& what, const std::string& body, OnReply on_reply) {
   if (is_standby_request(what)) {
     handle_standby_request(standby_, what, body, std::move(on_reply));
+  } else if (what == "keyspace/create") {
+    standby_.refresh_inventory(
+        [this, what, body, reply = std::move(on_reply)](const base::Result<bool>& asked) mutable {
+          asked.has_value() ? cache_requests_->handle(what, body, std::move(reply))
+                            : reply(std::unexpected(asked.error()));
+        });
   } else {
     cache_requests_->handle(what, body, std::move(on_reply));
   }

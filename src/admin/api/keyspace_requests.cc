@@ -46,6 +46,7 @@ base::Status admit_keyspace(const model::Directory& directory, model::KeyspaceRe
   }
   OSTRAKA_TRY(cluster::check_sites(directory, record));
   OSTRAKA_TRY(cluster::check_store_exists(directory, record));
+  OSTRAKA_TRY(fit_to_standby(directory, record));
   return cluster::assign_database(directory, record);
 }
 

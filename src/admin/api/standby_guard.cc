@@ -1,9 +1,12 @@
 #include "admin/api/standby_guard.h"
 
+#include "cluster/directory/keyspace_definition.h"
 #include "standby/parts.h"
 #include "standby/roles/role_state.h"
 
 #include <fmt/format.h>
+
+#include <algorithm>
 
 namespace ostraka::admin {
 namespace {
@@ -50,6 +53,34 @@ base::Status check_may_reshard(const model::Directory& directory) {
   return base::fail(base::ErrorCode::invalid_argument,
                     "databases 0 to 15 cannot be sharded or unsharded while the cluster is paired "
                     "with another: see 'ostraka standby detach --help'");
+}
+
+base::Status fit_to_standby(const model::Directory& directory, model::KeyspaceRecord& keyspace) {
+  OSTRAKA_ASSIGN(const standby::RoleRecord record, standby::decode_role_record(directory.standby));
+  const std::optional<standby::Inventory>& inventory = record.state.inventory;
+  if (!inventory.has_value() || !standby::can_be_followed(keyspace) ||
+      std::ranges::count(inventory->excluded, keyspace.name) > 0) {
+    return {};
+  }
+  if (!keyspace.store.empty() && std::ranges::count(inventory->stores, keyspace.store) == 0) {
+    return base::fail(
+        base::ErrorCode::invalid_argument,
+        fmt::format(
+            "the standby lacks the store '{0}': run 'ostraka store add {0} URL' there first",
+            keyspace.store));
+  }
+  model::Directory both;
+  both.keyspaces = directory.keyspaces;
+  for (const auto& [name, database] : inventory->own_keyspaces) {
+    if (name == keyspace.name || database == keyspace.database) {
+      return base::fail(base::ErrorCode::already_exists,
+                        fmt::format("the standby has its own keyspace '{}' as database {}: choose "
+                                    "another name and number, or drop that keyspace there",
+                                    name, database));
+    }
+    both.keyspaces.emplace_back().database = database;
+  }
+  return cluster::assign_database(both, keyspace);
 }
 
 }  // namespace ostraka::admin

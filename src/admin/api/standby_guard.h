@@ -21,4 +21,9 @@ namespace ostraka::admin {
 // For one of the databases 0 to 15. Errors: invalid_argument.
 [[nodiscard]] base::Status check_may_reshard(const model::Directory& directory);
 
+// Refuses a new keyspace that the standby could not create. If it has no database number, it gets
+// one that is free in both clusters. Errors: already_exists, invalid_argument.
+[[nodiscard]] base::Status fit_to_standby(const model::Directory& directory,
+                                          model::KeyspaceRecord& keyspace);
+
 }  // namespace ostraka::admin

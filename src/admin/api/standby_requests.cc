@@ -3,6 +3,7 @@
 #include "admin/views/standby_view.h"
 #include "cluster/directory/definition_fields.h"
 #include "cluster/json_text.h"
+#include "cluster/membership/members.h"
 #include "standby/roles/control_messages.h"
 
 #include <fmt/format.h>
@@ -123,6 +124,14 @@ base::Status start_standby_request(standby::Service& service, const std::string&
   } else if (what == "standby/detach") {
     OSTRAKA_ASSIGN(const bool is_forced, parse_force(body));
     service.end_pairing(is_forced, replying_with(view_of_standby, on_reply));
+  } else if (what == "standby/exclude" || what == "standby/include") {
+    OSTRAKA_ASSIGN(const Json json, parse_order(body, {"name"}));
+    OSTRAKA_ASSIGN(std::string name, cluster::text_field(json, "name"));
+    if (!cluster::is_valid_name(name)) {
+      return cluster::invalid_field("'name' must be the name of a keyspace");
+    }
+    service.exclude(std::move(name), what == "standby/exclude",
+                    replying_with(view_of_standby, on_reply));
   } else if (what == "standby/mode") {
     OSTRAKA_ASSIGN(standby::ModeOrder order, parse_mode(body));
     service.set_mode(std::move(order), replying_with(view_of_standby, on_reply));

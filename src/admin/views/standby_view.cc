@@ -36,6 +36,9 @@ const char* state_of_standby(const standby::Status& status) {
   if (status.record.state.step != standby::SwitchoverStep::none) {
     return "switching";
   }
+  if (status.is_stalled && status.applied.has_value()) {
+    return "stalled";
+  }
   // Clients can read once the directory says so, which is a moment after the copy is consistent.
   return status.applied.has_value() && status.record.has_consistent_copy() ? "following"
                                                                            : "copying";
@@ -44,7 +47,7 @@ const char* state_of_standby(const standby::Status& status) {
 const char* standby_state_of(const standby::Status& status) {
   const standby::RoleRecord& record = status.record;
   if (record.role == model::ClusterRole::primary) {
-    return state_of_primary(record);
+    return status.is_stalled ? "stalled" : state_of_primary(record);
   }
   if (record.role == model::ClusterRole::standby) {
     return state_of_standby(status);
@@ -77,9 +80,13 @@ Json promotion_json(const standby::RoleRecord& record) {
       record.pairing.pair.term != promotion->pair.term + 1) {
     return {};
   }
-  return {{"applied_us", promotion->takeover.timestamp},
-          {"dropped", promotion->dropped},
-          {"old_primary_fenced", promotion->is_old_primary_fenced}};
+  Json view{{"applied_us", promotion->takeover.timestamp},
+            {"dropped", promotion->dropped},
+            {"old_primary_fenced", promotion->is_old_primary_fenced}};
+  for (const auto& [name, applied] : promotion->retained) {
+    view["retained"].push_back({{"name", name}, {"applied_us", applied}});
+  }
+  return view;
 }
 
 Json lost_writes_json(const standby::Status& status) {

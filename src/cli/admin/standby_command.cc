@@ -69,7 +69,9 @@ class StandbyCommand final : public Command {
     status_->footer("Example: ostraka standby status --endpoint b1:8379 --json");
     declare_role_changes(*app);
     declare_mode(*app);
-    for (CLI::App* each : {follow_, status_, switchover_, promote_, detach_, mode_}) {
+    declare_exclusions(*app);
+    for (CLI::App* each :
+         {follow_, status_, switchover_, promote_, detach_, mode_, exclude_, include_}) {
       endpoint_.declare(*each);
     }
     app->footer(std::string(kStandbyExitCodes) +
@@ -89,6 +91,9 @@ class StandbyCommand final : public Command {
     }
     if (promote_->parsed()) {
       return promote();
+    }
+    if (exclude_->parsed() || include_->parsed()) {
+      return print_status(order(exclude_->parsed() ? "exclude" : "include", {{"name", keyspace_}}));
     }
     if (mode_->parsed()) {
       return set_mode();
@@ -145,6 +150,18 @@ class StandbyCommand final : public Command {
     detach_->footer(
         "The standby keeps its copy, and serves reads until it is promoted or follows again.\n"
         "Example: ostraka standby detach --endpoint a1:8379");
+  }
+
+  void declare_exclusions(CLI::App& app) {
+    exclude_ = app.add_subcommand("exclude", "Follow without a keyspace, and drop its copy");
+    exclude_->footer(
+        "Run it on the standby, in asynchronous mode.\n"
+        "Example: ostraka standby exclude archive --endpoint b1:8379");
+    include_ = app.add_subcommand("include", "Copy and follow an excluded keyspace again");
+    include_->footer("Example: ostraka standby include archive --endpoint b1:8379");
+    for (CLI::App* each : {exclude_, include_}) {
+      each->add_option("name", keyspace_, "A keyspace of the primary")->required();
+    }
   }
 
   void declare_mode(CLI::App& app) {
@@ -237,7 +254,8 @@ class StandbyCommand final : public Command {
         std::move(answer), [](const Json& now) { return cell(now, "state") == "copying"; },
         "the copy");
     const int code = print_status(answer);
-    return code == kExitOk && cell(answer.json, "state") == "stopped" ? kExitFailed : code;
+    const std::string state = code == kExitOk ? cell(answer.json, "state") : "";
+    return state == "stopped" || state == "stalled" ? kExitFailed : code;
   }
 
   [[nodiscard]] int switch_over() const {
@@ -318,6 +336,7 @@ class StandbyCommand final : public Command {
   bool returns_early_ = false;
   bool is_confirmed_ = false;
   bool is_forced_ = false;
+  std::string keyspace_;
   std::string mode_name_;
   std::vector<std::string> lock_urls_;
   std::optional<std::uint64_t> lock_ttl_seconds_;
@@ -327,6 +346,8 @@ class StandbyCommand final : public Command {
   CLI::App* promote_ = nullptr;
   CLI::App* detach_ = nullptr;
   CLI::App* mode_ = nullptr;
+  CLI::App* exclude_ = nullptr;
+  CLI::App* include_ = nullptr;
 };
 
 }  // namespace

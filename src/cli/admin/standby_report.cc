@@ -83,7 +83,13 @@ std::string promotion_report(const Json& promotion) {
   if (!promotion.is_object()) {
     return {};
   }
-  return report_line("promoted with every change up to", applied_text(promotion)) +
+  std::string retained;
+  for (const Json& keyspace : promotion.value("retained", Json::array())) {
+    retained += report_line("dropped on the old primary, but kept",
+                            fmt::format("{}, with its changes up to {}", cell(keyspace, "name"),
+                                        applied_text(keyspace)));
+  }
+  return report_line("promoted with every change up to", applied_text(promotion)) + retained +
          report_line("dropped without a consistent copy", list_cell(promotion, "dropped")) +
          report_line("old primary fenced", cell(promotion, "old_primary_fenced"));
 }

@@ -125,8 +125,7 @@ class UserCommand final : public Command {
     import_->footer(user_footer("Other users are kept. If one line is invalid, nothing changes.\n",
                                 "import users.acl"));
     app->footer(user_footer(
-        "Nodes with --aclfile ignore these users. Backups and standby clusters do not include\n"
-        "them: use export and import.\n",
+        "Nodes with --aclfile ignore these users. Backups and standby clusters include them.\n",
         "set ada --new-password-file pw on role=admin"));
     return app;
   }

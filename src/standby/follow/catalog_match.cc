@@ -17,17 +17,18 @@ CatalogMatch::CatalogMatch(const FollowerDependencies& dependencies, std::option
       on_matched_(std::move(on_matched)),
       client_(dependencies.executor, dependencies.router) {}
 
-void CatalogMatch::start() {
-  dependencies().directory.read(while_running([this](base::Result<cluster::ReadDirectory> now) {
-    const base::Status status =
-        now.has_value() ? plan(*std::move(now)) : std::unexpected(now.error());
-    if (!status.has_value()) {
-      finish(status);
-    }
-  }));
+void CatalogMatch::start(bool ends_drops) {
+  dependencies().directory.read(
+      while_running([this, ends_drops](base::Result<cluster::ReadDirectory> now) {
+        const base::Status status =
+            now.has_value() ? plan(*std::move(now), ends_drops) : std::unexpected(now.error());
+        if (!status.has_value()) {
+          finish(status);
+        }
+      }));
 }
 
-base::Status CatalogMatch::plan(cluster::ReadDirectory now) {
+base::Status CatalogMatch::plan(cluster::ReadDirectory now, bool ends_drops) {
   OSTRAKA_ASSIGN(pairing_, decode_pairing(now.directory.standby.pairing));
   if (!catalog_.has_value()) {
     end_unchanged();
@@ -35,15 +36,16 @@ base::Status CatalogMatch::plan(cluster::ReadDirectory now) {
   }
   const UnshardedSettingsQuery query(now.directory);
   OSTRAKA_ASSIGN(std::optional<KeyspaceStep> step,
-                 next_keyspace_step(dependencies(), std::move(now), *catalog_));
+                 next_keyspace_step(dependencies(), std::move(now), *catalog_, ends_drops));
   step.has_value() ? write_step(*std::move(step)) : match_settings(query);
   return {};
 }
 
 void CatalogMatch::write_step(KeyspaceStep step) {
-  auto update = [parts = std::move(step.parts),
+  auto update = [parts = std::move(step.parts), retired = std::move(step.retired),
                  next = step.source_next_keyspace](Progress& record) {
     record.parts = parts;
+    record.retired = retired;
     record.source_next_keyspace = next;
     record.discarded.clear();
   };

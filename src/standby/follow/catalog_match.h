@@ -24,10 +24,11 @@ class CatalogMatch final : public FollowerTask {
   CatalogMatch(const FollowerDependencies& dependencies, std::optional<Catalog> catalog,
                OnMatched on_matched, OnDone done);
 
-  void start();
+  // `ends_drops`: as for next_keyspace_step().
+  void start(bool ends_drops);
 
  private:
-  [[nodiscard]] base::Status plan(cluster::ReadDirectory now);
+  [[nodiscard]] base::Status plan(cluster::ReadDirectory now, bool ends_drops);
   void write_step(KeyspaceStep step);
   void match_settings(const UnshardedSettingsQuery& query);
   void end_unchanged();

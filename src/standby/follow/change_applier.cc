@@ -24,6 +24,18 @@ constexpr base::Duration kSlowTransaction = base::Duration::seconds(1);
 void ChangeApplier::set_puller(std::unique_ptr<Puller> puller) {
   puller_ = std::move(puller);
   stager_.reset();
+  std::erase_if(last_changes_, [this](const auto& each) {
+    return dependencies_.store.progress().find_part(part_of(each.first)) == nullptr;
+  });
+}
+
+codec::Timestamp ChangeApplier::last_change_of(model::KeyspaceId source) const {
+  const Progress& progress = dependencies_.store.progress();
+  const auto last = last_changes_.find(source);
+  const codec::Timestamp attempted = last == last_changes_.end() ? 0 : last->second;
+  return std::min(
+      progress.applied,
+      std::max({applied_before_, progress.find_part(part_of(source))->copied_at, attempted}));
 }
 
 QueueHead ChangeApplier::head() const {
@@ -71,6 +83,7 @@ base::Status ChangeApplier::apply(FollowerTask& task, const QueueHead& head) {
     const model::KeyspaceId group = is_divided ? part_of(segment.keyspace) : kMetaPart;
     ChangeBatch& batch = batches.try_emplace(group, dependencies_.router.map()).first->second;
     OSTRAKA_TRY(batch.add(dependencies_.store.progress(), segment));
+    last_changes_[segment.keyspace] = segment.timestamp;
   }
   std::string command;
   for (ChangeBatch& batch : std::views::values(batches)) {
@@ -105,6 +118,7 @@ base::Status ChangeApplier::stage(FollowerTask& task) {
   while (has_more() && !stager_->has_pieces()) {
     OSTRAKA_TRY(stager_->add(dependencies_.store.progress(), puller_->queue().front()));
     applied_changes_ += puller_->queue().front().count;
+    last_changes_[puller_->queue().front().keyspace] = timestamp;
     puller_->pop_front();
   }
   if (!has_more() && puller_->finished() >= timestamp) {

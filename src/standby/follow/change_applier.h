@@ -9,8 +9,10 @@
 #include "standby/follow/puller.h"
 #include "standby/follow/staging.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 
@@ -18,7 +20,10 @@ namespace ostraka::standby {
 
 class ChangeApplier {
  public:
-  explicit ChangeApplier(const FollowerDependencies& dependencies) : dependencies_(dependencies) {}
+  explicit ChangeApplier(const FollowerDependencies& dependencies)
+      : dependencies_(dependencies),
+        applied_before_(std::max(dependencies.store.progress().applied,
+                                 dependencies.store.progress().staged.timestamp)) {}
 
   // Null while nothing is pulled.
   [[nodiscard]] Puller* puller() const { return puller_.get(); }
@@ -35,6 +40,8 @@ class ChangeApplier {
   // All writes that the primary acknowledged before this time are applied.
   [[nodiscard]] std::optional<base::Instant> complete_at() const { return complete_at_; }
   [[nodiscard]] std::uint64_t applied_changes() const { return applied_changes_; }
+  // No change in the copy of this keyspace of the primary is later. Its part must be visible.
+  [[nodiscard]] codec::Timestamp last_change_of(model::KeyspaceId source) const;
 
  private:
   [[nodiscard]] QueueHead head() const;
@@ -43,6 +50,8 @@ class ChangeApplier {
   void consume(codec::Timestamp timestamp);
 
   const FollowerDependencies& dependencies_;
+  const codec::Timestamp applied_before_;  // by earlier runs, at most
+  std::map<model::KeyspaceId, codec::Timestamp> last_changes_;
   std::unique_ptr<Puller> puller_;
   std::optional<Stager> stager_;
   std::size_t changes_max_ = 0;          // of a transaction; raised to the minimum when it is used

@@ -17,7 +17,7 @@ constexpr base::Duration kConfirmRepeatInterval = base::Duration::seconds(5);
 
 ConfirmRequest confirmation_for(const Progress& progress) {
   ConfirmRequest request{.applied = progress.applied};
-  if (progress.is_consistent && !progress.is_damaged) {
+  if (progress.is_consistent && !progress.is_damaged && progress.excluded.empty()) {
     request.consistent_below = progress.source_next_keyspace;
     for (const PartMapping& part : progress.hidden_parts()) {
       request.consistent_below = std::min(request.consistent_below, part.source);

@@ -3,6 +3,8 @@
 #include "cluster/directory/change_stream_definition.h"
 #include "cluster/shared_storage/store_definition.h"
 #include "codec/cluster/migration_fence.h"
+#include "gateway/resp/changes/group_state.h"
+#include "model/cache_lookup.h"
 #include "model/cluster_version.h"
 #include "router/router.h"
 
@@ -12,11 +14,12 @@ namespace ostraka::standby {
 
 std::string drop_keyspaces_command(const cluster::ReadDirectory& now,
                                    const std::vector<model::KeyspaceId>& keyspaces,
-                                   cluster::DirectoryChange change) {
+                                   cluster::DirectoryChange change, base::ByteView more) {
   const auto is_dropped = [&keyspaces](model::KeyspaceId id) {
     return std::ranges::find(keyspaces, id) != keyspaces.end();
   };
   std::vector<model::KeyspaceId> reopened;
+  std::vector<changes::Keyspace> streams;
   model::StoresRecord stores = now.directory.stores;
   for (const model::KeyspaceRecord& keyspace : now.directory.keyspaces) {
     if (is_dropped(keyspace.id)) {
@@ -25,6 +28,12 @@ std::string drop_keyspaces_command(const cluster::ReadDirectory& now,
       cluster::note_dropped(keyspace, stores);
       if (keyspace.database < router::kDefaultDatabases) {
         reopened.push_back(cluster::unsharded_keyspace_of(keyspace.database));
+      } else {
+        streams.push_back({.id = keyspace.id, .database = keyspace.database});
+        if (const model::CacheId cache = model::cache_id_of(keyspace);
+            model::cache_record_of(now.directory, cache).version != 0) {
+          change.remove(cache);
+        }
       }
     }
   }
@@ -49,6 +58,12 @@ std::string drop_keyspaces_command(const cluster::ReadDirectory& now,
       command.add_all(codec::set_fence_command(
           database, {}, {.state = state, .epoch = now.version, .attempt = now.version}));
     }
+  }
+  for (const changes::Keyspace& stream : streams) {
+    command.add_all(gateway::resp::GroupState(stream).remove().take());
+  }
+  if (!more.empty()) {
+    command.add_all(more);
   }
   return command.take();
 }

@@ -10,10 +10,12 @@
 
 namespace ostraka::standby {
 
-// The command, for ProgressStore::write(), that drops the keyspaces and also makes `change`. A
-// resharded database becomes an empty unsharded database. Unknown keyspaces are skipped.
+// The command, for ProgressStore::write(), that drops the keyspaces and also makes `change` and
+// executes `more`. A resharded database becomes an empty unsharded database. Unknown keyspaces are
+// skipped.
 [[nodiscard]] std::string drop_keyspaces_command(const cluster::ReadDirectory& now,
                                                  const std::vector<model::KeyspaceId>& keyspaces,
-                                                 cluster::DirectoryChange change);
+                                                 cluster::DirectoryChange change,
+                                                 base::ByteView more = {});
 
 }  // namespace ostraka::standby

@@ -5,12 +5,16 @@
 #include "standby/follow/change_applier.h"
 #include "standby/follow/confirmer.h"
 #include "standby/follow/follower_task.h"
+#include "standby/follow/group_copier.h"
 #include "standby/follow/part_copier.h"
 #include "standby/follow/puller.h"
 #include "standby/follow/staging.h"
 #include "standby/parts.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <utility>
 
@@ -21,6 +25,8 @@ constexpr base::Duration kShardWatchInterval = base::Duration::milliseconds(500)
 constexpr const char* kPrimaryWentBack =
     "the primary no longer has the next changes, because it has gone back in time. To keep the "
     "standby's newer data, promote the standby. To discard that data";
+// Longer than an election.
+constexpr base::Duration kStalledAfter = base::Duration::seconds(3);
 constexpr const char* kCopyAgainAdvice = ": copy again with 'standby follow --discard'";
 
 using ShardsByPlace = std::map<std::pair<model::KeyspaceId, std::string>, model::ShardId>;
@@ -86,6 +92,7 @@ class Follower::Impl {
   template <typename Task = FollowerTask, typename... Arguments>
   Task& begin_task(Arguments&&... arguments) {
     is_task_running_ = true;
+    working_since_ = std::min(working_since_, dependencies_.executor.now());
     auto task = std::make_unique<Task>(dependencies_, std::forward<Arguments>(arguments)...,
                                        [this](const base::Status& status) { end_task(status); });
     Task& begun = *task;
@@ -96,6 +103,7 @@ class Follower::Impl {
   void end_task(const base::Status& status);
   void note_error(std::string& place, const base::Error& error);
   void watch_shards();
+  void watch_records();
 
   void step();
   // Each returns whether it has begun a task.
@@ -104,11 +112,14 @@ class Follower::Impl {
   [[nodiscard]] bool match_catalog();
   [[nodiscard]] bool copy_part();
   [[nodiscard]] bool reveal_parts();
+  [[nodiscard]] bool copy_groups();
   [[nodiscard]] bool apply_changes();
 
   void read_directory(std::optional<Catalog> catalog);
   void keep_pulling();
   void on_pulled(Catalog catalog, std::string holdup, std::size_t bytes);
+  [[nodiscard]] bool has_passed_drops() const;
+  [[nodiscard]] std::string stall_advice() const;
   [[nodiscard]] bool is_ready_for_switchover() const;
 
   // Why following must end; not stored yet.
@@ -130,16 +141,21 @@ class Follower::Impl {
   bool is_catalog_fresh_ = false;  // it was requested after await()
   bool are_fences_set_ = false;    // those of the visible parts, or the task is setting them
   bool is_fencing_ = false;
+  bool ends_drops_ = false;  // for the next CatalogMatch
   ShardsByPlace shards_;
   std::optional<Fault> fault_;
 
   ChangeApplier applier_;
+  GroupCopier groups_{dependencies_, applier_};
   std::unique_ptr<Confirmer> confirmer_;
   std::unique_ptr<FollowerTask> task_;
   bool is_task_running_ = false;
   bool is_copying_ = false;  // the task changes only a hidden part
   base::Duration pause_;
   base::Instant retry_at_;
+  base::Instant working_since_ = base::Instant::never();  // without a change of the record
+  Progress watched_;
+  std::pair<model::AccessRecord, std::vector<model::CacheRecord>> local_settings_;
 
   std::string task_error_;
   std::string pull_error_;
@@ -183,6 +199,20 @@ void Follower::Impl::end_task(const base::Status& status) {
   wake();
 }
 
+void Follower::Impl::watch_records() {
+  watched_.fence_epoch = progress().fence_epoch;  // a repeated round is no progress
+  if (std::exchange(watched_, progress()) != progress()) {
+    working_since_ = std::max(working_since_, dependencies_.executor.now());
+  }
+  // A user or limit that was deleted here is copied again.
+  const model::Directory& directory = dependencies_.router.map().directory();
+  if (auto settings = std::pair(directory.access, directory.caches); settings != local_settings_) {
+    local_settings_ = std::move(settings);
+    is_catalog_matched_ = false;
+    wake();
+  }
+}
+
 // An unsafe recovery replaces a shard, and only a fence round finds out whether it has lost writes.
 void Follower::Impl::watch_shards() {
   ShardsByPlace shards = shards_by_place(dependencies_.router.map().directory());
@@ -191,6 +221,7 @@ void Follower::Impl::watch_shards() {
     return before != shards_.end() && before->second != each.second;
   });
   shards_ = std::move(shards);
+  watch_records();
   if (is_any_replaced) {
     are_fences_set_ = false;
     wake();
@@ -232,12 +263,16 @@ void Follower::Impl::step() {
     return;
   }
   keep_pulling();  // a new puller abandons a partly staged timestamp
-  if (finish_local_work() || !catalog_.has_value() || match_catalog() || copy_part() ||
-      reveal_parts() || apply_changes()) {
+  if (finish_local_work() ||
+      (catalog_.has_value() &&
+       (match_catalog() || copy_part() || reveal_parts() || copy_groups() || apply_changes()))) {
     return;
   }
-  if (on_reached_ != nullptr && is_catalog_fresh_ && progress().applied >= awaited_ &&
-      is_ready_for_switchover()) {
+  if (catalog_.has_value() || task_error_.empty()) {
+    working_since_ = base::Instant::never();
+  }
+  if (on_reached_ != nullptr && catalog_.has_value() && is_catalog_fresh_ &&
+      progress().applied >= awaited_ && is_ready_for_switchover()) {
     std::exchange(on_reached_, nullptr)({});
   }
 }
@@ -276,12 +311,10 @@ bool Follower::Impl::set_fences() {
     return false;
   }
   FenceOrder order{
+      .parts = progress().consistent_parts(),
       .mode = progress().is_damaged ? codec::StandbyMode::loading : codec::StandbyMode::read_only,
       .retention_ms = pairing_->retention_ms,
       .expects_copy = true};
-  for (const PartMapping& part : progress().visible_parts()) {
-    order.parts.push_back(part.local);
-  }
   FollowerTask& task = begin_task();
   is_fencing_ = true;
   task.fence(std::move(order), [this, &task](const FenceOutcome& outcome) {
@@ -314,6 +347,10 @@ void Follower::Impl::keep_pulling() {
               note_error(pull_error_,
                          {error.code, "cannot pull from the primary: " + error.context});
             }
+          },
+      .wants_settings =
+          [this] {
+            return dependencies_.cluster_version() >= model::kClusterVersionCompleteStandby;
           }};
   applier_.set_puller(std::make_unique<Puller>(dependencies_.executor, dependencies_.link,
                                                progress(), std::move(listener),
@@ -328,6 +365,10 @@ void Follower::Impl::on_pulled(Catalog catalog, std::string holdup, std::size_t 
     fault_ = fault_.value_or(Fault{.reason = "the primary has lost keyspaces that it once had"});
   }
   is_catalog_fresh_ = true;
+  std::erase_if(catalog.keyspaces, [this](const FollowedKeyspace& each) {
+    return each.record.database >= router::kDefaultDatabases &&
+           std::ranges::count(progress().excluded, each.record.name) > 0;
+  });
   if (catalog_ != catalog) {
     catalog_ = std::move(catalog);
     is_catalog_matched_ = false;
@@ -336,6 +377,7 @@ void Follower::Impl::on_pulled(Catalog catalog, std::string holdup, std::size_t 
 }
 
 void Follower::Impl::read_directory(std::optional<Catalog> catalog) {
+  are_fences_set_ = are_fences_set_ && !ends_drops_;  // the step reveals parts
   auto on_matched = [this, catalog](Pairing pairing) {
     is_catalog_matched_ = catalog.has_value() && catalog_ == catalog;
     if (!pairing_.has_value() || pairing_->peer_addresses != pairing.peer_addresses) {
@@ -344,7 +386,8 @@ void Follower::Impl::read_directory(std::optional<Catalog> catalog) {
     are_fences_set_ = are_fences_set_ && pairing_->retention_ms == pairing.retention_ms;
     pairing_ = std::move(pairing);
   };
-  begin_task<CatalogMatch>(std::move(catalog), std::move(on_matched)).start();
+  begin_task<CatalogMatch>(std::move(catalog), std::move(on_matched))
+      .start(std::exchange(ends_drops_, false));
 }
 
 bool Follower::Impl::match_catalog() {
@@ -361,12 +404,22 @@ bool Follower::Impl::copy_part() {
     return false;
   }
   is_copying_ = true;
+  is_catalog_matched_ = progress().retired.empty();  // they are hidden after the last copy
   begin_task<PartCopier>(*part, [this](std::size_t bytes) {
     is_connected_ = true;
     task_error_.clear();
     received_bytes_ += bytes;
   }).start();
   return true;
+}
+
+// The puller was made after the latest drop, because a drop changes the pulled parts.
+bool Follower::Impl::has_passed_drops() const {
+  const std::optional<codec::Timestamp> end = applier_.puller()->backlog_end();
+  return end.has_value() && *end <= progress().applied &&
+         std::ranges::all_of(progress().parts, [this](const PartProgress& part) {
+           return part.copied_at <= progress().applied;
+         });
 }
 
 // The fences open in the next step. They drain first, so that a part's MVCC history begins after
@@ -378,24 +431,39 @@ bool Follower::Impl::reveal_parts() {
       order.parts.push_back(part.local);
     }
   }
-  if (order.parts.empty()) {
+  if (progress().retired.empty() ? order.parts.empty() : !has_passed_drops()) {
     return false;
+  }
+  if (order.parts.empty()) {
+    ends_drops_ = true;
+    read_directory(catalog_);
+    return true;
   }
   FollowerTask& task = begin_task();
   task.fence(order, [this, &task, revealed = order.parts](const FenceOutcome& outcome) {
     are_fences_set_ = false;
     is_catalog_matched_ = false;
+    ends_drops_ = !progress().retired.empty() && outcome.lost_writes.empty();
     task.write([revealed, lost = outcome.lost_writes](Progress& record) {
       for (PartProgress& part : record.parts) {
         if (lost.contains(part.local)) {
           part = {.source = part.source, .local = part.local};
-        } else if (std::ranges::find(revealed, part.local) != revealed.end()) {
+        } else if (record.retired.empty() &&
+                   std::ranges::find(revealed, part.local) != revealed.end()) {
           part.state = PartState::visible;
         }
       }
       record.is_consistent = record.is_consistent || record.hidden_parts().empty();
     });
   });
+  return true;
+}
+
+bool Follower::Impl::copy_groups() {
+  if (!groups_.has_work(/*is_hurried=*/on_reached_ != nullptr && progress().applied >= awaited_)) {
+    return false;
+  }
+  begin_task<GroupCopier::Task>(groups_).start();
   return true;
 }
 
@@ -410,7 +478,27 @@ bool Follower::Impl::apply_changes() {
 bool Follower::Impl::is_ready_for_switchover() const {
   const Progress& record = progress();
   return record.is_consistent && record.stop_reason.empty() && record.hidden_parts().empty() &&
-         record.staged.timestamp == 0 && are_fences_set_ && !is_fencing_ && is_catalog_matched_;
+         record.retired.empty() && record.staged.timestamp == 0 && are_fences_set_ &&
+         !is_fencing_ && is_catalog_matched_;
+}
+
+// A transaction's error does not say which of its keyspaces has failed. Of the keyspaces with
+// waiting changes, those with shared storage depend on more than this cluster.
+std::string Follower::Impl::stall_advice() const {
+  std::string advice;
+  for (const PartProgress& part : progress().parts) {
+    const model::KeyspaceRecord* const keyspace = dependencies_.router.map().keyspace(part.local);
+    const bool is_waiting =
+        part.state != PartState::visible || is_fencing_ ||
+        std::ranges::count(progress().staged.keyspaces, part.local, &StagedChanges::keyspace) > 0 ||
+        (applier_.puller() != nullptr &&
+         std::ranges::count(applier_.puller()->queue(), part.source, &Segment::keyspace) > 0);
+    if (is_waiting && keyspace != nullptr && !keyspace->store.empty()) {
+      advice += fmt::format("; keyspace '{}' may be waiting for the store '{}'{}", keyspace->name,
+                            keyspace->store, exclusion_advice(keyspace->name));
+    }
+  }
+  return advice;
 }
 
 FollowerStatus Follower::Impl::status() const {
@@ -435,6 +523,7 @@ FollowerStatus Follower::Impl::status() const {
   if (catalog_.has_value()) {
     status.unfollowed = catalog_->unfollowed;
   }
+  std::ranges::copy(record.excluded, std::back_inserter(status.unfollowed));
   const std::string holdup = is_task_running_ ? task_->holdup() : std::string();
   for (const std::string* const error :
        {&record.stop_reason, &task_error_, &holdup, &pull_error_}) {
@@ -442,6 +531,10 @@ FollowerStatus Follower::Impl::status() const {
   }
   if (!record.stop_reason.empty()) {
     status.state = FollowerState::stopped;
+  } else if (working_since_ <= dependencies_.executor.now() - kStalledAfter) {
+    status.is_stalled = true;
+    status.error = status.error.empty() ? "a shard of the standby does not answer" : status.error;
+    status.error += is_catalog_matched_ || is_fencing_ ? stall_advice() : "";
   }
   return status;
 }

@@ -22,6 +22,7 @@
 #include "cluster/directory/directory_access.h"
 #include "cluster/log.h"
 #include "codec/txn/mvcc.h"
+#include "model/cluster_version.h"
 #include "model/directory.h"
 #include "port/executor.h"
 #include "router/cluster_router.h"
@@ -43,6 +44,7 @@ struct FollowerDependencies {
   ProgressStore& store;  // open, and prepared by Progress::begin_copy() or begin_without_copy()
   Link& link;
   cluster::Log& log;
+  std::function<model::ClusterVersion()> cluster_version;
   std::function<std::size_t()> member_count;
   // cluster::Controller::choose_initial_members()
   std::function<base::Result<std::vector<std::vector<model::ReplicaNode>>>(

@@ -38,6 +38,7 @@ struct FollowerStatus {
   // depend on the difference between the clusters' clocks. Unknown until a pull has been applied.
   std::optional<std::int64_t> lag_ms = {};
   bool is_connected = false;  // the last pull was answered
+  bool is_stalled = false;    // it has work, but has not advanced for some seconds
   // All parts are visible and record their changes, and no staged timestamp is being applied.
   bool is_ready_for_switchover = false;
   std::vector<PartStatus> parts = {};

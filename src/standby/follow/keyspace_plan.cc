@@ -7,7 +7,9 @@
 #include "model/etcd_keyspace_id.h"
 #include "model/replication_descriptor.h"
 #include "standby/follow/drop_keyspaces.h"
+#include "standby/follow/settings_plan.h"
 #include "standby/parts.h"
+#include "standby/roles/role_state.h"
 
 #include <fmt/format.h>
 
@@ -51,22 +53,33 @@ class KeyspacePlanner {
         catalog_(catalog),
         step_{.command = {},
               .parts = progress_.parts,
+              .retired = progress_.retired,
               .source_next_keyspace = progress_.source_next_keyspace} {}
 
-  base::Result<std::optional<KeyspaceStep>> plan() {
-    OSTRAKA_ASSIGN(pairing_, decode_pairing(now_.directory.standby.pairing));
-    if (now_.directory.standby.role != model::ClusterRole::standby ||
-        pairing_.pair != progress_.pair) {
+  base::Result<std::optional<KeyspaceStep>> plan(bool ends_drops) {
+    OSTRAKA_ASSIGN(role_, decode_role_record(now_.directory.standby));
+    copied_ = role_.state.copied;
+    if (role_.role != model::ClusterRole::standby || role_.pairing.pair != progress_.pair) {
       return base::fail(base::ErrorCode::stale_epoch, "this cluster's role has changed");
     }
     if (drop()) {
       return std::move(step_);
     }
+    if (ends_drops) {
+      replace_retired();
+      return std::move(step_);
+    }
     for (const FollowedKeyspace& source : catalog_.keyspaces) {
       if (progress_.find_part(source.record.id) == nullptr) {
-        OSTRAKA_TRY(create(source));
+        if (const base::Status created = create(source); !created.has_value()) {
+          return base::fail(created.error().code,
+                            created.error().context + exclusion_advice(source.record.name));
+        }
         return std::move(step_);
       }
+    }
+    if (catalog_.settings.has_value()) {
+      OSTRAKA_TRY(plan_settings(now_.directory, progress_, catalog_, copied_, change_));
     }
     alter();
     step_.source_next_keyspace = catalog_.next_keyspace;
@@ -85,20 +98,49 @@ class KeyspacePlanner {
     return found == keyspaces.end() || found->id != id ? nullptr : &*found;
   }
 
+  [[nodiscard]] bool must_retire(const PartProgress& part) const {
+    return progress_.is_consistent && part.state == PartState::visible &&
+           local(part.local) != nullptr &&
+           dependencies_.cluster_version() >= model::kClusterVersionCompleteStandby;
+  }
+
   // Comes first, because a new keyspace may have the name of a dropped one.
   bool drop() {
     std::vector<model::KeyspaceId> dropped = progress_.discarded;
     std::erase_if(step_.parts, [&](const PartProgress& part) {
       const bool is_gone = part.source != kMetaPart &&
                            (catalog_.find(part.source) == nullptr || local(part.local) == nullptr);
-      if (is_gone) {
+      if (is_gone && must_retire(part)) {
+        step_.retired.push_back({.local = part.local, .applied = progress_.applied});
+      } else if (is_gone) {
         dropped.push_back(part.local);
       }
       return is_gone;
     });
-    if (dropped.empty()) {
+    if (dropped.empty() && step_.parts.size() == progress_.parts.size()) {
       return false;
     }
+    drop_now(dropped);
+    return true;
+  }
+
+  void replace_retired() {
+    for (PartProgress& part : step_.parts) {
+      if (std::exchange(part.state, PartState::visible) != PartState::visible) {
+        model::KeyspaceRecord record = *local(part.local);
+        record.name = catalog_.find(part.source)->record.name;
+        record.database = catalog_.find(part.source)->record.database;
+        change_.put(record);
+      }
+    }
+    std::vector<model::KeyspaceId> dropped;
+    for (const RetiredPart& part : std::exchange(step_.retired, {})) {
+      dropped.push_back(part.local);
+    }
+    drop_now(dropped);
+  }
+
+  void drop_now(const std::vector<model::KeyspaceId>& dropped) {
     for (const model::KeyspaceId id : dropped) {
       if (const model::KeyspaceRecord* const record = local(id)) {
         step_.description += fmt::format(
@@ -106,23 +148,39 @@ class KeyspacePlanner {
       }
     }
     update_pairing();
-    step_.command = drop_keyspaces_command(now_, dropped, change_);
-    return true;
+    if (!dropped.empty() || !change_.empty()) {
+      step_.command = drop_keyspaces_command(now_, dropped, change_);
+    }
   }
 
-  base::Status create(const FollowedKeyspace& source) {
+  // While a retired part has its name or number, a new keyspace is copied under provisional ones.
+  base::Status avoid_collision(model::KeyspaceRecord& record) const {
+    bool collides = false;
     for (const model::KeyspaceRecord& other : now_.directory.keyspaces) {
-      if (other.name == source.record.name || other.database == source.record.database) {
+      if (other.name != record.name && other.database != record.database) {
+        continue;
+      }
+      if (progress_.retired.empty() || !can_be_followed(other)) {
         return base::fail(
             base::ErrorCode::already_exists,
             fmt::format("the local keyspace '{}' has the name or number of the primary's keyspace "
                         "'{}': drop the local keyspace",
-                        other.name, source.record.name));
+                        other.name, record.name));
       }
+      collides = true;
     }
+    if (!collides) {
+      return {};
+    }
+    record.name = fmt::format("{:.40}.incoming-{}", record.name, record.id.value());
+    record.database = 0;
+    return cluster::assign_database(now_.directory, record);
+  }
+
+  base::Status create(const FollowedKeyspace& source) {
+    cluster::KeyspaceDefinition definition = copy_definition(source, dependencies_.member_count());
+    OSTRAKA_TRY(avoid_collision(definition.record));
     OSTRAKA_TRY(cluster::check_store_exists(now_.directory, source.record));
-    const cluster::KeyspaceDefinition definition =
-        copy_definition(source, dependencies_.member_count());
     OSTRAKA_ASSIGN(const auto members,
                    dependencies_.choose_initial_members(now_.directory, definition.record,
                                                         definition.split_points.size() + 1));
@@ -156,7 +214,9 @@ class KeyspacePlanner {
   }
 
   void update_pairing() {
-    Pairing wanted = pairing_;
+    RoleRecord role = role_;
+    role.state.copied = copied_;
+    Pairing& wanted = role.pairing;
     wanted.retention_ms = catalog_.pairing.retention_ms;
     wanted.sync = catalog_.pairing.sync;
     wanted.sync_epoch = catalog_.pairing.sync_epoch;
@@ -168,10 +228,19 @@ class KeyspacePlanner {
         wanted.loading.push_back(part.local);
       }
     }
+    // A retired part can be read until the other parts advance, which they do after all copies.
+    const bool is_copying = std::ranges::any_of(catalog_.keyspaces, [this](const auto& source) {
+      const PartProgress* const part = progress_.find_part(source.record.id);
+      return part == nullptr || part->state < PartState::copied;
+    });
+    for (const RetiredPart& part : step_.retired) {
+      if (!is_copying || part.applied != progress_.applied) {
+        wanted.loading.push_back(part.local);
+      }
+    }
     std::ranges::sort(wanted.loading);
-    if (wanted != pairing_) {
-      change_.put(
-          model::StandbyRecord{.role = model::ClusterRole::standby, .pairing = encode(wanted)});
+    if (role != role_) {
+      change_.put(encode(role));
     }
   }
 
@@ -179,7 +248,8 @@ class KeyspacePlanner {
   const Progress& progress_;
   cluster::ReadDirectory now_;
   const Catalog& catalog_;
-  Pairing pairing_;
+  RoleRecord role_;
+  std::vector<std::uint64_t> copied_;
   cluster::DirectoryChange change_;
   KeyspaceStep step_;
 };
@@ -209,8 +279,16 @@ cluster::KeyspaceDefinition copy_definition(const FollowedKeyspace& source, std:
 }
 
 base::Result<std::optional<KeyspaceStep>> next_keyspace_step(
-    const FollowerDependencies& dependencies, cluster::ReadDirectory now, const Catalog& catalog) {
-  return KeyspacePlanner(dependencies, std::move(now), catalog).plan();
+    const FollowerDependencies& dependencies, cluster::ReadDirectory now, const Catalog& catalog,
+    bool ends_drops) {
+  return KeyspacePlanner(dependencies, std::move(now), catalog).plan(ends_drops);
+}
+
+std::string exclusion_advice(const std::string& keyspace) {
+  return fmt::format(
+      "; in asynchronous mode, 'ostraka standby exclude {}' on the standby continues without that "
+      "keyspace",
+      keyspace);
 }
 
 }  // namespace ostraka::standby

@@ -27,14 +27,22 @@ namespace ostraka::standby {
 struct KeyspaceStep {
   std::string command;
   std::vector<PartProgress> parts;
+  std::vector<RetiredPart> retired;
   model::KeyspaceId source_next_keyspace;
   std::string description = {};  // for the log; may be empty
 };
 
+// How an operator lets the other keyspaces continue; to be appended to an error.
+[[nodiscard]] std::string exclusion_advice(const std::string& keyspace);
+
 // Nothing if the directory and the record match the catalog. Each step also empties
 // Progress::discarded. Errors: already_exists (a local keyspace is in the way); stale_epoch (the
 // cluster is no longer this standby); no_quorum (too few nodes are up).
+//
+// With `ends_drops`, the hidden parts are consistent and drained. One step then drops the retired
+// parts and reveals the hidden parts, so that a promotion finds one or the other.
 [[nodiscard]] base::Result<std::optional<KeyspaceStep>> next_keyspace_step(
-    const FollowerDependencies& dependencies, cluster::ReadDirectory now, const Catalog& catalog);
+    const FollowerDependencies& dependencies, cluster::ReadDirectory now, const Catalog& catalog,
+    bool ends_drops);
 
 }  // namespace ostraka::standby

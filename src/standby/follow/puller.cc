@@ -19,6 +19,7 @@ constexpr std::size_t kQueuedBytesMax = kTimestampBytesMax;
 
 constexpr base::Duration kRetryPauseMin = base::Duration::milliseconds(20);
 constexpr base::Duration kRetryPauseMax = base::Duration::milliseconds(500);
+constexpr base::Duration kUpgradeProbeInterval = base::Duration::seconds(5);
 
 struct TimestampSize {
   std::size_t segments = 0;
@@ -133,6 +134,9 @@ void Puller::pull_if_there_is_room() {
   request_.known_below = progress_.source_next_keyspace;
   in_flight_ = std::make_shared<bool>(true);
   const base::Instant now = executor_.now();
+  request_.known_settings = now >= asks_settings_from_ && listener_.wants_settings()
+                                ? std::optional(settings_version_)
+                                : std::nullopt;
   link_.call(encode(DataRequest{.pair = progress_.pair, .body = request_}), now + kDataCallDeadline,
              [this, now, pull = std::weak_ptr(in_flight_)](const base::Result<std::string>& reply) {
                if (pull.expired()) {
@@ -151,6 +155,11 @@ void Puller::pull_if_there_is_room() {
 
 base::Status Puller::take_reply(const base::Result<std::string>& encoded, base::Instant sent_at) {
   if (!encoded.has_value()) {
+    if (encoded.error().code == base::ErrorCode::format_unknown &&
+        request_.known_settings.has_value()) {
+      asks_settings_from_ = executor_.now() + kUpgradeProbeInterval;
+      return {};
+    }
     return std::unexpected(encoded.error());
   }
   OSTRAKA_ASSIGN(PullReply reply, decode_pull_reply(*encoded));
@@ -165,7 +174,15 @@ base::Status Puller::take_reply(const base::Result<std::string>& encoded, base::
   }
   request_.after = std::move(reply.position);
   latest_event_ = std::max(latest_event_, reply.latest_event);
+  groups_ = std::move(reply.groups);
+  if (reply.catalog.settings.has_value()) {
+    settings_ = reply.catalog.settings;
+    settings_version_ = reply.directory_version;
+  } else if (groups_.has_value()) {
+    reply.catalog.settings = settings_;
+  }
   if (reply.complete_offset_ms.has_value()) {
+    backlog_end_ = backlog_end_.value_or(latest_event_);
     // Heartbeats must not pile up while nothing can be applied.
     if (reply.segments.empty() && !marks_.empty()) {
       marks_.pop_back();

@@ -49,6 +49,7 @@ class Puller {
     // With the size of the reply. Neither callback may destroy the puller.
     std::function<void(Catalog catalog, std::string holdup, std::size_t bytes)> on_reply;
     std::function<void(const base::Error&)> on_error;
+    std::function<bool()> wants_settings = [] { return false; };  // and consumer groups
   };
 
   // Pulls pulled_parts(progress) after Progress::applied; without parts, one catalog. It starts
@@ -63,6 +64,10 @@ class Puller {
   // Progress::applied must reach this timestamp, even if no change comes with it. Storing any later
   // timestamp would keep an idle pair writing.
   [[nodiscard]] codec::Timestamp significant() const;
+  // No write that preceded this puller is later. Nothing until the primary has reported that.
+  [[nodiscard]] std::optional<codec::Timestamp> backlog_end() const { return backlog_end_; }
+  // Of the latest reply.
+  [[nodiscard]] const std::optional<SourceGroups>& groups() const { return groups_; }
 
   // Abandons the pull in flight. The next pull ends as soon as it has reached `timestamp`.
   void hurry_to(codec::Timestamp timestamp);
@@ -92,6 +97,11 @@ class Puller {
   bool is_paused_ = false;  // after an error, or after the only catalog
   base::Duration pause_;
   codec::Timestamp latest_event_ = 0;
+  std::optional<codec::Timestamp> backlog_end_;
+  std::optional<SourceGroups> groups_;
+  std::optional<ClientSettings> settings_;
+  std::uint64_t settings_version_ = 0;
+  base::Instant asks_settings_from_;  // an older primary has refused them before
   std::deque<Segment> queue_;
   std::size_t queued_bytes_ = 0;
   std::size_t queued_changes_ = 0;

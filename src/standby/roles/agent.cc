@@ -2,6 +2,7 @@
 
 #include "standby/follow/drop_keyspaces.h"
 #include "standby/parts.h"
+#include "standby/roles/inventory.h"
 #include "standby/roles/promotion.h"
 
 #include <fmt/format.h>
@@ -206,6 +207,11 @@ void Agent::start_duties(const cluster::ReadDirectory& now) {
   }
   host_.refresh_routes();
   run_->record = *std::move(record);
+  // An older release has accepted such pairs.
+  if (const base::Status usable = check_stores_are_external(now.directory, "this cluster");
+      run_->record.is_paired() && !usable.has_value()) {
+    host_.log.write(cluster::LogLevel::warning, usable.error().context);
+  }
   duties_.push_back(make_role_duty(*run_, now.directory));
   if (run_->record.must_fence_old_primary()) {
     duties_.push_back(make_fencing_duty(*run_));
@@ -272,8 +278,9 @@ void Agent::decide_first(const cluster::ReadDirectory& now) {
     cluster::DirectoryChange change;
     change.put(encode(draft.record));
     change.set_frees_space();  // a full disk must not prevent a detach, a promotion or fencing
-    command = draft.dropped.empty() ? cluster::change_command(now, change, host_.cluster_version())
-                                    : drop_keyspaces_command(now, draft.dropped, std::move(change));
+    command = draft.dropped.empty()
+                  ? cluster::change_command(now, change, host_.cluster_version())
+                  : drop_keyspaces_command(now, draft.dropped, std::move(change), draft.cleanup);
   }
   run_->store.write(
       [update = std::move(draft.update)](Progress& progress) {

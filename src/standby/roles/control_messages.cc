@@ -38,6 +38,7 @@ bool has_valid_fields(const ControlRequest& request) {
     case ControlKind::hello:
     case ControlKind::demote:
     case ControlKind::cancel:
+    case ControlKind::inventory:
       break;
   }
   return request.pair.id != 0;
@@ -69,7 +70,7 @@ base::Result<ControlRequest> decode_control_request(base::ByteView encoded) {
   base::Reader in(encoded);
   const std::uint8_t kind = in.u8();
   if (in.u8() != kControlFormat || kind < std::to_underlying(ControlKind::hello) ||
-      kind > std::to_underlying(ControlKind::fence)) {
+      kind > std::to_underlying(ControlKind::inventory)) {
     return base::fail(base::ErrorCode::format_unknown, "control request");
   }
   ControlRequest request{.kind = static_cast<ControlKind>(kind),

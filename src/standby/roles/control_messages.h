@@ -23,12 +23,13 @@ inline constexpr std::int64_t kStandbyRetentionMsMin = 10'000;
 
 // Each comment lists the members that the kind uses besides `pair`. Never reuse a number.
 enum class ControlKind : std::uint8_t {
-  hello = 32,     // reply: timestamp (applied), milliseconds (lag), text (an error)
-  follow = 33,    // follow. Reply: pair, milliseconds (retention)
-  demote = 34,    // attempt. Reply: timestamp (the last change), milliseconds (before the pause)
-  cancel = 35,    // attempt
-  handover = 36,  // takeover
-  fence = 37,     // takeover
+  hello = 32,      // reply: timestamp (applied), milliseconds (lag), text (an error)
+  follow = 33,     // follow. Reply: pair, milliseconds (retention)
+  demote = 34,     // attempt. Reply: timestamp (the last change), milliseconds (before the pause)
+  cancel = 35,     // attempt
+  handover = 36,   // takeover
+  fence = 37,      // takeover
+  inventory = 38,  // reply: text (an Inventory), milliseconds (1: replication has stalled)
 };
 
 struct FollowRequest {

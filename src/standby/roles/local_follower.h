@@ -18,6 +18,7 @@ struct LocalFollower {
                   .store = run.store,
                   .link = *link,
                   .log = run.host.log,
+                  .cluster_version = run.host.cluster_version,
                   .member_count = [&host = run.host] { return host.members().size(); },
                   .choose_initial_members = run.host.choose_initial_members}) {
     link->set_addresses(run.record.pairing.peer_addresses);

@@ -2,6 +2,7 @@
 
 #include "codec/command/result_value.h"
 #include "gateway/resp/backup/backup_keys.h"
+#include "standby/roles/inventory.h"
 
 #include <utility>
 
@@ -50,6 +51,21 @@ void answer_hello(Control& control, const ControlRequest& request, const Reply& 
   control.current_status([pair = request.pair, answer](const base::Result<Status>& status) {
     answer(greeting_of(status, pair));
   });
+}
+
+void answer_inventory(Control& control, const ControlRequest& request, const Reply& answer) {
+  control.current_status(
+      [&control, pair = request.pair, answer](const base::Result<Status>& status) {
+        base::Result<ControlReply> reply = greeting_of(status, pair);
+        if (const Run* const run = control.agent.run(); reply.has_value() && run != nullptr) {
+          reply = ControlReply{
+              .milliseconds = status->is_stalled || status->is_stopped ? 1 : 0,
+              .text = inventory_text(control.host.router.map().directory(), run->store.progress())};
+        } else if (reply.has_value()) {
+          reply = base::fail(base::ErrorCode::busy, "the standby is starting");
+        }
+        answer(std::move(reply));
+      });
 }
 
 void answer_follow(Control& control, const ControlRequest& request, const Reply& answer) {
@@ -154,6 +170,9 @@ void answer_peer(Control& control, const ControlRequest& request, const Reply& a
   switch (request.kind) {
     case ControlKind::hello:
       answer_hello(control, request, answer);
+      break;
+    case ControlKind::inventory:
+      answer_inventory(control, request, answer);
       break;
     case ControlKind::follow:
       answer_follow(control, request, answer);

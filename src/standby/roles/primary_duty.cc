@@ -2,8 +2,11 @@
 // standby role to the old primary. Otherwise it only watches its standby, for the status.
 #include "standby/parts.h"
 #include "standby/roles/duty.h"
+#include "standby/roles/inventory.h"
 #include "standby/roles/peer_call.h"
 
+#include <algorithm>
+#include <iterator>
 #include <list>
 #include <set>
 #include <utility>
@@ -19,6 +22,7 @@ class PrimaryRoleDuty final : public Duty {
   PrimaryRoleDuty(Run& run, const model::Directory& directory)
       : run_(run),
         standby_(run.host, run.record.pairing.peer_addresses),
+        inventory_call_(run.host, run.record.pairing.peer_addresses),
         watch_timer_(run.host.executor.make_timer([this] { watch(); })),
         recoveries_(directory.recoveries.size()) {
     if (run.record.is_paired() || run.record.state.is_opening) {
@@ -50,9 +54,13 @@ class PrimaryRoleDuty final : public Duty {
     if (const std::string error = standby_.error_text(); !error.empty()) {
       note_error("cannot call the standby: " + error, status);
     } else if (report_.has_value()) {
+      status.is_stalled = is_stalled_;
       status.lag_ms =
           report_->milliseconds < 0 ? std::nullopt : std::optional(report_->milliseconds);
       note_error(report_->text.empty() ? "" : "the standby reports: " + report_->text, status);
+    }
+    if (const std::optional<Inventory>& inventory = status.record.state.inventory) {
+      std::ranges::copy(inventory->excluded, std::back_inserter(status.unfollowed));
     }
     if (report_.has_value() && report_->timestamp > 0) {
       status.applied = report_->timestamp;
@@ -95,9 +103,29 @@ class PrimaryRoleDuty final : public Duty {
                   [this](base::Result<ControlReply> reply) {
                     if (reply.has_value()) {
                       report_ = *std::move(reply);
+                      take_inventory();
+                    } else {
+                      watch_later();
                     }
-                    watch_timer_->arm(run_.host.executor.now() + kWatchInterval);
                   });
+  }
+
+  void watch_later() { watch_timer_->arm(run_.host.executor.now() + kWatchInterval); }
+
+  void take_inventory() {
+    const PairId pair = run_.record.pairing.pair;
+    inventory_call_.send(
+        {.kind = ControlKind::inventory, .pair = pair}, kWatchLimit,
+        [this, pair](const base::Result<ControlReply>& reply) {
+          is_stalled_ = reply.has_value() && reply->milliseconds != 0;
+          std::optional<Inventory> inventory = inventory_in(reply);
+          if (inventory.has_value() && inventory != run_.record.state.inventory &&
+              run_.host.cluster_version() >= model::kClusterVersionCompleteStandby) {
+            run_.commit(store_inventory(pair, *std::move(inventory)), [this] { watch_later(); });
+          } else {
+            watch_later();
+          }
+        });
   }
 
   static base::Status restart_run(Draft& draft) {
@@ -115,6 +143,8 @@ class PrimaryRoleDuty final : public Duty {
 
   Run& run_;
   PeerCall standby_;
+  PeerCall inventory_call_;  // its failure is no error, because an older standby refuses it
+  bool is_stalled_ = false;
   std::unique_ptr<port::Timer> watch_timer_;
   std::optional<ControlReply> report_;
   std::size_t recoveries_;

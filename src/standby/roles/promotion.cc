@@ -28,9 +28,7 @@ class PromotingDuty final : public Duty {
 
  private:
   void drain() {
-    for (const PartMapping& part : run_.store.progress().visible_parts()) {
-      parts_.push_back(part.local);
-    }
+    parts_ = run_.store.progress().consistent_parts();
     if (abandons_if(run_.store.progress().is_damaged, run_.store.progress().stop_reason)) {
       return;
     }

@@ -1,5 +1,6 @@
 #include "standby/roles/control_messages.h"
 #include "standby/roles/role_state.h"
+#include "standby/roles/transitions.h"
 
 #include <gtest/gtest.h>
 
@@ -84,8 +85,29 @@ TEST(RoleFormats, RequestsThatNoClusterSendsAreRejected) {
     EXPECT_FALSE(decode_control_request(encode(request)).has_value());
   }
   std::string unknown_kind = encode(ControlRequest{.kind = ControlKind::hello, .pair = {1, 1}});
-  unknown_kind.front() = 38;
+  unknown_kind.front() = 39;
   EXPECT_FALSE(decode_control_request(unknown_kind).has_value());
+}
+
+TEST(RoleTransitionsTest, AFencedClusterFollowsOnlyAfterItHasSavedItsWrites) {
+  const model::Directory directory;
+  const Progress progress;
+  Draft draft{
+      .directory = directory, .progress = progress, .record = {.role = model::ClusterRole::fenced}};
+  EXPECT_FALSE(propose_pair(draft, 1).has_value());
+  draft.record.state.lost.emplace();
+  EXPECT_TRUE(propose_pair(draft, 1).has_value());
+}
+
+TEST(RoleTransitionsTest, AFencedOrDemotingClusterDetachesOnlyByForce) {
+  const model::Directory directory;
+  const Progress progress;
+  for (const model::ClusterRole role : {model::ClusterRole::fenced, model::ClusterRole::demoting}) {
+    Draft draft{.directory = directory, .progress = progress, .record = {.role = role}};
+    EXPECT_FALSE(detach(draft, /*is_forced=*/false).has_value());
+    EXPECT_TRUE(detach(draft, /*is_forced=*/true).has_value());
+    EXPECT_EQ(draft.record.role, model::ClusterRole::primary);
+  }
 }
 
 }  // namespace

@@ -8,6 +8,7 @@ namespace ostraka::standby {
 namespace {
 
 constexpr std::uint8_t kRoleStateFormat = 1;
+constexpr std::uint8_t kRoleStateFormatExtended = 2;
 
 void write_promotion(const Promotion& promotion, base::Writer& out) {
   out.u64(promotion.pair.id);
@@ -58,16 +59,44 @@ std::optional<Value> read_if_present(Value (*read)(base::Reader&), base::Reader&
   return in.u8() != 0 ? std::optional(read(in)) : std::nullopt;
 }
 
+void write_role_extension(const RoleState& state, base::Writer& out) {
+  write_if_present(state.inventory, write_inventory, out);
+  write_items(state.copied, out);
+  if (state.promotion.has_value()) {
+    out.varint(state.promotion->retained.size());
+    for (const auto& [name, applied] : state.promotion->retained) {
+      out.bytes(name);
+      out.i64(applied);
+    }
+  }
+}
+
+void read_role_extension(base::Reader& in, RoleState& state) {
+  state.inventory = read_if_present(read_inventory, in);
+  state.copied = read_items<std::uint64_t>(in);
+  if (state.promotion.has_value()) {
+    for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
+      const std::string name(in.bytes());
+      state.promotion->retained[name] = in.i64();
+    }
+  }
+}
+
 std::string encode_role_state(const RoleState& state) {
   std::string encoded;
   base::Writer out(encoded);
-  out.u8(kRoleStateFormat);
+  const bool is_extended = state.inventory.has_value() || !state.copied.empty() ||
+                           (state.promotion.has_value() && !state.promotion->retained.empty());
+  out.u8(is_extended ? kRoleStateFormatExtended : kRoleStateFormat);
   out.varint(state.attempt);
   out.u8(static_cast<std::uint8_t>(state.step));
   out.u8(state.is_opening ? 1 : 0);
   write_if_present(state.takeover, write_takeover, out);
   write_if_present(state.promotion, write_promotion, out);
   write_if_present(state.lost, write_lost_writes, out);
+  if (is_extended) {
+    write_role_extension(state, out);
+  }
   return encoded;
 }
 
@@ -76,7 +105,8 @@ base::Result<RoleState> decode_role_state(base::ByteView encoded) {
     return RoleState();
   }
   base::Reader in(encoded);
-  if (in.u8() != kRoleStateFormat) {
+  const std::uint8_t format = in.u8();
+  if (format != kRoleStateFormat && format != kRoleStateFormatExtended) {
     return base::fail(base::ErrorCode::format_unknown, "role state");
   }
   RoleState state{.attempt = in.varint(),
@@ -85,6 +115,9 @@ base::Result<RoleState> decode_role_state(base::ByteView encoded) {
                   .takeover = read_if_present(read_takeover, in),
                   .promotion = read_if_present(read_promotion, in),
                   .lost = read_if_present(read_lost_writes, in)};
+  if (format == kRoleStateFormatExtended) {
+    read_role_extension(in, state);
+  }
   if (!in.finished() || state.step > SwitchoverStep::cancelling) {
     return base::fail(base::ErrorCode::malformed, "role state");
   }
@@ -92,6 +125,26 @@ base::Result<RoleState> decode_role_state(base::ByteView encoded) {
 }
 
 }  // namespace
+
+void write_inventory(const Inventory& inventory, base::Writer& out) {
+  write_items(inventory.stores, out);
+  out.varint(inventory.own_keyspaces.size());
+  for (const auto& [name, database] : inventory.own_keyspaces) {
+    out.bytes(name);
+    out.u32(database);
+  }
+  write_items(inventory.excluded, out);
+}
+
+Inventory read_inventory(base::Reader& in) {
+  Inventory inventory{.stores = read_items<std::string>(in)};
+  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
+    const std::string name(in.bytes());
+    inventory.own_keyspaces[name] = in.u32();
+  }
+  inventory.excluded = read_items<std::string>(in);
+  return inventory;
+}
 
 void write_takeover(const Takeover& takeover, base::Writer& out) {
   out.i64(takeover.timestamp);

@@ -13,6 +13,7 @@
 #include "standby/parts.h"
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -45,6 +46,8 @@ struct Promotion {
   std::vector<std::string> old_primary = {};
   bool is_old_primary_fenced = false;
   bool is_forced = false;  // a damaged copy may be promoted
+  // The keyspaces whose drop the standby had not reached, each with the timestamp of its state.
+  std::map<std::string, codec::Timestamp> retained = {};
   friend bool operator==(const Promotion&, const Promotion&) = default;
 };
 
@@ -57,6 +60,15 @@ struct LostWrites {
   friend bool operator==(const LostWrites&, const LostWrites&) = default;
 };
 
+// What decides whether a standby can follow a new keyspace.
+struct Inventory {
+  std::vector<std::string> stores = {};
+  std::map<std::string, std::uint32_t> own_keyspaces = {};  // with their database numbers
+  std::vector<std::string> excluded = {};                   // as in Progress
+
+  friend bool operator==(const Inventory&, const Inventory&) = default;
+};
+
 struct RoleState {
   // The latest switchover attempt of this term that the cluster knows of. Attempts count from 1.
   std::uint64_t attempt = 0;
@@ -67,6 +79,11 @@ struct RoleState {
   std::optional<Takeover> takeover = {};
   std::optional<Promotion> promotion = {};  // this cluster's latest
   std::optional<LostWrites> lost = {};      // on a fenced cluster, once they are saved
+  // These two and Promotion::retained need cluster version 6.
+  std::optional<Inventory> inventory = {};  // on a primary: as its standby has last reported it
+  // Ascending digests of the users and size limits that this cluster has copied from a primary
+  // (follow/settings_plan.h). They are kept in every role.
+  std::vector<std::uint64_t> copied = {};
   friend bool operator==(const RoleState&, const RoleState&) = default;
 };
 
@@ -93,6 +110,8 @@ struct RoleRecord {
 // Errors: malformed, format_unknown.
 [[nodiscard]] base::Result<RoleRecord> decode_role_record(const model::StandbyRecord& stored);
 
+void write_inventory(const Inventory& inventory, base::Writer& out);
+[[nodiscard]] Inventory read_inventory(base::Reader& in);
 void write_takeover(const Takeover& takeover, base::Writer& out);
 [[nodiscard]] Takeover read_takeover(base::Reader& in);
 

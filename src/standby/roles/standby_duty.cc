@@ -30,6 +30,7 @@ class StandbyDuty final : public Duty {
   void describe(Status& status) const override {
     FollowerStatus following = local_.follower.status();
     status.is_stopped = following.state == FollowerState::stopped;
+    status.is_stalled = following.is_stalled;
     status.error = std::move(following.error);
     if (run_.store.progress().is_consistent) {
       status.applied = following.applied;

@@ -3,12 +3,14 @@
 #include "base/bytes.h"
 #include "standby/operations.h"
 #include "standby/parts.h"
+#include "standby/roles/inventory.h"
 #include "standby/sync/mode.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace ostraka::standby {
@@ -31,7 +33,9 @@ base::Status require_role(const RoleRecord& record, ClusterRole role) {
 PairId next_term(PairId pair) { return {.id = pair.id, .term = pair.term + 1}; }
 
 // A promoted cluster may still have to fence its old primary, whatever it does next.
-void reset_role_state(RoleRecord& record) { record.state = {.promotion = record.state.promotion}; }
+void reset_role_state(RoleRecord& record) {
+  record.state = {.promotion = record.state.promotion, .copied = record.state.copied};
+}
 
 void unpair(RoleRecord& record) {
   record.role = ClusterRole::primary;
@@ -91,6 +95,7 @@ base::Status check_new_pair(const Draft& draft, const ControlRequest& request, b
   }
   OSTRAKA_TRY(check_may_unpair(pairing));
   OSTRAKA_TRY(check_not_resharding(draft.directory, "the primary"));
+  OSTRAKA_TRY(check_stores_are_external(draft.directory, "the primary"));
   if (is_restoring) {
     return base::fail(base::ErrorCode::busy,
                       "the primary has an unfinished restore: finish it with 'ostraka backup "
@@ -133,6 +138,9 @@ base::Status propose_pair(Draft& draft, std::uint64_t drawn) {
   if (draft.record.role == ClusterRole::primary) {
     OSTRAKA_TRY(check_not_resharding(draft.directory, "this cluster"));
   }
+  if (draft.record.role != ClusterRole::standby) {
+    OSTRAKA_TRY(check_stores_are_external(draft.directory, "this cluster"));
+  }
   if (proposed_pair_id(draft.progress) == 0) {
     draft.update = [drawn](Progress& progress) { base::Writer(progress.role_state).u64(drawn); };
   }
@@ -157,6 +165,7 @@ base::Status accept_standby(Draft& draft, const ControlRequest& request, bool is
                     .term = std::max<std::uint64_t>(pairing.pair.term, 1)};
     record.state.attempt = 0;
     record.state.takeover.reset();
+    record.state.inventory.reset();
     std::optional<Promotion>& promotion = record.state.promotion;
     if (promotion.has_value() && next_term(promotion->pair) == request.pair) {
       promotion->is_old_primary_fenced = true;  // even if its acknowledgement was lost
@@ -243,6 +252,7 @@ base::Status begin_switchover(Draft& draft) {
   if (state.step != SwitchoverStep::none) {
     return base::fail(base::ErrorCode::busy, "another switchover is running or being cancelled");
   }
+  OSTRAKA_TRY(check_none_excluded(draft.progress.excluded, "a switchover"));
   ++state.attempt;
   state.step = SwitchoverStep::running;
   return {};
@@ -262,6 +272,7 @@ base::Status demote(Draft& draft, const ControlRequest& request) {
   if (record.pairing.sync == SyncMode::stopping) {
     return base::fail(base::ErrorCode::busy, "the primary is leaving synchronous mode");
   }
+  OSTRAKA_TRY(check_stores_are_external(draft.directory, "the primary"));
   record.role = ClusterRole::demoting;
   reset_role_state(record);  // the request shows that the standby has had the handover
   record.state.attempt = request.attempt;
@@ -383,9 +394,16 @@ base::Status settle_promotion(bool has_lost_writes, Draft& draft) {
   for (const PartMapping& part : draft.progress.visible_parts()) {
     promotion.takeover.old_parts.push_back(part.source);
   }
+  const auto& keyspaces = draft.directory.keyspaces;
+  for (const RetiredPart& part : draft.progress.retired) {
+    const auto keyspace = std::ranges::find(keyspaces, part.local, &model::KeyspaceRecord::id);
+    if (keyspace != keyspaces.end()) {
+      promotion.retained[keyspace->name] = part.applied;
+    }
+  }
+  std::ranges::copy(draft.progress.excluded, std::back_inserter(promotion.dropped));
   draft.dropped = draft.progress.discarded;
   for (const PartMapping& part : draft.progress.hidden_parts()) {
-    const auto& keyspaces = draft.directory.keyspaces;
     const auto keyspace = std::ranges::find(keyspaces, part.local, &model::KeyspaceRecord::id);
     if (keyspace != keyspaces.end()) {
       draft.dropped.push_back(part.local);
@@ -396,6 +414,7 @@ base::Status settle_promotion(bool has_lost_writes, Draft& draft) {
     std::erase_if(progress.parts,
                   [](const PartProgress& part) { return part.state != PartState::visible; });
     progress.discarded.clear();
+    progress.excluded.clear();
   };
   return {};
 }

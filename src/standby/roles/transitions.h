@@ -32,6 +32,7 @@ struct Draft {
   RoleRecord record;
   std::function<void(Progress&)> update = {};   // of the progress record, in the same transaction
   std::vector<model::KeyspaceId> dropped = {};  // keyspaces, likewise
+  std::string cleanup = {};                     // an encoded command that goes with `dropped`
   // The agent starts a new run afterwards. It always does when the role or the pair has changed.
   bool restarts = false;
 };

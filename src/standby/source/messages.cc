@@ -3,6 +3,7 @@
 #include "changes/change_id.h"
 #include "codec/changes/change.h"
 #include "codec/cluster/directory.h"
+#include "codec/command/cache_steps.h"
 #include "standby/encoded_lists.h"
 #include "standby/parts.h"
 
@@ -17,7 +18,13 @@ constexpr std::uint8_t kDataFormat = 1;
 constexpr std::int64_t kCompleteOffsetMsMax = std::int64_t{1} << 42;
 
 // The numbers are sent; never reuse one.
-enum class DataKind : std::uint8_t { pull = 1, begin_copy = 2, copy = 3, confirm = 4 };
+enum class DataKind : std::uint8_t {
+  pull = 1,
+  begin_copy = 2,
+  copy = 3,
+  confirm = 4,
+  pull_all = 5
+};
 
 base::Status check_data_format(base::Reader& in) {
   if (in.u8() != kDataFormat && in.ok()) {
@@ -84,7 +91,11 @@ DataKind write_data_body(const PullRequest& request, base::Writer& out) {
   write_pull_position(request.after, out);
   out.i64(request.wanted);
   out.u32(request.known_below.value());
-  return DataKind::pull;
+  if (!request.known_settings.has_value()) {
+    return DataKind::pull;
+  }
+  out.varint(*request.known_settings);
+  return DataKind::pull_all;
 }
 
 DataKind write_data_body(const BeginCopyRequest& request, base::Writer& out) {
@@ -107,7 +118,7 @@ DataKind write_data_body(const ConfirmRequest& request, base::Writer& out) {
   return DataKind::confirm;
 }
 
-PullRequest read_pull_request(base::Reader& in) {
+PullRequest read_pull_request(DataKind kind, base::Reader& in) {
   PullRequest request;
   for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
     const model::KeyspaceId part = read_part_id(in);
@@ -116,6 +127,9 @@ PullRequest read_pull_request(base::Reader& in) {
   request.after = read_pull_position(in);
   request.wanted = read_data_timestamp(in);
   request.known_below = model::KeyspaceId(in.u32());
+  if (kind == DataKind::pull_all) {
+    request.known_settings = in.varint();
+  }
   return request;
 }
 
@@ -216,6 +230,72 @@ base::Result<Catalog> read_catalog(base::Reader& in) {
   return catalog;
 }
 
+void write_client_settings(const ClientSettings& settings, base::Writer& out) {
+  out.varint(settings.users.size());
+  for (const auto& [name, rules] : settings.users) {
+    out.bytes(name);
+    out.bytes(rules);
+    out.varint(settings.generations.contains(name) ? settings.generations.at(name) : 0);
+  }
+  out.varint(settings.limits.size());
+  for (const auto& [database, limit] : settings.limits) {
+    out.u32(database);
+    out.varint(limit.bytes);
+    out.u8(static_cast<std::uint8_t>(limit.policy));
+  }
+  write_items(settings.copied, out);
+}
+
+ClientSettings read_client_settings(base::Reader& in) {
+  ClientSettings settings;
+  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
+    const std::string name(in.bytes());
+    settings.users[name] = in.bytes();
+    if (const std::uint64_t generation = in.varint(); generation != 0) {
+      settings.generations[name] = generation;
+    }
+  }
+  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
+    model::CacheLimit& limit = settings.limits[in.u32()];
+    limit = {.bytes = in.varint(), .policy = static_cast<model::EvictionPolicy>(in.u8())};
+    if (limit.bytes > codec::kCacheBytesMax || limit.policy > model::EvictionPolicy::volatile_ttl) {
+      in.mark_bad();
+    }
+  }
+  settings.copied = read_items<std::uint64_t>(in);
+  return settings;
+}
+
+void write_groups_and_settings(const PullReply& reply, base::Writer& out) {
+  out.varint(reply.groups->size());
+  for (const auto& [id, group] : *reply.groups) {
+    out.u32(id.keyspace.value());
+    out.bytes(id.name);
+    out.i64(group.processed);
+    out.u8(group.is_copy ? 1 : 0);
+  }
+  out.varint(reply.directory_version);
+  out.u8(reply.catalog.settings.has_value() ? 1 : 0);
+  if (reply.catalog.settings.has_value()) {
+    write_client_settings(*reply.catalog.settings, out);
+  }
+}
+
+void read_groups_and_settings(base::Reader& in, PullReply& reply) {
+  SourceGroups& groups = reply.groups.emplace();
+  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
+    const GroupId id{.keyspace = model::KeyspaceId(in.u32()), .name = std::string(in.bytes())};
+    groups[id] = {.processed = read_data_timestamp(in), .is_copy = in.u8() != 0};
+    if (!holds_client_data(id.keyspace) || id.keyspace == model::kFunctionKeyspace) {
+      in.mark_bad();
+    }
+  }
+  reply.directory_version = in.varint();
+  if (in.u8() != 0) {
+    reply.catalog.settings = read_client_settings(in);
+  }
+}
+
 }  // namespace
 
 const FollowedKeyspace* Catalog::find(model::KeyspaceId id) const {
@@ -241,8 +321,8 @@ base::Result<DataRequest> decode_data_request(base::ByteView encoded) {
   const auto kind = static_cast<DataKind>(in.u8());
   OSTRAKA_TRY(check_data_format(in));
   DataRequest request{.pair = {.id = in.u64(), .term = in.varint()}, .body = {}};
-  if (kind == DataKind::pull) {
-    request.body = read_pull_request(in);
+  if (kind == DataKind::pull || kind == DataKind::pull_all) {
+    request.body = read_pull_request(kind, in);
   } else if (kind == DataKind::begin_copy) {
     request.body = BeginCopyRequest{.part = read_part_id(in), .after = read_data_timestamp(in)};
   } else if (kind == DataKind::copy) {
@@ -269,6 +349,9 @@ std::string encode(const PullReply& reply) {
   }
   out.bytes(reply.holdup);
   write_segments(reply.segments, out);
+  if (reply.groups.has_value()) {
+    write_groups_and_settings(reply, out);
+  }
   return encoded;
 }
 
@@ -284,6 +367,9 @@ base::Result<PullReply> decode_pull_reply(base::ByteView encoded) {
   }
   reply.holdup = in.bytes();
   OSTRAKA_ASSIGN(reply.segments, read_segments(in));
+  if (in.ok() && !in.finished()) {
+    read_groups_and_settings(in, reply);
+  }
   if (!reply.segments.empty() && reply.segments.back().timestamp > reply.position.row.timestamp) {
     in.mark_bad();
   }

@@ -10,11 +10,13 @@
 #include "codec/txn/mvcc.h"
 #include "model/directory.h"
 #include "model/ids.h"
+#include "standby/consumer_groups.h"
 #include "standby/pairing.h"
 #include "standby/source/unsharded_settings.h"
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <variant>
@@ -29,6 +31,9 @@ struct PullRequest {
   // If it is not 0, the reply comes as soon as it reaches this timestamp, even without a change.
   codec::Timestamp wanted = 0;
   model::KeyspaceId known_below = {};  // the standby needs no split points for lower IDs
+  // If it is set, the reply also has the consumer groups, and the ClientSettings unless the
+  // primary's directory still has this version. An older primary answers with format_unknown.
+  std::optional<std::uint64_t> known_settings = {};
   friend bool operator==(const PullRequest&, const PullRequest&) = default;
 };
 
@@ -84,6 +89,16 @@ struct FollowedKeyspace {
   friend bool operator==(const FollowedKeyspace&, const FollowedKeyspace&) = default;
 };
 
+// What clients need after a promotion, besides the data and the consumer groups.
+struct ClientSettings {
+  std::map<std::string, std::string, std::less<>> users = {};          // as in codec::Access
+  std::map<std::string, std::uint64_t, std::less<>> generations = {};  // likewise
+  std::map<std::uint32_t, model::CacheLimit> limits = {};              // by database
+  std::vector<std::uint64_t> copied = {};  // the primary's RoleState::copied
+
+  friend bool operator==(const ClientSettings&, const ClientSettings&) = default;
+};
+
 // What the standby takes from the primary besides its data.
 struct Catalog {
   model::KeyspaceId next_keyspace = {};
@@ -92,6 +107,7 @@ struct Catalog {
   UnshardedSettings unsharded = {};
   Pairing pairing = {};
   std::vector<std::string> addresses = {};
+  std::optional<ClientSettings> settings = {};
   friend bool operator==(const Catalog&, const Catalog&) = default;
 
   // Null if there is none.
@@ -107,6 +123,9 @@ struct PullReply {
   // It may be negative.
   std::optional<std::int64_t> complete_offset_ms = {};
   std::string holdup = {};  // why the primary cannot read further; usually empty
+  // Only for a request with `known_settings`.
+  std::optional<SourceGroups> groups = {};
+  std::uint64_t directory_version = 0;
   friend bool operator==(const PullReply&, const PullReply&) = default;
 };
 

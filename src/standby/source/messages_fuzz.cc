@@ -26,6 +26,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   round_trip(input, standby::decode_pull_reply);
   round_trip(input, standby::decode_copy_reply);
   round_trip(input, standby::decode_progress);
+  round_trip(input, standby::decode_group_copies);
   round_trip(input, standby::decode_confirmation);
   static_cast<void>(standby::decode_copy_timestamp(input));
   return 0;

@@ -138,5 +138,24 @@ TEST(DataMessagesTest, RefusesAReplyThatIsOutOfOrderOrOfALaterFormat) {
   EXPECT_EQ(decode_pull_reply(later).error().code, base::ErrorCode::format_unknown);
 }
 
+TEST(StandbyExtensionsTest, SurviveARoundTripAndAreAbsentUnlessUsed) {
+  const model::KeyspaceId database(1);
+  const DataRequest request{.pair = {.id = 1}, .body = PullRequest{.known_settings = 7}};
+  EXPECT_EQ(decode_data_request(encode(request)), request);
+  EXPECT_EQ(encode(DataRequest{.pair = {.id = 1}, .body = PullRequest()}).front(), 1);
+
+  PullReply reply{.groups = SourceGroups{{{database, "g"}, {.processed = 5, .is_copy = true}}},
+                  .directory_version = 8};
+  reply.catalog.settings = {.users = {{"app", "on"}},
+                            .generations = {{"app", 3}},
+                            .limits = {{17, {.bytes = 9}}},
+                            .copied = {4}};
+  EXPECT_EQ(decode_pull_reply(encode(reply)), reply);
+
+  const Progress progress{.retired = {{.local = database, .applied = 6}}, .excluded = {"archive"}};
+  EXPECT_EQ(decode_progress(encode(progress)), progress);
+  EXPECT_EQ(encode(Progress()).front(), 1);
+}
+
 }  // namespace
 }  // namespace ostraka::standby

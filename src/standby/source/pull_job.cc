@@ -1,6 +1,9 @@
 // Answers a pull: waits for changes, collects a bounded batch, and then reads the directory.
+#include "codec/cluster/access.h"
+#include "model/cache_lookup.h"
 #include "router/callback_client.h"
 #include "standby/parts.h"
+#include "standby/roles/role_state.h"
 #include "standby/source/position_check.h"
 #include "standby/source/source_job.h"
 
@@ -48,6 +51,24 @@ Catalog catalog_of(const model::Directory& directory, model::KeyspaceId known_be
     }
   }
   return catalog;
+}
+
+base::Result<ClientSettings> client_settings_of(const model::Directory& directory) {
+  OSTRAKA_ASSIGN(codec::Access access, codec::access_of(directory));
+  OSTRAKA_ASSIGN(RoleRecord record, decode_role_record(directory.standby));
+  ClientSettings settings{.users = std::move(access.users),
+                          .generations = std::move(access.generations),
+                          .copied = std::move(record.state.copied)};
+  // It belongs with the password of each cluster's nodes, and often secures the link itself.
+  settings.users.erase("default");
+  for (const model::CacheRecord& cache : directory.caches) {
+    if (const model::KeyspaceRecord* const keyspace = model::keyspace_of(directory, cache.id)) {
+      settings.limits[keyspace->database] = cache.limit;
+    } else if (!model::is_partitioned(cache.id.keyspace)) {
+      settings.limits[cache.id.keyspace.value() - 1] = cache.limit;
+    }
+  }
+  return settings;
 }
 
 base::Status check_log_covers(const base::Result<std::string>& results, codec::Timestamp after) {
@@ -231,23 +252,60 @@ class PullJob final : public SourceJob {
 
   void read_directory(UnshardedSettings settings) {
     settings_ = std::move(settings);
-    dependencies_.directory.read(
-        [this, alive = std::weak_ptr(alive_)](const base::Result<cluster::ReadDirectory>& now) {
-          if (!alive.expired()) {
-            std::exchange(done_, nullptr)(now.has_value() ? reply_with(now->directory)
-                                                          : std::unexpected(now.error()));
-          }
-        });
+    dependencies_.directory.read([this, alive = std::weak_ptr(alive_)](
+                                     const base::Result<cluster::ReadDirectory>& now) {
+      if (alive.expired()) {
+        return;
+      }
+      const base::Status added = now.has_value() ? add_catalog(*now) : std::unexpected(now.error());
+      added.has_value() ? read_groups(now->directory)
+                        : std::exchange(done_, nullptr)(std::unexpected(added.error()));
+    });
   }
 
-  base::Result<std::string> reply_with(const model::Directory& directory) {
+  base::Status add_catalog(const cluster::ReadDirectory& now) {
+    const model::Directory& directory = now.directory;
     reply_.catalog = catalog_of(directory, request_.known_below);
     reply_.catalog.unsharded = std::move(settings_);
     OSTRAKA_ASSIGN(reply_.catalog.pairing, pairing_for_standby(directory, pair_));
+    reply_.catalog.pairing.role_state.clear();  // may be large, and the standby does not use it
     if (dependencies_.addresses != nullptr) {
       reply_.catalog.addresses = dependencies_.addresses();
     }
-    return encode(reply_);
+    if (request_.known_settings.has_value()) {
+      reply_.groups.emplace();
+      reply_.directory_version = now.version;
+      if (request_.known_settings != now.version) {
+        OSTRAKA_ASSIGN(reply_.catalog.settings, client_settings_of(directory));
+      }
+    }
+    return {};
+  }
+
+  [[nodiscard]] bool has_stream(model::KeyspaceId keyspace) const {
+    if (const FollowedKeyspace* const sharded = reply_.catalog.find(keyspace)) {
+      return sharded->record.changes_ms != 0;
+    }
+    const auto& unsharded = reply_.catalog.unsharded.changes_ms;
+    return unsharded.contains(keyspace) && unsharded.at(keyspace) != 0;
+  }
+
+  void read_groups(const model::Directory& directory) {
+    GroupStates states = group_states_of(directory, parts_of(directory));
+    std::erase_if(states, [this](const auto& each) { return !has_stream(each.first); });
+    if (!reply_.groups.has_value() || states.empty()) {
+      std::exchange(done_, nullptr)(encode(reply_));
+      return;
+    }
+    read_source_groups(client_, states, dependencies_.executor.now() + kSettingsDeadline,
+                       [this](base::Result<SourceGroups> groups) {
+                         if (groups.has_value()) {
+                           reply_.groups = *std::move(groups);
+                           std::exchange(done_, nullptr)(encode(reply_));
+                         } else {
+                           std::exchange(done_, nullptr)(std::unexpected(groups.error()));
+                         }
+                       });
   }
 
   const Source::Dependencies& dependencies_;

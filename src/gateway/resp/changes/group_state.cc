@@ -124,6 +124,22 @@ std::int64_t GroupState::version_in(base::ByteView results) {
   return codec::ResultReader(results).take(version) ? version.integer : 0;
 }
 
+codec::CommandBuilder GroupState::find_oldest_pending(base::ByteView group) const {
+  std::string range;
+  codec::append_item(range,
+                     codec::encode_stream_id({}) + codec::encode_stream_id(codec::kStreamIdMax));
+  return apply({.code = OpCode::stream_pending, .number = 1, .key2 = group, .value = range});
+}
+
+std::optional<codec::StreamId> GroupState::oldest_pending_in(base::ByteView result) {
+  codec::ResultReader in(result);
+  codec::ResultValue entries;
+  codec::ResultValue entry;
+  codec::ResultValue id;
+  return in.take(entries) && in.take(entry) && in.take(id) ? parse_stream_id(id.bytes)
+                                                           : std::nullopt;
+}
+
 codec::CommandBuilder GroupState::remove() const {
   codec::CommandBuilder command;
   command.add(on_group_key(OpCode::remove, stream_key_));

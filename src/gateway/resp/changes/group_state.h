@@ -57,6 +57,10 @@ class GroupState {
   [[nodiscard]] static std::vector<Group> groups_in(base::ByteView results);
   [[nodiscard]] static std::int64_t version_in(base::ByteView results);
 
+  // A command, and its result. Nothing: the group has no pending change, or does not exist.
+  [[nodiscard]] codec::CommandBuilder find_oldest_pending(base::ByteView group) const;
+  [[nodiscard]] static std::optional<codec::StreamId> oldest_pending_in(base::ByteView result);
+
   // Deletes all groups.
   [[nodiscard]] codec::CommandBuilder remove() const;
 
