@@ -71,10 +71,7 @@ class KeyspacePlanner {
     }
     for (const FollowedKeyspace& source : catalog_.keyspaces) {
       if (progress_.find_part(source.record.id) == nullptr) {
-        if (const base::Status created = create(source); !created.has_value()) {
-          return base::fail(created.error().code,
-                            created.error().context + exclusion_advice(source.record.name));
-        }
+        OSTRAKA_TRY(create_or_update_pairing(source));
         return std::move(step_);
       }
     }
@@ -175,6 +172,21 @@ class KeyspacePlanner {
     record.name = fmt::format("{:.40}.incoming-{}", record.name, record.id.value());
     record.database = 0;
     return cluster::assign_database(now_.directory, record);
+  }
+
+  // A standby that cannot create a keyspace must still learn the mode, which an exclusion checks.
+  base::Status create_or_update_pairing(const FollowedKeyspace& source) {
+    const base::Status created = create(source);
+    if (created.has_value()) {
+      return {};
+    }
+    update_pairing();
+    if (change_.empty()) {
+      return base::fail(created.error().code,
+                        created.error().context + exclusion_advice(source.record.name));
+    }
+    step_.command = cluster::change_command(now_, change_, model::kClusterVersionStandby);
+    return {};
   }
 
   base::Status create(const FollowedKeyspace& source) {
