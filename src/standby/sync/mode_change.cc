@@ -9,7 +9,7 @@
 namespace ostraka::standby {
 namespace {
 
-constexpr base::Duration kModeChangeTime = base::Duration::seconds(8);
+constexpr base::Duration kModeChangeTime = base::Duration::seconds(7);
 constexpr base::Duration kModeChangePause = base::Duration::milliseconds(100);
 constexpr std::size_t kLockUrlsMax = 16;
 
