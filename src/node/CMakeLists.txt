@@ -166,6 +166,7 @@ ostraka_module(
     tests/multi_leader/sites_world_test.h
     tests/fixtures/leaderless_world_test.h
     tests/lifecycle/limits_test.cc
+    tests/lifecycle/log_scrub_test.cc
     tests/txn/locking_transactions_test.cc
     tests/membership/discovery_test.cc
     tests/membership/membership_test.cc
