@@ -1,5 +1,7 @@
 #include "sim/client.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <charconv>
 #include <iterator>
@@ -19,6 +21,15 @@ std::string encode(const std::vector<std::string>& command) {
     out += "$" + std::to_string(argument.size()) + "\r\n" + argument + "\r\n";
   }
   return out;
+}
+
+std::string summary_of(const std::vector<std::string>& command) {
+  constexpr std::size_t kBytesMax = 80;
+  std::string summary;
+  for (std::size_t i = 0; i < command.size() && summary.size() < kBytesMax; ++i) {
+    summary.append(i == 0 ? "" : " ").append(command[i], 0, kBytesMax);
+  }
+  return summary;
 }
 
 // Classifies an error reply as definite or indefinite; see docs/redis/README.md.
@@ -78,9 +89,21 @@ Client::Client(World& world, std::string host, std::uint64_t seed)
       executor_(world.scheduler(), clock_, prng_.next()),
       network_(world.fabric(), executor_, std::move(host)),
       deadline_(executor_.make_timer([this] { deadline_passed(); })),
-      retry_(executor_.make_timer([this] { connect(); })) {}
+      retry_(executor_.make_timer([this] { connect(); })) {
+  world.clients().push_back(this);
+}
 
-Client::~Client() { stop(); }
+Client::~Client() {
+  stop();
+  std::erase(world_.clients(), this);
+}
+
+std::string Client::open_command() const {
+  const Waiting& oldest = waiting_.front();
+  const Duration waited = clock_.local(world_.now()) - (oldest.deadline - kTimeout);
+  return fmt::format("{} has waited {} ms for '{}'", network_.host(), waited.as_milliseconds(),
+                     oldest.summary);
+}
 
 void Client::stop() {
   stopped_ = true;
@@ -90,7 +113,8 @@ void Client::stop() {
 
 void Client::send(const std::vector<std::string>& command, OnReply on_reply) {
   const std::string bytes = encode(command);
-  Waiting waiting{std::move(on_reply), executor_.now() + kTimeout, is_connected()};
+  Waiting waiting{std::move(on_reply), executor_.now() + kTimeout, is_connected(),
+                  summary_of(command)};
   if (waiting_.empty()) {
     deadline_->arm(waiting.deadline);
   }

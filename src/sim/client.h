@@ -36,6 +36,8 @@ class Client final : public port::StreamHandler {
   // Calls `on_reply` exactly once. Concurrent calls are pipelined.
   void send(const std::vector<std::string>& command, OnReply on_reply);
   [[nodiscard]] std::size_t in_flight() const { return waiting_.size(); }
+  // The oldest command in flight, for a failure message. Requires in_flight() > 0.
+  [[nodiscard]] std::string open_command() const;
   [[nodiscard]] bool is_connected() const { return stream_ != nullptr && !selecting_; }
   // Changes with each new connection.
   [[nodiscard]] std::uint64_t connection() const { return attempt_; }
@@ -73,6 +75,7 @@ class Client final : public port::StreamHandler {
     OnReply on_reply;
     base::Instant deadline;
     bool sent = false;
+    std::string summary;
   };
   std::deque<Waiting> waiting_;
   std::uint32_t database_ = 0;

@@ -1,5 +1,6 @@
 #include "sim/runner.h"
 
+#include "sim/client.h"
 #include "sim/engines.h"
 #include "sim/faults/fault_pairs.h"
 #include "sim/faults/faults.h"
@@ -202,11 +203,7 @@ class Run {
       workload->read_final_state();
     }
     world_.run_for(std::max(Duration::seconds(7), scenario_.quiet - Duration::seconds(22)));
-    for (const auto& workload : workloads_) {
-      if (!world_.violation() && workload->operations_open() != 0) {
-        world_.fail("I-L2: an operation has not ended at the quiet end");
-      }
-    }
+    check_operations_ended();
     if (!world_.violation() && !internal::have_migrations_ended(world_)) {
       world_.fail("I-L2: a database is still on its way at the quiet end");
     }
@@ -223,6 +220,25 @@ class Run {
     if (operator_.has_value()) {
       internal::probe_all_keys(world_);
     }
+  }
+
+  void check_operations_ended() {
+    for (std::size_t i = 0; i < workloads_.size() && !world_.violation(); ++i) {
+      if (workloads_[i]->operations_open() != 0) {
+        world_.fail("I-L2: an operation has not ended at the quiet end, in workload " +
+                    scenario_.workloads[i].name + open_commands());
+      }
+    }
+  }
+
+  [[nodiscard]] std::string open_commands() const {
+    std::string text;
+    for (World* cluster : world_.clusters()) {
+      for (const Client* client : cluster->clients()) {
+        text += client->in_flight() == 0 ? "" : "; " + client->open_command();
+      }
+    }
+    return text;
   }
 
   // A site merges its neighbours' changes in transactions of its own. Over long links one of them

@@ -84,6 +84,8 @@ struct WorldOptions {
   std::uint64_t copied_bytes_per_second = 0;
 };
 
+class Client;
+
 class World {
  public:
   explicit World(WorldOptions options);
@@ -111,6 +113,8 @@ class World {
   void note(const std::string& what);
   [[nodiscard]] sim_ports::SimFabric& fabric() { return fabric_; }
   [[nodiscard]] base::Prng& prng() { return prng_; }
+  // Each client enters and removes itself.
+  [[nodiscard]] std::vector<const Client*>& clients() { return clients_; }
 
   // --- Machines. ---
   [[nodiscard]] const std::vector<std::string>& names() const { return names_; }
@@ -238,6 +242,7 @@ class World {
   std::unique_ptr<Operator> operator_;
   std::vector<std::unique_ptr<World>> added_;
   std::vector<World*> clusters_{this};
+  std::vector<const Client*> clients_;
 };
 
 }  // namespace ostraka::sim
