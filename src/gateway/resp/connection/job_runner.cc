@@ -16,6 +16,12 @@ constexpr std::size_t kUntakenBytesMax = std::size_t{1} << 20;
 // Leaves about half of the reactor's time for other work.
 constexpr base::Duration kChunkInterval = base::Duration::milliseconds(1);
 
+// Their time grows with the data, so the deadline applies to each step.
+bool scans_all_keys(CommandId id) {
+  return id == CommandId::keys || id == CommandId::dbsize ||
+         id == CommandId::cluster_countkeysinslot || id == CommandId::cluster_getkeysinslot;
+}
+
 }  // namespace
 
 // The completion only stores the results. The job continues in a separate turn, so that no call is
@@ -130,6 +136,9 @@ void JobRunner::resume_next_turn() {
 }
 
 void JobRunner::resume() {
+  if (scans_all_keys(slot_->id)) {
+    deadline_ = server_.executor.now() + server_.options.call_deadline;
+  }
   codec::RespWriter reply(slot_->reply, slot_->protocol);
   JobContext context = context_for(reply);
   advance(job_->resume(context, *call_->results()));
