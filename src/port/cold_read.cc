@@ -25,6 +25,8 @@ constexpr std::size_t kRememberedMissesMax = 4 * kEngineMissesMax;
 // read a long range cost about as much as the last attempt.
 constexpr std::size_t kReadAheadBytesFirst = 4096;
 constexpr std::uint8_t kReadAheadStepsMax = 6;
+// More than the lookup of one element needs, even in a large sorted set.
+constexpr std::uint16_t kFetchesOfLargeRead = 12;
 
 std::uint64_t hash_of(const EngineMiss& miss) {
   const auto kind = static_cast<std::uint64_t>(miss.kind) * kFamilyCount +
@@ -66,6 +68,7 @@ bool remember(MissHashes& missed, const EngineMisses& misses) {
 }
 
 bool is_of_range(const EngineMiss& miss) { return miss.kind != EngineMiss::Kind::key; }
+bool is_of_table(const EngineMiss& miss) { return miss.kind == EngineMiss::Kind::table_block; }
 
 }  // namespace
 
@@ -104,7 +107,9 @@ void ColdRead::fetch(EngineCache& cache, EngineMisses misses, Closure retry) {
   // The ranges of one fetch share the read-ahead, so that a fetch is bounded in bytes.
   const auto ranges = static_cast<std::size_t>(std::ranges::count_if(misses, is_of_range));
   const std::size_t read_ahead =
-      (kReadAheadBytesFirst << (2U * range_fetches_)) / std::max<std::size_t>(ranges, 1);
+      fetches_ >= kFetchesOfLargeRead && std::ranges::all_of(misses, is_of_table)
+          ? kReadAheadUnlimited
+          : (kReadAheadBytesFirst << (2U * range_fetches_)) / std::max<std::size_t>(ranges, 1);
   if (ranges > 0 && range_fetches_ < kReadAheadStepsMax) {
     ++range_fetches_;
   }

@@ -41,6 +41,8 @@ using EngineMisses = std::vector<EngineMiss>;
 
 // The misses that one run records. Further reads fail too, and are recorded by the next run.
 inline constexpr std::size_t kEngineMissesMax = 4096;
+// As much read-ahead as the caches allow. Only for misses of the kind `table_block`.
+inline constexpr std::size_t kReadAheadUnlimited = SIZE_MAX;
 
 // A fetch in progress. Destruction cancels its callback, and is allowed after the engine's.
 class EngineFetch {

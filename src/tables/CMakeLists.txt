@@ -11,6 +11,7 @@ ostraka_module(
     layered_engine.cc
     manifest.cc
     read/cursor.cc
+    read/fetch_plan.cc
     read/layered_iterator.cc
     read/run_cursor.cc
     store_client.cc
@@ -39,6 +40,7 @@ ostraka_module(
     write/run_writer.h
   INTERNAL_HEADERS
     read/cursor.h
+    read/fetch_plan.h
     read/layered_iterator.h
     read/run_cursor.h
   DEPS base model port

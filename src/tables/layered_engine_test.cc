@@ -250,6 +250,33 @@ TEST(LayeredEngine, AMissingOrDamagedTableIsAnErrorAndNeverAMissingKey) {
   }
 }
 
+TEST(LayeredEngine, ABitThatFlipsInTransitIsNoDamage) {
+  SharedShard shard;
+  shard.fill(40);
+  ASSERT_NE(shard.get("k0039").value(), "nil");
+  shard.store->faults().before_request = [&shard](const std::string& key) {
+    shard.store->objects().at(key)[5] ^= 1;
+  };
+  EXPECT_NE(shard.get("k0000").value_or("nil"), "nil");
+  EXPECT_TRUE(shard.cache->status().damaged_tables.empty());
+}
+
+TEST(LayeredEngine, OnlyAFailedProbeBeginsAnOutageOfAStoreThatHasWorked) {
+  SharedShard shard;
+  shard.fill(40);
+  StoreClient& client = shard.cache->store("sim://store");
+  const std::string object = shard.store->objects().begin()->first;
+  ASSERT_TRUE(client.probe(object).has_value());
+  shard.store->faults().outage_from = shard.store->requests();
+  EXPECT_EQ(shard.get("k0039").error().code, base::ErrorCode::store_unavailable);
+  EXPECT_FALSE(shard.requests().read_error.has_value());
+  EXPECT_TRUE(client.needs_probe());
+  EXPECT_FALSE(client.probe(object).has_value());
+  const std::uint64_t requests = shard.store->requests();
+  EXPECT_EQ(shard.get("k0020").error().code, base::ErrorCode::store_unavailable);
+  EXPECT_EQ(shard.store->requests(), requests);
+}
+
 TEST(LayeredEngine, CachedReadsWorkDuringAnOutageAndOthersFailWithoutARequest) {
   SharedShard shard;
   shard.fill(40);
@@ -328,6 +355,32 @@ TEST(TableDiskCache, TinyBlocksCannotFillTheMemory) {
   }
   EXPECT_FALSE(cache.contains({.offset = 0}));
   EXPECT_EQ(cache.read({.offset = 4999}), "tiny");
+}
+
+TEST(TableDiskCache, BlocksOfAnEarlierProcessCountTowardsTheLimitAndAreIndexedOnDemand) {
+  constexpr std::uint64_t kLimit = 64 << 10;
+  sim_ports::SimDisk disk;
+  const auto files = disk.open_process();
+  {
+    DiskCache earlier(*files, kLimit);
+    earlier.write({.offset = 1}, "whole");
+    earlier.write({.offset = 2}, "torn");
+    const std::string path = "table-cache/" + files->list(kDiskCacheFolder).value().at(0);
+    ASSERT_TRUE(
+        files->open(path, port::OpenMode::read_write).value()->truncate(earlier.bytes() - 1));
+    ASSERT_TRUE(port::replace_file(*files, "table-cache/7", "of another format"));
+  }
+  DiskCache cache(*files, kLimit);
+  ASSERT_TRUE(cache.open().has_value());
+  EXPECT_EQ(files->exists("table-cache/7"), false);
+  EXPECT_FALSE(cache.contains({.offset = 1}));
+  EXPECT_EQ(cache.index_old_segments(), 1U);
+  EXPECT_EQ(cache.read({.offset = 1}), "whole");
+  for (std::uint64_t offset = 10; offset < 80; ++offset) {
+    cache.write({.offset = offset}, std::string(1000, 'x'));
+    ASSERT_LE(cache.bytes(), kLimit);
+  }
+  EXPECT_FALSE(cache.contains({.offset = 1}));
 }
 
 TEST(TableGarbage, KeepsTablesInUseAndThoseOfJobsThatMayStillCommit) {

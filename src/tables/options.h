@@ -39,6 +39,7 @@ inline constexpr unsigned kJobLanes = 3;
 inline constexpr unsigned kCollectorLane = 67;
 inline constexpr unsigned kProbeLane = 68;
 inline constexpr unsigned kAddStoreLane = 69;
+inline constexpr unsigned kOldCacheLane = 71;
 inline constexpr unsigned kFirstDiskLane = 72;
 inline constexpr unsigned kDiskLanes = 8;
 inline constexpr unsigned kFirstStoreLane = 80;

@@ -12,6 +12,15 @@ base::Error store_error_of(const base::Error& error) {
           error.context};
 }
 
+constexpr BlockHandle kFirstByte{.offset = 0, .bytes = 1};
+
+// A missing or damaged object is an answer of the store.
+std::optional<base::Error> unavailability_of(const base::Result<std::string>& reply) {
+  return !reply.has_value() && reply.error().code == base::ErrorCode::store_unavailable
+             ? std::optional(reply.error())
+             : std::nullopt;
+}
+
 }  // namespace
 
 base::Result<std::shared_ptr<port::ObjectStore>> StoreClient::open() {
@@ -48,8 +57,15 @@ base::Result<std::string> StoreClient::get(const std::string& key, const BlockHa
   if (const std::scoped_lock lock(mutex_); status_.read_error.has_value()) {
     return std::unexpected(*status_.read_error);
   }
-  OSTRAKA_ASSIGN(std::string bytes, send_get(key, part));
-  if (bytes.size() != part.bytes) {
+  base::Result<std::string> bytes = send_get(key, part);
+  if (unavailability_of(bytes).has_value()) {
+    const std::scoped_lock lock(mutex_);
+    failed_key_ = key;
+    if (!was_probed_) {
+      status_.read_error = bytes.error();
+    }
+  }
+  if (bytes.has_value() && bytes->size() != part.bytes) {
     return base::fail(base::ErrorCode::object_damaged, url_ + "/" + key + " is too short");
   }
   return bytes;
@@ -60,18 +76,35 @@ base::Result<std::string> StoreClient::send_get(const std::string& key, const Bl
     return store.get(key, part.offset, part.bytes);
   });
   const std::scoped_lock lock(mutex_);
-  if (!bytes.has_value() && bytes.error().code == base::ErrorCode::store_unavailable) {
-    status_.read_error = bytes.error();
-  } else {
-    status_.read_error.reset();
-    status_.read_bytes += bytes.has_value() ? bytes->size() : 0;
-  }
+  status_.read_bytes += bytes.has_value() ? bytes->size() : 0;
   return bytes;
 }
 
 base::Status StoreClient::probe(const std::string& key) {
-  OSTRAKA_TRY(send_get(key, {.offset = 0, .bytes = 1}));
+  const base::Result<std::string> probed = send_get(key, kFirstByte);
+  std::unique_lock lock(mutex_);
+  status_.read_error = unavailability_of(probed);
+  OSTRAKA_TRY(probed);
+  was_probed_ = true;
+  const std::string failed = failed_key_;
+  lock.unlock();
+  auto error = failed.empty() ? std::nullopt : unavailability_of(send_get(failed, kFirstByte));
+  lock.lock();
+  if (!error.has_value() && failed_key_ == failed) {
+    failed_key_.clear();
+  }
+  object_error_ = std::move(error);
   return {};
+}
+
+bool StoreClient::needs_probe() const {
+  const std::scoped_lock lock(mutex_);
+  return !failed_key_.empty();
+}
+
+std::optional<base::Error> StoreClient::object_error() const {
+  const std::scoped_lock lock(mutex_);
+  return status_.read_error.has_value() ? std::nullopt : object_error_;
 }
 
 // The names of tables are unique, so no condition is needed.

@@ -1,7 +1,9 @@
 // A node's connection to one object store. It counts the requests and remembers an outage.
 //
-// After a failed read, reads fail at once until probe() succeeds. Otherwise the requests to a store
-// that hangs would occupy every fetch thread, and each client would wait for its own timeout.
+// During an outage, reads fail at once until probe() succeeds. Otherwise the requests to a store
+// that hangs would occupy every fetch thread, and each client would wait for its own timeout. A
+// failed read may concern only its object, so it is a failed probe that begins an outage. Before
+// the first successful probe, any failed read does.
 //
 // Errors: store_unavailable; object_damaged for an object that is missing or too short.
 // Threads: any. All methods that send a request block.
@@ -48,8 +50,12 @@ class StoreClient {
   [[nodiscard]] base::Result<port::ObjectPage> list(const std::string& prefix,
                                                     const std::string& token);
   [[nodiscard]] base::Status remove(const std::string& key);
-  // Reads a byte of the object even during an outage, which any answer of the store ends.
+  // Reads a byte of the object even during an outage, which any answer of the store ends. Then
+  // tries the object of the last failed read again.
   [[nodiscard]] base::Status probe(const std::string& key);
+  [[nodiscard]] bool needs_probe() const;
+  // Of an object that the last probe could not read although the store answered.
+  [[nodiscard]] std::optional<base::Error> object_error() const;
   // Makes requests in progress fail soon, so that the process can exit.
   void abort();
   [[nodiscard]] StoreStatus status() const;
@@ -67,6 +73,9 @@ class StoreClient {
   mutable std::mutex mutex_;  // never held during a request
   std::shared_ptr<port::ObjectStore> store_;
   StoreStatus status_;
+  bool was_probed_ = false;
+  std::string failed_key_;  // empty: none
+  std::optional<base::Error> object_error_;
 };
 
 }  // namespace ostraka::tables

@@ -5,11 +5,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 
 namespace ostraka::tables {
 namespace {
 
-constexpr std::size_t kDamagedBlocksMax = 1024;
+constexpr std::size_t kFailedBlocksMax = 1024;
 
 std::string object_key_of(const Location& location, const TableId& table) {
   return location.folder + name_of(table);
@@ -93,16 +94,20 @@ base::Result<std::shared_ptr<const Block>> TableCache::read(BlockRequest request
   return base::fail(base::ErrorCode::not_in_memory);
 }
 
-// Why the fetch of this block failed, if there was one.
+// Why the fetch of this block failed, if there was one. Its request may have begun at an earlier
+// block.
 base::Error TableCache::last_error_of(const BlockRequest& request) {
-  if (const std::scoped_lock lock(mutex_); damaged_.contains(request.id())) {
-    return damaged_.at(request.id());
+  if (auto outage = store(route_of(request.location).front().url).status().read_error;
+      outage.has_value()) {
+    return *std::move(outage);
   }
-  return store(route_of(request.location).front().url)
-      .status()
-      .read_error.value_or(
-          base::Error{base::ErrorCode::busy,
-                      "the command's data did not stay in the caches; see --store-cache-mb"});
+  const std::scoped_lock lock(mutex_);
+  if (auto after = failed_.upper_bound(request.id());
+      after != failed_.begin() && std::prev(after)->first.table == request.table) {
+    return std::prev(after)->second;
+  }
+  return {base::ErrorCode::busy,
+          "the command's data did not stay in the caches; see --store-cache-mb"};
 }
 
 Blocks TableCache::read_disk(const BlockRequest& request) {
@@ -124,7 +129,7 @@ Blocks TableCache::read_disk(const BlockRequest& request) {
 }
 
 // Damage in the read-ahead does not fail a read that may not need those blocks.
-base::Result<Blocks> TableCache::read_store(const BlockRequest& request, bool fills_disk) {
+base::Result<Blocks> TableCache::request_blocks(const BlockRequest& request, bool fills_disk) {
   const Route route = route_of(request.location);
   const std::string key = object_key_of(route.front(), request.table);
   const std::uint64_t begin = request.blocks.front().offset;
@@ -152,16 +157,29 @@ base::Result<Blocks> TableCache::read_store(const BlockRequest& request, bool fi
   return blocks;
 }
 
-void TableCache::note_outcome(const BlockRequest& request, const base::Result<Blocks>& outcome) {
-  const std::scoped_lock lock(mutex_);
-  if (outcome.has_value()) {
-    damaged_.erase(request.id());
-  } else if (outcome.error().code == base::ErrorCode::object_damaged) {
-    if (damaged_.size() >= kDamagedBlocksMax) {
-      damaged_.erase(damaged_.begin());
-    }
-    damaged_.insert_or_assign(request.id(), outcome.error());
+// A bit may have flipped in transit, so only a second read shows that the table is damaged.
+base::Result<Blocks> TableCache::read_store(const BlockRequest& request, bool fills_disk) {
+  base::Result<Blocks> blocks = request_blocks(request, fills_disk);
+  if (!blocks.has_value() && blocks.error().code == base::ErrorCode::object_damaged) {
+    blocks = request_blocks(request, fills_disk);
   }
+  const std::scoped_lock lock(mutex_);
+  if (blocks.has_value()) {
+    failed_.erase(failed_.lower_bound(request.id()),
+                  failed_.upper_bound(request.id(blocks->size() - 1)));
+    return blocks;
+  }
+  if (failed_.size() >= kFailedBlocksMax) {
+    // An outage must not displace the reports of damage.
+    std::erase_if(failed_, [](const auto& each) {
+      return each.second.code != base::ErrorCode::object_damaged;
+    });
+  }
+  if (failed_.size() >= kFailedBlocksMax) {
+    failed_.erase(failed_.begin());
+  }
+  failed_.insert_or_assign(request.id(), blocks.error());
+  return blocks;
 }
 
 Blocks TableCache::keep_in_memory(const BlockRequest& request, Blocks blocks) {
@@ -177,7 +195,6 @@ Blocks TableCache::fetch_from_disk(const BlockRequest& request) {
 
 base::Result<Blocks> TableCache::fetch_from_store(const BlockRequest& request) {
   base::Result<Blocks> blocks = read_store(request, /*fills_disk=*/true);
-  note_outcome(request, blocks);
   return blocks.has_value() ? keep_in_memory(request, *std::move(blocks)) : blocks;
 }
 
@@ -185,9 +202,7 @@ base::Result<Blocks> TableCache::read_once(const BlockRequest& request) {
   if (Blocks cached = read_disk(request); !cached.empty()) {
     return cached;
   }
-  base::Result<Blocks> blocks = read_store(request, /*fills_disk=*/false);
-  note_outcome(request, blocks);
-  return blocks;
+  return read_store(request, /*fills_disk=*/false);
 }
 
 base::Status TableCache::upload(const Location& location, const BuiltTable& table) {
@@ -228,8 +243,14 @@ TableCacheStatus TableCache::status() const {
   std::unique_lock lock(mutex_);
   for (const auto& [url, client] : stores_) {
     status.stores[url] = client.status();
+    if (auto error = client.object_error(); error.has_value()) {
+      status.damaged_tables.push_back(*std::move(error));
+    }
   }
-  const std::map<BlockId, base::Error> damaged = damaged_;
+  std::map<BlockId, base::Error> damaged;
+  std::ranges::copy_if(failed_, std::inserter(damaged, damaged.end()), [](const auto& each) {
+    return each.second.code == base::ErrorCode::object_damaged;
+  });
   lock.unlock();
   std::set<TableId> unreported = damaged.empty() ? std::set<TableId>() : tables_in_use("");
   for (const auto& [block, error] : damaged) {

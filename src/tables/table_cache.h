@@ -73,6 +73,7 @@ class TableCache {
   TableCache(port::FileSystem& files, OpenStore open_store, const Options& options);
 
   [[nodiscard]] const Options& options() const { return options_; }
+  [[nodiscard]] DiskCache& disk() { return disk_; }
   // Valid as long as the cache.
   [[nodiscard]] StoreClient& store(const std::string& url);
   // The locations of one keyspace's tables: the present one, then earlier ones that are tried for a
@@ -109,9 +110,9 @@ class TableCache {
                                               const BlockHandle& part);
   [[nodiscard]] Blocks read_disk(const BlockRequest& request);
   [[nodiscard]] base::Result<Blocks> read_store(const BlockRequest& request, bool fills_disk);
+  [[nodiscard]] base::Result<Blocks> request_blocks(const BlockRequest& request, bool fills_disk);
   [[nodiscard]] Blocks keep_in_memory(const BlockRequest& request, Blocks blocks);
   [[nodiscard]] base::Error last_error_of(const BlockRequest& request);
-  void note_outcome(const BlockRequest& request, const base::Result<Blocks>& outcome);
 
   const Options options_;
   const OpenStore open_store_;
@@ -120,7 +121,7 @@ class TableCache {
   std::atomic<std::uint64_t> disk_reads_ = 0;
   mutable std::mutex mutex_;  // guards the rest
   std::map<std::string, StoreClient> stores_;
-  std::map<BlockId, base::Error> damaged_;
+  std::map<BlockId, base::Error> failed_;  // by the first block of the request
   std::vector<std::weak_ptr<const Manifest>> manifests_;
   std::map<std::string, Route> routes_;  // by the keyspace's part of the folder
 };

@@ -1,34 +1,16 @@
 #include "tables/table_fetcher.h"
 
+#include "tables/read/fetch_plan.h"
+
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace ostraka::tables {
 namespace {
 
 // One block from each run.
-constexpr std::size_t kSmallFetchMisses = 8;
-
-// A read that still misses after several fetches, such as a large ZADD, finds its blocks one by
-// one. Their neighbours are then likely to be needed too.
-constexpr std::size_t kReadAheadBytesMin = std::size_t{256} << 10;
-
-std::shared_ptr<const BlockRequest> with_read_ahead(std::shared_ptr<const BlockRequest> request,
-                                                    std::size_t bytes, const Options& options) {
-  const bool is_scan = request->blocks.size() > 1;
-  bytes = is_scan ? bytes : std::min(bytes, options.read_ahead_bytes);
-  const std::size_t count = bytes / options.block_bytes;
-  if (request->index == nullptr || request->blocks.size() >= count) {
-    return request;
-  }
-  const auto longer = std::make_shared<BlockRequest>(*request);
-  const std::size_t end = std::min(request->index->size(), request->first_number + count);
-  for (std::size_t i = request->first_number + request->blocks.size();
-       i < end && request->index->handle(i).offset - request->id().offset < bytes; ++i) {
-    longer->blocks.push_back(request->index->handle(i));
-  }
-  return longer;
-}
+constexpr std::size_t kSmallFetchRequests = 8;
 
 std::vector<unsigned> lanes_from(unsigned first, unsigned count) {
   std::vector<unsigned> lanes;
@@ -43,6 +25,7 @@ std::vector<unsigned> lanes_from(unsigned first, unsigned count) {
 struct TableFetcher::Waiter {
   std::size_t pending = 0;
   bool has_failed = false;
+  std::set<BlockId> read_ahead;  // the loads that may fail
   Blocks held;
   std::unique_ptr<port::EngineFetch> local;
   port::Closure on_done;
@@ -91,28 +74,25 @@ std::unique_ptr<port::EngineFetch> TableFetcher::fetch(port::EngineMisses misses
                                                        port::Closure on_done) {
   const auto waiter = std::make_shared<Waiter>();
   waiter->on_done = std::move(on_done);
-  const Options& options = tables_->options();
-  const std::size_t ahead_bytes =
-      read_ahead_bytes < kReadAheadBytesMin
-          ? 0
-          : std::min(read_ahead_bytes, options.memory_cache_bytes / 8 / misses.size());
-  port::EngineMisses local_misses;
-  for (port::EngineMiss& miss : misses) {
-    if (miss.kind != port::EngineMiss::Kind::table_block) {
-      local_misses.push_back(std::move(miss));
-      continue;
-    }
-    const auto request = with_read_ahead(
-        std::static_pointer_cast<const BlockRequest>(miss.snapshot), ahead_bytes, options);
-    const auto [load, is_new] = loads_.try_emplace(request->id(), request);
+  std::vector<PlannedRequest> plan = plan_fetch(*tables_, misses, read_ahead_bytes);
+  for (PlannedRequest& planned : plan) {
+    const BlockId id = planned.request.id();
+    const auto [load, is_new] =
+        loads_.try_emplace(id, std::make_shared<const BlockRequest>(std::move(planned.request)));
     load->second.waiters.emplace_back(waiter);
     ++waiter->pending;
+    if (!planned.is_needed) {
+      waiter->read_ahead.insert(id);
+    }
     if (is_new) {
-      Source& source = tables_->is_on_disk(request->id()) ? disk_ : store_;
-      (misses.size() <= kSmallFetchMisses ? source.small : source.large).push_back(request->id());
+      Source& source = tables_->is_on_disk(id) ? disk_ : store_;
+      (plan.size() <= kSmallFetchRequests ? source.small : source.large).push_back(id);
     }
   }
-  if (!local_misses.empty()) {
+  std::erase_if(misses, [](const port::EngineMiss& miss) {
+    return miss.kind == port::EngineMiss::Kind::table_block;
+  });
+  if (!misses.empty()) {
     ++waiter->pending;
     auto on_local = [weak = std::weak_ptr(waiter)] {
       if (const std::shared_ptr<Waiter> own = weak.lock()) {
@@ -121,7 +101,7 @@ std::unique_ptr<port::EngineFetch> TableFetcher::fetch(port::EngineMisses misses
       }
     };
     if (local_ != nullptr) {
-      waiter->local = local_->fetch(std::move(local_misses), read_ahead_bytes, std::move(on_local));
+      waiter->local = local_->fetch(std::move(misses), read_ahead_bytes, std::move(on_local));
     } else {
       executor_.post(std::move(on_local));  // only pauses
     }
@@ -179,7 +159,7 @@ void TableFetcher::finish(const BlockId& id, const base::Result<Blocks>& blocks)
       if (blocks.has_value()) {
         waiter->held.insert(waiter->held.end(), blocks->begin(), blocks->end());
       }
-      waiter->finish_part(blocks.has_value());
+      waiter->finish_part(blocks.has_value() || waiter->read_ahead.contains(id));
     }
   }
 }

@@ -1,7 +1,9 @@
-// Fuzzes the decoders of blocks, manifests and names. A block's checksum is corrected first;
-// otherwise no input would get past it.
+// Fuzzes the decoders of blocks, manifests, names and cache segments. A block's checksum is
+// corrected first; otherwise no input would get past it.
 #include "base/assert.h"
 #include "base/hash.h"
+#include "sim_ports/sim_disk.h"
+#include "tables/cache/disk_cache.h"
 #include "tables/format/block.h"
 #include "tables/garbage.h"
 #include "tables/layered_engine.h"
@@ -31,6 +33,18 @@ void parse_as(tables::BlockKind kind, std::string stored) {
   }
 }
 
+void index_segment(const std::string& bytes) {
+  sim_ports::SimDisk disk;
+  const auto files = disk.open_process();
+  tables::DiskCache cache(*files, 1 << 20);
+  const bool is_open = files->make_directory(tables::kDiskCacheFolder) &&
+                       port::replace_file(*files, "table-cache/00000000000000000000.v1", bytes) &&
+                       cache.open();
+  OSTRAKA_ASSERT(is_open, "a segment's contents never prevent a start");
+  cache.index_old_segments();
+  OSTRAKA_ASSERT(cache.read({}).value_or("").size() <= bytes.size(), "a block is in its segment");
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size);
@@ -39,6 +53,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string bytes(data, data + size);
   parse_as(tables::BlockKind::rows, bytes);
   parse_as(tables::BlockKind::index, bytes);
+  index_segment(bytes);
   if (auto record = tables::decode_manifest_record(bytes); record.has_value()) {
     OSTRAKA_ASSERT(tables::decode_manifest_record(tables::encode(*record)) == record, "round trip");
     for (const tables::KeyRange& range : record->deleted) {

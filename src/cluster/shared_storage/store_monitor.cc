@@ -82,7 +82,8 @@ void StoreMonitor::tick(const model::StoresRecord& stores) {
   for (const auto& [name, store] : stores.by_name) {
     follow(name, store);
     if (is_checking_ || parts_.executor.now() < by_folder_[store.folder].again_at ||
-        (has_read_marker(store) && !error_of(store).has_value())) {
+        (has_read_marker(store) && !error_of(store).has_value() &&
+         !parts_.tables->store(store.url).needs_probe())) {
       continue;
     }
     is_checking_ = true;

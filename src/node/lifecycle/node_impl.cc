@@ -250,10 +250,10 @@ base::Status Node::Impl::open_storage() {
                                 [this](const base::Error& error) { context_.fatal(error); }));
   OSTRAKA_ASSIGN(context_.parts.engine,
                  context_.environment.open_engine(environment.files, environment.executor));
-  OSTRAKA_TRY(environment.files.remove_tree(tables::kDiskCacheFolder));
   Components& parts = context_.parts;
   parts.tables = std::make_shared<tables::TableCache>(environment.files, environment.open_store,
                                                       context_.options.tables);
+  OSTRAKA_TRY(parts.tables->disk().open());
   parts.table_fetcher = std::make_unique<tables::TableFetcher>(environment.executor, parts.tables,
                                                                parts.engine->cache());
   return {};

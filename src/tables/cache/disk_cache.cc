@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <tuple>
 #include <utility>
 
@@ -17,11 +18,108 @@ constexpr std::uint64_t kFreeBytesMin = std::uint64_t{512} << 20;
 // The index needs about 150 bytes of memory per block, and a compressed block can be tiny.
 constexpr std::uint64_t kCacheBytesPerBlock = 4096;
 constexpr std::uint64_t kBlocksAlwaysAllowed = 4096;
+// A block's ID and length precede it. The block's checksum covers both.
+constexpr std::size_t kCacheHeaderBytes = 5 * sizeof(std::uint64_t);
+
+// The suffix is the version of the format.
+std::string segment_path(std::uint64_t number) {
+  return fmt::format("{}/{:020}.v1", kDiskCacheFolder, number);
+}
+
+std::string cache_header(const BlockId& id, std::uint64_t bytes) {
+  std::string header;
+  for (const std::uint64_t field :
+       {id.table.shard.value(), id.table.sequence, id.table.random, id.offset, bytes}) {
+    base::Writer(header).u64(field);
+  }
+  return header;
+}
 
 }  // namespace
 
 DiskCache::DiskCache(port::FileSystem& files, std::uint64_t bytes_max)
     : files_(files), bytes_max_(bytes_max), segment_bytes_(bytes_max / kCacheSegments) {}
+
+base::Status DiskCache::open() {
+  OSTRAKA_ASSIGN(const bool exists, files_.exists(kDiskCacheFolder));
+  if (!exists) {
+    return {};
+  }
+  OSTRAKA_ASSIGN(const std::vector<std::string> names, files_.list(kDiskCacheFolder));
+  for (const std::string& name : names) {
+    const auto segment = std::make_shared<Segment>();
+    segment->path = fmt::format("{}/{}", kDiskCacheFolder, name);
+    std::uint64_t number = 0;
+    std::from_chars(name.data(), name.data() + name.size(), number);
+    auto opened = files_.open(segment->path, port::OpenMode::read_only);
+    if (segment->path != segment_path(number) || !opened.has_value() || (*opened)->has_old_key()) {
+      OSTRAKA_TRY(files_.remove_tree(segment->path));
+      continue;
+    }
+    segment->file = *std::move(opened);
+    segment->is_old = true;
+    segment->begin = appended_bytes_;
+    segment->unindexed_bytes = segment->file->size().value_or(0);
+    appended_bytes_ += segment->unindexed_bytes;
+    next_segment_ = number + 1;
+    segments_.push_back(segment);
+    // Each start leaves a short segment.
+    while (bytes() > bytes_max_ || segments_.size() > 2 * kCacheSegments) {
+      evict_oldest();
+    }
+  }
+  while (!segments_.empty() && !has_free_space()) {
+    evict_oldest();
+  }
+  return {};
+}
+
+// The newest copy of a block is evicted last, so it is indexed first.
+std::size_t DiskCache::index_old_segments() {
+  std::size_t count = 0;
+  std::unique_lock lock(mutex_);
+  for (const std::shared_ptr<Segment>& segment :
+       std::vector(segments_.rbegin(), segments_.rend())) {
+    const std::uint64_t bytes = std::exchange(segment->unindexed_bytes, 0);
+    lock.unlock();
+    count += index(segment, bytes);
+    lock.lock();
+  }
+  return count;
+}
+
+// Stops at a torn tail.
+std::size_t DiskCache::index(const std::shared_ptr<Segment>& segment, std::uint64_t bytes) {
+  std::size_t count = 0;
+  std::string header(kCacheHeaderBytes, '\0');
+  for (std::uint64_t offset = 0; offset + header.size() < bytes;) {
+    if (const std::scoped_lock file_lock(segment->mutex);
+        segment->file->read_at(offset, header) != header.size()) {
+      break;
+    }
+    offset += header.size();
+    base::Reader in(header);
+    const BlockId id{
+        .table = {.shard = model::ShardId(in.u64()), .sequence = in.u64(), .random = in.u64()},
+        .offset = in.u64()};
+    const std::uint64_t length = in.u64();
+    const std::scoped_lock lock(mutex_);
+    const bool is_evicted = segments_.empty() || segment->begin < segments_.front()->begin;
+    if (length == 0 || length > bytes - offset || is_evicted || is_index_full()) {
+      break;
+    }
+    if (places_.try_emplace(id, segment, offset, length).second) {
+      segment->blocks.push_back(id);
+      ++count;
+    }
+    offset += length;
+  }
+  return count;
+}
+
+bool DiskCache::is_index_full() const {
+  return places_.size() >= kBlocksAlwaysAllowed + (bytes_max_ / kCacheBytesPerBlock);
+}
 
 bool DiskCache::contains(const BlockId& id) const {
   const std::scoped_lock lock(mutex_);
@@ -70,31 +168,34 @@ void DiskCache::write(const BlockId& id, base::ByteView stored) {
 
 void DiskCache::append(const BlockId& id, base::ByteView stored) {
   const std::scoped_lock append_lock(append_mutex_);
+  const std::string header = cache_header(id, stored.size());
+  const std::size_t bytes = header.size() + stored.size();
   const auto is_full = [&] {
     const std::scoped_lock lock(mutex_);
-    return appended_bytes_ - segments_.front()->begin + stored.size() > bytes_max_ ||
-           places_.size() >= kBlocksAlwaysAllowed + (bytes_max_ / kCacheBytesPerBlock);
+    return appended_bytes_ - segments_.front()->begin + bytes > bytes_max_ || is_index_full();
   };
   while (!segments_.empty() && is_full()) {
     evict_oldest();
   }
-  if ((segments_.empty() || appended_bytes_ - segments_.back()->begin >= segment_bytes_) &&
+  if ((segments_.empty() || segments_.back()->is_old ||
+       appended_bytes_ - segments_.back()->begin >= segment_bytes_) &&
       !begin_segment()) {
     return;
   }
   const std::shared_ptr<Segment> segment = segments_.back();
   const std::uint64_t offset = appended_bytes_ - segment->begin;
   std::unique_lock file_lock(segment->mutex);
-  const bool is_written = segment->file->write_at(offset, std::array{stored}).has_value();
+  const bool is_written =
+      segment->file->write_at(offset, std::array{base::ByteView(header), stored}).has_value();
   file_lock.unlock();
   if (!is_written) {
     evict_oldest();
     return;
   }
   const std::scoped_lock lock(mutex_);
-  appended_bytes_ += stored.size();
+  appended_bytes_ += bytes;
   segment->blocks.push_back(id);
-  places_[id] = {.segment = segment, .offset = offset, .bytes = stored.size()};
+  places_[id] = {.segment = segment, .offset = offset + header.size(), .bytes = stored.size()};
 }
 
 bool DiskCache::has_free_space() const {
@@ -109,7 +210,7 @@ bool DiskCache::begin_segment() {
     evict_oldest();
   }
   auto segment = std::make_shared<Segment>();
-  segment->path = fmt::format("{}/{}", kDiskCacheFolder, next_segment_++);
+  segment->path = segment_path(next_segment_++);
   segment->begin = appended_bytes_;
   std::ignore = files_.make_directory(kDiskCacheFolder);  // the open fails too
   auto opened = files_.open(segment->path, port::OpenMode::create_new);
@@ -133,7 +234,7 @@ void DiskCache::evict_oldest() {
     }
   }
   lock.unlock();
-  std::ignore = files_.remove(oldest->path);  // the next start removes the whole folder
+  std::ignore = files_.remove(oldest->path);  // the next start finds it again
 }
 
 }  // namespace ostraka::tables

@@ -1,8 +1,12 @@
 // Blocks of tables on the local disk, as they are stored in the object store.
 //
 // Blocks are appended to segment files, and the oldest segment is deleted when the cache is full. A
-// block that is read shortly before that is appended again. Nothing is synced, and the cache starts
-// empty in each process. Errors of the disk only cause misses; the reader verifies the checksum.
+// block that is read shortly before that is appended again. Nothing is synced. Errors of the disk
+// only cause misses; the reader verifies the checksum.
+//
+// The cache starts empty in each process, because the index is only in memory. The segments of
+// earlier processes stay until they are evicted, and can be indexed on demand: they have the blocks
+// that the replay of the log reads, even if the store has lost them.
 //
 // Threads: any. contains() and bytes() do not wait for the disk.
 #pragma once
@@ -26,8 +30,15 @@ inline constexpr const char* kDiskCacheFolder = "table-cache";
 
 class DiskCache {
  public:
-  // `files` outlives the cache, and must not have the folder of an earlier process.
+  // `files` outlives the cache.
   DiskCache(port::FileSystem& files, std::uint64_t bytes_max);
+
+  // Keeps the segments of earlier processes, and deletes other files. Call it before any write.
+  // Errors: io_error.
+  [[nodiscard]] base::Status open();
+  // Adds the blocks of those segments to the cache, and returns their number. Reads each of them
+  // only in the first call.
+  std::size_t index_old_segments();
 
   [[nodiscard]] bool contains(const BlockId& id) const;
   [[nodiscard]] std::optional<std::string> read(const BlockId& id);
@@ -41,7 +52,9 @@ class DiskCache {
     std::string path;
     std::mutex mutex;  // a port::File is for one thread at a time
     std::unique_ptr<port::File> file;
-    std::uint64_t begin = 0;  // the bytes that were appended before this segment
+    std::uint64_t begin = 0;            // the bytes that were appended before this segment
+    bool is_old = false;                // of an earlier process
+    std::uint64_t unindexed_bytes = 0;  // guarded by DiskCache::mutex_
     std::vector<BlockId> blocks;
   };
   struct Place {
@@ -51,7 +64,9 @@ class DiskCache {
   };
 
   void append(const BlockId& id, base::ByteView stored);
+  [[nodiscard]] std::size_t index(const std::shared_ptr<Segment>& segment, std::uint64_t bytes);
   [[nodiscard]] bool begin_segment();
+  [[nodiscard]] bool is_index_full() const;  // requires mutex_
   void evict_oldest();
   [[nodiscard]] bool has_free_space() const;
 
