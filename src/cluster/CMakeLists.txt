@@ -171,6 +171,7 @@ ostraka_module(
     shared_storage/table_objects.h
     shared_storage/table_requests.h
     shared_storage/table_uploader.h
+    shared_storage/write_pace.h
     rpc/log_progress.h
   INTERNAL_HEADERS
     agent/lost_write_report.h

@@ -53,6 +53,7 @@ ostraka_module(
     command/cache_steps.h
     command/cache_text.h
     command/fence_error.h
+    command/prefetch.h
     command/store_failure.h
     types/collection.h
     log/configuration.h

@@ -49,6 +49,9 @@ class SharedStorage {
   [[nodiscard]] std::optional<BegunJob> take_job() { return std::exchange(job_, std::nullopt); }
   // Whether the next checkpoint will have manifest().
   [[nodiscard]] bool is_manifest_written() const;
+  // The bytes per second that all clients together should write. 0: no limit. Not replicated.
+  void set_write_rate(std::uint64_t rate) { write_rate_ = rate; }
+  [[nodiscard]] std::uint64_t write_rate() const { return write_rate_; }
 
   // --- For the state machine. ---
   void attach(ShardState& state) { state_ = &state; }
@@ -87,6 +90,7 @@ class SharedStorage {
   std::optional<std::string> drop_from_;  // a table key; none: no row is left to drop
   std::uint64_t counted_bytes_ = 0;       // of the rows that drop_flushed_rows() has kept
   std::uint64_t counted_at_ = 0;          // the engine's written bytes when it began
+  std::uint64_t write_rate_ = 0;
 };
 
 }  // namespace ostraka::kv

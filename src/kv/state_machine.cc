@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "codec/command/operation.h"
+#include "codec/command/prefetch.h"
 #include "codec/command/result_value.h"
 #include "codec/command/store_failure.h"
 #include "kv/apply/applier.h"
@@ -79,6 +80,19 @@ class StateMachine::Impl {
     base::Status status = shared != nullptr ? shared->engine().take_read_error() : base::Status();
     return !status.has_value() && codec::is_store_error(status.error().code) ? status
                                                                              : base::Status();
+  }
+
+  base::Status answer_prefetch(base::ByteView write, std::string& results) {
+    // A script may never read these keys, so their errors do not count.
+    std::ignore = read_ahead([&] { prefetcher.read_declared_keys(write); });
+    OSTRAKA_TRY(read_ahead([&] { prefetcher.read_for_proposal(write); }));
+    // Each node that writes has a session.
+    const std::uint64_t nodes = std::max<std::size_t>(sessions.all().size(), 1);
+    const auto rate = static_cast<std::int64_t>((shared->write_rate() + nodes - 1) / nodes);
+    codec::ResultWriter out(results);
+    codec::write_advice(
+        {.reads_old_values = prefetcher.reads_old_values(), .bytes_per_second = rate}, out);
+    return {};
   }
 
   base::Status load() {
@@ -208,6 +222,11 @@ base::Status StateMachine::prefetch(base::ByteView command) {
 
 base::Status StateMachine::read(base::ByteView encoded_command, std::string& results,
                                 ReadClock* clock, IntentCheck locked) {
+  if (impl_->shared != nullptr) [[unlikely]] {
+    if (const auto write = codec::prefetched_write(encoded_command); write.has_value()) {
+      return impl_->answer_prefetch(*write, results);
+    }
+  }
   const std::size_t size = results.size();
   const std::uint64_t segment_uses = impl_->list_segments.uses();
   base::Status status = impl_->read(encoded_command, results, clock, locked);

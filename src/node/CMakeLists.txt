@@ -209,6 +209,7 @@ ostraka_module(
     tests/fixtures/status_client_test.h
     tests/fixtures/recovery_world_test.h
     tests/membership/survivor_test.cc
+    tests/stores/cold_store_test.cc
     tests/stores/store_changes_test.cc
     tests/stores/store_recovery_test.cc
     tests/stores/stores_world_test.h

@@ -20,6 +20,7 @@ ostraka_module(
     blocking/sharded_waits.cc
     blocking/wait_frames.cc
     blocking/wait_path.cc
+    forward/held_writes.cc
     forward/write_path.cc
     sharded/write_run.cc
     node_router.cc
@@ -73,6 +74,7 @@ ostraka_module(
     forward/slot_ring.h
     blocking/wait_frames.h
     blocking/wait_path.h
+    forward/held_writes.h
     forward/write_path.h
     forward/write_queue_time.h
     sharded/write_run.h

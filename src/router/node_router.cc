@@ -4,11 +4,13 @@
 #include "codec/command/fence_error.h"
 #include "codec/command/store_failure.h"
 #include "codec/txn/transaction.h"
+#include "model/shard_id_ranges.h"
 #include "router/blocking/wait_path.h"
 #include "router/forward/client_session.h"
 #include "router/forward/forward_context.h"
 #include "router/forward/forwarding_server.h"
 #include "router/forward/frames.h"
+#include "router/forward/held_writes.h"
 #include "router/forward/read_path.h"
 #include "router/forward/reads_in_log.h"
 #include "router/forward/write_path.h"
@@ -67,6 +69,7 @@ class NodeRouter::Impl final : public Context, public SessionOwner {
   std::vector<model::NodeId> connected_;
   std::vector<ClientSession*> ready_;
   ReadsInLog reads_in_log_;
+  std::unique_ptr<HeldWrites> held_;  // only with shared storage
   std::vector<ClientSession*> all_;
   ClientSession* starting_ = nullptr;
   std::size_t uncounted_writes_ = 0;  // writes above queue_calls_of_session, over all sessions
@@ -89,7 +92,11 @@ NodeRouter::Impl::Impl(port::Executor& executor_ref, Shard& shard_ref,
       others(*this),
       waits(*this, others),
       timer_(executor.make_timer([this] { on_timer(); })),
-      alive_(std::make_shared<Impl*>(this)) {}
+      alive_(std::make_shared<Impl*>(this)) {
+  if (model::has_shared_storage(options.shard)) {
+    held_ = std::make_unique<HeldWrites>(*this, writes, [this] { return open_session(); });
+  }
+}
 
 void NodeRouter::Impl::request_flush() {
   if (flush_requested_ || stopped_) {
@@ -192,7 +199,7 @@ void NodeRouter::Impl::start(ClientSession& session, Call& call) {
   } else {
     ++counters.writes;
     count_started(session, false);
-    writes.submit(session, call);
+    held_ == nullptr ? writes.submit(session, call) : held_->submit(session, call);
   }
 }
 
@@ -286,6 +293,9 @@ void NodeRouter::Impl::abandon(ClientSession& session) {
   }
   session.ready_queued = true;  // finish() must not queue it
   writes.abandon(session);
+  if (session.held != nullptr) {
+    held_->abandon(session);
+  }
   reads.abandon(session);
   cancel_waiting(session, base::ErrorCode::cancelled);
   all_[session.position] = all_.back();
@@ -309,6 +319,9 @@ void NodeRouter::Impl::flush() {
   const base::Instant now = executor.now();
   start_waiting();
   waits.flush(now);
+  if (held_ != nullptr) {
+    held_->flush(now);
+  }
   writes.flush(now);
   reads.flush(now);
   others.flush();
@@ -330,7 +343,8 @@ void NodeRouter::Impl::on_timer() {
 // it each time.
 void NodeRouter::Impl::arm(base::Instant now) {
   const base::Instant at =
-      std::min({writes.wake_at(now), reads.wake_at(now), others.wake_at(now), waits.wake_at(now)});
+      std::min({writes.wake_at(now), reads.wake_at(now), others.wake_at(now), waits.wake_at(now),
+                held_ == nullptr ? base::Instant::never() : held_->wake_at()});
   if (at < timer_at_) {
     timer_at_ = at;
     timer_->arm(at);
@@ -395,6 +409,9 @@ void NodeRouter::Impl::stop() {
   stopped_ = true;
   timer_->disarm();
   writes.stop();
+  if (held_ != nullptr) {
+    held_->stop();
+  }
   reads.stop();
   others.stop();
   for (std::size_t i = 0; i < all_.size();) {

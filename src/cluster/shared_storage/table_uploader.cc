@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 namespace ostraka::cluster {
@@ -56,21 +57,49 @@ void TableUploader::tick() {
   }
 }
 
+void TableUploader::update_use(const std::vector<SharedReplica>& replicas) {
+  std::map<model::KeyspaceId, KeyspaceUse> before = std::exchange(keyspaces_, {});
+  std::map<model::KeyspaceId, const model::ObjectStoreRecord*> stores;
+  for (const SharedReplica& shared : replicas) {
+    KeyspaceUse& use = keyspaces_[shared.keyspace.id];
+    use.unflushed_bytes += shared.storage.unflushed_bytes();
+    use.runs_max = std::max(use.runs_max, shared.storage.manifest().runs.size());
+    ++use.replicas;
+    stores[shared.keyspace.id] = &shared.store;
+  }
+  for (auto& [keyspace, use] : keyspaces_) {
+    // Nothing says when an outage will end, so writers may use the whole backlog then.
+    if (!monitor_.error_of(*stores.at(keyspace)).has_value()) {
+      use.pace = before[keyspace].pace;
+      use.pace.update(use.unflushed_bytes, parts_.tables->options().backlog_bytes,
+                      parts_.executor.now());
+    }
+  }
+}
+
+// A shard gets its share of the recent writes, and at least an equal share.
+std::uint64_t TableUploader::write_rate_of(const SharedReplica& shared) const {
+  const KeyspaceUse& use = keyspaces_.at(shared.keyspace.id);
+  const double share = std::max(static_cast<double>(shared.storage.unflushed_bytes()) /
+                                    static_cast<double>(use.unflushed_bytes + 1),
+                                1 / static_cast<double>(use.replicas));
+  return static_cast<std::uint64_t>(
+      std::ceil(share * static_cast<double>(use.pace.bytes_per_second())));
+}
+
 void TableUploader::survey() {
   std::vector<SharedReplica> replicas;
-  keyspaces_.clear();
   for (const model::ShardId shard : parts_.store.shards()) {
     if (const std::optional<SharedReplica> shared = find(shard)) {
       replicas.push_back(*shared);
-      KeyspaceUse& use = keyspaces_[shared->keyspace.id];
-      use.unflushed_bytes += shared->storage.unflushed_bytes();
-      use.runs_max = std::max(use.runs_max, shared->storage.manifest().runs.size());
     }
   }
+  update_use(replicas);
   std::map<model::ShardId, LedShard> before = std::exchange(led_, {});
   std::multimap<base::Instant, const SharedReplica*> by_last_job;
   for (const SharedReplica& shared : replicas) {
     shared.replica.set_backlog_error(backlog_error_of(shared));
+    shared.storage.set_write_rate(write_rate_of(shared));
     help_if_stuck(shared);
     const kv::StateMachine& state = shared.replica.state_machine();
     if (!shared.replica.leads() || state.freeze().has_value()) {
@@ -94,18 +123,50 @@ void TableUploader::survey() {
   }
 }
 
-// A replica that was unassigned for a while may need tables that were collected meanwhile. A leader
-// may have had a damaged block in its cache.
+// A replica that was unassigned for a while may need tables that were collected meanwhile. The node
+// that proposed an entry had its blocks, even if the store has lost them, so that node must lead
+// and send snapshots.
 void TableUploader::help_if_stuck(const SharedReplica& shared) {
-  if (!shared.replica.lacks_table() || monitor_.error_of(shared.store).has_value() ||
-      shared.replica.leads() || shared.replica.leader().is_none()) {
+  if (shared.replica.lacks_table()) {
+    index_old_cache();
+  }
+  if (!shared.replica.lacks_table() || shared.replica.leader().is_none() ||
+      (!shared.replica.leads() && monitor_.error_of(shared.store).has_value())) {
     stuck_since_.erase(shared.shard);
     return;
   }
   const base::Instant now = parts_.executor.now();
   if (now - stuck_since_.try_emplace(shared.shard, now).first->second >= kStuckLimit) {
     stuck_since_.erase(shared.shard);
-    parts_.store.skip_missing_table(shared.shard);
+    shared.replica.leads() ? hand_over(shared.replica)
+                           : parts_.store.skip_missing_table(shared.shard);
+  }
+}
+
+void TableUploader::index_old_cache() {
+  if (std::exchange(has_indexed_old_cache_, true)) {
+    return;
+  }
+  parts_.run_blocking(
+      tables::kOldCacheLane,
+      [](tables::TableCache& cache) { return cache.disk().index_old_segments(); },
+      [this](std::size_t blocks) {
+        parts_.log.write(LogLevel::warning,
+                         fmt::format("a committed write needs a table that cannot be read; trying "
+                                     "the {} blocks that were cached before this node started",
+                                     blocks));
+      });
+}
+
+// The leader does not know which voter can apply the entry.
+void TableUploader::hand_over(replica::Replica& leader) {
+  std::vector<protocol::PeerStatus> peers = leader.status().protocol.peers;
+  std::erase_if(peers, [&leader](const protocol::PeerStatus& peer) {
+    return peer.learner || !peer.recently_active || peer.id == leader.leader();
+  });
+  if (!peers.empty()) {
+    leader.transfer_leadership(peers[parts_.prng.below(peers.size())].id,
+                               [](const base::Status&) {});
   }
 }
 
@@ -124,21 +185,25 @@ std::optional<base::Error> TableUploader::backlog_error_of(const SharedReplica& 
 }
 
 // Flushes go first, because they bound the local data. Beyond twice the usual number of runs,
-// compactions go first and the backlog slows the writers down.
+// compactions go first and the backlog slows the writers down. A whole compaction can take minutes,
+// so slowed writers still get a flush between its steps, less often with each further run.
 std::optional<TableUploader::Work> TableUploader::due_work(const SharedReplica& shared) {
   const tables::Options& options = parts_.tables->options();
   const tables::Manifest& manifest = shared.storage.manifest();
   const LedShard& led = led_.at(shared.shard);
   const base::Instant now = parts_.executor.now();
   const std::uint64_t bytes = shared.storage.unflushed_bytes();
+  const KeyspaceUse& use = keyspaces_.at(shared.keyspace.id);
   const bool flushes =
       shared.storage.needs_flush() && now >= led.retry_at[std::to_underlying(Work::flush)] &&
       (bytes >= options.flush_bytes || now - led.unflushed_since >= options.flush_after ||
-       keyspaces_.at(shared.keyspace.id).unflushed_bytes >= options.backlog_bytes / 2);
+       use.unflushed_bytes >= options.backlog_bytes / 2 || use.pace.is_limited());
   const bool compacts =
       now >= led.retry_at[std::to_underlying(Work::compaction)] &&
       (led.rest.has_value() || tables::plan_compaction(manifest, options.runs_max).has_value());
-  if (compacts && (!flushes || manifest.runs.size() >= 2 * options.runs_max)) {
+  const std::size_t runs_allowed =
+      (2 * options.runs_max) + (use.pace.is_limited() ? led.compactions_since_flush : 0);
+  if (compacts && (!flushes || manifest.runs.size() >= runs_allowed)) {
     return Work::compaction;
   }
   return flushes ? std::optional(Work::flush) : std::nullopt;
@@ -242,7 +307,9 @@ void TableUploader::on_uploaded(unsigned slot, base::Result<tables::JobResult> r
   }
   if (running.work == Work::flush) {
     led->second.unflushed_since = base::Instant::never();
+    led->second.compactions_since_flush = 0;
   } else {
+    ++led->second.compactions_since_flush;
     led->second.rest = std::move(result->rest);
   }
   running.commit.manifest = std::move(result->manifest);

@@ -10,6 +10,7 @@
 #include "base/time.h"
 #include "cluster/shared_storage/parts.h"
 #include "cluster/shared_storage/store_monitor.h"
+#include "cluster/shared_storage/write_pace.h"
 #include "kv/manifest_step.h"
 #include "kv/shared_storage.h"
 #include "tables/write/job.h"
@@ -36,6 +37,8 @@ class TableUploader {
     std::uint64_t unflushed_bytes = 0;
     std::uint64_t led_table_bytes = 0;
     std::size_t runs_max = 0;
+    std::size_t replicas = 0;
+    WritePace pace = {};
   };
   [[nodiscard]] const std::map<model::KeyspaceId, KeyspaceUse>& keyspaces() const {
     return keyspaces_;
@@ -51,6 +54,7 @@ class TableUploader {
     base::Instant last_started = {};
     std::array<base::Instant, 2> retry_at = {};  // by Work
     std::optional<tables::CompactionPlan> rest = {};
+    std::size_t compactions_since_flush = 0;
   };
   struct Running {
     model::ShardId shard;
@@ -72,7 +76,11 @@ class TableUploader {
 
   [[nodiscard]] std::optional<SharedReplica> find(model::ShardId shard) const;
   void survey();
+  void update_use(const std::vector<SharedReplica>& replicas);
   void help_if_stuck(const SharedReplica& shared);
+  void index_old_cache();
+  void hand_over(replica::Replica& leader);
+  [[nodiscard]] std::uint64_t write_rate_of(const SharedReplica& shared) const;
   [[nodiscard]] std::optional<base::Error> backlog_error_of(const SharedReplica& shared) const;
   [[nodiscard]] std::optional<Work> due_work(const SharedReplica& shared);
   void begin(const SharedReplica& shared);
@@ -88,6 +96,7 @@ class TableUploader {
   std::map<model::ShardId, base::Instant> stuck_since_;
   std::array<std::optional<Running>, tables::kJobLanes> slots_;
   base::Instant survey_at_;
+  bool has_indexed_old_cache_ = false;
   std::uint64_t flushes_ = 0;
   std::uint64_t compactions_ = 0;
 };

@@ -33,6 +33,16 @@ inline void answer_store_failure(const Operation& operation, ResultWriter& out) 
               operation.value);
 }
 
+// Unlike an error number, these results keep the text that names the object. Requires
+// is_store_error().
+[[nodiscard]] inline std::string store_failure_results(const base::Error& error) {
+  const bool is_damage = error.code == base::ErrorCode::object_damaged;
+  std::string results;
+  ResultWriter(results).failure(is_damage ? Failure::object_damaged : Failure::store_unavailable,
+                                error.context);
+  return results;
+}
+
 // None for any other results.
 [[nodiscard]] inline std::optional<base::Error> store_error_of(base::ByteView results) {
   const bool is_damage = is_sole_failure(results, Failure::object_damaged);

@@ -16,6 +16,7 @@
 #include <functional>
 #include <tuple>
 #include <utility>
+#include <vector>
 
 #pragma GCC diagnostic ignored "-Wswitch-enum"
 
@@ -119,6 +120,20 @@ void Prefetcher::read_for_proposal(base::ByteView command) {
     read_for_command(command);
     overlay_.reset();
   }
+}
+
+void Prefetcher::read_declared_keys(base::ByteView command) {
+  if (!codec::is_only(command, OpCode::run_script) || !begin_batch()) {
+    return;
+  }
+  visit_operations(command, [this](const Operation& script) {
+    for (const codec::QualifiedKey& declared :
+         codec::decode_qualified_keys(script.key2).value_or(std::vector<codec::QualifiedKey>())) {
+      read_for(
+          Operation{.code = OpCode::exists, .keyspace = declared.keyspace, .key = declared.key});
+    }
+  });
+  overlay_.reset();
 }
 
 void Prefetcher::read_for(std::span<const port::LogEntry> entries) {

@@ -38,6 +38,10 @@ class Prefetcher {
   void read_for_proposal(base::ByteView command);
   // After a read command has missed: looks up all the keys and members that it names.
   void read_named(base::ByteView command);
+  // Does nothing unless the command runs a script.
+  void read_declared_keys(base::ByteView command);
+  // Whether even a plain SET read its key in the last batch or proposal.
+  [[nodiscard]] bool reads_old_values() const { return reads_old_values_; }
 
  private:
   using Operation = codec::Operation;

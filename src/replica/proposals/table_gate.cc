@@ -10,6 +10,9 @@ namespace ostraka::replica {
 
 // Deletes and the steps that end a transaction pass the limit, as they pass a full disk.
 std::optional<base::Error> TableGate::error_for(base::ByteView command) {
+  if (codec::is_only(command, codec::OpCode::store_failure)) {
+    return std::nullopt;
+  }
   if (backlog_error_.has_value() && codec::is_store_error(backlog_error_->code) &&
       !codec::only_removes(command)) [[unlikely]] {
     return backlog_error_;
@@ -71,12 +74,18 @@ bool TableGate::fetch(Batch& batch) {
       release(batch.session);
     }
   };
-  if (!batch.cold.attempt(env_.engine_cache, read, retry)) {
-    return false;
-  }
-  for (std::size_t i = 0; i < errors.size(); ++i) {
-    if (errors[i].has_value()) {
-      batch.commands[i] = codec::store_failure_command(*errors[i]);
+  // A failed fetch ends the attempt for all commands. The others start again, because one that
+  // entered the log without its data could need a lost table too.
+  for (bool has_failed = true; has_failed;) {
+    if (!batch.cold.attempt(env_.engine_cache, read, retry)) {
+      return false;
+    }
+    has_failed = false;
+    for (std::size_t i = 0; i < errors.size(); ++i) {
+      if (errors[i].has_value()) {
+        batch.commands[i] = codec::store_failure_command(*errors[i]);
+        has_failed = true;
+      }
     }
   }
   return true;

@@ -3,7 +3,8 @@
 // Entries apply in order, so an entry that waits for the object store would stop all later writes
 // and all linearizable reads of the shard. A command therefore waits here until the leader has its
 // data. If the store fails, or the unflushed data is at its limit, a command that only reports the
-// error takes its place (codec/command/store_failure.h). A session's later commands wait behind it.
+// error takes its place (codec/command/store_failure.h). A session's later commands wait behind it,
+// so routers ask for the data before they send a command (router/forward/held_writes.h).
 //
 // Threads: the shard's reactor. Limits: Options::proposal_bytes_max of waiting commands.
 #pragma once

@@ -1,5 +1,6 @@
 #include "replica/reads/read_dispatcher.h"
 
+#include "codec/command/prefetch.h"
 #include "codec/command/script_stop.h"
 #include "replica/clock/clock_fence.h"
 #include "replica/quiescence/node_leases.h"
@@ -23,6 +24,10 @@ void ReadDispatcher::read(Read& read) const {
     const bool knows_other = !env_.state.leads() && !env_.state.leader().is_none();
     read.complete(
         base::fail(knows_other ? base::ErrorCode::not_leader : base::ErrorCode::no_leader));
+    return;
+  }
+  if (codec::prefetched_write(read.command.view()).has_value() && env_.state.leads()) [[unlikely]] {
+    env_.reads.prefetch(read);
     return;
   }
   if (codec::is_only(read.command.view(), codec::OpCode::change_log_status) && env_.state.leads())

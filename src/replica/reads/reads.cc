@@ -91,6 +91,12 @@ void Reads::local(Read& read) {
   }
 }
 
+void Reads::prefetch(Read& read) {
+  if (admit(read)) {
+    wait_or_serve(read, {});
+  }
+}
+
 void Reads::remote(model::NodeId from, std::uint64_t ticket) {
   const Remote remote{from, ticket};
   if (!env_.driver.leads()) {

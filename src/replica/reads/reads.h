@@ -69,6 +69,8 @@ class Reads final : private kv::ReadClock {
   void remote_by_node_leases(model::NodeId from, std::uint64_t ticket);
   // Serves the read from the applied state, waiting until Driver::can_read().
   void local(Read& read);
+  // For codec/command/prefetch.h. It returns no data, so it needs no lease and is not counted.
+  void prefetch(Read& read);
   // A follower asks for the commit index.
   void remote(model::NodeId from, std::uint64_t ticket);
   // Returns true if the read was waiting here.

@@ -11,6 +11,7 @@
 namespace ostraka::router {
 
 class ClientSession;
+struct HeldClient;
 struct ReadSlot;
 
 class SessionOwner {
@@ -56,6 +57,7 @@ class ClientSession final : public Session {
   std::size_t position = 0;        // index in the owner's list of sessions
   ReadSlot* first_read = nullptr;  // reads in flight, oldest first
   ReadSlot* last_read = nullptr;
+  HeldClient* held = nullptr;  // writes in flight that wait for shared storage
 
  private:
   SessionOwner& owner_;

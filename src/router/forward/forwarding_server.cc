@@ -1,6 +1,7 @@
 #include "router/forward/forwarding_server.h"
 
 #include "codec/command/operation.h"
+#include "codec/command/store_failure.h"
 
 #include <algorithm>
 #include <span>
@@ -168,8 +169,12 @@ void ForwardingServer::on_read(RemoteRead& read, const base::Result<base::ByteVi
   }
   const model::NodeId from = read.from;
   ReplyRecord record{.kind = ReplyKind::read_result, .session = {}, .number = read.id};
+  std::string failure;
   if (results.has_value()) {
     record.results = *results;
+  } else if (codec::is_store_error(results.error().code)) {
+    failure = codec::store_failure_results(results.error());
+    record.results = failure;
   } else {
     record.error = number_of(results.error().code);
   }
