@@ -233,6 +233,7 @@ void TransportImpl::refuse_duplicates() {
     const Peer* const peer = find(session->peer());
     // A process without a lineage may be an older release that has replaced the waiting process.
     if (peer != nullptr && peer->up && !peer->out[kControl]->timeline().is_none() &&
+        peer->out[kControl]->timeline() != session->timeline() &&
         peer->out[kControl]->was_alive_at(session->since())) {
       local_.keeper->on_copy(session->peer(), session->address());
       session->refuse_duplicate();
