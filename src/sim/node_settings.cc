@@ -6,16 +6,19 @@ using base::Duration;
 
 namespace {
 
-// A few keys fill a table, and most reads miss the memory.
+// A few keys fill a table, and most reads miss the memory. Long lists would make thousands of the
+// smallest tables, as in a shard of 30 GB. One manifest would then be larger than all the log that
+// a node retains, so no new replica could catch up, and a scan would take seconds for each page.
 tables::Options table_settings(const WorldOptions& world) {
-  return {.block_bytes = world.small_knobs ? 64U : 512U,
-          .table_bytes = world.small_knobs ? 256U : 8U << 10,
+  const bool is_tiny = world.small_knobs && !world.list_segments;
+  return {.block_bytes = is_tiny ? 64U : 512U,
+          .table_bytes = is_tiny ? 256U : 8U << 10,
           .read_ahead_bytes = 2U << 10,
           .flush_bytes = 2U << 10,
           .flush_after = Duration::milliseconds(500),
           .backlog_bytes = 4U << 20,
           .runs_max = 2,
-          .compaction_step_bytes = world.small_knobs ? 1U << 10 : 64U << 10,
+          .compaction_step_bytes = is_tiny ? 1U << 10 : 64U << 10,
           .collect_every = Duration::milliseconds(300),
           .memory_cache_bytes = world.small_knobs ? 1U << 10 : 16U << 10,
           .disk_cache_bytes = world.small_knobs ? 256U << 10 : 1U << 20};
