@@ -2,6 +2,7 @@
 #include "kv/shared_storage.h"
 
 #include "node/tests/fixtures/redis_world_test.h"
+#include "node/tests/fixtures/status_client_test.h"
 #include "sim_ports/sim_object_store.h"
 
 #include <fmt/format.h>
@@ -249,7 +250,7 @@ TEST_F(ColdStoreTest, AnObjectThatFailsAffectsNoOtherObject) {
     EXPECT_EQ(replies[1], "1");
   }
   const auto is_reported = [this] {
-    return ask(0, "GET", "status").contains("cannot read 1 table");
+    return status_of(*machines_[0], scheduler_).contains("cannot read 1 table");
   };
   EXPECT_TRUE(run_until(is_reported));
   store_->faults() = {};
@@ -338,7 +339,7 @@ TEST_F(ColdStoreTest, WhatSharedStorageCannotDoIsRefused) {
   start_archive(1);
   EXPECT_THAT(post(0, "keyspace/alter", R"({"name":"archive","storage":"local"})"),
               HasSubstr("create another keyspace"));
-  EXPECT_THAT(say(0, "CONFIG SET maxmemory 1mb"), HasSubstr("shared storage"));
+  EXPECT_THAT(say(0, "CONFIG SET maxmemory 1mb"), HasSubstr("cannot have a size limit"));
   ASSERT_EQ(say(0, "SET a 1"), "OK");
   wait_for_tables();
   ASSERT_THAT(post(0, "keyspace/drop", R"({"name":"archive"})"), HasSubstr(" 200 "));
