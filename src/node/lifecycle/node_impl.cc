@@ -281,8 +281,7 @@ base::Status Node::Impl::open_transport() {
                            context_.prng.next(), *context_.parts.copies);
   OSTRAKA_TRY(context_.parts.transport->start("", serving_));
   context_.parts.transport->set_members(cluster::all_members(context_.origin.members));
-  OSTRAKA_ASSIGN(const cluster::Fork own, cluster::read_fork(environment.files));
-  context_.options.redis.fork_id = own.id;
+  context_.options.redis.fork_id = context_.parts.fork->fork().id;
   return {};
 }
 

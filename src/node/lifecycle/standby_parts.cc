@@ -21,7 +21,7 @@ port::Network& network_to_other_clusters(const Environment& environment) {
 standby::Host standby_host_of(NodeContext& node) {
   const Environment& environment = node.environment;
   cluster::ShardAgent& agent = *node.parts.agent;
-  port::Network& to_pair = network_to_other_clusters(environment);
+  port::Network& to_pair = *node.parts.fork->guard(&network_to_other_clusters(environment));
   return {.executor = environment.executor,
           .router = agent.router(),
           .directory = agent.directory(),
