@@ -243,7 +243,10 @@ TableCacheStatus TableCache::status() const {
   std::unique_lock lock(mutex_);
   for (const auto& [url, client] : stores_) {
     status.stores[url] = client.status();
-    if (auto error = client.object_error(); error.has_value()) {
+    // Nothing would clear the error of a URL that is no longer probed.
+    const bool is_current = std::ranges::any_of(
+        routes_, [&own = url](const auto& route) { return route.second.front().url == own; });
+    if (auto error = client.object_error(); is_current && error.has_value()) {
       status.damaged_tables.push_back(*std::move(error));
     }
   }
