@@ -121,7 +121,7 @@ class StyleCheckTest(unittest.TestCase):
 
     def test_words_and_names(self):
         for word in style_rules.BANNED_WORDS:
-            self.assertEqual(self.found_in("notes/a.md", f"see {word}: later\n"), ["banned-word"])
+            self.assertEqual(self.found_in("src/a.md", f"see {word}: later\n"), ["banned-word"])
         self.assertEqual(self.run_on({"src/net/old_socket.cc": ""}), ["file-name"])
         self.assertEqual(self.run_on({"src/net/tcp.cc": "", "src/net/tcp2.cc": ""}), ["file-name"])
         self.assertEqual(self.run_on({"src/net/http2.cc": ""}), [])
