@@ -12,7 +12,7 @@ _ostraka() {
     --log-level) COMPREPLY=($(compgen -W 'debug info warning error off' -- "$current")); return ;;
   esac
   case $path in
-    '') words='--help --version backup bench cert changes check cluster completion debug del demo export get import key keyspace lab leader manual member node put recover revocation scan server shard sim site standby status store txn user version' ;;
+    '') words='--help --version backup bench cert changes check cluster completion debug del demo export fork get import key keyspace lab leader manual member node put recover revocation scan server shard sim site standby status store txn user version' ;;
     'server') words='--aclfile --advertise --advertise-etcd --advertise-redis-cluster --audit-dir --audit-mb --backup-continuous --backup-dir --backup-every --backup-full-every --backup-keep --backup-password-file --backup-rate-mb --backup-user --cache-mb --client-memory-mb --clock-offset-ms --cluster --config --copy-mb --data-dir --dead-after --discover --encryption-key-file --engine --etcd --etcd-client-names --etcd-max-request-bytes --etcd-max-txn-ops --etcd-progress-interval --etcd-tls --help --http --http-tls --insecure --join --label --lease --lease-reads --lock-ca-cert-file --lock-password-file --lock-user --log-format --log-io --log-level --max-clock-offset-ms --name --peer --peer-secret --peer-tls --raise-version-after --reactors --redis --redis-cluster --redis-cluster-tls --redis-tls --requirepass --requirepass-file --scrub-mb --sentinel-announce --sentinel-name --snapshot-rate-mb --standby-ca-cert-file --standby-password-file --standby-user --store-backlog-mb --store-cache-mb --store-collect-every --store-flush-after --store-memory-mb --tls-auth-clients --tls-ca-cert-file --tls-cert-file --tls-key-file --verify-hours' ;;
     'demo') words='--engine --help --keep --nodes' ;;
     'status') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
@@ -47,13 +47,15 @@ _ostraka() {
     'shard unpin') words='--cacert --cert --endpoint --help --json --key --password --password-file --shard --tls --user' ;;
     'shard recover') words='--cacert --cert --dry-run --endpoint --force --help --json --key --password --password-file --shard --skip-unreadable --tls --user --yes' ;;
     'shard verify') words='--cacert --cert --endpoint --help --json --key --keyspace --password --password-file --shard --tls --user' ;;
-    'standby') words='--help detach follow mode promote status switchover' ;;
+    'standby') words='--help detach exclude follow include mode promote status switchover' ;;
     'standby follow') words='--advertise --cacert --cert --discard --endpoint --help --json --key --no-wait --of --password --password-file --retention --skip-unsupported --tls --user' ;;
     'standby status') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
     'standby switchover') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
     'standby promote') words='--cacert --cert --endpoint --force --help --json --key --password --password-file --tls --user --yes' ;;
     'standby detach') words='--cacert --cert --endpoint --force --help --json --key --password --password-file --tls --user' ;;
     'standby mode') words='--cacert --cert --endpoint --force --help --json --key --lock --lock-ttl --password --password-file --tls --user' ;;
+    'standby exclude') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
+    'standby include') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
     'site') words='--help add remove status' ;;
     'site add') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
     'site remove') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
@@ -68,6 +70,7 @@ _ostraka() {
     'revocation list') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
     'revocation delete') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
     'recover') words='--contribute --data-dir --encryption-key-file --engine --help --yes' ;;
+    'fork') words='--cluster-name --data-dir --encryption-key-file --help' ;;
     'get') words='--any --cacert --cert --consistency --db --endpoint --help --key --password --password-file --tls --user' ;;
     'put') words='--cacert --cert --db --endpoint --expire-ms --help --key --password --password-file --tls --user' ;;
     'del') words='--cacert --cert --db --endpoint --help --key --password --password-file --tls --user' ;;
@@ -75,10 +78,10 @@ _ostraka() {
     'txn') words='--at --cacert --cert --db --endpoint --help --key --locking --password --password-file --readonly --snapshot --tls --user' ;;
     'changes') words='--cacert --cert --endpoint --format --from --help --initial --key --keyed --lease --password --password-file --tls --until-now --user --wait-timeout' ;;
     'backup') words='--help create list prune restore verify' ;;
-    'backup create') words='--allow-clock-skew --any-clocks --cacert --cert --changes-memory-mb --compare --continuous --encryption-key-file --endpoint --file-mb --full --full-every --help --keep --keep-last --key --keyspace --lease --password --password-file --patience --rate-mb --resume-window --retry-timeout --scheduled --skip-absent --tls --user' ;;
+    'backup create') words='--allow-clock-skew --any-clocks --cacert --cert --changes-memory-mb --compare --continuous --encryption-key-file --endpoint --file-mb --full --full-every --help --keep --keep-last --key --keyspace --lease --password --password-file --patience --rate-mb --resume-window --retry-timeout --scheduled --skip-absent --skip-unreadable --tls --user' ;;
     'backup list') words='--encryption-key-file --help --json' ;;
     'backup verify') words='--encryption-key-file --help --point' ;;
-    'backup restore') words='--all-endpoints --as --at --cacert --cert --db --encryption-key-file --endpoint --etcd-min-revision --etcd-short-revisions --help --http --http-password --http-password-file --key --keyspace --password --password-file --point --spool --tls --user' ;;
+    'backup restore') words='--all-endpoints --as --at --cacert --cert --db --encryption-key-file --endpoint --etcd-min-revision --etcd-short-revisions --help --http --http-password --http-password-file --key --keyspace --no-users --password --password-file --point --skip-unreadable --spool --tls --user --users' ;;
     'backup prune') words='--dry-run --encryption-key-file --help --keep --keep-last' ;;
     'store') words='--help add alter check list remove' ;;
     'store add') words='--allow-plaintext --cacert --cert --endpoint --help --json --keep-unused --key --password --password-file --tls --user' ;;
