@@ -12,7 +12,7 @@ import subprocess
 from backups import ask
 from etcd_client import EtcdError
 from etcd_servers import EtcdCluster
-from harness import HANG_SECONDS, RedisError, wait_until
+from harness import HANG_SECONDS, Cluster, RedisError, wait_until
 from program import USAGE
 from released_keyspaces_test import as_text
 from standbys import addresses, wait_for_status, wait_until_equal
@@ -49,7 +49,8 @@ class Deployment(contextlib.ExitStack):
 
     def start(self):
         for cluster in self.clusters:
-            cluster.start_all()
+            Cluster.start_all(cluster)  # the etcd port of a standby never becomes ready
+        self.primary.wait_until_served()
 
     def kill(self):
         for node in self.nodes:
