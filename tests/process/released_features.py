@@ -99,12 +99,12 @@ class Deployment(contextlib.ExitStack):
                    "--skip-unsupported")
         ask(self.primary.nodes[0], ORDERS, ("XGROUP", "CREATE", STREAM, "indexer", "$"))
 
-    def write(self, part, cluster=None):
+    def write(self, part):
         """Writes the keys of one part to every keyspace. Each write may be repeated."""
-        cluster = cluster or self.primary
-        for database in FOLLOWED:
-            ask(cluster.nodes[0], database, *writes(part))
-        put_etcd_keys(cluster, part)
+        write_followed(self.primary, part)
+        self.write_carts(part)
+
+    def write_carts(self, part):
         for name, site in (("a", self.primary), ("b", self.site)):
             ask(site.nodes[0], CARTS, ("SADD", "cart", f"{part}:{name}"),
                 ("SET", f"session:{part}:{name}", part, "PXAT", YEAR_2100_MS),
@@ -125,13 +125,20 @@ class Deployment(contextlib.ExitStack):
             self.order(new, "standby", "switchover")
             wait_for_status(old, role="standby", state="following")
             if new is self.standby:
-                self.write(part, new)
+                write_followed(new, part)
+        self.write_carts(part)  # a cluster accepts no writes while it is a standby
 
 
 def writes(part):
     return [("SET", f"text:{part}", part * 2000, "PXAT", YEAR_2100_MS),
             ("HSET", f"hash:{part}", *(word for i in range(600) for word in (f"f{i}", part))),
             ("SET", "last", part), ("SET", f"deleted:{part}", 1), ("DEL", f"deleted:{part}")]
+
+
+def write_followed(cluster, part):
+    for database in FOLLOWED:
+        ask(cluster.nodes[0], database, *writes(part))
+    put_etcd_keys(cluster, part)
 
 
 def put_etcd_keys(cluster, part):
