@@ -113,6 +113,13 @@ stage_slow() {
   summarize "slow process tests"
 }
 
+stage_seeds() {
+  stage "unit tests with all of their seeds" 2 15
+  needs_release || return
+  once all-seeds run_google_tests release -R "^($(IFS='|' && echo "${full_seed_modules[*]}"))\\."
+  summarize "unit tests with all of their seeds"
+}
+
 stage_sanitized() {
   stage "slow unit tests, ASan and UBSan" 8 70
   build asan-ubsan || return

@@ -100,7 +100,7 @@ class Stages(unittest.TestCase):
             self.assertEqual((done.returncode, calls), (2, []), options)
 
     def test_every_test_with_reduced_seeds_also_runs_with_all(self):
-        _, (_, build, tests) = run("--stage", "seeds")
+        _, (_, build, tests) = run("--campaign", "--stage", "seeds")
         modules = modules_with_reduced_seeds()
         self.assertIn("protocol/swim", modules)
         for module in modules:

@@ -244,9 +244,10 @@ endforeach()
 foreach(name IN ITEMS membership recover shards pause partition)
   ostraka_full_only(process.${name}.multi-paxos process.${name}.zab)
 endforeach()
-ostraka_full_only(process.store_changes)
+# Long tests of single features.
+ostraka_full_only(process.store_changes process.standby_stores process.released_features
+                  process.etcd_limits)
 # Large outside programs, and tests of scale.
-ostraka_full_only(process.standby_stores)
 ostraka_full_only(process.python_apps process.node_apps process.queues process.thousand_shards
                   process.many_connections process.repeated_keys process.largest
-                  process.small_disk process.rdb_stream)
+                  process.small_disk)
