@@ -10,6 +10,7 @@
 
 #include <optional>
 #include <set>
+#include <utility>
 #include <vector>
 
 namespace ostraka::sim::internal {
@@ -17,6 +18,7 @@ namespace {
 
 constexpr base::Duration kContentsPoll = base::Duration::milliseconds(10);
 constexpr base::Duration kEtcdReadLimit = base::Duration::seconds(10);
+constexpr std::size_t kChangePageBytesMax = std::size_t{8} << 20;
 
 base::Status read_database(Client& client, World& cluster, std::uint32_t database,
                            ClusterContents& contents) {
@@ -115,11 +117,15 @@ base::Status add_traced_changes(World& cluster, std::uint32_t database, ClusterC
   Reply page;
   Client client(cluster, "comparer", cluster.prng().next());
   for (std::string cursor = "0";;) {
-    client.send({"XREAD", "STREAMS", stream, cursor},
+    // The client consumes only whole replies, so a page must fit into the network's window.
+    std::size_t& window = cluster.fabric().options().window_bytes;
+    const std::size_t usual_window = std::exchange(window, kChangePageBytesMax);
+    client.send({"XREAD", "COUNT", "500", "STREAMS", stream, cursor},
                 [&page](const Reply& reply) { page = reply; });
     while (client.in_flight() != 0 && !cluster.violation()) {
       cluster.run_for(kContentsPoll);
     }
+    window = usual_window;
     if (page.outcome != Outcome::ok || cluster.violation()) {
       return base::fail(base::ErrorCode::not_found, fmt::format("XREAD gives '{}'", page.text));
     }
