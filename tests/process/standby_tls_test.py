@@ -106,15 +106,30 @@ def start_arbiter(arbiter, authority):
         gateway.call("auth/enable")
 
 
+def set_lock(site, mode, arbiter):
+    """A login at the lock has two seconds, and a busy machine may hash the password for longer."""
+    def answered():
+        done = tool(site.node, "standby", *mode)
+        if "the deadline passed" not in done.stderr:
+            return done
+        with arbiter.gateway() as gateway:
+            gateway.log_in("root", PASSWORD)  # or the next try would wait for the abandoned hash
+        return None
+    return wait_until(answered, "the lock answers in time")
+
+
 def check_lock(primary, standby, arbiter):
     mode = ("mode", "sync", "--lock", f"https://127.0.0.1:{arbiter.nodes[0].etcd}")
     for flag, text, said in (
             ("lock-ca-cert-file", primary.authority.cert.read_text(), "not trusted"),
             ("lock-password-file", WRONG_PASSWORD, "password")):
         correct = primary.reload(flag, text)
-        primary.refuses(mode, said)
+        done = set_lock(primary, mode, arbiter)
+        assert done.returncode == FAILED and said in done.stderr, (said, done)
+        assert PASSWORD not in done.stderr and WRONG_PASSWORD not in done.stderr, done
         primary.reload(flag, correct)
-    standby_order(primary.cluster, *mode)
+    done = set_lock(primary, mode, arbiter)
+    assert done.returncode == 0, done
     wait_for_status(standby.cluster, mode="sync")
     assert ask(primary.node, 0, ("SET", "locked", 1)) == ["OK"]
 
