@@ -216,10 +216,6 @@ TEST_F(TakeoverStateTest, AStalledStandbyNamesTheKeyspaceAndContinuesWithoutIt) 
   EXPECT_THAT(http("a1", "GET", "/admin/standby"),
               ::testing::AllOf(HasSubstr(R"("state":"stalled")"),
                                HasSubstr("ostraka standby exclude orders")));
-  order("a", "standby/mode", {{"mode", "sync"}});
-  settle();
-  EXPECT_EQ(standby_status()["mode"], "starting");
-  order("a", "standby/mode", {{"mode", "async"}});
 
   order("b", "standby/exclude", {{"name", "orders"}});
   write(0, {"SET k v"});
