@@ -16,7 +16,8 @@ TEST(PlacementSummary, CountsWhatIsWrongOrUnderWay) {
 
 TEST(PlacementSummary, ExplainsWhyReplicasOfADrainedNodeStay) {
   nlohmann::ordered_json node{{"name", "n2"}};
-  EXPECT_TRUE(why_replicas_stay(node).contains("of n2: they will move when a new node joins;"));
+  EXPECT_TRUE(why_replicas_stay(node).contains("of n2: they will move when a new node joins."));
+  EXPECT_TRUE(why_replicas_stay(node).contains("--replicas"));
   node["no_room"] = "the disk of n4 is too full";
   EXPECT_TRUE(
       why_replicas_stay(node).contains("of n2: the disk of n4 is too full; they will move"));

@@ -67,8 +67,9 @@ class HubWorld {
                                                        &testing::StoreRouter::Seen::kind));
   }
 
-  FakeCall& open() {
+  FakeCall& open(const std::string& certificate_name = {}) {
     calls_.push_back(std::make_unique<FakeCall>(executor, testing::Metadata()));
+    calls_.back()->certificate_name = certificate_name;
     calls_.back()->start(
         {.path = {}, .start = [this](grpc::Call& call) { return hub->start_stream(call); }});
     return *calls_.back();

@@ -59,8 +59,7 @@ TEST(Watch, IdsAreChosenRefusedAndCanceledAsInEtcd) {
 
 TEST(Watch, ADeniedWatchGetsTheReasonThatClientsMatch) {
   HubWorld world;
-  FakeCall& call = world.open();
-  call.certificate_name = "ann";
+  FakeCall& call = world.open("ann");
   world.fail(CommandKind::check_watch, {.refusal = etcd::Error::permission_denied});
   world.create(call, {.key = "a"});
   world.put("a");
