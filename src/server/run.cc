@@ -242,13 +242,17 @@ class Listener final : public node::NodeListener {
     for (const auto& [keyspace, address] : addresses.etcd) {
       where += fmt::format("etcd {}={}, ", keyspace, address);
     }
-    const std::string line = fmt::format("ready to serve: {}peers {}, node {}, data {}", where,
-                                         addresses.peer, settings_.name, settings_.data_dir);
-    // Container runtimes merge both streams into one log.
-    notify(stdout, settings_.logs_json ? json_record("info", line) : line + "\n");
-    manager_.ready(serving_ = fmt::format("serving redis on {}", addresses.redis.empty()
-                                                                     ? addresses.redis_tls
-                                                                     : addresses.redis));
+    std::string line = fmt::format("ready to serve: {}peers {}, node {}, data {}", where,
+                                   addresses.peer, settings_.name, settings_.data_dir);
+    serving_ = fmt::format("serving redis on {}",
+                           addresses.redis.empty() ? addresses.redis_tls : addresses.redis);
+    // Signals are handled once the reactor runs. Before that, a supervisor that reacts to this line
+    // with SIGTERM or SIGHUP would kill the process.
+    reactor_.post([this, text = std::move(line)] {
+      // Container runtimes merge both streams into one log.
+      notify(stdout, settings_.logs_json ? json_record("info", text) : text + "\n");
+      manager_.ready(serving_);
+    });
   }
   void on_fatal(const base::Error& reason) override {
     if (!fatal_.has_value()) {
