@@ -139,9 +139,9 @@ def check_failover(has_ioredis):
         wait_for_master(cluster)
         check_replies(cluster)
         clients = [RedisPy([node.redis for node in cluster.nodes])]
-        if has_ioredis:  # it discovers the other sentinels
+        if has_ioredis:
             clients.append(ClientProcess("ioredis", ["node", IOREDIS / "sentinel.js"],
-                                         [cluster.nodes[0].redis]))
+                                         [node.redis for node in cluster.nodes]))
         for client in clients:
             wait_for_writes(cluster, client, "before", at_master=False)
         check_event(cluster, clients[1:])

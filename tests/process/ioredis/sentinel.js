@@ -14,7 +14,10 @@ async function main() {
     sentinelPassword: password,
     maxRetriesPerRequest: null,
   };
-  const master = new Redis({...options, failoverDetector: true});
+  // ioredis discovers the other sentinels only while it looks up the master. A replica's client
+  // needs the whole list, or it could never reconnect after its one sentinel was killed.
+  const sentinels = options.sentinels.slice(0, 1);
+  const master = new Redis({...options, sentinels, failoverDetector: true});
   const replica = new Redis({...options, role: "slave", enableReadyCheck: false});
   for (const client of [master, replica]) {
     client.on("error", () => {});  // a broken connection; the client reconnects
