@@ -121,7 +121,7 @@ ostraka_edges(sim 5b base model protocol/core protocol/quorum port protocol/raft
               protocol/multi_paxos protocol/zab codec check engine_memory sim_ports script wal peer
               versioned kv replica store router gateway/resp gateway/http node lab/core
               protocol/primary_backup leaderless cluster etcd/api etcd/store gateway/grpc http2
-              relay tables)
+              relay tables rdb)
 ostraka_edges(server 5b admin web_console base model port protocol/engines codec net tls file
               encryption engine_memory
               engine_rocksdb script gateway/auth gateway/resp cluster node http2 relay tables)
