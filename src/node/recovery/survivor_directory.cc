@@ -1,6 +1,7 @@
 #include "node/recovery/survivor_directory.h"
 
 #include "cluster/directory/directory_access.h"
+#include "cluster/membership/member_certificates.h"
 #include "codec/cluster/access.h"
 #include "codec/command/operation.h"
 #include "codec/log/entry.h"
@@ -11,6 +12,7 @@
 #include <algorithm>
 #include <optional>
 #include <set>
+#include <tuple>
 #include <utility>
 
 namespace ostraka::node {
@@ -164,8 +166,12 @@ base::Result<std::string> detach_directory(kv::StateMachine& meta_shard) {
   }
   // The other members cease to be members, but must be able to join with their certificates.
   if (auto access = codec::access_of(directory);
-      access.has_value() &&
-      std::erase_if(access->certificates, [](const auto& each) { return !each.is_revoked; }) != 0) {
+      access.has_value() && !access->certificates.empty()) {
+    // The leader may have failed between a removal and marking the member's certificates.
+    if (const auto members = meta_shard.configuration(); members != nullptr) {
+      std::ignore = cluster::update_certificates(access->certificates, {}, *members);
+    }
+    std::erase_if(access->certificates, [](const auto& each) { return !each.is_revoked; });
     change.put(codec::next_access_record(*std::move(access)));
   }
   return cluster::change_command(read, change, meta_shard.cluster_version());

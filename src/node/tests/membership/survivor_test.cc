@@ -2,6 +2,8 @@
 // cluster.
 #include "node/survivor.h"
 
+#include "cluster/directory/directory_access.h"
+#include "codec/cluster/access.h"
 #include "kv/state/stored_keys.h"
 #include "node/tests/fixtures/recovery_world_test.h"
 #include "node/tests/fixtures/redis_client_test.h"
@@ -124,6 +126,37 @@ TEST_F(SurvivorTest, MayDieAtEveryDurableStepAndIsRecoveredAgain) {
     }
   }
   EXPECT_GT(step, 10U);
+}
+
+TEST_F(SurvivorTest, KeepsARevocationThatTheLeaderHadNotMarkedYet) {
+  start_cluster();
+  ASSERT_THAT(post(0, "member/remove", R"({"name":"n3"})"), ::testing::HasSubstr(" 200 "));
+  ASSERT_TRUE(run_until([this] { return leader().has_value(); }));
+  const std::size_t survivor = leader().value_or(0);
+  const auto stored = [&] { return cluster::local_directory(*replica(survivor)).value(); };
+  const auto certificates = [&] { return codec::access_of(stored().directory)->certificates; };
+  codec::MemberCertificate removed{model::NodeId(3), "n3", std::string(64, 'c')};
+  cluster::DirectoryChange change;
+  change.put(codec::next_access_record(
+      {.certificates = {{model::NodeId(2), "n2", std::string(64, 'b')}, removed}}));
+  {
+    Node& node = *machines_[survivor]->node;
+    cluster::LocalDirectory local(*node.store());
+    cluster::DirectoryAccess directory(*machines_[survivor]->executor, *node.router(),
+                                       *node.store(), local);
+    directory.change(stored(), change, [](const base::Status& /*done*/) {});
+    while (certificates().empty() && scheduler_.step()) {
+    }
+  }
+  ASSERT_THAT(certificates(), ::testing::Contains(removed));
+  for (const auto& machine : machines_) {
+    machine->crash();
+  }
+  ASSERT_TRUE(recover(*machines_[survivor]->disk).has_value());
+  start(survivor, Options{});
+  ASSERT_TRUE(run_until([&] { return leader() == survivor; }));
+  removed.is_revoked = true;
+  EXPECT_THAT(certificates(), ::testing::ElementsAre(removed));
 }
 
 TEST_F(SurvivorTest, WhatNeedsNoRecoveryIsRefused) {
