@@ -154,6 +154,11 @@
   X(sites, collects_early, "tombstones are collected before all sites have seen them")             \
   X(tables, commit_before_upload, "a manifest is committed before its tables are uploaded")        \
   X(tables, sibling_ignored, "a table is collected once the shard that wrote it has dropped it")   \
+  X(sites, expiry_wins, "an expiry at one site removes a key whose TTL was extended elsewhere")    \
+  X(standby, keeps_lease_deadlines, "a promotion does not restart the leases of etcd keyspaces")   \
+  X(standby, coalesces_changes, "a standby records only the last change of a key in each batch")   \
+  X(store, recovers_checkpoint_only, "an unsafe recovery drops the log after the checkpoint")      \
+  X(kv, restores_newest, "a restore to an earlier time returns the newest version of a key")       \
   X(sim, seed_by_address, "runs of one seed differ from process to process")                       \
   X(sim, next_version, "no bug: a node of the next version, with an entry type that others lack")
 

@@ -1,6 +1,7 @@
 #include "crdt/expiry.h"
 
 #include "base/bytes.h"
+#include "base/planted_bug.h"
 
 #include <algorithm>
 #include <tuple>
@@ -123,7 +124,8 @@ void begin_life(Cell& head, const Author& author) {
 }
 
 bool outlives(const Cell& head, std::int64_t at_ms, std::int64_t now_ms) {
-  return std::ranges::any_of(head.expiries,
+  return !planted(base::PlantedBug::sites_expiry_wins) &&
+         std::ranges::any_of(head.expiries,
                              [=](const Write& ttl) { return covers(ttl, at_ms, now_ms); });
 }
 

@@ -1,5 +1,6 @@
 #include "kv/dump.h"
 
+#include "base/planted_bug.h"
 #include "kv/mvcc/mvcc_view.h"
 #include "kv/state/cursor.h"
 #include "kv/state/live_keys.h"
@@ -166,6 +167,9 @@ base::Result<std::unique_ptr<Dump>> Dump::of_rows(port::Engine& engine,
   const auto view =
       std::make_shared<MvccView>(engine, StateMachineOptions{.learns_bounds = all.has_value()},
                                  std::numeric_limits<std::size_t>::max());
+  if (planted(base::PlantedBug::kv_restores_newest)) {
+    timestamp = std::numeric_limits<codec::Timestamp>::max() - 1;
+  }
   OSTRAKA_TRY(view->show(all, {}, timestamp));
   return std::make_unique<EngineDump>(view, view->state);
 }

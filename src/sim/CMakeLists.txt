@@ -105,6 +105,7 @@ set(scenario_names
     resharding_controller_failure
     resharding_no_faults
     resharding_random_faults
+    restore_to_time
     scans_shard_changes
     scripts
     sentinel_discovery
@@ -226,6 +227,7 @@ ostraka_module(
     faults/faults.cc
     workloads/txn/append_workload.cc
     workloads/txn/backup_workload.cc
+    workloads/txn/restore_workload.cc
     workloads/txn/scanned_bank_workload.cc
     workloads/txn/bank_workload.cc
     workloads/bulk_workload.cc
@@ -336,6 +338,7 @@ ostraka_module(
     shared_storage/store_faults.h
     workloads/txn/append_workload.h
     workloads/txn/backup_workload.h
+    workloads/txn/restore_workload.h
     workloads/txn/scanned_bank_workload.h
     workloads/txn/bank_workload.h
     workloads/bulk_workload.h
@@ -400,7 +403,7 @@ ostraka_module(
   DEPS base model protocol/core protocol/multi_paxos protocol/raft protocol/zab codec port check
        engine_memory sim_ports script wal peer store replica router node kv gateway/resp lab/core
        tables protocol/primary_backup
-       leaderless versioned cluster etcd/api etcd/store gateway/grpc http2 relay
+       leaderless versioned cluster etcd/api etcd/store gateway/grpc http2 relay rdb
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TESTS
     schedule/message_control_test.cc

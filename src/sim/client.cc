@@ -70,12 +70,12 @@ std::size_t parse_reply(base::ByteView bytes, Reply& reply) {
         return 0;
       }
       length += more;
-      reply.parts.push_back(item);
       if (item.type == '*') {
-        std::ranges::move(item.items, std::back_inserter(reply.items));
+        std::ranges::copy(item.items, std::back_inserter(reply.items));
       } else {
-        reply.items.push_back(std::move(item.text));
+        reply.items.push_back(item.text);
       }
+      reply.parts.push_back(std::move(item));
     }
   }
   return length;
@@ -147,6 +147,7 @@ void Client::connect() {
                        return;
                      }
                      stream_ = std::move(*result);
+                     incomplete_.clear();
                      stream_->start(*this);
                      selecting_ = database_ != 0;
                      if (selecting_) {
@@ -192,10 +193,12 @@ std::size_t Client::on_bytes(base::ByteView bytes) {
   if (selecting_) {
     return on_selected(bytes);
   }
+  std::string received = std::exchange(incomplete_, {});
+  received.append(bytes);
   std::size_t used = 0;
-  while (used < bytes.size() && !waiting_.empty()) {
+  while (used < received.size() && !waiting_.empty()) {
     Reply reply;
-    const std::size_t length = parse_reply(bytes.substr(used), reply);
+    const std::size_t length = parse_reply(base::ByteView(received).substr(used), reply);
     if (length == 0) {
       break;
     }
@@ -205,10 +208,11 @@ std::size_t Client::on_bytes(base::ByteView bytes) {
     deadline_->arm(waiting_.empty() ? base::Instant::never() : waiting_.front().deadline);
     done.on_reply(reply);
     if (stopped_ || stream_ == nullptr) {
-      return used;
+      return bytes.size();
     }
   }
-  return used;
+  incomplete_ = std::move(received.erase(0, used));
+  return bytes.size();
 }
 
 void Client::on_closed(const base::Error& reason) {

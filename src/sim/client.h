@@ -71,6 +71,8 @@ class Client final : public port::StreamHandler {
   std::unique_ptr<port::Stream> stream_;
   std::string preferred_;
   std::string unsent_;  // encoded while not connected
+  // The start of a reply. Left in the stream, a reply larger than the window would never arrive.
+  std::string incomplete_;
   struct Waiting {
     OnReply on_reply;
     base::Instant deadline;

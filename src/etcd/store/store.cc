@@ -1,6 +1,7 @@
 #include "etcd/store/store.h"
 
 #include "base/assert.h"
+#include "base/planted_bug.h"
 #include "etcd/api/internal_messages.h"
 #include "etcd/store/auth/auth.h"
 #include "etcd/store/internal/compaction.h"
@@ -205,7 +206,9 @@ base::Status finish_recovery(Context& context, const Command& command, const Kno
   }
   if (context.limits.is_extended) {
     restart_history(header, unseen_revision(known, context.now_ms));
-    context.extension.leases_restarted_ms = header.lease_clock_ms;
+    if (!planted(base::PlantedBug::standby_keeps_lease_deadlines)) {
+      context.extension.leases_restarted_ms = header.lease_clock_ms;
+    }
   } else {
     restart_history(header, revision_after_loss(header.revision, context.now_ms));
   }

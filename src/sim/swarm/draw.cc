@@ -17,6 +17,7 @@ namespace {
 
 constexpr int kFirstDatabase = 17;
 constexpr int kCacheDatabase = 25;
+constexpr int kRestoredDatabase = 26;
 constexpr int kRunMs = 20'000;
 constexpr std::uint64_t kStandbyOneIn = 4;
 constexpr std::uint64_t kSitesOneIn = 4;
@@ -85,6 +86,9 @@ class Draw {
     if (prng_.chance(1, kSitesOneIn)) {
       sites();
     }
+    if (backs_up_ && text_.contains("workload backups") && prng_.chance(1, 2)) {
+      restore();
+    }
     line("run {}", kRunMs);
     return std::move(text_);
   }
@@ -121,7 +125,7 @@ class Draw {
     std::string partition(one_of<std::string_view>(
         {"range split_at=register3,register6", "range", "slots shards=3"}));
     partition += prng_.chance(1, 3) ? " pipeline_order=per-key" : "";
-    partition += database % 2 == 0 ? " member_order=redis" : "";
+    partition += member_order_of(database);
     partition += has_streams_ ? " changes_ms=3600000" : "";
     if (kind == 4) {
       line("{} {} replication=chain replicas=3", start, partition);
@@ -165,6 +169,20 @@ class Draw {
     if (has_sentinels_) {
       line("workload sentinel");
     }
+  }
+
+  // Comes after the standby's workload, which must first make the cluster writable again.
+  void restore() {
+    const int source = databases_.front();
+    line("keyspace k{0} {0} {1} replicas={2}{3}", kRestoredDatabase,
+         one_of<std::string_view>({"range", "slots shards=2"}), nodes_ >= 5 ? 5 : 3,
+         member_order_of(source));
+    line("workload restores database={} target={} pause_ms={}", source, kRestoredDatabase,
+         kRunMs / 2);
+  }
+
+  static std::string_view member_order_of(int database) {
+    return database % 2 == 0 ? " member_order=redis" : "";
   }
 
   // Drifting clocks may shorten a lease, by their difference at a change of leader.

@@ -27,6 +27,7 @@
 #include "sim/workloads/txn/bank_workload.h"
 #include "sim/workloads/txn/lock_conflict_workload.h"
 #include "sim/workloads/txn/mvcc_workload.h"
+#include "sim/workloads/txn/restore_workload.h"
 #include "sim/workloads/txn/scanned_bank_workload.h"
 #include "sim/workloads/txn/sequential_write_workload.h"
 #include "sim/workloads/txn/snapshot_workload.h"
@@ -291,6 +292,12 @@ std::unique_ptr<Workload> make_mvcc_workload(World& world, const std::string& na
   if (name == "backups") {
     return std::make_unique<internal::BackupWorkload>(
         world, spread_options(rest, 5, take_databases(rest)));
+  }
+  if (name == "restores") {
+    return std::make_unique<internal::RestoreWorkload>(
+        world, internal::RestoreOptions{.database = take_count(rest, "database", 17),
+                                        .target = take_count(rest, "target", 18),
+                                        .pause_ms_max = 1 + take_count(rest, "pause_ms", 2000)});
   }
   if (name == "scanned_bank") {
     return std::make_unique<internal::ScannedBankWorkload>(

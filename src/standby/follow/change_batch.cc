@@ -1,5 +1,6 @@
 #include "standby/follow/change_batch.h"
 
+#include "base/planted_bug.h"
 #include "codec/standby/steps.h"
 #include "standby/parts.h"
 
@@ -49,6 +50,10 @@ void add_changes_by_key(model::KeyspaceId keyspace, const std::vector<codec::Cha
   std::vector<codec::Change> of_key;
   for (std::size_t i = 0; i < order.size(); ++i) {
     const auto [key, index] = order[i];
+    if (planted(base::PlantedBug::standby_coalesces_changes) &&
+        changes[index].kind == codec::ChangeKind::put) {
+      of_key.clear();
+    }
     of_key.push_back(changes[index]);
     if (i + 1 == order.size() || order[i + 1].first != key) {
       add_apply_steps(keyspace, key, of_key, command);

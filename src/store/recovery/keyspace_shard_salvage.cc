@@ -1,5 +1,6 @@
 #include "store/recovery/keyspace_shard_salvage.h"
 
+#include "base/planted_bug.h"
 #include "codec/command/store_failure.h"
 #include "kv/deferred_log.h"
 #include "model/replication_descriptor.h"
@@ -76,7 +77,9 @@ base::Status KeyspaceShardSalvage::take_log(model::ShardId shard, const kv::Appl
   }
   const bool keeps_slots = keeps_slots_ && model::descriptor_of(shard).uses_consensus_engine;
   OSTRAKA_ASSIGN(Recovery recovery, recover(applied, std::move(log), nullptr, keeps_slots));
-  piece.unapplied = std::move(recovery.unapplied);
+  if (!planted(base::PlantedBug::store_recovers_checkpoint_only)) {
+    piece.unapplied = std::move(recovery.unapplied);
+  }
   return {};
 }
 

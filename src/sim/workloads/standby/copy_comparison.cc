@@ -3,7 +3,6 @@
 #include "etcd/api/messages.h"
 #include "etcd/api/protobuf.h"
 #include "model/replication_descriptor.h"
-#include "sim/client.h"
 #include "sim/workloads/etcd/etcd_client.h"
 
 #include <fmt/format.h>
@@ -18,39 +17,6 @@ namespace {
 
 constexpr base::Duration kContentsPoll = base::Duration::milliseconds(10);
 constexpr base::Duration kEtcdReadLimit = base::Duration::seconds(10);
-constexpr std::size_t kChangePageBytesMax = std::size_t{8} << 20;
-
-base::Status read_database(Client& client, World& cluster, std::uint32_t database,
-                           ClusterContents& contents) {
-  std::string failure;
-  const auto ask = [&](const std::vector<std::string>& words, Client::OnReply then) {
-    client.send(words, [&, name = words.front(), go = std::move(then)](const Reply& reply) mutable {
-      if (reply.outcome == Outcome::ok) {
-        go(reply);
-      } else if (failure.empty()) {
-        failure = fmt::format("{} in database {} gives '{}'", name, database, reply.text);
-      }
-    });
-  };
-  ask({"SELECT", std::to_string(database)}, [](const Reply&) {});
-  ask({"DBSIZE"}, [&](const Reply& size) { contents[{database, ""}] += size.text + " keys"; });
-  ask({"KEYS", "*"}, [&](const Reply& keys) {
-    for (const std::string& key : keys.items) {
-      const auto append = [&value = contents[{database, key}]](const Reply& reply) {
-        value += reply.text + " ";
-      };
-      ask({"PEXPIRETIME", key}, append);
-      ask({"DUMP", key}, append);
-    }
-  });
-  while (client.in_flight() != 0 && !cluster.violation()) {
-    cluster.run_for(kContentsPoll);
-  }
-  if (!failure.empty() || cluster.violation()) {
-    return base::fail(base::ErrorCode::not_found, failure);
-  }
-  return {};
-}
 
 base::Status read_etcd_keys(World& cluster, std::uint32_t database, ClusterContents& contents) {
   EtcdClient client(cluster, "comparer", cluster.prng().next());
@@ -86,6 +52,38 @@ bool has_change_stream(const model::Replication& replication) {
 
 }  // namespace
 
+base::Status read_database(Client& client, World& cluster, std::uint32_t database,
+                           ClusterContents& contents) {
+  std::string failure;
+  const auto ask = [&](const std::vector<std::string>& words, Client::OnReply then) {
+    client.send(words, [&, name = words.front(), go = std::move(then)](const Reply& reply) mutable {
+      if (reply.outcome == Outcome::ok) {
+        go(reply);
+      } else if (failure.empty()) {
+        failure = fmt::format("{} in database {} gives '{}'", name, database, reply.text);
+      }
+    });
+  };
+  ask({"SELECT", std::to_string(database)}, [](const Reply&) {});
+  ask({"DBSIZE"}, [&](const Reply& size) { contents[{database, ""}] += size.text + " keys"; });
+  ask({"KEYS", "*"}, [&](const Reply& keys) {
+    for (const std::string& key : keys.items) {
+      const auto append = [&value = contents[{database, key}]](const Reply& reply) {
+        value += reply.text + " ";
+      };
+      ask({"PEXPIRETIME", key}, append);
+      ask({"DUMP", key}, append);
+    }
+  });
+  while (client.in_flight() != 0 && !cluster.violation()) {
+    cluster.run_for(kContentsPoll);
+  }
+  if (!failure.empty() || cluster.violation()) {
+    return base::fail(base::ErrorCode::not_found, failure);
+  }
+  return {};
+}
+
 base::Result<ClusterContents> read_contents(World& cluster) {
   const std::string leader = cluster.leader();
   if (leader.empty()) {
@@ -117,15 +115,11 @@ base::Status add_traced_changes(World& cluster, std::uint32_t database, ClusterC
   Reply page;
   Client client(cluster, "comparer", cluster.prng().next());
   for (std::string cursor = "0";;) {
-    // The client consumes only whole replies, so a page must fit into the network's window.
-    std::size_t& window = cluster.fabric().options().window_bytes;
-    const std::size_t usual_window = std::exchange(window, kChangePageBytesMax);
     client.send({"XREAD", "COUNT", "500", "STREAMS", stream, cursor},
                 [&page](const Reply& reply) { page = reply; });
     while (client.in_flight() != 0 && !cluster.violation()) {
       cluster.run_for(kContentsPoll);
     }
-    window = usual_window;
     if (page.outcome != Outcome::ok || cluster.violation()) {
       return base::fail(base::ErrorCode::not_found, fmt::format("XREAD gives '{}'", page.text));
     }

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "sim/client.h"
 #include "sim/world.h"
 
 #include <cstdint>
@@ -17,7 +18,10 @@ namespace ostraka::sim::internal {
 // the keyspace itself.
 using ClusterContents = std::map<std::pair<std::uint32_t, std::string>, std::string>;
 
-// Covers the first three unsharded databases. Errors: the cluster did not answer a read.
+// Adds the keys of one database. Errors: the cluster did not answer a read.
+[[nodiscard]] base::Status read_database(Client& client, World& cluster, std::uint32_t database,
+                                         ClusterContents& contents);
+// Covers the first three unsharded databases. Errors: as above.
 [[nodiscard]] base::Result<ClusterContents> read_contents(World& cluster);
 // Is part of the keys whose changes must be the same in both clusters.
 inline constexpr const char* kTracedKeyMark = "traced";
