@@ -30,6 +30,13 @@ def check_chunk_keyspace_is_protected(node):
         client.select(CHUNKS)
         reply = client.pipeline([("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")])[0]
         assert "cannot evict keys" in str(reply), reply
+        for command in (("FLUSHDB",), ("FLUSHALL",), ("SWAPDB", 0, CHUNKS),
+                        ("EVAL", "return redis.call('FLUSHDB')", 0)):
+            for commands in ([command], [("MULTI",), command, ("EXEC",)]):
+                replies = client.pipeline(commands)
+                assert "cannot be flushed or swapped" in str(replies), (commands, replies)
+    assert ask(node, 0, ("FLUSHALL",)) == ["OK"]
+    assert ask(node, CHUNKS, ("GET", "note")) == [b"not a chunk"]
 
 
 def check_recovery(cluster):
@@ -54,6 +61,18 @@ def check_recovery(cluster):
     assert ask(survivor, ARCHIVE, ("GET", "counter")) == [b"2"]
 
 
+def check_fork_waits_for_its_addresses(node):
+    node.stop()
+    end(begin("fork", "--cluster-name", "rehearsal", "--data-dir", node.folder))
+    node.start()
+    wait_for_warning(node, "names the original of this fork")
+    ask(node, ARCHIVE, ("SET", "timer", 1, "EX", 3))
+    wait_until(lambda: ask(node, ARCHIVE, ("EXISTS", "timer")) == [0], "a flush is overdue")
+    assert metric(node, "ostraka_unflushed_bytes")
+    order(node, "store", "alter", "cold", url_at(node))
+    wait_until_flushed([node])
+
+
 def check_restore(backup):
     with running(1, FLAGS) as cluster:
         node = cluster.nodes[0]
@@ -67,6 +86,7 @@ def check_restore(backup):
         node.start()
         assert ask(node, ARCHIVE, ("GET", "counter")) == [b"2"]
         assert ask(node, CHUNKS, ("GET", "note")) == [b"not a chunk"]
+        check_fork_waits_for_its_addresses(node)
 
 
 def check_own_chunk_store(top):

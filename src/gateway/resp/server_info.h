@@ -178,6 +178,8 @@ class ServerInfo {
   [[nodiscard]] virtual base::Result<std::unique_ptr<DumpRequest>> ask_for_dump() {
     return base::fail(base::ErrorCode::unsupported, "this server has no copy of the data");
   }
+  // Fails if a flush or a swap of the keyspace would destroy the data of other keyspaces.
+  [[nodiscard]] virtual base::Status check_flush(model::KeyspaceId /*keyspace*/) { return {}; }
 };
 
 }  // namespace ostraka::gateway::resp

@@ -3,6 +3,7 @@
 #include "admin/status/node_status.h"
 #include "base/hash.h"
 #include "cluster/membership/members.h"
+#include "cluster/shared_storage/store_definition.h"
 #include "node/redis/meta_shard_dump.h"
 
 #include <fmt/format.h>
@@ -143,6 +144,16 @@ gateway::resp::StandbyFacts RedisServerInfo::standby() {
 
 base::Status RedisServerInfo::check_access(model::KeyspaceId keyspace, bool is_write) {
   return node_.parts.standby->check_access(keyspace, is_write);
+}
+
+base::Status RedisServerInfo::check_flush(model::KeyspaceId keyspace) {
+  const router::ShardMap& map = node_.parts.router()->map();
+  const model::KeyspaceRecord* const record = map.keyspace(keyspace);
+  const std::optional<std::uint32_t> database =
+      record == nullptr ? gateway::resp::database_of(keyspace) : record->database;
+  return database.has_value() ? cluster::check_holds_no_store(map.directory(), *database,
+                                                              cluster::DatabaseChange::flush)
+                              : base::Status();
 }
 
 std::optional<model::Replication> RedisServerInfo::replication_of(model::KeyspaceId keyspace) {

@@ -35,6 +35,7 @@ class RedisServerInfo final : public gateway::resp::ServerInfo {
   [[nodiscard]] gateway::resp::ProcessNames process_names() override;
   [[nodiscard]] gateway::resp::StandbyFacts standby() override;
   [[nodiscard]] base::Status check_access(model::KeyspaceId keyspace, bool is_write) override;
+  [[nodiscard]] base::Status check_flush(model::KeyspaceId keyspace) override;
   [[nodiscard]] std::string_view consensus_engine(model::KeyspaceId keyspace) override;
   [[nodiscard]] std::optional<model::Replication> replication_of(
       model::KeyspaceId keyspace) override;

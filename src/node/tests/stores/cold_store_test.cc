@@ -324,6 +324,16 @@ TEST_F(ColdStoreTest, OverloadSlowsWritesDownWithoutStallingThem) {
   EXPECT_LT((scheduler_.now() - began).as_milliseconds(), 100);
 }
 
+TEST_F(ColdStoreTest, AWriteThatFindsTheBacklogFullIsBusyAndHasNoEffect) {
+  tables_.backlog_bytes = 4 << 10;
+  upload_latency_ = Duration::seconds(30);
+  start_archive(1);
+  set_keys(30);
+  pass(Duration::seconds(1));
+  EXPECT_THAT(say(0, "SET a 1"), StartsWith("-BUSY"));
+  EXPECT_EQ(say(0, "EXISTS a"), "0");
+}
+
 TEST_F(ColdStoreTest, ADeletePassesAFullBacklogDuringAnOutage) {
   tables_.backlog_bytes = 4 << 10;
   start_archive(1);

@@ -146,12 +146,14 @@ TEST_F(StoreChanges, TablesThatTheNewUrlLacksAreReadAndCopiedFromTheOld) {
     return Duration::milliseconds(lane == tables::kCollectorLane ? 1000 : 1);
   };
   restart();
+  const Objects tables = tables_in(*old_);
   order("store/alter", R"({"name":"cold","url":"s3://new","force":true})");
   wait(1);
   EXPECT_EQ(add(0, kShared, "key0", 0), 1);
   EXPECT_TRUE(tables_in(*new_).empty());
   wait(40);
   EXPECT_THAT(ask(0, "GET", "stores"), HasSubstr(R"("copying_from":[])"));
+  EXPECT_TRUE(has_all(tables));
   set_outage(true);
   restart();
   expect_all(kShared, 0, 1);
@@ -178,6 +180,30 @@ TEST_F(StoreChanges, ASlowProbeTakesEffectOnlyInARepeatedRequest) {
   wait(15);
   EXPECT_THAT(ask(0, "GET", "stores"), Not(HasSubstr("cold")));
   order("store/add", kMove);
+}
+
+TEST_F(StoresWorld, AddRefusesAUrlAtWhichOneNodeFindsAnotherStore) {
+  machines_[2]->open_store = [this](const std::string& /*url*/) { return new_; };
+  boot_cluster(3);
+  EXPECT_THAT(post(0, "store/add", R"({"name":"cold","url":"s3://old"})"),
+              HasSubstr("all nodes must reach the same store"));
+  EXPECT_THAT(ask(0, "GET", "stores"), Not(HasSubstr("cold")));
+}
+
+TEST_F(StoresWorld, NoTableIsCollectedWhileAReplicaIsUnreachable) {
+  boot_cluster(3);
+  create_shared(0);
+  machines_[2]->crash();
+  wait(3);
+  // Left by an upload that was never committed.
+  const std::string table = tables_in(*old_).begin()->first;
+  const std::string unused =
+      table.substr(0, table.find('-', table.rfind('/'))) + "-0-0000000000000001.table";
+  old_->objects()[unused] = "unused";
+  wait(10);
+  EXPECT_TRUE(old_->objects().contains(unused));
+  boot(2, member());
+  EXPECT_TRUE(run_until([&] { return !old_->objects().contains(unused); }));
 }
 
 }  // namespace

@@ -8,6 +8,9 @@
 #include "gateway/resp/database/colocation.h"
 #include "gateway/resp/database/databases.h"
 
+#include <algorithm>
+#include <vector>
+
 namespace ostraka::gateway::resp {
 namespace {
 
@@ -20,6 +23,11 @@ bool add_each(const EncodeContext& context, Arguments args, OpCode code, Plan& p
   }
   plan.render_as(Render::sum);
   return true;
+}
+
+bool may_flush(const EncodeContext& context, model::KeyspaceId keyspace, Plan& plan) {
+  const base::Status allowed = context.server.info.check_flush(keyspace);
+  return allowed.has_value() || plan.fail("ERR " + allowed.error().context);
 }
 
 // NX, XX, GT, LT in any case and order.
@@ -162,6 +170,9 @@ bool encode_swapdb(const EncodeContext& context, Arguments args, Plan& plan) {
     if (const std::string_view refusal = isolation_error(each); !refusal.empty()) {
       return plan.fail(refusal);
     }
+    if (!may_flush(context, each.keyspace, plan)) {
+      return false;
+    }
   }
   if ((first->is_sharded() || second->is_sharded()) && !spans_shards(context.server)) {
     return plan.fail("ERR SWAPDB works among databases 0 to 15 only");
@@ -296,17 +307,23 @@ bool encode_flush(const EncodeContext& context, Arguments args, Plan& plan) {
   if (!known_option) {
     return plan.fail(text::kSyntax);
   }
+  std::vector<model::KeyspaceId> keyspaces;
   if (context.command == CommandId::flushdb || context.server.options.cluster != nullptr) {
-    plan.add({.code = OpCode::flush_keyspace, .keyspace = context.keyspace});
+    keyspaces.push_back(context.keyspace);
   } else {
     for (std::uint32_t database = 0; database < kDatabases; ++database) {
-      plan.add({.code = OpCode::flush_keyspace,
-                .keyspace = current_database(context.server, {.number = database}).keyspace});
+      keyspaces.push_back(current_database(context.server, {.number = database}).keyspace);
     }
     // Other keyspaces may belong to other users, but the client expects its own to be emptied.
     if (context.database_number >= kDatabases && spans_shards(context.server)) {
-      plan.add({.code = OpCode::flush_keyspace, .keyspace = context.keyspace});
+      keyspaces.push_back(context.keyspace);
     }
+  }
+  if (!std::ranges::all_of(keyspaces, [&](auto each) { return may_flush(context, each, plan); })) {
+    return false;
+  }
+  for (const model::KeyspaceId keyspace : keyspaces) {
+    plan.add({.code = OpCode::flush_keyspace, .keyspace = keyspace});
   }
   plan.render_as(Render::all_ok);
   return true;
