@@ -5,6 +5,8 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <utility>
+#include <vector>
 
 namespace ostraka::encryption {
 namespace {
@@ -171,11 +173,51 @@ void copy_new_files(const sim_ports::SimDisk& from, sim_ports::SimDisk& to) {
   }
 }
 
+void add_point_of_version_6(sim_ports::SimDisk& disk) {
+  const auto files = disk.open_process();
+  ASSERT_TRUE(files->make_directory("point-0") && files->sync_directory("."));
+  ASSERT_TRUE(port::replace_file(*files, "point-0/timeline", ""));
+}
+
+// Older releases know only the file KEYRING.
+void copy_for_older_release(const sim_ports::SimDisk& from, sim_ports::SimDisk& to) {
+  for (const auto& [path, contents] : stored_files(from)) {
+    if (!path.starts_with("KEYRING.")) {
+      to.set_contents(path, contents);
+    }
+  }
+}
+
+TEST(EncryptedBackup, OlderReleasesCanOpenAndRotateItBeforeVersion6) {
+  sim_ports::SimDisk disk;
+  sim_ports::SimDisk older;
+  ASSERT_TRUE(add_point(disk, "a", "point-1") && add_point(disk, "ba", "point-2"));
+  const std::vector<std::string> keyrings = keyrings_among(disk.paths());
+  ASSERT_TRUE(add_point(disk, "ba", "point-3"));
+  EXPECT_EQ(keyrings_among(disk.paths()), keyrings);
+  EXPECT_TRUE(refusal(disk, keys_named("a"), Content::backup).contains("not in the key file"));
+
+  copy_for_older_release(disk, older);
+  ASSERT_TRUE(add_point(older, "cb", "point-4"));
+  copy_for_older_release(older, disk);
+  ASSERT_TRUE(add_point(disk, "c", "point-5"));
+  EXPECT_TRUE(refusal(disk, keys_named("b"), Content::backup).contains("not in the key file"));
+  const Directory directory = open_with(disk, "c", Content::backup).value();
+  for (const char* name : {"point-1", "point-2", "point-4", "point-5"}) {
+    EXPECT_EQ(read_text(*directory.files, name), name);
+  }
+}
+
 TEST(EncryptedBackup, ACopyThatReceivesOnlyNewNamesSurvivesRotations) {
-  for (const bool rotates_copy : {false, true}) {
+  for (const auto& [rotates_copy, has_version_6] :
+       {std::pair(false, false), {false, true}, {true, false}, {true, true}}) {
     sim_ports::SimDisk disk;
     sim_ports::SimDisk copy;
     ASSERT_TRUE(add_point(disk, "a", "point-1"));
+    if (has_version_6) {
+      add_point_of_version_6(disk);
+      ASSERT_TRUE(copy.open_process()->make_directory("point-0"));
+    }
     copy_new_files(disk, copy);
     disk.crash_process();
     ASSERT_TRUE(add_point(disk, "ba", "point-2"));
@@ -185,18 +227,21 @@ TEST(EncryptedBackup, ACopyThatReceivesOnlyNewNamesSurvivesRotations) {
     const Directory copied = open_with(copy, "b", Content::backup).value();
     EXPECT_EQ(read_text(*copied.files, "point-1"), "point-1");
     EXPECT_EQ(read_text(*copied.files, "point-2"), "point-2");
-    EXPECT_EQ(keyrings_among(disk.paths()).size(), 1U);
+    EXPECT_EQ(keyrings_among(disk.paths()).size(), has_version_6 ? 1U : 2U);
     EXPECT_TRUE(refusal(disk, keys_named("a"), Content::backup).contains("not in the key file"));
     EXPECT_TRUE(refusal(disk, std::nullopt, Content::backup).contains("it is encrypted"));
   }
 }
 
-TEST(EncryptedBackup, RotationSurvivesAPowerLossAtEveryStep) {
+void rotate_with_a_power_loss_at_every_step(bool has_version_6) {
   base::Prng prng(1);
   bool is_done = false;
   for (std::uint64_t step = 0; !is_done; ++step) {
     sim_ports::SimDisk disk;
     ASSERT_TRUE(add_point(disk, "a", "point-1"));
+    if (has_version_6) {
+      add_point_of_version_6(disk);
+    }
     disk.crash_process();
     disk.crash_at_event(disk.events() + step + 1);
     is_done = add_point(disk, "ba", "point-2").has_value();
@@ -206,8 +251,15 @@ TEST(EncryptedBackup, RotationSurvivesAPowerLossAtEveryStep) {
     disk.crash_process();
     EXPECT_EQ(read_text(*open_with(disk, "b", Content::backup).value().files, "point-1"),
               "point-1");
-    EXPECT_EQ(keyrings_among(disk.paths()).size(), 1U) << step;
+    const std::vector<std::string> keyrings = keyrings_among(disk.paths());
+    EXPECT_EQ(keyrings.size(), has_version_6 ? 1U : 2U) << step;
+    EXPECT_EQ(disk.contents(keyrings.front()), disk.contents(keyrings.back())) << step;
   }
+}
+
+TEST(EncryptedBackup, RotationSurvivesAPowerLossAtEveryStep) {
+  rotate_with_a_power_loss_at_every_step(/*has_version_6=*/false);
+  rotate_with_a_power_loss_at_every_step(/*has_version_6=*/true);
 }
 
 }  // namespace

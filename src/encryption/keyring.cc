@@ -126,7 +126,30 @@ struct StoredKeys {
   KeyId master = 0;
   std::vector<Key> keys;
   bool has_damaged_copy = false;
+  friend bool operator==(const StoredKeys&, const StoredKeys&) = default;
 };
+
+base::Result<WrappedKeys> decode_either_copy(base::ByteView bytes) {
+  const base::Result<WrappedKeys> wrapped = decode_copy(bytes.substr(0, bytes.size() / 2));
+  return !wrapped.has_value() && wrapped.error().code == ErrorCode::corruption
+             ? decode_copy(bytes.substr(bytes.size() / 2))
+             : wrapped;
+}
+
+// 0 if the file cannot be read.
+std::size_t count_data_keys(port::FileSystem& files, const std::string& name) {
+  const std::string bytes = port::read_whole_file(files, name, kKeyringBytesMax).value_or("");
+  const base::Result<WrappedKeys> wrapped = decode_either_copy(bytes);
+  return wrapped.has_value() ? wrapped->sealed.size() / kKeyBytes : 0;
+}
+
+// Only a backup from cluster version 6 on has this file (docs/formats/backup.md).
+bool has_point_with_timeline(port::FileSystem& files) {
+  return std::ranges::any_of(
+      files.list(".").value_or(std::vector<std::string>()), [&files](const std::string& name) {
+        return name.starts_with("point-") && files.exists(name + "/timeline").value_or(false);
+      });
+}
 
 base::Result<StoredKeys> read_keyring(port::FileSystem& files, const std::string& name,
                                       const MasterKeys& masters) {
@@ -137,13 +160,9 @@ base::Result<StoredKeys> read_keyring(port::FileSystem& files, const std::string
   }
   const base::ByteView first = base::ByteView(*bytes).substr(0, bytes->size() / 2);
   const base::ByteView second = base::ByteView(*bytes).substr(first.size());
-  base::Result<WrappedKeys> wrapped = decode_copy(first);
-  if (!wrapped.has_value() && wrapped.error().code == ErrorCode::corruption) {
-    wrapped = decode_copy(second);
-  }
-  OSTRAKA_TRY(wrapped);
-  OSTRAKA_ASSIGN(std::vector<Key> keys, unwrap(*wrapped, masters));
-  return StoredKeys{wrapped->content, wrapped->master, std::move(keys), first != second};
+  OSTRAKA_ASSIGN(const WrappedKeys wrapped, decode_either_copy(*bytes));
+  OSTRAKA_ASSIGN(std::vector<Key> keys, unwrap(wrapped, masters));
+  return StoredKeys{wrapped.content, wrapped.master, std::move(keys), first != second};
 }
 
 }  // namespace
@@ -167,12 +186,19 @@ base::Result<std::shared_ptr<Keyring>> Keyring::load(port::FileSystem& files,
                                                      const MasterKeys& masters) {
   OSTRAKA_ASSIGN(const auto listed, files.list("."));
   const std::vector<std::string> names = keyrings_among(listed);
+  std::vector<std::string> by_age = names;
+  if (names.size() > 1 && names.back() == kKeyringName &&
+      count_data_keys(files, kKeyringName) > count_data_keys(files, names.front())) {
+    std::swap(by_age.front(), by_age.back());  // an older release has rotated it since
+  }
   OSTRAKA_ASSIGN(StoredKeys all,
-                 read_keyring(files, names.empty() ? kKeyringName : names.front(), masters));
+                 read_keyring(files, names.empty() ? kKeyringName : by_age.front(), masters));
+  bool is_mirrored = false;
   // Older keyrings remain after an interrupted rotation, and in a copy of a backup. They have keys
   // of their own only if the copy and the original were rotated separately.
   for (std::size_t i = 1; i < names.size(); ++i) {
-    const base::Result<StoredKeys> older = read_keyring(files, names[i], masters);
+    const base::Result<StoredKeys> older = read_keyring(files, by_age[i], masters);
+    is_mirrored = names.size() == 2 && by_age[i] == kKeyringName && older == all;
     if (!older.has_value() && (older.error().code == ErrorCode::unauthenticated ||
                                older.error().code == ErrorCode::corruption)) {
       continue;  // open_directory() notices if a file needs it
@@ -188,7 +214,7 @@ base::Result<std::shared_ptr<Keyring>> Keyring::load(port::FileSystem& files,
   std::shared_ptr<Keyring> keyring(new Keyring(all.content));
   keyring->adopt(all.master, std::move(all.keys));
   keyring->names_ = names;
-  keyring->needs_rewrite_ = all.has_damaged_copy || names.size() > 1;
+  keyring->needs_rewrite_ = all.has_damaged_copy || (names.size() > 1 && !is_mirrored);
   return keyring;
 }
 
@@ -218,11 +244,17 @@ base::Status Keyring::store(port::FileSystem& files, const Key& master, std::vec
   const std::string name = next_name();
   std::erase(names_, name);
   names_.insert(names_.begin(), name);  // the file may exist even if the write fails
-  OSTRAKA_TRY(port::replace_file(files, name, wrap(content_, master, keys)));
+  const std::string wrapped = wrap(content_, master, keys);
+  OSTRAKA_TRY(port::replace_file(files, name, wrapped));
   // With an old keyring, a leaked master key would still open the backup.
-  for (; names_.size() > 1; names_.pop_back()) {
-    OSTRAKA_TRY(files.remove_tree(names_.back()));
+  for (std::size_t i = names_.size() - 1; i > 0; --i) {
+    if (names_[i] == kKeyringName && !has_point_with_timeline(files)) {
+      OSTRAKA_TRY(port::replace_file(files, kKeyringName, wrapped));  // for older releases
+      continue;
+    }
+    OSTRAKA_TRY(files.remove_tree(names_[i]));
     OSTRAKA_TRY(files.sync_directory("."));
+    names_.erase(names_.begin() + static_cast<std::ptrdiff_t>(i));
   }
   adopt(id_of(master), std::move(keys));
   return {};

@@ -2,7 +2,8 @@
 //
 // Key rotation. rotate() adds a data key, wraps all data keys with the current master key, and
 // replaces KEYRING atomically. A backup gets a file with a new name instead, and then loses the old
-// file, because tools that copy backups skip a file whose name and size are unchanged.
+// file, because tools that copy backups skip a file whose name and size are unchanged. Older
+// releases read only KEYRING, so it mirrors the new file until the cluster has version 6.
 //
 // Invariant: a data key is in a durable KEYRING before any file uses it, and is never removed.
 //

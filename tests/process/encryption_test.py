@@ -130,6 +130,7 @@ def check_files_and_refusals():
         inside = shutil.copy(node.key_file, node.folder)
         refuse_start(node, [FLAG, inside], USAGE, "is inside")
         os.remove(inside)
+        assert (node.folder / "IDENTITY").read_bytes()[8] == 3, "older releases know this format"
         check_older_releases(node)
         keyring = (node.folder / "KEYRING").rename(other.with_name("KEYRING"))
         refuse_start(node, [], FAILED, "KEYRING is missing")
@@ -161,11 +162,13 @@ def check_rewrap_as_root(node):
         return
     os.chown(node.folder / "KEYRING", 12345, 12346)
     (node.folder / "LOCK").unlink()
+    os.chown(node.key_file, 12345, 12346)
     key("rotate", node.key_file)
     key("rewrap", node.key_file, node.folder, says=["switched"])
-    for name in ("KEYRING", "LOCK"):
-        found = (node.folder / name).stat()
-        assert (found.st_uid, found.st_gid) == (12345, 12346), (name, found)
+    key("retire", node.key_file, node.folder, "--yes")
+    for path in (node.folder / "KEYRING", node.folder / "LOCK", node.key_file):
+        found = path.stat()
+        assert (found.st_uid, found.st_gid) == (12345, 12346), (path, found)
 
 
 def check_rotation():
@@ -255,7 +258,8 @@ def check_backups():
         rows = max(folder.glob("point-000001/*.rows"), key=lambda path: path.stat().st_size)
         flip(rows, rows.stat().st_size // 2)
         backup("verify", folder, FLAG, key_file, code=FAILED, says=[rows.name, "was modified"])
-        next(folder.glob("KEYRING*")).unlink()
+        for keyring in list(folder.glob("KEYRING*")):
+            keyring.unlink()
         backup("create", folder, "--full", code=FAILED, says=["KEYRING is missing"])
 
 

@@ -62,8 +62,10 @@ base::Result<bool> rewrap_directory(const std::string& path, const MasterKeys& m
   base::Result<bool> rotated = directory.has_value()
                                    ? directory->keyring->rotate(*directory->files, masters)
                                    : std::unexpected(directory.error());
-  for (const std::string& file : {keyring_path(path), path + "/LOCK"}) {
-    if (is_foreign && ::lchown(file.c_str(), old.st_uid, old.st_gid) != 0 && rotated.has_value()) {
+  for (const std::string& file :
+       {keyring_path(path), path + "/" + encryption::kKeyringName, path + "/LOCK"}) {
+    if (is_foreign && ::lchown(file.c_str(), old.st_uid, old.st_gid) != 0 && errno != ENOENT &&
+        rotated.has_value()) {
       return base::fail(base::ErrorCode::io_error,
                         fmt::format("cannot give {} back to user {}: {}", file, old.st_uid,
                                     std::strerror(errno)));
