@@ -40,6 +40,10 @@ class Survivor::Impl {
   void give_up_meta_shard(OnDone on_done);
   [[nodiscard]] base::Status finish();
   [[nodiscard]] base::Status finish_contribution();
+  // A run that only finishes an earlier run does not know, and leaves the decision to the server.
+  [[nodiscard]] bool may_have_deferred() const {
+    return keyspace_shards_ == nullptr || !keyspace_shards_->gaps().deferred.empty();
+  }
 
   port::Executor& executor_;
   port::FileSystem& files_;
@@ -205,7 +209,7 @@ void Survivor::Impl::salvage_keyspaces(OnDone on_done) {
 // The node will receive the meta shard of the cluster that it joins.
 void Survivor::Impl::give_up_meta_shard(OnDone on_done) {
   if (salvage_ == nullptr) {  // an earlier run has already dropped the identity
-    on_done(wal::drop_identity(files_));
+    on_done(wal::drop_identity(files_, may_have_deferred()));
     return;
   }
   salvage_->erase([this, done = std::move(on_done)](base::Status erased) mutable {
@@ -217,7 +221,7 @@ base::Status Survivor::Impl::finish_contribution() {
   OSTRAKA_TRY(files_.remove_tree(wal::Options{}.folder));
   OSTRAKA_TRY(
       cluster::write_origin(files_, {.name = origin_.name, .joined = false, .members = {}}));
-  return wal::drop_identity(files_);
+  return wal::drop_identity(files_, may_have_deferred());
 }
 
 base::Status Survivor::Impl::salvage_leaderless() {
@@ -235,7 +239,7 @@ base::Status Survivor::Impl::finish() {
   origin_.members = {};
   origin_.members.voters.push_back(self_);
   OSTRAKA_TRY(cluster::write_origin(files_, origin_));
-  return wal::finish_identity_change(files_);
+  return wal::finish_identity_change(files_, may_have_deferred());
 }
 
 store::SalvageGaps Survivor::Impl::gaps() const {

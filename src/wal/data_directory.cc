@@ -20,6 +20,11 @@ constexpr const char* kNextName = "IDENTITY.next";
 // Releases that do not know identity changes see a disabled directory.
 constexpr const char* kBeingChanged =
     "the recovery of this directory was interrupted: run 'ostraka recover' again";
+// Older releases refuse the directory with this text, even if it has no identity. They would delete
+// a replica that has a record of an unknown format.
+constexpr const char* kNeedsNewerRelease =
+    "nothing is lost, but this release would drop writes that 'ostraka recover' has kept here: "
+    "start the release that ran the recovery";
 constexpr std::uint64_t kDisabledBytesMax = 4096;
 constexpr std::uint64_t kMagic = 0x5249444b'5254534fULL;  // "OSTRKDIR"
 constexpr std::uint16_t kVersion = 1;
@@ -117,16 +122,31 @@ base::Result<std::optional<Identity>> read_identity(port::FileSystem& files) {
   return std::optional<Identity>(identity);
 }
 
+base::Result<std::optional<std::string>> read_disabled_reason(port::FileSystem& files) {
+  OSTRAKA_ASSIGN(const bool is_disabled, files.exists(kDisabledName));
+  std::optional<std::string> why;
+  if (is_disabled) {
+    OSTRAKA_ASSIGN(why, port::read_whole_file(files, kDisabledName, kDisabledBytesMax));
+  }
+  return why;
+}
+
+base::Status enable_directory(port::FileSystem& files, bool bars_older_releases) {
+  if (bars_older_releases) {
+    return disable_data_directory(files, kNeedsNewerRelease);
+  }
+  OSTRAKA_TRY(files.remove(kDisabledName));
+  return files.sync_directory(".");
+}
+
 }  // namespace
 
 base::Result<std::optional<Identity>> open_data_directory(port::FileSystem& files) {
   OSTRAKA_TRY(files.lock());
-  OSTRAKA_ASSIGN(const bool is_disabled, files.exists(kDisabledName));
-  if (is_disabled) {
-    OSTRAKA_ASSIGN(std::string why, port::read_whole_file(files, kDisabledName, kDisabledBytesMax));
+  OSTRAKA_ASSIGN(const std::optional<std::string> why, read_disabled_reason(files));
+  if (why.has_value() && why != kNeedsNewerRelease) {
     return base::fail(
-        why == kBeingChanged ? base::ErrorCode::already_exists : base::ErrorCode::log_lost,
-        std::move(why));
+        why == kBeingChanged ? base::ErrorCode::already_exists : base::ErrorCode::log_lost, *why);
   }
   return read_identity(files);
 }
@@ -138,10 +158,9 @@ base::Result<std::optional<DirectoryState>> examine_data_directory(port::FileSys
     return std::optional<DirectoryState>();
   }
   DirectoryState state{.identity = *identity, .next = {}, .disabled_reason = {}};
-  OSTRAKA_ASSIGN(const bool is_disabled, files.exists(kDisabledName));
-  if (is_disabled) {
-    OSTRAKA_ASSIGN(state.disabled_reason,
-                   port::read_whole_file(files, kDisabledName, kDisabledBytesMax));
+  OSTRAKA_ASSIGN(const std::optional<std::string> why, read_disabled_reason(files));
+  if (why.has_value() && why != kNeedsNewerRelease) {
+    state.disabled_reason = *why;
   }
   if (state.disabled_reason == kBeingChanged) {
     // Without that file, the change is complete except for re-enabling the directory.
@@ -159,14 +178,18 @@ base::Status begin_identity_change(port::FileSystem& files, const Identity& next
   return disable_data_directory(files, kBeingChanged);
 }
 
-base::Status finish_identity_change(port::FileSystem& files) {
+base::Status finish_identity_change(port::FileSystem& files, bool bars_older_releases) {
   OSTRAKA_ASSIGN(const bool has_next, files.exists(kNextName));
   if (has_next) {
     OSTRAKA_TRY(files.rename(kNextName, kName));
     OSTRAKA_TRY(files.sync_directory("."));
   }
-  OSTRAKA_TRY(files.remove(kDisabledName));
-  return files.sync_directory(".");
+  return enable_directory(files, bars_older_releases);
+}
+
+base::Status admit_older_releases(port::FileSystem& files) {
+  OSTRAKA_ASSIGN(const std::optional<std::string> why, read_disabled_reason(files));
+  return why == kNeedsNewerRelease ? enable_directory(files, false) : base::Status();
 }
 
 base::Status replace_identity(port::FileSystem& files, const Identity& identity) {
@@ -174,15 +197,16 @@ base::Status replace_identity(port::FileSystem& files, const Identity& identity)
   return finish_identity_change(files);
 }
 
-base::Status drop_identity(port::FileSystem& files) {
-  for (const char* name : {kNextName, kName, kDisabledName}) {
+base::Status drop_identity(port::FileSystem& files, bool bars_older_releases) {
+  for (const char* name : {kNextName, kName}) {
     OSTRAKA_ASSIGN(const bool found, files.exists(name));
     if (found) {
       OSTRAKA_TRY(files.remove(name));
       OSTRAKA_TRY(files.sync_directory("."));
     }
   }
-  return {};
+  OSTRAKA_ASSIGN(const bool is_disabled, files.exists(kDisabledName));
+  return is_disabled ? enable_directory(files, bars_older_releases) : base::Status();
 }
 
 base::Status initialise_data_directory(port::FileSystem& files, const Identity& identity) {

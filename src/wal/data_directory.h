@@ -58,11 +58,16 @@ struct DirectoryState {
 // Durably keeps servers from opening the directory until finish_identity_change(). If it is called
 // again, the last `next` wins.
 [[nodiscard]] base::Status begin_identity_change(port::FileSystem& files, const Identity& next);
-// Requires a change in progress. If it is interrupted, the change may be begun again.
-[[nodiscard]] base::Status finish_identity_change(port::FileSystem& files);
+// Requires a change in progress. If it is interrupted, the change may be begun again. With
+// `bars_older_releases`, the directory stays disabled for releases that would drop deferred log
+// entries (kv/deferred_log.h), until admit_older_releases().
+[[nodiscard]] base::Status finish_identity_change(port::FileSystem& files,
+                                                  bool bars_older_releases = false);
 // The other way to end a change: leaves the directory without an identity. The log must have been
 // removed. May be called again after an interruption.
-[[nodiscard]] base::Status drop_identity(port::FileSystem& files);
+[[nodiscard]] base::Status drop_identity(port::FileSystem& files, bool bars_older_releases = false);
+// Does nothing unless the directory is disabled for older releases only.
+[[nodiscard]] base::Status admit_older_releases(port::FileSystem& files);
 
 // Gives a disabled directory this identity, and then enables it.
 [[nodiscard]] base::Status replace_identity(port::FileSystem& files, const Identity& identity);

@@ -154,7 +154,7 @@ int report_gaps(const store::SalvageGaps& gaps) {
   if (!gaps.deferred.empty()) {
     fmt::print(
         "Their newest writes are kept. The server applies them and serves these shards once it can "
-        "read the tables; see 'ostraka status'. Do not start an older release here.\n");
+        "read the tables; see 'ostraka status'. Older releases refuse this directory meanwhile.\n");
   }
   for (const auto& [shard, count] : gaps.lost_entries) {
     print_error(

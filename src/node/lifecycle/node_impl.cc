@@ -7,6 +7,8 @@
 #include "cluster/membership/fork_file.h"
 #include "cluster/membership/members.h"
 #include "cluster/membership/wildcard_address.h"
+#include "kv/deferred_log.h"
+#include "model/shard_id_ranges.h"
 #include "node/access/access_sync.h"
 #include "node/access/audit_log.h"
 #include "node/client_listeners.h"
@@ -57,6 +59,16 @@ base::Status refuse_foreign_files(port::FileSystem& files) {
                     fmt::format("the data directory {} contains '{}' and no Ostraka data: set "
                                 "--data-dir to an empty directory or to one that Ostraka created",
                                 files.root(), foreign));
+}
+
+// Only at a start, when the engine's state is durable.
+base::Status admit_older_releases_if_safe(port::FileSystem& files, Components& parts) {
+  const bool has_deferred =
+      std::ranges::any_of(parts.store->stored_keyspace_shards(), [&parts](model::ShardId shard) {
+        return model::has_shared_storage(shard) &&
+               kv::has_deferred_log(*parts.engine, shard).value_or(true);
+      });
+  return has_deferred ? base::Status() : wal::admit_older_releases(files);
 }
 
 // Idle shards quiesce after this time. The meta shard never does.
@@ -217,6 +229,7 @@ base::Status Node::Impl::open() {
   OSTRAKA_TRY(open_transport());
   build_parts();
   OSTRAKA_TRY(context_.parts.store->start());
+  OSTRAKA_TRY(admit_older_releases_if_safe(context_.environment.files, context_.parts));
   OSTRAKA_TRY(context_.parts.agent->leaderless().open());
   // A log written before first configurations had incarnations also belongs to a formed cluster.
   OSTRAKA_ASSIGN(const bool has_shard, context_.parts.store->has_shard(kShard));

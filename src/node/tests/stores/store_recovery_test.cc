@@ -39,6 +39,10 @@ class StoreRecovery : public StoresWorld {
     return old_->objects().extract(std::ranges::find_if(
         old_->objects(), [](const auto& object) { return object.second.contains("key0"); }));
   }
+  // Older releases refuse any directory that has this file.
+  bool bars_older_releases(std::size_t index) {
+    return machines_[index]->disk->contents("BARRED").has_value();
+  }
   std::string shared_shard() { return std::to_string(std::ranges::max(pieces(0)).value()); }
 };
 
@@ -55,8 +59,12 @@ TEST_F(StoreRecovery, AnOutageDelaysOnlyTheSharedKeyspace) {
   crash_all();
   boot(0);
   wait(3);
+  EXPECT_TRUE(bars_older_releases(0));
   set_outage(false);
   expect_all(kShared, 0, 2);
+  crash_all();
+  boot(0);
+  EXPECT_FALSE(bars_older_releases(0));
 }
 
 TEST_F(StoreRecovery, ALateContributionKeepsTheLastLocalReplicas) {
@@ -73,6 +81,7 @@ TEST_F(StoreRecovery, ALateContributionKeepsTheLastLocalReplicas) {
   for (const std::size_t late : {1U, 2U}) {
     ASSERT_NO_FATAL_FAILURE(recover_and_boot(late));
     EXPECT_EQ(gaps_.deferred.size(), 1U);
+    EXPECT_TRUE(bars_older_releases(late));
   }
   expect_all(kLocal, 0, 1);
   wait(10);
@@ -157,6 +166,8 @@ TEST_F(StoreRecovery, MayDieAtEveryDurableStepOfAnOutage) {
     died = !recover(disk).has_value();
     disk.crash_at_event(UINT64_MAX);
     disk.crash_power(prng_);
+    EXPECT_TRUE(bars_older_releases(0) ||
+                disk.contents("IDENTITY") == before->contents("IDENTITY"));
     set_outage(false);
     const auto again = recover(disk);
     ASSERT_TRUE(again.has_value() || again.error().context.contains("the only member"));
