@@ -9,6 +9,7 @@ from backups import ask, at, create, restore, running
 from harness import wait_until
 from leaderless_test import DATABASE, carts
 from program import FAILED, USAGE, begin, end, order, run
+from relay import Relay
 
 FAR = 4_000_000_000_000  # an expiry time
 PADDING = {f"pad{i}".encode(): ([bytes([i % 256]) * 300], -1) for i in range(2000)}
@@ -75,7 +76,8 @@ def check_beside_tombstones(cluster, folder):
     first = cluster.nodes[0]
     end(restore(folder, first, "--keyspace", "carts"), FAILED, f"database {DATABASE} has keys")
     write(first, "all", ("DEL", *BEFORE, *AFTER))
-    end(restore(folder, first, "--keyspace", "carts"))
+    with Relay(first, ("OSTRAKA.CONSISTENCY", "all"), lambda send: send()) as relay:
+        end(restore(folder, relay, "--keyspace", "carts"))
     assert contents(cluster.nodes[2]) == AFTER
     order(first, "keyspace", "drop", "carts", "--yes")
     end(restore(folder, first, "--keyspace", "carts", "--point", 1))

@@ -30,7 +30,10 @@ def check_refusals(survivor, folder):
     survivor.kill()
     wrong = recover(survivor, "--yes", "--engine", other)
     assert wrong.returncode == REFUSED and "--engine" in wrong.stderr, wrong.stderr
+    identity = (survivor.folder / "IDENTITY").read_bytes()
     unwilling = recover(survivor, answer="no\n")
+    assert (survivor.folder / "IDENTITY").read_bytes() == identity
+    assert any(survivor.folder.glob("wal/*")) and not (survivor.folder / "BARRED").exists()
     assert unwilling.returncode == REFUSED, unwilling.stdout
     assert "nothing was changed" in unwilling.stderr, unwilling.stderr
     empty = subprocess.run([survivor.program, "recover", "--data-dir", str(folder), "--yes"],

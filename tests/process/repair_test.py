@@ -1,6 +1,7 @@
 """One damaged table holds keys of several shards. The node fetches all of them again, without a
 restart, and then has the same data as the others."""
 
+import contextlib
 import os
 import sys
 
@@ -20,7 +21,30 @@ def damage_largest_table(node):
         flip(path, offset, 16)
 
 
+def check_single_node():
+    with Cluster(1) as cluster:
+        node, values = cluster.nodes[0], {f"key{i}": os.urandom(300) for i in range(3000)}
+        node.start()
+        node.wait_until_serving()
+        with node.client() as client:
+            assert set(client.pipeline([("SET", *pair) for pair in values.items()])) == {"OK"}
+        assert node.stop() == 0, node.last_line()
+        damage_largest_table(node)
+        node.start()
+        node.wait_until_serving()
+        with node.client() as client:
+            found = dict(zip(values, client.pipeline([("GET", key) for key in values])))
+            damaged = [key for key in values if found[key] != values[key]]
+            assert 0 < len(damaged) < len(values), len(damaged)
+            assert all("stored data is damaged" in str(found[key]) for key in damaged)
+            with contextlib.suppress(OSError):
+                client.pipeline([("APPEND", damaged[0], "x")])
+        wait_until(node.has_ended, "the node stops")
+        assert node.process.returncode == 5 and ".sst" in node.last_line(), node.last_line()
+
+
 def main():
+    check_single_node()
     with Cluster(3) as cluster:
         cluster.start_all()
         cluster.wait_for_leader()

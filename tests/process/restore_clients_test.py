@@ -62,6 +62,13 @@ def check_users_of_an_older_point(folder, source, target):
     assert logs_in(target, "early", "e")
 
 
+def check_target_with_an_acl_file(folder, acl):
+    acl.write_text("user default on nopass ~* &* +@all\n")
+    with running(1, ("--aclfile", str(acl))) as cluster:
+        end(restore(folder, cluster.nodes[0], "--users"), 0, "user early is skipped")
+        assert not logs_in(cluster.nodes[0], "early", "e")
+
+
 def check_users_and_groups(top, cluster, target):
     source, folder, acl = cluster.nodes[0], f"{top}/users", pathlib.Path(top, "users.acl")
     create_keyspace(cluster, "orders", 17, "--shards", 2)
@@ -97,6 +104,7 @@ def main():
     with tempfile.TemporaryDirectory() as top, running(1) as one, running(1) as other:
         source, target = one.nodes[0], other.nodes[0]
         check_users_of_an_older_point(f"{top}/older", source, target)
+        check_target_with_an_acl_file(f"{top}/older", pathlib.Path(top, "own.acl"))
         check_resumed_point(f"{top}/resumed", source, target)
         check_keyspace_that_the_node_does_not_know_yet(f"{top}/etcd", source, target)
         check_users_and_groups(top, one, target)

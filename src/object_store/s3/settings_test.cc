@@ -74,6 +74,10 @@ TEST_F(S3SettingsTest, MistakesAreNamedWithoutSecrets) {
     EXPECT_THAT(problem(), HasSubstr(text)) << name;
     variables_ = valid;
   }
+  variables_["AWS_ACCESS_KEY_ID"] = variables_["AWS_SECRET_ACCESS_KEY"] = "";
+  files_["/h/.aws/config"] = "[default]\nrole_arn = r\nsso_session = s\ncredential_process = p\n";
+  EXPECT_THAT(problem(), HasSubstr("no S3 credentials"));
+  variables_ = valid;
   files_["/h/.aws/config"] = "[default]\nservices = own\n";
   EXPECT_THAT(problem(), HasSubstr("AWS_ENDPOINT_URL_S3"));
   files_["/h/.aws/credentials"] = "[default]\nhunter2\n";
