@@ -66,6 +66,7 @@ void edit_at_random(Site& site, const Cell& other, base::Prng& prng) {
     prng.chance(1, 4) ? overwrite_all(site.cell)
                       : resolve(site.cell, site.local.policy, Arithmetic::integer);
   } else if (kind == 7) {
+    keep_passed_expiries(site.cell, site.local.policy, at_ms);
     prng.chance(1, 2) ? extend_life(site.cell, author, at_ms) : begin_life(site.cell, author);
   } else if (kind == 8) {
     lapse(site.cell, site.cell, at_ms, Lapsed::earlier_writes);
@@ -73,6 +74,7 @@ void edit_at_random(Site& site, const Cell& other, base::Prng& prng) {
   } else if (kind < 12) {
     const Cell before = site.cell;
     merge(site.cell, other);
+    cancel_kept_expiries(site.cell, before, other, at_ms);
     drop_outlived_ttls(site.cell, before, at_ms);
     revive(site.cell, {before, other, site.cell, at_ms, site.local.policy});
   } else {

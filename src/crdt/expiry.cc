@@ -2,8 +2,11 @@
 
 #include "base/bytes.h"
 #include "base/planted_bug.h"
+#include "crdt/view.h"
 
 #include <algorithm>
+#include <string>
+#include <string_view>
 #include <tuple>
 #include <vector>
 
@@ -41,6 +44,25 @@ void replace_ttls(Cell& head, const Author& author, std::int64_t expiry_ms, TtlK
   set_expiry(head, author, expiry_ms, kind);
   Write& own = *std::ranges::find(head.expiries, author.site.name, &Write::site);
   base::Writer(own.value).varint(static_cast<std::uint64_t>(start_ms));
+}
+
+// A kept expiry is an overwritten TTL under a name that no site can have, so every cluster version
+// merges it to the higher timestamp and otherwise ignores it. One microsecond more cancels it.
+std::string_view kept_name_of(KeptFor part) { return part == KeptFor::string ? "!s" : "!m"; }
+
+Timestamp kept_timestamp(const Cell& head, KeptFor part) {
+  const auto kept = std::ranges::find(head.expiries, kept_name_of(part), &Write::site);
+  return kept == head.expiries.end() ? 0 : kept->timestamp;
+}
+
+void raise_kept(Cell& head, KeptFor part, Timestamp timestamp) {
+  merge(head, {.expiries = {{.site = std::string(kept_name_of(part)),
+                             .timestamp = timestamp,
+                             .is_overwritten = true}}});
+}
+
+bool spans(const Write& ttl, std::int64_t at_ms) {
+  return is_running(ttl, at_ms) && life_start_of(ttl) < at_ms;
 }
 
 const Write* state_in(const Cell& cell, const Write& write) {
@@ -140,6 +162,40 @@ void drop_outlived_ttls(Cell& merged, const Cell& before, std::int64_t now_ms) {
       ttl = {.site = ttl.site, .timestamp = ttl.timestamp, .is_overwritten = true};
     }
   }
+}
+
+void keep_passed_expiries(Cell& head, model::ConflictPolicy policy, std::int64_t now_ms) {
+  for (const KeptFor part : {KeptFor::string, KeptFor::members}) {
+    const Write* const ttl = part == KeptFor::string ? string_expiry_of(head, policy)
+                                                     : collection_expiry_of(head, policy);
+    if (ttl != nullptr && ttl->expiry_ms > 0 && ttl->expiry_ms <= now_ms &&
+        std::ranges::none_of(head.expiries,
+                             [ttl](const Write& other) { return spans(other, ttl->expiry_ms); })) {
+      raise_kept(head, part, ttl->expiry_ms * codec::kTimestampsPerMs);
+    }
+  }
+}
+
+// A site that has not reached the expiry would otherwise lose the writes that it makes until then.
+void cancel_kept_expiries(Cell& merged, const Cell& before, const Cell& sent, std::int64_t now_ms) {
+  for (const KeptFor part : {KeptFor::string, KeptFor::members}) {
+    const std::int64_t at_ms = kept_expiry_ms(merged, part);
+    const auto outlasts_it = [&](const Write& ttl) {
+      const auto is_concurrent_in = [&](const Cell& side) {
+        return kept_expiry_ms(side, part) != at_ms && std::ranges::count(side.expiries, ttl) > 0;
+      };
+      return spans(ttl, at_ms) ||
+             (is_running(ttl, at_ms) && (is_concurrent_in(before) || is_concurrent_in(sent)));
+    };
+    if (at_ms > now_ms || (at_ms != 0 && std::ranges::any_of(merged.expiries, outlasts_it))) {
+      raise_kept(merged, part, (at_ms * codec::kTimestampsPerMs) + 1);
+    }
+  }
+}
+
+std::int64_t kept_expiry_ms(const Cell& head, KeptFor part) {
+  const Timestamp timestamp = kept_timestamp(head, part);
+  return timestamp % codec::kTimestampsPerMs == 0 ? ms_of(timestamp) : 0;
 }
 
 void lapse(Cell& cell, const Cell& head, std::int64_t at_ms, Lapsed which) {

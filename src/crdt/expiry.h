@@ -29,6 +29,16 @@ void begin_life(Cell& head, const Author& author);
 // in time. By their site's priority they would end a key that has never lapsed here.
 void drop_outlived_ttls(Cell& merged, const Cell& before, std::int64_t now_ms);
 
+// A local write overwrites a passed TTL, which must still end the earlier writes of other sites
+// when they arrive. The head therefore keeps the latest passed expiry of its string and of its
+// members.
+void keep_passed_expiries(Cell& head, model::ConflictPolicy policy, std::int64_t now_ms);
+// Cancels the kept expiries that a concurrent TTL outlasts, or that this site has not reached.
+void cancel_kept_expiries(Cell& merged, const Cell& before, const Cell& sent, std::int64_t now_ms);
+enum class KeptFor : bool { string, members };
+// 0: none.
+[[nodiscard]] std::int64_t kept_expiry_ms(const Cell& head, KeptFor part);
+
 // The expiry `at_ms` of the key with this `head`, which may be `cell`, has passed. Writes keep
 // their values, because the site that revives them may never have had them.
 enum class Lapsed : bool { earlier_writes, all_writes };

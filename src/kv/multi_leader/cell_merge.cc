@@ -81,18 +81,30 @@ class CellMerger {
     return crdt::collection_expiry_of(cells_.head(), cells_.policy());
   }
 
+  void expire_earlier_writes(crdt::Cell& merged, const crdt::Cell& before, const crdt::Cell& sent,
+                             std::int64_t at_ms) const {
+    cells_.expire(merged, at_ms, crdt::Lapsed::earlier_writes);
+    if (cells_.tracks_lives()) {
+      crdt::lapse_increments(merged, before, at_ms);
+      crdt::lapse_increments(merged, sent, at_ms);
+    }
+    for (const base::ByteView state : earlier_) {
+      crdt::lapse_increments(merged, crdt::decode_cell(state).value_or(crdt::Cell()), at_ms);
+    }
+  }
+
+  void apply_kept_expiry(crdt::Cell& merged, const crdt::Cell& before, const crdt::Cell& sent,
+                         std::int64_t at_ms) const {
+    if (cells_.tracks_lives() && state_.expired(at_ms)) {
+      expire_earlier_writes(merged, before, sent, at_ms);
+    }
+  }
+
   // Expires or revives the merge of two cells. Returns true if all that has happened is that a site
   // whose clock is ahead has reached the end of the key's TTL.
   bool apply_ttl(crdt::Cell& merged, const crdt::Evidence& evidence, const crdt::Write* ttl) const {
     if (const std::int64_t at_ms = passed_ms(ttl); at_ms != 0) {
-      cells_.expire(merged, at_ms, crdt::Lapsed::earlier_writes);
-      if (cells_.tracks_lives()) {
-        crdt::lapse_increments(merged, evidence.before, at_ms);
-        crdt::lapse_increments(merged, evidence.sent, at_ms);
-      }
-      for (const base::ByteView state : earlier_) {
-        crdt::lapse_increments(merged, crdt::decode_cell(state).value_or(crdt::Cell()), at_ms);
-      }
+      expire_earlier_writes(merged, evidence.before, evidence.sent, at_ms);
     } else if (cells_.tracks_lives()) {
       const std::int64_t undone_ms = crdt::revive(merged, evidence);
       return undone_ms != 0 && undone_ms == cells_.visible_expiry_ms() &&
@@ -150,6 +162,10 @@ class CellMerger {
     const crdt::Cell& before = cells_.head();
     crdt::Cell merged = before;
     crdt::merge(merged, sent);
+    if (cells_.tracks_lives()) {
+      crdt::cancel_kept_expiries(merged, before, sent, now_ms_);
+    }
+    apply_kept_expiry(merged, before, sent, crdt::kept_expiry_ms(merged, crdt::KeptFor::string));
     if (cells_.tracks_lives() && cells_.policy() == model::ConflictPolicy::site_priority) {
       crdt::drop_outlived_ttls(merged, before, now_ms_);
     }
@@ -183,6 +199,8 @@ class CellMerger {
     OSTRAKA_ASSIGN(const KeyCells::Member old, cells_.find_member(name));
     crdt::Cell merged = old.cell;
     crdt::merge(merged, sent);
+    apply_kept_expiry(merged, old.cell, sent,
+                      crdt::kept_expiry_ms(cells_.head(), crdt::KeptFor::members));
     if (apply_ttl(merged, {old.cell, sent, cells_.head(), now_ms_, cells_.policy()},
                   collection_ttl())) {
       cells_.put_unlogged(name, merged);

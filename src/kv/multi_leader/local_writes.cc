@@ -85,7 +85,22 @@ class LocalWrite {
   }
 
  private:
+  void keep_passed_expiries() {
+    const auto has_passed = [this](const crdt::Write& ttl) {
+      return cells_.keys().state().expired(ttl.expiry_ms);
+    };
+    if (cells_.tracks_lives() && std::ranges::any_of(cells_.head().expiries, has_passed)) {
+      crdt::Cell head = cells_.head();
+      crdt::keep_passed_expiries(head, cells_.policy(),
+                                 cells_.author().now / codec::kTimestampsPerMs);
+      cells_.put_head(std::move(head));
+    }
+  }
+
   base::Status record(const Change& change) {
+    if (!change.is_expired) {
+      keep_passed_expiries();
+    }
     if (change.kind == ChangeKind::remove) {
       return record_removal(change);
     }

@@ -141,6 +141,60 @@ TEST_F(SiteExpiry, ACounterKeepsOnlyTheIncrementsAfterItsExpiry) {
   expect_everywhere("HGET hash n", "1");
 }
 
+TEST_F(SiteExpiry, AnExpiryEndsEarlierWritesThatArriveAfterTheKeyWasCreatedAgain) {
+  begin({"a", "b"});
+  for (const char* line : {"INCRBY counter 40", "SADD set old", "SADD kept old", "INCR reset"}) {
+    at("b", line);
+  }
+  expect_everywhere("DBSIZE", "4");
+  partition("a", "b");
+  run_for(Duration::seconds(8));  // until no request waits at the other site
+  for (const std::string key : {"counter", "set", "kept", "reset"}) {
+    at("a", "EXPIRE " + key + " 1");
+  }
+  for (const char* line : {"INCRBY counter 60", "SADD set early", "SADD kept early",
+                           "EXPIRE kept 900", "SET reset 50"}) {
+    at("b", line);
+  }
+  run_for(Duration::seconds(2));
+  for (const char* line : {"INCR counter", "EXPIRE counter 900", "SADD set new", "INCR reset"}) {
+    EXPECT_EQ(at("a", line), "1") << line;
+  }
+  at("a", "SADD kept new");
+  for (const char* line : {"INCRBY counter 2", "SADD set late", "EXPIRE reset 900"}) {
+    at("b", line);
+  }
+  heal("a", "b");
+  expect_everywhere("MGET counter reset", "3 51");
+  expect_everywhere("SMISMEMBER set old early late new", "0 0 1 1");
+  expect_everywhere("SCARD kept", "3");
+}
+
+TEST_F(SiteExpiry, ASiteWithACorrectClockKeepsAKeyThatAFastSiteHasCreatedAgain) {
+  begin({"a", "b"});
+  create_session(3600);
+  machine("b1").clock.jump_wall(Duration::seconds(7200));
+  ASSERT_TRUE(poll([&] { return at("b", "EXISTS hash") == "0"; }));
+  at("b", "HSET hash h new");
+  expect_everywhere("HGET hash h", "new");
+  at("a", "HSET hash i later");
+  expect_everywhere("HMGET hash f g h i", "v old new later");
+}
+
+// A copy has no earlier totals, but the expiring site knows the total that it had received.
+TEST_F(SiteExpiry, ACounterStartsAgainAfterItsExpiryAcrossACopy) {
+  begin({"a", "b"}, R"(,"site_retention_ms":10000)");
+  at("b", "INCRBY counter 100");
+  expect_everywhere("GET counter", "100");
+  partition("a", "b");
+  at("a", "EXPIRE counter 1");
+  run_for(Duration::seconds(8));  // until no request waits at the other site
+  EXPECT_EQ(at("b", "INCR counter"), "101");
+  run_for(Duration::seconds(15));
+  heal("a", "b");
+  expect_everywhere("GET counter", "1");
+}
+
 TEST_F(SiteExpiry, TheLongerOfTwoConcurrentTtlsWins) {
   begin({"a", "b"});
   create_session(100);
