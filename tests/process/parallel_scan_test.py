@@ -98,6 +98,7 @@ def check_wrong_input(cluster, token):
     end(begin("scan", token[:-1], *at(node)), FAILED, "invalid token")
     for lost in (1, 13, 30):
         end(begin("scan", token[lost:], *at(node)), FAILED, "invalid token")
+    end(begin("scan", token[-20:], *at(node)), FAILED, "the end of a token")  # within its bounds
     assert end(begin("scan", "0123456789abcdef" * 5, *at(node))) == ""
     end(export(cluster, "absent", 99)[1], FAILED, "no such database")
 

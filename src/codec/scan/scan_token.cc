@@ -75,6 +75,11 @@ bool has_scan_token_shape(base::ByteView fields) {
   return in.finished() && (has_times || is_leaderless);
 }
 
+base::ByteView without_token_suffix(base::ByteView text) {
+  return text.substr(
+      0, text.size() - (text.ends_with(kScanTokenSuffix) ? kScanTokenSuffix.size() : 0));
+}
+
 // A cursor of another part or scan would skip or repeat keys, so its checksum must not match.
 std::uint64_t cursor_seed(const ScanToken& token) { return token.scan + token.part + 1; }
 
@@ -100,7 +105,7 @@ std::optional<ScanToken> decode_scan_token(base::ByteView text) {
     return std::nullopt;
   }
   const std::string fields =
-      from_checked_text(text.substr(kScanTokenPrefix.size()), 0).value_or("");
+      from_checked_text(without_token_suffix(text.substr(kScanTokenPrefix.size())), 0).value_or("");
   base::Reader in(fields);
   const auto number_below = [&in](std::uint64_t limit) {
     const std::uint64_t number = in.varint();
@@ -127,6 +132,7 @@ std::optional<ScanToken> decode_scan_token(base::ByteView text) {
 }
 
 bool is_cut_scan_token(base::ByteView text) {
+  text = without_token_suffix(text);
   const std::size_t digits_at = text.find_last_not_of(kScanHexDigits) + 1;
   if (!kScanTokenPrefix.ends_with(text.substr(0, digits_at))) {
     return false;
@@ -141,6 +147,9 @@ bool is_cut_scan_token(base::ByteView text) {
 }
 
 bool ends_like_scan_token(base::ByteView text) {
+  if (text.ends_with(kScanTokenSuffix)) {
+    return without_token_suffix(text).find_first_not_of(kScanHexDigits) == base::ByteView::npos;
+  }
   const std::string fields = from_scan_hex(text.substr(text.size() % 2)).value_or("");
   for (std::size_t at = 0; at < fields.size(); ++at) {
     base::Reader in(base::ByteView(fields).substr(at));

@@ -18,6 +18,9 @@
 namespace ostraka::codec {
 
 inline constexpr std::string_view kScanTokenPrefix = "ostraka-scan-";
+// Optional. It identifies a token that has lost its start, whose bounds could be any hexadecimal
+// text. Servers accept it from cluster version 6.
+inline constexpr std::string_view kScanTokenSuffix = "-scan-end";
 // The cursor of a part's first page, and the cursor that its last page returns.
 inline constexpr std::string_view kScanCursorZero = "0";
 inline constexpr std::int64_t kScanPartsMax = 1024;
@@ -49,8 +52,8 @@ struct ScanToken {
 // Whether the text is a token that has lost up to 47 characters at its start. The timestamps and
 // lengths that remain tell it from other hexadecimal text.
 [[nodiscard]] bool is_cut_scan_token(base::ByteView text);
-// Whether the text could be the bounds and the checksum of a token. About one in a thousand hashes
-// has this form too, so look for a key of this name first.
+// Whether the text is hexadecimal with kScanTokenSuffix, or could be the bounds and the checksum of
+// a token. About one in a thousand hashes has that form too, so look for a key of this name first.
 [[nodiscard]] bool ends_like_scan_token(base::ByteView text);
 
 struct ScanCursor {

@@ -112,6 +112,22 @@ TEST_F(ParallelScan, RejectsWrongArguments) {
   EXPECT_THAT(client_->command("OSTRAKA.SCAN " + read + " 0"), HasSubstr("cluster version 4"));
 }
 
+TEST_F(ParallelScan, ATokenIsRecognisedWhereverItIsCutAndOlderTokensStillWork) {
+  client_->command("SET key v");
+  world_.info.version = model::ClusterVersion(5);
+  const std::string older = plan_one();
+  EXPECT_EQ(older, codec::encode_scan_token(codec::decode_scan_token(older).value()));
+  world_.info.version = model::ClusterVersion(6);
+  const std::string token = plan_one();
+  EXPECT_THAT(read(older), HasSubstr("key"));
+  EXPECT_THAT(read(token), HasSubstr("key"));
+  for (std::size_t lost = 1; lost + codec::kScanTokenSuffix.size() < token.size(); ++lost) {
+    const std::string rest = token.substr(lost);
+    EXPECT_TRUE(codec::is_cut_scan_token(rest) || codec::ends_like_scan_token(rest)) << rest;
+  }
+  EXPECT_FALSE(codec::ends_like_scan_token("user" + std::string(codec::kScanTokenSuffix)));
+}
+
 TEST_F(ParallelScan, ChecksThePermissionsOfEachCaller) {
   client_->command("SELECT 3");
   client_->command("SET secret v");

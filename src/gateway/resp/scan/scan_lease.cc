@@ -4,6 +4,7 @@
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/scan/part_planner.h"
 #include "gateway/resp/scan/scan_action.h"
+#include "model/cluster_version.h"
 
 #include <algorithm>
 #include <optional>
@@ -16,6 +17,7 @@ namespace {
 
 // Nobody can release the lease of a plan that fails, so it is short until the plan is complete.
 constexpr std::int64_t kPlanningLeaseMs = 30'000;
+constexpr model::ClusterVersion kClusterVersionTokenSuffix{6};
 
 class ScanPlan final : public ScanAction {
  public:
@@ -110,10 +112,11 @@ class ScanPlan final : public ScanAction {
     // A shard that was never written does not know that it belongs to an etcd keyspace.
     database_.is_etcd ? reply.integer(std::max<std::int64_t>(revision_, 1)) : reply.null();
     reply.array(parts_);
+    const bool has_suffix = context.server.info.cluster_version() >= kClusterVersionTokenSuffix;
     for (codec::ScanToken token = scan_; token.part < parts_; ++token.part) {
       token.lower = token.upper;
       token.upper = token.part < bounds.size() ? bounds[token.part] : std::string();
-      reply.bulk(codec::encode_scan_token(token));
+      reply.bulk(codec::encode_scan_token(token).append(has_suffix ? codec::kScanTokenSuffix : ""));
     }
     return JobNext::done;
   }
