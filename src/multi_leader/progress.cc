@@ -78,6 +78,8 @@ std::string progress_key(model::KeyspaceId keyspace, const std::string& neighbou
   return "site/" + std::to_string(keyspace.value()) + "/" + neighbour;
 }
 
+std::string rollback_key(model::KeyspaceId keyspace) { return progress_key(keyspace, ""); }
+
 Timestamp read_site_timestamp(base::Reader& in) {
   const Timestamp timestamp = in.i64();
   if (timestamp < 0 || timestamp > kSiteTimestampMax) {

@@ -65,6 +65,8 @@ using LinksProgress = std::map<std::string, LinkProgress>;
 
 // The record's key in model::kStandbyKeyspace.
 [[nodiscard]] std::string progress_key(model::KeyspaceId keyspace, const std::string& neighbour);
+// Likewise, of the record that says why the site sends no changes.
+[[nodiscard]] std::string rollback_key(model::KeyspaceId keyspace);
 [[nodiscard]] std::string encode(const LinkProgress& progress);
 // No bytes mean a new link. Errors: malformed, format_unknown.
 [[nodiscard]] base::Result<LinkProgress> decode_link_progress(base::ByteView bytes);

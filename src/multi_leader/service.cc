@@ -12,12 +12,15 @@ namespace ostraka::multi_leader {
 // The work for one keyspace, while its sites and their addresses are unchanged.
 class Service::Replicator {
  public:
-  Replicator(const Host& host, const model::KeyspaceRecord& keyspace,
+  Replicator(const Host& host, Source& source, const model::KeyspaceRecord& keyspace,
              const model::SettingsRecord& settings)
       : name_(keyspace.name),
         sites_(keyspace.sites),
         addresses_(settings.sites),
-        collector_(host, keyspace.id, [this](const auto& status) { return on_status(status); }) {
+        collector_(host, keyspace.id, [this, &source, id = keyspace.id](const auto& status) {
+          source.load_refusal(id);  // for the status; the neighbours may ask other nodes
+          return on_status(status);
+        }) {
     for (const std::string& neighbour : sites_.neighbours()) {
       const auto known = addresses_.find(neighbour);
       const std::vector<std::string> addresses =
@@ -35,6 +38,9 @@ class Service::Replicator {
 
   [[nodiscard]] codec::CommandBuilder removal_of_progress(model::KeyspaceId keyspace) const {
     codec::CommandBuilder command;
+    command.add({.code = codec::OpCode::remove,
+                 .keyspace = model::kStandbyKeyspace,
+                 .key = rollback_key(keyspace)});
     for (const std::string& site : sites_.names) {
       command.add({.code = codec::OpCode::remove,
                    .keyspace = model::kStandbyKeyspace,
@@ -105,7 +111,8 @@ void Service::on_cluster_changed() {
   });
   for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
     if (keyspace.sites.is_multi_leader() && !replicators_.contains(keyspace.id)) {
-      replicators_[keyspace.id] = std::make_unique<Replicator>(host_, keyspace, directory.settings);
+      replicators_[keyspace.id] =
+          std::make_unique<Replicator>(host_, *source_, keyspace, directory.settings);
     }
   }
 }

@@ -14,6 +14,12 @@ using base::ErrorCode;
 
 constexpr base::Duration kSessionIdleMax = base::Duration::seconds(15);
 constexpr base::Duration kKnowledgeInterval = base::Duration::seconds(1);
+constexpr base::Duration kRefusalAccessLimit = base::Duration::seconds(5);
+constexpr std::uint8_t kRefusalFormat = 1;
+
+codec::Operation site_record_read(const std::string& key) {
+  return {.code = codec::OpCode::get, .keyspace = model::kStandbyKeyspace, .key = key};
+}
 
 std::string describe(const model::Sites& sites) {
   std::string names;
@@ -116,6 +122,7 @@ class Source::Session {
       source_.note_rollback(local_.id(), request_);
     }
     if (const base::Error* const refusal = source_.refusal_of(local_.id())) {
+      source_.store_refusal(local_.id());
       fail(*refusal);
       return;
     }
@@ -124,7 +131,7 @@ class Source::Session {
       read_knowledge();
     }
     for (feed_.fill(); !feed_.error().has_value(); feed_.fill()) {
-      if (waiting_.empty()) {
+      if (waiting_.empty() || !has_looked_for_refusal_) {
         return;
       }
       const base::Instant due = sent_at_ + (feed_.has_cells() ? kReplyInterval : kSiteHeartbeat);
@@ -172,21 +179,30 @@ class Source::Session {
     return knowledge;
   }
 
-  // A failure only delays the collection of tombstones.
+  // After the first success, a failure only delays the collection of tombstones.
   void read_knowledge() {
     next_knowledge_at_ = base::Instant::never();
     codec::CommandBuilder command;
+    command.add(site_record_read(rollback_key(local_.id())));
     for (const std::string& neighbour : sites_.neighbours()) {
-      command.add({.code = codec::OpCode::get,
-                   .keyspace = model::kStandbyKeyspace,
-                   .key = progress_key(local_.id(), neighbour)});
+      command.add(site_record_read(progress_key(local_.id(), neighbour)));
     }
     local_.ask(std::move(command), [this](const base::Result<std::string>& results) {
       next_knowledge_at_ = host_.executor.now() + kKnowledgeInterval;
       codec::ResultReader records(results.has_value() ? *results : base::ByteView());
+      codec::ResultValue record;
+      if (!records.take(record)) {
+        if (!has_looked_for_refusal_) {
+          timer_->arm(next_knowledge_at_);
+        }
+        return;
+      }
+      source_.note_stored_refusal(local_.id(), record.bytes);
+      if (!std::exchange(has_looked_for_refusal_, true)) {
+        run_soon();
+      }
       LinksProgress links;
       for (const std::string& neighbour : sites_.neighbours()) {
-        codec::ResultValue record;
         if (!records.take(record)) {
           return;
         }
@@ -207,13 +223,16 @@ class Source::Session {
   Position sent_until_;
   std::uint64_t sequence_ = 0;
   Knowledge knowledge_;
+  bool has_looked_for_refusal_ = false;
   base::Instant asked_at_ = host_.executor.now();
   base::Instant sent_at_ = asked_at_ - kReplyInterval;
   base::Instant next_knowledge_at_ = asked_at_;
 };
 
 Source::Source(const Host& host)
-    : host_(host), shards_(host.executor, host.router, host.cluster_version) {
+    : host_(host),
+      shards_(host.executor, host.router, host.cluster_version),
+      client_(host.executor, host.router) {
   shards_.set_wanted_rows(codec::LogRowKind::cells);
 }
 
@@ -249,14 +268,57 @@ void Source::note_rollback(model::KeyspaceId keyspace, const PullRequest& reques
                                 " runs on an older copy of its data than site " +
                                 request.sites.local.name + " has seen; drop the keyspace at site " +
                                 request.source + " and create it again"};
-  if (refusals_.try_emplace(keyspace, refusal).second) {
+  if (refusals_.try_emplace(keyspace, Refusal{.error = refusal}).second) {
     host_.warn("keyspace " + request.keyspace + " sends no more changes: " + refusal.context);
   }
 }
 
+// After a failure, the neighbour's next request repeats it.
+void Source::store_refusal(model::KeyspaceId keyspace) {
+  Refusal& refusal = refusals_.at(keyspace);
+  if (std::exchange(refusal.is_stored, true)) {
+    return;
+  }
+  std::string record;
+  base::Writer out(record);
+  out.u8(kRefusalFormat);
+  out.bytes(refusal.error.context);
+  codec::CommandBuilder command;
+  command.add({.code = codec::OpCode::set,
+               .keyspace = model::kStandbyKeyspace,
+               .key = rollback_key(keyspace),
+               .value = record});
+  client_.ask(std::move(command), host_.executor.now() + kRefusalAccessLimit,
+              [&refusal](const base::Result<std::string>& results) {
+                refusal.is_stored = results.has_value() && !codec::sole_failure(*results);
+              });
+}
+
+// A record of an unknown format refuses too.
+void Source::note_stored_refusal(model::KeyspaceId keyspace, base::ByteView record) {
+  if (!record.empty()) {
+    base::Reader in(record);
+    const std::string reason(in.u8() == kRefusalFormat ? in.bytes() : base::ByteView());
+    refusals_.try_emplace(
+        keyspace, Refusal{.error = {ErrorCode::history_diverged, reason}, .is_stored = true});
+  }
+}
+
+void Source::load_refusal(model::KeyspaceId keyspace) {
+  codec::CommandBuilder command;
+  command.add(site_record_read(rollback_key(keyspace)));
+  client_.ask(std::move(command), host_.executor.now() + kRefusalAccessLimit,
+              [this, keyspace](const base::Result<std::string>& results) {
+                codec::ResultValue record;
+                if (results.has_value() && codec::ResultReader(*results).take(record)) {
+                  note_stored_refusal(keyspace, record.bytes);
+                }
+              });
+}
+
 const base::Error* Source::refusal_of(model::KeyspaceId keyspace) const {
   const auto found = refusals_.find(keyspace);
-  return found == refusals_.end() ? nullptr : &found->second;
+  return found == refusals_.end() ? nullptr : &found->second.error;
 }
 
 void Source::drop_stale_sessions() {

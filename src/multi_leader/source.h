@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "changes/routed_shards.h"
 #include "multi_leader/host.h"
+#include "router/callback_client.h"
 
 #include <functional>
 #include <map>
@@ -32,19 +33,29 @@ class Source {
   void drop_stale_sessions();
   // Fails the waiting requests.
   void stop();
-  // Why no site may follow the keyspace: this node has found that it was rolled back. Or null.
+  // Why no site may follow the keyspace: the site was rolled back. Or null.
   [[nodiscard]] const base::Error* refusal_of(model::KeyspaceId keyspace) const;
+  // Looks for a rollback that another node or an earlier process has found.
+  void load_refusal(model::KeyspaceId keyspace);
 
  private:
   class Session;
 
+  struct Refusal {
+    base::Error error;
+    bool is_stored = false;  // or being stored
+  };
+
   void note_rollback(model::KeyspaceId keyspace, const PullRequest& request);
+  void store_refusal(model::KeyspaceId keyspace);
+  void note_stored_refusal(model::KeyspaceId keyspace, base::ByteView record);
 
   const Host& host_;
   changes::RoutedShards shards_;
   // By keyspace and requesting site.
   std::map<std::pair<std::string, std::string>, std::unique_ptr<Session>> sessions_;
-  std::map<model::KeyspaceId, base::Error> refusals_;
+  std::map<model::KeyspaceId, Refusal> refusals_;
+  router::CallbackClient client_;
 };
 
 }  // namespace ostraka::multi_leader

@@ -230,5 +230,36 @@ TEST_F(RolledBackSiteTest, ItsOldCounterReachesNoOtherSiteUntilItIsReplaced) {
   expect_everywhere("GET n", "111");
 }
 
+// Site c has never seen the lost write, so its own position reveals nothing.
+TEST_F(RolledBackSiteTest, EveryNodeRefusesEveryNeighbourAlsoAfterARestart) {
+  sites_ = {"a", "b", "c"};
+  for (const std::string& site : sites_) {
+    start_cluster(site, site == "a" ? 2 : 1);
+  }
+  std::ranges::for_each(sites_, [this](const std::string& site) { create(site); });
+  at("a", "INCRBY n 10");
+  expect_everywhere("GET n", "10");
+  crash_cluster("c");
+  run_for(Duration::seconds(1));
+  copy_disks("a");
+  at("a", "INCRBY n 100");
+  ASSERT_TRUE(poll([&] { return at("b", "GET n") == "110"; }));
+  roll_back("a");
+  ASSERT_TRUE(poll([&] { return at("a", "INCR n") == "11"; }));
+  const auto is_reported = [this](const std::string& site) {
+    return poll([&] { return status(site).dump().contains("site a runs on an older copy"); });
+  };
+  ASSERT_TRUE(is_reported("b"));
+  ASSERT_TRUE(is_reported("a"));
+
+  partition("a", "b");
+  restart_cluster("a");
+  resume_cluster("c");
+  EXPECT_TRUE(is_reported("a"));
+  EXPECT_TRUE(is_reported("c"));
+  run_for(Duration::seconds(3));  // site c asks each node
+  EXPECT_EQ(at("b", "GET n") + " " + at("c", "GET n"), "110 110");
+}
+
 }  // namespace
 }  // namespace ostraka::node::testing
