@@ -31,16 +31,30 @@ base::Status check_may_exclude(const Draft& draft) {
                              : base::fail(base::ErrorCode::invalid_argument, obstacle);
 }
 
+// An unsharded database has its number as its name, and no record.
+bool names_default_database(const model::Directory& directory, const std::string& name) {
+  const auto record = std::ranges::find(directory.keyspaces, name, &model::KeyspaceRecord::name);
+  if (record != directory.keyspaces.end()) {
+    return record->database < router::kDefaultDatabases;
+  }
+  for (std::uint32_t database = 0; database < router::kDefaultDatabases; ++database) {
+    if (name == std::to_string(database)) {
+      return true;
+    }
+  }
+  return false;
+}
+
 base::Status exclude_keyspace(Draft& draft, const std::string& name) {
   OSTRAKA_TRY(check_may_exclude(draft));
+  if (names_default_database(draft.directory, name)) {
+    return base::fail(base::ErrorCode::invalid_argument, "databases 0 to 15 cannot be excluded");
+  }
   model::KeyspaceId copy;
   for (const model::KeyspaceRecord& keyspace : draft.directory.keyspaces) {
     if (keyspace.name != name ||
         std::ranges::count(draft.progress.parts, keyspace.id, &PartProgress::local) == 0) {
       continue;
-    }
-    if (keyspace.database < router::kDefaultDatabases) {
-      return base::fail(base::ErrorCode::invalid_argument, "databases 0 to 15 cannot be excluded");
     }
     copy = keyspace.id;
     draft.dropped.push_back(copy);
