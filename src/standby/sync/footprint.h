@@ -20,7 +20,7 @@ enum class Access : std::uint8_t {
   none,          // it uses only system keyspaces, such as the script cache
   reads,         // including checks, and requests that retain or close a timestamp
   renews_lease,  // an etcd keep-alive. A promotion renews all leases, so the standby needs no copy
-  runs_script,   // it may write any key, or none. Only its shard's fence can refuse the writes
+  runs_script,   // it may write any key, or none. Its writes are refused one by one
   writes,
 };
 

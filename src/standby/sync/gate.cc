@@ -151,6 +151,11 @@ base::Status Gate::check(model::KeyspaceId keyspace, bool is_write) const {
 }
 
 base::Status Gate::check_script_command(model::KeyspaceId called_in, base::ByteView command) {
+  if (policy_.role != model::ClusterRole::primary) {
+    base::Status allowed = check(access_of(command), command);
+    refusals_ += allowed.has_value() ? 0U : 1U;
+    return allowed;
+  }
   if (must_be_confirmed(cluster_.map(), called_in) || access_of(command) != Access::writes) {
     return {};
   }

@@ -52,7 +52,7 @@ class Gate final : public router::Router {
   [[nodiscard]] base::Status check(model::KeyspaceId keyspace, bool is_write) const;
   // For ClusterRouter::set_script_check(). A script that is called in a keyspace without a standby
   // has an empty footprint, until it writes to a followed keyspace. Errors: those of
-  // ReplyHolder::admit().
+  // ReplyHolder::admit(), and those of check() unless the cluster is a primary.
   [[nodiscard]] base::Status check_script_command(model::KeyspaceId called_in,
                                                   base::ByteView command);
   [[nodiscard]] bool lacks_lock() const { return policy_.needs_lock && !holds_lock_(); }

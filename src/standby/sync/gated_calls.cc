@@ -1,6 +1,7 @@
 #include "standby/sync/gated_calls.h"
 
 #include "base/planted_bug.h"
+#include "codec/command/operation.h"
 
 #include <utility>
 
@@ -17,6 +18,22 @@ std::unexpected<base::Error> lock_lost_during(const CallEffect& effect) {
   return may_change_keys(effect)
              ? base::fail(base::ErrorCode::unknown_outcome, "this node has lost the failover lock")
              : base::fail(base::ErrorCode::lock_not_held);
+}
+
+// A keyspace that no standby follows has no fence. Its scripts therefore run on this node, like
+// scripts across shards, where Gate::check_script_command() sees their writes.
+base::Buffer with_unfenced_scripts_on_this_node(const router::ShardMap& map,
+                                                base::ByteView command) {
+  codec::CommandBuilder builder;
+  codec::CommandReader reader(command);
+  for (codec::Operation operation; reader.next(operation).value_or(false);) {
+    if (operation.code == codec::OpCode::run_script &&
+        !must_be_confirmed(map, operation.keyspace)) {
+      operation.flags |= codec::kScriptCrossShard;
+    }
+    builder.add(operation);
+  }
+  return base::Buffer::take(builder.take());
 }
 
 }  // namespace
@@ -73,6 +90,10 @@ base::Result<router::Call*> GatedCalls::admit(router::Call& call, CallEffect eff
   }
   const auto place = passed_.emplace(passed_.end(), *this, call, std::move(effect));
   place->place = place;
+  if (gate_.policy_.role != model::ClusterRole::primary &&
+      place->effect.access == Access::runs_script && !call.command.view().empty()) {
+    place->command = with_unfenced_scripts_on_this_node(map(), call.command.view());
+  }
   return &*place;
 }
 

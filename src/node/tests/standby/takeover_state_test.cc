@@ -90,6 +90,7 @@ class TakeoverStateTest : public FollowingTest {
 TEST_F(TakeoverStateTest, AScriptWaitsForTheStandbyIfItWritesToAFollowedKeyspace) {
   create_carts("a1");
   follow({{"skip_unsupported", true}});
+  EXPECT_EQ(keyspace_in("b", "carts"), nullptr);
   order("a", "standby/mode", {{"mode", "sync"}});
   const std::string inside = R"lua(EVAL "return redis.call('SET','k',1)" 0)lua";
   const std::string outside =
@@ -109,6 +110,24 @@ TEST_F(TakeoverStateTest, AScriptWaitsForTheStandbyIfItWritesToAFollowedKeyspace
     ASSERT_TRUE(run_until([this] { return say("a1", "SET other 1") == "OK"; }));
   }
   EXPECT_EQ(say("b1", "GET k"), "6");
+}
+
+TEST_F(TakeoverStateTest, AStandbyRefusesWritesToItsOwnMultiLeaderKeyspaceByEveryRoute) {
+  create_carts("b1");
+  ASSERT_TRUE(run_until([this] { return say("b1", "SET k own", kCarts) == "OK"; }));
+  follow();
+  const std::string inside = R"lua(EVAL "return redis.pcall('SET','k',1)" 0)lua";
+  for (const Names& lines :
+       {Names{"SET k 1"}, Names{inside}, Names{"MULTI", inside, "EXEC"},
+        Names{"OSTRAKA.BEGIN", inside, "OSTRAKA.COMMIT"}, Names{"OSTRAKA.ONCE id 600 SET k 1"}}) {
+    EXPECT_THAT(pipeline("b1", kCarts, lines), ::testing::Contains(StartsWith("-READONLY")))
+        << lines.front();
+  }
+  EXPECT_THAT(say("b1", R"lua(EVAL "redis.call('SELECT',20) redis.call('SET','k',1)" 0)lua"),
+              StartsWith("-READONLY"));
+  EXPECT_EQ(say("b1", R"lua(EVAL "return redis.call('GET','k')" 0)lua", kCarts), "own");
+  promote();
+  EXPECT_EQ(say("b1", inside, kCarts), "OK");
 }
 
 TEST_F(TakeoverStateTest, APromotionBeforeADropKeepsTheKeyspace) {
@@ -210,6 +229,7 @@ TEST_F(TakeoverStateTest, AStalledStandbyNamesTheKeyspaceAndContinuesWithoutIt) 
   begin_following();
   order("b", "standby/exclude", {{"name", "orders"}});
   await_state("following");
+  EXPECT_THAT(post("b1", "standby/exclude", R"({"name":"3"})"), HasSubstr("cannot be excluded"));
   order("b", "standby/include", {{"name", "orders"}});
   await_state("stalled");
   settle();
@@ -260,6 +280,40 @@ TEST_F(TakeoverStateTest, CopiesUsersAndKeepsThoseOfTheStandby) {
   settle();
   EXPECT_THAT(say("a1", "AUTH app two"), StartsWith("-WRONGPASS"));
   EXPECT_EQ(say("a1", "AUTH link of-a"), "OK");
+}
+
+TEST_F(TakeoverStateTest, AUserThatIsDeletedOnTheStandbyFollowsThePrimaryAgain) {
+  write(0, {"ACL SETUSER app on >of-a"});
+  follow();
+  EXPECT_EQ(say("b1", "ACL SETUSER app resetpass >of-b"), "OK");
+  settle();
+  EXPECT_THAT(say("b1", "AUTH app of-a"), StartsWith("-WRONGPASS"));
+  EXPECT_EQ(say("b1", "ACL DELUSER app"), "1");
+  settle();
+  EXPECT_EQ(say("b1", "AUTH app of-a"), "OK");
+
+  write(0, {"ACL SETUSER boss on >pw role=admin"});
+  settle();
+  EXPECT_THAT(http("b1", "GET", "/admin/standby"), StartsWith("HTTP/1.1 401"));
+}
+
+TEST_F(TakeoverStateTest, CopiesCommitWaitPipelineOrderAndCompaction) {
+  create_keyspace("a1", R"("name":"config","api":"etcd")");
+  follow();
+  order("a", "keyspace/alter",
+        {{"name", "orders"}, {"commit_wait_ms", 7}, {"pipeline_order", "connection"}});
+  order("a", "keyspace/alter", {{"name", "config"}, {"compact_after_ms", 77'000}});
+  settle();
+  EXPECT_EQ(keyspace_in("b", "orders")->commit_wait_ms, 7U);
+  EXPECT_EQ(keyspace_in("b", "orders")->pipeline_order, model::PipelineOrder::connection);
+  EXPECT_EQ(keyspace_in("b", "config")->compact_after_ms, 77'000U);
+}
+
+TEST_F(TakeoverStateTest, ALaggingStandbyRefusesASwitchover) {
+  follow();
+  partition("a", "b");
+  settle();
+  EXPECT_THAT(post("b1", "standby/switchover", "{}"), HasSubstr("it lags by"));
 }
 
 TEST_F(TakeoverStateTest, CopiesSizeLimitsAndKeepsThoseOfTheStandby) {
