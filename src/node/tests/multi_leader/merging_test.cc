@@ -36,13 +36,16 @@ TEST_F(SitesMerging, LosesNoIncrementOrAddition) {
          {"b", "HSET hash f v"},
          {"a", "ZINCRBY board 1.5 ann"},
          {"b", "ZINCRBY board 2 ann"},
+         {"a", "INCRBY huge 9223372036854775807"},
+         {"b", "INCR huge"},
          {"b", "SADD set kept new"},
          {"a", "DEL set"}});
   expect_everywhere("GET counter", "112");
   expect_everywhere("HMGET hash n f", "3 v");
   expect_everywhere("ZSCORE board ann", "3.5");
   expect_everywhere("SMISMEMBER set kept gone new", "1 0 1");
-  expect_everywhere("DBSIZE", "4");
+  expect_everywhere("GET huge", "-9223372036854775808");
+  expect_everywhere("DBSIZE", "5");
   EXPECT_EQ(status("a")["links"][0]["conflicts"], 0);
 }
 
@@ -107,8 +110,15 @@ TEST_F(SitesMerging, AHiddenValueThatArrivesAbortsAWatchingTransaction) {
 
 TEST_F(SitesMerging, ACollectionHidesAConcurrentStringUntilItIsResolved) {
   begin({"a", "b"});
-  apart({{"a", "SADD key member"}, {"b", "SET key text EX 1"}});
+  apart({{"a", "SADD key member"},
+         {"b", "SET key text EX 1"},
+         {"a", "ZADD x 1 m"},
+         {"b", "SADD x m"},
+         {"a", "SADD y m"},
+         {"b", "HSET y f v"}});
   expect_everywhere("TYPE key", "set");
+  expect_everywhere("TYPE x", "zset");
+  expect_everywhere("TYPE y", "set");
   run_for(Duration::seconds(2));
   expect_everywhere("SMEMBERS key", "member");
   at("a", "OSTRAKA.RESOLVE key");
@@ -261,6 +271,18 @@ TEST_F(SitesMerging, AppendAndRenameWriteTheWholeValue) {
   expect_everywhere("GET text", "xb");
   expect_everywhere("SMEMBERS new", "one");
   expect_everywhere("SMEMBERS old", "two");
+}
+
+TEST_F(SitesMerging, ASiteMergesNothingWhileItIsAStandby) {
+  begin({"a", "b"});
+  start_cluster("p", 1);
+  ASSERT_TRUE(is_ok(post("b1", "standby/follow", R"({"of":["p1:6"]})")));
+  ASSERT_TRUE(poll([&] { return http("b1", "GET", "/admin/standby").contains("following"); }));
+  at("a", "SET key v");
+  run_for(Duration::seconds(3));
+  EXPECT_EQ(at("b", "DBSIZE"), "0");
+  ASSERT_TRUE(is_ok(post("b1", "standby/promote", R"({"force":true})")));
+  expect_everywhere("GET key", "v");
 }
 
 TEST_F(SitesMerging, ClientsSeeRemoteWritesButNoCells) {

@@ -342,6 +342,11 @@ TEST_F(ChangeStreamTest, RefusalsSayWhy) {
   }
   EXPECT_THAT(pipeline(0, {"MULTI", with_stream("XACK @ g 1-1"), "EXEC"}),
               ElementsAre("OK", HasSubstr("in a transaction"), StartsWith("-EXECABORT")));
+  EXPECT_THAT(pipeline(0, {"OSTRAKA.BEGIN", with_stream("XRANGE @ - +"), "OSTRAKA.ROLLBACK"}),
+              ElementsAre("OK", HasSubstr("in a transaction"), "OK"));
+  set_keys("a");
+  EXPECT_EQ(tell(0, "EXISTS @"), "0");
+  EXPECT_EQ(tell(0, R"x(EVAL "return #redis.call('XRANGE',KEYS[1],'-','+')" 1 @)x"), "0");
   block(1, "XREAD BLOCK 0 STREAMS @ $");
   retain("o", 0);
   EXPECT_THAT(answers(1, 1).front(), HasSubstr("has no change stream"));
@@ -451,6 +456,8 @@ TEST_F(ChangeStreamTest, RacingConsumersOfAGroupGetEachChangeOnce) {
   EXPECT_THAT(keys, SizeIs(kChanges));
   EXPECT_THAT(std::set(keys.begin(), keys.end()), SizeIs(kChanges));
   EXPECT_THAT(tell(0, "XPENDING @ g"), StartsWith("1500 "));
+  ASSERT_EQ(tell(0, "XGROUP CREATE @ late 0"), "OK");
+  EXPECT_THAT(entries(0, "XREADGROUP GROUP late c NOACK STREAMS @ >"), SizeIs(1'000));
 }
 
 TEST_F(ChangeStreamTest, DroppingAKeyspaceEndsItsReadersAndDeletesItsGroups) {

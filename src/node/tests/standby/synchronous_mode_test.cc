@@ -337,6 +337,29 @@ TEST_F(SynchronousModeTest, ThePrimaryStopsWithoutTheLocksClusterAndResumesWithI
   EXPECT_THAT(post("a1", "standby/mode", kLockOrder), HasSubstr("the lock cannot be used"));
 }
 
+TEST_F(SynchronousModeTest, WritesStaySynchronousWhileTheLockChanges) {
+  pair_with_lock(1);
+  partition("a", "b");
+  RedisClient& writer = connect("a1");
+  writer.send("SET k 1");
+  post("a1", "standby/mode", R"({"mode":"sync","lock":["http://c1:9"],"lock_ttl_seconds":6})");
+  EXPECT_TRUE(await_status("a1", R"("lock_ttl_seconds":6)"));
+  ASSERT_TRUE(run_until([&writer] { return writer.answer().has_value(); }));
+  EXPECT_THAT(writer.received(), StartsWith("-UNKNOWN"));
+}
+
+TEST_F(SynchronousModeTest, APrimaryWithoutTheLockInvalidatesClientSideCaches) {
+  pair_with_lock(1);
+  RedisClient& caching = connect("a1");
+  for (const char* line : {"HELLO 3", "CLIENT TRACKING ON", "EXISTS k"}) {
+    caching.send(line);
+    run_for(Duration::milliseconds(50));
+  }
+  isolate_primary();
+  ASSERT_TRUE(run_until([this] { return role_of("b1") != ClusterRole::standby; }));
+  EXPECT_THAT(caching.received(), HasSubstr("invalidate"));
+}
+
 TEST_F(SynchronousModeTest, AStandbyThatMissedTheEndOfTheModeDoesNotTakeOver) {
   pair_with_lock(1);
   ASSERT_TRUE(await_status("b1", R"("mode":"sync")"));
