@@ -13,6 +13,7 @@
 
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace ostraka::peer {
@@ -44,6 +45,27 @@ struct Recorder final : TransportHandler {
   std::string log;
 };
 
+// Fails as the TLS network does if its handshake cannot end before the deadline.
+struct SlowHandshakes final : port::Network {
+  SlowHandshakes(port::Executor& on, port::Network& over) : executor(on), plain(over) {}
+  base::Result<std::unique_ptr<port::Listener>> listen(const std::string& address,
+                                                       OnAccept on_accept) override {
+    return plain.listen(address, std::move(on_accept));
+  }
+  void connect(const std::string& address, base::Instant deadline, OnConnect on_connect) override {
+    if (executor.now() + duration <= deadline) {
+      plain.connect(address, deadline, std::move(on_connect));
+      return;
+    }
+    executor.post([address, then = std::move(on_connect)]() mutable {
+      then(base::fail(base::ErrorCode::deadline_exceeded, address + ": no TLS handshake"));
+    });
+  }
+  port::Executor& executor;
+  port::Network& plain;
+  Duration duration;
+};
+
 // One run of a process on a simulated machine.
 struct Process {
   Process(sim_ports::SimScheduler& scheduler, sim_ports::SimFabric& fabric,
@@ -57,6 +79,7 @@ struct Process {
   }
   std::unique_ptr<sim_ports::SimExecutor> executor;
   std::unique_ptr<sim_ports::SimNetwork> network;
+  SlowHandshakes handshakes{*executor, *network};
   Recorder seen;
   std::unique_ptr<Transport> transport;
 };
@@ -81,7 +104,8 @@ class TransportSimTest : public ::testing::Test {
     options.peer_secret = kSecret;
     options.frame_bytes_max = 4U << 20;
     options.log = [this](std::string_view line) { lines += std::string(line) + "\n"; };
-    process->transport = make_transport(*process->executor, *process->network, options, ++seeds);
+    process->handshakes.duration = handshake;
+    process->transport = make_transport(*process->executor, process->handshakes, options, ++seeds);
     EXPECT_TRUE(process->transport->start(host(id) + port, process->seen).has_value());
     process->transport->set_members(members);
     return process;
@@ -111,6 +135,7 @@ class TransportSimTest : public ::testing::Test {
   sim_ports::SimFabric fabric{scheduler, 11};
   sim_ports::SimClock clock;
   std::uint64_t seeds = 0;
+  Duration handshake;
   std::vector<model::Member> members;
   std::string lines;
   std::unique_ptr<Process> a;
@@ -165,6 +190,11 @@ TEST_F(TransportSimTest, AHalfOpenConnectionIsDroppedWithinSecondsAndComesBack) 
   const base::Instant healed = scheduler.now();
   ASSERT_TRUE(run_until([&] { return a->seen.log == "+2-2+2" && b->seen.log == "+1-1+1"; }));
   EXPECT_LT(scheduler.now() - healed, Duration::seconds(3));
+}
+
+TEST_F(TransportSimTest, OverloadedPeersConnectAlthoughTheirHandshakesAreSlow) {
+  handshake = Duration::seconds(4);
+  connect_pair();
 }
 
 TEST_F(TransportSimTest, APeerThatMovedIsFoundWhereItMayBeAndKeptWhenItsMemberFollows) {

@@ -155,6 +155,7 @@ void SecureNetwork::begin(Handshakes& handshakes, std::unique_ptr<port::Stream> 
   Handshake& handshake = handshakes[id];
   handshake.peer = stream->peer_address();
   handshake.on_end = std::move(on_end);
+  // The peer transport recognises this text, and allows its next attempt more time.
   handshake.limit = executor_.make_timer([&handshakes, id] {
     finish(handshakes, id, base::fail(base::ErrorCode::deadline_exceeded, "no TLS handshake"));
   });

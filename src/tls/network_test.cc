@@ -219,6 +219,25 @@ TEST_F(TlsNetwork, NewCredentialsCountForNewConnections) {
   ASSERT_TRUE(run_until([&] { return accepted.front()->got.received == "still there"; }));
 }
 
+TEST_F(TlsNetwork, AHandshakeThatTimesOutHasTheTextThatThePeerTransportExpects) {
+  std::vector<std::unique_ptr<port::Stream>> held;
+  const auto silent = plain->listen("127.0.0.1:0", [&held](std::unique_ptr<port::Stream> stream) {
+    held.push_back(std::move(stream));
+  });
+  const auto client = make_network(reactor, *plain, server_credentials);
+  // On a busy machine, a short deadline can pass before the handshake begins.
+  for (base::Duration limit = base::Duration::milliseconds(10);
+       !failure.context.ends_with("no TLS handshake"); limit = limit * 2) {
+    ASSERT_LT(limit, kLimit) << failure.to_string();
+    bool over = false;
+    client->connect((*silent)->address(), reactor.now() + limit, [&](const auto& result) {
+      over = true;
+      failure = result.error();
+    });
+    ASSERT_TRUE(run_until([&] { return over; }));
+  }
+}
+
 TEST_F(TlsNetwork, WhoSaysNothingOrSomethingElseIsShownOut) {
   serve({.handshakes_max = 2, .handshake_limit = base::Duration::seconds(2)});
   std::vector<std::unique_ptr<End>> ends;

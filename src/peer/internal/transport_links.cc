@@ -9,6 +9,9 @@ namespace ostraka::peer::internal {
 namespace {
 
 constexpr base::Duration kConnectTimeout = base::Duration::seconds(1);
+// After a TLS handshake has timed out. The peer's machine is alive but busy, and attempts that are
+// abandoned just as early would only add to its load.
+constexpr base::Duration kSlowConnectTimeout = base::Duration::seconds(5);
 constexpr base::Duration kRetryFirst = base::Duration::milliseconds(50);
 constexpr base::Duration kRetryMax = base::Duration::seconds(1);
 // A dying process closes its connections and its listener separately, so an attempt in between is
@@ -145,7 +148,9 @@ void TransportImpl::dial(Peer& peer) {
 }
 
 void TransportImpl::dial_channel(Peer& peer, std::uint8_t channel) {
-  network_.connect(peer.address, executor_.now() + kConnectTimeout,
+  const bool is_slow = peer.failed && peer.failure.context.ends_with("no TLS handshake");
+  network_.connect(peer.address,
+                   executor_.now() + (is_slow ? kSlowConnectTimeout : kConnectTimeout),
                    [token = std::weak_ptr(token_), id = peer.member.id, channel,
                     generation = peer.generation](auto stream) {
                      if (const auto self = token.lock()) {
