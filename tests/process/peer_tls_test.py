@@ -7,7 +7,7 @@ import pathlib
 import time
 
 from certificates import Authority, Certificate
-from harness import Cluster, Node, wait_until
+from harness import NOT_EXECUTED, Cluster, Node, wait_until
 
 REFUSED = 6  # exit code of a server that its cluster refuses
 
@@ -23,6 +23,16 @@ def restart(node: Node, flags: list[str]) -> None:
     node.start()
 
 
+def write(node: Node, key: str, value: str) -> None:
+    """On a busy machine, an election or a reconnect can outlast the deadline of a command."""
+    def is_written() -> bool:
+        with node.client() as client:
+            (reply,) = client.pipeline([("SET", key, value)])
+        assert str(reply).startswith(("OK", "UNKNOWN", *NOT_EXECUTED)), reply
+        return reply == "OK"
+    wait_until(is_written, f"{node.name} writes {key}")
+
+
 def check_move(cluster: Cluster, authority: Authority) -> None:
     """Enables TLS in two rounds. After each step, all nodes have that step's writes."""
     plain = {node.name: node.flags for node in cluster.nodes}
@@ -32,13 +42,12 @@ def check_move(cluster: Cluster, authority: Authority) -> None:
             certificate = authority.issue(node.name, f"DNS:{node.name}")
             restart(node, [*plain[node.name], *shown(certificate, authority, how)])
             cluster.wait_for_leader()
-            with cluster.nodes[written % 3].client() as client:
-                client.call("SET", f"step{written}", how)
+            write(cluster.nodes[written % 3], f"step{written}", how)
             written += 1
             cluster.wait_until_whole()
     for node in cluster.nodes:
         with node.client() as client:
-            assert client.call("DBSIZE") == written == 6
+            assert client.insist("DBSIZE") == written == 6
 
 
 def check_refused(cluster: Cluster, certificate: Certificate, authority: Authority,
@@ -54,8 +63,7 @@ def check_refused(cluster: Cluster, certificate: Certificate, authority: Authori
         return any(reason in node.output(starts[node.name]).decode(errors="replace")
                    for node in others)
     wait_until(is_told, f"the others say '{reason}'")
-    with others[0].client() as client:
-        assert client.call("SET", "without", "n3") == "OK"
+    write(others[0], "without", "n3")
 
     def are_only_others_reachable() -> bool:
         reachable = [n["reachable"] for n in others[0].status()["nodes"]]
@@ -102,7 +110,7 @@ def check_join(cluster: Cluster, authority: Authority, foreign: Authority) -> No
     cluster.wait_for_leader()
     assert members(cluster) == ["n1", "n2", "n3", "n4"]
     with node.client() as client:
-        assert client.call("GET", "step5") == b"on"
+        assert client.insist("GET", "step5") == b"on"
     return node
 
 

@@ -54,8 +54,12 @@ class Site:
         return previous
 
     def refuses(self, words, *said):
-        done = tool(self.node, "standby", *words)
-        print(" ", done.stderr, end="", flush=True)
+        def answered():
+            done = tool(self.node, "standby", *words)
+            print(" ", done.stderr, end="", flush=True)
+            # On a busy machine, the request can time out before the handshake shows the error.
+            return "the deadline passed" not in done.stderr and done
+        done = wait_until(answered, "the other cluster answers in time")
         assert done.returncode == FAILED and WRONG_PASSWORD not in done.stderr, (words, done)
         assert all(each in done.stderr for each in said), (said, done)
 
