@@ -302,6 +302,7 @@ TEST_F(Points, EveryDamagedByteIsNamedAndNothingIsBuiltOnIt) {
 
 TEST_F(Points, APointThatStartsAgainReusesNoFileName) {
   change(300);
+  const std::string settings = "point-000001/settings";
   std::map<std::string, std::string> copied;
   for (const int answers : {12, 1, 12, 1000}) {
     cluster_.clock_ms += options_.lease_ms + 1;
@@ -311,13 +312,17 @@ TEST_F(Points, APointThatStartsAgainReusesNoFileName) {
     }
     for (const std::string& path : disk_.paths()) {
       const std::string contents = disk_.contents(path).value_or("");
-      EXPECT_TRUE(path.ends_with("unfinished") ||
-                  copied.emplace(path, contents).first->second == contents)
+      EXPECT_TRUE(copied.emplace(path, contents).first->second == contents ||
+                  path.ends_with("unfinished") || path == settings)
           << path;
     }
   }
   expect_point(1);
-  EXPECT_EQ(read_settings(*files_, folder().points.at(1)), Settings());
+  const Manifest point = folder().points.at(1);
+  EXPECT_EQ(decode_settings(disk_.contents(settings).value_or(""), point.timestamp), Settings())
+      << "earlier releases read only this file";
+  disk_.set_contents(settings, copied.at(settings));
+  EXPECT_EQ(read_settings(*files_, point), Settings()) << "a copy has kept the first file";
 }
 
 TEST_F(Points, AScheduleReplacesADamagedChainByAFullBackup) {

@@ -13,7 +13,7 @@ namespace {
 constexpr std::uint8_t kSettingsFormat = 1;
 constexpr std::uint64_t kSettingsBytesMax = 4096;
 
-// A point that has started again must not reuse the name of its first attempt's file.
+// For a point that has started again: a copy of the backup may keep the first attempt's file.
 std::string later_settings_path(const Manifest& point) {
   return fmt::format("{}.{}", settings_path(point.number), point.timestamp);
 }
@@ -44,13 +44,17 @@ std::optional<Settings> decode_settings(base::ByteView encoded, codec::Timestamp
 
 base::Status write_settings(port::FileSystem& files, const Manifest& point,
                             const Settings& settings) {
-  if (read_settings(files, point) == settings) {
+  const std::string first = settings_path(point.number);
+  const std::string encoded = encode(settings, point.timestamp);
+  OSTRAKA_ASSIGN(const bool is_taken, files.exists(first));
+  if (is_taken ? port::read_whole_file(files, first, kSettingsBytesMax) == encoded
+               : settings == Settings()) {
     return {};
   }
-  const std::string first = settings_path(point.number);
-  OSTRAKA_ASSIGN(const bool is_taken, files.exists(first));
-  return port::replace_file(files, is_taken ? later_settings_path(point) : first,
-                            encode(settings, point.timestamp));
+  if (is_taken) {
+    OSTRAKA_TRY(port::replace_file(files, later_settings_path(point), encoded));
+  }
+  return port::replace_file(files, first, encoded);  // earlier releases read only this name
 }
 
 base::Result<Settings> read_settings(port::FileSystem& files, const Manifest& point) {
