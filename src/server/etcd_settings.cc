@@ -91,8 +91,10 @@ base::Status resolve_client_names(const Flags& flags, Settings& out) {
   if (!flags.etcd_client_names.has_value()) {
     return {};
   }
-  for (const auto name : std::views::split(*flags.etcd_client_names, ',')) {
-    out.etcd_client_names.emplace(name.begin(), name.end());
+  for (const auto part : std::views::split(*flags.etcd_client_names, ',')) {
+    std::string name(part.begin(), part.end());
+    name.erase(name.find_last_not_of(' ') + 1);
+    out.etcd_client_names.insert(name.erase(0, name.find_first_not_of(' ')));
   }
   if (out.etcd_client_names.empty() || out.etcd_client_names.contains("")) {
     return bad_etcd_flag("--etcd-client-names has an empty name: expected NAME,NAME,…");

@@ -81,7 +81,7 @@ def main():
                       str(own.key)]
         check_exposure_guard(folder, server_tls)
         node.flags += [*server_tls, "--tls-ca-cert-file", str(authority.cert),
-                       "--etcd-client-names", "root,app"]
+                       "--etcd-client-names", "root, app"]
         cluster.tls = context_for(authority, app)
         cluster.start_all()
         check_connections(node.etcd, authority, app, Authority(folder, "other").issue("stranger"))
