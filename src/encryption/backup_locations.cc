@@ -19,7 +19,10 @@ base::Result<std::vector<std::string>> read_backup_locations(port::FileSystem& f
   for (std::size_t at = 0; at < text.size(); at += locations.back().size() + 1) {
     locations.push_back(text.substr(at, text.find_first_of("\r\n", at) - at));
   }
-  std::erase(locations, "");
+  // Operators edit the file.
+  std::erase_if(locations, [](const std::string& line) {
+    return line.find_first_not_of(" \t") == std::string::npos;
+  });
   return locations;
 }
 

@@ -48,6 +48,8 @@ def check_retire_finds_the_backups(top):
         end(begin(*retire), FAILED, "cannot be checked")
         away.rename(folder)
         end(begin("key", "rewrap", *key, folder), 0, "switched")
+        with open(node.folder / "KEYRING.backups", "a") as edited:
+            edited.write(" \t\r\n")
         end(begin(*retire), 0, "can be destroyed")
     end(begin("backup", "verify", folder, *key), 0, "point 1 is intact")
 
