@@ -90,7 +90,7 @@ class Guide:
             (etc / "incoming").replace(etc / target)
         return etc
 
-    def start(self, node):
+    def start(self, node, *flags):
         """Unlike Node.start(), adds no flags for plaintext ports."""
         etc = self.install(node)
         text = self.on_loopback("configuration", node).replace("/etc/ostraka", str(etc))
@@ -99,7 +99,8 @@ class Guide:
         with open(node.log, "ab") as log:
             node.log_start = log.tell()
             node.process = subprocess.Popen(
-                [node.program, "server", "--config", configuration, "--data-dir", node.folder],
+                [node.program, "server", "--config", configuration, "--data-dir", node.folder,
+                 *flags],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, preexec_fn=die_with_parent)
         node.wait_until_ready()
 

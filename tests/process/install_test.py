@@ -23,14 +23,16 @@ def only(root, pattern):
 
 
 def check_units(root, program):
-    for name in ("ostraka.service", "ostraka@.service"):
+    for name, *own in (("ostraka.service", "--data-dir /var/lib/ostraka/data"),
+                       ("ostraka@.service", "/%i.toml --name %i --data-dir /var/lib/ostraka/%i")):
         unit = only(root, name).read_text()
         assert not re.search("@[A-Z_]+@", unit), f"{name}: something was not filled in"
         path = next(line for line in unit.splitlines() if line.startswith("ExecStart="))
         assert path.startswith(f"ExecStart=/{program.relative_to(root)} server --config "), path
         for needed in ("Type=notify", "User=ostraka", "LimitNOFILE=", "io_uring_setup",
                        "Restart=on-failure", "RestartPreventExitStatus=2 5 6",
-                       "ProtectSystem=strict", "ExecReload="):
+                       "ProtectSystem=strict", "ExecReload=", "StateDirectory=ostraka",
+                       "LimitNICE=+0", *own):
             assert needed in unit, f"{name}: {needed} is missing"
 
 
