@@ -54,5 +54,6 @@ ostraka_module(
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TESTS
     requests_test.cc
+  TEST_DEPS sim_ports
   FUZZ console_request_fuzz.cc)
 target_sources(ostraka_web_console PRIVATE ${generated})

@@ -1,9 +1,13 @@
+#include "sim_ports/sim_executor.h"
+#include "sim_ports/sim_scheduler.h"
 #include "web_console/command_request.h"
 #include "web_console/events.h"
 #include "web_console/origin_policy.h"
+#include "web_console/redis_bridge.h"
 
 #include <gtest/gtest.h>
 
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -75,7 +79,7 @@ TEST(CommandRequest, RefusesWaitsAndChangesOfTheConnection) {
   }
   EXPECT_TRUE(checked("XREAD STREAMS s 0\r\n").has_value());
   std::string many;
-  for (std::size_t i = 0; i < kCommandsPerRequestMax; ++i) {
+  for (std::size_t i = 0; i < 256; ++i) {
     many += "PING\r\n";
   }
   EXPECT_TRUE(checked(many).has_value());
@@ -89,6 +93,39 @@ TEST(CommandRequest, AViewerOnlyReads) {
     EXPECT_FALSE(checked(body, true).has_value()) << body;
     EXPECT_TRUE(checked(body, false).has_value()) << body;
   }
+}
+
+// A front end that accepts connections and never replies.
+struct SilentFrontEnd final : port::StreamHandler {
+  std::size_t on_bytes(base::ByteView bytes) override { return bytes.size(); }
+  void on_closed(const base::Error& /*reason*/) override {}
+  std::vector<std::unique_ptr<port::Stream>> streams;
+};
+
+TEST(RedisBridge, LimitsTheNumberAndTheTimeOfRequests) {
+  sim_ports::SimScheduler scheduler;
+  sim_ports::SimClock clock;
+  sim_ports::SimExecutor executor(scheduler, clock, 1);
+  std::vector<base::ErrorCode> errors;
+  RedisBridge bridge(executor);
+  SilentFrontEnd silent;
+  const auto listener = bridge.listen("", [&silent](std::unique_ptr<port::Stream> stream) {
+    silent.streams.emplace_back(std::move(stream))->start(silent);
+  });
+  const auto request = [&] {
+    bridge.run(*checked("PING\r\n"), "client", [&errors](const base::Result<std::string>& replies) {
+      errors.push_back(replies.error().code);
+    });
+  };
+  for (int i = 0; i < 17; ++i) {
+    request();
+  }
+  scheduler.run_until(scheduler.now() + base::Duration::milliseconds(14'900));
+  EXPECT_EQ(std::exchange(errors, {}), std::vector{base::ErrorCode::busy});
+  scheduler.run_until(scheduler.now() + base::Duration::milliseconds(200));
+  EXPECT_EQ(errors, std::vector(16, base::ErrorCode::deadline_exceeded));
+  request();
+  EXPECT_EQ(silent.streams.size(), 17U) << "a request that has ended frees its place";
 }
 
 TEST(EventLog, ReportsChangesAndStaysBounded) {
@@ -112,7 +149,7 @@ TEST(EventLog, ReportsChangesAndStaysBounded) {
   for (std::size_t i = 0; i < kEventsMax; ++i) {
     log.add({{}, "node", "x"});
   }
-  EXPECT_EQ(log.events().size(), kEventsMax);
+  EXPECT_EQ(log.events().size(), 500U);
 }
 
 }  // namespace

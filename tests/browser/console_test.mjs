@@ -126,6 +126,26 @@ async function checkSizeLimits(page) {
   await visit(page, "Prompt");
 }
 
+async function checkLargeValues(page) {
+  await cluster.redis(0, ["RPUSH", "long", ...Array.from({length: 101}, (_, i) => String(i))]);
+  await visit(page, "Keys");
+  await press(page, "Search");
+  await press(page, "large");
+  await sees(page, "The first 64 KiB are shown");
+  await press(page, "long");
+  await sees(page, "The first 100 items are shown");
+}
+
+async function checkConfirmations(page) {
+  for (const line of ["flushdb", "swapdb 0 1", "function flush", "shutdown"]) {
+    await page.getByLabel("Command").fill(line);
+    await page.keyboard.press("Enter");
+    await sees(page.locator("dialog"), `-n 0 ${line}`);
+    await press(page.locator("dialog"), "Cancel");
+    await page.locator("dialog").waitFor({state: "detached"});
+  }
+}
+
 async function checkFailureAfterEscape(page) {
   const request = new Promise((resolve) => void page.route("**/admin/node/change", resolve));
   await visit(page, "Nodes");
@@ -207,7 +227,10 @@ const TESTS = {
     const [host, port] = cluster.nodes[0].redis.split(":");
     await sees(page.locator("dialog"), `redis-cli -h ${host} -p ${port} -n 0 flushall`);
     await press(page.locator("dialog"), "Cancel");
-    assert.match(await enter(page, "ostraka.begin"), /needs a lasting connection/);
+    await checkConfirmations(page);
+    for (const line of ["multi", "ostraka.begin"]) {
+      assert.match(await enter(page, line), /needs a lasting connection/);
+    }
     await checkSizeLimits(page);
 
     const other = await openConsole(browser, mock.url);
@@ -226,6 +249,7 @@ const TESTS = {
     assert.equal(await enter(page, "GET kept"), '"1"');
     assert.equal(await enter(page, "SETRANGE large 5000000 x"), "(integer) 5000001");
     assert.match(await enter(page, "GET large"), /larger than 4 MiB/);
+    await checkLargeValues(page);
     await until("the console's connections are closed", async () =>
       /connected_clients:1\r/.test(textOf((await cluster.redis(0, ["INFO", "clients"]))[0])));
   },

@@ -252,5 +252,28 @@ TEST_F(NodeTest, AStoppingLeaderHandsOverAndEndsCleanly) {
   EXPECT_EQ(value_of(*leader(), "k"), 0);
 }
 
+TEST_F(NodeTest, ALeaderWithoutAQuorumStopsWithinFiveSeconds) {
+  start_three();
+  const std::size_t old = *leader();
+  fabric_.partition(machines_[old]->name, machines_[(old + 1) % 3]->name);
+  fabric_.partition(machines_[old]->name, machines_[(old + 2) % 3]->name);
+  const base::Instant began = scheduler_.now();
+  bool stopped = false;
+  machines_[old]->node->stop([&stopped] { stopped = true; });
+  Post ready;
+  machines_[old]->network->connect(machines_[old]->name + ":8",
+                                   machines_[old]->executor->now() + Duration::seconds(1),
+                                   [&ready](base::Result<std::unique_ptr<port::Stream>> stream) {
+                                     ASSERT_TRUE(stream.has_value());
+                                     ready.stream = std::move(*stream);
+                                     ready.stream->start(ready);
+                                     ready.stream->write("GET /ready HTTP/1.1\r\nHost: n\r\n\r\n");
+                                   });
+  ASSERT_TRUE(run_until([&ready] { return !ready.answer.empty(); }));
+  EXPECT_TRUE(ready.answer.contains(" 503 ")) << ready.answer;
+  ASSERT_TRUE(run_until([&stopped] { return stopped; }));
+  EXPECT_LE(scheduler_.now() - began, Duration::seconds(5));
+}
+
 }  // namespace
 }  // namespace ostraka::node::testing

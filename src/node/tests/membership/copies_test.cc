@@ -53,9 +53,21 @@ TEST_F(CopiesTest, CopiesOfARunningClusterExitAndAreReported) {
   for (const std::string& node : nodes_of("a")) {
     expect_exit(copy(node));
     EXPECT_TRUE(reports(node));
+    EXPECT_THAT(http(node, "GET", "/metrics"),
+                ::testing::ContainsRegex("\nostraka_peer_copies_total [1-9]"));
     EXPECT_EQ(machine(node).log.count("lost the connection"), 0U);
   }
   expect_original_intact();
+}
+
+TEST_F(CopiesTest, TheCopyOfASingleNodeOnlyWarns) {
+  start_cluster("b", 1);
+  copy_cluster("b");
+  start_copy("b1");
+  ASSERT_TRUE(run_until([this] { return copy("b1").log.count("a duplicate of b1") > 0; }));
+  EXPECT_EQ(insist("xb1", "INCR n"), "1");
+  EXPECT_EQ(insist("b1", "INCR n"), "1");
+  EXPECT_FALSE(copy("b1").fatal.has_value());
 }
 
 TEST_F(CopiesTest, ACopyThatClaimsTheSameAddressDisplacesNoConnection) {
@@ -210,6 +222,10 @@ TEST_F(NodeTest, ADowngradeAndAnotherUpgradeAreNoRollback) {
     EXPECT_FALSE(machines_[2]->fatal.has_value());
     machines_[2]->crash();
     start(2, round % 2 == 1 ? older() : member());
+  }
+  EXPECT_EQ(value_of(2, "k"), 4);
+  for (std::size_t i = 0; i < 3; ++i) {
+    EXPECT_EQ(machines_[i]->log.count("a duplicate of"), 0U);
   }
 }
 

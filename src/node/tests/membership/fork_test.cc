@@ -125,6 +125,30 @@ TEST_F(ForkTest, AForkOfAStandbyIsPromotedWithoutFencingThePrimary) {
   run_for(Duration::seconds(3));
 }
 
+TEST_F(ForkTest, AForkFromTheLastReleaseSuspendsItsPairingUntilTheVersionIsRaised) {
+  for (const char* node : {"a1", "b1"}) {
+    Options released;
+    released.version_known = model::ClusterVersion(5);
+    start_copy(node, std::move(released));
+  }
+  ASSERT_EQ(insist("xa1", "INCR n"), "1");
+  ASSERT_TRUE(poll([this] { return is_ok(post("xb1", "standby/follow", R"({"of":["xa1:6"]})")); }));
+  ASSERT_TRUE(poll([this] { return say("xb1", "GET n") == "1"; }));
+  run_for(Duration::seconds(2));
+  copy("b1").crash();
+  ASSERT_TRUE(fork(*copy("b1").disk).has_value());
+  Options upgraded;
+  upgraded.raise_version_after = Duration::seconds(10);
+  start_copy("b1", std::move(upgraded));
+  ASSERT_EQ(insist("xa1", "INCR n"), "2");
+  run_for(Duration::seconds(5));
+  EXPECT_GT(copy("b1").log.count("before cluster version 6"), 0U);
+  ASSERT_TRUE(run_until([this] { return copy("b1").log.count("is the fork") > 0; }));
+  EXPECT_TRUE(is_ok(post("xb1", "standby/promote", "{}")));
+  EXPECT_EQ(insist("xb1", "INCRBY n 10"), "11");
+  EXPECT_EQ(insist("xa1", "INCR n"), "3");
+}
+
 TEST_F(ForkTest, AForkOfASiteContactsNoOtherSite) {
   begin({"a", "b"});
   ASSERT_EQ(at("a", "INCR n"), "1");

@@ -118,6 +118,16 @@ TEST_F(EngineTest, ANodeThatJoinsTakesTheClustersAndMayNameIt) {
   ASSERT_TRUE(run_until([this] { return three_.node->store() != nullptr; }));
 }
 
+TEST_F(EngineTest, ANodeThatJoinsAdoptsAnEngineOtherThanTheDefault) {
+  ASSERT_TRUE(one_.start("zab").has_value());
+  ASSERT_TRUE(two_.start("zab").has_value());
+  ASSERT_TRUE(has_leader());
+  ASSERT_TRUE(three_.start("", "n1:7").has_value());
+  ASSERT_TRUE(run_until([this] { return three_.ready; }));
+  three_.crash();
+  EXPECT_TRUE(three_.start("zab", "n1:7").has_value());
+}
+
 TEST(EngineChoice, OneOfALaterVersionIsNamedByItsNumber) {
   const auto later = cluster::engine_of_directory(200, "");
   ASSERT_FALSE(later.has_value());
