@@ -25,6 +25,7 @@ ostraka_module(
   DEPS base model port codec protocol/core
   TESTS
     certificate_test.cc
+    slow_handshakes_test.h
     transport_sim_test.cc
     transport_test.cc
   TEST_DEPS net sim_ports)

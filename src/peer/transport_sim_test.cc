@@ -4,6 +4,7 @@
 #include "codec/peer/peer_frame.h"
 #include "codec/peer/peer_frame_message.h"
 #include "peer/internal/handshake.h"
+#include "peer/slow_handshakes_test.h"
 #include "peer/transport.h"
 #include "sim_ports/sim_executor.h"
 #include "sim_ports/sim_network.h"
@@ -13,7 +14,6 @@
 
 #include <memory>
 #include <string>
-#include <utility>
 #include <vector>
 
 namespace ostraka::peer {
@@ -43,27 +43,6 @@ struct Recorder final : TransportHandler {
   std::vector<std::string> frames;
   std::size_t payload_bytes = 0;
   std::string log;
-};
-
-// Fails as the TLS network does if its handshake cannot end before the deadline.
-struct SlowHandshakes final : port::Network {
-  SlowHandshakes(port::Executor& on, port::Network& over) : executor(on), plain(over) {}
-  base::Result<std::unique_ptr<port::Listener>> listen(const std::string& address,
-                                                       OnAccept on_accept) override {
-    return plain.listen(address, std::move(on_accept));
-  }
-  void connect(const std::string& address, base::Instant deadline, OnConnect on_connect) override {
-    if (executor.now() + duration <= deadline) {
-      plain.connect(address, deadline, std::move(on_connect));
-      return;
-    }
-    executor.post([address, then = std::move(on_connect)]() mutable {
-      then(base::fail(base::ErrorCode::deadline_exceeded, address + ": no TLS handshake"));
-    });
-  }
-  port::Executor& executor;
-  port::Network& plain;
-  Duration duration;
 };
 
 // One run of a process on a simulated machine.
