@@ -44,11 +44,12 @@ base::Result<bool> Operations::check_read_set(std::span<const Operation> operati
     return false;
   }
   // A script has passed this check on the leader, and its reply is already fixed.
-  if (state_.caches.is_on() && !scripts_.is_replaying() &&
-      (adds_to_full_cache(state_, operations) || exceeds_cache_share(state_, operations)))
-      [[unlikely]] {
-    out.failure(Failure::out_of_memory);
-    return false;
+  if (state_.caches.is_on() && !scripts_.is_replaying()) [[unlikely]] {
+    OSTRAKA_ASSIGN(const bool is_too_large, exceeds_cache_share(keys_, operations));
+    if (is_too_large || adds_to_full_cache(state_, operations)) {
+      out.failure(Failure::out_of_memory);
+      return false;
+    }
   }
   if (state_.meta.extent.is_multi_leader() && !scripts_.is_replaying()) [[unlikely]] {
     const std::string refusal = multi_leader_transfer_refusal(state_, operations);

@@ -47,6 +47,25 @@ bool adds_data(const codec::Operation& operation) {
   return std::ranges::find(kAdding, operation.code) != std::end(kAdding);
 }
 
+// The size of the key after an operation that adds data, if the key was absent.
+std::uint64_t bytes_reached_by(const codec::Operation& operation) {
+  const auto offset = static_cast<std::uint64_t>(std::max<std::int64_t>(operation.number, 0));
+  if (operation.code == OpCode::set_bit) {
+    return operation.key.size() + (offset / 8) + 1;
+  }
+  return operation.value.empty() ? 0
+                                 : operation.key.size() + operation.value.size() +
+                                       (operation.code == OpCode::set_range ? offset : 0);
+}
+
+bool keeps_expiry(const codec::Operation& operation) {
+  const OpCode code = operation.code;
+  if (code == OpCode::set || code == OpCode::set_for || code == OpCode::set_if) {
+    return (operation.flags & codec::kSetKeepTtl) != 0;
+  }
+  return code != OpCode::put_value;
+}
+
 model::Epoch bounds_epoch_of(const ShardState& state) {
   const std::optional<model::ShardBounds>& bounds = state.meta.extent.bounds();
   return bounds.has_value() ? bounds->epoch : model::Epoch();
@@ -165,19 +184,32 @@ bool adds_to_full_cache(const ShardState& state, std::span<const codec::Operatio
   });
 }
 
-bool exceeds_cache_share(const ShardState& state, std::span<const codec::Operation> operations) {
+base::Result<bool> exceeds_cache_share(LiveKeys& keys,
+                                       std::span<const codec::Operation> operations) {
+  const ShardState& state = keys.state();
   if (state.meta.applied.cluster_version < model::kClusterVersionCacheShare ||
       !state.meta.extent.bounds().has_value()) {
     return false;
   }
-  return std::ranges::any_of(operations, [&state](const codec::Operation& each) {
+  for (const codec::Operation& each : operations) {
     const Cache* const cache = state.caches.find(each.keyspace);
-    const auto offset = static_cast<std::uint64_t>(
-        each.code == OpCode::set_range ? std::max<std::int64_t>(each.number, 0) : 0);
-    return cache != nullptr && !each.value.empty() &&
-           each.key.size() + offset + each.value.size() > cache->setting.share.bytes &&
-           cache->may_evict(each.expiry_ms) && adds_data(each);
-  });
+    if (cache == nullptr || !adds_data(each)) {
+      continue;
+    }
+    const std::uint64_t share = cache->setting.share.bytes;
+    const std::uint64_t bytes = bytes_reached_by(each);
+    const bool is_append = each.code == OpCode::append;
+    LiveRecord old;
+    if (is_append || (bytes > share && keeps_expiry(each))) {
+      OSTRAKA_ASSIGN(const bool is_present, keys.find(each.keyspace, each.key, old));
+      old = is_present ? old : LiveRecord();
+    }
+    if (bytes + (is_append ? old.value.size() : 0) > share &&
+        (cache->may_evict(each.expiry_ms) || cache->may_evict(old.expiry_ms))) {
+      return true;
+    }
+  }
+  return false;
 }
 
 // A read-only view has no sessions, and needs no limits.

@@ -32,10 +32,12 @@ namespace ostraka::kv {
 // Whether the command would add data to a full cache, as Redis' `denyoom` commands would.
 [[nodiscard]] bool adds_to_full_cache(const ShardState& state,
                                       std::span<const codec::Operation> operations);
-// Whether the command writes more to one key than the shard's whole share of a sharded cache. The
-// key would be evicted at once, after all others, although the cache as a whole may have room.
-[[nodiscard]] bool exceeds_cache_share(const ShardState& state,
-                                       std::span<const codec::Operation> operations);
+// Whether the command writes more to one key, or makes a string longer, than the shard's whole
+// share of a sharded cache. The key would be evicted at once, after all others, although the cache
+// as a whole may have room. A collection's size is not replicated, so apply cannot use it. Errors:
+// io_error, corruption.
+[[nodiscard]] base::Result<bool> exceeds_cache_share(LiveKeys& keys,
+                                                     std::span<const codec::Operation> operations);
 [[nodiscard]] codec::CacheShardStatus cache_status_of(const ShardState& state,
                                                       model::KeyspaceId keyspace);
 

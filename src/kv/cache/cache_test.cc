@@ -6,6 +6,7 @@
 #include "kv/key_watcher.h"
 #include "kv/standby/standby_world_test.h"
 #include "kv/test_world.h"
+#include "model/cluster_version.h"
 
 #include <gtest/gtest.h>
 
@@ -436,6 +437,37 @@ TEST_F(ShardedCacheLimits, ASplitAndAMergeKeepTheLimitAndTheSizes) {
   EXPECT_FALSE(shard.evictor().has_limits());
   shard.limit(kNoPressure, EvictionPolicy::allkeys_lru);
   EXPECT_EQ(shard.measured(), 50 * kKeyBytes);
+}
+
+TEST_F(ShardedCacheLimits, AStringCannotOutgrowTheShareOfItsShard) {
+  shard.raise_version(model::kClusterVersionCacheShare);
+  shard.limit(2 * kKeyBytes, EvictionPolicy::allkeys_lru);
+  shard.put("k");
+  const std::string more(kKeyBytes, 'v');
+  EXPECT_EQ(shard.run(shard.at(OpCode::append, "k", more)), "199");
+  EXPECT_EQ(shard.run(shard.at(OpCode::append, "k", "v")), "!out_of_memory");
+  Operation bit = shard.at(OpCode::set_bit, "k");
+  bit.number = std::int64_t{8} * 199;
+  EXPECT_EQ(shard.run(bit), "!out_of_memory");
+  --bit.number;
+  EXPECT_EQ(shard.run(bit), "0");
+  shard.settle();
+  EXPECT_EQ(shard.read(shard.at(OpCode::string_length, "k")), "199");
+}
+
+TEST_F(ShardedCacheLimits, TheTtlThatAKeyKeepsDecidesWhetherALargeWriteIsRefused) {
+  shard.raise_version(model::kClusterVersionCacheShare);
+  shard.limit(2 * kKeyBytes, EvictionPolicy::volatile_lru);
+  shard.put("k", kHourMs);
+  const std::string large(2 * kKeyBytes, 'v');
+  Operation set = shard.at(OpCode::set, "k", large);
+  set.flags = codec::kSetKeepTtl;
+  EXPECT_EQ(shard.run(set), "!out_of_memory");
+  EXPECT_EQ(shard.run(shard.at(OpCode::set_range, "k", large)), "!out_of_memory");
+  set.flags = 0;
+  EXPECT_EQ(shard.run(set), "ok");
+  shard.settle();
+  EXPECT_EQ(shard.read(shard.at(OpCode::string_length, "k")), "200");
 }
 
 }  // namespace
