@@ -136,6 +136,31 @@ TEST_F(EtcdExtension, ADeleteMayCoverMoreThan64MiB) {
   EXPECT_EQ(stored_keys(), 62);
 }
 
+TEST_F(EtcdExtension, ARefusalNamesItsLimitAndTheWayOut) {
+  grant(1, 60);
+  fill(1);
+  const auto rows_before = rows.all();
+  const auto reason = [this](CommandKind kind, const auto& request) {
+    const Outcome outcome = execute(kind, encode(request));
+    EXPECT_EQ(outcome.error, Error::limit_exceeded);
+    return outcome.body;
+  };
+  limits.result_bytes = 200;
+  DeleteRangeRequest all{.key = "1", .range_end = "2", .prev_kv = true};
+  EXPECT_EQ(reason(CommandKind::delete_range, all),
+            "one delete or transaction returns at most 200 bytes; read the keys with a Range call");
+  EXPECT_EQ(reason(CommandKind::lease_time_to_live, LeaseTimeToLiveRequest{.id = 1, .keys = true}),
+            "a lease lists at most 200 bytes of keys; read them with a Range call");
+  limits.command.rows = 50;
+  all.prev_kv = false;
+  EXPECT_EQ(reason(CommandKind::delete_range, all),
+            "one delete or transaction covers at most 50 keys and 2147483648 bytes; use several "
+            "smaller ranges");
+  EXPECT_EQ(rows.all(), rows_before);
+  EXPECT_EQ(remove("100", "150").deleted, 50);
+  EXPECT_EQ(remove("150", "200").deleted, 50);
+}
+
 TEST_F(EtcdExtension, PendingDeletionsAreLimited) {
   fill(0);
   limits.tick.rows = 1;

@@ -7,6 +7,7 @@
 #include "etcd/store/store_world_test.h"
 #include "kv/key_watcher.h"
 #include "kv/test_world.h"
+#include "model/cluster_version.h"
 #include "model/etcd_keyspace_id.h"
 
 #include <gtest/gtest.h>
@@ -205,6 +206,32 @@ TEST_F(EtcdShard, UnsafeRecoverySkipsToThePresentTime) {
   EXPECT_EQ(status.header, (etcd::ResponseHeader{.revision = 5'000'000'000, .raft_term = 2}));
   EXPECT_EQ(status.compact_revision, status.header.revision);
   EXPECT_EQ(status.key_count, 1U);  // the time without a leader has not ended the lease
+}
+
+TEST_F(EtcdShard, UnsafeRecoveryKeepsAPendingDeletionAndRestartsLeases) {
+  shard.raise_version(model::kClusterVersionEtcdRecovery);
+  run(etcd_command(CommandKind::lease_grant, etcd::LeaseGrantRequest{.ttl = 2, .id = 1}));
+  run(etcd_put("lock", 1));
+  const auto tick_for = [](Replica& replica, int ms) {
+    for (int passed = 0; passed < ms; passed += 100) {
+      replica.now_ms += 100;
+      replica.apply({}, {etcd_command(CommandKind::tick, etcd::Empty())});
+    }
+  };
+  tick_for(shard, 1500);
+  // The first key uses up what a delete removes at once.
+  run(etcd_command(CommandKind::put,
+                   etcd::PutRequest{.key = "a1", .value = std::string(std::size_t{8} << 20, 'v')}));
+  run(etcd_put("a2"));
+  run(etcd_command(CommandKind::delete_range,
+                   etcd::DeleteRangeRequest{.key = "a", .range_end = "b"}));
+  ASSERT_TRUE(shard.machine().recover_as(model::ShardId(9), nullptr).has_value());
+  Replica successor(world, model::ShardId(9), {}, etcd_shard_options());
+  successor.now_ms = shard.now_ms;
+  tick_for(successor, 1900);
+  EXPECT_EQ(etcd_status(successor).key_count, 1U);
+  tick_for(successor, 300);
+  EXPECT_EQ(etcd_status(successor).key_count, 0U);
 }
 
 TEST_F(EtcdShard, UnsafeRecoverySkipsRevisionsIfTheSurvivorMissedEveryWrite) {

@@ -73,7 +73,9 @@ base::Result<LeaseTimeToLiveResponse> describe_lease(Context& context,
     };
     OSTRAKA_TRY(Leases(context).scan_keys(request.id, {}, add));
     if (bytes > context.limits.result_bytes) {
-      return context.refuse(Error::limit_exceeded, "the lease's keys are too large to list");
+      return context.refuse(Error::limit_exceeded,
+                            "a lease lists at most " + std::to_string(context.limits.result_bytes) +
+                                " bytes of keys; read them with a Range call");
     }
   }
   return response;
