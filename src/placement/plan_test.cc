@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <initializer_list>
+#include <string>
+#include <utility>
 
 namespace ostraka::placement {
 namespace {
@@ -63,6 +65,108 @@ TEST(Plan, ANodeReceivesNoReplicaWhoseChangeLogWouldFillItsDisk) {
     settle(cluster, 500);
     EXPECT_EQ(replicas_on(cluster.cluster_info(), 4) == 0, log_gb != 0);
   }
+}
+
+TEST(Plan, TooFewNodesGiveAShardFewerReplicasButNeverTwo) {
+  EXPECT_EQ(new_cluster(2, 1, orders(3)).shards.front().replicas.size(), 1U);
+  PlacementSimulator cluster(new_cluster(1, 4, orders(5)), kSpeed);
+  for (const auto& [node, replicas] : {std::pair(2U, 1U), std::pair(3U, 3U)}) {
+    cluster.cluster_info().nodes.push_back(testing::node_in(node, 0));
+    settle(cluster, 100);
+    for (const ShardInfo& shard : cluster.cluster_info().shards) {
+      EXPECT_EQ(shard.replicas.size(), replicas) << node << " nodes";
+    }
+  }
+}
+
+TEST(Plan, ReplicasDifferInTheHostAndInTheLabelsOfTheSpread) {
+  for (const std::string label : {"host", "rack", "zone"}) {
+    PlacementSimulator cluster(new_cluster(4, 12, orders(3, {"rack"})), kSpeed);
+    for (NodeInfo& node : cluster.cluster_info().nodes) {
+      node.labels[label] = std::to_string(std::max(node.id.value(), 2U));
+    }
+    settle(cluster, 200);
+    const ClusterInfo& now = cluster.cluster_info();
+    EXPECT_EQ(replicas_on(now, 1) + replicas_on(now, 2), label == "zone" ? 18U : 12U) << label;
+  }
+}
+
+TEST(Plan, ANodeGetsNoReplicaFrom85PercentOfItsDisk) {
+  for (const std::uint64_t used_gb : {84U, 85U}) {
+    PlacementSimulator cluster(new_cluster(3, 4, orders(3)), kSpeed);
+    NodeInfo& joined = cluster.cluster_info().nodes.emplace_back(testing::node_in(4, 0));
+    joined.disk_used = used_gb << 30;
+    joined.disk_free = (100 - used_gb) << 30;
+    lose(cluster, 1);
+    settle(cluster, 100);
+    EXPECT_EQ(replicas_on(cluster.cluster_info(), 4), used_gb == 84 ? 4U : 0U);
+  }
+}
+
+TEST(Plan, ABusyNodeGetsAReplicaOnlyIfNoOtherNodeIsEligible) {
+  for (const bool has_idle_node : {true, false}) {
+    PlacementSimulator cluster(new_cluster(3, 1, orders(3)), kSpeed);
+    cluster.cluster_info().nodes.emplace_back(testing::node_in(4, 0)).cpu = 1;
+    if (has_idle_node) {
+      cluster.cluster_info().nodes.push_back(testing::node_in(5, 0));
+    }
+    lose(cluster, 1);
+    settle(cluster, 200);
+    EXPECT_EQ(replicas_on(cluster.cluster_info(), 4), has_idle_node ? 0U : 1U);
+  }
+}
+
+TEST(Plan, ANodeReceivesTwoReplicasAtATime) {
+  ClusterInfo cluster_info = new_cluster(3, 30, orders(3));
+  cluster_info.nodes.push_back(testing::node_in(4, 0));
+  cluster_info.nodes.front().draining = true;
+  EXPECT_EQ(std::ranges::count(plan(cluster_info, {}).steps, StepKind::add_learner, &Step::kind),
+            2);
+}
+
+TEST(Plan, AManualPlacementYieldsToALostOrDrainedNode) {
+  for (const bool is_lost : {true, false}) {
+    PlacementSimulator cluster(new_cluster(3, 1, orders(3)), kSpeed);
+    cluster.cluster_info().nodes.push_back(testing::node_in(4, 0));
+    cluster.cluster_info().shards.front().replicas_in_cooldown = true;
+    cluster.cluster_info().nodes[1].draining = !is_lost;
+    if (is_lost) {
+      lose(cluster, 2);
+    }
+    settle(cluster, 50);
+    EXPECT_EQ(replicas_on(cluster.cluster_info(), 2), 0U);
+    EXPECT_EQ(replicas_on(cluster.cluster_info(), 4), 1U);
+  }
+}
+
+TEST(Plan, WithoutThresholdsShardsAreNeitherSplitNorMerged) {
+  for (const std::uint32_t threshold : {0U, 1'000'000U}) {
+    for (const StepKind kind : {StepKind::split, StepKind::merge}) {
+      ClusterInfo cluster_info = new_cluster(1, 8, orders(1));
+      cluster_info.keyspaces.front().split_ops = threshold;
+      cluster_info.keyspaces.front().split_bytes = threshold;
+      for (ShardInfo& shard : cluster_info.shards) {
+        shard.bytes = kind == StepKind::split ? std::uint64_t{1} << 40 : 0;
+        shard.reads = shard.writes = static_cast<double>(shard.bytes);
+        shard.split_at = "m";
+      }
+      const Plan next = plan(cluster_info, {.split = true, .merge = true});
+      EXPECT_EQ(std::ranges::count(next.steps, kind, &Step::kind) == 0, threshold == 0);
+    }
+  }
+}
+
+TEST(Plan, AZoneWithTooFewNodesIsReportedAndItsReplicasGoElsewhere) {
+  model::KeyspaceRecord keyspace = orders(3);
+  keyspace.zone_replicas = {{"a", 2}, {"b", 1}};
+  PlacementSimulator cluster(new_cluster(3, 4, keyspace, /*zones=*/3), kSpeed);
+  settle(cluster, 50);
+  for (const ShardInfo& shard : cluster.cluster_info().shards) {
+    EXPECT_EQ(shard.replicas.size(), 3U);
+  }
+  EXPECT_EQ(std::ranges::count(placement_problems(cluster.cluster_info()),
+                               "orders: zone a has 1 node for 2 replicas", &PlacementProblem::text),
+            1);
 }
 
 TEST(Plan, AShardShrinksToOneReplicaThoughItsLearnerHasTheBestPlace) {

@@ -1,5 +1,6 @@
 """A restore checks its target before it writes, and `status` shows an unfinished restore."""
 
+import json
 import pathlib
 
 from backup_faults_test import break_restore
@@ -27,6 +28,8 @@ def main():
         folder = pathlib.Path(cluster.folder) / "backup"
         pair = ("--shards", 1, "--replication", "primary-backup", "--replicas", 2)
         order(source, "keyspace", "create", "pair", "--db", PAIR, *pair)
+        order(source, "keyspace", "create", "zoned", "--db", PAIR + 2, "--shards", 1,
+              "--zone-replicas", "a=1", "--read-replicas", "b=1", "--prefer-leader", "zone=a")
         ask(source, 0, ("MSET", "first", 1, "second", 2))
         ask(source, PAIR, ("SET", "third", 3))
         end(create(folder, source))
@@ -44,6 +47,9 @@ def main():
         end(restore(folder, target))
         assert not is_shown_unfinished(target)
         assert ask(target, PAIR, ("GET", "third")) == [b"3"]
+        zoned = json.loads(order(target, "keyspace", "show", "zoned", "--json"))
+        assert (zoned["zone_replicas"], zoned["read_replicas"], zoned["prefer_leader"]) == (
+            {"a": 1}, {"b": 1}, "zone=a"), zoned
     print("ok")
 
 

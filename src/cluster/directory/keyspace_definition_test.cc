@@ -157,6 +157,8 @@ TEST(KeyspaceDefinition, WhatIsWrongIsNamed) {
             std::string::npos);
   EXPECT_NE(refusal(R"("name":"a","database":17,"partition":"ring")").find("'partition'"),
             std::string::npos);
+  EXPECT_EQ(refusal(R"("name":"a","database":17,"shards":4096)"), "taken");
+  EXPECT_NE(refusal(R"("name":"a","database":17,"shards":4097)").find("4096"), std::string::npos);
   EXPECT_FALSE(parse_keyspace("[", 3).has_value());
 }
 

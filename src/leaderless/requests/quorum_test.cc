@@ -37,6 +37,9 @@ bool is_enough(Quorum& quorum, std::uint32_t node) {
 TEST(LeaderlessQuorum, EachLevelCountsItsOwn) {
   Quorum one = quorum_of(ConsistencyLevel::one);
   EXPECT_TRUE(is_enough(one, 3));
+  Quorum majority = quorum_of(ConsistencyLevel::quorum);
+  EXPECT_FALSE(is_enough(majority, 1));
+  EXPECT_TRUE(is_enough(majority, 3));
   Quorum all = quorum_of(ConsistencyLevel::all);
   EXPECT_FALSE(is_enough(all, 1) || is_enough(all, 2));
   EXPECT_TRUE(is_enough(all, 3));

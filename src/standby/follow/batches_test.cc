@@ -196,6 +196,10 @@ TEST(CopyDefinitionTest, FitsTheReplicasToTheStandby) {
   EXPECT_EQ(copy_definition(source, 9).record.replicas, 5);
   EXPECT_EQ(copy_definition(source, 2).split_points.size(), 3U);
   EXPECT_EQ(copy_definition(source, 2).record.prefer_leader, "");
+  source.record.zone_replicas = {{"a", 5}};
+  source.record.read_replicas = {{"b", 1}};
+  EXPECT_TRUE(copy_definition(source, 9).record.zone_replicas.empty());
+  EXPECT_TRUE(copy_definition(source, 9).record.read_replicas.empty());
   source.record.replication = {.kind = model::ReplicationKind::primary_backup, .synchronous = 3};
   EXPECT_EQ(copy_definition(source, 2).record.replication.synchronous, 1);
   EXPECT_EQ(copy_definition(source, 1).record.replication, model::Replication());

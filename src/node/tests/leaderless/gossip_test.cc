@@ -42,6 +42,20 @@ TEST_F(LeaderlessGossip, ALostNodeIsSuspectThenDeadAndAliveWhenItIsBack) {
   EXPECT_TRUE(comes_to_believe(0, lost, "alive"));
 }
 
+TEST_F(LeaderlessGossip, TombstonesWaitWhileTheClocksAreFarApart) {
+  follows_wrong_clocks_ = true;
+  begin(3);
+  ASSERT_THAT(pipeline(1, numbered("SET", 0, 20, " v")), Each("OK"));
+  ASSERT_THAT(pipeline(1, numbered("DEL", 0, 20)), Each("1"));
+  ASSERT_TRUE(converges());
+  machines_[2]->clock.jump_wall(Duration::seconds(1860));
+  wait(Duration::seconds(70));
+  EXPECT_EQ(counted(&leaderless::Counters::collected), 0U);
+  machines_[2]->clock.jump_wall(Duration::seconds(-120));
+  wait(Duration::seconds(70));
+  EXPECT_GT(counted(&leaderless::Counters::collected), 0U);
+}
+
 TEST_F(LeaderlessGossip, ANodeThatOnlyOthersReachIsAliveButNotAsked) {
   begin(3);
   fabric_.partition_one_way("n1", "n3");

@@ -107,6 +107,12 @@ TEST_F(PlacementTest, LabelsGivenLaterOutlastThoseOfTheStart) {
   change("n4", R"("labels":{"zone":"later"})");
   pass(Duration::seconds(6));
   EXPECT_THAT(ask(0, "GET", "nodes"), HasSubstr(R"("zone":"later")"));
+  change("n4", R"("labels":{"host":"m4"})");
+  EXPECT_THAT(ask(0, "GET", "nodes"), HasSubstr(R"("labels":{"host":"m4"})"));
+  machines_[3]->crash();
+  join(3, {{"zone", "again"}});
+  EXPECT_TRUE(run_until(
+      [this] { return ask(0, "GET", "nodes").contains(R"("labels":{"zone":"again"})"); }));
 }
 
 TEST_F(PlacementTest, ALargerNodeGetsMore) {

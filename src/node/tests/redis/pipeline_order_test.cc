@@ -136,7 +136,7 @@ TEST_F(PipelinedWrites, AllCommandsEndInTimeDuringAnOutage) {
   lines.insert(lines.end(), {"RENAME a b", "GET a", "SET c v"});
   const base::Instant began = scheduler_.now();
   EXPECT_THAT(pipeline(0, lines), Each(StartsWith("-")));
-  EXPECT_LT((scheduler_.now() - began).as_milliseconds(), 6'000);
+  EXPECT_LT((scheduler_.now() - began).as_milliseconds(), 5'100);
 }
 
 TEST_F(PipelinedWrites, AClosedConnectionLeavesNothingInFlight) {

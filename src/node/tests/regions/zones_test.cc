@@ -71,6 +71,16 @@ TEST_F(Zones, StaleAndSessionReadsStayInTheClientsZone) {
   }
 }
 
+TEST_F(Zones, AReadReplicaNeitherDelaysWritesNorLeads) {
+  begin("aabc", 100);
+  use_keyspace(R"("shards":1,"zone_replicas":{"a":1},"read_replicas":{"c":1},)"
+               R"("prefer_leader":"zone=c")");
+  ASSERT_TRUE(settles_as("a", "c"));
+  EXPECT_FALSE(run_until([this] { return all_are_led_from('c'); }, Duration::seconds(5)));
+  const std::size_t leading = leader_of(directory().shards.front().id).first;
+  EXPECT_EQ(round_trips_of(leading, {"SET k 2"}), 0);
+}
+
 TEST_F(Zones, TheTailOfAChainServesEveryReadLocally) {
   begin("abc", 200);
   use_keyspace(R"("replication":"chain","shards":1)");
@@ -131,6 +141,7 @@ TEST_P(Witness, TwoDataCentresSurviveTheLossOfEither) {
       run_until([this] { return zones_of(model::kMetaShard) == "abw"; }, Duration::seconds(120)))
       << zones_of(model::kMetaShard);
   ASSERT_THAT(pipeline(0, numbered("SET", 0, 50, " kept")), Each("OK"));
+  EXPECT_THAT(ask(0, "GET", "nodes"), HasSubstr("to the unsharded databases (1, 2, 3, "));
   EXPECT_TRUE(pieces(2).empty());
 
   for (std::size_t i = 0; i < zones_.size(); ++i) {

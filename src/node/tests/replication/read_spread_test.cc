@@ -144,7 +144,8 @@ TEST_F(ReadSpreadTest, WhoDoesNotAnswerIsLeftOut) {
     return counts;
   }();
   EXPECT_GT(shares[0], 8U);
-  EXPECT_LT(scheduler_.now() - begin, Duration::seconds(2));
+  // Without skipping, each of the ten reads for the lost replica would take 100 ms.
+  EXPECT_LT(scheduler_.now() - begin, Duration::milliseconds(500));
 }
 
 }  // namespace
