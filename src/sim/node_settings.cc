@@ -1,24 +1,25 @@
 #include "sim/node_settings.h"
 
+#include <algorithm>
+
 namespace ostraka::sim::internal {
 
 using base::Duration;
 
 namespace {
 
-// A few keys fill a table, and most reads miss the memory. Long lists would make thousands of the
-// smallest tables, as in a shard of 30 GB. One manifest would then be larger than all the log that
-// a node retains, so no new replica could catch up, and a scan would take seconds for each page.
+// A few keys fill a table, and most reads miss the memory.
 tables::Options table_settings(const WorldOptions& world) {
-  const bool is_tiny = world.small_knobs && !world.list_segments;
-  return {.block_bytes = is_tiny ? 64U : 512U,
-          .table_bytes = is_tiny ? 256U : 8U << 10,
+  const std::uint32_t usual_bytes = world.small_knobs ? 256U : 8U << 10;
+  const std::uint32_t table_bytes = world.table_bytes != 0 ? world.table_bytes : usual_bytes;
+  return {.block_bytes = std::min(table_bytes / 4, 512U),
+          .table_bytes = table_bytes,
           .read_ahead_bytes = 2U << 10,
           .flush_bytes = 2U << 10,
           .flush_after = Duration::milliseconds(500),
           .backlog_bytes = 4U << 20,
           .runs_max = 2,
-          .compaction_step_bytes = is_tiny ? 1U << 10 : 64U << 10,
+          .compaction_step_bytes = std::uint64_t{table_bytes} * (table_bytes > 256 ? 8 : 4),
           .collect_every = Duration::milliseconds(300),
           .memory_cache_bytes = world.small_knobs ? 1U << 10 : 16U << 10,
           .disk_cache_bytes = world.small_knobs ? 256U << 10 : 1U << 20};

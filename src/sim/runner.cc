@@ -25,6 +25,8 @@ using base::Duration;
 using internal::schedule_pair;
 
 constexpr std::int64_t kReactorsMax = 64;  // as for --reactors
+// At their full rate, the clients would spend most of a swarm run's CPU time after the last fault.
+constexpr std::int64_t kConvergenceThinkFactor = 5;
 
 WorldOptions world_options(const Scenario& scenario, const RunOptions& run) {
   WorldOptions options;
@@ -57,6 +59,7 @@ WorldOptions world_options(const Scenario& scenario, const RunOptions& run) {
       scenario.steps.empty() || options.first_release > 0 || !scenario.keyspaces.empty();
   options.cached_keys = static_cast<std::size_t>(take_number(more, "cached_keys", 0));
   options.list_segments = take_number(more, "list_segments", 0) != 0;
+  options.table_bytes = static_cast<std::uint32_t>(take_number(more, "table_bytes", 0));
   options.sentinel_name = take_number(more, "sentinel", 0) != 0 ? "simulated" : "";
   options.fences_clocks = take_number(more, "fence", 1) != 0;
   options.verify_every = Duration::milliseconds(take_number(more, "verify_every_ms", 0));
@@ -179,6 +182,7 @@ class Run {
     world_.end_faults();
     if (operator_.has_value()) {
       operator_->stop();
+      world_.set_think_factor(kConvergenceThinkFactor);
       internal::await_convergence(world_, operator_->members());
       operator_->users().await_agreement();
     }
@@ -188,6 +192,7 @@ class Run {
         internal::await_convergence(world_, operator_->members());
       }
     }
+    world_.set_think_factor(1);
     // Clients continue for a while: writes must succeed again, and then the cluster must go idle.
     world_.run_for(Duration::seconds(5));
     const std::uint64_t before = writes_ok();
@@ -208,7 +213,10 @@ class Run {
       world_.fail("I-L2: a database is still on its way at the quiet end");
     }
     settle_shards();
-    world_.object_store().await_collection();
+    if (world_.options().has_store) {
+      world_.object_store().await_collection();
+      settle_shards();  // a compaction or a site may have written meanwhile
+    }
     // The leader may just have appended an entry of its own, such as a session expiry.
     for (int look = 0; look < 20 && !world_.is_level(); ++look) {
       world_.run_for(Duration::milliseconds(50));

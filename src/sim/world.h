@@ -53,6 +53,8 @@ struct WorldOptions {
   std::size_t cached_keys = 0;
   // Lists are searched through tiny segments, and their scans pause often.
   bool list_segments = false;
+  // The size of a shared keyspace's tables; 0 = by `small_knobs`.
+  std::uint32_t table_bytes = 0;
   // Every node answers SENTINEL for this master name; empty = none.
   std::string sentinel_name;
   // The idle time after which a node session expires; zero = default.
@@ -172,6 +174,9 @@ class World {
 
   // Registers a workload and returns the number of earlier workloads of its kind.
   [[nodiscard]] std::uint32_t count_workload(const std::string& kind) { return workloads_[kind]++; }
+  // Multiplies the think times of the clients of all clusters.
+  void set_think_factor(std::int64_t factor) { main_.think_factor_ = factor; }
+  [[nodiscard]] std::int64_t think_factor() const { return main_.think_factor_; }
 
   // --- Verdicts. ---
   void fail(std::string what);
@@ -231,6 +236,7 @@ class World {
   std::map<std::string, std::string> refusals_;
   std::map<std::string, std::uint64_t> marks_;
   std::map<std::string, std::uint32_t> workloads_;
+  std::int64_t think_factor_ = 1;
   std::map<model::ShardId, std::uint64_t> requested_at_;  // entry count at the last hash request
   // The first state hash reported for each shard and index.
   std::map<std::pair<model::ShardId, model::LogIndex>, std::uint64_t> hashes_;

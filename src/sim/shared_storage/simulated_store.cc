@@ -90,6 +90,9 @@ bool SimulatedStore::admit(const std::string& machine, Request request, const st
     world_.mark("store_unreachable");
     return false;
   }
+  if (request == Request::remove) {
+    checked_.clear();
+  }
   if (request == Request::list || key.ends_with(".table")) {
     world_.mark(kMarks.at(std::to_underlying(request)));
   }
@@ -111,10 +114,10 @@ void SimulatedStore::end_faults() {
 }
 
 // A replica that is no longer assigned, or whose keyspace was dropped, may lose its tables.
-std::optional<std::set<std::string>> SimulatedStore::needed_objects() {
+std::set<std::string> SimulatedStore::needed_objects(Manifests& known) {
   const std::string leader = world_.leader();
   if (leader.empty()) {
-    return std::nullopt;
+    return {};
   }
   std::set<std::string> keys;
   for (const model::ShardRecord& shard :
@@ -125,8 +128,11 @@ std::optional<std::set<std::string>> SimulatedStore::needed_objects() {
                                    : nullptr;
       replica::Replica* const replica =
           node == nullptr || node->store() == nullptr ? nullptr : node->store()->find(shard.id);
-      if (replica != nullptr) {
-        add_object_keys(replica->state_machine().shared_storage()->manifest(), keys);
+      const tables::Manifest* const manifest =
+          replica == nullptr ? nullptr : &replica->state_machine().shared_storage()->manifest();
+      if (manifest != nullptr &&
+          known.emplace(shard.id, assigned.node, manifest->sequence).second) {
+        add_object_keys(*manifest, keys);
       }
     }
   }
@@ -137,7 +143,7 @@ void SimulatedStore::check_tables_exist() {
   if (!is_added_) {
     return;
   }
-  for (const std::string& key : needed_objects().value_or(std::set<std::string>())) {
+  for (const std::string& key : needed_objects(checked_)) {
     if (!objects_.objects().contains(key)) {
       world_.fail("I-O1: a manifest refers to " + key + ", which is not in the store");
       return;
@@ -150,7 +156,8 @@ void SimulatedStore::check_tables_exist() {
 void SimulatedStore::await_collection() {
   const base::Instant limit = world_.now() + base::Duration::seconds(60);
   while (is_added_ && !world_.violation()) {
-    const std::set<std::string> needed = needed_objects().value_or(std::set<std::string>());
+    Manifests none;
+    const std::set<std::string> needed = needed_objects(none);
     const auto unused = std::ranges::find_if(objects_.objects(), [&needed](const auto& object) {
       return object.first.ends_with(".table") && !needed.contains(object.first);
     });

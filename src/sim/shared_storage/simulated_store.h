@@ -4,6 +4,7 @@
 #pragma once
 
 #include "base/time.h"
+#include "model/ids.h"
 #include "sim_ports/sim_object_store.h"
 #include "tables/store_client.h"
 
@@ -11,6 +12,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <tuple>
 
 namespace ostraka::sim {
 
@@ -52,16 +54,21 @@ class SimulatedStore {
     std::uint64_t events = 0;
   };
 
+  // By shard, replica and sequence number.
+  using Manifests = std::set<std::tuple<model::ShardId, model::NodeId, std::uint64_t>>;
+
   // Returns false if the request does not reach the store.
   [[nodiscard]] bool admit(const std::string& machine, Request request, const std::string& key);
-  // The object keys of the tables of all assigned replicas. None while no node leads.
-  [[nodiscard]] std::optional<std::set<std::string>> needed_objects();
+  // The object keys of the tables of all assigned replicas; empty while no node leads. Skips the
+  // `known` manifests, and adds the others to them.
+  [[nodiscard]] std::set<std::string> needed_objects(Manifests& known);
   void check_tables_exist();
 
   World& world_;
   sim_ports::SimObjectStore objects_;
   std::set<std::string> cut_off_;
   std::optional<Crash> crash_;
+  Manifests checked_;  // since the last deletion
   bool is_added_ = false;
 };
 

@@ -89,7 +89,7 @@ class Draw {
     if (backs_up_ && text_.contains("workload backups") && prng_.chance(1, 2)) {
       restore();
     }
-    line("run {}", kRunMs);
+    line("options {} table_bytes={}\nrun {}", options_, table_bytes(), kRunMs);
     return std::move(text_);
   }
 
@@ -102,12 +102,22 @@ class Draw {
     latency_ms_ = one_of({0, 0, 0, 5, 40, 150});
     line("network link_latency_ms={}", latency_ms_);
     const int dead_after_ms = one_of({4'000, 10'000, 300'000});
-    line(
-        "options dead_after_ms={} verify_every_ms={} cached_keys={} reactors={} "
+    options_ = fmt::format(
+        "dead_after_ms={} verify_every_ms={} cached_keys={} reactors={} "
         "list_segments={:d} sentinel={:d} recover={:d}",
         dead_after_ms, one_of({0, 4'000}), cached_keys_, reactors_, has_long_lists_, has_sentinels_,
         recovers_);
     loses_data_ = prng_.chance(1, 3);
+  }
+
+  // Long lists, old versions and change logs would make thousands of the smallest tables, as in a
+  // shard of 30 GB. One manifest would then be larger than all the log that a node retains, so no
+  // new replica could catch up, and a compaction would outlast the run.
+  [[nodiscard]] int table_bytes() const {
+    if (has_long_lists_) {
+      return 8192;
+    }
+    return backs_up_ || has_streams_ || has_standby_ ? 4096 : 0;
   }
 
   // The other kinds may acknowledge a write that only one node has, so they may legitimately lose
@@ -368,6 +378,7 @@ class Draw {
   base::Prng store_prng_;  // likewise separate
   bool has_store_ = false;
   std::string text_;
+  std::string options_;
   int nodes_ = 0;  // at the start
   int latency_ms_ = 0;
   bool has_streams_ = false;    // each sharded keyspace has a change stream and a consumer

@@ -38,7 +38,8 @@ class ClientWorkload : public Workload {
     if (stopped_) {
       return;
     }
-    const auto think = base::Duration::microseconds(prng_.between(0, think_ms_max * 1000));
+    const auto think =
+        base::Duration::microseconds(prng_.between(0, think_ms_max * 1000)) * world_.think_factor();
     client.executor().run_at(world_.now() + think, [this, go = std::move(then)]() mutable {
       if (!stopped_) {
         go();

@@ -165,7 +165,7 @@ void EtcdWorkload::call(EtcdClient& client, const std::string& path, std::string
 }
 
 void EtcdWorkload::use_keys(EtcdClient& client) {
-  after(client, think_ms_max_, [this, &client] {
+  after(client, think_ms_max_ * world_.think_factor(), [this, &client] {
     issue(client, draw_operation(), [this, &client] { use_keys(client); });
   });
 }

@@ -211,7 +211,9 @@ std::string SitesWorkload::judge() {
   for (std::size_t site = 1; site < sites_.size(); ++site) {
     World& cluster = *sites_[site];
     await([&cluster] {
-      return cluster.is_level() ? cluster.shard_inspector().transaction_leftovers() : "not level";
+      return cluster.is_level() ? cluster.shard_inspector().unsettled(/*at_rest=*/true) +
+                                      cluster.shard_inspector().transaction_leftovers()
+                                : "not level";
     });
     cluster.check_quiet_end();
   }
