@@ -50,7 +50,7 @@ std::string check_backup_leases(const EtcdHistory& history, const EtcdBackupReco
     const auto ttl = base::Duration::seconds(lease.granted_ttl);
     remaining[lease.id] = base::Duration::milliseconds(lease.remaining_ms);
     const auto granted = history.leases.find(lease.id);
-    if (lease.id > backup.last_lease ||
+    if ((lease.id > backup.last_lease && lease.id != kHeldLease) ||
         (granted != history.leases.end() && granted->second.seen_gone < backup.sent)) {
       return fmt::format("has lease {}, which did not exist", lease.id);
     }

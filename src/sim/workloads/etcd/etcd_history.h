@@ -18,6 +18,9 @@
 
 namespace ostraka::sim::internal {
 
+// The lease of a LeaseHolder, which shares the keyspace but is not part of the history.
+inline constexpr std::int64_t kHeldLease = 1'000'000;
+
 struct EtcdOperation {
   enum class Kind : std::uint8_t {
     read,    // of [key, end), at `revision` if that is not 0

@@ -1,6 +1,7 @@
 #include "sim/workloads/standby/lease_holder.h"
 
 #include "etcd/api/messages.h"
+#include "sim/workloads/etcd/etcd_history.h"
 
 #include <fmt/format.h>
 
@@ -9,7 +10,6 @@
 namespace ostraka::sim::internal {
 namespace {
 
-constexpr std::int64_t kHeldLease = 1'000'000;
 constexpr std::int64_t kHeldLeaseSeconds = 10;
 constexpr base::Duration kRenewalPause = base::Duration::milliseconds(400);
 // A TTL is rounded down to seconds, and a clock fault may cost one step of the lease clock.
@@ -55,6 +55,9 @@ void LeaseHolder::on_time_to_live(base::ByteView body) {
   }
   if (seconds >= 0 && is_stopped_) {
     call("LeaseRevoke", etcd::encode(etcd::LeaseRevokeRequest{.id = kHeldLease}), nullptr);
+  } else if (seconds > kHeldLeaseSeconds / 2) {
+    // If it were renewed all the time, a standby that missed renewals would still have a full TTL.
+    continue_later();
   } else if (seconds >= 0) {
     call("LeaseKeepAlive", etcd::encode(etcd::LeaseKeepAliveRequest{.id = kHeldLease}),
          &LeaseHolder::on_renewed);
