@@ -113,7 +113,33 @@ void SimulatedStore::end_faults() {
   objects_.faults() = {};
 }
 
-// A replica that is no longer assigned, or whose keyspace was dropped, may lose its tables.
+// A replica that is not assigned may lose its tables. If it is assigned again before it is deleted,
+// it lacks them until it has caught up.
+void SimulatedStore::add_needed_objects(const model::ShardRecord& shard, Manifests& known,
+                                        std::set<std::string>& keys) {
+  std::uint64_t& newest = newest_sequences_[shard.id];
+  for (std::uint32_t number = 1; number <= world_.names().size(); ++number) {
+    const model::NodeId id(number);
+    std::uint64_t& unassigned_until = unassigned_until_[{shard.id, id}];
+    if (std::ranges::count(shard.replica_nodes, id, &model::ReplicaNode::node) == 0) {
+      unassigned_until = newest;
+      continue;
+    }
+    node::Node* const node = world_.machine(id).node();
+    replica::Replica* const replica =
+        node == nullptr || node->store() == nullptr ? nullptr : node->store()->find(shard.id);
+    if (replica == nullptr) {
+      continue;
+    }
+    const tables::Manifest& manifest = replica->state_machine().shared_storage()->manifest();
+    newest = std::max(newest, manifest.sequence);
+    if (manifest.sequence >= unassigned_until &&
+        known.emplace(shard.id, id, manifest.sequence).second) {
+      add_object_keys(manifest, keys);
+    }
+  }
+}
+
 std::set<std::string> SimulatedStore::needed_objects(Manifests& known) {
   const std::string leader = world_.leader();
   if (leader.empty()) {
@@ -122,18 +148,8 @@ std::set<std::string> SimulatedStore::needed_objects(Manifests& known) {
   std::set<std::string> keys;
   for (const model::ShardRecord& shard :
        world_.machine(leader).node()->router()->map().directory().shards) {
-    for (const model::ReplicaNode& assigned : shard.replica_nodes) {
-      node::Node* const node = model::has_shared_storage(shard.id) && !shard.merged
-                                   ? world_.machine(assigned.node).node()
-                                   : nullptr;
-      replica::Replica* const replica =
-          node == nullptr || node->store() == nullptr ? nullptr : node->store()->find(shard.id);
-      const tables::Manifest* const manifest =
-          replica == nullptr ? nullptr : &replica->state_machine().shared_storage()->manifest();
-      if (manifest != nullptr &&
-          known.emplace(shard.id, assigned.node, manifest->sequence).second) {
-        add_object_keys(*manifest, keys);
-      }
+    if (model::has_shared_storage(shard.id) && !shard.merged) {
+      add_needed_objects(shard, known, keys);
     }
   }
   return keys;

@@ -4,15 +4,18 @@
 #pragma once
 
 #include "base/time.h"
+#include "model/directory.h"
 #include "model/ids.h"
 #include "sim_ports/sim_object_store.h"
 #include "tables/store_client.h"
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <tuple>
+#include <utility>
 
 namespace ostraka::sim {
 
@@ -62,6 +65,8 @@ class SimulatedStore {
   // The object keys of the tables of all assigned replicas; empty while no node leads. Skips the
   // `known` manifests, and adds the others to them.
   [[nodiscard]] std::set<std::string> needed_objects(Manifests& known);
+  void add_needed_objects(const model::ShardRecord& shard, Manifests& known,
+                          std::set<std::string>& keys);
   void check_tables_exist();
 
   World& world_;
@@ -69,6 +74,9 @@ class SimulatedStore {
   std::set<std::string> cut_off_;
   std::optional<Crash> crash_;
   Manifests checked_;  // since the last deletion
+  // Sequence numbers of manifests: the newest, and the newest while a node was not assigned.
+  std::map<model::ShardId, std::uint64_t> newest_sequences_;
+  std::map<std::pair<model::ShardId, model::NodeId>, std::uint64_t> unassigned_until_;
   bool is_added_ = false;
 };
 
