@@ -1,5 +1,6 @@
 #include "sim/swarm/convergence.h"
 
+#include "model/cache_lookup.h"
 #include "model/labels.h"
 #include "model/replication_descriptor.h"
 #include "sim/client.h"
@@ -12,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -172,6 +174,7 @@ struct Probe {
   std::string where;
   std::unique_ptr<Client> client;
   bool has_shards = true;
+  bool is_cache = false;  // after splits, a shard's share may be too small for the keys
   std::string failure = {};
 
   void send(const std::string& node) {
@@ -190,7 +193,10 @@ struct Probe {
 
   void expect(const std::vector<std::string>& command, const std::optional<std::string>& wanted) {
     client->send(command, [this, command, wanted](const Reply& reply) {
-      if (failure.empty() &&
+      const bool lacks_room =
+          is_cache &&
+          (reply.outcome == Outcome::ok ? reply.type == '_' : reply.text.starts_with("OOM"));
+      if (failure.empty() && !lacks_room &&
           (reply.outcome != Outcome::ok || reply.text != wanted.value_or(reply.text))) {
         failure = fmt::format("{} {} gives '{}'", fmt::join(command, " "), where, reply.text);
       }
@@ -236,7 +242,12 @@ void probe_all_keys(World& world) {
   }
   const std::vector<std::string> nodes = world.present();
   std::map<std::uint32_t, bool> has_shards{{0, true}};  // by database
-  for (const model::KeyspaceRecord& keyspace : directory_at(world, nodes.front()).keyspaces) {
+  std::set<std::uint32_t> caches;
+  const model::Directory& directory = directory_at(world, nodes.front());
+  for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
+    if (model::cache_record_of(directory, model::cache_id_of(keyspace)).limit.bytes != 0) {
+      caches.insert(keyspace.database);
+    }
     if (keyspace.api == model::KeyspaceApi::redis) {
       has_shards[keyspace.database] = model::descriptor_of(keyspace.replication).has_shards;
     }
@@ -245,7 +256,8 @@ void probe_all_keys(World& world) {
     for (const auto& [database, is_sharded] : has_shards) {
       Probe probe{.where = fmt::format("in database {} at {}", database, node),
                   .client = std::make_unique<Client>(world, "probe", world.prng().next()),
-                  .has_shards = is_sharded};
+                  .has_shards = is_sharded,
+                  .is_cache = caches.contains(database)};
       probe.client->prefer(node);
       probe.client->use_database(database);
       if (const std::string failure = run_probe(world, probe, node); !failure.empty()) {

@@ -1,5 +1,7 @@
 #include "sim/workloads/cache_workload.h"
 
+#include "codec/cluster/position.h"
+
 #include <array>
 #include <charconv>
 #include <cstddef>
@@ -30,7 +32,7 @@ std::optional<std::int64_t> info_number(std::string_view info, const std::string
 }  // namespace
 
 CacheWorkload::CacheWorkload(World& world, std::uint32_t database)
-    : ClientWorkload(world, "cached"), is_volatile_(prng_.chance(1, 2)) {
+    : ClientWorkload(world, "cached"), database_(database), is_volatile_(prng_.chance(1, 2)) {
   for (const char* name : {"a", "b"}) {
     clients_.push_back(std::make_unique<Client>(world, unique_key(name), prng_.next()));
     clients_.back()->use_database(database);
@@ -55,15 +57,40 @@ void CacheWorkload::next(Client& client) {
   });
 }
 
+// Splits can leave a shard so few slots that its share of the limit is smaller than one write.
+bool CacheWorkload::may_exceed_share(const std::vector<std::string>& command) {
+  constexpr std::size_t kEncodingBytes = 8;
+  if (command.size() < 3) {
+    return false;
+  }
+  ShardInspector& shards = world_.shard_inspector();
+  const auto held = shards.watch().held().find(
+      shards.shard_at(database_, std::to_string(codec::slot_of(command[1]))));
+  if (held == shards.watch().held().end()) {
+    return false;
+  }
+  const auto slot_at = [](base::ByteView position, std::size_t if_empty) {
+    return position.empty() ? if_empty
+                            : (std::size_t{static_cast<unsigned char>(position.at(0))} << 8U) |
+                                  static_cast<unsigned char>(position.at(1));
+  };
+  const std::size_t slots =
+      slot_at(held->second.upper, codec::kSlots) - slot_at(held->second.lower, 0);
+  return command[1].size() + command[2].size() + kEncodingBytes >
+         slots * std::size_t{kCacheBytesLeast} / codec::kSlots;
+}
+
 void CacheWorkload::send(Client& client, const std::vector<std::string>& command,
                          Client::OnReply on_ok) {
   ++open_;
-  client.send(command, [this, &client, then = std::move(on_ok)](const Reply& reply) mutable {
+  client.send(command, [this, &client, command, was_too_large = may_exceed_share(command),
+                        then = std::move(on_ok)](const Reply& reply) mutable {
     --open_;
     if (reply.outcome == Outcome::ok) {
       ++ok_;
       then(reply);
-    } else if (!is_volatile_ && reply.text.starts_with("OOM")) {
+    } else if (!is_volatile_ && reply.text.starts_with("OOM") && !was_too_large &&
+               !may_exceed_share(command)) {
       world_.fail("a cache with an allkeys-* policy refused a write: " + reply.text);
     }
     next(client);

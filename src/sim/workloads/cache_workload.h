@@ -2,8 +2,9 @@
 // allows, and keep changing the limit and the policy.
 //
 // A read returns the key's value or nothing. With the volatile-* policies, no acknowledged key
-// without a TTL disappears. With the allkeys-* policies, no write is refused with OOM, and the
-// database ends within its limit. Threads: one. Ownership: the world outlives it.
+// without a TTL disappears. With the allkeys-* policies, only a write above its shard's share is
+// refused with OOM, and the database ends within its limit. Threads: one. Ownership: the world
+// outlives it.
 #pragma once
 
 #include "sim/workloads/client_workload.h"
@@ -29,10 +30,12 @@ class CacheWorkload final : public ClientWorkload {
   void write(Client& client);
   void write_without_ttl(Client& client);
   void read(Client& client);
+  [[nodiscard]] bool may_exceed_share(const std::vector<std::string>& command);
   // Counts the operation, and continues the client after `on_ok`.
   void send(Client& client, const std::vector<std::string>& command, Client::OnReply on_ok);
   void check_size(const std::string& info);
 
+  const std::uint32_t database_;
   const bool is_volatile_;
   std::vector<std::unique_ptr<Client>> clients_;
   std::uint64_t written_ = 0;

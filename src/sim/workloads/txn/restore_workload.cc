@@ -3,6 +3,7 @@
 #include "engine_memory/engine_memory.h"
 #include "kv/dump.h"
 #include "rdb/encoding.h"
+#include "rdb/value.h"
 #include "sim/workloads/standby/copy_comparison.h"
 
 #include <fmt/format.h>
@@ -31,6 +32,11 @@ struct RestoreCommands final : rdb::KeySink {
 
   std::vector<std::vector<std::string>> commands;
 };
+
+// `value` is the reply to PEXPIRETIME, a space, and the reply to DUMP.
+bool may_expire(base::ByteView value) {
+  return !value.starts_with("-1 ") || rdb::has_expiries(static_cast<std::uint8_t>(value.at(3)));
+}
 
 }  // namespace
 
@@ -164,9 +170,12 @@ std::string RestoreWorkload::difference() {
   if (!read.has_value()) {
     return read.error().context;
   }
-  // Keys with a TTL may have expired since, and the empty key holds the number of keys.
-  std::erase_if(contents, [](const auto& each) { return !each.second.starts_with("-1 "); });
   for (const auto& [name, value] : contents) {
+    // The empty key holds the number of keys, some of which may have expired since.
+    const auto original = contents.find({options_.database, name.second});
+    if (name.second.empty() || may_expire(original == contents.end() ? value : original->second)) {
+      continue;
+    }
     const auto shown = [&, &key = name.second](std::uint32_t database) {
       const auto found = contents.find({database, key});
       return found == contents.end() ? "absent" : fmt::format("{:?}", found->second);
