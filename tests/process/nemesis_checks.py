@@ -168,10 +168,17 @@ class Checks:
         """Unused tables are deleted. The checks of the data have read those that are in use."""
         store = self.cluster.store
         self.wait(lambda: not store.tables(), "the store has tables")
-        limit = TABLES_PER_SHARD_MAX * max(
+
+        def excess():
+            # A merged shard keeps the tables of its parts, and the standby has shards of its own.
+            tables = store.tables()
+            writers = {(table.parent, table.name.split("-")[0]) for table in tables}
+            return (len(tables) > TABLES_PER_SHARD_MAX * max(len(writers), shards)
+                    and f"{len(tables)} tables of {len(writers)} shards")
+
+        shards = max(
             collections.Counter(shard["keyspace"] for shard in self.listed("shards")).values())
-        self.wait(lambda: len(store.tables()) > limit and f"{len(store.tables())} tables",
-                  "unused tables are deleted")
+        self.wait(excess, "unused tables are deleted")
         self.wait(lambda: store_warnings(self.cluster.members()[0]), "all tables are readable")
 
     def check_no_stray_key(self, client):
