@@ -124,13 +124,24 @@ ostraka_process_test(changes_sink)
 ostraka_process_test(rollback)
 ostraka_process_test(standby)
 ostraka_process_test(standby_stores)
+ostraka_process_test(standby_detach)
+ostraka_process_test(sites_setup)
+ostraka_process_test(scan_lease)
+ostraka_process_test(ten_minutes)
+ostraka_process_test(snapshot_rate)
+ostraka_process_test(many_siblings)
+ostraka_process_test(table_cache)
+ostraka_process_test(recover_damage)
+ostraka_full_only(process.standby_detach process.sites_setup process.scan_lease process.ten_minutes
+                  process.snapshot_rate process.many_siblings process.table_cache
+                  process.recover_damage)
 
 # Preloaded into a server to shift its clocks.
 _ostraka_record_files(test tests/process clock_shift.cc)
 if(TEST process.expiry)
   add_library(clock_shift SHARED clock_shift.cc)
   set_property(TEST process.backup_faults process.clock_fence process.expiry process.tls_rotation
-                    process.commit_wait process.transactions
+                    process.commit_wait process.transactions process.ten_minutes
                APPEND PROPERTY ENVIRONMENT "OSTRAKA_CLOCK_LIBRARY=$<TARGET_FILE:clock_shift>")
 endif()
 
@@ -225,7 +236,7 @@ ostraka_process_engine_test(upgrade)
 foreach(name IN ITEMS
     largest many_connections disk_full small_disk log_full corruption repair lost_tail unhealthy_leader
     nemesis thousand_shards released_data released_keyspaces upgrade upgrade.multi-paxos upgrade.zab
-    short_scan)
+    short_scan snapshot_rate)
   if(TEST process.${name})
     set_tests_properties(process.${name} PROPERTIES LABELS "process;alone")
   endif()

@@ -54,6 +54,23 @@ def check_refusals(node):
         assert done.returncode == code and said in done.stderr and not done.stdout, (words, done)
 
 
+def check_reply_limit(node):
+    """The changes are small, so that the limit in bytes does not end the reply."""
+    stream = "ostraka:changes:2"
+
+    def read(after):
+        (reply,) = ask(node, 2, ("XREAD", "COUNT", 20_000, "STREAMS", stream, after))
+        return reply[0][1] if reply else []
+    enable_changes(node, "2")
+    ask(node, 2, ("MSET", *(word for i in range(10_001) for word in (i, "v"))))
+    changes = wait_until(lambda: len(found := read(0)) >= 10_000 and found, "a reply is full")
+    assert len(changes) == 10_000 and len(read(changes[-1][0])) == 1, len(changes)
+    with node.client() as client:
+        client.select(2)
+        refusal = client.pipeline([("XRANGE", stream, "-", "+")])[0]
+        assert isinstance(refusal, RedisError) and "in parts" in str(refusal)
+
+
 def write_until(ending, node):
     """Writes to both shards. Errors do not matter, because the copy is compared with the data."""
     with node.client() as client:
@@ -144,6 +161,7 @@ def main():
             enable_changes(first, name)
         check_refusals(second)
         check_initial(first, second)
+        check_reply_limit(second)
 
         seen = follow_through_a_failure(first, second)
         assert {each["new"] for each in seen} == set(map(str, range(KEYS))), seen

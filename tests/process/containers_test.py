@@ -239,8 +239,20 @@ def check_values():
         assert done.returncode != 0 and complaint in done.stderr, (values, done.stderr)
 
 
+def check_tls_ports():
+    """Follows each port of the clients' Service to the flag that opens it."""
+    text = run("helm", "template", CHART, "--set=image.repository=i", "--set=auth.secretName=a",
+               "--set=tls.secretName=t")
+    targets = dict(re.findall(r"port: (\d+), targetPort: (\w+)", text))
+    opened = dict(re.findall(r"name: (\w+), containerPort: (\d+)", text))
+    for port, flag in (("6379", "--redis-tls"), ("8379", "--http-tls")):
+        assert f"- {flag}=0.0.0.0:{opened[targets[port]]}\n" in text, port
+    assert "- --peer-tls=on\n" in text and not re.search(r"- --(redis|http)=", text)
+
+
 def check_chart(runtime, parts):
     check_values()
+    check_tls_ports()
     with RealEtcd() as etcd, ControlPlane(types.SimpleNamespace(
             folder=runtime.folder, nodes=[types.SimpleNamespace(etcd=etcd.port)])) as kubernetes:
         kubernetes.start("statefulset,disruption",

@@ -1,10 +1,12 @@
 """What applications find after `ostraka backup restore`: their users and consumer groups, and the
 data of one restore point, also if the restore was interrupted."""
 
+import contextlib
 import pathlib
 import sys
 import tempfile
 
+from backup_test import passed_time
 from backups import ask, create, create_keyspace, empty, enable_changes, restore, running
 from harness import Redis, RedisError
 from program import FAILED, USAGE, begin, end, order
@@ -62,6 +64,37 @@ def check_users_of_an_older_point(folder, source, target):
     assert logs_in(target, "early", "e")
 
 
+def check_users_at_a_time(folder, source, target):
+    order(source, "keyspace", "alter", 0, "--history", "1h")
+    ask(source, 0, ("ACL", "SETUSER", "left", "on", ">l"), ("SET", "k", "before"))
+    end(create(folder, source))
+    moment = passed_time(source)
+    ask(source, 0, ("ACL", "DELUSER", "left"), ("ACL", "SETUSER", "joined", "on", ">j"),
+        ("SET", "k", "after"))
+    end(create(folder, source))
+    end(restore(folder, target, "--at", moment))
+    assert ask(target, 0, ("GET", "k")) == [b"before"]
+    assert logs_in(target, "joined", "j") and not logs_in(target, "left", "l")
+    order(source, "keyspace", "alter", 0, "--history", "0s")
+    for node in (source, target):
+        empty(node, 0, 15)
+
+
+def check_deleted_user_is_restored(folder, node):
+    """The user can log in again, but a connection from before the deletion stays unusable."""
+    ask(node, 0, ("ACL", "SETUSER", "back", "on", ">b", "~*", "+@all"))
+    end(create(folder, node))
+    with Redis(node.redis) as old:
+        old.call("AUTH", "back", "b")
+        ask(node, 0, ("ACL", "DELUSER", "back"))
+        assert not logs_in(node, "back", "b")
+        end(restore(folder, node))
+        assert logs_in(node, "back", "b")
+        with contextlib.suppress(OSError):
+            old.pipeline([("SET", "k", "v")])
+    assert ask(node, 0, ("EXISTS", "k")) == [0]
+
+
 def check_target_with_an_acl_file(folder, acl):
     acl.write_text("user default on nopass ~* &* +@all\n")
     with running(1, ("--aclfile", str(acl))) as cluster:
@@ -107,6 +140,8 @@ def main():
         check_target_with_an_acl_file(f"{top}/older", pathlib.Path(top, "own.acl"))
         check_resumed_point(f"{top}/resumed", source, target)
         check_keyspace_that_the_node_does_not_know_yet(f"{top}/etcd", source, target)
+        check_users_at_a_time(f"{top}/at", source, target)
+        check_deleted_user_is_restored(f"{top}/deleted", source)
         check_users_and_groups(top, one, target)
     print("ok")
 

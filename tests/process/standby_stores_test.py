@@ -32,6 +32,13 @@ def check_own_chunk_store_is_refused(one, other):
     order(one.nodes[0], "store", "remove", "own")
 
 
+def check_own_chunk_store_is_refused_while_paired(primary, standby):
+    for cluster, said in ((primary, "the cluster is paired"), (standby, "not the primary")):
+        refuses(cluster, ("store", "add", "own", f"ostraka://{addresses(cluster)}/{CHUNKS}/tables"),
+                said)
+        assert not cluster.nodes[0].listed("stores")
+
+
 def check_backups_restore_unpaired(primary, standby, folder):
     ask(primary.nodes[0], 0, ("SET", "count", 1))
     wait_until_equal(primary, standby, [0])
@@ -82,6 +89,7 @@ def main():
             wait_for_backups(cluster)
         check_own_chunk_store_is_refused(primary, standby)
         follow(standby, primary)
+        check_own_chunk_store_is_refused_while_paired(primary, standby)
         check_backups_restore_unpaired(primary, standby, pathlib.Path(folder))
         check_missing_store_is_refused(primary, standby, pathlib.Path(folder))
         check_store_outage(primary, standby, pathlib.Path(folder))
