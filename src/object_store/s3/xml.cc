@@ -59,9 +59,13 @@ std::optional<port::ObjectPage> parse_listing(base::ByteView body) {
 
 std::optional<std::string> parse_upload_id(base::ByteView body) {
   pugi::xml_document document;
-  const std::string id =
-      root_of(document, body, "InitiateMultipartUploadResult").child_value("UploadId");
-  return id.empty() ? std::nullopt : std::optional(id);
+  // The second name is rclone's.
+  for (const char* root : {"InitiateMultipartUploadResult", "InitiateMultipartUpload"}) {
+    if (std::string id = root_of(document, body, root).child_value("UploadId"); !id.empty()) {
+      return id;
+    }
+  }
+  return std::nullopt;
 }
 
 bool is_completed_upload(base::ByteView body) {
