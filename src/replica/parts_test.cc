@@ -30,6 +30,17 @@ TEST(LogClock, FollowsTheWallClockNearTheAnchor) {
   EXPECT_FALSE(clock.wants_quorum({at(100), wall(10'105)}));
 }
 
+// A new leader may hear the quorum's clocks before it applies the former leader's last entries.
+TEST(LogClock, AnEntryFromBeforeAnOutageDoesNotUndoAConfirmation) {
+  LogClock clock(kStep);
+  clock.recover(wall(5'000), at(0));
+  clock.confirm({wall(kHour), wall(kHour)}, at(800));
+  clock.observe(wall(6'000), at(801));
+  const ClockSample sample{at(810), wall(kHour + 10)};
+  ASSERT_TRUE(clock.is_ready(sample));
+  EXPECT_EQ(clock.next(sample), sample.wall);
+}
+
 // The machine was suspended for `ms` of wall time.
 TEST(SuspendDetector, FindsThatTheMonotonicClockStoodStill) {
   SuspendDetector watch(base::Duration::milliseconds(250));

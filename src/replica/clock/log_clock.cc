@@ -48,6 +48,12 @@ void LogClock::confirm(const WallRange& majority, base::Instant now) {
   anchored_ = true;
   confirmed_ = true;
   anchored_at_ = now;
+  // next() returns at least this. Entries from before an outage may still be applied, and must not
+  // move the anchor back: the first writes would get their time, and their TTLs would end early.
+  last_ = std::max(last_, minus(anchor_, step_max_));
+  if (last_ > free_running_time(now)) {
+    run_from(last_, now);
+  }
 }
 
 base::WallTime LogClock::next(const ClockSample& sample) {
