@@ -108,9 +108,12 @@ bool is_mistaken(const Entry& entry, const Evidence& evidence) {
     return true;
   }
   // What has ended here may be from a previous life, which clock skew lets overlap with this life.
+  // So may anything that a site has only copied, because it ended before the site was set up.
   const bool may_be_current =
-      here != Known::ended || known_in(evidence.sent, entry) == Known::live ||
-      std::ranges::count(evidence.head.expiries, at_ms, &Write::expiry_ms) > 0;
+      here == Known::live || known_in(evidence.sent, entry) == Known::live ||
+      (ms_of(evidence.intact_since) < at_ms &&
+       (here == Known::nothing ||
+        std::ranges::count(evidence.head.expiries, at_ms, &Write::expiry_ms) > 0));
   return may_be_current && outlives(evidence.head, at_ms, evidence.now_ms);
 }
 

@@ -55,6 +55,7 @@ struct Evidence {
   const Cell& head;    // after the merge; its TTL has not passed
   std::int64_t now_ms = 0;
   model::ConflictPolicy policy = model::ConflictPolicy::merge;
+  Timestamp intact_since = 0;  // of this site
 };
 // Undoes the mistaken expiries in the merge of two cells. Returns the earliest, or 0 if none.
 std::int64_t revive(Cell& merged, const Evidence& evidence);

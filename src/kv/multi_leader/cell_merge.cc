@@ -80,6 +80,10 @@ class CellMerger {
   [[nodiscard]] const crdt::Write* collection_ttl() const {
     return crdt::collection_expiry_of(cells_.head(), cells_.policy());
   }
+  [[nodiscard]] crdt::Evidence evidence_of(const crdt::Cell& before, const crdt::Cell& sent,
+                                           const crdt::Cell& head) const {
+    return {before, sent, head, now_ms_, cells_.policy(), cells_.author().intact_since};
+  }
 
   void expire_earlier_writes(crdt::Cell& merged, const crdt::Cell& before, const crdt::Cell& sent,
                              std::int64_t at_ms) const {
@@ -173,7 +177,7 @@ class CellMerger {
     // A hidden string has no timer, so the clock of the first site that expires it has to decide.
     const bool is_hidden = cells_.visible_type() > codec::DataType::string;
     const bool may_skip = is_hidden && cells_.tracks_lives() && passed_ms(ttl) == 0;
-    if (!may_skip && apply_ttl(merged, {before, sent, merged, now_ms_, cells_.policy()}, ttl)) {
+    if (!may_skip && apply_ttl(merged, evidence_of(before, sent, merged), ttl)) {
       cells_.put_unlogged({}, merged);
     } else if (merged != before) {
       count_conflict(before, merged, {});
@@ -201,8 +205,7 @@ class CellMerger {
     crdt::merge(merged, sent);
     apply_kept_expiry(merged, old.cell, sent,
                       crdt::kept_expiry_ms(cells_.head(), crdt::KeptFor::members));
-    if (apply_ttl(merged, {old.cell, sent, cells_.head(), now_ms_, cells_.policy()},
-                  collection_ttl())) {
+    if (apply_ttl(merged, evidence_of(old.cell, sent, cells_.head()), collection_ttl())) {
       cells_.put_unlogged(name, merged);
     } else if (merged != old.cell) {
       count_conflict(old.cell, merged, name);

@@ -37,13 +37,14 @@ std::string list_of(std::initializer_list<base::ByteView> items) {
 class SiteShard {
  public:
   SiteShard(std::string name, ConflictPolicy policy, std::uint8_t rank,
-            model::ClusterVersion version = model::kClusterVersionNewest)
+            model::ClusterVersion version = model::kClusterVersionNewest,
+            std::int64_t created_ms = 0)
       : name_(std::move(name)) {
     shard->define({.keyspace = kInPieces,
                    .partition = model::Partition::slots,
                    .lower = {},
                    .upper = {},
-                   .site = {name_, policy, rank, 3600}});
+                   .site = {name_, policy, rank, 3600, created_ms}});
     shard->raise_version(version);
   }
 
@@ -222,7 +223,7 @@ class SitesModel : public ::testing::TestWithParam<ConflictPolicy> {
 
   // A new site that gets only the cells must derive the same keys from them.
   void expect_equal_sites() {
-    SiteShard copy("d", GetParam(), 3);
+    SiteShard copy("d", GetParam(), 3, model::kClusterVersionNewest, sites_[0].shard->now_ms);
     copy.shard->now_ms = sites_[0].shard->now_ms;
     copy.merge(sites_[0].scan(ScanMode::copy).cells, "a");
     for (SiteShard& site : sites_) {
@@ -374,6 +375,31 @@ INSTANTIATE_TEST_SUITE_P(Policies, SitesModel,
                          ::testing::Values(ConflictPolicy::merge, ConflictPolicy::last_writer_wins,
                                            ConflictPolicy::site_priority,
                                            ConflictPolicy::siblings));
+
+// Site b's clock is behind, so the key's second life starts before the end of its first life.
+TEST(SiteShard, ANewSiteDoesNotReviveTheMembersOfAPreviousLife) {
+  SiteShard ahead("a", ConflictPolicy::merge, 0);
+  SiteShard behind("b", ConflictPolicy::merge, 1);
+  const auto create = [](SiteShard& site, base::ByteView field, std::int64_t ttl_ms) {
+    site.run({.code = OpCode::hash_increment, .number = 1, .key = "k1", .key2 = field});
+    site.run({.code = OpCode::expire_in, .expiry_ms = ttl_ms, .key = "k1"});
+  };
+  create(ahead, "0", 100);
+  ahead.shard->now_ms += 110;
+  ahead.remove_expired_keys();
+  ahead.run({.code = OpCode::set, .key = "k1", .value = "text"});
+  ahead.run({.code = OpCode::remove, .key = "k1"});
+  behind.shard->now_ms += 90;
+  behind.merge(ahead.scan(ScanMode::copy).cells, "a");
+  create(behind, "1", 60'000);
+  behind.shard->now_ms += 5000;
+
+  SiteShard added("c", ConflictPolicy::merge, 2, model::kClusterVersionNewest,
+                  behind.shard->now_ms);
+  added.shard->now_ms = behind.shard->now_ms;
+  added.merge(behind.scan(ScanMode::copy).cells, "b");
+  EXPECT_EQ(added.contents(), behind.contents());
+}
 
 // A Redis replica or an incremental backup would otherwise miss every change.
 TEST(SiteShard, HasNoChangeStreamUntilItIsEnabled) {
