@@ -64,6 +64,8 @@ base::Result<std::string> TableCache::get(const Route& route, const TableId& tab
     auto found = store(location.url).get(object_key_of(location, table), part);
     if (found.has_value() || location.url == route.front().url) {
       bytes = std::move(found);
+    } else if (found.error().code != base::ErrorCode::object_damaged) {
+      bytes.error().context += ", and the store's earlier URL fails: " + found.error().context;
     }
     if (bytes.has_value() || bytes.error().code != base::ErrorCode::object_damaged) {
       break;

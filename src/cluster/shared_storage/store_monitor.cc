@@ -7,6 +7,7 @@
 
 #include <string_view>
 #include <utility>
+#include <vector>
 
 namespace ostraka::cluster {
 namespace {
@@ -78,9 +79,39 @@ void StoreMonitor::follow(const std::string& name, const model::ObjectStoreRecor
   }
 }
 
+// A read that fails is remembered as an outage until a probe succeeds. The probe uses the
+// collector's lane, so that a URL which is gone for good does not delay that of the present URL.
+void StoreMonitor::probe_earlier_urls(const model::ObjectStoreRecord& store) {
+  base::Instant& again_at = by_folder_[store.folder].earlier_urls_again_at;
+  if (parts_.executor.now() < again_at) {
+    return;
+  }
+  std::vector<codec::StoreState::Source> failing = codec::state_of(store).sources;
+  std::erase_if(failing, [this](const codec::StoreState::Source& source) {
+    const tables::StoreClient& client = parts_.tables->store(source.url);
+    return !client.needs_probe() && !client.status().read_error.has_value();
+  });
+  if (failing.empty()) {
+    return;
+  }
+  again_at = base::Instant::never();
+  parts_.run_blocking(
+      tables::kCollectorLane,
+      [sources = std::move(failing)](tables::TableCache& tables) {
+        for (const codec::StoreState::Source& source : sources) {
+          static_cast<void>(read_marker(tables, {.url = source.url, .folder = source.folder}));
+        }
+        return base::Status();
+      },
+      [this, folder = store.folder](const base::Status&) {
+        by_folder_[folder].earlier_urls_again_at = parts_.executor.now() + kStoreCheckPause;
+      });
+}
+
 void StoreMonitor::tick(const model::StoresRecord& stores) {
   for (const auto& [name, store] : stores.by_name) {
     follow(name, store);
+    probe_earlier_urls(store);
     if (is_checking_ || parts_.executor.now() < by_folder_[store.folder].again_at ||
         (has_read_marker(store) && !error_of(store).has_value() &&
          !parts_.tables->store(store.url).needs_probe())) {

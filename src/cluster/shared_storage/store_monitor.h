@@ -4,7 +4,7 @@
 // folder that is not shared, or with another S3 endpoint, no other node could read its tables.
 // It also uploads nothing to the folder of a fork's original, nor plaintext without consent.
 //
-// Threads: one reactor. One check runs at a time.
+// Threads: one reactor. One check of a present URL runs at a time.
 #pragma once
 
 #include "base/result.h"
@@ -40,11 +40,13 @@ class StoreMonitor {
   struct Checked {
     std::optional<base::Status> marker;
     base::Instant again_at;
+    base::Instant earlier_urls_again_at;
     std::optional<base::Error> ban = {};  // why this node must not write
     model::ObjectStoreRecord record = {};
   };
 
   void follow(const std::string& name, const model::ObjectStoreRecord& store);
+  void probe_earlier_urls(const model::ObjectStoreRecord& store);
 
   const SharedStorageParts& parts_;
   std::map<std::string, Checked> by_folder_;

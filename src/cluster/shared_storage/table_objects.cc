@@ -71,7 +71,7 @@ base::Result<CopiedTables> copy_missing_tables(tables::TableCache& cache,
         needed.empty() ? TableSizes() : list_tables(cache, source).value_or(TableSizes());
     for (const auto& [table, bytes] : offered) {
       const std::string key = source.folder + name_of(table);
-      // The probe ends a remembered outage, which nothing else does for an earlier URL.
+      // A table that cannot be read must not keep the others from being copied.
       if (result.copied == kTablesCopiedAtOnce || !needed.contains(table) || bytes == 0 ||
           !store.probe(key).has_value()) {
         continue;

@@ -159,6 +159,21 @@ TEST_F(StoreChanges, TablesThatTheNewUrlLacksAreReadAndCopiedFromTheOld) {
   expect_all(kShared, 0, 1);
 }
 
+TEST_F(StoreChanges, AnOutageOfTheOldUrlIsReportedAndEndsBeforeTheTablesAreCopied) {
+  create_shared(0);
+  set_outage(true);
+  collect_every_ = Duration::seconds(3600);
+  restart();
+  order("store/alter", R"({"name":"cold","url":"s3://new","force":true})");
+  wait(5);
+  EXPECT_EQ(add(0, kShared, "key0", 0), std::nullopt);
+  EXPECT_THAT(status(), HasSubstr("the store's earlier URL fails"));
+  set_outage(false);
+  wait(2);
+  EXPECT_TRUE(tables_in(*new_).empty());
+  EXPECT_EQ(add(0, kShared, "key0", 0), 1);
+}
+
 TEST_F(StoreChanges, AddRefusesAStoreThatFailsTheProbe) {
   new_->faults().before_request = [this](const std::string& key) {
     if (const auto object = new_->objects().find(key); object != new_->objects().end()) {
