@@ -92,6 +92,7 @@ base::Status flush_now(State& state, std::uint64_t epoch) {
     }
     bytes = state.unflushed_bytes;
     state.map.prune();
+    image.reserve(state.image_bytes + bytes);
     add_everything(state, image);
   }
   return write_image(state, image, sequence, bytes);

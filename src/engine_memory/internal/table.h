@@ -22,6 +22,7 @@ enum class FileKind : std::uint8_t { image, table };
 class TableBuilder {
  public:
   explicit TableBuilder(FileKind kind);
+  void reserve(std::uint64_t bytes) { bytes_.reserve(bytes); }
   void add(port::Family family, base::ByteView key, base::ByteView value);
   [[nodiscard]] std::uint64_t count() const { return count_; }
   // Seals and writes: temporary name, sync, rename, sync of the folder. Returns the file's size.

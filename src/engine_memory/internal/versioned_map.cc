@@ -6,6 +6,13 @@
 #include <utility>
 
 namespace ostraka::engine_memory {
+namespace {
+
+bool has_history(const VersionedMap::Cells& cells) {
+  return cells.size() > 1 || cells.front().value == nullptr;
+}
+
+}  // namespace
 
 const ValuePtr* VersionedMap::visible(const Cells& cells, Sequence at) {
   const auto newest = std::find_if(cells.rbegin(), cells.rend(),
@@ -51,7 +58,8 @@ bool VersionedMap::drop_unseen(Cells& cells) const {
   return cells.empty();
 }
 
-void VersionedMap::put(Map& map, base::ByteView key, ValuePtr value) {
+void VersionedMap::put(std::size_t family, base::ByteView key, ValuePtr value) {
+  Map& map = families_[family];
   auto at = map.lower_bound(key);
   if (at == map.end() || at->first != key) {
     if (value == nullptr) {
@@ -67,15 +75,18 @@ void VersionedMap::put(Map& map, base::ByteView key, ValuePtr value) {
   }
   if (drop_unseen(cells)) {
     map.erase(at);
+  } else if (has_history(cells)) {
+    with_history_[family].insert(at->first);
   }
 }
 
-void VersionedMap::remove_range(Map& map, base::ByteView lower, base::ByteView upper) {
+void VersionedMap::remove_range(std::size_t family, base::ByteView lower, base::ByteView upper) {
+  Map& map = families_[family];
   auto at = map.lower_bound(lower);
   while (at != map.end() && (upper.empty() || at->first < upper)) {
     const auto here = at++;
     if (here->second.back().value != nullptr) {
-      put(map, here->first, nullptr);
+      put(family, here->first, nullptr);
     }
   }
 }
@@ -84,16 +95,16 @@ void VersionedMap::apply(const Batch& batch) {
   ++sequence_;
   for (std::size_t i = 0; i < batch.count(); ++i) {
     const Batch::Operation operation = batch.operation(i);
-    Map& map = families_[static_cast<std::size_t>(operation.family)];
+    const auto family = static_cast<std::size_t>(operation.family);
     switch (operation.kind) {
       case OperationKind::put:
-        put(map, operation.first, std::make_shared<const std::string>(operation.second));
+        put(family, operation.first, std::make_shared<const std::string>(operation.second));
         break;
       case OperationKind::remove:
-        put(map, operation.first, nullptr);
+        put(family, operation.first, nullptr);
         break;
       case OperationKind::remove_range:
-        remove_range(map, operation.first, operation.second);
+        remove_range(family, operation.first, operation.second);
         break;
     }
   }
@@ -107,10 +118,15 @@ void VersionedMap::load(port::Family family, base::ByteView key, base::ByteView 
 }
 
 void VersionedMap::prune() {
-  for (Map& map : families_) {
-    for (auto at = map.begin(); at != map.end();) {
-      at = drop_unseen(at->second) ? map.erase(at) : std::next(at);
-    }
+  for (std::size_t family = 0; family < port::kFamilyCount; ++family) {
+    std::erase_if(with_history_[family], [this, &map = families_[family]](const std::string& key) {
+      const auto at = map.find(key);
+      if (at != map.end() && drop_unseen(at->second)) {
+        map.erase(at);
+        return true;
+      }
+      return at == map.end() || !has_history(at->second);
+    });
   }
 }
 

@@ -57,12 +57,14 @@ class VersionedMap {
   [[nodiscard]] std::uint64_t keys() const;
 
  private:
-  void put(Map& map, base::ByteView key, ValuePtr value);
-  void remove_range(Map& map, base::ByteView lower, base::ByteView upper);
+  void put(std::size_t family, base::ByteView key, ValuePtr value);
+  void remove_range(std::size_t family, base::ByteView lower, base::ByteView upper);
   // Returns true if no cell is left, so the key can be erased.
   [[nodiscard]] bool drop_unseen(Cells& cells) const;
 
   std::array<Map, port::kFamilyCount> families_;
+  // At least the keys with an old value or a tombstone, so that prune() need not visit the others.
+  std::array<std::set<std::string>, port::kFamilyCount> with_history_;
   std::multiset<Sequence> retained_;
   Sequence sequence_ = 1;
 };
