@@ -10,6 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -171,13 +172,14 @@ std::vector<std::string> probe_keys(const std::string& node) {
 
 // One client's pipeline of writes and reads.
 struct Probe {
+  std::string node;
   std::string where;
   std::unique_ptr<Client> client;
   bool has_shards = true;
   bool is_cache = false;  // after splits, a shard's share may be too small for the keys
   std::string failure = {};
 
-  void send(const std::string& node) {
+  void send() {
     failure.clear();
     const std::vector<std::string> keys = probe_keys(node);
     for (const std::string& key : keys) {
@@ -204,18 +206,18 @@ struct Probe {
   }
 };
 
-// The first failure of the last attempt; empty when an attempt succeeds.
-std::string run_probe(World& world, Probe& probe, const std::string& node) {
-  for (int attempt = 0; attempt < kProbeAttempts; ++attempt) {
-    probe.send(node);
-    while (probe.client->in_flight() != 0 && !world.violation()) {
-      world.run_for(Duration::milliseconds(10));
+// Returns a failure of the last attempt, or nothing if each probe has succeeded in some attempt.
+std::string run_probes(World& world, std::list<Probe>& probes) {
+  for (int attempt = 0; attempt < kProbeAttempts && !world.violation(); ++attempt) {
+    std::ranges::for_each(probes, &Probe::send);
+    for (const Probe& probe : probes) {
+      while (probe.client->in_flight() != 0 && !world.violation()) {
+        world.run_for(Duration::milliseconds(10));
+      }
     }
-    if (probe.failure.empty()) {
-      break;
-    }
+    probes.remove_if([](const Probe& probe) { return probe.failure.empty(); });
   }
-  return probe.failure;
+  return probes.empty() ? std::string() : probes.front().failure;
 }
 
 }  // namespace
@@ -252,18 +254,20 @@ void probe_all_keys(World& world) {
       has_shards[keyspace.database] = model::descriptor_of(keyspace.replication).has_shards;
     }
   }
+  std::list<Probe> probes;
   for (const std::string& node : nodes) {
     for (const auto& [database, is_sharded] : has_shards) {
-      Probe probe{.where = fmt::format("in database {} at {}", database, node),
-                  .client = std::make_unique<Client>(world, "probe", world.prng().next()),
-                  .has_shards = is_sharded,
-                  .is_cache = caches.contains(database)};
-      probe.client->prefer(node);
-      probe.client->use_database(database);
-      if (const std::string failure = run_probe(world, probe, node); !failure.empty()) {
-        world.fail("I-L3: at the quiet end " + failure);
-      }
+      probes.push_back({.node = node,
+                        .where = fmt::format("in database {} at {}", database, node),
+                        .client = std::make_unique<Client>(world, "probe", world.prng().next()),
+                        .has_shards = is_sharded,
+                        .is_cache = caches.contains(database)});
+      probes.back().client->prefer(node);
+      probes.back().client->use_database(database);
     }
+  }
+  if (const std::string failure = run_probes(world, probes); !failure.empty()) {
+    world.fail("I-L3: at the quiet end " + failure);
   }
 }
 
