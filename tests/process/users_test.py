@@ -21,7 +21,7 @@ def refused(client, *words):
     """Returns the command's error message."""
     try:
         return f"no error but {client.execute_command(*words)}"
-    except redis.exceptions.ResponseError as error:
+    except (redis.exceptions.ResponseError, redis.exceptions.AuthenticationError) as error:
         return str(error)
 
 

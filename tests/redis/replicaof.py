@@ -100,7 +100,7 @@ def write_randomly(node, databases, rng, count):
             client.pipeline(commands[first:first + 100])
 
 
-def stream_of(client, key):
+def stream_of(client, key, compares_deleted_id):
     """Without what depends on the encoding, and what no command can set: the consumers' seen times
     and the pending IDs of deleted entries."""
     def fields(words):
@@ -108,7 +108,7 @@ def stream_of(client, key):
     stream = fields(client.insist("XINFO", "STREAM", key, "FULL", "COUNT", 0))
     groups = [fields(group) for group in stream[b"groups"]]
     ids = {entry[0] for entry in stream[b"entries"]}
-    if NEWER_REDIS:  # it is lowered with the last ID
+    if not compares_deleted_id:
         stream[b"max-deleted-entry-id"] = None
     return ([stream[name] for name in (b"entries", b"last-generated-id", b"max-deleted-entry-id",
                                        b"entries-added")],
@@ -118,7 +118,7 @@ def stream_of(client, key):
              for group in groups])
 
 
-def content(client, database):
+def content(client, database, compares_deleted_id):
     readers = {
         "string": lambda key: client.insist("GET", key),
         "list": lambda key: client.insist("LRANGE", key, 0, -1),
@@ -126,7 +126,7 @@ def content(client, database):
         "hash": lambda key: sorted(zip(*[iter(client.insist("HGETALL", key))] * 2)),
         "zset": lambda key: [(member, float(score)) for member, score in zip(
             *[iter(client.insist("ZRANGE", key, 0, -1, "WITHSCORES"))] * 2)],
-        "stream": lambda key: stream_of(client, key)}
+        "stream": lambda key: stream_of(client, key, compares_deleted_id)}
     client.select(database)
     return {key: (readers[client.insist("TYPE", key)](key), client.insist("PEXPIRETIME", key))
             for key in client.insist("KEYS", "*")}
@@ -139,9 +139,12 @@ def assert_follows(node, replica, targets):
         ask(node, database, ("SET", "zz:mark", mark))
         wait_until(lambda at=target: replica.read(at, "GET", "zz:mark") == mark, "the mark arrives")
     assert not replica.logged("CRITICAL"), replica.log.read_text(errors="replace")
+    # In later versions, a stream's highest deleted ID is lowered with its last ID.
+    is_redis_7_0 = b"redis_version:7.0." in replica.client.insist("INFO", "server")
     with node.client() as client:
         for database, target in targets.items():
-            ours, theirs = content(client, database), content(replica.client, target)
+            ours = content(client, database, is_redis_7_0)
+            theirs = content(replica.client, target, is_redis_7_0)
             for key in ours.keys() | theirs.keys():
                 assert ours.get(key) == theirs.get(key), \
                     (database, key, str(ours.get(key))[:3000], str(theirs.get(key))[:3000])
