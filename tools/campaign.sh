@@ -30,13 +30,19 @@ begin_campaign() {
   touch "$results/failed"
 }
 
-# once <step> <command>: runs the command and records its counts, or counts the recorded ones. A
-# recorded failure stands until the tests change, so that repeating the campaign cannot hide it.
-# Skipped tests are tried again.
+# is_recorded <step>: a recorded failure stands until the tests change, so that repeating the
+# campaign cannot hide it. Skipped tests are tried again.
+is_recorded() {
+  local p f s hash
+  [[ -s $record/$1 ]] && read -r p f s hash <"$record/$1" &&
+    { ((f + s == 0)) || [[ $f != 0 && $hash == "$tests_hash" ]]; }
+}
+
+# once <step> <command>: runs the command and records its counts, or counts the recorded ones.
 once() {
-  local file=$record/$1 p f s hash
-  if [[ -s $file ]] && read -r p f s hash <"$file" &&
-    { ((f + s == 0)) || [[ $f != 0 && $hash == "$tests_hash" ]]; }; then
+  local file=$record/$1 p f s
+  if is_recorded "$1"; then
+    read -r p f s _ <"$file"
     passed=$((passed + p)) failed=$((failed + f)) skipped=$((skipped + s))
     ((f == 0)) || failures+=("$stage_name: $1, in an earlier run")
     tail -n +2 "$file" >>"$results/failed"
@@ -122,14 +128,14 @@ stage_seeds() {
 
 stage_sanitized() {
   stage "slow unit tests, ASan and UBSan" 8 70
-  build asan-ubsan || return
+  is_recorded slow-unit || build asan-ubsan || return
   once slow-unit run_google_tests asan-ubsan --only tests/slow_unit_tests.txt
   summarize "slow unit tests"
 }
 
 stage_upgrade() {
   stage "rolling upgrades from the last release" 8 60
-  needs_release && build_released --last || return
+  is_recorded upgrade || { needs_release && build_released --last; } || return
   once upgrade run_ctest release -L released
   summarize "rolling upgrades from the last release"
 }
