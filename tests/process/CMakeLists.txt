@@ -202,6 +202,7 @@ ostraka_process_test(released_features)
 ostraka_process_test(upgrade)
 ostraka_process_test(upgrade_links)
 ostraka_process_test(two_programs)
+ostraka_process_test(downgrade)
 if(TEST process.released_features)
   set_property(TEST process.released_features APPEND
                PROPERTY ENVIRONMENT "OSTRAKA_CLOCK_LIBRARY=$<TARGET_FILE:clock_shift>")
@@ -242,7 +243,7 @@ foreach(name IN ITEMS
   endif()
 endforeach()
 # These need the program of a release, which scripts/test --campaign and --full build.
-foreach(name IN ITEMS upgrade upgrade.multi-paxos upgrade.zab upgrade_links two_programs)
+foreach(name IN ITEMS upgrade upgrade.multi-paxos upgrade.zab upgrade_links two_programs downgrade)
   if(TEST process.${name})
     set_property(TEST process.${name} APPEND PROPERTY LABELS released)
   endif()
