@@ -102,7 +102,7 @@ def under_load(cluster):
     assert "is unsharded" in alter(cluster.nodes[1], "--partition", "whole")
     for load in loads:
         load.end()
-    print(f"  the longest that a client waited: {max(l.longest for l in loads) * 1000:.0f} ms")
+    print(f"  the longest that a client waited: {max(one.longest for one in loads) * 1000:.0f} ms")
 
 
 def with_a_killed_controller(cluster):
