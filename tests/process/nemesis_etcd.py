@@ -15,6 +15,7 @@ from nemesis_cluster import LEAVING, MEMBER, REMOVED, Violation
 PAUSE = 0.05  # seconds between a client's requests, to leave CPU for the servers
 TIMEOUT = 2
 LEASE_SECONDS = 8
+JUMP_MIN = 10**6  # of the revision, after a forced recovery
 KEYS = [b"key/%d" % number for number in range(8)]
 ALL_KEYS = {"key": b"\0", "range_end": b"\0"}
 NOT_EXECUTED = ("etcdserver: no leader", "etcdserver: too many requests",
@@ -34,10 +35,15 @@ class Watcher:
     """`revisions[r]` has the events of revision r. An empty keyspace is at revision 1."""
 
     def __init__(self):
-        self.revisions = [[], []]
+        self.revisions = {}
+        self.add(1, [])
+
+    def add(self, revision, events):
+        self.revisions[revision] = events
+        self.last = revision  # other threads read it, and must not iterate over the dictionary
 
     def position(self):
-        return len(self.revisions) - 1
+        return self.last
 
     def follow(self, gateway, is_done):
         create = {**ALL_KEYS, "start_revision": self.position() + 1, "prev_kv": True}
@@ -55,7 +61,7 @@ class Watcher:
                                                   lambda event: event["kv"]["mod_revision"]):
             require(revision == self.position() + 1, f"revision {revision} follows "
                     f"{self.position()} in a watch: {message}")
-            self.revisions.append(list(events))
+            self.add(revision, list(events))
         if not message.get("created") and "events" not in message:
             require(message["header"]["revision"] <= self.position(),
                     f"early progress after revision {self.position()}: {message}")
@@ -70,6 +76,7 @@ class EtcdWorkload:
         self.refused = set()    # unique values
         self.reads = []
         self.compactions = set()  # requested revisions, whatever the outcome
+        self.recovered = {}  # revision after a forced recovery -> KeyValues
         self.highest = 1
         self.renewals = 0
 
@@ -172,13 +179,27 @@ class EtcdWorkload:
                          "delivers every event")
         states = self.replay(self.watchers[0])
         other = self.replay(self.watchers[1])
-        require(states[:len(other)] == other[:len(states)], "the watchers saw different events")
+        require(all(states[revision] == other[revision] for revision in states.keys() & other),
+                "the watchers saw different events")
         self.check_writes()
         for read in self.reads:
             require(read.revision >= read.floor, f"a stale read: {read}")
             require(read.kvs == states[read.revision], f"{read} is not {states[read.revision]}")
         self.cluster.note(f"etcd: {len(self.acknowledged)} writes, {len(self.reads)} reads, "
                           f"{len(self.compactions)} compactions and {self.renewals} renewals")
+
+    def resume_after_recovery(self):
+        """A forced recovery raises the revision and compacts the history, so clients list again."""
+        def list_again(gateway):
+            response = gateway.call("kv/range", **ALL_KEYS)
+            revision = response["header"]["revision"]
+            if revision >= self.highest + JUMP_MIN:
+                self.cluster.note(f"etcd: the recovery has raised the revision to {revision}")
+                self.recovered[revision], self.highest = response.get("kvs", []), revision
+                for watcher in self.watchers:
+                    watcher.add(revision, [])
+                self.replay(self.watchers[0])
+        self.through(self.cluster.members()[0], list_again, "is readable")
 
     def catch_up(self, watcher, gateway):
         end = time.monotonic() + 10
@@ -188,8 +209,13 @@ class EtcdWorkload:
 
     def replay(self, watcher):
         """Checks each event against those before it. Returns the KeyValues at each revision."""
-        state, states = {}, []
-        for revision, events in enumerate(watcher.revisions):
+        state, states = {}, {}
+        for revision, events in watcher.revisions.items():
+            if revision in self.recovered:
+                # Only the key with a lease may have ended since the last event.
+                before, state = state, {kv["key"]: kv for kv in self.recovered[revision]}
+                require(all(before.get(key) == state.get(key) for key in KEYS),
+                        f"the recovery has changed {before} to {state}")
             for event in events:
                 new = event["kv"]
                 old = state.pop(new["key"], None)
@@ -202,12 +228,12 @@ class EtcdWorkload:
                 require((new["create_revision"], new["version"]) == expected,
                         f"{event} follows {old}")
                 state[new["key"]] = new
-            states.append([state[key] for key in sorted(state)])
+            states[revision] = [state[key] for key in sorted(state)]
         return states
 
     def check_writes(self):
         committed = {}
-        for event in itertools.chain.from_iterable(self.watchers[0].revisions):
+        for event in itertools.chain.from_iterable(self.watchers[0].revisions.values()):
             if value := event["kv"].get("value"):
                 require(value not in committed, f"a write took effect twice: {event}")
                 require(value not in self.refused, f"a refused write took effect: {event}")
@@ -222,7 +248,8 @@ class EtcdWorkload:
             return {kv["key"]: kv["value"] for kv in kvs if kv["key"] in KEYS}
         oldest = max((write.revision for write in self.acknowledged.values()
                       if write.time < before), default=1)
-        allowed = [values(kvs) for kvs in self.replay(self.watchers[0])[oldest:]]
+        allowed = [values(kvs) for revision, kvs in self.replay(self.watchers[0]).items()
+                   if revision >= oldest]
 
         def compare(gateway):
             require(values(gateway.list(b"key/")) in allowed, "the restored keys are wrong")

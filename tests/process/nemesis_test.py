@@ -217,6 +217,8 @@ class Run:
             if "lose" in chosen:
                 self.expect_expired_cursors()
                 self.disasters.lose(self.fork())
+                if self.etcd:
+                    self.etcd.resume_after_recovery()
             if "wipe" in chosen:
                 self.expect_expired_cursors()
                 self.disasters.wipe(self.fork())
