@@ -31,6 +31,9 @@ class Read {
   base::Buffer command;  // encoded, read-only
   ReadKind kind = ReadKind::linearizable;
   bool checks_intents = false;  // even if `stale`: fails on a key with a write intent
+  // This replica has answered the same request, and the caller dropped that answer. A read barrier
+  // that confirmed the read then still counts. Must be false for a new request.
+  bool is_repeated = false;
   base::Duration max_staleness;
 
   // Called exactly once unless cancelled, possibly from within read(). `results` is valid only in
@@ -43,7 +46,8 @@ class Read {
   // Used by the replica.
   struct Link {
     model::LogIndex wait_for;
-    base::WallTime log_time;  // decides expiry; unset until the read meets a key with a TTL
+    model::Term confirmed_in;  // by a read barrier
+    base::WallTime log_time;   // decides expiry; unset until the read meets a key with a TTL
     base::Instant received;
     std::uint64_t ticket = 0;
     port::ColdRead cold;

@@ -53,6 +53,55 @@ TEST(DriverReads, WithoutALeaseOneBarrierServesATurn) {
   EXPECT_TRUE(second.done);
 }
 
+// A leader without a lease has answered a read after a barrier, and the answer was dropped.
+class RepeatedRead : public ::testing::Test {
+ protected:
+  RepeatedRead() {
+    world_.lead();
+    world_.register_session();
+    world_.protocol->status_now.term = model::Term(1);
+    world_.protocol->on_step = [this](const EventBody& body, Effects& effects) {
+      if (const auto* barrier = std::get_if<protocol::ReadBarrier>(&body)) {
+        effects.reads.push_back({barrier->id, world_.replica->applied()});
+      }
+    };
+    read_.command = base::Buffer::take(get_command("k"));
+    EXPECT_EQ(barriers_for_read(/*is_repeated=*/false), 1U);
+  }
+
+  std::size_t barriers_for_read(bool is_repeated) {
+    world_.protocol->events.clear();
+    read_.done = false;
+    read_.is_repeated = is_repeated;
+    world_.replica->read(read_);
+    world_.run();
+    EXPECT_TRUE(read_.done && !read_.error.has_value());
+    return world_.protocol->seen<protocol::ReadBarrier>().size();
+  }
+
+  TestRead read_;
+  DriverWorld world_;
+};
+
+TEST_F(RepeatedRead, NeedsNoSecondBarrier) {
+  EXPECT_EQ(barriers_for_read(/*is_repeated=*/true), 0U);
+  EXPECT_EQ(barriers_for_read(/*is_repeated=*/true), 0U);
+}
+
+// Another leader may have answered the connection's earlier read in between.
+TEST_F(RepeatedRead, NeedsABarrierInALaterTerm) {
+  world_.protocol->status_now.term = model::Term(3);
+  EXPECT_EQ(barriers_for_read(/*is_repeated=*/true), 1U);
+}
+
+TEST_F(RepeatedRead, NeverUsesTheBarrierOfAnEarlierRequest) {
+  EXPECT_EQ(barriers_for_read(/*is_repeated=*/false), 1U);
+  world_.protocol->lease = true;
+  EXPECT_EQ(barriers_for_read(/*is_repeated=*/false), 0U);
+  world_.protocol->lease = false;
+  EXPECT_EQ(barriers_for_read(/*is_repeated=*/true), 1U);
+}
+
 TEST(DriverReads, ACancelledReadIsNeverCompleted) {
   DriverWorld world;
   world.lead();

@@ -39,6 +39,11 @@ void Reads::linearizable(Read& read) {
     return;
   }
   ++env_.counters.barrier_reads;
+  // A pipeline whose reads keep overtaking each other would otherwise need a round trip per read.
+  if (!read.link.confirmed_in.is_none() && read.link.confirmed_in == env_.protocol.status().term) {
+    wait_or_serve(read, std::max(read.link.wait_for, env_.protocol.commit_index()));
+    return;
+  }
   gathering_.reads.push_back(&read);
   issue_later_.post_end_of_turn();
 }
@@ -136,6 +141,7 @@ void Reads::on_barrier_ready(protocol::RequestId id, model::LogIndex index) {
   }
   for (Read* read : barrier.reads) {
     read->link.wait_for = index;
+    read->link.confirmed_in = barrier.term;
     waiting_.push_back(read);
   }
   on_progress();
@@ -236,6 +242,9 @@ bool Reads::admit(Read& read) {
     return false;
   }
   waiting_bytes_ += read.command.size();
+  if (!read.is_repeated) {
+    read.link.confirmed_in = {};
+  }
   read.link.log_time = {};
   read.link.cold.cancel();  // the read may have been left in a replica that was destroyed
   return true;
@@ -459,6 +468,7 @@ void Reads::issue_barrier() {
     return;
   }
   gathering_.id = env_.driver.next_request();
+  gathering_.term = env_.protocol.status().term;
   const protocol::RequestId id = gathering_.id;
   barriers_.push_back(std::exchange(gathering_, {}));
   env_.driver.feed(protocol::ReadBarrier{id});

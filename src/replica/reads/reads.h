@@ -16,6 +16,7 @@
 //
 // A read that needs the disk waits for a fetch, and is then served again from the start. Any later
 // applied state is as good as the state that it was admitted for. Later reads do not wait for it.
+// For the same reason, a read that its caller repeats needs no second barrier in the same term.
 // Threads: the shard's reactor.
 #pragma once
 
@@ -101,6 +102,7 @@ class Reads final : private kv::ReadClock {
     protocol::RequestId id;
     std::vector<Read*> reads;
     std::vector<Remote> remotes;
+    model::Term term = {};
     [[nodiscard]] bool empty() const { return reads.empty() && remotes.empty(); }
   };
 

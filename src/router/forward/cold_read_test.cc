@@ -71,12 +71,17 @@ class ColdReadTest : public RouterTest {
     run();
     ASSERT_EQ(shard_.reads.size(), 2U);
     for (replica::Read* repeated : std::exchange(shard_.reads, {})) {
+      EXPECT_TRUE(repeated->is_repeated);
       repeated->complete(base::ByteView("new"));
     }
     run();
     for (const TestCall* call : calls) {
       EXPECT_EQ(call->text, "new");
     }
+    read(client, kind);  // reuses the slot of a repeated read
+    run();
+    ASSERT_EQ(shard_.reads.size(), 1U);
+    EXPECT_FALSE(shard_.reads[0]->is_repeated);
   }
 };
 
@@ -143,6 +148,7 @@ TEST_F(ColdReadTest, TheLeaderRepeatsAReadThatOvertakesItsPredecessor) {
   reads[0]->complete(base::ByteView("first"));
   run();
   ASSERT_EQ(shard_.reads.size(), 2U);
+  EXPECT_TRUE(shard_.reads[0]->is_repeated);
   shard_.reads[0]->complete(base::ByteView("second"));
   shard_.reads[1]->complete(base::ByteView("third"));
   run();
@@ -155,6 +161,14 @@ TEST_F(ColdReadTest, TheLeaderRepeatsAReadThatOvertakesItsPredecessor) {
     }
   }
   EXPECT_EQ(answers, (std::vector<std::string>{"first", "second", "third"}));
+
+  shard_.reads.clear();
+  std::string frame;
+  begin_reads(frame);
+  add_read(frame, 4, touch());  // reuses the slot of a repeated read
+  router_->on_frame(kOtherNode, peer::FrameType::forward_request, kShard, frame);
+  ASSERT_EQ(shard_.reads.size(), 1U);
+  EXPECT_FALSE(shard_.reads[0]->is_repeated);
 }
 
 TEST_F(ColdReadTest, ADisconnectEndsTheRepeatedReads) {

@@ -138,6 +138,7 @@ void ForwardingServer::take_reads(model::NodeId from, base::ByteView body) {
     read.id = item.id;
     read.state = RemoteRead::State::at_replica;
     read.is_cold = false;
+    read.is_repeated = false;
     read.kind = kind;
     read.max_staleness = item.max_staleness;
     read.is_of_session = are_of_sessions;
@@ -164,6 +165,7 @@ void ForwardingServer::choose_freshness(RemoteRead& read, const ForwardedRead& i
 void ForwardingServer::on_read(RemoteRead& read, const base::Result<base::ByteView>& results) {
   if (read.earlier != nullptr && results.has_value()) [[unlikely]] {
     read.state = RemoteRead::State::parked;
+    read.is_repeated = true;
     read.on_cold();  // other reads overtake it in turn
     return;
   }

@@ -264,6 +264,7 @@ void ReadPath::on_answer(ReadSlot& slot, const base::Result<base::ByteView>& res
   // Balanced reads are exempt: their replicas lag by different amounts anyway, and such a read only
   // requires its staleness bound.
   if (slot.session->first_read != &slot && (!is_spread || are_replicas_near_)) {
+    slot.is_repeated = slot.where == ReadSlot::Where::replica;
     slot.where = ReadSlot::Where::parked;
     slot.has_overtaken = true;
     return;
@@ -561,6 +562,7 @@ void ReadPath::release(ReadSlot& slot) {
   slot.where = ReadSlot::Where::free;
   slot.redirected = false;
   slot.has_overtaken = false;
+  slot.is_repeated = false;
   if (!slot.asked.is_none()) [[unlikely]] {
     end_attempt(slot, /*answered=*/true);  // abandoned by its client
   }
