@@ -21,10 +21,8 @@ std::size_t to_size(std::uint64_t bytes) { return static_cast<std::size_t>(bytes
 
 // Writes bytes at an offset, and fills any gap with zeroes.
 void put(std::string& contents, std::uint64_t offset, base::ByteView bytes) {
-  if (contents.size() < offset + bytes.size()) {
-    contents.resize(to_size(offset) + bytes.size(), '\0');
-  }
-  std::copy(bytes.begin(), bytes.end(), contents.begin() + static_cast<std::ptrdiff_t>(offset));
+  contents.resize(std::max(contents.size(), to_size(offset)), '\0');
+  contents.replace(to_size(offset), bytes.size(), bytes);
 }
 
 }  // namespace
@@ -98,8 +96,12 @@ Status SimDisk::sync(Inode& inode, const std::string& path) {
     inode.sizes.clear();
     return base::fail(ErrorCode::io_error, "syncing " + path + ": injected");
   }
-  for (const Write& change : inode.unsynced) {
-    put(inode.durable, change.offset, change.bytes);
+  for (Write& change : inode.unsynced) {
+    if (inode.durable.empty() && change.offset == 0) {
+      inode.durable = std::move(change.bytes);  // saves a copy of each image of the memory engine
+    } else {
+      put(inode.durable, change.offset, change.bytes);
+    }
   }
   inode.durable.resize(inode.current.size(), '\0');
   inode.unsynced.clear();
