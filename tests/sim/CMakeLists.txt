@@ -40,13 +40,15 @@ if(TARGET ostraka AND BUILD_TESTING AND NOT OSTRAKA_FUZZ AND NOT OSTRAKA_SANITIZ
   add_test(NAME sim.released_flag COMMAND ostraka sim --scenario s1_old_term --mutant raft:commit_any_term)
   set_tests_properties(sim.released_words PROPERTIES LABELS sim PASS_REGULAR_EXPRESSION "1 passed, 0 failed")
   set_tests_properties(sim.released_flag PROPERTIES LABELS sim PASS_REGULAR_EXPRESSION "0 passed, 1 failed")
+  add_test(NAME sim.failed_fork COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/failed_fork.sh $<TARGET_FILE:ostraka>)
+  set_tests_properties(sim.failed_fork PROPERTIES LABELS sim SKIP_RETURN_CODE 77)
   # The placement planner alone. Exits with 1 unless it converges to within 10 % of an even balance.
   add_test(NAME sim.placement COMMAND ostraka sim --placement --nodes 50 --shards 5000 --zones 5)
   set_tests_properties(sim.placement PROPERTIES LABELS sim)
   # Seeds that once found a bug in the product or in a checker.
   foreach(run IN ITEMS ttl_slow_clock:3 ttl_wall_clock_step:10 ttl_wall_clock_step:23 fsync_failures:2 wiped_voter:102 wal_damaged:2
                        wal_damaged_single_node:4 partition_minority:500006 partition_topologies:101
-                       merge_random_faults:3 storm:110)
+                       merge_random_faults:3 storm:110 swarm:1011460606)
     string(REPLACE ":" ";" parts ${run})
     list(GET parts 0 scenario)
     list(GET parts 1 seed)

@@ -349,6 +349,7 @@ class Campaign {
 // A run is single-threaded, so the seeds are divided among several processes.
 int run_jobs(const SimArguments& arguments, const std::vector<sim::Scenario>& scenarios) {
   std::vector<pid_t> children;
+  int worst = 0;
   const std::uint32_t share = (arguments.runs + arguments.jobs - 1) / arguments.jobs;
   for (std::uint32_t job = 0; job < arguments.jobs && job * share < arguments.runs; ++job) {
     SimArguments part = arguments;
@@ -360,9 +361,14 @@ int run_jobs(const SimArguments& arguments, const std::vector<sim::Scenario>& sc
       std::fflush(stdout);
       ::_exit(code);
     }
+    if (child < 0) {
+      print_error("sim: cannot start a process, so the seeds from " + std::to_string(part.seed) +
+                  " on do not run; try fewer --jobs");
+      worst = 1;
+      break;
+    }
     children.push_back(child);
   }
-  int worst = 0;
   for (const pid_t child : children) {
     int status = 0;
     ::waitpid(child, &status, 0);
