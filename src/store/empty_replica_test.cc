@@ -85,6 +85,38 @@ TEST_P(Newcomer, IgnoresAHeartbeatThatWasMeantForItsPredecessor) {
   EXPECT_EQ(store.find(kSecondShard)->protocol().status().term, model::Term());
 }
 
+// After a crash, only the logs of the children exist, and each parent's replay recreates one child.
+// If a child's log were deleted before that, the child would return as a voter without its votes.
+TEST_P(Newcomer, IsNotRecreatedByAReplayedSplitAfterItsDeletion) {
+  Cluster cluster({.nodes = 1, .store = {}, .protocol_engine = GetParam()});
+  const model::NodeId self(1);
+  const model::ShardId last(5);
+  const auto store = [&]() -> Store& { return *cluster.machine(self).process->store; };
+  const auto open_parent = [&] {
+    const model::ShardBounds bounds{.keyspace = model::kPartitionedFirst, .lower = {}, .upper = {}};
+    return store()
+        .open_keyspace_shard(kSecondShard, cluster.initial(), bounds, {.learns_bounds = true})
+        .has_value();
+  };
+  ASSERT_TRUE(open_parent() && cluster.elect(kSecondShard));
+  for (std::uint64_t parent = kSecondShard.value(); parent < last.value(); ++parent) {
+    const model::ShardId child(parent + 1);
+    cluster.run(base::Duration::milliseconds(50));
+    ASSERT_TRUE(
+        store().find(model::ShardId(parent))->split(child, std::to_string(parent)).has_value());
+    ASSERT_TRUE(cluster.run_until([&] { return !cluster.leader(child).is_none(); }));
+  }
+  cluster.crash(self);
+  cluster.restart(self);
+
+  ASSERT_TRUE(open_parent());
+  store().delete_keyspace_shard(last);
+  ASSERT_TRUE(cluster.run_until([&] { return !store().is_deleting(); }));
+  cluster.run(base::Duration::seconds(5));
+  EXPECT_EQ(store().stored_keyspace_shards(),
+            (std::vector{kSecondShard, model::ShardId(3), model::ShardId(4)}));
+}
+
 // Without that replica the shard may lack the quorum to merge or to unfreeze.
 TEST_P(Newcomer, GetsASnapshotOfAShardThatIsFrozen) {
   Cluster cluster({.store = {}, .protocol_engine = GetParam()});

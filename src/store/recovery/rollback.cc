@@ -95,6 +95,12 @@ bool Rollback::is_in_change(model::ShardId shard) const {
   });
 }
 
+// After a restart, the replay recreates one generation of children at a time. Until the last child
+// is open, any closed shard may be the child of a split that is still to be replayed.
+bool Rollback::blocks_deletion(model::ShardId shard) const {
+  return context_.find(shard) == nullptr ? context_.awaits_child() : is_in_change(shard);
+}
+
 bool Rollback::reload(const std::set<model::ShardId>& pieces) {
   if (context_.engine_replacement().is_running()) {
     return false;
@@ -147,7 +153,7 @@ bool Rollback::blocks_snapshot(model::ShardId shard) {
 
 void Rollback::delete_when_safe(model::ShardId shard, bool leaves_tombstone) {
   drop_durable_changes();
-  if (context_.find(shard) != nullptr && (is_in_change(shard) || deferred_.contains(shard))) {
+  if (blocks_deletion(shard) || (context_.find(shard) != nullptr && deferred_.contains(shard))) {
     deferred_.try_emplace(shard, leaves_tombstone);
     check_after({});
   } else {
@@ -209,7 +215,7 @@ bool Rollback::restore(model::ShardId shard, std::optional<base::Instant>& reque
 
 void Rollback::finish_deletions() {
   for (const auto& [shard, leaves_tombstone] : std::map(deferred_)) {
-    if (context_.find(shard) == nullptr || !is_in_change(shard)) {
+    if (!blocks_deletion(shard)) {
       deferred_.erase(shard);
       delete_now_(shard, leaves_tombstone);
     }

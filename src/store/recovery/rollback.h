@@ -70,6 +70,7 @@ class Rollback {
   void drop_durable_changes();
   [[nodiscard]] bool cannot_replay(const Change& change) const;
   [[nodiscard]] bool is_in_change(model::ShardId shard) const;
+  [[nodiscard]] bool blocks_deletion(model::ShardId shard) const;
   void check_after(base::Duration delay);
   void look();
   // True when the shard has a state again.
