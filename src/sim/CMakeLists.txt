@@ -292,6 +292,7 @@ ostraka_module(
     schedule/message_control.cc
     faults/planted_bugs.cc
     invariants/protocol_observer.cc
+    invariants/quiet_end.cc
     operator.cc
     invariants/stale_command_checker.cc
     shard_inspector.cc
@@ -318,6 +319,7 @@ ostraka_module(
     schedule/message_control.h
     faults/planted_bugs.h
     invariants/protocol_observer.h
+    invariants/quiet_end.h
     operator.h
     invariants/stale_command_checker.h
     shard_inspector.h

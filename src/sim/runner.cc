@@ -7,6 +7,7 @@
 #include "sim/faults/planted_bugs.h"
 #include "sim/faults/resharding.h"
 #include "sim/faults/topologies.h"
+#include "sim/invariants/quiet_end.h"
 #include "sim/schedule/schedule.h"
 #include "sim/swarm/convergence.h"
 #include "sim/swarm/draw.h"
@@ -212,18 +213,11 @@ class Run {
     if (!world_.violation() && !internal::have_migrations_ended(world_)) {
       world_.fail("I-L2: a database is still on its way at the quiet end");
     }
-    settle_shards();
+    await_settled_shards(world_);
     if (world_.options().has_store) {
       world_.object_store().await_collection();
-      settle_shards();  // a compaction or a site may have written meanwhile
     }
-    // The leader may just have appended an entry of its own, such as a session expiry.
-    for (int look = 0; look < 20 && !world_.is_level(); ++look) {
-      world_.run_for(Duration::milliseconds(50));
-      settle_shards();
-    }
-    await_idle_links();
-    world_.check_quiet_end();
+    check_quiet_end(world_);
     judge();
     if (operator_.has_value()) {
       internal::probe_all_keys(world_);
@@ -247,28 +241,6 @@ class Run {
       }
     }
     return text;
-  }
-
-  // A site merges its neighbours' changes in transactions of its own. Over long links one of them
-  // may still be in flight, and must not be taken for a transaction that was left behind.
-  void await_idle_links() {
-    const base::Instant limit = world_.now() + Duration::seconds(10);
-    while (world_.clusters().size() > 1 && !world_.violation() && world_.now() < limit &&
-           (!world_.is_level() || !world_.shard_inspector().transaction_leftovers().empty())) {
-      world_.run_for(Duration::milliseconds(50));
-      settle_shards();
-    }
-  }
-
-  // Replicas are moved and re-replicated only a few at a time.
-  void settle_shards() {
-    constexpr Duration kLook = Duration::milliseconds(250);
-    constexpr Duration kLimit = Duration::seconds(120);
-    const base::Instant limit = world_.now() + kLimit;
-    while (world_.shard_inspector().any() && !world_.violation() && world_.now() < limit &&
-           !world_.shard_inspector().unsettled(/*at_rest=*/true).empty()) {
-      world_.run_for(kLook);
-    }
   }
 
   void judge() {

@@ -6,7 +6,6 @@
 #include "sim/operator.h"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 namespace ostraka::sim {
@@ -522,61 +521,6 @@ void World::after_step() {
   }
   if (broken) {
     fail("invariant: " + *broken);
-  }
-}
-
-bool World::is_level() {
-  std::set<model::LogIndex> applied;
-  for (const std::string& name : names_) {
-    if (node::Node* node = machine(name).node(); node != nullptr && node->store() != nullptr) {
-      if (const replica::Replica* replica = node->store()->find(model::ShardId{1})) {
-        applied.insert(replica->applied());
-      }
-    }
-  }
-  return applied.size() <= 1;
-}
-
-void World::check_quiet_end() {
-  if (violation()) {
-    return;
-  }
-  const std::string leading = leader();
-  if (leading.empty()) {
-    fail("no leader at the quiet end");
-    return;
-  }
-  std::optional<std::uint64_t> hash;
-  std::optional<model::LogIndex> index;
-  for (const std::string& name : names_) {
-    node::Node* node = machine(name).node();
-    if (node == nullptr) {
-      continue;
-    }
-    replica::Replica* replica = node->store()->find(model::ShardId{1});
-    if (replica == nullptr) {
-      fail(name + " has no replica at the quiet end");
-      return;
-    }
-    const std::uint64_t mine = replica->state_machine().state_hash();
-    if (index && *index != replica->applied()) {
-      fail(name + " has applied " + std::to_string(replica->applied().value()) + ", another node " +
-           std::to_string(index->value()) + " at the quiet end");
-      return;
-    }
-    if (hash && *hash != mine) {
-      fail("I-R5: state of " + name + " differs at equal applied index");
-      return;
-    }
-    index = replica->applied();
-    hash = mine;
-  }
-  if (const std::string unsettled = shard_inspector_.unsettled(/*at_rest=*/true);
-      !unsettled.empty()) {
-    fail("at the quiet end " + unsettled);
-  }
-  if (const std::string left = shard_inspector_.transaction_leftovers(); !left.empty()) {
-    fail("I-X7: at the quiet end " + left);
   }
 }
 

@@ -98,8 +98,8 @@ class World {
   // The new cluster's nodes are off. Its node prefix must be unique, and its network options are
   // ignored.
   [[nodiscard]] World& add_cluster(WorldOptions options);
-  // This cluster, followed by the clusters that were added to it.
-  [[nodiscard]] const std::vector<World*>& clusters() const { return clusters_; }
+  // The main cluster, followed by the clusters that were added to it.
+  [[nodiscard]] const std::vector<World*>& clusters() const { return main_.clusters_; }
   [[nodiscard]] const WorldOptions& options() const { return options_; }
 
   // --- Time. ---
@@ -182,10 +182,6 @@ class World {
   void fail(std::string what);
   [[nodiscard]] const std::optional<std::string>& violation() const { return main_.violation_; }
   [[nodiscard]] Observer& observer() { return observer_; }
-  // Whether all running replicas have the same applied index.
-  [[nodiscard]] bool is_level();
-  // Checks for one leader, and for the same applied index and state on every running node.
-  void check_quiet_end();
   // Counts a coverage mark: a rare path was taken.
   void mark(const std::string& name) { ++main_.marks_[name]; }
   [[nodiscard]] const std::map<std::string, std::uint64_t>& marks() const { return main_.marks_; }

@@ -1,6 +1,7 @@
 #include "sim/workloads/sites/sites_workload.h"
 
 #include "sim/faults/faults.h"
+#include "sim/invariants/quiet_end.h"
 #include "sim/operator.h"
 
 #include <fmt/format.h>
@@ -209,13 +210,7 @@ std::string SitesWorkload::judge() {
   world_.mark("sites_compared");
   // The runner checks the first cluster in the same way.
   for (std::size_t site = 1; site < sites_.size(); ++site) {
-    World& cluster = *sites_[site];
-    await([&cluster] {
-      return cluster.is_level() ? cluster.shard_inspector().unsettled(/*at_rest=*/true) +
-                                      cluster.shard_inspector().transaction_leftovers()
-                                : "not level";
-    });
-    cluster.check_quiet_end();
+    check_quiet_end(*sites_[site]);
   }
   const Contents contents = read_contents(0);
   return world_.violation() || world_.marks().contains("operator_recover_lost")

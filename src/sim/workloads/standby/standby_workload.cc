@@ -1,6 +1,7 @@
 #include "sim/workloads/standby/standby_workload.h"
 
 #include "sim/faults/faults.h"
+#include "sim/invariants/quiet_end.h"
 
 #include <algorithm>
 #include <utility>
@@ -133,17 +134,6 @@ std::string StandbyWorkload::compare(ClusterContents& primary) {
   return first_difference(*original, *copy);
 }
 
-// The runner checks the first cluster in the same way.
-void StandbyWorkload::check_second_cluster() {
-  World& cluster = second_.world;
-  const base::Instant limit = world_.now() + kPairSettlesWithin;
-  while (!world_.violation() && world_.now() < limit &&
-         !(cluster.is_level() && cluster.shard_inspector().transaction_leftovers().empty())) {
-    world_.run_for(kPairPoll);
-  }
-  cluster.check_quiet_end();
-}
-
 void StandbyWorkload::await_operator() {
   const base::Instant limit = world_.now() + kPairSettlesWithin;
   while (!operator_.unfinished().empty() && !world_.violation() && world_.now() < limit) {
@@ -177,7 +167,7 @@ std::string StandbyWorkload::judge() {
     return "I-S2: at the quiet end " + difference;
   }
   world_.mark("standby_compared");
-  check_second_cluster();
+  check_quiet_end(second_.world);  // the runner checks the first cluster
   // An unsafe recovery may discard acknowledged writes.
   return world_.marks().contains("operator_recover_lost")
              ? std::string()

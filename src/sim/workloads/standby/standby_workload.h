@@ -46,7 +46,6 @@ class StandbyWorkload final : public StandbyLoad {
   void schedule_link_fault();
   void strike_link();
   [[nodiscard]] std::string compare(ClusterContents& primary);
-  void check_second_cluster();
 
   const StandbyOptions settings_;
   Site first_;
