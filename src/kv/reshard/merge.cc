@@ -40,6 +40,11 @@ void thaw(ShardState& state) {
   MergeRecord now = state.meta.merge;
   now.freeze.reset();
   state.set_merge(now);
+  // The clock stood still, except on a replica that reloaded its state during the freeze. The next
+  // entry may record the clock in the lineage, which must be equal on all replicas.
+  if (state.meta.applied.cluster_version >= model::kClusterVersionLineage) {
+    state.begin_timestamp();
+  }
   raise_epoch(state);  // voids orders that were prepared before the freeze
   build_index_from(state, state.meta.extent.bounds()->lower);
 }

@@ -288,6 +288,36 @@ TEST_F(Merge, AFrozenShardHasOneHashWhoeverHasItsKeys) {
   EXPECT_EQ(right->hash(), before);
 }
 
+// A frozen shard's clock stands still, but a restart sets the clock to the log time.
+TEST(MergeCrash, ARestartAroundAThawDoesNotChangeTheState) {
+  constexpr int kSteps = 4;
+  const auto hash_with_restart_after = [](int restart_step) {
+    World world;
+    const auto right = open(world, kRight);
+    right->define(between("m", "", 1));
+    right->raise_version(model::kClusterVersionNewest);
+    const model::LogIndex frozen_at = right->last().next();
+    const std::vector<std::function<void()>> steps = {
+        [&] { right->merge({.step = MergeStep::freeze, .other = kLeft}); },
+        [&] { EXPECT_EQ(right->run(at(OpCode::set, "z", "1")), "!wrong_shard"); },
+        [&] { right->merge({.step = MergeStep::thaw, .other = kLeft, .frozen_at = frozen_at}); },
+        [&] { EXPECT_EQ(right->run(at(OpCode::set, "z", "2")), "ok"); }};
+    for (int step = 0; step < kSteps; ++step) {
+      right->now_ms += 1000;
+      steps[static_cast<std::size_t>(step)]();
+      if (step == restart_step) {
+        EXPECT_TRUE(right->machine().write_out().has_value());
+        right->stop();
+        right->restart();
+      }
+    }
+    return right->hash();
+  };
+  for (int step = 0; step < kSteps; ++step) {
+    EXPECT_EQ(hash_with_restart_after(step), hash_with_restart_after(-1)) << step;
+  }
+}
+
 // After each step, the node crashes and restarts from its last checkpoint and its logs.
 TEST(MergeCrash, NothingIsLostWhicheverStepWasTheLast) {
   constexpr int kSteps = 7;
