@@ -19,6 +19,10 @@ constexpr base::Duration kRunErrorShownFor = base::Duration::seconds(3);
 constexpr base::Duration kQueuedChangeLimit = base::Duration::seconds(4);
 constexpr std::size_t kQueuedChangesMax = 64;
 
+RoleRecord role_record_in(const model::Directory& directory) {
+  return decode_role_record(directory.standby).value_or(RoleRecord{.role = directory.standby.role});
+}
+
 bool needs_run(const RoleRecord& record) {
   return record.role != model::ClusterRole::primary || record.is_paired() ||
          record.state.is_opening || record.must_fence_old_primary();
@@ -88,15 +92,12 @@ void Agent::change(Decide decide, Callback<RoleRecord> done) {
 
 bool Agent::is_starting() const { return must_end_run_ || (run() == nullptr && has_work()); }
 
-RoleRecord Agent::record() const {
-  const model::StandbyRecord& stored = host_.router.map().directory().standby;
-  return decode_role_record(stored).value_or(RoleRecord{.role = stored.role});
-}
+RoleRecord Agent::record() const { return role_record_in(host_.router.map().directory()); }
 
-Status Agent::describe() const {
-  Status status{.record = record()};
+Status Agent::describe(const model::Directory& directory) const {
+  Status status{.record = role_record_in(directory)};
   if (status.record.is_paired() && status.record.role == model::ClusterRole::primary) {
-    status.unfollowed = unfollowed_keyspaces(host_.router.map().directory());
+    status.unfollowed = unfollowed_keyspaces(directory);
   }
   if (const std::optional<LostWrites>& lost = status.record.state.lost) {
     const std::vector<model::Member> members = host_.members();

@@ -49,7 +49,8 @@ class Agent {
   // Whether a run is due, but has not started its duties yet.
   [[nodiscard]] bool is_starting() const;
   [[nodiscard]] OrderedSwitchover& switchover() { return switchover_; }
-  [[nodiscard]] Status describe() const;
+  [[nodiscard]] Status describe() const { return describe(host_.router.map().directory()); }
+  [[nodiscard]] Status describe(const model::Directory& directory) const;
 
  private:
   struct Change {

@@ -28,6 +28,12 @@ void Control::current_status(Callback<Status> on_status) {
       return;
     }
     host.refresh_routes();
+    // The next leader may have answered the read. If this node's replica is damaged or lags, its
+    // copy of the directory could show a role that the cluster has given up.
+    if (host.router.map().directory().standby != now->directory.standby) {
+      done(agent.describe(now->directory));
+      return;
+    }
     waiters.until([this] { return !agent.is_starting(); }, kRunStartLimit,
                   [this, done = std::move(done)]() mutable { done(agent.describe()); });
   });
