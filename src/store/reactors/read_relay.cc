@@ -20,6 +20,17 @@ void ReadRelay::send(model::ShardId shard, replica::Replica& replica, replica::R
   free_numbers_.pop_back();
   callers_[number] = {.read = &read, .shard = shard};
   read.link.ticket = number;
+  // The result of a read barrier travels in calls of its own, so that the closures of all other
+  // reads need no allocation.
+  if (const model::Term term = std::exchange(read.link.confirmed_in, {});
+      read.is_repeated && !term.is_none()) [[unlikely]] {
+    link_.to_replicas.send([this, number, term, index = read.link.wait_for] {
+      Copy& copy = copy_of(number);
+      copy.is_repeated = true;
+      copy.link.confirmed_in = term;
+      copy.link.wait_for = index;
+    });
+  }
   link_.to_replicas.send(
       read.command.view(),
       [&replica, max_staleness = read.max_staleness, number, kind = read.kind,
@@ -59,6 +70,15 @@ ReadRelay::Copy& ReadRelay::copy_of(std::uint32_t number) {
 void ReadRelay::Copy::complete(const base::Result<base::ByteView>& results) {
   const kv::StateMachine& state = std::exchange(waits_at, nullptr)->state_machine();
   const replica::LogPosition applied{.index = state.applied(), .term = state.applied_term()};
+  is_repeated = false;
+  if (const model::Term term = std::exchange(link.confirmed_in, {}); !term.is_none()) {
+    reactor.to_clients.send([&reads = reactor.reads, number = number, term, index = link.wait_for] {
+      if (replica::Read* const read = reads.callers_[number].read; read != nullptr) {
+        read->link.confirmed_in = term;
+        read->link.wait_for = index;
+      }
+    });
+  }
   if (results.has_value() && !reactor.to_clients.holds_more_than(kResultBytesInTransitMax)) {
     reactor.to_clients.send(
         *results, [applied, number = number](ReactorLink& link, const base::Buffer& bytes) {

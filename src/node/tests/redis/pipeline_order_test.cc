@@ -129,6 +129,37 @@ TEST_F(PipelinedWrites, WaitingForEarlierCommandsDoesNotUseUpTheDeadline) {
   EXPECT_GT(milliseconds_of(lines), 5'000);
 }
 
+// The data is much larger than memory, so reads keep overtaking each other and are repeated. The
+// parameter is the number of reactors.
+class PipelinedColdReads : public PipelinedWrites,
+                           public ::testing::WithParamInterface<std::size_t> {
+ protected:
+  void SetUp() override {
+    for (const auto& machine : machines_) {
+      machine->reactor_count = GetParam();
+      machine->engine_options.cache = {.keys_max = 16, .evicts_one_in = 4, .seed = 1};
+    }
+    PipelinedWrites::SetUp();
+  }
+};
+INSTANTIATE_TEST_SUITE_P(Reactors, PipelinedColdReads, ::testing::Values(1, 3));
+
+// A round trip is longer than a lease, so the leader confirms reads with read barriers.
+TEST_P(PipelinedColdReads, TakeFewRoundTripsWithoutALease) {
+  constexpr std::int64_t kRoundTripMs = 260;
+  slow_links(Duration::milliseconds(kRoundTripMs / 2));
+  for (std::size_t client = 0; client < 3; ++client) {
+    pass(Duration::seconds(1));
+    Lines reads;
+    for (int i = 0; i < 60; ++i) {
+      reads.push_back(fmt::format("EXISTS a{}.{}", client, i));
+    }
+    const base::Instant began = scheduler_.now();
+    EXPECT_THAT(pipeline(client, reads), Each("0"));
+    EXPECT_LT((scheduler_.now() - began).as_milliseconds(), 9 * kRoundTripMs) << client;
+  }
+}
+
 TEST_F(PipelinedWrites, AllCommandsEndInTimeDuringAnOutage) {
   machines_[1]->crash();
   machines_[2]->crash();
