@@ -12,6 +12,9 @@ namespace {
 tables::Options table_settings(const WorldOptions& world) {
   const std::uint32_t usual_bytes = world.small_knobs ? 256U : 8U << 10;
   const std::uint32_t table_bytes = world.table_bytes != 0 ? world.table_bytes : usual_bytes;
+  // One step of a scan reads up to 1 MB, and fails if that does not fit in the caches. A server has
+  // at least 8 MB. So only scenarios with little data, which keep the usual tables, get less.
+  const bool has_small_cache = world.small_knobs && world.table_bytes == 0;
   return {.block_bytes = std::min(table_bytes / 4, 512U),
           .table_bytes = table_bytes,
           .read_ahead_bytes = 2U << 10,
@@ -22,7 +25,7 @@ tables::Options table_settings(const WorldOptions& world) {
           .compaction_step_bytes = std::uint64_t{table_bytes} * (table_bytes > 256 ? 8 : 4),
           .collect_every = Duration::milliseconds(300),
           .memory_cache_bytes = world.small_knobs ? 1U << 10 : 16U << 10,
-          .disk_cache_bytes = world.small_knobs ? 256U << 10 : 1U << 20};
+          .disk_cache_bytes = has_small_cache ? 256U << 10 : 1U << 20};
 }
 
 }  // namespace
