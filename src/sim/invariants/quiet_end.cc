@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <functional>
+#include <map>
 #include <string>
 
 namespace ostraka::sim {
@@ -17,6 +18,10 @@ constexpr Duration kShardsSettleWithin = Duration::seconds(120);
 constexpr Duration kMetaShardSettlesWithin = Duration::seconds(1);
 // Links to other clusters keep writing, also in transactions of their own.
 constexpr Duration kLinksPauseWithin = Duration::seconds(30);
+// A site with slow commits merges its backlog in overlapping transactions, so its shards may not be
+// free of locks for minutes. Each single lock must still be released soon.
+constexpr Duration kLinksDrainWithin = Duration::seconds(180);
+constexpr Duration kLockReleasedWithin = Duration::seconds(30);
 
 void expect_within(World& cluster, Duration span, const std::string& prefix,
                    const std::function<std::string()>& find_problem) {
@@ -62,6 +67,26 @@ std::string unsettled_meta_shard(World& cluster) {
   return {};
 }
 
+// `first_seen` has the time at which a poll first saw each transaction.
+void check_lock_ages(World& cluster, std::map<std::string, base::Instant>& first_seen) {
+  ShardInspector& inspector = cluster.shard_inspector();
+  for (const std::string& node : cluster.names()) {
+    for (const auto& [shard, bounds] : inspector.watch().held()) {
+      kv::UnresolvedTxns left = inspector.unresolved_txns(node, shard);
+      left.prepared.merge(left.expired_locks);
+      for (const auto& [txn, keys] : left.prepared) {
+        const base::Instant since = first_seen.try_emplace(txn, cluster.now()).first->second;
+        if (cluster.now() - since > kLockReleasedWithin) {
+          cluster.fail(fmt::format(
+              "I-X7: at the quiet end a transaction has kept its locks in shard {} on {} for {} ms",
+              shard.value(), node, (cluster.now() - since).as_milliseconds()));
+          return;
+        }
+      }
+    }
+  }
+}
+
 }  // namespace
 
 void await_settled_shards(World& cluster) {
@@ -74,8 +99,11 @@ void check_quiet_end(World& cluster) {
   expect_within(cluster, is_linked ? kLinksPauseWithin : kMetaShardSettlesWithin, "",
                 [&cluster] { return unsettled_meta_shard(cluster); });
   await_settled_shards(cluster);
-  expect_within(cluster, is_linked ? kLinksPauseWithin : Duration(),
-                "I-X7: ", [&cluster] { return cluster.shard_inspector().transaction_leftovers(); });
+  std::map<std::string, base::Instant> first_seen;
+  expect_within(cluster, is_linked ? kLinksDrainWithin : Duration(), "I-X7: ", [&] {
+    check_lock_ages(cluster, first_seen);
+    return cluster.shard_inspector().transaction_leftovers();
+  });
 }
 
 }  // namespace ostraka::sim
