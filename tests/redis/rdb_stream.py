@@ -27,8 +27,8 @@ def load(redis):
 def begin_fetch(node):
     """Starts a transfer, which stalls until its output is read."""
     words = ["redis-cli", "-h", "127.0.0.1", "-p", str(node.redis), "--rdb", "-"]
-    process = subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
-    assert process.stdout.read(5) == b"REDIS"
+    process = subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+    assert process.stdout.read(5) == b"REDIS", process.communicate()[1]
     return process
 
 
@@ -88,6 +88,9 @@ def main():
         try:
             with Cluster(3) as cluster:
                 cluster.start_all()
+                # On a busy machine the large writes outlast the default timeout, and a node
+                # without a leader refuses a transfer.
+                cluster.nodes[0].admin("cluster/set", {"election_timeout_ms": 5000})
                 leader = cluster.wait_for_leader()
                 followers = [node for node in cluster.nodes if node is not leader]
                 ours, redis = Connection(f"127.0.0.1:{leader.redis}"), Connection(server.endpoint)
