@@ -16,6 +16,12 @@ echo "$(basename "$0") $*" >>"$CALLS"
 echo "1 passed, 0 failed, 0 skipped"
 [ "$(basename "$0")" != "$FAILING" ]
 """
+FAILING_CTEST = """#!/bin/sh
+while [ "$1" != --output-junit ]; do shift; done
+echo '<testsuite><testcase name="a" status="run"/><testcase name="b" status="run"/>
+<testcase name="c" status="fail"><failure/></testcase></testsuite>' >"$2"
+exit 8
+"""
 TOOLS = ("bin/cmake", "bin/ctest", "scripts/install-deps", "tools/cost.py", "tools/unit_tests.py",
          "build/release/bin/ostraka")
 
@@ -138,6 +144,16 @@ class Campaign(unittest.TestCase):
             (folder / "tests/a_test.py").write_text("2")
             done, again = swarm(folder, 10)
             self.assertEqual((done.returncode, again), (0, seeds))
+
+    def test_the_results_of_ctest_are_recorded(self):
+        with checkout() as folder:
+            (folder / "bin/ctest").write_text(FAILING_CTEST)
+            (folder / "tests/released").mkdir()
+            shutil.copy(folder / "bin/cmake", folder / "tests/released/build_program")
+            for attempt in ("first", "resumed"):
+                done, _ = run_in(folder, "--campaign", "--stage", "upgrade")
+                self.assertEqual((done.returncode, done.stdout.splitlines()[-1]),
+                                 (1, "2 passed, 1 failed, 0 skipped"), attempt)
 
     def test_a_failed_build_is_not_recorded(self):
         with checkout() as folder:
