@@ -202,13 +202,28 @@ class ChangesCommand final : public Command {
                                   from_, now_ms));
   }
 
+  // Selects a database, and returns the current ID. The server first looks there for a stored key
+  // with the stream's name, so reading in database 0 would stop whenever that one is unavailable.
+  base::Result<std::string> open_stream() {
+    const base::Result<std::uint32_t> own = database_number();
+    database_ = own.value_or(0);
+    base::Result<std::string> id = own.has_value() ? current_id() : std::unexpected(own.error());
+    // Upserts read keys, so no other database will do.
+    if (id.has_value() || id.error().code == base::ErrorCode::connection_refused ||
+        upserts_.has_value()) {
+      return id;
+    }
+    // The user may lack OSTRAKA.SCAN, or a key of the keyspace may hide the stream.
+    database_ = 0;
+    return current_id();
+  }
+
   base::Status follow() {
     if (format_ == kUpsertFormat) {
-      OSTRAKA_ASSIGN(database_, database_number());
       upserts_.emplace(style_, has_initial_, std::bind_front(&ChangesCommand::call, this),
                        write_to_stdout);
     }
-    OSTRAKA_ASSIGN(const std::string now, current_id());
+    OSTRAKA_ASSIGN(const std::string now, open_stream());
     OSTRAKA_TRY(check_start(now));
     if (has_initial_) {
       OSTRAKA_ASSIGN(from_, print_initial());
@@ -317,7 +332,7 @@ class ChangesCommand final : public Command {
   std::string stream_;
   std::optional<client::RedisClient> connection_;
   std::size_t server_ = 0;
-  std::uint32_t database_ = 0;  // only upserts read keys
+  std::uint32_t database_ = 0;
   std::uint32_t selected_ = 0;  // on the connection
   std::optional<Upserts> upserts_;
   bool has_timed_out_ = false;
