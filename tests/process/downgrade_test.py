@@ -13,7 +13,7 @@ import tempfile
 from backups import ask, create, create_keyspace, wait_for_backups
 from harness import Cluster, binary, wait_until
 from program import SECONDS_MAX, begin, end, tool
-from shared_storage_test import ARCHIVE, SHARED, wait_until_flushed
+from shared_storage_test import ARCHIVE, SHARED, metric, wait_until_flushed
 from upgrade_test import released_programs
 
 KEYS = [f"key{i}" for i in range(100)]
@@ -58,6 +58,10 @@ def check_deferred_writes(old, top):
         create_keyspace(cluster, "archive", ARCHIVE, *SHARED, "--partition", "range")
         ask(node, ARCHIVE, *(("SET", key, 1) for key in KEYS))
         wait_until_flushed(cluster.nodes)
+        # A replica quiesces only after it has dropped its flushed rows. With those rows, the
+        # increments would not need the store.
+        wait_until(lambda: all(metric(each, "ostraka_shards_asleep") for each in cluster.nodes),
+                   "the shard has quiesced")
         # A clean stop takes a checkpoint, so that only the increments are left in the log.
         for each in cluster.nodes:
             assert each.stop() == 0, each.last_line()
