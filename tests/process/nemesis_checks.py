@@ -36,9 +36,9 @@ class Checks:
         return found
 
     def insist(self, *words):
-        """Repeats an admin command until it succeeds."""
+        """Repeats an admin command until it succeeds. A leaving member may have exited already."""
         def refusal():
-            code, output = self.cluster.admin(self.cluster.members()[0], *words)
+            code, output = self.cluster.admin(self.cluster.in_state(MEMBER)[0], *words)
             return code != 0 and f"exit code {code}: {output}"
         self.wait(refusal, " ".join(map(str, words)))
 
