@@ -1,6 +1,7 @@
 # The scenarios are compiled into the program.
 set(scenario_names
     ack_power_loss
+    backup_distant_nodes
     cache_eviction
     chain_repair
     chain_transactions

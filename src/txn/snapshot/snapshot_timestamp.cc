@@ -19,8 +19,18 @@ namespace ostraka::txn {
 namespace {
 
 // Clients are blocked meanwhile, so a shard that has lost its leader must not stall the others.
-constexpr base::Duration kShardLockTimeMax = base::Duration::milliseconds(500);
+constexpr base::Duration kShardLockTimeMin = base::Duration::milliseconds(500);
 constexpr base::Duration kShardLockTimePerShard = base::Duration::milliseconds(1);
+// The first shard, the other shards, a wait for write intents, and the meta shard.
+constexpr std::int64_t kShardLockRounds = 4;
+// Below the lease of a shard lock, and below the time limit of the commands that wait for it.
+constexpr base::Duration kShardLockTimeMax = base::Duration::seconds(3);
+
+// With a fixed limit, every attempt would fail in a cluster with distant nodes or slow disks.
+base::Duration shard_lock_time(base::Duration round, std::int64_t shards) {
+  return std::clamp(round * kShardLockRounds, kShardLockTimeMin, kShardLockTimeMax) +
+         (kShardLockTimePerShard * shards);
+}
 
 class SnapshotTimestampRun : public std::enable_shared_from_this<SnapshotTimestampRun> {
  public:
@@ -71,9 +81,8 @@ class SnapshotTimestampRun : public std::enable_shared_from_this<SnapshotTimesta
       done_(std::unexpected(clocks.error()));
       return;
     }
-    unlock_at_ =
-        std::min(attempt_->deadline, coordinator_.context.executor.now() + kShardLockTimeMax +
-                                         (kShardLockTimePerShard * shards));
+    const base::Instant now = coordinator_.context.executor.now();
+    unlock_at_ = std::min(attempt_->deadline, now + shard_lock_time(now - started_at_, shards));
     request.deadline = unlock_at_;
     lock_keyspaces(coordinator_, attempt_, std::move(request),
                    [self = shared_from_this()](base::Result<LockedShards> shard_locks) {
@@ -197,6 +206,7 @@ class SnapshotTimestampRun : public std::enable_shared_from_this<SnapshotTimesta
   router::OnAnswer done_;
   const codec::TxnMeta name_;
   const std::string encoded_txn_meta_;
+  const base::Instant started_at_ = coordinator_.context.executor.now();
   std::vector<codec::Timestamp> since_;      // one per operation
   std::vector<codec::QualifiedKey> shards_;  // the locked shards
   base::Instant unlock_at_;

@@ -13,8 +13,8 @@
 // before the request, and no write that began after the reply.
 //
 // Failures (no data is changed, so all errors are definite):
-// - Steps 2 and 3 take more than about half a second: the shards are unlocked, because clients are
-//   waiting, and the caller retries after `conflict`.
+// - Steps 2 and 3 take more than four times as long as step 1 (at least 0.5 s, at most 3 s): the
+//   shards are unlocked, because clients are waiting, and the caller retries after `conflict`.
 // - A lock is already gone in step 4, or the unlock gets no reply: that shard may have written
 //   below the timestamp after others wrote above it. The timestamp is discarded, with `conflict`.
 // - The timestamp would be far ahead of a shard with a retention policy: clocks_differ, unless the
