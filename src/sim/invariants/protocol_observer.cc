@@ -325,15 +325,19 @@ store::ProtocolFactory Observer::factory() {
     std::unique_ptr<protocol::Protocol> inner = engine_of(parts.shard).make(parts);
     Group& group = this->group(parts.shard);
     const bool was_deleted = group.closed.erase(parts.self) != 0;
-    const bool was_never_durable =
-        group.unwritten.erase(parts.self) != 0 && has_written_nothing(parts.recovered);
+    const bool was_unwritten = group.unwritten.erase(parts.self) != 0;
+    const bool was_never_durable = was_unwritten && has_written_nothing(parts.recovered);
     const bool was_dropped = group.dropped.erase(parts.self) != 0 && has_nothing(parts.recovered);
     if (was_deleted || was_dropped || was_never_durable) {
       group.invariants->observe_wiped(parts.self);
       group.has_data.erase(parts.self);
       group.replicas.erase(parts.self);
     }
-    if (group.replicas.insert(parts.self).second && !has_nothing(parts.recovered)) {
+    // A crash before a new replica's first write makes the node create it again, and another crash
+    // can lose it again. Elections begin with term 2, so the replica has not voted yet.
+    const bool is_recreated = was_unwritten && parts.recovered.hard_state.term <= model::Term(1);
+    const bool is_first_start = group.replicas.insert(parts.self).second;
+    if ((is_first_start || is_recreated) && !has_nothing(parts.recovered)) {
       group.unwritten.insert(parts.self);
     }
     if (group.has_data.empty() && parts.recovered.snapshot.configuration != nullptr) {
