@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <optional>
 #include <set>
 #include <utility>
@@ -17,6 +18,9 @@ namespace {
 
 constexpr base::Duration kContentsPoll = base::Duration::milliseconds(10);
 constexpr base::Duration kEtcdReadLimit = base::Duration::seconds(10);
+// A transaction runs its commands one at a time. Over slow links, a long pipeline would outlast the
+// client's timeout, and a long transaction its own time limit.
+constexpr std::size_t kKeysPerTransaction = 3;
 
 base::Status read_etcd_keys(World& cluster, std::uint32_t database, ClusterContents& contents) {
   EtcdClient client(cluster, "comparer", cluster.prng().next());
@@ -53,7 +57,7 @@ bool has_change_stream(const model::Replication& replication) {
 }  // namespace
 
 base::Status read_database(Client& client, World& cluster, std::uint32_t database,
-                           ClusterContents& contents) {
+                           ClusterContents& contents, std::optional<std::int64_t> at_ms) {
   std::string failure;
   const auto ask = [&](const std::vector<std::string>& words, Client::OnReply then) {
     client.send(words, [&, name = words.front(), go = std::move(then)](const Reply& reply) mutable {
@@ -64,19 +68,35 @@ base::Status read_database(Client& client, World& cluster, std::uint32_t databas
       }
     });
   };
-  ask({"SELECT", std::to_string(database)}, [](const Reply&) {});
-  ask({"DBSIZE"}, [&](const Reply& size) { contents[{database, ""}] += size.text + " keys"; });
-  ask({"KEYS", "*"}, [&](const Reply& keys) {
-    for (const std::string& key : keys.items) {
-      const auto append = [&value = contents[{database, key}]](const Reply& reply) {
-        value += reply.text + " ";
-      };
-      ask({"PEXPIRETIME", key}, append);
-      ask({"DUMP", key}, append);
+  const auto run_pipeline = [&](const auto& send) {
+    if (at_ms.has_value()) {
+      ask({"OSTRAKA.BEGIN", "AT", std::to_string(*at_ms)}, [](const Reply&) {});
     }
+    send();
+    if (at_ms.has_value()) {
+      ask({"OSTRAKA.ROLLBACK"}, [](const Reply&) {});
+    }
+    while (client.in_flight() != 0 && !cluster.violation()) {
+      cluster.run_for(kContentsPoll);
+    }
+  };
+  std::vector<std::string> keys;
+  ask({"SELECT", std::to_string(database)}, [](const Reply&) {});
+  run_pipeline([&] {
+    ask({"DBSIZE"}, [&](const Reply& size) { contents[{database, ""}] += size.text + " keys"; });
+    ask({"KEYS", "*"}, [&](const Reply& reply) { keys = reply.items; });
   });
-  while (client.in_flight() != 0 && !cluster.violation()) {
-    cluster.run_for(kContentsPoll);
+  const std::size_t batch = at_ms.has_value() ? kKeysPerTransaction : keys.size();
+  for (std::size_t first = 0; first < keys.size() && failure.empty(); first += batch) {
+    run_pipeline([&] {
+      for (std::size_t i = first; i < std::min(first + batch, keys.size()); ++i) {
+        const auto append = [&value = contents[{database, keys[i]}]](const Reply& reply) {
+          value += reply.text + " ";
+        };
+        ask({"PEXPIRETIME", keys[i]}, append);
+        ask({"DUMP", keys[i]}, append);
+      }
+    });
   }
   if (!failure.empty() || cluster.violation()) {
     return base::fail(base::ErrorCode::not_found, failure);

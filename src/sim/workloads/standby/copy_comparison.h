@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -18,9 +19,11 @@ namespace ostraka::sim::internal {
 // the keyspace itself.
 using ClusterContents = std::map<std::pair<std::uint32_t, std::string>, std::string>;
 
-// Adds the keys of one database. Errors: the cluster did not answer a read.
+// Adds the keys of one database, as they are now or were at `at_ms`.
+// Errors: the cluster did not answer a read.
 [[nodiscard]] base::Status read_database(Client& client, World& cluster, std::uint32_t database,
-                                         ClusterContents& contents);
+                                         ClusterContents& contents,
+                                         std::optional<std::int64_t> at_ms = {});
 // Covers the first three unsharded databases. Errors: as above.
 [[nodiscard]] base::Result<ClusterContents> read_contents(World& cluster);
 // Is part of the keys whose changes must be the same in both clusters.

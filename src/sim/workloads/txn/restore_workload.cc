@@ -165,8 +165,9 @@ std::string RestoreWorkload::difference() {
   ClusterContents contents;
   Client reader(world_, unique_key("2"), prng_.next());
   base::Status read = read_database(reader, world_, options_.target, contents);
-  reader.send({"OSTRAKA.BEGIN", "AT", std::to_string(restored_ms_)}, [](const Reply& /*reply*/) {});
-  read = read.has_value() ? read_database(reader, world_, options_.database, contents) : read;
+  if (read.has_value()) {
+    read = read_database(reader, world_, options_.database, contents, restored_ms_);
+  }
   if (!read.has_value()) {
     return read.error().context;
   }
