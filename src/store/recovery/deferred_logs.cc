@@ -75,7 +75,10 @@ base::Status DeferredLogs::advance(model::ShardId shard, Replay& replay) {
     OSTRAKA_ASSIGN(replay.entries, kv::read_deferred_log(engine, shard));
   }
   OSTRAKA_TRY(replica.state_machine().write_out());
-  kv::StateMachine state = salvage_state(shard, engine, context_.environment().tables);
+  const bool has_gap_marker =
+      !replay.entries.empty() && replay.entries.front().meta.index.is_none();
+  kv::StateMachine state =
+      salvage_state(shard, engine, context_.environment().tables, has_gap_marker);
   OSTRAKA_TRY(state.load());
   std::vector<model::ShardId> changed{shard};
   LogTailReplay rest(std::bind_front(&DeferredLogs::neighbour_state, this),

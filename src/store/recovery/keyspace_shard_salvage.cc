@@ -4,6 +4,8 @@
 #include "codec/command/store_failure.h"
 #include "kv/deferred_log.h"
 #include "model/replication_descriptor.h"
+#include "model/shard_id_ranges.h"
+#include "protocol/engines/engines.h"
 #include "store/recovery/log_tail_replay.h"
 #include "store/recovery/recovery.h"
 #include "store/recovery/salvage_entries.h"
@@ -21,18 +23,20 @@ bool is_salvaged(const kv::StateMachine& state) {
 }
 
 kv::StateMachine salvage_state(model::ShardId shard, port::Engine& engine,
-                               tables::TableFetcher* tables) {
+                               tables::TableFetcher* tables, bool tolerates_log_gaps) {
   kv::StateMachineOptions options;
   options.learns_bounds = true;
   options.write_behind_bytes = 0;
   options.cache_bytes = 0;
-  options.tolerates_log_gaps = true;
+  options.tolerates_log_gaps = tolerates_log_gaps;
   options.tables = tables;
   return kv::StateMachine(shard, engine, Options{}.sessions, options);
 }
 
 kv::StateMachine KeyspaceShardSalvage::state_of(model::ShardId shard) const {
-  return salvage_state(shard, engine_, tables_);
+  const auto replica = replicas_.find(shard);
+  return salvage_state(shard, engine_, tables_,
+                       replica != replicas_.end() && replica->second.has_gaps);
 }
 
 base::Result<KeyspaceShardSalvage::Found> KeyspaceShardSalvage::examine(
@@ -75,8 +79,12 @@ base::Status KeyspaceShardSalvage::take_log(model::ShardId shard, const kv::Appl
     piece.waiting_log = std::move(log);
     return {};
   }
-  const bool keeps_slots = keeps_slots_ && model::descriptor_of(shard).uses_consensus_engine;
+  const protocol::Engine* const chosen = protocol::find_engine(model::chosen_engine_of(shard));
+  const bool keeps_slots = (chosen == nullptr ? keeps_slots_ : chosen->keeps_slots) &&
+                           model::descriptor_of(shard).uses_consensus_engine;
   OSTRAKA_ASSIGN(Recovery recovery, recover(applied, std::move(log), nullptr, keeps_slots));
+  // An interrupted run may have passed a missing slot. The log then no longer matches the state.
+  piece.has_gaps = has_gaps(applied.index, recovery.unapplied) || recovery.reset_log.has_value();
   if (!planted(base::PlantedBug::store_recovers_checkpoint_only)) {
     piece.unapplied = std::move(recovery.unapplied);
   }
@@ -97,6 +105,7 @@ base::Result<bool> KeyspaceShardSalvage::advance(model::ShardId shard, bool skip
       return false;
     }
     OSTRAKA_TRY(take_log(shard, before, *std::exchange(piece.waiting_log, std::nullopt)));
+    return true;  // the next round opens the state for this log
   }
   bool is_blocked = false;
   base::Status looked;
@@ -136,14 +145,20 @@ base::Result<bool> KeyspaceShardSalvage::advance(model::ShardId shard, bool skip
 // The store may return, but damaged local data does not. Other errors concern the whole node.
 base::Status KeyspaceShardSalvage::step_around(model::ShardId shard, const base::Error& error) {
   OSTRAKA_ASSIGN(const kv::AppliedState applied, state_of(shard).load());
-  std::vector<port::LogEntry>& entries = replicas_.at(shard).unapplied;
+  ShardReplica& piece = replicas_.at(shard);
+  std::vector<port::LogEntry>& entries = piece.unapplied;
   const auto next = first_after(entries, applied.index);
   if (codec::is_store_error(error.code)) {
-    OSTRAKA_TRY(kv::defer_log(engine_, shard, applied.configuration_index, {next, entries.end()}));
+    entries.erase(entries.begin(), next);
+    if (piece.has_gaps) {  // an entry with the index 0 tells the server
+      entries.insert(entries.begin(), entry_of(protocol::EntryKind::noop, {}, {}, {}));
+    }
+    OSTRAKA_TRY(kv::defer_log(engine_, shard, applied.configuration_index, entries));
     gaps_.deferred[shard] = error.to_string();
     entries.clear();
   } else if (error.code == base::ErrorCode::corruption && next != entries.end()) {
     entries.erase(next);
+    piece.has_gaps = true;
     ++gaps_.lost_entries[shard];
   } else {
     return std::unexpected(error);

@@ -28,9 +28,9 @@
 namespace ostraka::store {
 
 [[nodiscard]] bool is_salvaged(const kv::StateMachine& state);
-// A state machine that accepts gaps in its log, and writes each entry to the engine at once.
+// A state machine that writes each entry to the engine at once.
 [[nodiscard]] kv::StateMachine salvage_state(model::ShardId shard, port::Engine& engine,
-                                             tables::TableFetcher* tables);
+                                             tables::TableFetcher* tables, bool tolerates_log_gaps);
 
 class KeyspaceShardSalvage {
  public:
@@ -56,6 +56,7 @@ class KeyspaceShardSalvage {
     // Set while the shard has no state: the split that creates it is in its parent's log.
     std::optional<port::RecoveredLog> waiting_log;
     std::vector<port::LogEntry> unapplied;
+    bool has_gaps = false;
   };
 
   [[nodiscard]] kv::StateMachine state_of(model::ShardId shard) const;

@@ -48,6 +48,15 @@ namespace ostraka::store {
   return newest;
 }
 
+// Whether an entry is missing between `applied` and the last of `entries`, which follow it.
+//
+// Only such a log is applied without the checks of its sessions. A complete log has commands that
+// these checks refused and that were sent again, and they must not take effect twice.
+[[nodiscard]] inline bool has_gaps(model::LogIndex applied,
+                                   const std::vector<port::LogEntry>& entries) {
+  return !entries.empty() && entries.back().meta.index - applied != entries.size();
+}
+
 [[nodiscard]] inline auto first_after(std::vector<port::LogEntry>& entries, model::LogIndex index) {
   return std::ranges::upper_bound(entries, index, {},
                                   [](const port::LogEntry& entry) { return entry.meta.index; });

@@ -2,15 +2,19 @@
 #include "store/recovery/salvage.h"
 
 #include "codec/changes/change_log.h"
+#include "codec/cluster/directory.h"
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
 #include "codec/log/configuration.h"
 #include "codec/log/entry.h"
 #include "engine_memory/engine_memory.h"
+#include "model/shard_id_ranges.h"
+#include "protocol/engines/engines.h"
 #include "replica/testing/memory_log_test.h"
 #include "sim_ports/sim_disk.h"
 #include "sim_ports/sim_executor.h"
 #include "sim_ports/sim_scheduler.h"
+#include "store/recovery/keyspace_shard_salvage.h"
 
 #include <gtest/gtest.h>
 
@@ -36,7 +40,8 @@ model::Member member(std::uint32_t id, std::uint64_t incarnation) {
 
 class SalvageTest : public ::testing::Test {
  protected:
-  SalvageTest() {
+  explicit SalvageTest(model::ShardId shard = kShard, model::KeyspaceId keyspace = kSpace)
+      : shard_(shard), keyspace_(keyspace) {
     model::Configuration three;
     three.voters = {member(1, 11), member(2, 12), member(3, 13)};
     std::string encoded;
@@ -51,13 +56,21 @@ class SalvageTest : public ::testing::Test {
                   .kind = kind,
                   .payload_bytes = static_cast<std::uint32_t>(payload.size())};
     entry.payload = base::Buffer::take(std::move(payload));
-    disk_log_[kShard].entries[entry.meta.index] = std::move(entry);
+    disk_log_[shard_].entries[entry.meta.index] = std::move(entry);
+  }
+
+  void add_registration(std::uint64_t index) {
+    std::string payload;
+    codec::EntryBuilder entry(payload);
+    entry.begin({.type = codec::EntryType::register_session, .session = model::SessionId(9)});
+    entry.finish();
+    add(index, protocol::EntryKind::data, std::move(payload));
   }
 
   void add_increment(std::uint64_t index, std::uint64_t serial) {
     codec::CommandBuilder command;
     command.add(
-        {.code = codec::OpCode::increment, .keyspace = kSpace, .number = 1, .key = "counter"});
+        {.code = codec::OpCode::increment, .keyspace = keyspace_, .number = 1, .key = "counter"});
     std::string payload;
     codec::EntryBuilder entry(payload);
     entry.begin({.session = model::SessionId(9),
@@ -71,10 +84,12 @@ class SalvageTest : public ::testing::Test {
   std::unique_ptr<port::Engine> engine() { return *engine_memory::open(*files_, executor_, {}); }
 
   std::int64_t counter(port::Engine& engine) {
-    kv::StateMachine state(kShard, engine, {});
+    kv::StateMachineOptions options;
+    options.learns_bounds = shard_ != kShard;
+    kv::StateMachine state(shard_, engine, {}, options);
     EXPECT_TRUE(state.load().has_value());
     codec::CommandBuilder command;
-    command.add({.code = codec::OpCode::get, .keyspace = kSpace, .key = "counter"});
+    command.add({.code = codec::OpCode::get, .keyspace = keyspace_, .key = "counter"});
     std::string results;
     EXPECT_TRUE(state.read(command.take(), results).has_value());
     codec::ResultReader reader(results);
@@ -95,6 +110,8 @@ class SalvageTest : public ::testing::Test {
     return *report;
   }
 
+  model::ShardId shard_;
+  model::KeyspaceId keyspace_;
   sim_ports::SimScheduler scheduler_;
   sim_ports::SimClock clock_;
   sim_ports::SimExecutor executor_{scheduler_, clock_, 1};
@@ -135,13 +152,7 @@ TEST_F(SalvageTest, TheCursorsOfAChangeStreamBecomeTooOld) {
 }
 
 TEST_F(SalvageTest, TheWholeLogIsAppliedAndOneMemberIsLeft) {
-  add(2, protocol::EntryKind::data, [] {
-    std::string payload;
-    codec::EntryBuilder entry(payload);
-    entry.begin({.type = codec::EntryType::register_session, .session = model::SessionId(9)});
-    entry.finish();
-    return payload;
-  }());
+  add_registration(2);
   add_increment(3, 1);
   add_increment(4, 2);
   add_increment(5, 2);  // sent again
@@ -181,6 +192,64 @@ TEST_F(SalvageTest, AnEmptyDirectoryHasNothingToSalvage) {
   const auto report = salvage.examine(log, false);
   ASSERT_FALSE(report.has_value());
   EXPECT_EQ(report.error().code, base::ErrorCode::not_found);
+}
+
+// A Raft shard in a cluster whose own engine keeps slots.
+class ShardSalvageTest : public SalvageTest {
+ protected:
+  ShardSalvageTest()
+      : SalvageTest(model::with_engine(model::ShardId(2), protocol::find_engine("raft")->number),
+                    model::kPartitionedFirst) {
+    disk_log_[shard_].hard_state.term = model::Term(2);
+    std::string bounds;
+    codec::encode_bounds({.keyspace = keyspace_, .lower = {}, .upper = {}}, bounds);
+    std::string payload;
+    codec::EntryBuilder entry(payload);
+    entry.begin({.type = codec::EntryType::define_shard});
+    entry.add_command(bounds);
+    entry.finish();
+    add(2, protocol::EntryKind::data, std::move(payload));
+  }
+
+  std::int64_t salvaged_counter() {
+    replica::testing::TestLog log(executor_, disk_log_);
+    KeyspaceShardSalvage salvage(*engine_, /*keeps_slots=*/true);
+    EXPECT_TRUE(salvage.examine(log, model::ShardId()).has_value());
+    bool is_done = false;
+    salvage.carry_out([&is_done](const base::Status& status) { is_done = status.has_value(); });
+    scheduler_.run_until(scheduler_.now() + base::Duration::seconds(1));
+    EXPECT_TRUE(is_done);
+    return counter(*engine_);
+  }
+
+  std::unique_ptr<port::Engine> engine_ = engine();
+};
+
+TEST_F(ShardSalvageTest, ACommandOfAnExpiredSessionStaysRefused) {
+  add_increment(3, 7);
+  EXPECT_EQ(salvaged_counter(), 0);
+}
+
+TEST_F(ShardSalvageTest, ACommandThatArrivedEarlyDoesNotHideItsPredecessor) {
+  add_registration(3);
+  add_increment(4, 2);  // refused, and sent again after its predecessor
+  add_increment(5, 1);
+  add_increment(6, 2);
+  EXPECT_EQ(salvaged_counter(), 2);
+}
+
+TEST_F(ShardSalvageTest, CommandsAfterAMissingSlotAreKept) {
+  add_increment(5, 3);
+  add_increment(7, 5);
+  EXPECT_EQ(salvaged_counter(), 2);
+}
+
+// The state is ahead of a conflicting log, as after a crash during the installation of a snapshot.
+TEST_F(ShardSalvageTest, TheShardsOwnEngineDecidesAboutAConflictingLog) {
+  add_registration(3);
+  ASSERT_EQ(salvaged_counter(), 0);
+  add_increment(6, 1);
+  EXPECT_EQ(salvaged_counter(), 0);
 }
 
 }  // namespace

@@ -73,32 +73,39 @@ void TableWait::on_fetched() {
   }
 }
 
-// An entry has the commands of many clients. All of it is skipped only if the read that failed
-// cannot be attributed to a command.
+// An entry has the commands of many clients. All of them are skipped only if the read that failed
+// cannot be attributed to a command. A failure takes the place of each skipped command, because
+// a session refuses the commands that follow a missing one.
 void TableWait::skip_commands(kv::StateMachine& state, port::LogEntry& entry) const {
   codec::EntryReader reader(entry.payload.view());
   const base::Result<codec::EntryHeader> header = reader.header();
-  std::string payload;
-  bool is_attributed = false;
+  const std::string failure = codec::store_failure_command(*obstacle_);
+  std::vector<base::ByteView> commands;
   if (header.has_value() && header->type == codec::EntryType::commands) {
-    const std::string failure = codec::store_failure_command(*obstacle_);
-    codec::EntryBuilder builder(payload);
-    builder.begin(*header);
     for (base::ByteView command; reader.next(command).value_or(false);) {
-      port::EngineMisses misses;
-      const port::EngineCache::TableMissScope scope(&misses);
-      std::ignore = state.prefetch(command);
-      const bool is_unreadable = !is_attributed && command != failure && !misses.empty() &&
-                                 misses.front().lower == needed_.lower;
-      is_attributed = is_attributed || is_unreadable;
-      builder.add_command(is_unreadable ? failure : command);
+      commands.push_back(command);
     }
-    builder.finish();
   }
-  entry = is_attributed
-              ? entry_of(protocol::EntryKind::data, std::move(payload), entry.meta.index,
-                         entry.meta.term)
-              : entry_of(protocol::EntryKind::noop, {}, entry.meta.index, entry.meta.term);
+  if (std::ranges::all_of(commands, [&failure](base::ByteView each) { return each == failure; })) {
+    entry = entry_of(protocol::EntryKind::noop, {}, entry.meta.index, entry.meta.term);
+    return;
+  }
+  const auto unreadable = std::ranges::find_if(commands, [&](base::ByteView command) {
+    port::EngineMisses misses;
+    const port::EngineCache::TableMissScope scope(&misses);
+    std::ignore = state.prefetch(command);
+    return command != failure && !misses.empty() && misses.front().lower == needed_.lower;
+  });
+  std::string payload;
+  codec::EntryBuilder builder(payload);
+  builder.begin(*header);
+  for (auto each = commands.begin(); each != commands.end(); ++each) {
+    const bool is_skipped = unreadable == commands.end() || unreadable == each;
+    builder.add_command(is_skipped ? base::ByteView(failure) : *each);
+  }
+  builder.finish();
+  entry =
+      entry_of(protocol::EntryKind::data, std::move(payload), entry.meta.index, entry.meta.term);
 }
 
 }  // namespace ostraka::store

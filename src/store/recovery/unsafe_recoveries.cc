@@ -5,6 +5,7 @@
 #include "model/shard_id_ranges.h"
 #include "store/internal/checkpointer.h"
 #include "store/recovery/log_tail_replay.h"
+#include "store/recovery/salvage_entries.h"
 
 #include <algorithm>
 #include <iterator>
@@ -109,6 +110,7 @@ UnsafeRecoveries::Running* UnsafeRecoveries::take(replica::Replica& replica, mod
   }
   auto running = std::make_unique<Running>(context_.environment(), *timer_);
   running->shard = shard;
+  running->stored = stored;
   running->next = stored.next();
   running->last = replica.protocol().status().last_index;
   running->closed = context_.close(shard);
@@ -170,7 +172,8 @@ kv::StateMachine UnsafeRecoveries::state_of(model::ShardId shard) {
   kv::StateMachineOptions options;
   options.learns_bounds = true;
   options.cache_bytes = 0;
-  options.tolerates_log_gaps = true;
+  const Running& running = *running_.at(shard);
+  options.tolerates_log_gaps = has_gaps(running.stored, running.rest);
   options.tables = context_.environment().tables;
   options.write_behind_bytes = std::numeric_limits<std::size_t>::max();  // all in one write
   return kv::StateMachine(shard, context_.environment().engine, context_.options().sessions,

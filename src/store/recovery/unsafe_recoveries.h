@@ -63,7 +63,8 @@ class UnsafeRecoveries {
     model::ShardId successor;  // none: the log is applied only for a neighbour's merge
     std::shared_ptr<const model::Configuration> alone;
     std::unique_ptr<replica::Replica> closed;
-    model::LogIndex next;  // the next entry to read
+    model::LogIndex stored;  // the engine's state when the recovery began
+    model::LogIndex next;    // the next entry to read
     model::LogIndex last;
     std::vector<port::LogEntry> rest;  // the log after the engine's state
     bool is_read = false;              // `rest` is complete
