@@ -49,7 +49,8 @@ if(TARGET ostraka AND BUILD_TESTING AND NOT OSTRAKA_FUZZ AND NOT OSTRAKA_SANITIZ
   foreach(run IN ITEMS ttl_slow_clock:3 ttl_wall_clock_step:10 ttl_wall_clock_step:23 fsync_failures:2 wiped_voter:102 wal_damaged:2
                        wal_damaged_single_node:4 partition_minority:500006 partition_topologies:101
                        merge_random_faults:3 storm:110 swarm:1011460606 swarm:1737350149
-                       swarm:1984570618 swarm:1023751494 swarm:1527810560 swarm:1259600222 swarm:1187810993)
+                       swarm:1984570618 swarm:1023751494 swarm:1527810560 swarm:1259600222 swarm:1187810993
+                       swarm:1893371349)
     string(REPLACE ":" ";" parts ${run})
     list(GET parts 0 scenario)
     list(GET parts 1 seed)

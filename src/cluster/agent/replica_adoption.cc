@@ -2,6 +2,7 @@
 
 #include "model/cluster_version.h"
 #include "model/replication_descriptor.h"
+#include "model/shard_id_ranges.h"
 #include "store/recovery/keyspace_shard_salvage.h"
 
 #include <fmt/format.h>
@@ -23,18 +24,32 @@ bool is_current_member(const model::ReplicaNode& replica_node,
   });
 }
 
+// No member has this incarnation, so the entry assigns no replica to the node.
+model::ReplicaNode reservation_by(model::NodeId node) {
+  return {.node = node, .incarnation = model::Incarnation()};
+}
+
+bool is_reserved_by(const model::ShardRecord& record, model::NodeId node) {
+  return std::ranges::count(record.replica_nodes, reservation_by(node)) != 0;
+}
+
+// Whether a member holds the shard, or another member has reserved it.
+bool is_taken(const model::ShardRecord& record, model::NodeId self,
+              const std::vector<model::Member>& members) {
+  return std::ranges::any_of(members, [&](const model::Member& member) {
+    const model::ReplicaNode holder{.node = member.id, .incarnation = member.incarnation};
+    return std::ranges::count(record.replica_nodes, holder) != 0 ||
+           (member.id != self && is_reserved_by(record, member.id));
+  });
+}
+
 bool can_adopt(const model::Directory& directory, const SalvagedReplica& replica,
-               const std::vector<model::Member>& members) {
+               model::NodeId self, const std::vector<model::Member>& members) {
   bool has_range = false;
   bool has_record = false;
   for (const model::ShardRecord& record : directory.shards) {
     const bool overlaps = overlap(record.bounds, replica.bounds);
-    const bool is_held =
-        overlaps && std::ranges::any_of(record.replica_nodes,
-                                        [&members](const model::ReplicaNode& replica_node) {
-                                          return is_current_member(replica_node, members);
-                                        });
-    if (is_held || (record.id == replica.shard && !overlaps)) {
+    if (overlaps ? is_taken(record, self, members) : record.id == replica.shard) {
       return false;
     }
     has_range = has_range || overlaps;
@@ -93,6 +108,32 @@ void place_replica(model::Directory& directory, const SalvagedReplica& replica,
   }
 }
 
+// Reserves the shards that this node may adopt later, and releases its other reservations.
+void update_reservations(model::Directory& directory, std::vector<SalvagedReplica> replicas,
+                         model::NodeId self, const std::vector<model::Member>& members,
+                         std::set<model::ShardId>& changed) {
+  std::erase_if(replicas, [&](const SalvagedReplica& replica) {
+    return !model::has_shared_storage(replica.shard) ||
+           !can_adopt(directory, replica, self, members);
+  });
+  for (model::ShardRecord& record : directory.shards) {
+    const bool is_wanted = std::ranges::any_of(replicas, [&record](const SalvagedReplica& replica) {
+      return overlap(record.bounds, replica.bounds);
+    });
+    if (is_wanted == is_reserved_by(record, self) ||
+        (changed.size() >= kAdoptedAtOnce && !changed.contains(record.id))) {
+      continue;
+    }
+    // The survivor keeps its node ID, so the record may list its previous incarnation.
+    std::erase_if(record.replica_nodes,
+                  [self](const model::ReplicaNode& listed) { return listed.node == self; });
+    if (is_wanted) {
+      record.replica_nodes.push_back(reservation_by(self));
+    }
+    changed.insert(record.id);
+  }
+}
+
 }  // namespace
 
 DirectoryChange adopt_replicas(model::Directory& directory,
@@ -103,7 +144,8 @@ DirectoryChange adopt_replicas(model::Directory& directory,
   std::set<model::ShardId> changed;
   std::size_t adopted = 0;
   for (const SalvagedReplica& replica : replicas) {
-    if (adopted == kAdoptedAtOnce || !can_adopt(directory, replica, members)) {
+    if (adopted == kAdoptedAtOnce || !replica.is_complete ||
+        !can_adopt(directory, replica, self.node, members)) {
       continue;
     }
     ++adopted;
@@ -116,6 +158,7 @@ DirectoryChange adopt_replicas(model::Directory& directory,
          .survivor = self});
     change.put(directory.recoveries.back());
   }
+  update_reservations(directory, replicas, self.node, members, changed);
   codec::sort_directory(directory);
   for (const model::ShardRecord& record : directory.shards) {
     if (changed.erase(record.id) != 0) {
@@ -132,9 +175,12 @@ void ReplicaAdoption::follow(const ReadDirectory& now) {
   std::vector<SalvagedReplica> salvaged;
   for (const model::ShardId shard : parts_.store.shards()) {
     const kv::StateMachine& state = parts_.store.find(shard)->state_machine();
-    if (store::is_salvaged(state) && parts_.store.complete_salvage(shard) &&
-        !(state.freeze().has_value() && state.freeze()->absorbed)) {
-      salvaged.push_back({.shard = shard, .bounds = *state.bounds()});
+    if (!store::is_salvaged(state)) {
+      continue;
+    }
+    const bool is_complete = parts_.store.complete_salvage(shard);
+    if (!(state.freeze().has_value() && state.freeze()->absorbed)) {
+      salvaged.push_back({.shard = shard, .bounds = *state.bounds(), .is_complete = is_complete});
     }
   }
   replica::Replica& meta_shard = *parts_.store.find(model::kMetaShard);
@@ -158,7 +204,7 @@ void ReplicaAdoption::follow(const ReadDirectory& now) {
           return;
         }
         is_writing_ = false;
-        if (done.has_value()) {
+        if (done.has_value() && count != 0) {
           parts_.log.write(LogLevel::info,
                            fmt::format("shards recovered from the replicas here: {}", count));
         }

@@ -3,7 +3,11 @@
 // A replica is adopted when no member of the cluster holds any of its keys. The directory then gets
 // a recovery record for it, and ShardRecovery continues it as a new shard. Replicas are matched by
 // key range, not by identifier, because a replica and the directory may have stopped on different
-// sides of a split or merge. Design: docs/design/0029. Threads: one reactor.
+// sides of a split or merge.
+//
+// A replica whose log waits for the object store reserves its keys until it can be adopted.
+// Otherwise an older replica that is contributed later would replace it, and its writes would be
+// lost. Design: docs/design/0029. Threads: one reactor.
 #pragma once
 
 #include "cluster/directory/directory_access.h"
@@ -20,10 +24,11 @@ namespace ostraka::cluster {
 struct SalvagedReplica {
   model::ShardId shard;
   model::ShardBounds bounds;
+  bool is_complete = true;  // its log is applied, so its bounds are final
 };
 
 // Updates `directory` and returns the same update as a change, which is empty if nothing can be
-// adopted. The shards of each keyspace still cover it without gaps or overlaps afterwards.
+// adopted or reserved. The shards of each keyspace still cover it without gaps or overlaps.
 // `members` must include every current member that the directory names.
 [[nodiscard]] DirectoryChange adopt_replicas(model::Directory& directory,
                                              const std::vector<SalvagedReplica>& replicas,

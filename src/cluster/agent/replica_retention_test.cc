@@ -2,6 +2,7 @@
 #include "cluster/agent/replica_retention.h"
 
 #include "cluster/agent/replica_adoption.h"
+#include "model/shard_id_ranges.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -143,6 +144,58 @@ TEST_F(AdoptReplicas, NothingThatAMemberHoldsIsReplaced) {
   ASSERT_EQ(adopt(3, keys_between("m", "")), "2[,m) 3[m,)* ");
   EXPECT_EQ(adopt(2, keys_between("", "")), "");
   EXPECT_EQ(adopt(3, keys_between("", "m")), "") << "its identifier names another shard";
+}
+
+class ReserveShards : public ::testing::Test {
+ protected:
+  static SalvagedReplica ready(std::uint64_t number, std::string lower, std::string upper) {
+    return {.shard = model::with_shared_storage(model::ShardId(number)),
+            .bounds = keys_between(std::move(lower), std::move(upper))};
+  }
+  static SalvagedReplica waiting(std::uint64_t number, std::string lower, std::string upper) {
+    SalvagedReplica replica = ready(number, std::move(lower), std::move(upper));
+    replica.is_complete = false;
+    return replica;
+  }
+  // Stores the member's change, and returns the number of replicas that it has adopted.
+  std::size_t offer(std::size_t member, const std::vector<SalvagedReplica>& replicas) {
+    const model::ReplicaNode self{members_[member].id, members_[member].incarnation};
+    const std::size_t before = directory_.recoveries.size();
+    model::Directory next = directory_;
+    const DirectoryChange change = adopt_replicas(next, replicas, self, members_);
+    for (const auto& [key, value] : change.records()) {
+      EXPECT_TRUE(codec::replace_record(key, value, directory_).has_value());
+    }
+    EXPECT_EQ(directory_.shards, next.shards);
+    EXPECT_TRUE(adopt_replicas(next, replicas, self, members_).empty());
+    return directory_.recoveries.size() - before;
+  }
+
+  model::Directory directory_ = directory_of_two_shards();
+  std::vector<model::Member> members_{{model::NodeId(1), model::Incarnation(1), "n1", "n1:7"},
+                                      {model::NodeId(2), model::Incarnation(3), "n2", "n2:7"}};
+};
+
+TEST_F(ReserveShards, OnlyTheKeysOfAWaitingReplicaAreReserved) {
+  EXPECT_EQ(offer(0, {waiting(4, "", "m")}), 0U);
+  EXPECT_EQ(offer(1, {waiting(4, "", "m")}), 0U);
+  EXPECT_EQ(offer(1, {ready(4, "", "m")}), 0U);
+  EXPECT_EQ(offer(1, {ready(5, "m", "")}), 1U);
+  EXPECT_EQ(offer(0, {ready(4, "", "m")}), 1U);
+}
+
+TEST_F(ReserveShards, AnAdoptionReleasesWhatTheNodeLacksAndKeepsWhatStillWaits) {
+  EXPECT_EQ(offer(0, {waiting(5, "d", "m")}), 0U);
+  EXPECT_EQ(offer(0, {ready(5, "d", "g"), waiting(6, "g", "m")}), 1U);
+  EXPECT_EQ(offer(1, {ready(6, "g", "m")}), 0U);
+  EXPECT_EQ(offer(1, {ready(4, "", "d")}), 1U);
+}
+
+TEST_F(ReserveShards, RemovingTheMemberEndsItsReservation) {
+  EXPECT_EQ(offer(1, {waiting(4, "", "m")}), 0U);
+  EXPECT_EQ(offer(0, {ready(4, "", "m")}), 0U);
+  members_.pop_back();
+  EXPECT_EQ(offer(0, {ready(4, "", "m")}), 1U);
 }
 
 }  // namespace

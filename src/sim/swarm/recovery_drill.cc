@@ -45,6 +45,8 @@ class RecoveryDrill {
       world_.object_store().begin_outage("");
     }
     await_replication();
+    // The first replica of a shard wins, and one that is being moved may lack the last writes.
+    std::ranges::partition(nodes_, [this](const auto& name) { return has_only_voters(name); });
     for (const std::string& name : nodes_) {
       world_.crash(name, CrashKind::power);
     }
@@ -98,6 +100,33 @@ class RecoveryDrill {
   // Long enough for every replica to store the last write, but rarely for a checkpoint.
   void await_replication() {
     world_.run_for(base::Duration::milliseconds(200) + world_.options().link_latency_max * 4);
+  }
+
+  store::Store* store_of(const std::string& name) {
+    node::Node* const node = world_.machine(name).node();
+    return node == nullptr ? nullptr : node->store();
+  }
+
+  // A removed replica may not know of its removal, so the shard's other replicas are asked too.
+  bool has_only_voters(const std::string& name) {
+    store::Store* const own = store_of(name);
+    if (own == nullptr) {
+      return false;
+    }
+    const model::NodeId id = world_.machine(name).node()->id();
+    for (const std::string& other : world_.present()) {
+      store::Store* const store = store_of(other);
+      for (const model::ShardId shard : own->shards()) {
+        const replica::Replica* replica = store == nullptr ? nullptr : store->find(shard);
+        if (shard != model::kMetaShard && replica != nullptr &&
+            replica->applied() >= own->find(shard)->applied() &&
+            std::ranges::count(replica->protocol().configuration().voters, id,
+                               &model::Member::id) == 0) {
+          return false;
+        }
+      }
+    }
+    return true;
   }
 
   base::Status recover(const std::string& name) {

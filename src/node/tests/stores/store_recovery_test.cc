@@ -35,6 +35,24 @@ class StoreRecovery : public StoresWorld {
     ASSERT_TRUE(done.has_value()) << done.error().to_string();
     boot(index, index == 0 ? Options() : joining("n1:7"));
   }
+  // The log of n3 ends before the increments, so its replica needs no table and is ready first.
+  void contribute_older_replica_last() {
+    boot_cluster(3);
+    create_shared(0);
+    wait(60);  // for a checkpoint; the sessions expire too, so the first increment is sent twice
+    machines_[2]->crash();
+    wait(3);
+    expect_all(kShared, 1, 2);
+    scheduler_.run_until(scheduler_.now() + Duration::milliseconds(50));
+    crash_all();
+    set_outage(true);
+    ASSERT_NO_FATAL_FAILURE(recover_and_boot(0));
+    ASSERT_EQ(gaps_.deferred.size(), 1U);
+    wait(2);
+    ASSERT_NO_FATAL_FAILURE(recover_and_boot(2));
+    ASSERT_TRUE(gaps_.deferred.empty());
+    wait(5);
+  }
   Objects::node_type take_table_of_key0() {
     return old_->objects().extract(std::ranges::find_if(
         old_->objects(), [](const auto& object) { return object.second.contains("key0"); }));
@@ -87,6 +105,16 @@ TEST_F(StoreRecovery, ALateContributionKeepsTheLastLocalReplicas) {
   wait(10);
   expect_all(kShared, 0, value);
   EXPECT_THAT(status(), ::testing::Not(HasSubstr("store_warning")));
+}
+
+TEST_F(StoreRecovery, AnOlderContributionDoesNotReplaceAWaitingReplica) {
+  ASSERT_NO_FATAL_FAILURE(contribute_older_replica_last());
+  crash_all();
+  boot(2, joining("n1:7"));
+  boot(0);
+  wait(5);
+  set_outage(false);
+  expect_all(kShared, 0, 2);
 }
 
 TEST_F(StoreRecovery, NoWriteIsLostIfAMissingTableReturns) {
@@ -176,6 +204,26 @@ TEST_F(StoreRecovery, MayDieAtEveryDurableStepOfAnOutage) {
     expect_all(kShared, 0, 2);
     crash_all();
   }
+}
+
+// The shard refuses the first increment because its session has expired, and the node repeats it.
+TEST_F(StoreRecovery, ShardRecoverAppliesARepeatedCommandOnce) {
+  boot_cluster(3);
+  create_shared(0);
+  wait(60);
+  expect_all(kShared, 1, 2);
+  scheduler_.run_until(scheduler_.now() + Duration::milliseconds(50));
+  machines_[2]->crash();
+  remove(2);
+  remove(1);
+  crash_all();
+  set_outage(true);
+  boot(0);
+  wait(5);
+  order("shard/recover", R"({"recover":true,"force":true})");
+  wait(2);
+  set_outage(false);
+  expect_all(kShared, 0, 2);
 }
 
 TEST_F(StoreRecovery, ShardRecoverContinuesWhenAMissingTableReturns) {
