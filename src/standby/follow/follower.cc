@@ -112,6 +112,7 @@ class Follower::Impl {
   [[nodiscard]] bool match_catalog();
   [[nodiscard]] bool copy_part();
   [[nodiscard]] bool reveal_parts();
+  [[nodiscard]] bool end_first_copy();
   [[nodiscard]] bool copy_groups();
   [[nodiscard]] bool apply_changes();
 
@@ -264,8 +265,8 @@ void Follower::Impl::step() {
   }
   keep_pulling();  // a new puller abandons a partly staged timestamp
   if (finish_local_work() ||
-      (catalog_.has_value() &&
-       (match_catalog() || copy_part() || reveal_parts() || copy_groups() || apply_changes()))) {
+      (catalog_.has_value() && (match_catalog() || copy_part() || reveal_parts() ||
+                                end_first_copy() || copy_groups() || apply_changes()))) {
     return;
   }
   if (catalog_.has_value() || task_error_.empty()) {
@@ -456,6 +457,15 @@ bool Follower::Impl::reveal_parts() {
       record.is_consistent = record.is_consistent || record.hidden_parts().empty();
     });
   });
+  return true;
+}
+
+// If the last hidden part is dropped or excluded, no reveal marks the copy as consistent.
+bool Follower::Impl::end_first_copy() {
+  if (progress().is_consistent || !progress().hidden_parts().empty() || !has_passed_drops()) {
+    return false;
+  }
+  begin_task().write([](Progress& record) { record.is_consistent = true; });
   return true;
 }
 

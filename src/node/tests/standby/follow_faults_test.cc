@@ -192,6 +192,29 @@ TEST_F(FollowFaultsTest, APromotionFinishesAFlushThatWasInterrupted) {
   EXPECT_EQ(pipeline("b1", kOrders, {"KEYS *", "LLEN list"}), (Names{"list", "9000"}));
 }
 
+TEST_F(FollowFaultsTest, TheFirstCopyEndsIfItsLastHiddenKeyspaceIsDropped) {
+  start_clusters(1, 1);
+  write(0, {push_thousands("list", 24)});
+  set_latency("a", "b", Duration::milliseconds(50));
+  begin_following();
+  await_progress([](const Progress& record) {
+    return !record.parts.empty() && record.parts.front().copied_at != 0;
+  });
+  // These changes lie between the two copies, so database 0 becomes visible before "orders".
+  for (int i = 0; i < 6; ++i) {
+    write(0, {push_thousands("later", 1)});
+  }
+  await_progress([](const Progress& record) { return !record.visible_parts().empty(); });
+  ASSERT_FALSE(progress().is_consistent);
+  crash("b1");
+  order("a", "keyspace/drop", {{"name", "orders"}});
+  start("b1");
+  ASSERT_NO_FATAL_FAILURE(await_state("following"));
+  crash("a1");
+  order("b", "standby/promote", Json::object());
+  EXPECT_EQ(say("b1", "LLEN later"), "6000");
+}
+
 TEST_F(FollowFaultsTest, StopsWhenThePrimaryHasDroppedItsChangesAndKeepsItsCopy) {
   start_clusters(1, 1);
   write(kOrders, {"SET k 1"});
