@@ -124,6 +124,9 @@ class CorruptingEngine final : public port::Engine {
     stats.damage = rot_->found ? kDamage : "";
     return stats;
   }
+  std::uint64_t approximate_bytes(const port::FamilyRange& range) override {
+    return engine_->approximate_bytes(range);
+  }
   [[nodiscard]] std::uint64_t epoch() const override { return engine_->epoch(); }
 
  private:
