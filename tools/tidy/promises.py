@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Checks the lists in tests/promises, which tie each guarantee of the manual to its tests.
 
-Every guide, the page of guarantees and SECURITY.md needs a list. Each row must quote the page,
-and name tests that exist. tests/promises/README.md describes the format.
+Every page in PAGES needs a list. Each row must quote the page, and name tests that exist.
+tests/promises/README.md describes the format.
 """
 import argparse
 import re
@@ -11,9 +11,9 @@ from collections.abc import Iterator
 from pathlib import Path
 
 LISTS = "tests/promises"
-PAGES = ("SECURITY.md", "docs/guarantees.md", "docs/guides/*.md")
-# On a case-insensitive file system, this list would collide with that of the security guide.
-RENAMED = {"SECURITY.md": "threat-model.md"}
+PAGES = ("CHANGELOG.md", "SECURITY.md", "docs/guarantees.md", "docs/guides/*.md")
+# On a case-insensitive file system, SECURITY.md would collide with the security guide's list.
+RENAMED = {"CHANGELOG.md": "changelog.md", "SECURITY.md": "threat-model.md"}
 LINK = re.compile(r"\[([^\]]*)\]\([^)]*\)")
 # How each kind of file defines a test with a given name.
 DEFINITIONS = {

@@ -42,9 +42,9 @@ DETERMINISTIC_OUTSIDE_LAYERS = {
     "admin", "cluster", "node", "sim", "sim_ports", "lab/core", "lab/protocols"}
 
 ROOT_ENTRIES = {".ci", ".clang-format", ".clang-tidy", ".dockerignore", ".editorconfig",
-                ".gitignore", "CMakeLists.txt", "CMakePresets.json", "CONTRIBUTING.md",
-                "Containerfile", "LICENSE", "README.md", "SECURITY.md", "bench", "cmake", "docs",
-                "packaging", "scripts", "src", "tests", "tools", "web"}
+                ".gitignore", "CHANGELOG.md", "CMakeLists.txt", "CMakePresets.json",
+                "CONTRIBUTING.md", "Containerfile", "LICENSE", "README.md", "SECURITY.md", "bench",
+                "cmake", "docs", "packaging", "scripts", "src", "tests", "tools", "web"}
 
 
 def is_deterministic(source):
