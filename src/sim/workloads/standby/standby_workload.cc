@@ -4,6 +4,8 @@
 #include "sim/invariants/quiet_end.h"
 
 #include <algorithm>
+#include <cstddef>
+#include <map>
 #include <utility>
 
 namespace ostraka::sim::internal {
@@ -12,6 +14,7 @@ namespace {
 constexpr base::Duration kPairSettlesWithin = base::Duration::seconds(30);
 constexpr base::Duration kPairPoll = base::Duration::milliseconds(130);
 constexpr int kComparisons = 3;
+constexpr std::size_t kDifferencesMax = 10;
 
 }  // namespace
 
@@ -159,7 +162,10 @@ std::string StandbyWorkload::judge() {
   }
   ClusterContents contents;
   std::string difference = compare(contents);
-  for (int i = 1; i < kComparisons && !difference.empty(); ++i) {
+  // Keys still expire between the reads of the two clusters, but each such key differs only once.
+  std::map<std::string, int> times_seen;
+  while (!difference.empty() && ++times_seen[difference] < kComparisons &&
+         times_seen.size() < kDifferencesMax) {
     world_.run_for(base::Duration::seconds(2));
     difference = compare(contents);
   }
