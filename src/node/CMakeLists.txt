@@ -210,6 +210,7 @@ ostraka_module(
     tests/fixtures/recovery_world_test.h
     tests/membership/survivor_test.cc
     tests/stores/cold_store_test.cc
+    tests/stores/shared_split_test.cc
     tests/stores/store_changes_test.cc
     tests/stores/store_recovery_test.cc
     tests/stores/stores_world_test.h

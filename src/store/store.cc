@@ -34,6 +34,11 @@ base::Status Store::open_keyspace_shard(model::ShardId shard,
                                         const std::shared_ptr<const model::Configuration>& initial,
                                         const std::optional<model::ShardBounds>& bounds,
                                         kv::StateMachineOptions state) {
+  // The other replicas may still show a split that the engine has lost. An empty replica of the
+  // child would take the place of the replica that the replay of the split recreates.
+  if (!exclusive().checkpoints().is_loaded() && !exclusive().has_shard(shard).value_or(false)) {
+    return base::fail(base::ErrorCode::busy, "the replicas are reloading their state");
+  }
   state.learns_bounds = true;
   return exclusive().open_shard(shard, initial, bounds, state);
 }

@@ -154,8 +154,8 @@ class Store final {
   [[nodiscard]] base::Status open_shard(model::ShardId shard,
                                         const std::shared_ptr<const model::Configuration>& initial,
                                         const kv::StateMachineOptions& state = {});
-  // The same for a shard of a keyspace. `bounds` is its initial key range, given together with
-  // `initial`. Its configurations contain only node ids; the meta shard's members supply the rest.
+  // The same for a keyspace's shard; `bounds` is its first key range, given with `initial`. Its
+  // configurations hold only node ids. Creation fails with busy while the replicas must reload.
   [[nodiscard]] base::Status open_keyspace_shard(
       model::ShardId shard, const std::shared_ptr<const model::Configuration>& initial,
       const std::optional<model::ShardBounds>& bounds, kv::StateMachineOptions state);

@@ -97,7 +97,12 @@ bool ReplicaManager::open(model::ShardId shard,
                           const std::optional<model::ShardBounds>& bounds) {
   const base::Status opened =
       parts_.store.open_keyspace_shard(shard, initial_members, bounds, parts_.state);
-  if (opened.has_value() || opened.error().code == base::ErrorCode::already_exists) {
+  if (opened.has_value()) {
+    return true;
+  }
+  if (opened.error().code == base::ErrorCode::already_exists ||
+      opened.error().code == base::ErrorCode::busy) {
+    waits_ = waits_ || parts_.store.find(shard) == nullptr;
     return true;
   }
   if (opened.error().code == base::ErrorCode::not_found) {
