@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include <optional>
 #include <sstream>
 #include <utility>
 
@@ -24,6 +25,23 @@ nlohmann::json addresses_of(const World& cluster, const std::string& scheme, int
 void allow_writes(Site& site) {
   site.may_write = true;
   ++site.epoch;
+}
+
+// An old primary keeps its leaderless keyspaces when it becomes a standby, and the new primary may
+// use one of their names. Returns the keyspace that `status` asks the operator to drop, if any.
+std::optional<std::string> colliding_keyspace(World& cluster, const nlohmann::json& status) {
+  const std::string error = status.value("error", nlohmann::json()).dump();
+  if (!error.contains("drop the local keyspace") || cluster.leader().empty()) {
+    return std::nullopt;
+  }
+  const router::ShardMap& map = cluster.machine(cluster.leader()).node()->router()->map();
+  for (const model::KeyspaceRecord& keyspace : map.directory().keyspaces) {
+    if (keyspace.replication.kind == model::ReplicationKind::leaderless &&
+        error.contains(fmt::format("the local keyspace '{}'", keyspace.name))) {
+      return keyspace.name;
+    }
+  }
+  return std::nullopt;
 }
 
 }  // namespace
@@ -309,6 +327,11 @@ void StandbyOperator::on_status(const Operator::Answer& answer) {
   }
   unfinished_ = fmt::format("the cluster of {} has the status {} {}",
                             step.site->world.names().front(), status.dump(), last_refusal_);
+  if (const auto name = colliding_keyspace(step.site->world, status)) {
+    ask("keyspace/drop", nlohmann::json{{"name", *name}}.dump(),
+        [this](const Operator::Answer&) { advance(kStatusPoll); });
+    return;
+  }
   if (step.request.empty()) {
     advance(kStatusPoll);
     return;
