@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Reports throughput, latency, the consistency window, availability under faults and repair time,
-for clusters of several sizes; see "All measures in one run" in docs/benchmarks.md. Needs an idle
+for clusters of several sizes; see "All measures in one run" in bench/README.md. Needs an idle
 machine.
 
 Exit codes: 0 done, 1 a measurement is void or failed or a write was lost, 2 usage.

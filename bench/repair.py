@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Measures the traffic and time of anti-entropy repair in a leaderless keyspace; see "Kinds of
-replication" in docs/benchmarks.md. Each of three nodes has its own network namespace, so this needs
+replication" in bench/README.md. Each of three nodes has its own network namespace, so this needs
 root, `ip` and `nft`. Bytes are those of all packets between the nodes, as the kernel counts them.
 
   partition  one node is partitioned, both sides write, and the partition heals

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Compares the kinds of replication on the same nodes, and the other systems that are installed;
-see "Kinds of replication" in docs/benchmarks.md. Needs an idle machine. repair.py measures repair.
+see "Kinds of replication" in bench/README.md. Needs an idle machine. repair.py measures repair.
 
   many   SET of 64 clients
   one    SET of one client

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures sharded keyspaces; see "Shards" in docs/benchmarks.md. The rows `reshape` and `growth`
+"""Measures sharded keyspaces; see "Shards" in bench/README.md. The rows `reshape` and `growth`
 of bench/compare also cover them. Needs an idle machine.
 
   hop      a forwarded command against one sent to the leader's --redis-cluster address

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Measures data that is larger than the caches; see "Data larger than memory" in
-docs/benchmarks.md. Needs an idle machine. Values have 1,000 random bytes.
+bench/README.md. Needs an idle machine. Values have 1,000 random bytes.
 
   cold     GET of data in no cache by 64 clients, against the disk's random-read rate (needs fio),
            and the p99 of a cached key meanwhile, against its p99 on the idle node

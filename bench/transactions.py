@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures cross-shard transactions; see "Transactions over shards" in docs/benchmarks.md. Needs an
+"""Measures cross-shard transactions; see "Transactions over shards" in bench/README.md. Needs an
 idle machine.
 
   mset    MSET of two keys in two shards against two keys in one shard
