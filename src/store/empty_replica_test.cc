@@ -117,6 +117,39 @@ TEST_P(Newcomer, IsNotRecreatedByAReplayedSplitAfterItsDeletion) {
             (std::vector{kSecondShard, model::ShardId(3), model::ShardId(4)}));
 }
 
+// The parent stays closed, as on a damaged engine, until the child has moved away.
+TEST_P(Newcomer, IsNotRecreatedByAParentThatOpensAfterItsDeletion) {
+  Cluster cluster({.nodes = 1, .store = {}, .protocol_engine = GetParam()});
+  const model::NodeId self(1);
+  const model::ShardId child(3);
+  const auto store = [&]() -> Store& { return *cluster.machine(self).process->store; };
+  const model::ShardBounds bounds{.keyspace = model::kPartitionedFirst, .lower = {}, .upper = {}};
+  const auto open_parent = [&] {
+    return store()
+        .open_keyspace_shard(kSecondShard, cluster.initial(), bounds, {.learns_bounds = true})
+        .has_value();
+  };
+  ASSERT_TRUE(open_parent() && cluster.elect(kSecondShard));
+  cluster.run(base::Duration::milliseconds(50));
+  ASSERT_TRUE(store().find(kSecondShard)->split(child, "m").has_value());
+  ASSERT_TRUE(cluster.run_until([&] { return !cluster.leader(child).is_none(); }));
+  cluster.crash(self);
+  cluster.restart(self);
+  store().set_suspended(std::vector{child});
+  store().delete_keyspace_shard(child);
+  ASSERT_TRUE(cluster.run_until([&] { return !store().is_deleting(); }));
+  store().set_suspended(std::vector<model::ShardId>());
+
+  ASSERT_TRUE(open_parent());
+  cluster.run(base::Duration::seconds(5));
+  EXPECT_EQ(store().find(kSecondShard)->state_machine().bounds()->upper, "m");
+  EXPECT_EQ(store().stored_keyspace_shards(), std::vector{kSecondShard});
+  ASSERT_EQ(store().find(child), nullptr);
+  // The shard can still return, as an empty replica.
+  ASSERT_TRUE(store().open_keyspace_shard(child, nullptr, {}, {.learns_bounds = true}).has_value());
+  EXPECT_TRUE(store().find(child)->protocol().configuration().voters.empty());
+}
+
 // Without that replica the shard may lack the quorum to merge or to unfreeze.
 TEST_P(Newcomer, GetsASnapshotOfAShardThatIsFrozen) {
   Cluster cluster({.store = {}, .protocol_engine = GetParam()});

@@ -164,6 +164,9 @@ class Store::Impl final : public Context, public replica::Host {
   // `is_new`: this node has never made a promise for the shard.
   [[nodiscard]] std::unique_ptr<protocol::Protocol> make_protocol(
       model::ShardId shard, const protocol::Recovered& recovered, bool is_new);
+  // `stored`: the index up to which the engine has the replica's state.
+  replica::Replica& start_replica(replica::Parts parts, ShardReactor* reactor,
+                                  model::LogIndex stored);
   [[nodiscard]] bool is_meant_for_predecessor(const replica::Replica& copy,
                                               const peer::ReceivedMessage& received);
   [[nodiscard]] std::unique_ptr<ShardReactors> make_reactors();

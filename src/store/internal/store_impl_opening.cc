@@ -4,11 +4,28 @@
 #include "model/replication_descriptor.h"
 #include "protocol/engines/engines.h"
 #include "store/internal/store_impl.h"
+#include "store/recovery/keyspace_shard_salvage.h"
 
 #include <algorithm>
 #include <utility>
 
 namespace ostraka::store {
+namespace {
+
+// Whether a parent has replayed its split after this node deleted the child. The child would be a
+// voter of its first configuration again, without its votes and acknowledged entries. A snapshot
+// removes the marker of the deletion, and a split does not.
+base::Result<bool> is_recreated_after_deletion(model::ShardId shard, const kv::StateMachine& state,
+                                               const port::RecoveredLog& log,
+                                               port::Engine& engine) {
+  const bool has_log = !log.start.is_none() || !log.entries.empty();
+  if (has_log || !state.bounds().has_value() || is_salvaged(state)) {
+    return false;
+  }
+  return kv::had_replica(engine, shard);
+}
+
+}  // namespace
 
 const protocol::Engine& Store::Impl::engine_of(model::ShardId shard) const {
   const std::uint8_t chosen = model::chosen_engine_of(shard);
@@ -97,6 +114,28 @@ replica::Parts Store::Impl::parts_of(model::ShardId shard, ShardReactor* reactor
           .engine_cache = is_main ? nullptr : reactor->cache_of(shard)};
 }
 
+replica::Replica& Store::Impl::start_replica(replica::Parts parts, ShardReactor* reactor,
+                                             model::LogIndex stored) {
+  const model::ShardId shard = parts.shard;
+  auto replica = std::make_unique<replica::Replica>(std::move(parts), options_.replica);
+  replica::Replica& opened = *replica;
+  replicas_.emplace(shard, std::move(replica));
+  by_id_.insert(shard.value(), opened);
+  if (reactor != nullptr) {
+    reactors_->add(shard, *reactor, opened);
+  }
+  checkpointer_.add(shard, stored);
+  on_members(shard);
+  opened.set_sessions(reactor == nullptr ? sessions_ : &reactor->clients);
+  opened.start();
+  opened.set_space(checkpointer_.space());
+  quarantine_.on_opened(shard);
+  if (opened.quiesced()) {
+    wake_queue_.add(shard, {});
+  }
+  return opened;
+}
+
 base::Status Store::Impl::open_shard(model::ShardId shard,
                                      const std::shared_ptr<const model::Configuration>& initial,
                                      const std::optional<model::ShardBounds>& bounds,
@@ -122,6 +161,12 @@ base::Status Store::Impl::open_shard(model::ShardId shard,
   if (state_options.learns_bounds && applied.index.is_none()) {
     OSTRAKA_TRY(check_replay_from_start(log, environment_.engine, options_.sessions));
   }
+  OSTRAKA_ASSIGN(const bool is_recreated,
+                 is_recreated_after_deletion(shard, *state, log, environment_.engine));
+  if (is_recreated) {
+    deletions_.begin(shard);  // need not wait for a checkpoint: another replay ends here too
+    return base::fail(base::ErrorCode::already_exists, "the shard is being deleted");
+  }
   // Without a term, no promise was ever made. After a crash, a child has a term in its log.
   const bool was_here = log.hard_state != protocol::HardState{};
   const bool is_new = state_options.learns_bounds && !was_here;
@@ -144,26 +189,11 @@ base::Status Store::Impl::open_shard(model::ShardId shard,
   OSTRAKA_ASSERT(protocol->keeps_slots() == keeps_slots, "the factory makes another engine");
   replica::Parts parts = parts_of(shard, reactor, std::move(protocol), std::move(state), recovery);
   parts.starts_quiesced = was_here;
-  auto replica = std::make_unique<replica::Replica>(std::move(parts), options_.replica);
-  replica::Replica& opened = *replica;
-  replicas_.emplace(shard, std::move(replica));
-  by_id_.insert(shard.value(), opened);
   if (state_options.learns_bounds) {
     data_shards_.insert(shard);
     keyspace_shard_options_ = state_options;
   }
-  if (reactor != nullptr) {
-    reactors_->add(shard, *reactor, opened);
-  }
-  checkpointer_.add(shard, applied.index);
-  on_members(shard);
-  opened.set_sessions(reactor == nullptr ? sessions_ : &reactor->clients);
-  opened.start();
-  opened.set_space(checkpointer_.space());
-  quarantine_.on_opened(shard);
-  if (opened.quiesced()) {
-    wake_queue_.add(shard, {});
-  }
+  const replica::Replica& opened = start_replica(std::move(parts), reactor, applied.index);
   for (const model::ShardId child : children) {
     rollback_.note_split(shard, child, opened.applied());
     expect_child(shard, child);
