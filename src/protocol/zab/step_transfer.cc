@@ -70,10 +70,11 @@ void Zab::on_hand_over(const Message& message) {
   }
 }
 
-// A leader that cannot apply the initial history would keep its followers forever without opening
-// its epoch. It steps down once the peers have reported their disk state.
+// A leader that cannot apply the initial history, or cannot send the snapshot that its quorum
+// needs, would keep its followers forever without opening its epoch. It steps down once the peers
+// have reported their disk state.
 bool Zab::steps_down_if_unfit() {
-  if (phase_ != Phase::synchronisation || !parts_.leading.acknowledged || !disk_.unfit ||
+  if (phase_ != Phase::synchronisation || !disk_.unfit ||
       now_ - parts_.leading.began < settings_.election_timeout_min) {
     return false;
   }

@@ -3,6 +3,7 @@
 #include "base/planted_bug.h"
 #include "codec/command/operation.h"
 #include "codec/txn/steps.h"
+#include "model/replication_descriptor.h"
 
 #include <algorithm>
 #include <utility>
@@ -21,6 +22,8 @@ constexpr base::Duration kHealthExchangeTime = base::Duration::milliseconds(200)
 constexpr base::Duration kLacksShardMin = base::Duration::seconds(1);
 // By then a new leader knows how much of its log each follower has.
 constexpr base::Duration kCatchUpMax = base::Duration::seconds(2);
+// A leader that cannot apply its log tries transfers for this long before it forces an election.
+constexpr base::Duration kTransferAttemptsMax = base::Duration::seconds(5);
 
 bool needs_snapshot(const protocol::ProtocolStatus& status, model::NodeId node) {
   const auto peer = std::ranges::find(status.peers, node, &protocol::PeerStatus::id);
@@ -49,6 +52,7 @@ void Health::stop() {
 
 void Health::on_role_change() {
   role_since_ = env_.executor.now();
+  transferring_since_.reset();
   if (!reported_.fit()) {
     check_soon();
   }
@@ -126,6 +130,7 @@ void Health::report_fitness() {
     return;
   }
   reported_ = now;
+  transferring_since_.reset();
   env_.driver.feed(protocol::DiskSpace{.full = disk_full_, .unfit = !now.fit()});
   env_.host.on_leader_health(env_.shard, now);
 }
@@ -162,20 +167,34 @@ void Health::transfer_if_unhealthy() {
   const model::LogIndex above = stores ? model::LogIndex{} : env_.protocol.status().durable_index;
   const model::NodeId transferee = env_.work.transferee(above);
   if (transferee.is_none()) {
+    transferring_since_.reset();
     return;
   }
+  transferring_since_ = transferring_since_.value_or(env_.executor.now());
   if (std::exchange(reported_.transferee, transferee) != transferee) {
     env_.host.on_leader_health(env_.shard, reported_);
   }
   ++env_.counters.handed_over;
-  if (damage_.has_value() && env_.executor.now() - role_since_ >= kCatchUpMax &&
-      needs_snapshot(env_.protocol.status(), transferee)) {
-    // No transfer can finish, because damaged data yields no snapshot. In Multi-Paxos the others
-    // may hold those slots under an older ballot, and recover them in an election.
+  if (is_transfer_stuck(transferee)) {
     env_.driver.feed(protocol::StepDown{});
     return;
   }
   env_.driver.feed(protocol::TransferLeadership{env_.driver.next_request(), transferee});
+}
+
+bool Health::is_transfer_stuck(model::NodeId transferee) const {
+  const base::Instant now = env_.executor.now();
+  // Damaged data yields no snapshot. In Multi-Paxos the others may hold those slots under an older
+  // ballot, and recover them in an election.
+  if (damage_.has_value() && now - role_since_ >= kCatchUpMax &&
+      needs_snapshot(env_.protocol.status(), transferee)) {
+    return true;
+  }
+  // A transfer is refused during a membership change, whose quorum may wait for such a snapshot. A
+  // primary keeps trying, because a failover could lose its asynchronous writes.
+  return (reported_.damaged || reported_.lacks_shard) &&
+         model::descriptor_of(env_.shard).uses_consensus_engine &&
+         now - transferring_since_.value_or(now) >= kTransferAttemptsMax;
 }
 
 bool Health::has_other_voters() const {

@@ -89,6 +89,7 @@ class Health {
   void report_fitness();
   [[nodiscard]] bool lacks_shard() const;
   void transfer_if_unhealthy();
+  [[nodiscard]] bool is_transfer_stuck(model::NodeId transferee) const;
   [[nodiscard]] bool has_reserve() const;
   void report_disk_full();
   void transfer_if_disk_full();
@@ -98,6 +99,7 @@ class Health {
   LeaderHealth reported_;
   std::optional<base::Error> damage_;
   base::Instant role_since_;
+  std::optional<base::Instant> transferring_since_;  // the first of a series of attempts
   bool is_slow_ = false;
   base::Instant slow_at_;        // when a log write was last seen to be slow
   base::Instant measured_from_;  // earlier time does not count towards the duration of a write

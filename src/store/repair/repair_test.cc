@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -26,6 +27,8 @@ ClusterOptions small_log() {
 
 class Repairs : public ::testing::Test {
  protected:
+  explicit Repairs(ClusterOptions options = small_log()) : cluster_(std::move(options)) {}
+
   void SetUp() override {
     ASSERT_TRUE(cluster_.elect());
     write("k", 60);
@@ -59,7 +62,7 @@ class Repairs : public ::testing::Test {
     EXPECT_EQ(cluster_.get(node, "k7", ReadKind::stale), std::string(500, 'v'));
   }
 
-  Cluster cluster_{small_log()};
+  Cluster cluster_;
 };
 
 TEST_F(Repairs, AFollowerGetsAFullSnapshotWhileItKeepsStoringEntries) {
@@ -109,6 +112,56 @@ TEST_F(Repairs, ALeaderGivesWayFirst) {
       << cluster_.describe();
   expect_repaired(damaged);
 }
+
+// Three of five voters are left. One is intact, one is the damaged leader, and one needs a snapshot
+// that this leader cannot send. Nothing commits until the intact voter leads.
+class RepairsWithALaggingVoter : public Repairs, public ::testing::WithParamInterface<const char*> {
+ protected:
+  static constexpr model::NodeId kLagging{3};
+  static constexpr model::NodeId kDamaged{5};  // wins a tie in ZAB
+
+  RepairsWithALaggingVoter()
+      : Repairs({.nodes = 5, .store = small_log().store, .protocol_engine = GetParam()}) {}
+
+  void SetUp() override {
+    Repairs::SetUp();
+    ASSERT_TRUE(cluster_.transfer(kDamaged).has_value());
+    cluster_.isolate(kLagging);
+    write("more", 400);
+    cluster_.run(base::Duration::seconds(1));
+    ASSERT_EQ(cluster_.leader(), kDamaged);
+    cluster_.crash(model::NodeId(1));
+    cluster_.crash(model::NodeId(2));
+    engine(kDamaged).spoil();
+    cluster_.heal();
+  }
+  void expect_recovery() {
+    ASSERT_TRUE(cluster_.run_until([&] { return status(kDamaged).repairs == 1; },
+                                   base::Duration::seconds(300)))
+        << cluster_.describe();
+    EXPECT_TRUE(cluster_.put("new", "1"));
+    expect_repaired(kDamaged);
+  }
+};
+
+TEST_P(RepairsWithALaggingVoter, TheLeaderGivesWayDuringAMembershipChange) {
+  auto members = std::make_shared<model::Configuration>(*cluster_.initial());
+  members->voters.erase(members->voters.begin());
+  cluster_.replica(kDamaged)->change_membership(members, true, [](const base::Status&) {});
+  expect_recovery();
+}
+
+TEST_P(RepairsWithALaggingVoter, TheLeaderGivesWayAfterItsReelection) {
+  cluster_.isolate(kDamaged);
+  cluster_.cut(kLagging, model::NodeId(4));
+  cluster_.run(base::Duration::seconds(5));
+  cluster_.heal();
+  cluster_.replica(kDamaged)->campaign();
+  expect_recovery();
+}
+
+INSTANTIATE_TEST_SUITE_P(Engines, RepairsWithALaggingVoter,
+                         ::testing::Values("raft", "multi-paxos", "zab"));
 
 TEST_F(Repairs, WhoIsAloneGoesOnWithWhatIsWhole) {
   const model::NodeId damaged = cluster_.leader();
