@@ -57,6 +57,7 @@ ostraka_module(
     membership/replacement_guard.cc
     membership/seeds.cc
     membership/version_upgrade.cc
+    membership/voter_check.cc
     membership/voter_controller.cc
     membership/voter_plan.cc
     membership/wildcard_address.cc
@@ -144,6 +145,7 @@ ostraka_module(
     membership/origin.h
     membership/seeds.h
     membership/version_upgrade.h
+    membership/voter_check.h
     membership/voter_controller.h
     membership/voter_plan.h
     membership/wildcard_address.h
@@ -191,6 +193,7 @@ ostraka_module(
     membership/members_test.cc
     membership/removal_guard_test.cc
     membership/version_upgrade_test.cc
+    membership/voter_check_test.cc
     membership/voter_plan_test.cc
     rate_limited_log_test.cc
     reports/load_samples_test.cc

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/planted_bug.h"
 #include "cluster/agent/step_observer.h"
+#include "cluster/membership/voter_check.h"
 #include "cluster/reports/shard_report.h"
 #include "model/replication_descriptor.h"
 #include "protocol/core/membership.h"
@@ -21,11 +22,6 @@ constexpr std::size_t kNodeBytesMin = 1 + 8;
 
 using OnDone = std::move_only_function<void(base::Status)>;
 using Target = base::Result<replica::Target>;
-
-const protocol::PeerStatus* find(const protocol::ProtocolStatus& status, model::NodeId node) {
-  const auto at = std::ranges::find(status.peers, node, &protocol::PeerStatus::id);
-  return at == status.peers.end() ? nullptr : &*at;
-}
 
 // Only learners can be promoted: a replica without data would contribute nothing to a quorum.
 Target with_voters(const std::vector<model::ReplicaNode>& voters, const model::Configuration& now) {
@@ -72,28 +68,6 @@ Target target_of(const ShardStep& step, const model::Configuration& now) {
       break;
   }
   return base::fail(base::ErrorCode::invalid_argument, "no change of the membership");
-}
-
-// Rejects a `target` under which the group could not commit, not even a change that repairs it.
-base::Status check(model::ShardId shard, const model::Configuration& target,
-                   const model::Configuration& now, const protocol::ProtocolStatus& status) {
-  OSTRAKA_ASSERT(!target.voters.empty(), "a replica move leaves the shard a voter");
-  std::size_t answering = 0;
-  for (const model::Member& voter : target.voters) {
-    const protocol::PeerStatus* peer = find(status, voter.id);
-    answering += peer != nullptr && peer->recently_active ? 1 : 0;
-    const bool is_new =
-        std::ranges::find(now.voters, voter.id, &model::Member::id) == now.voters.end();
-    if (is_new && (peer == nullptr || !is_current(*peer, status))) {
-      return base::fail(base::ErrorCode::snapshot_required, "a new voter has not caught up");
-    }
-  }
-  // A primary-backup shard reconfigures without a majority, and its primary manages the backups.
-  if (model::descriptor_of(shard).needs_majority && answering < target.voters.size() / 2 + 1) {
-    return base::fail(base::ErrorCode::no_quorum,
-                      "the shard would have no reachable majority afterwards");
-  }
-  return {};
 }
 
 // Rejects a stale step.
@@ -304,7 +278,7 @@ void carry_out(store::Store& store, const ShardStep& step,
     on_done(std::unexpected(std::move(target).error()));
     return;
   }
-  if (base::Status possible = check(step.shard, **target, now, replica->protocol().status());
+  if (base::Status possible = check_voters(step.shard, **target, now, replica->protocol().status());
       !possible.has_value()) {
     on_done(std::move(possible));
     return;

@@ -129,6 +129,9 @@ replica::Replica& Store::Impl::start_replica(replica::Parts parts, ShardReactor*
   opened.set_sessions(reactor == nullptr ? sessions_ : &reactor->clients);
   opened.start();
   opened.set_space(checkpointer_.space());
+  if (is_damaged()) {
+    opened.set_damaged(true);  // or its leader could promote it before the repair tells it
+  }
   quarantine_.on_opened(shard);
   if (opened.quiesced()) {
     wake_queue_.add(shard, {});

@@ -103,6 +103,20 @@ TEST_F(Repairs, ASnapshotThatTheDamagedEngineRefusesGoesIntoTheNewOne) {
   EXPECT_EQ(status(damaged).snapshots_installed, 1U);
 }
 
+// Or its leader could make it the only voter.
+TEST_F(Repairs, ANewReplicaReportsTheDamageOfItsNodeAtOnce) {
+  const model::NodeId damaged = other_than(cluster_.leader());
+  cluster_.isolate(damaged);
+  engine(damaged).spoil(cluster_.replica(damaged)->state_machine().ranges());
+  ASSERT_TRUE(cluster_.run_until([&] { return status(damaged).damage.has_value(); }));
+  cluster_.run(base::Duration::milliseconds(100));
+  Store& store = *cluster_.machine(damaged).process->store;
+  ASSERT_TRUE(
+      store.open_keyspace_shard(kSecondShard, nullptr, {}, {.learns_bounds = true}).has_value());
+  cluster_.run(base::Duration::milliseconds(1));
+  EXPECT_TRUE(store.find(kSecondShard)->status().leader_health.damaged);
+}
+
 TEST_F(Repairs, ALeaderGivesWayFirst) {
   const model::NodeId damaged = cluster_.leader();
   engine(damaged).spoil();
