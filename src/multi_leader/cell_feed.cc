@@ -17,7 +17,8 @@ constexpr base::Duration kPageRetry = base::Duration::milliseconds(50);
 CellFeed::CellFeed(Parts parts, Position start)
     : parts_(std::move(parts)),
       local_(parts_.host.executor, parts_.host.router, parts_.keyspace),
-      retry_(parts_.host.executor.make_timer([this] { read_page(); })),
+      retry_(parts_.host.executor.make_timer(
+          [this] { position_.intact_since == 0 ? survey(/*must_copy=*/true) : read_page(); })),
       position_(std::move(start)) {
   survey(/*must_copy=*/false);
 }
@@ -75,13 +76,18 @@ void CellFeed::check_lineage(const codec::CellPage& status) {
       });
 }
 
+// A copy takes its timestamp from a shard's clock. Every clock may have skipped the start of the
+// log, so check_lineage() would take a neighbour that resumes there as proof of a rollback.
 void CellFeed::begin(const codec::CellPage& status, bool must_copy) {
-  is_waiting_ = false;
-  if (must_copy) {
-    position_ = {
-        .intact_since = status.intact_since,
-        .is_copying = true,
-        .row = codec::ChangeRowId::end_of(std::max(status.complete_after, status.resolved))};
+  is_waiting_ = must_copy && status.now < status.complete_after;
+  if (is_waiting_) {
+    position_ = {.is_copying = true};  // a neighbour that resumes here starts a new copy
+    close_and_retry(status.complete_after);
+  } else if (must_copy) {
+    const Timestamp start = status.resolved >= status.complete_after ? status.resolved : status.now;
+    position_ = {.intact_since = status.intact_since,
+                 .is_copying = true,
+                 .row = codec::ChangeRowId::end_of(start)};
   }
   parts_.on_progress();
 }
@@ -112,13 +118,16 @@ void CellFeed::on_page(codec::CellPage page) {
     return;
   }
   // The shard could still write a change that is neither in this page nor in the rest of the log.
+  close_and_retry(log_start);
+}
+
+void CellFeed::close_and_retry(Timestamp log_start) {
   // After an unsafe recovery the log starts in the future, and closing that timestamp would move
   // the shard's clock ahead.
   if (log_start <= local_.log_time()) {
     codec::CommandBuilder close;
     close.add(codec::CloseTimestampStep{local_.id(), position_.next_key, log_start}.encode());
-    local_.ask(std::move(close),
-               [](const base::Result<std::string>& /*the next page shows it*/) {});
+    local_.ask(std::move(close), [](const base::Result<std::string>& /*the retry shows it*/) {});
   }
   retry_->arm(parts_.host.executor.now() + kPageRetry);
 }

@@ -57,6 +57,7 @@ class CellFeed {
   void begin(const codec::CellPage& status, bool must_copy);
   void read_page();
   void on_page(codec::CellPage page);
+  void close_and_retry(Timestamp log_start);
   void read_log();
   [[nodiscard]] base::Status add_row(base::ByteView cells);
   void fail(base::Error error);

@@ -23,7 +23,7 @@ constexpr base::Duration kLacksShardMin = base::Duration::seconds(1);
 // By then a new leader knows how much of its log each follower has.
 constexpr base::Duration kCatchUpMax = base::Duration::seconds(2);
 // A leader that cannot apply its log tries transfers for this long before it forces an election.
-constexpr base::Duration kTransferAttemptsMax = base::Duration::seconds(5);
+constexpr base::Duration kTransferTimeLimit = base::Duration::seconds(5);
 
 bool needs_snapshot(const protocol::ProtocolStatus& status, model::NodeId node) {
   const auto peer = std::ranges::find(status.peers, node, &protocol::PeerStatus::id);
@@ -194,7 +194,7 @@ bool Health::is_transfer_stuck(model::NodeId transferee) const {
   // primary keeps trying, because a failover could lose its asynchronous writes.
   return (reported_.damaged || reported_.lacks_shard) &&
          model::descriptor_of(env_.shard).uses_consensus_engine &&
-         now - transferring_since_.value_or(now) >= kTransferAttemptsMax;
+         now - transferring_since_.value_or(now) >= kTransferTimeLimit;
 }
 
 bool Health::has_other_voters() const {

@@ -98,6 +98,35 @@ TEST_F(SiteLinks, ASiteThatWasAwayTooLongCatchesUpAndDeliversItsWrites) {
   expect_everywhere("MGET counter deleted", "12");
 }
 
+// One shard stays idle, and the other trims its log to a time that its clock has skipped.
+TEST_F(SiteLinks, AnInterruptedCopyAfterALeaderChangeIsNoRollback) {
+  begin({"a", "b"}, R"(,"site_retention_ms":10000)", 3);
+  partition("a", "b");
+  run_for(Duration::seconds(20));  // until it ends, b's session advances the idle shard's clock
+  for (int i = 0; i < 120; ++i) {
+    ASSERT_EQ(at("a", "SET {tag}" + std::to_string(i) + " " + std::string(30'000, 'v')), "OK");
+  }
+  for (const char* node : {"a1", "a2"}) {
+    for (const int shard : {2, 3}) {
+      post("a1", "shard/transfer", nlohmann::json{{"shard", shard}, {"to", node}}.dump());
+    }
+    run_for(Duration::seconds(4));
+  }
+  ASSERT_EQ(at("a", "SET {tag}late v"), "OK");
+  run_for(Duration::seconds(4));
+  heal("a", "b");
+  for (int ms = 0; at("b", "DBSIZE") == "0"; ++ms) {
+    ASSERT_LT(ms, 20'000);
+    run_for(Duration::milliseconds(1));
+  }
+  partition("a", "b");
+  run_for(Duration::seconds(30));
+  ASSERT_NE(at("b", "DBSIZE"), "121");
+  heal("a", "b");
+  await_following();
+  expect_everywhere("DBSIZE", "121");
+}
+
 TEST_F(SiteLinks, ALostSiteIsReplacedAndOthersJoinOrLeave) {
   begin({"a", "b"});
   at("b", "INCRBY counter 10");
