@@ -18,7 +18,7 @@ CellFeed::CellFeed(Parts parts, Position start)
     : parts_(std::move(parts)),
       local_(parts_.host.executor, parts_.host.router, parts_.keyspace),
       retry_(parts_.host.executor.make_timer(
-          [this] { position_.intact_since == 0 ? survey(/*must_copy=*/true) : read_page(); })),
+          [this] { position_.is_before_copy() ? survey(/*must_copy=*/true) : read_page(); })),
       position_(std::move(start)) {
   survey(/*must_copy=*/false);
 }

@@ -26,7 +26,7 @@ void raise_to(Timestamp& timestamp, Timestamp other) { timestamp = std::max(time
 }  // namespace
 
 Timestamp Position::complete_until() const {
-  if (is_copying || intact_since == 0) {
+  if (is_copying || is_before_copy()) {
     return 0;
   }
   return row == codec::ChangeRowId::end_of(row.timestamp) ? row.timestamp : row.timestamp - 1;

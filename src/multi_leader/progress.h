@@ -27,6 +27,7 @@ struct Position {
   codec::ChangeRowId row = {};  // the log continues after this row
   friend bool operator==(const Position&, const Position&) = default;
 
+  [[nodiscard]] bool is_before_copy() const { return intact_since == 0; }
   // Everything that the source had at this timestamp of its own has been sent.
   [[nodiscard]] Timestamp complete_until() const;
 };
