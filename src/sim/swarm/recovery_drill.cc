@@ -45,8 +45,7 @@ class RecoveryDrill {
       world_.object_store().begin_outage("");
     }
     await_replication();
-    // The first replica of a shard wins, and one that is being moved may lack the last writes.
-    std::ranges::partition(nodes_, [this](const auto& name) { return has_only_voters(name); });
+    order_nodes();
     for (const std::string& name : nodes_) {
       world_.crash(name, CrashKind::power);
     }
@@ -100,6 +99,18 @@ class RecoveryDrill {
   // Long enough for every replica to store the last write, but rarely for a checkpoint.
   void await_replication() {
     world_.run_for(base::Duration::milliseconds(200) + world_.options().link_latency_max * 4);
+  }
+
+  // The first replica of a shard wins, and one that is being moved may lack the last writes, so its
+  // node is recovered last. Two such nodes may each hold the only current replica of the other's
+  // shard, so the drill gives one of the moves time to end.
+  void order_nodes() {
+    const base::Instant limit = world_.now() + base::Duration::seconds(20);
+    const auto is_current = [this](const std::string& name) { return has_only_voters(name); };
+    while (std::ranges::partition(nodes_, is_current).size() > 1 && world_.now() < limit &&
+           !world_.violation()) {
+      world_.run_for(base::Duration::milliseconds(50));
+    }
   }
 
   store::Store* store_of(const std::string& name) {
@@ -183,8 +194,16 @@ class RecoveryDrill {
 
   void check(bool is_shared) {
     for (const auto& [number, database] : databases_) {
-      if (database.is_shared == is_shared && ask_all(number, "GET") != database.values) {
-        world_.fail(fmt::format("I-O3: the recovery has changed a counter in database {}", number));
+      if (database.is_shared != is_shared) {
+        continue;
+      }
+      Values found = ask_all(number, "GET");
+      for (const auto& [key, value] : database.values) {
+        if (found[key] != value) {
+          world_.fail(fmt::format(
+              "I-O3: the recovery has changed a counter in database {}: {} was '{}' and is '{}'",
+              number, key, value, found[key]));
+        }
       }
     }
   }
