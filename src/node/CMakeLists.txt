@@ -169,6 +169,7 @@ ostraka_module(
     tests/lifecycle/log_scrub_test.cc
     tests/txn/locking_transactions_test.cc
     tests/membership/discovery_test.cc
+    tests/membership/lagging_leader_test.cc
     tests/membership/membership_test.cc
     tests/resharding/merge_clients_test.cc
     tests/resharding/merge_recovery_test.cc

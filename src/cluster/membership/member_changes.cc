@@ -16,6 +16,7 @@ namespace {
 // catches up within this time.
 const base::Duration kTimeout = base::Duration::seconds(2);
 const base::Duration kAskAgain = base::Duration::milliseconds(50);
+constexpr const char* kOneChangeAtATime = "only one change at a time, try again when it is done";
 
 // With `member` replaced in whichever list holds its id.
 std::shared_ptr<const model::Configuration> with_member(const model::Configuration& now,
@@ -39,6 +40,18 @@ bool removes_member(const AdminRequest& request) {
 
 std::string not_there(const std::string& name) {
   return fmt::format("'{}' does not answer: start it, and try again when it has caught up", name);
+}
+
+// The checks of a removal read the applied members and directory. A leader whose storage engine has
+// failed still commits, and would count a removed member towards a majority or overlook a shard.
+base::Status check_applied(replica::Replica& leader, model::LogIndex committed) {
+  if (is_membership_changing(leader)) {
+    return base::fail(base::ErrorCode::membership_pending, kOneChangeAtATime);
+  }
+  if (leader.applied() < committed) {
+    return base::fail(base::ErrorCode::busy, "the leader has not applied its log yet");
+  }
+  return {};
 }
 
 }  // namespace
@@ -108,7 +121,7 @@ bool is_membership_changing(replica::Replica& replica) {
 struct MemberChanges::Pending {
   AdminRequest request;
   OnReply on_reply;
-  model::LogIndex upto;  // the index that a new voter or leader must have reached
+  model::LogIndex upto;  // the commit index when the request arrived
   base::Instant deadline;
   std::set<model::NodeId> silent;
   std::size_t waiting = 0;
@@ -264,7 +277,10 @@ void MemberChanges::judge(const std::shared_ptr<Pending>& pending) {
     return;
   }
   std::string why = obstacle(*pending, *member, *replica);
-  const bool must_wait = !why.empty() || (manages_voters() && is_membership_changing(*replica));
+  const base::Status current =
+      removes_member(pending->request) ? check_applied(*replica, pending->upto) : base::Status();
+  const bool must_wait = !why.empty() || !current.has_value() ||
+                         (manages_voters() && is_membership_changing(*replica));
   if (must_wait && parts_.executor.now() < pending->deadline) {
     delayed_.push_back(pending);
     recheck_timer_->arm(parts_.executor.now() + kAskAgain);
@@ -274,7 +290,9 @@ void MemberChanges::judge(const std::shared_ptr<Pending>& pending) {
     pending->on_reply(std::unexpected(refusal(std::move(why))));
     return;
   }
-  if (pending->request.op == AdminOp::transfer) {
+  if (!current.has_value()) {
+    pending->on_reply(std::unexpected(current.error()));
+  } else if (pending->request.op == AdminOp::transfer) {
     transfer(*pending, *member);
   } else if (pending->request.op == AdminOp::member_promote && manages_voters() &&
              !pending->is_pinned) {
@@ -401,17 +419,17 @@ void MemberChanges::add(const AdminRequest& request, OnReply on_reply) {
 void MemberChanges::commit(std::shared_ptr<const model::Configuration> target, OnReply on_reply) {
   const bool joint =
       protocol::difference(leading()->protocol().configuration().voters, target->voters) > 1;
-  leading()->change_membership(
-      std::move(target), joint, [done = std::move(on_reply)](base::Status status) mutable {
-        if (status.has_value()) {
-          done(std::string());
-          return;
-        }
-        if (status.error().code == base::ErrorCode::membership_pending) {
-          status.error().context = "only one change at a time, try again when it is done";
-        }
-        done(std::unexpected(std::move(status).error()));
-      });
+  leading()->change_membership(std::move(target), joint,
+                               [done = std::move(on_reply)](base::Status status) mutable {
+                                 if (status.has_value()) {
+                                   done(std::string());
+                                   return;
+                                 }
+                                 if (status.error().code == base::ErrorCode::membership_pending) {
+                                   status.error().context = kOneChangeAtATime;
+                                 }
+                                 done(std::unexpected(std::move(status).error()));
+                               });
 }
 
 void MemberChanges::announce(model::NodeId node, model::Incarnation incarnation) {

@@ -1,0 +1,74 @@
+// Tests that a leader which commits entries but cannot apply them removes no member that a shard
+// needs.
+#include "node/tests/fixtures/leaderless_world_test.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace ostraka::node::testing {
+namespace {
+
+using ::testing::HasSubstr;
+
+class LaggingLeader : public LeaderlessWorldTest {
+ protected:
+  void SetUp() override {
+    for (std::size_t i = 0; i < 3; ++i) {
+      machines_[i]->engine_options.recovery_interval = Duration::seconds(600);
+      Options options = member();
+      options.state.write_behind_bytes = 0;  // otherwise a buffer would hide the engine's failure
+      start(i, std::move(options));
+    }
+    join(3);
+    join(4);
+  }
+
+  // After a failed flush the storage engine rejects writes, but the log still accepts them.
+  void stop_applying(std::size_t index) {
+    Machine& machine = *machines_[index];
+    machine.disk->set_capacity(0);
+    std::optional<base::Status> flushed;
+    machine.engine->flush([&flushed](const base::Status& status) { flushed = status; });
+    ASSERT_TRUE(run_until([&flushed] { return flushed.has_value(); }));
+    ASSERT_FALSE(flushed->has_value());
+    machine.disk->set_capacity(UINT64_MAX);
+  }
+
+  std::string request_removal(const std::string& name) {
+    return post(*leader(), "member/remove", R"({"name":")" + name + R"("})");
+  }
+};
+
+TEST_F(LaggingLeader, DoesNotCountARemovedMemberTowardsTheMajorityOfAShard) {
+  create(R"("name":"orders","database":17,"partition":"slots","shards":5)");
+  wait(Duration::seconds(2));
+  machines_[3]->crash();
+  wait(Duration::seconds(3));
+  ASSERT_THAT(request_removal("n5"), HasSubstr("not a majority"));
+  for (std::size_t i = 0; i < 3; ++i) {  // a healthy voter would take over
+    stop_applying(i);
+  }
+  ASSERT_THAT(request_removal("n4"), HasSubstr(" 200 "));
+  EXPECT_THAT(request_removal("n5"), HasSubstr("membership_pending"));
+}
+
+TEST_F(LaggingLeader, DoesNotOverlookAKeyspaceThatItHasNotApplied) {
+  const std::size_t lagging = leader() == 0 ? 2 : 0;
+  stop_applying(lagging);
+  create(R"("name":"orders","database":17,"partition":"slots","shards":5,"replicas":1)");
+  ASSERT_TRUE(run_until([this] { return !pieces(4).empty(); }));
+  replica(*leader())->transfer_leadership(machines_[lagging]->node->id(),
+                                          [](const base::Status&) {});
+  ASSERT_TRUE(run_until([&] { return leader() == lagging; }));
+  wait(Duration::milliseconds(100));
+  EXPECT_THAT(request_removal("n5"), HasSubstr(" 503 "));
+}
+
+}  // namespace
+}  // namespace ostraka::node::testing
