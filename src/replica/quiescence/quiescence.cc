@@ -110,7 +110,8 @@ bool Quiescence::choose_participants(const protocol::ProtocolStatus& now) {
     if (peer.id == env_.self) {
       ++voters;
     } else if (peer.recently_active) {
-      if (peer.match != now.last_index || peer.needs_snapshot || peer.disk_full) {
+      // Only heartbeats report a member's recovery. An outdated report would block replica moves.
+      if (peer.match != now.last_index || peer.needs_snapshot || peer.disk_full || peer.unfit) {
         return false;
       }
       voters += peer.learner ? 0 : 1;

@@ -6,6 +6,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <string>
 
 namespace ostraka::store::testing {
@@ -220,6 +221,21 @@ TEST_P(QuiescenceTest, ALeaderWithoutAQuorumDoesNotStayQuiesced) {
   }
   EXPECT_TRUE(cluster_.run_until([&] { return !cluster_.replica(alone, kQuiet)->leads(); },
                                  Duration::seconds(2)));
+}
+
+// The member would agree to an offer that is in flight, and no heartbeat would follow.
+TEST_P(QuiescenceTest, TheLeaderLearnsThatAMemberHasRecovered) {
+  ASSERT_TRUE(begin());
+  const auto has_unfit_member = [this] {
+    return std::ranges::any_of(leader().status().protocol.peers, &protocol::PeerStatus::unfit);
+  };
+  replica::Replica& member = *cluster_.replica(follower(), kQuiet);
+  member.set_damaged(true);
+  ASSERT_TRUE(cluster_.run_until(has_unfit_member, Duration::seconds(10)));
+  EXPECT_FALSE(cluster_.run_until([this] { return leader().quiesced(); }, Duration::seconds(10)));
+  member.set_damaged(false);
+  ASSERT_TRUE(enter_quiescence());
+  EXPECT_FALSE(has_unfit_member());
 }
 
 TEST_P(QuiescenceTest, AMembershipChangeWakesTheShard) {
