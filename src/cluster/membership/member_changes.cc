@@ -277,9 +277,9 @@ void MemberChanges::judge(const std::shared_ptr<Pending>& pending) {
     return;
   }
   std::string why = obstacle(*pending, *member, *replica);
-  const base::Status current =
+  const base::Status caught_up =
       removes_member(pending->request) ? check_applied(*replica, pending->upto) : base::Status();
-  const bool must_wait = !why.empty() || !current.has_value() ||
+  const bool must_wait = !why.empty() || !caught_up.has_value() ||
                          (manages_voters() && is_membership_changing(*replica));
   if (must_wait && parts_.executor.now() < pending->deadline) {
     delayed_.push_back(pending);
@@ -290,8 +290,8 @@ void MemberChanges::judge(const std::shared_ptr<Pending>& pending) {
     pending->on_reply(std::unexpected(refusal(std::move(why))));
     return;
   }
-  if (!current.has_value()) {
-    pending->on_reply(std::unexpected(current.error()));
+  if (!caught_up.has_value()) {
+    pending->on_reply(std::unexpected(caught_up.error()));
   } else if (pending->request.op == AdminOp::transfer) {
     transfer(*pending, *member);
   } else if (pending->request.op == AdminOp::member_promote && manages_voters() &&
