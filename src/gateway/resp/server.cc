@@ -5,7 +5,9 @@
 #include "gateway/resp/connection/connection.h"
 #include "gateway/resp/replicas/replicas.h"
 
+#include <deque>
 #include <map>
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -126,12 +128,19 @@ class Server::Impl final : public ConnectionOwner {
   }
 
   void on_ended(std::uint64_t id) override {
-    // The connection is on the call stack, so it is destroyed in a later turn.
     const auto found = connections_.find(id);
     if (found == connections_.end()) {
       return;
     }
-    context_.executor.post([ended = std::move(found->second)] {});
+    // The connection is on the call stack, so it is destroyed later. The closure must not own it:
+    // the executor outlives the server and the router, which the connection's destructor uses.
+    ended_->push_back(std::move(found->second));
+    context_.executor.post([weak = std::weak_ptr(ended_)] {
+      if (const auto ended = weak.lock()) {
+        ended->front().reset();
+        ended->pop_front();
+      }
+    });
     connections_.erase(found);
     --context_.statistics.connections_open;
   }
@@ -143,6 +152,8 @@ class Server::Impl final : public ConnectionOwner {
   [[nodiscard]] port::Network& network() { return network_; }
 
  private:
+  using EndedConnections = std::deque<std::shared_ptr<Connection>>;
+
   void on_accept(std::unique_ptr<port::Stream> stream) {
     ++context_.statistics.connections_accepted;
     if (connections_.size() >= context_.options.clients_max) {
@@ -232,6 +243,7 @@ class Server::Impl final : public ConnectionOwner {
   std::unique_ptr<port::Timer> timer_;
   std::vector<std::unique_ptr<port::Listener>> listeners_;
   std::map<std::uint64_t, std::shared_ptr<Connection>> connections_;
+  std::shared_ptr<EndedConnections> ended_ = std::make_shared<EndedConnections>();
   std::uint64_t last_id_ = 0;
   port::Closure on_drained_;
   base::Instant drain_until_;

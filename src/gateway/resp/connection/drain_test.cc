@@ -126,5 +126,16 @@ TEST_F(Drain, RepliesThatAreNotTakenDelayTheEndUntilTheLimit) {
   EXPECT_TRUE(drained_);
 }
 
+// A connection that outlived its server would use the freed server and router in its destructor.
+TEST_F(Drain, AConnectionThatHasJustEndedIsDestroyedWithItsServer) {
+  const auto client = world_.connect();
+  EXPECT_EQ(client->command("SET a 1"), "+OK\r\n");
+  world_.server().disconnect_clients();
+  ASSERT_GT(world_.router.open_sessions(), 0U);
+  world_.servers.clear();
+  ASSERT_EQ(world_.router.open_sessions(), 0U);
+  world_.settle();
+}
+
 }  // namespace
 }  // namespace ostraka::gateway::resp

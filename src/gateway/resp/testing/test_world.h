@@ -54,6 +54,7 @@ class StateRouter final : public router::Router {
   void wait(router::Waiter& waiter) override;
   void leave(router::Waiter& waiter) override;
   [[nodiscard]] std::size_t waiters() const { return waiters_.size(); }
+  [[nodiscard]] std::size_t open_sessions() const { return sessions_.size(); }
   base::WallTime log_time_now() override { return base::WallTime::from_milliseconds(now_ms); }
   bool refuse_write() override { return is_overloaded; }
   bool ready() const override { return true; }
