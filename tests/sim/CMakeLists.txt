@@ -45,7 +45,8 @@ if(TARGET ostraka AND BUILD_TESTING AND NOT OSTRAKA_FUZZ AND NOT OSTRAKA_SANITIZ
   # The placement planner alone. Exits with 1 unless it converges to within 10 % of an even balance.
   add_test(NAME sim.placement COMMAND ostraka sim --placement --nodes 50 --shards 5000 --zones 5)
   set_tests_properties(sim.placement PROPERTIES LABELS sim)
-  # Seeds that once found a bug in the product or in a checker.
+  # Seeds that once found a bug in the product or in a checker. jemalloc overwrites freed memory,
+  # because a use after free otherwise fails only with some heap layouts.
   foreach(run IN ITEMS ttl_slow_clock:3 ttl_wall_clock_step:10 ttl_wall_clock_step:23 fsync_failures:2 wiped_voter:102 wal_damaged:2
                        wal_damaged_single_node:4 partition_minority:500006 partition_topologies:101
                        merge_random_faults:3 storm:110 swarm:1011460606 swarm:1737350149
@@ -58,7 +59,8 @@ if(TARGET ostraka AND BUILD_TESTING AND NOT OSTRAKA_FUZZ AND NOT OSTRAKA_SANITIZ
     list(GET parts 0 scenario)
     list(GET parts 1 seed)
     add_test(NAME sim.kept.${scenario}.${seed} COMMAND ostraka sim --scenario ${scenario} --seed ${seed})
-    set_tests_properties(sim.kept.${scenario}.${seed} PROPERTIES LABELS sim TIMEOUT 300)
+    set_tests_properties(sim.kept.${scenario}.${seed} PROPERTIES LABELS sim TIMEOUT 300
+                         ENVIRONMENT MALLOC_CONF=junk:free)
   endforeach()
   # The swarm rarely combines damage, a rollback and a split or merge on one node.
   foreach(first IN ITEMS 1 101)
