@@ -6,7 +6,7 @@
 // leader fills the window with no-ops, collects promises from the new voters, and closes the change
 // with an entry that lists only them. If the leader fails, its successor continues the change. A
 // node that starts from a snapshot between the two entries does not know i, so it requires quorums
-// of both sets, which is correct on either side of the boundary.
+// of both sets up to the second entry, which is correct on either side of the boundary.
 #include "protocol/core/membership.h"
 
 #include "base/assert.h"
@@ -80,7 +80,16 @@ Electorate MultiPaxos::electorate_of(model::LogIndex slot) const {
   if (!chosen_.configuration->is_joint() || slot >= chosen_.index + alpha) {
     return Electorate::incoming;
   }
-  return chosen_.exact ? Electorate::outgoing : Electorate::both;
+  if (chosen_.exact) {
+    return Electorate::outgoing;
+  }
+  // A closing entry lies after the window, even if it is never chosen.
+  const bool is_after_window =
+      std::ranges::any_of(log_.configurations(), [this, slot](const ConfigurationAt& at) {
+        return at.index > chosen_.index && at.index <= slot && !at.configuration->is_joint() &&
+               at.configuration->voters == configuration().voters;
+      });
+  return is_after_window ? Electorate::incoming : Electorate::both;
 }
 
 // The voters that could elect another leader, for this slot or a later slot.
@@ -253,6 +262,8 @@ void MultiPaxos::adopt_chosen(model::LogIndex before) {
   if (changed) {
     persist_hard_state();
     adopt_configuration();
+  } else if (configuration().is_joint()) {
+    persist_hard_state();  // a restart must not make this node depend on the old voters again
   }
   if (is_leader() && changed) {
     repeat_prepares();
@@ -277,8 +288,10 @@ void MultiPaxos::fill_window() {
   while (leading.proposed.next() < end && may_propose(leading.proposed.next())) {
     put_at_own_ballot({leading.proposed.next(), hard_.term, EntryKind::noop, 0}, nullptr);
   }
-  // The new voters decide the next slot: close the change with an entry without the old voters.
-  if (open == nullptr && leading.proposed.next() >= end && may_propose(leading.proposed.next())) {
+  // Closes the change with an entry without the old voters. It waits until all earlier slots are
+  // chosen, so that a node which accepts the entry can be elected without the old voters.
+  if (open == nullptr && commit_.next() >= end && commit_ == leading.proposed &&
+      may_propose(leading.proposed.next())) {
     auto target = std::make_shared<model::Configuration>(configuration());
     target->voters_outgoing.clear();
     put_at_own_ballot({leading.proposed.next(), hard_.term, EntryKind::configuration, 0},

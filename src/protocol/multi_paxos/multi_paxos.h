@@ -128,6 +128,7 @@ class MultiPaxos final : public Protocol, private ReadIndexHost {
   [[nodiscard]] bool lacks_promises() const;
   void repeat_prepares();
   void on_promise(const Message& message);
+  void learn_trimmed_prefix(model::LogIndex chosen);
   bool adopt(const Message& message);
   void try_lead();
   void lead();

@@ -39,7 +39,8 @@ INSTANTIATE_TEST_SUITE_P(Scripts, Scenario,
                          ::testing::Values("duel", "order", "gap", "per_slot", "late",
                                            "late_refusal", "snapshot", "alpha", "alpha_early",
                                            "lease", "lease_restart", "lease_receipt", "transfer",
-                                           "read_index", "returns"),
+                                           "read_index", "returns", "forgotten_prefix",
+                                           "voter_gone"),
                          [](const auto& tested) { return std::string(tested.param); });
 
 struct Planted {

@@ -86,6 +86,7 @@ struct Durability {
 struct Stream {
   bool heard = false;      // the leader has sent slots or a query
   model::LogIndex prefix;  // every slot up to here is accepted at its ballot, or chosen
+  model::LogIndex chosen;  // the leader's chosen prefix, as far as its accepts show it
 };
 
 struct Leading {

@@ -34,7 +34,9 @@ void MultiPaxos::on(const Propose& event) {
   const std::uint64_t cost = std::uint64_t{event.payload_bytes} + kEntryOverheadBytes;
   const bool full = leading.uncommitted_bytes != 0 &&
                     leading.uncommitted_bytes + cost > settings_.max_uncommitted_bytes;
-  if (full || leading.proposed < leading.inherited || !may_propose(slot)) {
+  // A steady load would otherwise keep slots open, and the change would never be closed.
+  const bool must_close_change = configuration().is_joint() && open_change() == nullptr;
+  if (full || must_close_change || leading.proposed < leading.inherited || !may_propose(slot)) {
     fail(event.id, base::ErrorCode::busy);
     return;
   }
@@ -65,15 +67,20 @@ void MultiPaxos::on_accept(const Message& message) {
     return;  // the leader will retry
   }
   if (!stream_.heard) {
-    stream_ = {.heard = true, .prefix = commit_};
+    stream_ = {.heard = true, .prefix = commit_, .chosen = commit_};
     follow_prefix();  // slots accepted at this ballot before a restart
   }
   if (!store(message)) {
     refuse(message);
     return;
   }
-  commit_to(std::min(known_chosen(message), stream_.prefix));
-  acknowledge_ranges(message);
+  stream_.chosen = std::max(stream_.chosen, known_chosen(message));
+  commit_to(std::min(stream_.chosen, stream_.prefix));
+  // A gap among the chosen slots may hide the change that makes this node a voter. If the node
+  // helped to close that change, the old voters would leave, and no node would campaign.
+  if (commit_ >= stream_.chosen) {
+    acknowledge_ranges(message);
+  }
   if (message.context != 0) {
     answer_probe(message);
   } else if (!message.entries.empty()) {

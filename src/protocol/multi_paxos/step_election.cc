@@ -169,6 +169,9 @@ void MultiPaxos::on_prepare(const Message& message) {
     Message& answer = compose(message.from, MessageKind::promise);
     answer.reject = true;
     answer.hint_term = message.term;
+    // A crash may keep a snapshot and lose the promise to its sender. The candidate's reports say
+    // nothing about values that a higher ballot chose.
+    answer.commit = log_.term_at(commit_) < message.term ? commit_ : model::LogIndex{};
     return;
   }
   promise(message.term);

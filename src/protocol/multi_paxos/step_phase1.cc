@@ -71,9 +71,7 @@ void MultiPaxos::repeat_prepares() {
         change != nullptr &&
         std::ranges::find(change->voters, peer.id, &model::Member::id) != change->voters.end();
     if (!peer.promised && peer.id != self_ && (peer.incoming || peer.outgoing || will_vote)) {
-      if (is_leader()) {
-        peer.report_next = std::max(peer.report_next, commit_.next());
-      }
+      peer.report_next = std::max(peer.report_next, commit_.next());
       ask_report(peer, nullptr);
     }
   }
@@ -93,6 +91,8 @@ void MultiPaxos::on_promise(const Message& message) {
                           : outcome_of(electorate_of(commit_.next())) == quorum::Outcome::lost;
     if (lost) {
       become_follower({});
+    } else if (role_ == Role::candidate) {
+      learn_trimmed_prefix(message.commit);
     }
     return;
   }
@@ -115,6 +115,16 @@ void MultiPaxos::on_promise(const Message& message) {
     try_lead();
   } else {
     extend();
+  }
+}
+
+// A restart can shorten the chosen prefix of every voter. A learner that the next change makes a
+// voter would then reject each prepare for the slots that it has trimmed, and no node could lead.
+// The rejection has no values, so each slot needs the reports of a quorum of its own voters.
+void MultiPaxos::learn_trimmed_prefix(model::LogIndex chosen) {
+  const model::LogIndex upto = std::min(chosen, durable_upto());
+  while (commit_ < upto && has_promises(commit_.next())) {
+    commit_to(commit_.next());
   }
 }
 

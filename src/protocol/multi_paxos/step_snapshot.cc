@@ -84,7 +84,7 @@ void MultiPaxos::on(const SnapshotInstalled& event) {
   chosen_ = {.index = meta.index, .exact = false, .configuration = meta.configuration};
   adopt_configuration();
   if (!leader_.is_none() && !is_leader()) {
-    stream_ = {.heard = true, .prefix = commit_};
+    stream_ = {.heard = true, .prefix = commit_, .chosen = commit_};
     follow_prefix();
     acknowledge();
   }
