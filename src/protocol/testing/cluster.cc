@@ -293,9 +293,7 @@ void Cluster::take_snapshots(Node& node) {
     answer.from = node.id;
     answer.to = node.staged_from;
     answer.at = time_ns_;
-    answer.lost = !effects.install_snapshot;
-    answer.meta.index =
-        effects.install_snapshot ? effects.install_snapshot->index : model::LogIndex{};
+    answer.meta.index = node.staged_index;  // as in the store, a discarded snapshot is delivered
     answer.leader_term = {};
     node.staged_from = {};
     transfers_.push_back(std::move(answer));

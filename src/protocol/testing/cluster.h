@@ -132,6 +132,7 @@ class Cluster {
     std::uint64_t state_hash = 0;
     std::shared_ptr<const model::Configuration> configuration;  // at `applied`
     model::NodeId staged_from;
+    model::LogIndex staged_index;
     std::uint64_t staged_hash = 0;
     std::int64_t clock_offset = 0;
     std::int64_t rate_per_mille = 1000;

@@ -221,6 +221,7 @@ void Cluster::finish_transfer(const SnapshotTransfer& transfer) {
     return;
   }
   to.staged_from = transfer.from;
+  to.staged_index = transfer.meta.index;
   to.staged_hash = transfer.hash;
   step(to, SnapshotReceived{transfer.from, transfer.leader_term, transfer.meta});
 }

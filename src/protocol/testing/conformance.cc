@@ -1,6 +1,7 @@
 #include "protocol/testing/conformance.h"
 
 #include "base/result.h"
+#include "base/testing/seeds_test.h"
 #include "model/replication_descriptor.h"
 #include "protocol/testing/cluster.h"
 #include "protocol/testing/random_run.h"
@@ -520,9 +521,9 @@ Verdict reports_full_disks(const EngineProbe& engine) {
   return stage.end();
 }
 
-Verdict random_schedules(const EngineProbe& engine) {
+Verdict run_seeds(const EngineProbe& engine, std::uint64_t first, std::uint64_t count) {
   Verdict verdict;
-  for (std::uint64_t seed = 1; seed <= kRandomSeeds; ++seed) {
+  for (std::uint64_t seed = first; seed < first + count; ++seed) {
     const RunResult result = random_run(engine, seed);
     if (result.violation) {
       verdict.failures.push_back(fmt::format("seed {}: {}", seed, *result.violation));
@@ -531,7 +532,16 @@ Verdict random_schedules(const EngineProbe& engine) {
   return verdict;
 }
 
-constexpr std::array<ConformanceCase, 17> kCases{{
+Verdict random_schedules(const EngineProbe& engine) { return run_seeds(engine, 1, kRandomSeeds); }
+
+Verdict interrupted_moves(const EngineProbe& engine) {
+  if (!engine.can.snapshots || !engine.can.joint) {
+    return {.failures = {}, .missing = "joint changes"};
+  }
+  return run_seeds(engine, kFirstMoveSeed, base::testing::seeds_tried(1000, 500));
+}
+
+constexpr std::array<ConformanceCase, 18> kCases{{
     {"elects", elects},
     {"commits", commits},
     {"commits_on_a_bad_network", commits_on_a_bad_network},
@@ -549,6 +559,7 @@ constexpr std::array<ConformanceCase, 17> kCases{{
     {"steps_down", steps_down},
     {"tells_of_full_disks", reports_full_disks},
     {"random_schedules", random_schedules},
+    {"interrupted_moves", interrupted_moves},
 }};
 
 }  // namespace

@@ -37,13 +37,13 @@ ClusterOptions options_of(const EngineProbe& engine, std::uint64_t seed, base::P
 }
 
 // What a seed concentrates on.
-enum class Focus : std::uint8_t { everything, leases, elections };
+enum class Focus : std::uint8_t { everything, leases, elections, moves };
 
 class Driver {
  public:
   Driver(const EngineProbe& engine, std::uint64_t seed, bool verbose)
       : prng_(seed * 0x9e3779b97f4a7c15ULL + 1),
-        focus_(static_cast<Focus>(seed % 3)),
+        focus_(seed >= kFirstMoveSeed ? Focus::moves : static_cast<Focus>(seed % 3)),
         options_(options_of(engine, seed, prng_)),
         voters_(options_.voters),
         cluster_(options_) {
@@ -93,6 +93,10 @@ class Driver {
     }
     if (focus_ == Focus::leases && dice >= 30 && prng_.chance(1, 6)) {
       lease_storm();
+      return;
+    }
+    if (focus_ == Focus::moves && dice >= 30 && prng_.chance(1, 6)) {
+      interrupted_move();
       return;
     }
     if (dice < 30) {
@@ -247,6 +251,31 @@ class Driver {
     cluster_.run_for(prng_.between(5'000, 100'000));
     cluster_.crash(leader);
     over_ = prng_.chance(1, 2);
+  }
+
+  // A few random nodes become the voters, after some logs were trimmed. Most nodes restart during
+  // the change.
+  void interrupted_move() {
+    cluster_.heal();
+    cluster_.run_for(prng_.between(100'000, 900'000));
+    cluster_.propose(leader_or_any());
+    cluster_.run_for(prng_.between(100'000, 400'000));
+    std::vector<std::uint32_t> voters;
+    std::vector<std::uint32_t> learners;
+    for (std::uint32_t id = 1; id <= cluster_.size(); ++id) {
+      (prng_.chance(1, 3) ? voters : learners).push_back(id);
+      if (prng_.chance(1, 2)) {
+        cluster_.compact(id, 0);
+      }
+    }
+    cluster_.change(leader_or_any(), make_configuration(voters, learners), /*joint=*/true);
+    cluster_.run_for(prng_.between(0, 10'000));
+    for (std::uint32_t id = 1; id <= cluster_.size(); ++id) {
+      if (prng_.chance(3, 4)) {
+        cluster_.crash(id);
+      }
+      cluster_.restart(id);
+    }
   }
 
   void change() {

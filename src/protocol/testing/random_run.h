@@ -11,6 +11,10 @@
 
 namespace ostraka::protocol::testing {
 
+// The seeds from here on concentrate on interrupted changes of the voters. They require an engine
+// with snapshots and joint changes.
+inline constexpr std::uint64_t kFirstMoveSeed = 1'000'000'000;
+
 struct RunResult {
   std::optional<std::string> violation;
   Cluster::Counters counters;
