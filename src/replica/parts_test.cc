@@ -41,6 +41,15 @@ TEST(LogClock, AnEntryFromBeforeAnOutageDoesNotUndoAConfirmation) {
   EXPECT_EQ(clock.next(sample), sample.wall);
 }
 
+TEST(LogClock, ALateEntryDoesNotLetAFastLeaderStepTwice) {
+  LogClock clock(kStep);
+  clock.observe(wall(10'500), at(0));  // the former leader's clock was ahead
+  clock.begin_leadership();
+  clock.confirm({wall(10'020), wall(10'020)}, at(20));
+  clock.observe(wall(10'510), at(21));
+  EXPECT_EQ(clock.next({at(30), wall(kHour)}), wall(10'530));
+}
+
 // The machine was suspended for `ms` of wall time.
 TEST(SuspendDetector, FindsThatTheMonotonicClockStoodStill) {
   SuspendDetector watch(base::Duration::milliseconds(250));

@@ -35,7 +35,10 @@ void LogClock::observe(base::WallTime log_time, base::Instant now) {
     run_from(log_time, now);
   }
   anchored_ = true;
-  anchor_ = free_running_time(now);
+  // A new leader may apply older entries after confirm(). They can be `step_max_` ahead already, so
+  // anchoring at them would let a fast clock add that much again, and keys would expire early.
+  const base::WallTime seen = free_running_time(now);
+  anchor_ = confirmed_ ? std::clamp(projected(now), minus(seen, step_max_), seen) : seen;
   anchored_at_ = now;
 }
 
