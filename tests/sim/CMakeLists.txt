@@ -62,6 +62,8 @@ if(TARGET ostraka AND BUILD_TESTING AND NOT OSTRAKA_FUZZ AND NOT OSTRAKA_SANITIZ
     set_tests_properties(sim.kept.${scenario}.${seed} PROPERTIES LABELS sim TIMEOUT 300
                          ENVIRONMENT MALLOC_CONF=junk:free)
   endforeach()
+  add_test(NAME sim.kept.zab_line COMMAND ostraka sim --scenario partition_topologies --engine zab)
+  set_tests_properties(sim.kept.zab_line PROPERTIES LABELS sim)
   # The swarm rarely combines damage, a rollback and a split or merge on one node.
   foreach(first IN ITEMS 1 101)
     add_test(NAME sim.damage_resharding.${first}

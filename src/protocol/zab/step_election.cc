@@ -190,7 +190,16 @@ void Zab::on_notification(const Message& message) {
     hear_leader();
     return;
   }
-  if ((looks && support(message)) || (!may_lead(message.from) && !is_votable(vote_of(message)))) {
+  if (looks && support(message)) {
+    return;
+  }
+  if (const Vote vote = vote_of(message); !may_lead(message.from) && !is_votable(vote)) {
+    // A removed server may have forgotten that its removal is committed. Unless it hears a better
+    // vote, it keeps the votes of nodes with a stale configuration, and no candidate wins.
+    if (looks && is_looking() && vote.id == message.from &&
+        message.context <= parts_.election.round && is_better(parts_.election.vote, vote)) {
+      notify(message.from);
+    }
     return;
   }
   if (phase_ != Phase::election) {
@@ -314,8 +323,12 @@ void Zab::count_notification(const Message& message) {
     if (peer != nullptr) {
       peer->vote = vote;
     }
+    // A node that has long lacked a quorum gives up the advantage of its ID. It may reach too few
+    // nodes to win, while a neighbour with an equal history needs its vote.
     const Vote own = own_vote();
-    take_vote(is_votable(vote) && is_better(vote, own) ? vote : own);
+    const bool gives_way = election.repeat_after >= settings_.election_timeout_min &&
+                           vote == Vote{own.epoch, own.log_term, own.index, message.from};
+    take_vote(is_votable(vote) && (gives_way || is_better(vote, own)) ? vote : own);
     return;
   }
   if (peer != nullptr) {
