@@ -538,6 +538,13 @@ Verdict interrupted_moves(const EngineProbe& engine) {
   if (!engine.can.snapshots || !engine.can.joint) {
     return {.failures = {}, .missing = "joint changes"};
   }
+  // Rare schedules: a snapshot that covers the joint entry, and a vote for a removed server.
+  for (const std::uint64_t offset : {1704U, 5521U}) {
+    if (Verdict verdict = run_seeds(engine, kFirstMoveSeed + offset, 1);
+        !verdict.failures.empty()) {
+      return verdict;
+    }
+  }
   return run_seeds(engine, kFirstMoveSeed, base::testing::seeds_tried(1000, 500));
 }
 
