@@ -78,6 +78,7 @@ ostraka_module(
     peer/peer_frame_greeting.h
     peer/peer_frame_message.h
     cluster/position.h
+    cluster/slot_count.h
     peer/pubsub.h
     command/write_reason.h
     types/hyperloglog.h

@@ -1,6 +1,7 @@
 #include "cluster/caches/cache_rules.h"
 
 #include "codec/cluster/position.h"
+#include "codec/cluster/slot_count.h"
 #include "model/replication_descriptor.h"
 
 #include <fmt/format.h>
@@ -10,20 +11,12 @@
 namespace ostraka::cluster {
 namespace {
 
-std::uint64_t slot_at(base::ByteView position, std::uint64_t if_empty) {
-  if (position.size() < codec::kSlotBytes) {
-    return if_empty;
-  }
-  return (std::uint64_t{static_cast<unsigned char>(position[0])} << 8U) |
-         static_cast<unsigned char>(position[1]);
-}
-
 std::uint64_t share_of(std::uint64_t limit, const CacheLayout& layout,
                        const codec::CacheShardStatus& shard) {
   if (!layout.is_by_slots) {
     return limit / layout.shards;
   }
-  const std::uint64_t slots = slot_at(shard.upper, codec::kSlots) - slot_at(shard.lower, 0);
+  const std::uint64_t slots = codec::slots_between(shard.lower, shard.upper);
   return (limit / codec::kSlots * slots) + (limit % codec::kSlots * slots / codec::kSlots);
 }
 

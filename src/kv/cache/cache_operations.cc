@@ -1,5 +1,6 @@
 #include "kv/cache/cache_operations.h"
 
+#include "codec/cluster/slot_count.h"
 #include "kv/cache/cache.h"
 #include "kv/standby/admission.h"
 #include "kv/state/state_hash.h"
@@ -89,14 +90,32 @@ void set_cache_limit(ShardState& state, const codec::SetCacheLimitStep& step) {
   state.caches.set(step.keyspace, setting);
 }
 
+// Estimates the merged shard's share from that of one side, if the other side has missed a change
+// of the limit. The estimate errs upwards, because a share that is too small would evict keys.
+std::uint64_t extrapolated_share(const ShardState& state, const model::ShardBounds& right,
+                                 bool is_from_left, std::uint64_t share) {
+  std::uint64_t factor = 2;  // for equal shares
+  if (right.partition == model::Partition::slots && !right.splits_tags &&
+      state.meta.applied.cluster_version >= model::kClusterVersionCacheShare) {
+    const std::uint64_t all = codec::slots_between(state.meta.extent.bounds()->lower, right.upper);
+    const std::uint64_t on_right = codec::slots_between(right.lower, right.upper);
+    const auto known = std::max<std::uint64_t>(is_from_left ? all - on_right : on_right, 1);
+    factor = std::max(factor, (all + known - 1) / known);
+  }
+  return share > codec::kCacheBytesMax / factor ? codec::kCacheBytesMax : share * factor;
+}
+
 // The newer setting wins. The sum of the shares serves until the leader has computed the new share.
-CacheSetting merged_setting(const CacheSetting& left, const CacheSetting& right) {
+CacheSetting merged_setting(const ShardState& state, const model::ShardBounds& right_bounds,
+                            const CacheSetting& right) {
+  const CacheSetting left = state.caches.setting_of(right_bounds.keyspace);
   CacheSetting setting = left.version >= right.version ? left : right;
   if (setting.share.bytes != 0) {
-    const auto share_of = [&setting](const CacheSetting& each) {
-      return each.version == setting.version ? each.share.bytes : setting.share.bytes;
-    };
-    setting.share.bytes = std::min(share_of(left) + share_of(right), codec::kCacheBytesMax);
+    setting.share.bytes =
+        left.version == right.version
+            ? std::min(left.share.bytes + right.share.bytes, codec::kCacheBytesMax)
+            : extrapolated_share(state, right_bounds, left.version > right.version,
+                                 setting.share.bytes);
   }
   setting.is_full = setting.is_full && left.is_full && right.is_full;
   setting.evicted_keys = left.evicted_keys + right.evicted_keys;
@@ -239,7 +258,7 @@ base::Status CachesPart::merge(ShardState& state, const codec::ShardMerge& right
                                model::LogIndex /*index*/) const {
   OSTRAKA_ASSIGN(CacheSettings others, load_cache_settings(state.engine, right.other));
   const model::KeyspaceId keyspace = right.bounds.keyspace;
-  const CacheSetting setting = merged_setting(state.caches.setting_of(keyspace), others[keyspace]);
+  const CacheSetting setting = merged_setting(state, right.bounds, others[keyspace]);
   if (setting.version != 0) {
     state.caches.set(keyspace, setting);
     state.caches.on_keys_replaced(keyspace, /*is_empty=*/false);

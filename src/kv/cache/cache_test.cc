@@ -1,4 +1,5 @@
 // Tests size limits in one shard: sizes, the eight policies, and what an eviction must never do.
+#include "codec/cluster/position.h"
 #include "codec/command/cache_steps.h"
 #include "codec/command/cache_text.h"
 #include "kv/change_log/random_writes_test.h"
@@ -77,6 +78,19 @@ class CacheShard : public Replica {
       }
       evictor().end_command();
     }
+  }
+  // This shard must be shard 2, and `right` shard 3.
+  void absorb(CacheShard& right) {
+    const model::Epoch epoch = status().epoch;
+    told.others[model::ShardId(3)] = &right.machine();
+    right.merge({.step = codec::MergeStep::freeze, .other = model::ShardId(2), .epoch = epoch});
+    merge({.step = codec::MergeStep::absorb,
+           .other = model::ShardId(3),
+           .epoch = epoch,
+           .frozen_at = right.machine().freeze()->at,
+           .bounds = *right.machine().bounds(),
+           .log_time = right.machine().log_time(),
+           .version = right.machine().newest_version()});
   }
 
   Operation at(OpCode code, base::ByteView key = {}, base::ByteView value = {}) const {
@@ -424,19 +438,43 @@ TEST_F(ShardedCacheLimits, ASplitAndAMergeKeepTheLimitAndTheSizes) {
   EXPECT_EQ(shard.status().version, 1U);  // that share was for other bounds
 
   child.limit(0, EvictionPolicy::allkeys_lru);  // the left shard has not heard of this yet
-  const model::Epoch epoch = shard.status().epoch;
-  shard.told.others[model::ShardId(3)] = &child.machine();
-  child.merge({.step = codec::MergeStep::freeze, .other = model::ShardId(2), .epoch = epoch});
-  shard.merge({.step = codec::MergeStep::absorb,
-               .other = model::ShardId(3),
-               .epoch = epoch,
-               .frozen_at = child.machine().freeze()->at,
-               .bounds = *child.machine().bounds(),
-               .log_time = child.machine().log_time(),
-               .version = child.machine().newest_version()});
+  shard.absorb(child);
   EXPECT_FALSE(shard.evictor().has_limits());
   shard.limit(kNoPressure, EvictionPolicy::allkeys_lru);
   EXPECT_EQ(shard.measured(), 50 * kKeyBytes);
+}
+
+// Merges the two shards of a keyspace, of which only the smaller one has a new limit.
+std::uint64_t share_after_merge(model::ClusterVersion version, std::uint32_t split_slot,
+                                std::uint64_t new_share) {
+  World world;
+  CacheShard left(world, model::ShardId(2), true);
+  left.define({.keyspace = kShardedSpace,
+               .partition = model::Partition::slots,
+               .lower = {},
+               .upper = {},
+               .epoch = model::Epoch(1)});
+  left.raise_version(version);
+  left.limit(kKeyBytes, EvictionPolicy::allkeys_lru);
+  left.split(model::ShardId(3), codec::slot_begin(split_slot));
+  EXPECT_TRUE(left.machine().write_out().has_value());
+  CacheShard right(world, model::ShardId(3), true);
+  (split_slot < codec::kSlots / 2 ? left : right).limit(new_share, EvictionPolicy::allkeys_lru);
+  EXPECT_TRUE(left.machine().write_out().has_value());
+  left.absorb(right);
+  return left.status().share.bytes;
+}
+
+TEST(MergedCacheLimit, CoversTheSlotsOfTheShardThatMissedAChange) {
+  constexpr model::ClusterVersion kVersion = model::kClusterVersionCacheShare;
+  constexpr std::uint32_t kFewSlots = codec::kSlots / 16;
+  for (const std::uint32_t slot : {kFewSlots, codec::kSlots - kFewSlots}) {
+    EXPECT_EQ(share_after_merge(kVersion, slot, 1000), 16'000U);
+    EXPECT_EQ(share_after_merge(kVersion, slot, 0), 0U);
+    // Replicas that run an older release must compute the same share.
+    EXPECT_EQ(share_after_merge(model::kClusterVersionCaches, slot, 1000), 2000U);
+  }
+  EXPECT_EQ(share_after_merge(kVersion, 1, codec::kCacheBytesMax), codec::kCacheBytesMax);
 }
 
 TEST_F(ShardedCacheLimits, AStringCannotOutgrowTheShareOfItsShard) {

@@ -1,6 +1,7 @@
 #include "sim/workloads/cache_workload.h"
 
 #include "codec/cluster/position.h"
+#include "codec/cluster/slot_count.h"
 
 #include <array>
 #include <charconv>
@@ -69,13 +70,7 @@ bool CacheWorkload::may_exceed_share(const std::vector<std::string>& command) {
   if (held == shards.watch().held().end()) {
     return false;
   }
-  const auto slot_at = [](base::ByteView position, std::size_t if_empty) {
-    return position.empty() ? if_empty
-                            : (std::size_t{static_cast<unsigned char>(position.at(0))} << 8U) |
-                                  static_cast<unsigned char>(position.at(1));
-  };
-  const std::size_t slots =
-      slot_at(held->second.upper, codec::kSlots) - slot_at(held->second.lower, 0);
+  const std::uint64_t slots = codec::slots_between(held->second.lower, held->second.upper);
   return command[1].size() + command[2].size() + kEncodingBytes >
          slots * std::size_t{kCacheBytesLeast} / codec::kSlots;
 }
