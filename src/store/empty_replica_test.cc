@@ -1,9 +1,12 @@
 // Tests of keyspace shard replicas that have no data yet.
+#include "model/primary_config.h"
+#include "model/shard_id_ranges.h"
 #include "store/testing/cluster_world_test.h"
 
 #include <gtest/gtest.h>
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -83,6 +86,36 @@ TEST_P(Newcomer, IgnoresAHeartbeatThatWasMeantForItsPredecessor) {
   late.message.hint_index = model::LogIndex(142);
   store.on_protocol_message(late);
   EXPECT_EQ(store.find(kSecondShard)->protocol().status().term, model::Term());
+}
+
+// Unlike a consensus replica, an empty backup knows the members: it has them from the directory.
+TEST(NewBackup, IgnoresAHeartbeatThatWasMeantForItsPredecessor) {
+  struct SilentDirectory final : replica::PrimaryConfigAuthority {
+    void on_wanted(model::ShardId, std::shared_ptr<const model::PrimaryConfig>) override {}
+  } directory;
+  Cluster cluster({.store = {}});
+  Store& store = *cluster.machine(model::NodeId(1)).process->store;
+  const model::ShardId shard(model::kFirstPrimaryBackupShard.value() + 2);
+  const auto open = [&] {
+    return store.open_keyspace_shard(shard, nullptr, {}, {.learns_bounds = true}).has_value();
+  };
+  ASSERT_TRUE(open());
+  store.set_suspended(std::vector{shard});
+  store.delete_keyspace_shard(shard);
+  ASSERT_TRUE(cluster.run_until([&store] { return !store.is_deleting(); }));
+  store.set_suspended(std::vector<model::ShardId>());
+  ASSERT_TRUE(open());
+  const model::PrimaryConfig config{.primary = model::NodeId(2), .members = *cluster.initial()};
+  store.find(shard)->set_primary_config(std::make_shared<model::PrimaryConfig>(config), directory);
+
+  peer::ReceivedMessage late{.shard = shard, .message = {}, .payloads = {}};
+  late.message.from = config.primary;
+  late.message.to = model::NodeId(1);
+  late.message.kind = protocol::primary_backup_heartbeat();
+  late.message.term = config.epoch.next();
+  late.message.hint_index = model::LogIndex(142);
+  store.on_protocol_message(late);
+  EXPECT_EQ(store.find(shard)->protocol().status().term, config.epoch);
 }
 
 // After a crash, only the logs of the children exist, and each parent's replay recreates one child.

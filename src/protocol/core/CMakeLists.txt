@@ -32,6 +32,7 @@ ostraka_module(
           membership.h
           message.h
           flow/progress.h
+          flow/removed_peers.h
           protocol.h
           reads/read_index.h
           reads/read_queues.h

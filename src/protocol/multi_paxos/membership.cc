@@ -230,6 +230,7 @@ void MultiPaxos::on(const ChangeMembership& event) {
 // Rebuilds the peers from the newest chosen configuration; remaining peers keep their state.
 void MultiPaxos::adopt_configuration() {
   const model::Configuration& now = configuration();
+  parts_.leading.removed.record(peers_, now, parts_.leading.round);
   adopt_members(peers_, now, [this](Peer& peer) {
     peer.heard = now_;
     peer.report_next = commit_.next();

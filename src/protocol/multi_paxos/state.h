@@ -8,6 +8,7 @@
 #include "protocol/core/election.h"
 #include "protocol/core/event.h"
 #include "protocol/core/flow/progress.h"
+#include "protocol/core/flow/removed_peers.h"
 #include "protocol/core/lazy_timer.h"
 #include "protocol/core/ring.h"
 #include "protocol/multi_paxos/types.h"
@@ -98,6 +99,7 @@ struct Leading {
   model::LogIndex beyond;         // the last slot traced as chosen beyond a gap
   std::uint64_t uncommitted_bytes = 0;
   std::optional<RequestId> change;  // the request for the pending configuration change
+  RemovedPeers removed;
 };
 
 // The newest configuration that is chosen.

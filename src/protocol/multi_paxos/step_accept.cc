@@ -232,7 +232,8 @@ void MultiPaxos::on_heartbeat(const Message& message) {
 
 void MultiPaxos::on_accepted(const Message& message) {
   Peer* peer = find(message.from);
-  if (!is_leader() || peer == nullptr || message.reject) {
+  if (!is_leader() || peer == nullptr || message.reject ||
+      parts_.leading.removed.is_stale(peer->id, peer->round)) {
     return;
   }
   note_heard(*peer);
@@ -253,7 +254,7 @@ void MultiPaxos::on_accepted(const Message& message) {
 void MultiPaxos::on_heartbeat_ack(const Message& message) {
   Peer* peer = find(message.from);
   if (!is_leader() || peer == nullptr || message.reject || message.context > parts_.leading.round ||
-      message.stamp > now_) {
+      message.stamp > now_ || parts_.leading.removed.is_stale(peer->id, message.context)) {
     return;
   }
   note_heard(*peer);

@@ -7,6 +7,7 @@
 #include "protocol/core/append_tokens.h"
 #include "protocol/core/event.h"
 #include "protocol/core/flow/progress.h"
+#include "protocol/core/flow/removed_peers.h"
 #include "protocol/core/lazy_timer.h"
 #include "protocol/core/reads/read_queues.h"
 #include "protocol/core/ring.h"
@@ -94,6 +95,7 @@ struct Leading {
   std::uint64_t unstable_bytes = 0;
   bool lacks_backups = false;  // protection mode: nothing can be committed now
   std::optional<Change> change;
+  RemovedPeers removed;
   PendingReads reads;
   Ring<PendingRead> reads_after;  // confirmed reads that wait for their index to commit
   LazyTimer trailing{kTrailingTimer};

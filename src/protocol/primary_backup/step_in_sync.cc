@@ -38,6 +38,7 @@ const Peer* PrimaryBackup::find(model::NodeId id) const {
 // Rebuilds the peers from the known configuration; remaining peers keep their state.
 void PrimaryBackup::take_peers() {
   const model::Configuration& members = known_->members;
+  leading_.removed.record(leading_.peers, members, leading_.round);
   std::erase_if(leading_.peers, [&members](const Peer& peer) {
     return !is_voter(members, peer.id) && find_member(members.learners, peer.id) == nullptr;
   });

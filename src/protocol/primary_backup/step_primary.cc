@@ -76,7 +76,7 @@ void PrimaryBackup::on_heartbeat_timer() {
 
 void PrimaryBackup::on_append_ack(const Message& message) {
   Peer* peer = find(message.from);
-  if (peer == nullptr) {
+  if (peer == nullptr || leading_.removed.is_stale(peer->id, peer->round)) {
     return;
   }
   peer->heard = now_;
@@ -98,7 +98,8 @@ void PrimaryBackup::on_append_ack(const Message& message) {
 
 void PrimaryBackup::on_heartbeat_ack(const Message& message) {
   Peer* peer = find(message.from);
-  if (peer == nullptr || message.context > leading_.round || message.stamp > now_) {
+  if (peer == nullptr || message.context > leading_.round || message.stamp > now_ ||
+      leading_.removed.is_stale(peer->id, message.context)) {
     return;
   }
   peer->heard = now_;

@@ -86,6 +86,7 @@ void Raft::on(const ChangeMembership& event) {
 // Rebuilds the peers from the configuration in force; remaining peers keep their state.
 void Raft::adopt_configuration() {
   const model::Configuration& now = configuration();
+  parts_.leading.removed.record(peers_, now, parts_.leading.round);
   adopt_members(peers_, now, [this](Peer& peer) {
     peer.heard = now_;
     peer.begin_probe(log_.last().next(), now_);

@@ -8,6 +8,7 @@
 #include "protocol/core/election.h"
 #include "protocol/core/event.h"
 #include "protocol/core/flow/progress.h"
+#include "protocol/core/flow/removed_peers.h"
 #include "protocol/core/lazy_timer.h"
 #include "protocol/raft/types.h"
 
@@ -58,6 +59,7 @@ struct Leading {
   model::LogIndex first_of_term;  // the no-op that opens the term
   std::uint64_t uncommitted_bytes = 0;
   std::optional<RequestId> change;  // the request for the pending configuration change
+  RemovedPeers removed;
 };
 
 }  // namespace ostraka::protocol::raft

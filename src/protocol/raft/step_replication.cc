@@ -203,7 +203,7 @@ void Raft::note_heard(Peer& peer) {
 
 void Raft::on_append_ack(const Message& message) {
   Peer* peer = find(message.from);
-  if (!is_leader() || peer == nullptr) {
+  if (!is_leader() || peer == nullptr || parts_.leading.removed.is_stale(peer->id, peer->round)) {
     return;
   }
   note_heard(*peer);
@@ -225,7 +225,7 @@ void Raft::on_append_ack(const Message& message) {
 void Raft::on_heartbeat_ack(const Message& message) {
   Peer* peer = find(message.from);
   if (!is_leader() || peer == nullptr || message.context > parts_.leading.round ||
-      message.stamp > now_) {
+      message.stamp > now_ || parts_.leading.removed.is_stale(peer->id, message.context)) {
     return;
   }
   note_heard(*peer);

@@ -4,13 +4,13 @@
 #include "base/testing/seeds_test.h"
 #include "model/replication_descriptor.h"
 #include "protocol/testing/cluster.h"
+#include "protocol/testing/conformance_stage.h"
 #include "protocol/testing/random_run.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <array>
-#include <functional>
 #include <utility>
 
 namespace ostraka::protocol::testing {
@@ -28,116 +28,6 @@ ClusterOptions of(const EngineProbe& engine, std::uint32_t voters = 3, std::uint
   options.drift_per_mille = 5;
   return options;
 }
-
-// A running cluster and the failures recorded for it.
-class Stage {
- public:
-  explicit Stage(const ClusterOptions& options) : cluster(options) { cluster.start(); }
-
-  void expect(bool holds, std::string otherwise) {
-    if (!holds) {
-      verdict_.failures.push_back(std::move(otherwise));
-    }
-  }
-  void missing(std::string what) { verdict_.missing = std::move(what); }
-
-  bool until(const std::function<bool()>& holds, const std::string& what) {
-    for (int i = 0; i < 1000 && !cluster.violation(); ++i) {
-      if (holds()) {
-        return true;
-      }
-      cluster.run_for(10 * kMillisecond);
-    }
-    expect(false, "not in 10 s: " + what);
-    return false;
-  }
-
-  // Waits for a leader and commits an entry, which proves that a majority follows it. Not every
-  // engine opens a term with an entry of its own.
-  std::uint32_t elect() {
-    std::uint32_t asked = 0;
-    until(
-        [this, &asked] {
-          const std::uint32_t now = cluster.leader();
-          if (now != 0 && now != asked) {
-            asked = now;
-            cluster.propose(now);
-          }
-          return now != 0 && status(now).commit > model::LogIndex{} &&
-                 cluster.protocol_of(now)->term_at(status(now).commit) == status(now).term;
-        },
-        "a leader that has committed in its own term");
-    return cluster.leader();
-  }
-  ProtocolStatus status(std::uint32_t node) { return cluster.protocol_of(node)->status(); }
-  // Proposes at the current leader and waits for the commit there.
-  void commit(std::uint32_t count) {
-    for (; count > 0; --count) {
-      const std::uint32_t leader = elect();
-      if (leader == 0 || cluster.violation()) {
-        return;
-      }
-      const Answer* answer = cluster.answer(cluster.propose(leader));
-      if (answer == nullptr || answer->failed.has_value()) {
-        expect(false, "a proposal at the leader is refused");
-        return;
-      }
-      const model::LogIndex index = answer->index;
-      until([&] { return !is_up(leader) || status(leader).commit >= index; }, "a commit");
-    }
-  }
-  bool is_up(std::uint32_t node) { return cluster.protocol_of(node) != nullptr; }
-  // True if all running nodes, or the given nodes, have applied the leader's whole log alike.
-  bool agree(std::vector<std::uint32_t> nodes = {}) {
-    if (nodes.empty()) {
-      for (std::uint32_t id = 1; id <= cluster.size(); ++id) {
-        nodes.push_back(id);
-      }
-    }
-    return until(
-        [this, &nodes] {
-          const std::uint32_t leader = cluster.leader();
-          if (leader == 0) {
-            return false;
-          }
-          const Cluster::Node& best = cluster.node_of(leader);
-          return best.applied == status(leader).last_index &&
-                 std::ranges::all_of(nodes, [&](std::uint32_t id) {
-                   const Cluster::Node& node = cluster.node_of(id);
-                   return node.protocol == nullptr ||
-                          (node.applied == best.applied && node.state_hash == best.state_hash);
-                 });
-        },
-        "equal states");
-  }
-  void isolate(std::uint32_t node) {
-    for (std::uint32_t id = 1; id <= cluster.size(); ++id) {
-      cluster.cut(node, id);
-      cluster.cut(id, node);
-    }
-  }
-  std::uint32_t other_than(std::uint32_t node) const { return node == 1 ? 2 : 1; }
-  bool failed_with(std::uint64_t request, base::ErrorCode code) {
-    const Answer* answer = cluster.answer(request);
-    return answer != nullptr && answer->failed == code;
-  }
-  bool is_done(std::uint64_t request) {
-    const Answer* answer = cluster.answer(request);
-    return answer != nullptr && !answer->failed.has_value();
-  }
-
-  Verdict end() {
-    if (cluster.violation()) {
-      verdict_.failures.push_back(*cluster.violation());
-    }
-    return std::move(verdict_);
-  }
-
-  Cluster cluster;
-
- private:
-  Verdict verdict_;
-};
 
 Verdict elects(const EngineProbe& engine) {
   Verdict all;
@@ -521,6 +411,40 @@ Verdict reports_full_disks(const EngineProbe& engine) {
   return stage.end();
 }
 
+// A removed node deletes its replica, so its earlier acknowledgements are void when it returns.
+Verdict late_acknowledgements(const EngineProbe& engine) {
+  if (!engine.can.membership) {
+    return {.failures = {}, .missing = "membership changes"};
+  }
+  Stage stage(of(engine, 3, 1));
+  const std::uint32_t leader = stage.elect();
+  const auto set_learners = [&](const std::vector<std::uint32_t>& learners) {
+    const std::uint64_t change =
+        stage.cluster.change(leader, make_configuration({1, 2, 3}, learners), false);
+    stage.until([&] { return stage.is_done(change); }, "a change of the learners");
+  };
+  const auto counts_learner = [&] {
+    return std::ranges::any_of(stage.status(leader).peers, [](const PeerStatus& peer) {
+      return peer.learner && !peer.match.is_none();
+    });
+  };
+  set_learners({4});
+  stage.agree();
+  stage.cluster.hold(4, leader, 0);
+  stage.commit(1);
+  stage.cluster.run_for(kSecond / 10);
+  set_learners({});
+  stage.cluster.crash(4);
+  set_learners({4});
+  stage.cluster.release();
+  stage.cluster.run_for(kSecond / 10);
+  stage.expect(!counts_learner(), "an acknowledgement from before the removal counts");
+  stage.cluster.restart(4);
+  stage.until(counts_learner, "a new acknowledgement counts");
+  stage.agree();
+  return stage.end();
+}
+
 Verdict run_seeds(const EngineProbe& engine, std::uint64_t first, std::uint64_t count) {
   Verdict verdict;
   for (std::uint64_t seed = first; seed < first + count; ++seed) {
@@ -548,7 +472,7 @@ Verdict interrupted_moves(const EngineProbe& engine) {
   return run_seeds(engine, kFirstMoveSeed, base::testing::seeds_tried(1000, 500));
 }
 
-constexpr std::array<ConformanceCase, 18> kCases{{
+constexpr std::array<ConformanceCase, 19> kCases{{
     {"elects", elects},
     {"commits", commits},
     {"commits_on_a_bad_network", commits_on_a_bad_network},
@@ -566,6 +490,7 @@ constexpr std::array<ConformanceCase, 18> kCases{{
     {"steps_down", steps_down},
     {"tells_of_full_disks", reports_full_disks},
     {"random_schedules", random_schedules},
+    {"late_acknowledgements", late_acknowledgements},
     {"interrupted_moves", interrupted_moves},
 }};
 

@@ -76,6 +76,7 @@ void Zab::on(const ChangeMembership& event) {
 // Rebuilds the peers from the configuration in force; remaining peers keep their state.
 void Zab::adopt_configuration() {
   const model::Configuration& now = configuration();
+  parts_.leading.removed.record(peers_, now, parts_.leading.round);
   adopt_members(peers_, now, [this](Peer& peer) { peer.heard = now_; });
   scratch_.reserve(2 * peers_.size());
   if (out_ == nullptr) {

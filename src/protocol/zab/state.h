@@ -7,6 +7,7 @@
 #include "protocol/core/effects.h"
 #include "protocol/core/event.h"
 #include "protocol/core/flow/progress.h"
+#include "protocol/core/flow/removed_peers.h"
 #include "protocol/core/lazy_timer.h"
 #include "protocol/zab/types.h"
 
@@ -112,6 +113,7 @@ struct Leading {
   base::Instant lease_until;    // never = sole voter; zero = no lease
   std::uint64_t uncommitted_bytes = 0;
   std::optional<RequestId> change;  // the request for the pending configuration change
+  RemovedPeers removed;
 };
 
 }  // namespace ostraka::protocol::zab

@@ -66,7 +66,8 @@ void Zab::append_own(EntryKind kind, std::uint32_t payload_bytes,
 
 void Zab::on_ack(const Message& message) {
   Peer* peer = find(message.from);
-  if (peer == nullptr || phase_ < Phase::synchronisation) {
+  if (peer == nullptr || phase_ < Phase::synchronisation ||
+      parts_.leading.removed.is_stale(peer->id, peer->round)) {
     return;
   }
   note_heard(*peer);
@@ -170,7 +171,7 @@ void Zab::consider_invitation(const Message& message) {
 void Zab::on_pong(const Message& message) {
   Peer* peer = find(message.from);
   if (peer == nullptr || message.reject || message.context > parts_.leading.round ||
-      message.stamp > now_) {
+      message.stamp > now_ || parts_.leading.removed.is_stale(peer->id, message.context)) {
     return;
   }
   note_heard(*peer);

@@ -208,7 +208,8 @@ void Zab::acknowledge() {
 
 void Zab::on_ack_new_leader(const Message& message) {
   Peer* peer = find(message.from);
-  if (peer == nullptr || phase_ < Phase::synchronisation) {
+  if (peer == nullptr || phase_ < Phase::synchronisation ||
+      parts_.leading.removed.is_stale(peer->id, peer->round)) {
     return;
   }
   if (message.index < parts_.leading.initial_end ||

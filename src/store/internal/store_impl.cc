@@ -221,8 +221,14 @@ bool Store::Impl::is_meant_for_predecessor(const replica::Replica& copy,
   const bool names_acknowledgement =
       message.kind == (uses_consensus ? engine.heartbeat : protocol::primary_backup_heartbeat()) &&
       !message.hint_index.is_none();
-  return (is_vote_request || names_acknowledgement) &&
-         copy.protocol().configuration().voters.empty() && data_shards_.contains(received.shard) &&
+  // An empty backup already has its members from the directory.
+  const auto is_empty = [uses_consensus](const protocol::Protocol& state) {
+    return state.configuration().voters.empty() ||
+           (!uses_consensus && state.commit_index().is_none() &&
+            state.status().last_index.is_none());
+  };
+  return (is_vote_request || names_acknowledgement) && is_empty(copy.protocol()) &&
+         data_shards_.contains(received.shard) &&
          kv::had_replica(environment_.engine, received.shard).value_or(true);
 }
 
