@@ -1,5 +1,6 @@
 #include "cluster/membership/member_changes.h"
 
+#include "cluster/directory/directory_access.h"
 #include "cluster/membership/members.h"
 #include "protocol/core/membership.h"
 #include "replica/membership_target.h"
@@ -50,6 +51,10 @@ base::Status check_applied(replica::Replica& leader, model::LogIndex committed) 
   }
   if (leader.applied() < committed) {
     return base::fail(base::ErrorCode::busy, "the leader has not applied its log yet");
+  }
+  // With damaged data, the node keeps the last directory that it could read, or an empty one.
+  if (!local_directory(leader).has_value()) {
+    return base::fail(base::ErrorCode::busy, "the leader cannot read the directory");
   }
   return {};
 }

@@ -1,12 +1,15 @@
-// Tests that a leader which commits entries but cannot apply them removes no member that a shard
-// needs.
+// Tests that a leader which commits entries but cannot apply them, or cannot read its state,
+// removes no member that a shard needs.
+#include "kv/state/stored_keys.h"
 #include "node/tests/fixtures/leaderless_world_test.h"
+#include "store/testing/slow_engine_test.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -29,15 +32,18 @@ class LaggingLeader : public LeaderlessWorldTest {
     join(4);
   }
 
+  base::Status flush(std::size_t index) {
+    std::optional<base::Status> flushed;
+    machines_[index]->engine->flush([&flushed](const base::Status& status) { flushed = status; });
+    EXPECT_TRUE(run_until([&flushed] { return flushed.has_value(); }));
+    return flushed.value_or(base::Status());
+  }
+
   // After a failed flush the storage engine rejects writes, but the log still accepts them.
   void stop_applying(std::size_t index) {
-    Machine& machine = *machines_[index];
-    machine.disk->set_capacity(0);
-    std::optional<base::Status> flushed;
-    machine.engine->flush([&flushed](const base::Status& status) { flushed = status; });
-    ASSERT_TRUE(run_until([&flushed] { return flushed.has_value(); }));
-    ASSERT_FALSE(flushed->has_value());
-    machine.disk->set_capacity(UINT64_MAX);
+    machines_[index]->disk->set_capacity(0);
+    ASSERT_FALSE(flush(index).has_value());
+    machines_[index]->disk->set_capacity(UINT64_MAX);
   }
 
   std::string request_removal(const std::string& name) {
@@ -68,6 +74,32 @@ TEST_F(LaggingLeader, DoesNotOverlookAKeyspaceThatItHasNotApplied) {
   ASSERT_TRUE(run_until([&] { return leader() == lagging; }));
   wait(Duration::milliseconds(100));
   EXPECT_THAT(request_removal("n5"), HasSubstr(" 503 "));
+}
+
+TEST_F(LaggingLeader, DoesNotTakeAnUnreadableDirectoryForAnEmptyOne) {
+  create(R"("name":"orders","database":17,"partition":"slots","shards":5,"replicas":1)");
+  wait(Duration::seconds(5));
+  ASSERT_FALSE(pieces(4).empty());
+  std::string prefix;
+  kv::append_u32(prefix, model::kDirectoryKeyspace.value());
+  for (std::size_t i = 0; i < 3; ++i) {  // a healthy voter would take over
+    ASSERT_TRUE(flush(i).has_value());
+    machines_[i]->crash();
+    machines_[i]->wrap_engine = [prefix](std::unique_ptr<port::Engine> engine) {
+      auto damaged = std::make_unique<store::testing::SlowEngine>(std::move(engine));
+      damaged->spoil({{.family = port::Family::data, .lower = prefix, .upper = prefix + '\xff'}});
+      return damaged;
+    };
+  }
+  for (std::size_t i = 0; i < 3; ++i) {
+    start(i, member());
+  }
+  wait(Duration::seconds(2));
+  ASSERT_TRUE(run_until([this] {
+    return leader().has_value() && replica(3)->leader() == machines_[*leader()]->node->id();
+  }));
+  // The voters cannot load the users, so only another node accepts the request.
+  EXPECT_THAT(post(3, "member/remove", R"({"name":"n5"})"), HasSubstr("cannot read the directory"));
 }
 
 }  // namespace
