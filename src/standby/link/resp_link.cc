@@ -124,6 +124,13 @@ class RespLink final : public Link {
     const bool is_current = channel.choice == choice_;
     base::Result<std::string> outcome =
         outcome_of_link_call(channel.connection->address(), std::move(reply));
+    // To a follower, `corruption` means that its own copy is wrong, and it stops for good. The
+    // other cluster repairs a damaged replica by itself, so the request is only repeated.
+    if (!channel.is_control && !outcome.has_value() &&
+        outcome.error().code == ErrorCode::corruption) {
+      outcome.error() = at_link_address(channel.connection->address(),
+                                        {ErrorCode::io_error, outcome.error().to_string()});
+    }
     if (is_broken || !is_current || !channel.connection->is_reusable()) {
       channels_.erase(id);
     }

@@ -160,6 +160,14 @@ TEST_F(RespLinkTest, TriesAnotherNodeAfterARefusalOrAStrangeReply) {
   }
 }
 
+TEST_F(RespLinkTest, DoesNotReportDamageAtTheSourceAsDamageOfTheCopy) {
+  const std::string data_request = "\x01";
+  p1_.replies[data_request] =
+      "-" + codec::link_error_text({base::ErrorCode::corruption, "table 7"}) + "\r\n";
+  EXPECT_EQ(call(data_request), "io_error p1:6: stored data is damaged: table 7");
+  EXPECT_EQ(call(data_request), "p2");
+}
+
 TEST_F(RespLinkTest, CallsThatFailTogetherAdvanceTheAddressOnce) {
   fabric_.partition("s1", "p1");
   const std::string& first = start("a");
