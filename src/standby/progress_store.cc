@@ -22,7 +22,7 @@ base::Error refusal_of(base::ByteView results) {
     return {base::ErrorCode::stale_epoch, "the directory has changed meanwhile"};
   }
   if (codec::is_sole_failure(results, codec::Failure::refused)) {
-    return {base::ErrorCode::corruption, std::string(failure->bytes)};
+    return {base::ErrorCode::history_diverged, std::string(failure->bytes)};
   }
   if (codec::is_sole_failure(results, codec::Failure::too_long)) {
     return {base::ErrorCode::too_large, "the values that one transaction changes"};

@@ -42,9 +42,9 @@ class ProgressStore {
 
   void write(Update update, OnDone done) { write(std::move(update), {}, std::move(done)); }
   // Executes the encoded `command` in the same transaction; it may be a directory change
-  // (cluster::change_command). Errors: stale_epoch (a check of `command` failed); corruption (a
-  // shard refused its changes); too_large; those of the router. Unless failure() is set, the caller
-  // may try again.
+  // (cluster::change_command). Errors: stale_epoch (a check of `command` failed); history_diverged
+  // (a shard refused its changes); too_large; those of the router. Unless failure() is set, the
+  // caller may try again.
   void write(Update update, std::string command, OnDone done);
 
  private:

@@ -81,7 +81,7 @@ TEST_F(ChangeBatchTest, AppliesASwapOnceWhenBothDatabasesHaveReachedIt) {
 
 TEST_F(ChangeBatchTest, RefusesHalfOfASwap) {
   add(KeyspaceId(1), {swap_with(2)});
-  EXPECT_EQ(batch_.take_command().error().code, base::ErrorCode::corruption);
+  EXPECT_EQ(batch_.take_command().error().code, base::ErrorCode::history_diverged);
 }
 
 Segment segment_at(codec::Timestamp timestamp, std::size_t count, KeyspaceId keyspace = kSharded) {

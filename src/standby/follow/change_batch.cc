@@ -144,7 +144,7 @@ base::Status ChangeBatch::add_runs(codec::CommandBuilder& command) {
     }
   }
   if (std::ranges::any_of(runs_, [](const auto& each) { return !each.second.empty(); })) {
-    return base::fail(base::ErrorCode::corruption,
+    return base::fail(base::ErrorCode::history_diverged,
                       "only one of two swapped databases has the swap");
   }
   return {};

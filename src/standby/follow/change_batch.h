@@ -34,8 +34,8 @@ class ChangeBatch {
   // Errors: stale_epoch (the map lacks the keyspace); malformed.
   [[nodiscard]] base::Status add(model::KeyspaceId keyspace, const codec::Change& change);
   [[nodiscard]] base::Status add(const Progress& progress, const Segment& segment);
-  // The encoded command; empty if there are no changes. Errors: corruption (a swap lacks its other
-  // half).
+  // The encoded command; empty if there are no changes. Errors: history_diverged (a swap lacks its
+  // other half).
   [[nodiscard]] base::Result<std::string> take_command();
 
  private:

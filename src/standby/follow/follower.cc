@@ -183,7 +183,8 @@ void Follower::Impl::end_task(const base::Status& status) {
     wake();
     return;
   }
-  if (status.error().code == base::ErrorCode::corruption) {
+  // `corruption` is repeated like other errors: it concerns one replica, which is then repaired.
+  if (status.error().code == base::ErrorCode::history_diverged) {
     fault_ = {.reason = "the copy differs from the primary (" + status.error().context + ")",
               .is_damage = !was_copying};
   } else if (status.error().code != base::ErrorCode::stale_epoch || pause_ != base::Duration()) {

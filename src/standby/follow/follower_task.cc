@@ -39,7 +39,8 @@ void FollowerTask::finish(base::Status status) {
 }
 
 base::Error lost_writes_error() {
-  return {base::ErrorCode::corruption, "an unsafe recovery of this cluster may have lost changes"};
+  return {base::ErrorCode::history_diverged,
+          "an unsafe recovery of this cluster may have lost changes"};
 }
 
 }  // namespace ostraka::standby

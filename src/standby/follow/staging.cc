@@ -43,7 +43,7 @@ base::Result<std::vector<codec::Change>> changes_of_piece(base::ByteView piece) 
     codec::Change change;
     const base::Result<bool> has_change = reader.next(change);
     if (!has_change.has_value() || (!*has_change && changes.empty())) {
-      return base::fail(base::ErrorCode::corruption, "staged changes are missing");
+      return base::fail(base::ErrorCode::history_diverged, "staged changes are missing");
     }
     if (!*has_change) {
       return changes;
@@ -188,8 +188,8 @@ void StagedApply::choose_keyspace() {
     return each.applied < each.pieces && !at_swap_.contains(each.keyspace);
   });
   if (next == keyspaces.end() && !at_swap_.empty()) {
-    finish(
-        base::fail(base::ErrorCode::corruption, "only one of two swapped databases has the swap"));
+    finish(base::fail(base::ErrorCode::history_diverged,
+                      "only one of two swapped databases has the swap"));
   } else if (next == keyspaces.end()) {
     fence_changed_parts(/*drains=*/true, [this] {
       write([](Progress& record) { record.applied = std::exchange(record.staged, {}).timestamp; });
@@ -221,7 +221,8 @@ void StagedApply::find_flushes(const StagedChanges& staged, std::uint64_t piece)
     });
   } else if (staged.applied == 0 && !flushes_.at(staged.keyspace).covers_keyspace()) {
     // Clearing the keyspace would delete keys that the primary still has.
-    finish(base::fail(base::ErrorCode::corruption, "a flush covers only a part of its keyspace"));
+    finish(base::fail(base::ErrorCode::history_diverged,
+                      "a flush covers only a part of its keyspace"));
   } else if (staged.applied == 0) {
     fence({.parts = {staged.keyspace},
            .mode = codec::StandbyMode::loading,

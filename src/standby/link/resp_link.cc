@@ -124,8 +124,7 @@ class RespLink final : public Link {
     const bool is_current = channel.choice == choice_;
     base::Result<std::string> outcome =
         outcome_of_link_call(channel.connection->address(), std::move(reply));
-    // To a follower, `corruption` means that its own copy is wrong, and it stops for good. The
-    // other cluster repairs a damaged replica by itself, so the request is only repeated.
+    // Damage concerns one node, so name that node, and send the next request to another.
     if (!channel.is_control && !outcome.has_value() &&
         outcome.error().code == ErrorCode::corruption) {
       outcome.error() = at_link_address(channel.connection->address(),

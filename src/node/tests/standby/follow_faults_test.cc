@@ -2,12 +2,15 @@
 #include "codec/changes/change.h"
 #include "codec/standby/export_changes.h"
 #include "codec/standby/steps.h"
+#include "kv/state/stored_keys.h"
 #include "node/tests/standby/following_test.h"
 #include "standby/link/resp_link.h"
 #include "standby/parts.h"
 #include "standby/source/confirmation.h"
 #include "standby/source/messages.h"
+#include "store/testing/slow_engine_test.h"
 
+#include <memory>
 #include <set>
 #include <string_view>
 
@@ -248,6 +251,33 @@ TEST_F(FollowFaultsTest, StopsAndHidesACopyThatHasDiverged) {
   EXPECT_TRUE(progress().is_damaged);
   EXPECT_EQ(progress().applied, applied);
   EXPECT_TRUE(run_until([this] { return say("b1", "GET k").starts_with("-LOADING"); }));
+}
+
+TEST_F(FollowFaultsTest, ContinuesAfterItsOwnDiskReturnedDamagedData) {
+  start_clusters(1, 1);
+  follow();
+  write(kOrders, {push_thousands("list", 24)});
+  await_progress([](const Progress& record) { return record.staged.is_complete; });
+  const standby::StagedChanges staged = progress().staged.keyspaces.front();
+  std::string piece;
+  kv::append_u32(piece, model::kStandbyKeyspace.value());
+  kv::append_u32(piece, 0);  // the generation
+  piece += fmt::format("piece:{}:{}", staged.keyspace.value(), staged.pieces - 1);
+  bool is_flushed = false;  // otherwise the replay of the log would meet the damage first
+  machine("b1").engine->flush([&is_flushed](const base::Status&) { is_flushed = true; });
+  await_progress([&is_flushed](const Progress&) { return is_flushed; });
+  machine("b1").wrap_engine = [piece](std::unique_ptr<port::Engine> engine) {
+    auto damaged = std::make_unique<store::testing::SlowEngine>(std::move(engine));
+    damaged->spoil({{.family = port::Family::data, .lower = piece, .upper = piece + '\0'}});
+    return damaged;
+  };
+  restart("b1");
+  run_for(Duration::seconds(3));
+  EXPECT_THAT(http("b1", "GET", "/admin/standby"), HasSubstr("a damaged table"));
+  machine("b1").wrap_engine = nullptr;
+  restart("b1");
+  write(kOrders, {"SET after damage"});
+  expect_equal({kOrders});
 }
 
 TEST_F(FollowFaultsTest, StopsAfterAnUnsafeRecoveryOfOneOfItsShards) {
