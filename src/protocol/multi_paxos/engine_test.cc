@@ -123,6 +123,26 @@ TEST(Phase1, ACandidateThatFindsAChangeOfVotersNeedsTheNewOnesToo) {
   EXPECT_EQ(node.role(), Role::leader);
 }
 
+// Each prepare keeps its receivers from electing another node.
+TEST(Phase1, ACandidateThatLearnsOfItsRemovalGivesUpAtTheTimeout) {
+  SingleNodeHarness node;
+  node.start_campaign();
+  Message report = SingleNodeHarness::promise(2, node.ballot(), {{1, b(0, 3)}});
+  report.commit = model::LogIndex{1};
+  report.entries[0].kind = EntryKind::configuration;
+  report.configurations.push_back(
+      {model::LogIndex{1}, std::make_shared<const model::Configuration>(
+                               protocol::testing::make_configuration({2, 3, 4}, {}))});
+  node.receive(report).durable();
+  ASSERT_EQ(node.commit(), 1U);
+  node.after(50).step(TimerFired{kHeartbeatTimer});
+  EXPECT_FALSE(node.sent(MessageKind::prepare).empty());
+  node.after(2000).step(TimerFired{kElectionTimer});
+  node.after(50).step(TimerFired{kHeartbeatTimer});
+  EXPECT_TRUE(node.sent(MessageKind::prepare).empty());
+  EXPECT_EQ(node.role(), Role::learner);
+}
+
 TEST(Acceptor, AcceptsAfterAGapAndAcknowledgesARange) {
   SingleNodeHarness node;
   node.receive(SingleNodeHarness::accept(2, b(1, 2), {{3, b(1, 2)}}));

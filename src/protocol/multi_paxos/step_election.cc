@@ -29,9 +29,12 @@ void MultiPaxos::on_election_timer() {
     postpone_election(parts_.promise.until);
     return;
   }
-  if (role_ == Role::learner && !leader_.is_none() &&
-      now_ - election.heard_leader >= settings_.election_timeout_min) {
-    // A learner never campaigns, so nothing else makes it forget a leader that has gone silent.
+  // A learner never campaigns, so nothing else makes it forget a leader that has gone silent.
+  const bool forgets_leader = role_ == Role::learner && !leader_.is_none() &&
+                              now_ - election.heard_leader >= settings_.election_timeout_min;
+  // A candidate may have learned of its removal. Its repeated prepares would block other campaigns.
+  const bool gives_up = role_ == Role::candidate && !may_campaign();
+  if (forgets_leader || gives_up) {
     become_follower({});
   } else if (!may_campaign()) {
     restart_election_period();
