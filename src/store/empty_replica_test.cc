@@ -150,6 +150,20 @@ TEST_P(Newcomer, IsNotRecreatedByAReplayedSplitAfterItsDeletion) {
             (std::vector{kSecondShard, model::ShardId(3), model::ShardId(4)}));
 }
 
+TEST_P(Newcomer, SendsNothingWhileItAwaitsDeletion) {
+  Cluster cluster({.store = {}, .protocol_engine = GetParam()});
+  Store& store = *cluster.machine(model::NodeId(1)).process->store;
+  const model::ShardBounds bounds{.keyspace = model::kPartitionedFirst, .lower = {}, .upper = {}};
+  ASSERT_TRUE(store.open_keyspace_shard(kSecondShard, cluster.initial(), bounds, {}).has_value());
+  store.set_suspended(std::vector{kSecondShard});
+  const std::uint64_t before = cluster.sent(kSecondShard);
+  cluster.run(base::Duration::seconds(3));
+  EXPECT_EQ(cluster.sent(kSecondShard), before);
+  store.set_suspended(std::vector<model::ShardId>());
+  cluster.run(base::Duration::seconds(3));
+  EXPECT_GT(cluster.sent(kSecondShard), before);
+}
+
 // The parent stays closed, as on a damaged engine, until the child has moved away.
 TEST_P(Newcomer, IsNotRecreatedByAParentThatOpensAfterItsDeletion) {
   Cluster cluster({.nodes = 1, .store = {}, .protocol_engine = GetParam()});

@@ -180,7 +180,7 @@ void StagedApply::fence_changed_parts(bool drains, Then then) {
         [this, next = std::move(then)](const FenceOutcome& outcome) mutable {
           outcome.lost_writes.empty() ? next() : finish(std::unexpected(lost_writes_error()));
         });
-}
+}  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the callback owns its closure
 
 void StagedApply::choose_keyspace() {
   const std::vector<StagedChanges>& keyspaces = progress().staged.keyspaces;

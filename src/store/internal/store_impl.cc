@@ -41,7 +41,7 @@ Store::Impl::Impl(Environment environment, Options options)
           .tables = environment.tables},
       options_(std::move(options)),
       budgets_(options_.shared),
-      link_(environment_.transport),
+      link_(environment_.transport, departing_),
       promises_(main_executor_, link_, options_.protocol.lease, options_.seed),
       services_({options_.self, main_executor_, link_, members_, options_.replica,
                  options_.protocol, options_.clock_offset_max}),

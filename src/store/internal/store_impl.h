@@ -190,6 +190,7 @@ class Store::Impl final : public Context, public replica::Host {
   Environment environment_;  // with several reactors, its executor is stopping_executor_
   mutable Options options_;
   Budgets budgets_;
+  std::vector<model::ShardId> departing_;
   PeerLink link_;
   replica::NodePromises promises_;
   std::vector<model::Member> members_;
@@ -229,7 +230,6 @@ class Store::Impl final : public Context, public replica::Host {
   bool stopped_ = false;
   kv::StateMachineOptions keyspace_shard_options_;
   bool suspended_ = false;
-  std::vector<model::ShardId> departing_;
   const protocol::Engine& engine_ = *protocol::find_engine(options_.protocol_engine);
   model::Timeouts timeouts_;
   base::Instant old_promises_end_;  // of the promises made under earlier timeouts
