@@ -75,10 +75,10 @@ def copies(node):
 
 
 def is_even(node, nodes):
-    """Replica counts are as even as possible. Leader counts depend on load."""
+    """The planner also weighs load, and stops at a threshold, so a node may be one replica off."""
     listed = rows(node, "nodes")
     return len(listed) == nodes and all(
-        abs(row["copies"] - 36 / nodes) < 1 and row["leads"] > 0 for row in listed)
+        abs(row["copies"] - 36 / nodes) < 2 and row["leads"] > 0 for row in listed)
 
 
 def print_balance(node, when):

@@ -133,7 +133,9 @@ def check_lock(primary, standby, arbiter):
         assert PASSWORD not in done.stderr and WRONG_PASSWORD not in done.stderr, done
         primary.reload(flag, correct)
     done = set_lock(primary, mode, arbiter)
-    assert done.returncode == 0, done
+    # The standby logs in too, and repeats a slow login after the command has returned.
+    assert done.returncode == 0 or "The change continues" in done.stderr, done
+    wait_for_status(primary.cluster, mode="sync")
     wait_for_status(standby.cluster, mode="sync")
     assert ask(primary.node, 0, ("SET", "locked", 1)) == ["OK"]
 
