@@ -53,89 +53,106 @@ ostraka_edges(protocol/primary_backup 1b base model protocol/core)
 ostraka_edges(protocol/engines 1b base model protocol/core protocol/raft protocol/multi_paxos
               protocol/zab protocol/primary_backup)
 ostraka_edges(codec 1b base model protocol/core)
-ostraka_edges(crdt 1b base model codec)
-ostraka_edges(rdb 1b base codec)
-ostraka_edges(etcd/api 1b base model codec)
-ostraka_edges(etcd/store 1b base model codec etcd/api)
-ostraka_edges(check 1b base)
-ostraka_edges(placement 1b base model codec)
+ostraka_edges(storage/crdt 1b base model codec)
+ostraka_edges(codec/rdb 1b base codec)
+ostraka_edges(codec/etcd 1b base model codec)
+ostraka_edges(storage/etcd 1b base model codec codec/etcd)
+ostraka_edges(sim/check 1b base)
+ostraka_edges(cluster/placement 1b base model codec)
 
 # Layer 2: system calls and third-party libraries, and their simulated counterparts
-ostraka_edges(net 2 base model port protocol/core)
-ostraka_edges(tls 2 base port)
-ostraka_edges(http2 2 base port)
-ostraka_edges(file 2 base model port protocol/core)
-ostraka_edges(encryption 2 base port)
-ostraka_edges(object_store 2 base port)
-ostraka_edges(engine_write 2 base model port protocol/core)
-ostraka_edges(engine_fetch 2 base model port protocol/core)
-ostraka_edges(engine_memory 2 base model port protocol/core engine_write engine_fetch)
-ostraka_edges(engine_rocksdb 2 base model port protocol/core engine_write engine_fetch)
-ostraka_edges(sim_ports 2 base model port protocol/core)
-ostraka_edges(script 2 base port codec)
+ostraka_edges(platform/net 2 base model port protocol/core)
+ostraka_edges(platform/tls 2 base port)
+ostraka_edges(platform/http2 2 base port)
+ostraka_edges(platform/file 2 base model port protocol/core)
+ostraka_edges(platform/encryption 2 base port)
+ostraka_edges(platform/object_store 2 base port)
+ostraka_edges(platform/engine_write 2 base model port protocol/core)
+ostraka_edges(platform/engine_fetch 2 base model port protocol/core)
+ostraka_edges(platform/engine_memory 2 base model port protocol/core platform/engine_write
+              platform/engine_fetch)
+ostraka_edges(platform/engine_rocksdb 2 base model port protocol/core platform/engine_write
+              platform/engine_fetch)
+ostraka_edges(platform/sim_ports 2 base model port protocol/core)
+ostraka_edges(platform/lua 2 base port codec)
 
 # Layer 3: storage and replication over the ports
-ostraka_edges(relay 3a base port)
-ostraka_edges(wal 3a base model port codec protocol/core)
-ostraka_edges(peer 3a base model port codec protocol/core)
-ostraka_edges(versioned 3a base model port protocol/core codec)
-ostraka_edges(tables 3a base model port)
-ostraka_edges(kv 3a base model port protocol/core codec rdb versioned etcd/api etcd/store crdt
-              tables)
-ostraka_edges(replica 3b base model port codec protocol/core protocol/clock kv)
-ostraka_edges(backup 3b base model port codec)
-ostraka_edges(store 3c base model port codec protocol/core protocol/quorum
-              protocol/engines replica wal peer versioned kv tables)
+ostraka_edges(platform/relay 3a base port)
+ostraka_edges(storage/wal 3a base model port codec protocol/core)
+ostraka_edges(replication/peer 3a base model port codec protocol/core)
+ostraka_edges(storage/versioned 3a base model port protocol/core codec)
+ostraka_edges(storage/tables 3a base model port)
+ostraka_edges(storage/kv 3a base model port protocol/core codec codec/rdb storage/versioned
+              codec/etcd storage/etcd storage/crdt storage/tables)
+ostraka_edges(replication/replica 3b base model port codec protocol/core protocol/clock storage/kv)
+ostraka_edges(storage/backup 3b base model port codec)
+ostraka_edges(replication/replica_store 3c base model port codec protocol/core protocol/quorum
+              protocol/engines replication/replica storage/wal replication/peer storage/versioned
+              storage/kv storage/tables)
 
 # Layer 4: routing and gateways
-ostraka_edges(router 4a base model port codec protocol/core replica store peer kv etcd/api)
-ostraka_edges(txn 4a base model port codec kv router)
-ostraka_edges(changes 4a base model port codec router)
-ostraka_edges(leaderless 4a base model port codec protocol/core protocol/ring protocol/swim peer
-              router)
+ostraka_edges(routing/router 4a base model port codec protocol/core replication/replica
+              replication/replica_store replication/peer storage/kv codec/etcd)
+ostraka_edges(routing/txn 4a base model port codec storage/kv routing/router)
+ostraka_edges(routing/changes 4a base model port codec routing/router)
+ostraka_edges(routing/leaderless 4a base model port codec protocol/core protocol/ring protocol/swim
+              replication/peer routing/router)
 ostraka_edges(gateway/auth 4a base)
 ostraka_edges(gateway/memory 4a base port)
 ostraka_edges(gateway/grpc 4a base port codec gateway/memory)
-ostraka_edges(gateway/etcd 4b base model port codec etcd/api router gateway/grpc gateway/memory)
-ostraka_edges(gateway/resp 4b base model port codec rdb etcd/api router kv gateway/auth
-              gateway/memory changes)
-ostraka_edges(gateway/http 4b base model port codec router gateway/memory)
+ostraka_edges(gateway/etcd 4b base model port codec codec/etcd routing/router gateway/grpc
+              gateway/memory)
+ostraka_edges(gateway/resp 4b base model port codec codec/rdb codec/etcd routing/router storage/kv
+              gateway/auth gateway/memory routing/changes)
+ostraka_edges(gateway/http 4b base model port codec routing/router gateway/memory)
 
 # Layer 5: cluster management, administration, composition
-ostraka_edges(cluster 5a base codec kv leaderless model peer placement port protocol/core
-              protocol/engines replica router store txn tables object_store)
-ostraka_edges(standby 5a base model port codec etcd/api router changes gateway/resp cluster)
-ostraka_edges(multi_leader 5a base model port codec crdt router changes standby)
-ostraka_edges(admin 5a base cluster codec gateway/http gateway/memory gateway/resp leaderless model
-              peer placement port replica router store changes standby multi_leader gateway/auth
-              etcd/api tables)
-ostraka_edges(web_console 5a base model port codec etcd/api gateway/http gateway/resp cluster admin)
-ostraka_edges(node 5a web_console base model protocol/core protocol/quorum port protocol/engines
-              codec check
-              placement wal peer versioned kv replica store router gateway/memory
-              gateway/resp gateway/http leaderless txn cluster admin etcd/api gateway/grpc
-              gateway/etcd changes standby multi_leader gateway/auth tables)
+ostraka_edges(cluster 5a base codec storage/kv routing/leaderless model replication/peer
+              cluster/placement port protocol/core protocol/engines replication/replica
+              routing/router replication/replica_store routing/txn storage/tables
+              platform/object_store)
+ostraka_edges(cluster/standby 5a base model port codec codec/etcd routing/router routing/changes
+              gateway/resp cluster)
+ostraka_edges(cluster/multi_leader 5a base model port codec storage/crdt routing/router
+              routing/changes cluster/standby)
+ostraka_edges(cluster/admin 5a base cluster codec gateway/http gateway/memory gateway/resp
+              routing/leaderless model replication/peer cluster/placement port replication/replica
+              routing/router replication/replica_store routing/changes cluster/standby
+              cluster/multi_leader gateway/auth codec/etcd storage/tables)
+ostraka_edges(cluster/web_console 5a base model port codec codec/etcd gateway/http gateway/resp
+              cluster cluster/admin)
+ostraka_edges(node 5a cluster/web_console base model protocol/core protocol/quorum port
+              protocol/engines codec cluster/placement storage/wal replication/peer
+              storage/versioned storage/kv replication/replica replication/replica_store
+              routing/router gateway/memory gateway/resp gateway/http routing/leaderless routing/txn
+              cluster cluster/admin codec/etcd gateway/grpc gateway/etcd routing/changes
+              cluster/standby cluster/multi_leader gateway/auth storage/tables)
 ostraka_edges(lab/core 5b base)
 ostraka_edges(lab/testing 5b base)
 ostraka_edges(sim 5b base model protocol/core protocol/quorum port protocol/raft
-              protocol/multi_paxos protocol/zab codec check engine_memory sim_ports script wal peer
-              versioned kv replica store router gateway/resp gateway/http node lab/core
-              protocol/primary_backup leaderless cluster etcd/api etcd/store gateway/grpc http2
-              relay tables rdb)
-ostraka_edges(server 5b admin web_console base model port protocol/engines codec net tls file
-              encryption engine_memory
-              engine_rocksdb script gateway/auth gateway/resp cluster node http2 relay tables)
-ostraka_edges(bench 5b base model port codec net tls)
-ostraka_edges(console 5b)
-ostraka_edges(client 5b base cluster console net tls)
-ostraka_edges(chunk_store 5b base port client)
-ostraka_edges(migrate 5b base client codec console rdb etcd/api)
+              protocol/multi_paxos protocol/zab codec sim/check platform/engine_memory
+              platform/sim_ports platform/lua storage/wal replication/peer storage/versioned
+              storage/kv replication/replica replication/replica_store routing/router gateway/resp
+              gateway/http node lab/core protocol/primary_backup routing/leaderless cluster
+              codec/etcd storage/etcd gateway/grpc platform/http2 platform/relay storage/tables
+              codec/rdb)
+ostraka_edges(node/server 5b cluster/admin cluster/web_console base model port protocol/engines
+              codec platform/net platform/tls platform/file platform/encryption
+              platform/engine_memory platform/engine_rocksdb platform/lua gateway/auth gateway/resp
+              cluster node platform/http2 platform/relay storage/tables)
+ostraka_edges(cli/bench 5b base model port codec platform/net platform/tls)
+ostraka_edges(cli/terminal 5b)
+ostraka_edges(cli/client 5b base cluster cli/terminal platform/net platform/tls)
+ostraka_edges(cli/chunk_store 5b base port cli/client)
+ostraka_edges(cli/migrate 5b base cli/client codec cli/terminal codec/rdb codec/etcd)
 ostraka_edges(lab/protocols 5b base model protocol/core protocol/clock protocol/ring protocol/swim
               protocol/raft protocol/multi_paxos protocol/zab protocol/primary_backup port codec
-              engine_memory sim_ports peer router leaderless lab/core crdt)
+              platform/engine_memory platform/sim_ports replication/peer routing/router
+              routing/leaderless lab/core storage/crdt)
 ostraka_edges(lab/web 5b base gateway/http lab/core)
-ostraka_edges(cli 5c base model port protocol/engines codec rdb tls file encryption kv backup
-              gateway/resp node server bench console client migrate etcd/api etcd/store
-              object_store chunk_store tables)
-ostraka_edges(cli/lab 5c base check model placement cli gateway/http lab/core lab/protocols lab/web
-              net protocol/engines sim)
+ostraka_edges(cli 5c base model port protocol/engines codec codec/rdb platform/tls platform/file
+              platform/encryption storage/kv storage/backup gateway/resp node node/server cli/bench
+              cli/terminal cli/client cli/migrate codec/etcd storage/etcd platform/object_store
+              cli/chunk_store storage/tables)
+ostraka_edges(cli/lab 5c base sim/check model cluster/placement cli gateway/http lab/core
+              lab/protocols lab/web platform/net protocol/engines sim)

@@ -11,7 +11,7 @@ endfunction()
 
 # Lua 5.1 built as C++, so that Lua errors run destructors, with the libraries that Redis scripts
 # expect. It is linked statically because only then can the linker redirect its string interning to
-# src/script/internal/string_table.cc (docs/design/0032).
+# src/platform/lua/internal/string_table.cc (docs/design/0032).
 function(_ostraka_lua)
   find_path(OSTRAKA_LUA_HEADERS lua.hpp PATH_SUFFIXES lua5.1 REQUIRED)
   add_library(lua::lua INTERFACE IMPORTED GLOBAL)
@@ -67,7 +67,7 @@ macro(_ostraka_find target)
   elseif("${target}" MATCHES "^pugixml::")
     find_package(pugixml REQUIRED CONFIG)
   elseif("${target}" STREQUAL "curl::headers")
-    # The library is loaded when it is needed (src/object_store/s3/http.h).
+    # The library is loaded when it is needed (src/platform/object_store/s3/http.h).
     find_path(OSTRAKA_CURL_HEADERS curl/curl.h REQUIRED)
     add_library(${target} INTERFACE IMPORTED GLOBAL)
     target_include_directories(${target} SYSTEM INTERFACE ${OSTRAKA_CURL_HEADERS})

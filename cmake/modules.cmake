@@ -8,7 +8,8 @@ set_property(GLOBAL PROPERTY OSTRAKA_MANIFEST "")
 # The modules in which unit tests spend their time. Under sanitizers only these are optimised; for
 # the other modules, optimisation costs more time than it saves.
 set(OSTRAKA_HOT
-    base codec engine_memory engine_rocksdb kv lab/core sim_ports wal protocol/core
+    base codec platform/engine_memory platform/engine_rocksdb platform/sim_ports storage/kv
+    storage/wal lab/core protocol/core
     protocol/multi_paxos protocol/quorum protocol/raft protocol/swim protocol/testing protocol/zab)
 
 # The maximum size of a batch of sources that are compiled as one file. Each batch spends about two
@@ -74,7 +75,8 @@ function(_ostraka_check_test_edges module layer)
       message(FATAL_ERROR "TEST_DEPS of '${module}': unknown module '${dep}'")
     endif()
     get_property(dep_layer GLOBAL PROPERTY OSTRAKA_LAYER_${dep})
-    if("${dep_layer}" STRGREATER "${layer}" AND NOT "${dep}" MATCHES "^(sim_ports|engine_memory)$")
+    if("${dep_layer}" STRGREATER "${layer}"
+       AND NOT "${dep}" MATCHES "^platform/(sim_ports|engine_memory)$")
       message(FATAL_ERROR "TEST_DEPS of '${module}' (layer ${layer}): '${dep}' is above it (layer "
                           "${dep_layer})")
     endif()

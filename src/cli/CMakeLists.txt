@@ -135,7 +135,10 @@ ostraka_module(
     tools/bundle_collector.h
     tools/exclusive_file.h
     tools/tar_archive.h
-  DEPS backup base bench chunk_store client codec console encryption etcd/api etcd/store file gateway/resp kv migrate model object_store port protocol/engines rdb server tls
+  DEPS storage/backup base cli/bench cli/chunk_store cli/client codec cli/terminal
+       platform/encryption codec/etcd storage/etcd platform/file gateway/resp storage/kv
+       cli/migrate model platform/object_store port protocol/engines codec/rdb node/server
+       platform/tls
   TESTS
     changes/change_lines_test.cc
     flags/aliases_test.cc

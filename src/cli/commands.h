@@ -4,7 +4,7 @@
 // Threads: the main thread.
 #pragma once
 
-#include "console/report.h"
+#include "cli/terminal/report.h"
 
 #include <memory>
 #include <span>

@@ -198,7 +198,8 @@ ostraka_module(
     rate_limited_log_test.cc
     reports/load_samples_test.cc
     reports/shard_report_test.cc
-  DEPS base codec kv leaderless model peer placement port protocol/core protocol/engines replica
-       router store txn tables object_store
+  DEPS base codec storage/kv routing/leaderless model replication/peer cluster/placement port
+       protocol/core protocol/engines replication/replica routing/router replication/replica_store
+       routing/txn storage/tables platform/object_store
   EXTERNAL fmt::fmt
   PUBLIC_EXTERNAL nlohmann_json::nlohmann_json)

@@ -5,7 +5,7 @@
 
 #include "base/result.h"
 #include "port/executor.h"
-#include "router/router.h"
+#include "routing/router/router.h"
 
 #include <functional>
 #include <list>

@@ -86,7 +86,8 @@ struct KeyspaceRecord {
   MigrationPhase phase = MigrationPhase::serving;
   std::string progress = {};  // progress of that phase, written by the controller
   Replication replication = {};
-  std::string ring = {};  // leaderless only: the ring layout (leaderless/membership/layout.h)
+  std::string ring =
+      {};  // leaderless only: the ring layout (routing/leaderless/membership/layout.h)
   PipelineOrder pipeline_order = PipelineOrder::implied;
   KeyspaceApi api = KeyspaceApi::redis;
   std::uint64_t compact_after_ms = 0;  // etcd only: the age at which history is compacted; 0: never
@@ -228,7 +229,7 @@ struct StandbyId {
 struct StandbyRecord {
   StandbyId id = {};
   ClusterRole role = ClusterRole::primary;
-  std::string pairing = {};  // everything else (standby/pairing.h)
+  std::string pairing = {};  // everything else (cluster/standby/pairing.h)
   friend bool operator==(const StandbyRecord&, const StandbyRecord&) = default;
 };
 

@@ -217,9 +217,11 @@ ostraka_module(
     tests/stores/stores_world_test.h
     tests/membership/version_upgrade_test.cc
     tests/membership/voters_test.cc
-  DEPS web_console base model port protocol/core protocol/engines codec placement wal peer kv replica store router
-       gateway/memory gateway/resp gateway/http leaderless txn cluster admin
-       etcd/api gateway/grpc gateway/etcd changes standby multi_leader gateway/auth tables
+  DEPS cluster/web_console base model port protocol/core protocol/engines codec cluster/placement
+       storage/wal replication/peer storage/kv replication/replica replication/replica_store
+       routing/router gateway/memory gateway/resp gateway/http routing/leaderless routing/txn
+       cluster cluster/admin codec/etcd gateway/grpc gateway/etcd routing/changes cluster/standby
+       cluster/multi_leader gateway/auth storage/tables
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
-  TEST_DEPS sim_ports engine_memory script http2
+  TEST_DEPS platform/sim_ports platform/engine_memory platform/lua platform/http2
   FUZZ node_input_fuzz.cc lifecycle/discovery_fuzz.cc)

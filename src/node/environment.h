@@ -14,7 +14,7 @@
 #include "port/network.h"
 #include "port/reactor_group.h"
 #include "port/secrets.h"
-#include "tables/store_client.h"
+#include "storage/tables/store_client.h"
 
 #include <functional>
 #include <memory>

@@ -6,17 +6,17 @@
 // is always called. Threads: one reactor. Ownership: the node destroys a front end after its store.
 #pragma once
 
-#include "admin/status/node_status.h"
 #include "base/bytes.h"
 #include "base/metrics_text.h"
 #include "base/result.h"
 #include "base/time.h"
+#include "cluster/admin/status/node_status.h"
 #include "gateway/memory/client_memory.h"
-#include "kv/key_watcher.h"
 #include "model/ids.h"
 #include "node/node.h"
-#include "peer/transport.h"
 #include "port/script.h"
+#include "replication/peer/transport.h"
+#include "storage/kv/key_watcher.h"
 
 #include <functional>
 #include <string>

@@ -1,17 +1,17 @@
 // Fuzzes the input that a node reads from peers and from its data directory, above the log layer:
 // administrative frames, peer statuses and the `origin` file.
-#include "admin/status/node_status.h"
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/testing/one_of_test.h"
 #include "base/testing/round_trip_test.h"
+#include "cluster/admin/status/node_status.h"
 #include "cluster/consistency/check_verdict.h"
 #include "cluster/membership/origin.h"
 #include "cluster/reports/node_report.h"
 #include "cluster/reports/shard_report.h"
 #include "cluster/rpc/admin_frame.h"
 #include "cluster/rpc/log_progress.h"
-#include "sim_ports/sim_disk.h"
+#include "platform/sim_ports/sim_disk.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -3,14 +3,14 @@
 #include "base/prng.h"
 #include "cluster/membership/engine_choice.h"
 #include "cluster/membership/origin.h"
-#include "leaderless/service.h"
 #include "node/lifecycle/node_context.h"
 #include "node/recovery/contribution.h"
 #include "node/recovery/survivor_directory.h"
-#include "store/recovery/keyspace_shard_salvage.h"
-#include "tables/table_fetcher.h"
-#include "wal/data_directory.h"
-#include "wal/wal.h"
+#include "replication/replica_store/recovery/keyspace_shard_salvage.h"
+#include "routing/leaderless/service.h"
+#include "storage/tables/table_fetcher.h"
+#include "storage/wal/data_directory.h"
+#include "storage/wal/wal.h"
 
 #include <fmt/format.h>
 

@@ -24,7 +24,7 @@
 #include "node/environment.h"
 #include "port/executor.h"
 #include "port/file_system.h"
-#include "store/recovery/salvage.h"
+#include "replication/replica_store/recovery/salvage.h"
 
 #include <cstddef>
 #include <cstdint>

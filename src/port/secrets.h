@@ -1,8 +1,8 @@
 // The cryptography that passwords need: unpredictable bytes, and a slow hash function.
 //
 // base::Prng must never produce a secret, because its seed has 64 bits and its output reveals its
-// state. The server uses OpenSSL (tls/secrets.h); the simulator has a seeded substitute
-// (sim_ports/sim_secrets.h).
+// state. The server uses OpenSSL (platform/tls/secrets.h); the simulator has a seeded substitute
+// (platform/sim_ports/sim_secrets.h).
 #pragma once
 
 #include "base/bytes.h"

@@ -403,10 +403,12 @@ ostraka_module(
     workloads/standby/standby_workload.h
     workloads/sites/sites_load.h
     workloads/sites/sites_workload.h
-  DEPS base model protocol/core protocol/multi_paxos protocol/raft protocol/zab codec port check
-       engine_memory sim_ports script wal peer store replica router node kv gateway/resp lab/core
-       tables protocol/primary_backup
-       leaderless versioned cluster etcd/api etcd/store gateway/grpc http2 relay rdb
+  DEPS base model protocol/core protocol/multi_paxos protocol/raft protocol/zab codec port
+       sim/check platform/engine_memory platform/sim_ports platform/lua storage/wal
+       replication/peer replication/replica_store replication/replica routing/router node
+       storage/kv gateway/resp lab/core storage/tables protocol/primary_backup routing/leaderless
+       storage/versioned cluster codec/etcd storage/etcd gateway/grpc platform/http2 platform/relay
+       codec/rdb
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TESTS
     schedule/message_control_test.cc

@@ -12,9 +12,9 @@
 //
 // Each measurement is one call of ostraka_cost_measured(). Threads: one.
 #include "base/assert.h"
+#include "platform/sim_ports/sim_network.h"
+#include "platform/sim_ports/sim_scheduler.h"
 #include "sim/machine.h"
-#include "sim_ports/sim_network.h"
-#include "sim_ports/sim_scheduler.h"
 
 #include <charconv>
 #include <cstdint>

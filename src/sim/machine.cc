@@ -1,13 +1,13 @@
 #include "sim/machine.h"
 
 #include "base/assert.h"
-#include "engine_memory/engine_memory.h"
-#include "http2/library.h"
-#include "relay/network.h"
-#include "script/lua_interpreter.h"
+#include "platform/engine_memory/engine_memory.h"
+#include "platform/http2/library.h"
+#include "platform/lua/lua_interpreter.h"
+#include "platform/relay/network.h"
+#include "platform/sim_ports/sim_reactor_group.h"
+#include "platform/sim_ports/sim_secrets.h"
 #include "sim/faults/corrupting_engine.h"
-#include "sim_ports/sim_reactor_group.h"
-#include "sim_ports/sim_secrets.h"
 
 #include <utility>
 

@@ -3,10 +3,10 @@
 
 #include "base/prng.h"
 #include "node/node.h"
-#include "router/callback_client.h"
-#include "sim_ports/sim_disk.h"
-#include "sim_ports/sim_executor.h"
-#include "sim_ports/sim_network.h"
+#include "platform/sim_ports/sim_disk.h"
+#include "platform/sim_ports/sim_executor.h"
+#include "platform/sim_ports/sim_network.h"
+#include "routing/router/callback_client.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -4,11 +4,11 @@
 // Threads: one. Ownership: the world outlives it.
 #pragma once
 
-#include "kv/unresolved_txns.h"
 #include "model/ids.h"
 #include "model/shard.h"
 #include "sim/invariants/protocol_observer.h"
 #include "sim/invariants/shard_ownership_checker.h"
+#include "storage/kv/unresolved_txns.h"
 
 #include <cstdint>
 #include <functional>

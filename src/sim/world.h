@@ -10,14 +10,14 @@
 #include "base/plant_bug.h"
 #include "base/prng.h"
 #include "node/node.h"
+#include "platform/sim_ports/sim_network.h"
+#include "platform/sim_ports/sim_scheduler.h"
 #include "sim/invariants/protocol_observer.h"
 #include "sim/invariants/stale_command_checker.h"
 #include "sim/keyspace_spec.h"
 #include "sim/machine.h"
 #include "sim/shard_inspector.h"
 #include "sim/shared_storage/simulated_store.h"
-#include "sim_ports/sim_network.h"
-#include "sim_ports/sim_scheduler.h"
 
 #include <cstdint>
 #include <functional>

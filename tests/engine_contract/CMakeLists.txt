@@ -29,6 +29,7 @@ ostraka_test(
     script.cc
     thread_test.cc
     walk_test.cc
-  DEPS base model port protocol/core codec engine_memory engine_rocksdb kv
+  DEPS base model port protocol/core codec platform/engine_memory platform/engine_rocksdb
+       storage/kv
   EXTERNAL RocksDB::rocksdb
   LABELS unit)

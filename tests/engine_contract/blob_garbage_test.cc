@@ -1,8 +1,8 @@
 // The space of overwritten large values is reclaimed, even if their blob file also holds live
 // values.
 #include "engine_rig.h"
-#include "engine_rocksdb/engine_rocksdb.h"
-#include "engine_rocksdb/internal/db_options.h"
+#include "platform/engine_rocksdb/engine_rocksdb.h"
+#include "platform/engine_rocksdb/internal/db_options.h"
 #include "rocks_disk.h"
 #include "step_executor.h"
 #include "watched_env.h"

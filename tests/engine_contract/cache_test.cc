@@ -1,9 +1,9 @@
 // Memory-only reads and fetches (port/engine_cache.h, port/cold_read.h).
-#include "engine_memory/engine_memory.h"
 #include "engine_rig.h"
-#include "engine_rocksdb/fetch/disk_wait.h"
-#include "engine_rocksdb/internal/engine.h"
-#include "engine_rocksdb/internal/environment.h"
+#include "platform/engine_memory/engine_memory.h"
+#include "platform/engine_rocksdb/fetch/disk_wait.h"
+#include "platform/engine_rocksdb/internal/engine.h"
+#include "platform/engine_rocksdb/internal/environment.h"
 #include "port/cold_read.h"
 #include "port_disk.h"
 #include "rocks_disk.h"

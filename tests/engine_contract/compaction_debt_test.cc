@@ -1,9 +1,9 @@
 // As compactions fall behind, they get more CPU time and writes are slowed down before they stall.
-#include "engine_rocksdb/compaction/compaction_debt.h"
+#include "platform/engine_rocksdb/compaction/compaction_debt.h"
 
 #include "engine_rig.h"
-#include "engine_rocksdb/internal/db_options.h"
-#include "engine_rocksdb/internal/engine.h"
+#include "platform/engine_rocksdb/internal/db_options.h"
+#include "platform/engine_rocksdb/internal/engine.h"
 #include "rocks_disk.h"
 #include "step_executor.h"
 #include "watched_env.h"

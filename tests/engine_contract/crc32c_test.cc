@@ -1,5 +1,5 @@
 // The hardware CRC32C for large values equals RocksDB's table-based result.
-#include "engine_rocksdb/integrity/crc32c.h"
+#include "platform/engine_rocksdb/integrity/crc32c.h"
 
 #include <gtest/gtest.h>
 

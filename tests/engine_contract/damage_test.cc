@@ -1,8 +1,8 @@
 // Corrupt files: what keeps working, what is reported, and how the engine is repaired.
 #include "background_work.h"
 #include "engine_rig.h"
-#include "engine_rocksdb/engine_rocksdb.h"
-#include "engine_rocksdb/internal/db_options.h"
+#include "platform/engine_rocksdb/engine_rocksdb.h"
+#include "platform/engine_rocksdb/internal/db_options.h"
 #include "rocks_disk.h"
 #include "step_executor.h"
 

@@ -1,8 +1,8 @@
 #include "engine_rig.h"
 
-#include "engine_memory/engine_memory.h"
-#include "engine_rocksdb/engine_rocksdb.h"
-#include "engine_rocksdb/internal/engine.h"
+#include "platform/engine_memory/engine_memory.h"
+#include "platform/engine_rocksdb/engine_rocksdb.h"
+#include "platform/engine_rocksdb/internal/engine.h"
 #include "port_disk.h"
 #include "rocks_disk.h"
 

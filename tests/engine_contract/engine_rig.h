@@ -3,7 +3,7 @@
 
 #include "base/prng.h"
 #include "crash_disk.h"
-#include "engine_rocksdb/engine_rocksdb.h"
+#include "platform/engine_rocksdb/engine_rocksdb.h"
 #include "port/engine.h"
 #include "step_executor.h"
 

@@ -1,5 +1,5 @@
 // Large values bypass the page cache and can be read back.
-#include "engine_rocksdb/internal/environment.h"
+#include "platform/engine_rocksdb/internal/environment.h"
 
 #include "base/prng.h"
 #include "engine_rig.h"

@@ -1,8 +1,8 @@
 // A flush completes once all earlier writes are in tables, regardless of later writes.
 #include "engine_rig.h"
-#include "engine_rocksdb/engine_rocksdb.h"
-#include "engine_rocksdb/internal/db_options.h"
-#include "engine_rocksdb/internal/engine.h"
+#include "platform/engine_rocksdb/engine_rocksdb.h"
+#include "platform/engine_rocksdb/internal/db_options.h"
+#include "platform/engine_rocksdb/internal/engine.h"
 #include "rocks_disk.h"
 #include "step_executor.h"
 

@@ -5,8 +5,8 @@
 // for the linked version.
 #include "background_work.h"
 #include "engine_rig.h"
-#include "engine_rocksdb/internal/engine.h"
-#include "engine_rocksdb/internal/environment.h"
+#include "platform/engine_rocksdb/internal/engine.h"
+#include "platform/engine_rocksdb/internal/environment.h"
 #include "shards.h"
 #include "step_executor.h"
 

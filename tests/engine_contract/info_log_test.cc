@@ -1,5 +1,5 @@
 // RocksDB's messages go to a bounded file, and a full disk loses only messages.
-#include "engine_rocksdb/internal/info_log.h"
+#include "platform/engine_rocksdb/internal/info_log.h"
 
 #include <gtest/gtest.h>
 #include <rocksdb/env.h>

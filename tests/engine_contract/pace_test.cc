@@ -1,6 +1,6 @@
 // The write rate limiter never starves a request.
-#include "engine_rocksdb/compaction/rate_limit.h"
-#include "engine_rocksdb/internal/db_options.h"
+#include "platform/engine_rocksdb/compaction/rate_limit.h"
+#include "platform/engine_rocksdb/internal/db_options.h"
 
 #include <gtest/gtest.h>
 #include <rocksdb/env.h>

@@ -1,13 +1,13 @@
 // Faults that RocksDB itself mishandles (docs/design/0033): no iteration is silently short, and a
 // failed manifest write leaves a database that opens.
 #include "engine_rig.h"
-#include "engine_rocksdb/integrity/checked_iterator.h"
-#include "engine_rocksdb/internal/database.h"
-#include "engine_rocksdb/internal/engine.h"
-#include "engine_rocksdb/internal/environment.h"
-#include "kv/types/collection/row_iterator.h"
+#include "platform/engine_rocksdb/integrity/checked_iterator.h"
+#include "platform/engine_rocksdb/internal/database.h"
+#include "platform/engine_rocksdb/internal/engine.h"
+#include "platform/engine_rocksdb/internal/environment.h"
 #include "rocks_disk.h"
 #include "step_executor.h"
+#include "storage/kv/types/collection/row_iterator.h"
 
 #include <gtest/gtest.h>
 #include <rocksdb/file_system.h>

@@ -5,8 +5,8 @@
 #include "codec/log/entry.h"
 #include "codec/types/collection.h"
 #include "engine_rig.h"
-#include "kv/key_count.h"
-#include "kv/state_machine.h"
+#include "storage/kv/key_count.h"
+#include "storage/kv/state_machine.h"
 
 #include <gtest/gtest.h>
 #include <rocksdb/perf_context.h>

@@ -1,9 +1,9 @@
 // State and errors that carry over, or must not, when the engine reopens its RocksDB database.
 #include "background_work.h"
 #include "engine_rig.h"
-#include "engine_rocksdb/engine_rocksdb.h"
-#include "engine_rocksdb/internal/db_options.h"
-#include "engine_rocksdb/internal/engine.h"
+#include "platform/engine_rocksdb/engine_rocksdb.h"
+#include "platform/engine_rocksdb/internal/db_options.h"
+#include "platform/engine_rocksdb/internal/engine.h"
 #include "rocks_disk.h"
 #include "step_executor.h"
 

@@ -1,8 +1,8 @@
 // The level 0 files left by a write load are compacted once the engine is idle, and not earlier.
 #include "base/prng.h"
 #include "engine_rig.h"
-#include "engine_rocksdb/engine_rocksdb.h"
-#include "engine_rocksdb/internal/db_options.h"
+#include "platform/engine_rocksdb/engine_rocksdb.h"
+#include "platform/engine_rocksdb/internal/db_options.h"
 #include "rocks_disk.h"
 #include "step_executor.h"
 #include "watched_env.h"

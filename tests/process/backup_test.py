@@ -23,7 +23,7 @@ FAR = 4_000_000_000_000  # an expiry time
 LIBRARY = "#!lua name=kept\nredis.register_function('answer', function() return 42 end)"
 # A backup that takes long enough to be disturbed, in many files.
 SLOWLY = ("--rate-mb", 0.5, "--file-mb", 0.05)
-FORMAT_1 = pathlib.Path(__file__).parents[2] / "src/backup/testdata/format_1"
+FORMAT_1 = pathlib.Path(__file__).parents[2] / "src/storage/backup/testdata/format_1"
 
 
 def points(folder):

@@ -24,7 +24,7 @@ from transfer import FAR, begin, run
 
 PAST = 1000
 PLACE = "ostraka:import"
-SAVED = pathlib.Path(__file__).resolve().parents[2] / "src/rdb/testdata"
+SAVED = pathlib.Path(__file__).resolve().parents[2] / "src/codec/rdb/testdata"
 OLD = pathlib.Path(__file__).resolve().parent / "testdata"
 
 

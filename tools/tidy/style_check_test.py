@@ -52,7 +52,7 @@ class StyleCheckTest(unittest.TestCase):
                        "iostream", "random", "grpcpp/grpcpp.h", "google/protobuf/message.h"):
             self.assertIn("banned-include",
                           self.found_in("src/protocol/raft/a.cc", f"#include <{header}>\n"), header)
-        self.assertEqual(self.found_in("src/net/a.cc", "#include <boost/asio.hpp>\n"), [])
+        self.assertEqual(self.found_in("src/platform/net/a.cc", "#include <boost/asio.hpp>\n"), [])
         self.assertEqual(self.found_in("src/wal/a.cc", "#include <boost/asio.hpp>\n"),
                          ["banned-include"])
         self.assertEqual(self.found_in("src/net/a.cc", "#include <rocksdb/db.h>\n"),

@@ -39,7 +39,7 @@ HASHED = r"(?:unordered_(?:multi)?(?:map|set)|(?:flat|node)_hash_(?:map|set))"
 PLANT_BUG = re.compile(r"\bPlantBug\b|#\s*include\s+\"base/plant_bug\.h\"")
 
 DETERMINISTIC_OUTSIDE_LAYERS = {
-    "admin", "cluster", "node", "sim", "sim_ports", "lab/core", "lab/protocols"}
+    "cluster", "cluster/admin", "node", "sim", "platform/sim_ports", "lab/core", "lab/protocols"}
 
 ROOT_ENTRIES = {".ci", ".clang-format", ".clang-tidy", ".dockerignore", ".editorconfig",
                 ".gitignore", "CHANGELOG.md", "CMakeLists.txt", "CMakePresets.json",
@@ -134,10 +134,10 @@ def check_includes(source):
             out += check_low_layer_include(source, where, name)
         elif is_deterministic(source) and name in ("thread", "random", "iostream"):
             out.append(f"{where}banned-include: <{name}> in simulated code")
-        if re.match(r"(boost/)?asio\b", name) and source.module not in (None, "net"):
-            out.append(f"{where}banned-include: asio only in src/net")
-        if name.startswith("rocksdb/") and source.module not in (None, "engine_rocksdb"):
-            out.append(f"{where}banned-include: rocksdb only in src/engine_rocksdb")
+        if re.match(r"(boost/)?asio\b", name) and source.module not in (None, "platform/net"):
+            out.append(f"{where}banned-include: asio only in src/platform/net")
+        if name.startswith("rocksdb/") and source.module not in (None, "platform/engine_rocksdb"):
+            out.append(f"{where}banned-include: rocksdb only in src/platform/engine_rocksdb")
     return out
 
 

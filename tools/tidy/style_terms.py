@@ -41,16 +41,16 @@ class ProtocolComment(NamedTuple):
 
 
 PROTOCOLS = (
-    ProtocolComment("src/txn/commit/two_phase_commit.h", "Two-phase commit"),
-    ProtocolComment("src/txn/commit/parallel_commit.h", "Parallel commit"),
-    ProtocolComment("src/kv/reshard/split.h", "Shard split"),
-    ProtocolComment("src/kv/reshard/merge.h", "Shard merge"),
+    ProtocolComment("src/routing/txn/commit/two_phase_commit.h", "Two-phase commit"),
+    ProtocolComment("src/routing/txn/commit/parallel_commit.h", "Parallel commit"),
+    ProtocolComment("src/storage/kv/reshard/split.h", "Shard split"),
+    ProtocolComment("src/storage/kv/reshard/merge.h", "Shard merge"),
     ProtocolComment("src/cluster/controller/controller.h", "Replica move"),
     ProtocolComment("src/cluster/controller/controller.h", "Shard split"),
     ProtocolComment("src/cluster/controller/merge_controller.h", "Shard merge"),
-    ProtocolComment("src/leaderless/requests/coordinator.h", "Leaderless reads and writes"),
-    ProtocolComment("src/standby/roles/switchover.h", "Switchover"),
-    ProtocolComment("src/standby/roles/promotion.h", "Promotion"),
+    ProtocolComment("src/routing/leaderless/requests/coordinator.h", "Leaderless reads and writes"),
+    ProtocolComment("src/cluster/standby/roles/switchover.h", "Switchover"),
+    ProtocolComment("src/cluster/standby/roles/promotion.h", "Promotion"),
 )
 
 # No leading \b: a literal prefix makes the search many times faster. retired_phrases() checks the

@@ -3,8 +3,8 @@
 #include "base/error_table.h"
 #include "cli/commands.h"
 #include "cli/flags/password_flags.h"
-#include "console/printable.h"
-#include "etcd/api/base64.h"
+#include "cli/terminal/printable.h"
+#include "codec/etcd/base64.h"
 
 #include <fmt/format.h>
 

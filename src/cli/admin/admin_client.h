@@ -3,9 +3,9 @@
 // Calls block. Errors are printed here and returned as exit codes. Threads: one.
 #pragma once
 
+#include "cli/client/endpoint_errors.h"
+#include "cli/client/http_client.h"
 #include "cli/flags/tls_flags.h"
-#include "client/endpoint_errors.h"
-#include "client/http_client.h"
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>

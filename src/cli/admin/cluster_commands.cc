@@ -4,8 +4,8 @@
 #include "cli/admin/shard_verify.h"
 #include "cli/admin/site_report.h"
 #include "cli/admin/standby_report.h"
+#include "cli/client/redis_server.h"
 #include "cli/commands.h"
-#include "client/redis_server.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>

@@ -3,7 +3,7 @@
 #include "cli/admin/keyspace_retention.h"
 #include "cli/admin/resharding.h"
 #include "cli/commands.h"
-#include "console/printable.h"
+#include "cli/terminal/printable.h"
 
 #include <fmt/format.h>
 

@@ -2,8 +2,8 @@
 // node.
 #include "cli/admin/admin_client.h"
 #include "cli/commands.h"
+#include "cli/terminal/printable.h"
 #include "codec/time_text.h"
-#include "console/printable.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>

@@ -2,9 +2,9 @@
 #include "cli/admin/admin_client.h"
 #include "cli/admin/standby_report.h"
 #include "cli/commands.h"
+#include "cli/terminal/printable.h"
+#include "cli/terminal/progress.h"
 #include "codec/time_text.h"
-#include "console/printable.h"
-#include "console/progress.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>

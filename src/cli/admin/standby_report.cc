@@ -1,9 +1,9 @@
 #include "cli/admin/standby_report.h"
 
 #include "cli/admin/admin_client.h"
+#include "cli/terminal/printable.h"
 #include "codec/time_text.h"
 #include "codec/txn/mvcc.h"
-#include "console/printable.h"
 
 #include <fmt/format.h>
 

@@ -2,9 +2,9 @@
 #include "base/text_encoding.h"
 #include "cli/admin/admin_client.h"
 #include "cli/commands.h"
+#include "cli/terminal/printable.h"
 #include "cli/tools/exclusive_file.h"
-#include "console/printable.h"
-#include "server/secrets.h"
+#include "node/server/secrets.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>

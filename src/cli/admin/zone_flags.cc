@@ -1,7 +1,7 @@
 #include "cli/admin/zone_flags.h"
 
 #include "cli/admin/admin_client.h"
-#include "console/printable.h"
+#include "cli/terminal/printable.h"
 
 #include <fmt/format.h>
 

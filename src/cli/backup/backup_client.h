@@ -6,9 +6,9 @@
 // storage, store_unavailable (after the wait timeout) and object_damaged.
 #pragma once
 
-#include "backup/create.h"
-#include "client/redis_server.h"
-#include "console/progress.h"
+#include "cli/client/redis_server.h"
+#include "cli/terminal/progress.h"
+#include "storage/backup/create.h"
 
 #include <chrono>
 #include <cstdint>

@@ -1,17 +1,17 @@
 // The subcommand `backup`: creates, lists, verifies, prunes and restores backups.
-#include "backup/directory.h"
 #include "cli/backup/backup_client.h"
 #include "cli/backup/backup_location.h"
 #include "cli/backup/backup_report.h"
 #include "cli/backup/backup_retention.h"
 #include "cli/backup/create_command.h"
 #include "cli/backup/restore.h"
+#include "cli/client/endpoint_list.h"
 #include "cli/commands.h"
 #include "cli/flags/password_flags.h"
 #include "cli/flags/redis_flags.h"
 #include "cli/store/store_url.h"
-#include "client/endpoint_list.h"
 #include "codec/time_text.h"
+#include "storage/backup/directory.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>

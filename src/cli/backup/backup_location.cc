@@ -1,8 +1,8 @@
 #include "cli/backup/backup_location.h"
 
-#include "backup/directory.h"
 #include "cli/commands.h"
 #include "cli/store/store_url.h"
+#include "storage/backup/directory.h"
 
 #include <fmt/format.h>
 

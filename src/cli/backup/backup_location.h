@@ -5,7 +5,7 @@
 
 #include "base/result.h"
 #include "cli/commands.h"
-#include "encryption/directory.h"
+#include "platform/encryption/directory.h"
 #include "port/file_system.h"
 
 #include <CLI/CLI.hpp>

@@ -1,9 +1,9 @@
 #include "cli/backup/backup_report.h"
 
-#include "backup/settings.h"
 #include "cli/admin/admin_client.h"
 #include "cli/commands.h"
-#include "console/progress.h"
+#include "cli/terminal/progress.h"
+#include "storage/backup/settings.h"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>

@@ -4,8 +4,8 @@
 // These functions print their results and return the exit code. Threads: one.
 #pragma once
 
-#include "backup/directory.h"
 #include "port/file_system.h"
+#include "storage/backup/directory.h"
 
 #include <cstdint>
 #include <set>

@@ -1,8 +1,8 @@
 #include "cli/backup/backup_retention.h"
 
 #include "cli/backup/backup_report.h"
+#include "cli/client/redis_server.h"
 #include "cli/commands.h"
-#include "client/redis_server.h"
 #include "codec/time_text.h"
 
 #include <fmt/format.h>

@@ -3,8 +3,8 @@
 // Threads: one.
 #pragma once
 
-#include "backup/prune.h"
 #include "port/file_system.h"
+#include "storage/backup/prune.h"
 
 #include <CLI/CLI.hpp>
 

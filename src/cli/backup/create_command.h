@@ -3,12 +3,12 @@
 // Threads: one.
 #pragma once
 
-#include "backup/create.h"
 #include "cli/backup/backup_client.h"
 #include "cli/backup/backup_location.h"
 #include "cli/backup/backup_retention.h"
 #include "cli/flags/redis_flags.h"
-#include "console/progress.h"
+#include "cli/terminal/progress.h"
+#include "storage/backup/create.h"
 
 #include <CLI/CLI.hpp>
 

@@ -8,9 +8,9 @@
 #pragma once
 
 #include "cli/backup/backup_client.h"
-#include "etcd/api/internal_messages.h"
-#include "etcd/store/revision_clock.h"
+#include "codec/etcd/internal_messages.h"
 #include "model/directory.h"
+#include "storage/etcd/revision_clock.h"
 
 #include <cstdint>
 #include <span>

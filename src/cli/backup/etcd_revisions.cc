@@ -1,9 +1,9 @@
 #include "cli/backup/etcd_revisions.h"
 
-#include "backup/part_engine.h"
 #include "cli/commands.h"
-#include "etcd/store/store.h"
-#include "kv/dump.h"
+#include "storage/backup/part_engine.h"
+#include "storage/etcd/store.h"
+#include "storage/kv/dump.h"
 
 #include <fmt/format.h>
 

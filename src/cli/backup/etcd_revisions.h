@@ -1,9 +1,9 @@
 // Finds what the backups know about an etcd keyspace's revisions, so that a restore continues above
-// all of them (etcd/store/revision_clock.h). Threads: one.
+// all of them (storage/etcd/revision_clock.h). Threads: one.
 #pragma once
 
-#include "backup/directory.h"
-#include "etcd/store/revision_clock.h"
+#include "storage/backup/directory.h"
+#include "storage/etcd/revision_clock.h"
 
 #include <cstdint>
 #include <vector>

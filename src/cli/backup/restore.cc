@@ -1,7 +1,5 @@
 #include "cli/backup/restore.h"
 
-#include "backup/part_engine.h"
-#include "backup/settings.h"
 #include "base/hash.h"
 #include "cli/backup/backup_report.h"
 #include "cli/backup/etcd_loader.h"
@@ -11,15 +9,17 @@
 #include "cli/backup/restore_keyspaces.h"
 #include "cli/backup/restore_outcome.h"
 #include "cli/commands.h"
+#include "cli/migrate/load/key_loader.h"
+#include "cli/migrate/load/rejections.h"
+#include "cli/migrate/load/value_assembler.h"
 #include "codec/cluster/position.h"
 #include "codec/leaderless/backup_rows.h"
 #include "codec/resp/resp_number.h"
 #include "gateway/resp/script/stored_code.h"
 #include "gateway/resp/server_info.h"
-#include "kv/dump.h"
-#include "migrate/load/key_loader.h"
-#include "migrate/load/rejections.h"
-#include "migrate/load/value_assembler.h"
+#include "storage/backup/part_engine.h"
+#include "storage/backup/settings.h"
+#include "storage/kv/dump.h"
 
 #include <fmt/format.h>
 

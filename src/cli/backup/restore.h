@@ -14,13 +14,13 @@
 // Prints its results and returns the exit code. Threads: one.
 #pragma once
 
-#include "backup/restore_plan.h"
 #include "cli/backup/backup_client.h"
 #include "cli/backup/etcd_revisions.h"
 #include "cli/backup/restore_keyspaces.h"
 #include "cli/data/load_endpoints.h"
-#include "console/progress.h"
+#include "cli/terminal/progress.h"
 #include "port/file_system.h"
+#include "storage/backup/restore_plan.h"
 
 #include <optional>
 #include <string>

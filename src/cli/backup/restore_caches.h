@@ -1,10 +1,10 @@
 // The size limits of the databases in a restore.
 #pragma once
 
-#include "backup/restore_plan.h"
 #include "base/result.h"
 #include "cli/backup/backup_client.h"
-#include "kv/dump.h"
+#include "storage/backup/restore_plan.h"
+#include "storage/kv/dump.h"
 
 #include <span>
 

@@ -1,13 +1,13 @@
 #include "cli/backup/restore_clients.h"
 
 #include "cli/commands.h"
+#include "cli/migrate/load/value_assembler.h"
+#include "cli/terminal/printable.h"
 #include "codec/cluster/directory.h"
-#include "console/printable.h"
+#include "codec/rdb/value.h"
 #include "gateway/resp/backup/backup_keys.h"
 #include "gateway/resp/changes/group_state.h"
 #include "gateway/resp/server_info.h"
-#include "migrate/load/value_assembler.h"
-#include "rdb/value.h"
 
 #include <fmt/format.h>
 

@@ -5,11 +5,11 @@
 // Threads: one. Errors: those of the client and of the backup's files.
 #pragma once
 
-#include "backup/restore_plan.h"
 #include "cli/backup/backup_client.h"
 #include "cli/backup/restore.h"
 #include "codec/cluster/access.h"
-#include "kv/dump.h"
+#include "storage/backup/restore_plan.h"
+#include "storage/kv/dump.h"
 
 #include <span>
 #include <string>

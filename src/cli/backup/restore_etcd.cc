@@ -1,13 +1,13 @@
 #include "cli/backup/restore_etcd.h"
 
 #include "cli/commands.h"
-#include "etcd/api/header_row.h"
-#include "etcd/store/auth/auth.h"
-#include "etcd/store/backup_rows.h"
-#include "etcd/store/store.h"
+#include "codec/etcd/header_row.h"
+#include "codec/rdb/encoding.h"
+#include "codec/rdb/file.h"
 #include "model/etcd_keyspace_id.h"
-#include "rdb/encoding.h"
-#include "rdb/file.h"
+#include "storage/etcd/auth/auth.h"
+#include "storage/etcd/backup_rows.h"
+#include "storage/etcd/store.h"
 
 #include <fmt/format.h>
 

@@ -8,8 +8,8 @@
 
 #include "cli/backup/etcd_loader.h"
 #include "cli/backup/etcd_revisions.h"
-#include "console/progress.h"
-#include "kv/dump.h"
+#include "cli/terminal/progress.h"
+#include "storage/kv/dump.h"
 
 namespace ostraka::cli {
 

@@ -1,10 +1,10 @@
 #include "cli/backup/restore_keyspaces.h"
 
-#include "chunk_store/chunk_store.h"
 #include "cli/admin/admin_client.h"
 #include "cli/backup/etcd_loader.h"
+#include "cli/chunk_store/chunk_store.h"
+#include "cli/client/http_client.h"
 #include "cli/commands.h"
-#include "client/http_client.h"
 #include "codec/command/cache_text.h"
 #include "model/replication_descriptor.h"
 #include "model/replication_names.h"

@@ -3,8 +3,8 @@
 // Threads: one. Errors: those of the client; invalid_argument with the cluster's message.
 #pragma once
 
-#include "backup/restore_plan.h"
 #include "cli/backup/backup_client.h"
+#include "storage/backup/restore_plan.h"
 
 #include <nlohmann/json.hpp>
 

@@ -3,9 +3,9 @@
 // Threads: one.
 #pragma once
 
-#include "backup/pins.h"
 #include "cli/backup/backup_client.h"
 #include "cli/backup/restore.h"
+#include "storage/backup/pins.h"
 
 #include <cstdint>
 

@@ -1,8 +1,8 @@
 #include "cli/changes/initial_keys.h"
 
+#include "cli/terminal/progress.h"
 #include "codec/txn/mvcc.h"
 #include "codec/types/stream.h"
-#include "console/progress.h"
 
 #include <fmt/format.h>
 #include <unistd.h>

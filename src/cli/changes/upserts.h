@@ -7,7 +7,7 @@
 
 #include "base/result.h"
 #include "cli/changes/change_lines.h"
-#include "client/redis_client.h"
+#include "cli/client/redis_client.h"
 
 #include <cstddef>
 #include <cstdint>

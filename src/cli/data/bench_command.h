@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/result.h"
-#include "bench/load.h"
+#include "cli/bench/load.h"
 
 #include <string>
 

@@ -3,11 +3,11 @@
 #include "cli/data/omitted_keyspaces.h"
 #include "cli/flags/number_validators.h"
 #include "cli/flags/redis_flags.h"
+#include "cli/migrate/dump/dump_file.h"
+#include "cli/migrate/dump/dump_keys.h"
 #include "cli/scan/jsonl_export.h"
-#include "console/progress.h"
-#include "migrate/dump/dump_file.h"
-#include "migrate/dump/dump_keys.h"
-#include "rdb/file.h"
+#include "cli/terminal/progress.h"
+#include "codec/rdb/file.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>

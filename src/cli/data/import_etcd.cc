@@ -3,9 +3,9 @@
 #include "cli/backup/backup_client.h"
 #include "cli/backup/etcd_loader.h"
 #include "cli/commands.h"
-#include "console/printable.h"
-#include "console/progress.h"
-#include "migrate/source/etcd_source.h"
+#include "cli/migrate/source/etcd_source.h"
+#include "cli/terminal/printable.h"
+#include "cli/terminal/progress.h"
 
 #include <fmt/format.h>
 

@@ -1,11 +1,11 @@
 // The subcommands `get`, `put`, `del` and `scan`, which use the Redis protocol of any node.
+#include "cli/client/redis_client.h"
 #include "cli/commands.h"
 #include "cli/flags/number_validators.h"
 #include "cli/flags/redis_flags.h"
 #include "cli/scan/scan_commands.h"
-#include "client/redis_client.h"
+#include "cli/terminal/printable.h"
 #include "codec/scan/scan_token.h"
-#include "console/printable.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>

@@ -2,7 +2,7 @@
 
 #include "cli/backup/backup_client.h"
 #include "cli/commands.h"
-#include "console/progress.h"
+#include "cli/terminal/progress.h"
 
 #include <fmt/format.h>
 

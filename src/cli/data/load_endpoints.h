@@ -5,8 +5,8 @@
 #pragma once
 
 #include "base/result.h"
+#include "cli/client/redis_server.h"
 #include "cli/flags/redis_flags.h"
-#include "client/redis_server.h"
 
 #include <CLI/CLI.hpp>
 

@@ -1,10 +1,10 @@
 #include "cli/data/omitted_keyspaces.h"
 
-#include "backup/manifest.h"
 #include "cli/backup/backup_client.h"
+#include "cli/client/endpoint_errors.h"
 #include "cli/commands.h"
-#include "client/endpoint_errors.h"
-#include "console/printable.h"
+#include "cli/terminal/printable.h"
+#include "storage/backup/manifest.h"
 
 #include <fmt/format.h>
 

@@ -3,7 +3,7 @@
 // Threads: one.
 #pragma once
 
-#include "client/redis_server.h"
+#include "cli/client/redis_server.h"
 
 #include <string_view>
 

@@ -1,7 +1,7 @@
 // The subcommand `txn`: runs one interactive transaction from a terminal or standard input.
+#include "cli/client/redis_client.h"
 #include "cli/commands.h"
 #include "cli/flags/redis_flags.h"
-#include "client/redis_client.h"
 #include "codec/resp/resp_parser.h"
 #include "codec/time_text.h"
 

@@ -1,6 +1,6 @@
 #include "cli/demo/demo_cluster.h"
 
-#include "client/http_client.h"
+#include "cli/client/http_client.h"
 
 #include <arpa/inet.h>
 #include <fcntl.h>

@@ -1,7 +1,7 @@
 #include "cli/demo/demo_etcd.h"
 
-#include "client/http_client.h"
-#include "client/socket.h"
+#include "cli/client/http_client.h"
+#include "cli/client/socket.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

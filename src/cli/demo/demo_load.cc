@@ -1,7 +1,7 @@
 #include "cli/demo/demo_load.h"
 
+#include "cli/client/redis_client.h"
 #include "cli/demo/demo_data.h"
-#include "client/redis_client.h"
 
 #include <fcntl.h>
 #include <fmt/format.h>

@@ -1,7 +1,7 @@
 #include "cli/demo/demo_shards.h"
 
-#include "client/http_client.h"
-#include "client/redis_client.h"
+#include "cli/client/http_client.h"
+#include "cli/client/redis_client.h"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>

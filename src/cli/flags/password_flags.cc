@@ -1,6 +1,6 @@
 #include "cli/flags/password_flags.h"
 
-#include "server/secrets.h"
+#include "node/server/secrets.h"
 
 #include <cstdio>
 

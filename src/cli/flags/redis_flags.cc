@@ -1,8 +1,8 @@
 #include "cli/flags/redis_flags.h"
 
+#include "cli/client/endpoint_errors.h"
 #include "cli/commands.h"
 #include "cli/flags/password_flags.h"
-#include "client/endpoint_errors.h"
 
 #include <fmt/format.h>
 

@@ -4,9 +4,9 @@
 // On failure, the methods print one line and return the exit code. Threads: one.
 #pragma once
 
+#include "cli/client/redis_client.h"
+#include "cli/client/redis_server.h"
 #include "cli/flags/tls_flags.h"
-#include "client/redis_client.h"
-#include "client/redis_server.h"
 
 #include <CLI/CLI.hpp>
 

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "base/result.h"
-#include "client/endpoint_list.h"
-#include "tls/credentials.h"
+#include "cli/client/endpoint_list.h"
+#include "platform/tls/credentials.h"
 
 #include <CLI/CLI.hpp>
 

@@ -16,8 +16,8 @@ ostraka_module(
           placement_sim.h
           sim_command.h transactions_jsonl.h
   INTERNAL_HEADERS output_files.h
-  DEPS base check cli gateway/http lab/core lab/protocols lab/web net placement
-       protocol/engines sim
+  DEPS base sim/check cli gateway/http lab/core lab/protocols lab/web platform/net
+       cluster/placement protocol/engines sim
   TESTS commands_test.cc history_jsonl_test.cc transactions_jsonl_test.cc
   FUZZ history_fuzz.cc transactions_fuzz.cc
   EXTERNAL fmt::fmt CLI11::CLI11 nlohmann_json::nlohmann_json)

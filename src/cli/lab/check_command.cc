@@ -1,12 +1,12 @@
 #include "cli/lab/check_command.h"
 
-#include "check/linearizability.h"
-#include "check/stale_reads.h"
 #include "cli/lab/check_sessions.h"
 #include "cli/lab/check_transactions.h"
 #include "cli/lab/commands.h"
 #include "cli/lab/history_jsonl.h"
 #include "cli/laboratory.h"
+#include "sim/check/linearizability.h"
+#include "sim/check/stale_reads.h"
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>

@@ -2,8 +2,8 @@
 // eventual.
 #pragma once
 
-#include "check/sessions.h"
 #include "cli/lab/check_command.h"
+#include "sim/check/sessions.h"
 
 namespace ostraka::cli {
 

@@ -1,8 +1,8 @@
 #include "cli/lab/check_transactions.h"
 
-#include "check/stale_reads.h"
 #include "cli/commands.h"
 #include "cli/lab/transactions_jsonl.h"
+#include "sim/check/stale_reads.h"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>

@@ -1,8 +1,8 @@
 // `ostraka check` for transaction isolation levels: reads the history and prints the verdict.
 #pragma once
 
-#include "check/transactions.h"
 #include "cli/lab/check_command.h"
+#include "sim/check/transactions.h"
 
 #include <optional>
 #include <string_view>

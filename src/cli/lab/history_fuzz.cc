@@ -2,8 +2,8 @@
 // that names the line or the unsupported encoding.
 #include "base/assert.h"
 #include "base/text_encoding.h"
-#include "check/sessions.h"
 #include "cli/lab/history_jsonl.h"
+#include "sim/check/sessions.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/result.h"
-#include "check/history.h"
+#include "sim/check/history.h"
 
 #include <string>
 #include <vector>

@@ -1,7 +1,7 @@
 // Tests of the parser for recorded histories.
 #include "cli/lab/history_jsonl.h"
 
-#include "check/linearizability.h"
+#include "sim/check/linearizability.h"
 
 #include <gtest/gtest.h>
 

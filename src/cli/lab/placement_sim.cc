@@ -3,9 +3,9 @@
 #include "base/prng.h"
 #include "cli/commands.h"
 #include "cli/flags/number_validators.h"
-#include "placement/overview.h"
-#include "placement/placement.h"
-#include "placement/placement_simulator.h"
+#include "cluster/placement/overview.h"
+#include "cluster/placement/placement.h"
+#include "cluster/placement/placement_simulator.h"
 
 #include <CLI/CLI.hpp>
 

@@ -2,8 +2,8 @@
 // level, or an error that names the line or the unsupported encoding.
 #include "base/assert.h"
 #include "base/text_encoding.h"
-#include "check/transactions.h"
 #include "cli/lab/transactions_jsonl.h"
+#include "sim/check/transactions.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/result.h"
-#include "check/transactions.h"
+#include "sim/check/transactions.h"
 
 #include <cstddef>
 #include <string>
@@ -21,7 +21,7 @@ struct RecordedTransactions {
 };
 
 // Errors: invalid_argument with the line number; io_error if the file is unreadable or too large.
-// An accepted history satisfies the preconditions of check/transactions.h.
+// An accepted history satisfies the preconditions of sim/check/transactions.h.
 [[nodiscard]] base::Result<RecordedTransactions> read_transactions(const std::string& path);
 // Like read_transactions(), from a string.
 [[nodiscard]] base::Result<RecordedTransactions> parse_transactions(std::string_view text);

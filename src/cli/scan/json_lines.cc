@@ -1,6 +1,6 @@
 #include "cli/scan/json_lines.h"
 
-#include "etcd/api/base64.h"
+#include "codec/etcd/base64.h"
 
 #include <fmt/format.h>
 

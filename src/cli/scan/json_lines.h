@@ -4,7 +4,7 @@
 #pragma once
 
 #include "base/result.h"
-#include "client/redis_client.h"
+#include "cli/client/redis_client.h"
 
 #include <string>
 #include <string_view>

@@ -1,8 +1,8 @@
 #include "cli/scan/jsonl_export.h"
 
-#include "console/progress.h"
-#include "console/report.h"
-#include "migrate/dump/dump_file.h"
+#include "cli/migrate/dump/dump_file.h"
+#include "cli/terminal/progress.h"
+#include "cli/terminal/report.h"
 
 #include <fcntl.h>
 #include <fmt/format.h>

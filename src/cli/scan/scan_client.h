@@ -6,8 +6,8 @@
 #pragma once
 
 #include "base/result.h"
-#include "client/redis_client.h"
-#include "client/redis_server.h"
+#include "cli/client/redis_client.h"
+#include "cli/client/redis_server.h"
 
 #include <atomic>
 #include <chrono>

@@ -1,8 +1,8 @@
 #include "cli/scan/scan_commands.h"
 
+#include "cli/terminal/report.h"
 #include "codec/scan/scan_token.h"
 #include "codec/time_text.h"
-#include "console/report.h"
 
 #include <fmt/format.h>
 

@@ -1,6 +1,6 @@
 // The subcommand `fork`: makes copied data directories a separate cluster.
 #include "cli/commands.h"
-#include "server/fork.h"
+#include "node/server/fork.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>

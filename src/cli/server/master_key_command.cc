@@ -2,9 +2,9 @@
 // encrypted directories. It works on local files and contacts no server.
 #include "cli/commands.h"
 #include "cli/store/store_url.h"
-#include "encryption/backup_locations.h"
-#include "encryption/directory.h"
-#include "encryption/key_file.h"
+#include "platform/encryption/backup_locations.h"
+#include "platform/encryption/directory.h"
+#include "platform/encryption/key_file.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>

@@ -5,8 +5,8 @@
 #include "model/primary_config.h"
 #include "model/replication_descriptor.h"
 #include "model/replication_names.h"
+#include "node/server/recover.h"
 #include "protocol/engines/engines.h"
-#include "server/recover.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>

@@ -1,10 +1,10 @@
 // The subcommand `server`: declares the server's flags and runs a node.
 #include "cli/commands.h"
 #include "cli/store/store_url.h"
+#include "node/server/flags.h"
+#include "node/server/json_log.h"
+#include "node/server/run.h"
 #include "protocol/engines/engines.h"
-#include "server/flags.h"
-#include "server/json_log.h"
-#include "server/run.h"
 
 #include <CLI/CLI.hpp>
 

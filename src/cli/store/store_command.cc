@@ -3,7 +3,7 @@
 #include "cli/commands.h"
 #include "cli/store/store_url.h"
 #include "codec/time_text.h"
-#include "object_store/probe.h"
+#include "platform/object_store/probe.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>

@@ -1,10 +1,10 @@
 #include "cli/store/store_url.h"
 
 #include "cli/commands.h"
-#include "file/posix_file_system.h"
-#include "object_store/files/object_files.h"
-#include "object_store/folder_store.h"
-#include "object_store/s3/s3_store.h"
+#include "platform/file/posix_file_system.h"
+#include "platform/object_store/files/object_files.h"
+#include "platform/object_store/folder_store.h"
+#include "platform/object_store/s3/s3_store.h"
 
 #include <chrono>
 #include <cstdlib>

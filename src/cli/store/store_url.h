@@ -4,7 +4,7 @@
 #pragma once
 
 #include "base/result.h"
-#include "chunk_store/chunk_store.h"
+#include "cli/chunk_store/chunk_store.h"
 #include "port/file_system.h"
 #include "port/object_store.h"
 

@@ -1,8 +1,8 @@
 #include "cli/tools/bundle_collector.h"
 
+#include "cli/client/endpoint_errors.h"
+#include "cli/client/http_client.h"
 #include "cli/commands.h"
-#include "client/endpoint_errors.h"
-#include "client/http_client.h"
 #include "port/address.h"
 
 #include <fmt/format.h>

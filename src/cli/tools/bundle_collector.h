@@ -5,8 +5,8 @@
 #pragma once
 
 #include "cli/admin/admin_client.h"
+#include "cli/client/endpoint_list.h"
 #include "cli/tools/tar_archive.h"
-#include "client/endpoint_list.h"
 
 #include <map>
 #include <set>

@@ -1,9 +1,9 @@
 // The subcommand `cert`: creates a CA, and certificates for nodes and clients.
 #include "base/text_encoding.h"
 #include "cli/commands.h"
+#include "cli/terminal/printable.h"
 #include "cli/tools/exclusive_file.h"
-#include "console/printable.h"
-#include "tls/issuing.h"
+#include "platform/tls/issuing.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>

@@ -1,10 +1,10 @@
 // The subcommand `debug bundle`: saves the state of all nodes in one archive, for a bug report.
 #include "cli/admin/admin_client.h"
 #include "cli/commands.h"
+#include "cli/terminal/printable.h"
 #include "cli/tools/bundle_collector.h"
 #include "cli/tools/exclusive_file.h"
 #include "cli/tools/tar_archive.h"
-#include "console/printable.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/chrono.h>

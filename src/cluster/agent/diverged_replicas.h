@@ -17,7 +17,7 @@
 #include "port/executor.h"
 #include "port/file_system.h"
 #include "port/log_store.h"
-#include "store/store.h"
+#include "replication/replica_store/store.h"
 
 #include <cstdint>
 #include <functional>

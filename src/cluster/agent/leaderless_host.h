@@ -3,8 +3,8 @@
 // Threads: one reactor.
 #pragma once
 
-#include "leaderless/environment.h"
-#include "store/store.h"
+#include "replication/replica_store/store.h"
+#include "routing/leaderless/environment.h"
 
 #include <functional>
 #include <utility>

@@ -16,7 +16,7 @@
 #include "base/time.h"
 #include "cluster/agent/shard_steps.h"
 #include "port/executor.h"
-#include "store/store.h"
+#include "replication/replica_store/store.h"
 
 #include <functional>
 #include <memory>

@@ -1,7 +1,7 @@
 #include "cluster/agent/primary_config_sync.h"
 
 #include "cluster/controller/unsafe_recovery.h"
-#include "store/recovery/keyspace_shard_salvage.h"
+#include "replication/replica_store/recovery/keyspace_shard_salvage.h"
 
 #include <fmt/format.h>
 

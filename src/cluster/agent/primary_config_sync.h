@@ -13,8 +13,8 @@
 #include "cluster/log.h"
 #include "model/directory.h"
 #include "port/executor.h"
-#include "replica/listener.h"
-#include "store/store.h"
+#include "replication/replica/listener.h"
+#include "replication/replica_store/store.h"
 
 #include <map>
 #include <memory>

@@ -4,7 +4,7 @@
 #include "cluster/json_text.h"
 #include "model/replication_descriptor.h"
 #include "protocol/core/membership.h"
-#include "store/recovery/keyspace_shard_salvage.h"
+#include "replication/replica_store/recovery/keyspace_shard_salvage.h"
 
 #include <algorithm>
 #include <memory>

@@ -3,7 +3,7 @@
 #include "model/cluster_version.h"
 #include "model/replication_descriptor.h"
 #include "model/shard_id_ranges.h"
-#include "store/recovery/keyspace_shard_salvage.h"
+#include "replication/replica_store/recovery/keyspace_shard_salvage.h"
 
 #include <fmt/format.h>
 

@@ -14,7 +14,7 @@
 #include "cluster/log.h"
 #include "model/directory.h"
 #include "model/membership.h"
-#include "store/store.h"
+#include "replication/replica_store/store.h"
 
 #include <memory>
 #include <vector>

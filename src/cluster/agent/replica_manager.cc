@@ -3,8 +3,8 @@
 #include "base/assert.h"
 #include "base/planted_bug.h"
 #include "cluster/controller/unsafe_recovery.h"
-#include "router/router.h"
-#include "store/recovery/keyspace_shard_salvage.h"
+#include "replication/replica_store/recovery/keyspace_shard_salvage.h"
+#include "routing/router/router.h"
 
 #include <fmt/format.h>
 

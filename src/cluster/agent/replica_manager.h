@@ -12,10 +12,10 @@
 #include "base/time.h"
 #include "cluster/agent/replica_retention.h"
 #include "cluster/log.h"
-#include "kv/state_machine.h"
 #include "model/directory.h"
 #include "port/executor.h"
-#include "store/store.h"
+#include "replication/replica_store/store.h"
+#include "storage/kv/state_machine.h"
 
 #include <cstddef>
 #include <functional>

@@ -6,9 +6,9 @@
 #include "cluster/reports/load_samples.h"
 #include "cluster/reports/shard_reports.h"
 #include "model/ids.h"
-#include "router/cluster_router.h"
-#include "router/shard.h"
-#include "store/store.h"
+#include "replication/replica_store/store.h"
+#include "routing/router/cluster_router.h"
+#include "routing/router/shard.h"
 
 #include <map>
 #include <memory>

@@ -5,7 +5,7 @@
 #include "codec/command/operation.h"
 #include "codec/txn/mvcc.h"
 #include "codec/txn/read_steps.h"
-#include "replica/replica.h"
+#include "replication/replica/replica.h"
 
 #include <algorithm>
 #include <utility>

@@ -14,9 +14,9 @@
 #include "model/directory.h"
 #include "model/ids.h"
 #include "port/executor.h"
-#include "router/callback_client.h"
-#include "router/router.h"
-#include "store/store.h"
+#include "replication/replica_store/store.h"
+#include "routing/router/callback_client.h"
+#include "routing/router/router.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -4,7 +4,7 @@
 #include "cluster/membership/fork_file.h"
 #include "cluster/rpc/admin_service.h"
 #include "cluster/shared_storage/shared_storage_service.h"
-#include "txn/transaction_layer.h"
+#include "routing/txn/transaction_layer.h"
 
 #include <algorithm>
 #include <utility>

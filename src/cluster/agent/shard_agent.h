@@ -25,9 +25,9 @@
 #include "cluster/reports/node_reports.h"
 #include "cluster/reports/shard_reports.h"
 #include "cluster/rpc/admin_service.h"
-#include "leaderless/service.h"
 #include "model/cluster_version.h"
-#include "router/cluster_router.h"
+#include "routing/leaderless/service.h"
+#include "routing/router/cluster_router.h"
 
 #include <cstdint>
 #include <map>

@@ -6,7 +6,7 @@
 
 #include "cluster/reports/shard_reports.h"
 #include "model/directory.h"
-#include "router/shard_map.h"
+#include "routing/router/shard_map.h"
 
 #include <functional>
 #include <map>

@@ -7,7 +7,7 @@
 #include "cluster/reports/shard_report.h"
 #include "model/replication_descriptor.h"
 #include "protocol/core/membership.h"
-#include "replica/membership_target.h"
+#include "replication/replica/membership_target.h"
 
 #include <algorithm>
 #include <limits>

@@ -12,7 +12,7 @@
 #include "base/result.h"
 #include "codec/log/entry.h"
 #include "model/directory.h"
-#include "store/store.h"
+#include "replication/replica_store/store.h"
 
 #include <cstdint>
 #include <functional>

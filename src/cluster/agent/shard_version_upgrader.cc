@@ -1,6 +1,6 @@
 #include "cluster/agent/shard_version_upgrader.h"
 
-#include "replica/replica.h"
+#include "replication/replica/replica.h"
 
 #include <cstddef>
 

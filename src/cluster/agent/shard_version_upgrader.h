@@ -6,7 +6,7 @@
 
 #include "model/cluster_version.h"
 #include "model/ids.h"
-#include "store/store.h"
+#include "replication/replica_store/store.h"
 
 #include <set>
 

@@ -12,7 +12,7 @@
 #include "model/timeouts.h"
 #include "port/executor.h"
 #include "port/file_system.h"
-#include "store/store.h"
+#include "replication/replica_store/store.h"
 
 #include <memory>
 

@@ -12,9 +12,9 @@
 #include "cluster/directory/directory_access.h"
 #include "model/cache_limit.h"
 #include "port/executor.h"
-#include "router/callback_client.h"
-#include "router/cluster_router.h"
-#include "store/store.h"
+#include "replication/replica_store/store.h"
+#include "routing/router/callback_client.h"
+#include "routing/router/cluster_router.h"
 
 #include <cstdint>
 #include <functional>

@@ -1,9 +1,9 @@
 #include "cluster/caches/cache_reconciler.h"
 
-#include "kv/evictor.h"
 #include "model/cache_lookup.h"
 #include "model/shard.h"
-#include "replica/replica.h"
+#include "replication/replica/replica.h"
+#include "storage/kv/evictor.h"
 
 #include <cstddef>
 #include <string>

@@ -8,7 +8,7 @@
 
 #include "cluster/caches/cache_limits.h"
 #include "model/ids.h"
-#include "router/callback_client.h"
+#include "routing/router/callback_client.h"
 
 #include <cstdint>
 #include <functional>

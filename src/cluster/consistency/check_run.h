@@ -13,7 +13,7 @@
 #include "model/ids.h"
 #include "model/membership.h"
 #include "port/executor.h"
-#include "store/store.h"
+#include "replication/replica_store/store.h"
 
 #include <cstdint>
 #include <memory>

@@ -6,9 +6,9 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "cluster/consistency/check_types.h"
-#include "kv/checksum.h"
 #include "model/ids.h"
 #include "model/membership.h"
+#include "storage/kv/checksum.h"
 
 #include <cstdint>
 #include <optional>

@@ -16,7 +16,7 @@
 #include "cluster/rpc/admin_service.h"
 #include "model/ids.h"
 #include "port/executor.h"
-#include "store/store.h"
+#include "replication/replica_store/store.h"
 
 #include <array>
 #include <cstdint>

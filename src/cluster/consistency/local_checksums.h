@@ -9,10 +9,10 @@
 #include "base/time.h"
 #include "cluster/consistency/check_types.h"
 #include "cluster/consistency/check_verdict.h"
-#include "kv/checksum.h"
 #include "model/ids.h"
 #include "port/cold_read.h"
 #include "port/executor.h"
+#include "storage/kv/checksum.h"
 
 #include <cstdint>
 #include <functional>

@@ -14,8 +14,8 @@
 #include "cluster/controller/unsafe_recovery.h"
 #include "cluster/membership/voter_controller.h"
 #include "cluster/migration/migration_manager.h"
+#include "cluster/placement/overview.h"
 #include "cluster/rpc/admin_service.h"
-#include "placement/overview.h"
 
 #include <memory>
 

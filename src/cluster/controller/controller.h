@@ -1,7 +1,7 @@
 // The placement controller. It runs on the leader of the meta shard and keeps every shard
 // replicated, spread and balanced. Once a second it builds a ClusterInfo from the directory and the
-// nodes' reports, and executes the steps that src/placement plans. Reads, writes and failover do
-// not depend on it. Design: docs/design/0009.
+// nodes' reports, and executes the steps that src/cluster/placement plans. Reads, writes and
+// failover do not depend on it. Design: docs/design/0009.
 //
 // Its view may be stale, and a deposed controller may still be running. Each step therefore carries
 // the configuration or epoch that it was planned for, and each directory change the version that
@@ -22,7 +22,7 @@
 // - The learner stops answering: it is removed (stuck_replicas.h), and the old voter stays.
 // - The shard has no leader: the move waits for the next leader's report.
 //
-// Shard split: the controller's side of kv/reshard/split.h.
+// Shard split: the controller's side of storage/kv/reshard/split.h.
 // Invariant: the directory lists a child before the child exists, so no node mistakes it for a
 // dropped shard.
 // 1. The directory records the child as `expected`.
@@ -47,14 +47,14 @@
 #include "cluster/controller/unsafe_recovery.h"
 #include "cluster/directory/directory_access.h"
 #include "cluster/log.h"
+#include "cluster/placement/placement.h"
 #include "cluster/reports/node_liveness.h"
 #include "cluster/reports/node_reports.h"
 #include "cluster/reports/shard_reports.h"
 #include "model/directory.h"
-#include "peer/transport.h"
-#include "placement/placement.h"
 #include "port/executor.h"
-#include "store/store.h"
+#include "replication/peer/transport.h"
+#include "replication/replica_store/store.h"
 
 #include <map>
 #include <memory>

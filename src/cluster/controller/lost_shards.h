@@ -5,7 +5,7 @@
 
 #include "base/time.h"
 #include "model/directory.h"
-#include "store/store.h"
+#include "replication/replica_store/store.h"
 
 #include <nlohmann/json_fwd.hpp>
 

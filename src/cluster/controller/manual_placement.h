@@ -13,10 +13,10 @@
 #include "base/time.h"
 #include "cluster/agent/shard_steps.h"
 #include "cluster/directory/directory_access.h"
+#include "cluster/placement/cluster_info.h"
 #include "model/directory.h"
-#include "placement/cluster_info.h"
 #include "port/executor.h"
-#include "store/store.h"
+#include "replication/replica_store/store.h"
 
 #include <map>
 #include <optional>

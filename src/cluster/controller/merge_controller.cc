@@ -3,8 +3,8 @@
 #include "base/assert.h"
 #include "cluster/directory/etcd_definition.h"
 #include "cluster/json_text.h"
+#include "cluster/placement/placement.h"
 #include "cluster/rpc/admin_service.h"
-#include "placement/placement.h"
 
 #include <fmt/format.h>
 

@@ -1,5 +1,5 @@
-// Shard merge: the controller's side of kv/reshard/merge.h (docs/design/0009). The left shard takes
-// over the keys of its right neighbour without copying data.
+// Shard merge: the controller's side of storage/kv/reshard/merge.h (docs/design/0009). The left
+// shard takes over the keys of its right neighbour without copying data.
 //
 // Invariant: at most one of the two shards serves the right shard's keys. The left shard's log
 // alone decides whether the merge happens, and the right shard stays frozen while that is
@@ -26,9 +26,9 @@
 #include "base/time.h"
 #include "cluster/directory/directory_access.h"
 #include "cluster/log.h"
+#include "cluster/placement/cluster_info.h"
 #include "cluster/reports/shard_reports.h"
 #include "model/directory.h"
-#include "placement/cluster_info.h"
 #include "port/executor.h"
 
 #include <map>

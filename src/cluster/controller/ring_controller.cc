@@ -1,7 +1,7 @@
 #include "cluster/controller/ring_controller.h"
 
 #include "cluster/json_text.h"
-#include "leaderless/membership/owners.h"
+#include "routing/leaderless/membership/owners.h"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>

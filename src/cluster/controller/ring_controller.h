@@ -14,11 +14,11 @@
 #include "cluster/controller/controller.h"
 #include "cluster/directory/directory_access.h"
 #include "cluster/log.h"
-#include "leaderless/membership/layout.h"
-#include "leaderless/service.h"
 #include "model/directory.h"
 #include "port/executor.h"
-#include "store/store.h"
+#include "replication/replica_store/store.h"
+#include "routing/leaderless/membership/layout.h"
+#include "routing/leaderless/service.h"
 
 #include <nlohmann/json_fwd.hpp>
 

@@ -7,11 +7,11 @@
 #pragma once
 
 #include "base/time.h"
+#include "cluster/placement/cluster_info.h"
+#include "cluster/placement/placement.h"
 #include "cluster/reports/node_reports.h"
 #include "cluster/reports/shard_reports.h"
 #include "model/ids.h"
-#include "placement/cluster_info.h"
-#include "placement/placement.h"
 
 #include <map>
 #include <utility>

@@ -20,11 +20,11 @@
 #include "cluster/agent/recovery_responder.h"
 #include "cluster/controller/lost_shards.h"
 #include "cluster/directory/directory_access.h"
+#include "cluster/placement/cluster_info.h"
 #include "cluster/reports/shard_reports.h"
 #include "model/directory.h"
-#include "placement/cluster_info.h"
 #include "port/executor.h"
-#include "store/store.h"
+#include "replication/replica_store/store.h"
 
 #include <algorithm>
 #include <cstdint>

@@ -15,9 +15,9 @@
 #include "codec/cluster/directory_changes.h"
 #include "model/directory.h"
 #include "port/executor.h"
-#include "replica/replica.h"
-#include "router/router.h"
-#include "store/store.h"
+#include "replication/replica/replica.h"
+#include "replication/replica_store/store.h"
+#include "routing/router/router.h"
 
 #include <cstdint>
 #include <functional>

@@ -10,7 +10,7 @@
 #include "cluster/directory/directory_access.h"
 #include "model/directory.h"
 #include "port/executor.h"
-#include "store/store.h"
+#include "replication/replica_store/store.h"
 
 #include <cstdint>
 #include <memory>

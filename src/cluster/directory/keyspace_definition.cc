@@ -10,13 +10,13 @@
 #include "cluster/directory/zone_definition.h"
 #include "cluster/json_text.h"
 #include "cluster/membership/members.h"
+#include "cluster/placement/placement.h"
 #include "cluster/shared_storage/store_definition.h"
 #include "codec/cluster/position.h"
 #include "codec/txn/mvcc.h"
 #include "model/etcd_keyspace_id.h"
 #include "model/replication_descriptor.h"
-#include "placement/placement.h"
-#include "router/router.h"
+#include "routing/router/router.h"
 
 #include <fmt/format.h>
 

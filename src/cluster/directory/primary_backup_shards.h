@@ -4,9 +4,9 @@
 #pragma once
 
 #include "base/result.h"
+#include "cluster/placement/cluster_info.h"
+#include "cluster/placement/overview.h"
 #include "model/directory.h"
-#include "placement/cluster_info.h"
-#include "placement/overview.h"
 
 #include <nlohmann/json.hpp>
 

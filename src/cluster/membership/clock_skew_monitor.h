@@ -5,8 +5,8 @@
 
 #include "cluster/log.h"
 #include "model/ids.h"
-#include "replica/clock/clock_fence.h"
-#include "replica/replica.h"
+#include "replication/replica/clock/clock_fence.h"
+#include "replication/replica/replica.h"
 
 #include <cstdint>
 #include <functional>

@@ -1,7 +1,7 @@
 #include "cluster/membership/member_certificates.h"
 
 #include "cluster/membership/members.h"
-#include "replica/membership_target.h"
+#include "replication/replica/membership_target.h"
 
 #include <fmt/format.h>
 

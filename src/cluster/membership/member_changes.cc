@@ -3,7 +3,7 @@
 #include "cluster/directory/directory_access.h"
 #include "cluster/membership/members.h"
 #include "protocol/core/membership.h"
-#include "replica/membership_target.h"
+#include "replication/replica/membership_target.h"
 
 #include <fmt/format.h>
 

@@ -16,7 +16,7 @@
 #include "model/membership.h"
 #include "port/executor.h"
 #include "protocol/core/protocol.h"
-#include "store/store.h"
+#include "replication/replica_store/store.h"
 
 #include <cstdint>
 #include <functional>

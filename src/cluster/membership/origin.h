@@ -1,7 +1,7 @@
 // The origin file of a data directory: the node's name, and the members that it was bootstrapped
-// with or learned when it joined. It is written before the identity file (wal/data_directory.h),
-// which makes it valid, and again once the initial members know each other's incarnations
-// (node/lifecycle/bootstrap.h). Format: docs/formats/origin.md.
+// with or learned when it joined. It is written before the identity file
+// (storage/wal/data_directory.h), which makes it valid, and again once the initial members know
+// each other's incarnations (node/lifecycle/bootstrap.h). Format: docs/formats/origin.md.
 //
 // Threads: blocking; at startup only.
 #pragma once

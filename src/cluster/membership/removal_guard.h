@@ -4,9 +4,9 @@
 #pragma once
 
 #include "base/time.h"
+#include "cluster/placement/cluster_info.h"
 #include "model/directory.h"
 #include "model/membership.h"
-#include "placement/cluster_info.h"
 
 #include <set>
 #include <string>

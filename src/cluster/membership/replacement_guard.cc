@@ -1,7 +1,7 @@
 #include "cluster/membership/replacement_guard.h"
 
 #include "cluster/membership/removal_guard.h"
-#include "leaderless/membership/layout.h"
+#include "routing/leaderless/membership/layout.h"
 
 #include <fmt/format.h>
 

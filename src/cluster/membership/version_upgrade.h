@@ -10,9 +10,9 @@
 #include "model/cluster_version.h"
 #include "model/ids.h"
 #include "model/membership.h"
-#include "peer/transport.h"
 #include "port/executor.h"
-#include "replica/replica.h"
+#include "replication/peer/transport.h"
+#include "replication/replica/replica.h"
 
 #include <map>
 #include <optional>

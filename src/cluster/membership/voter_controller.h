@@ -11,8 +11,8 @@
 #include "cluster/router_calls.h"
 #include "model/directory.h"
 #include "port/executor.h"
-#include "router/cluster_router.h"
-#include "store/store.h"
+#include "replication/replica_store/store.h"
+#include "routing/router/cluster_router.h"
 
 #include <functional>
 #include <map>

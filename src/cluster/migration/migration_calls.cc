@@ -2,7 +2,7 @@
 #include "base/assert.h"
 #include "cluster/migration/migration_run.h"
 #include "codec/cluster/position.h"
-#include "router/sharded/shard_scan.h"
+#include "routing/router/sharded/shard_scan.h"
 
 #include <fmt/format.h>
 

@@ -8,8 +8,8 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "cluster/migration/migration_run.h"
+#include "cluster/placement/placement.h"
 #include "model/directory.h"
-#include "placement/placement.h"
 
 #include <map>
 #include <memory>

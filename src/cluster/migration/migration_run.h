@@ -30,7 +30,7 @@
 #include "codec/cluster/migration_fence.h"
 #include "model/directory.h"
 #include "port/executor.h"
-#include "router/cluster_router.h"
+#include "routing/router/cluster_router.h"
 
 #include <cstdint>
 #include <functional>

@@ -9,9 +9,9 @@
 #include "base/time.h"
 #include "cluster/reports/node_reports.h"
 #include "model/ids.h"
-#include "peer/transport.h"
 #include "port/executor.h"
-#include "store/store.h"
+#include "replication/peer/transport.h"
+#include "replication/replica_store/store.h"
 
 #include <map>
 

@@ -9,9 +9,9 @@
 #include "cluster/reports/node_report.h"
 #include "cluster/reports/shard_reports.h"
 #include "model/ids.h"
-#include "peer/transport.h"
 #include "port/executor.h"
-#include "store/store.h"
+#include "replication/peer/transport.h"
+#include "replication/replica_store/store.h"
 
 #include <cstdint>
 #include <map>

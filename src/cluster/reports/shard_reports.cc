@@ -4,7 +4,7 @@
 #include "cluster/membership/members.h"
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
-#include "kv/change_log_range.h"
+#include "storage/kv/change_log_range.h"
 
 #include <algorithm>
 #include <cmath>

@@ -14,11 +14,11 @@
 #include "cluster/reports/shard_report.h"
 #include "model/directory.h"
 #include "model/ids.h"
-#include "peer/transport.h"
 #include "port/cold_read.h"
 #include "port/engine.h"
 #include "port/executor.h"
-#include "store/store.h"
+#include "replication/peer/transport.h"
+#include "replication/replica_store/store.h"
 
 #include <cstdint>
 #include <functional>

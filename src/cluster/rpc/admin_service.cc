@@ -6,7 +6,7 @@
 #include "cluster/membership/wildcard_address.h"
 #include "cluster/rpc/log_progress.h"
 #include "model/cluster_version.h"
-#include "replica/membership_target.h"
+#include "replication/replica/membership_target.h"
 
 #include <nlohmann/json.hpp>
 

@@ -16,10 +16,10 @@
 #include "cluster/rpc/admin_frame.h"
 #include "model/ids.h"
 #include "model/membership.h"
-#include "peer/transport.h"
 #include "port/executor.h"
 #include "protocol/engines/engines.h"
-#include "store/store.h"
+#include "replication/peer/transport.h"
+#include "replication/replica_store/store.h"
 
 #include <cstdint>
 #include <functional>

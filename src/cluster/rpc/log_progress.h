@@ -7,7 +7,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "model/ids.h"
-#include "store/store.h"
+#include "replication/replica_store/store.h"
 
 #include <optional>
 #include <string>

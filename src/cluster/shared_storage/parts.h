@@ -6,9 +6,9 @@
 #include "cluster/log.h"
 #include "port/engine.h"
 #include "port/executor.h"
-#include "router/cluster_router.h"
-#include "store/store.h"
-#include "tables/table_cache.h"
+#include "replication/replica_store/store.h"
+#include "routing/router/cluster_router.h"
+#include "storage/tables/table_cache.h"
 
 #include <cstdint>
 #include <memory>

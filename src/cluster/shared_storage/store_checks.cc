@@ -7,7 +7,7 @@
 #include "codec/command/result_value.h"
 #include "codec/types/collection.h"
 #include "model/replication_descriptor.h"
-#include "object_store/probe.h"
+#include "platform/object_store/probe.h"
 
 #include <fmt/format.h>
 

@@ -10,7 +10,7 @@
 #include "base/time.h"
 #include "cluster/shared_storage/parts.h"
 #include "cluster/shared_storage/table_requests.h"
-#include "router/callback_client.h"
+#include "routing/router/callback_client.h"
 
 #include <functional>
 #include <list>

@@ -5,7 +5,7 @@
 
 #include "base/result.h"
 #include "model/directory.h"
-#include "tables/manifest.h"
+#include "storage/tables/manifest.h"
 
 #include <nlohmann/json_fwd.hpp>
 

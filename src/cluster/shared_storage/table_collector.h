@@ -14,7 +14,7 @@
 #include "cluster/shared_storage/parts.h"
 #include "cluster/shared_storage/store_history.h"
 #include "cluster/shared_storage/table_objects.h"
-#include "tables/garbage.h"
+#include "storage/tables/garbage.h"
 
 #include <cstdint>
 #include <map>

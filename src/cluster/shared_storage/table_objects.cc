@@ -2,7 +2,7 @@
 
 #include "cluster/shared_storage/store_definition.h"
 #include "codec/cluster/store_state.h"
-#include "tables/garbage.h"
+#include "storage/tables/garbage.h"
 
 #include <algorithm>
 #include <span>

@@ -6,7 +6,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "model/object_stores.h"
-#include "tables/table_cache.h"
+#include "storage/tables/table_cache.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -5,9 +5,9 @@
 #include "cluster/shared_storage/store_definition.h"
 #include "cluster/shared_storage/store_monitor.h"
 #include "cluster/shared_storage/table_objects.h"
-#include "kv/shared_storage.h"
 #include "model/shard_id_ranges.h"
-#include "store/recovery/keyspace_shard_salvage.h"
+#include "replication/replica_store/recovery/keyspace_shard_salvage.h"
+#include "storage/kv/shared_storage.h"
 
 #include <fmt/format.h>
 

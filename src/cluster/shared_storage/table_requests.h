@@ -6,7 +6,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "cluster/shared_storage/parts.h"
-#include "tables/garbage.h"
+#include "storage/tables/garbage.h"
 
 #include <cstdint>
 #include <functional>

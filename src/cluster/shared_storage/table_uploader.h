@@ -11,9 +11,9 @@
 #include "cluster/shared_storage/parts.h"
 #include "cluster/shared_storage/store_monitor.h"
 #include "cluster/shared_storage/write_pace.h"
-#include "kv/manifest_step.h"
-#include "kv/shared_storage.h"
-#include "tables/write/job.h"
+#include "storage/kv/manifest_step.h"
+#include "storage/kv/shared_storage.h"
+#include "storage/tables/write/job.h"
 
 #include <array>
 #include <cstdint>

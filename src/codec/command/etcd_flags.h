@@ -1,4 +1,4 @@
-// The flags of etcd_write, whose value is opaque to this module (etcd/api/command.h).
+// The flags of etcd_write, whose value is opaque to this module (codec/etcd/command.h).
 #pragma once
 
 #include <cstdint>

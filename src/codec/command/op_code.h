@@ -119,7 +119,8 @@ enum class OpCode : std::uint8_t {
   // them -> MvccRows
   mvcc_rows = 85,
   export_chunks = 86,  // resharding (codec/cluster/migration_fence.h); key = a position
-  // Alone in its command; key = empty, value = an etcd::Command that reads (etcd/api/command.h) ->
+  // Alone in its command; key = empty, value = an etcd::Command that reads (codec/etcd/command.h)
+  // ->
   // bytes: an etcd::Reply
   etcd_read = 87,
   // Change streams (codec/changes/change_log.h). `key` is a position.

@@ -17,7 +17,7 @@ namespace ostraka::codec {
 inline constexpr std::uint8_t kEntryFormatVersion = 1;
 inline constexpr std::uint8_t kSemanticsVersion = 1;
 // A bit of the semantics version, since cluster version 6: the leader of the previous entry has
-// proposed this entry too. Without it, the entry begins a timeline (kv/state/lineage.h).
+// proposed this entry too. Without it, the entry begins a timeline (storage/kv/state/lineage.h).
 inline constexpr std::uint8_t kContinuesTimeline = 0x80;
 
 enum class EntryType : std::uint8_t {

@@ -1,7 +1,7 @@
 // The operations with which the sites of a multi-leader keyspace exchange its replicated state.
 //
-// A *cell* (crdt/cell.h) is the state of one string or of one member of a collection. Here it is
-// opaque. All operations need model::kClusterVersionMultiLeader. The conventions are those of
+// A *cell* (storage/crdt/cell.h) is the state of one string or of one member of a collection. Here
+// it is opaque. All operations need model::kClusterVersionMultiLeader. The conventions are those of
 // codec/txn/steps.h. Format: docs/formats/multi_leader.md. Threads: pure functions.
 #pragma once
 

@@ -1,5 +1,5 @@
 // The handshake between two nodes: challenge (from the acceptor), hello (from the dialler), then
-// welcome or refuse. This file only encodes; authentication is in src/peer. Format:
+// welcome or refuse. This file only encodes; authentication is in src/replication/peer. Format:
 // docs/formats/peer.md.
 //
 // Threads: pure functions. Decoding errors: malformed (also if the other side is not a peer),

@@ -23,7 +23,7 @@ namespace ostraka::codec {
 inline constexpr model::ClusterVersion kClusterVersionParallelScans{4};
 
 // A flag of mvcc_rows, which then holds a ScanStep. Also a flag of choose_snapshot_timestamp for a
-// sharded keyspace, which then locks no shard (txn/snapshot/scan_timestamp.h).
+// sharded keyspace, which then locks no shard (routing/txn/snapshot/scan_timestamp.h).
 inline constexpr std::uint32_t kForParallelScan = 16;
 
 // The most keys in a page, and the most elements in a chunk of a collection.

@@ -83,7 +83,7 @@ ostraka_module(
     watch/watch_service.h
     watch/watch_stream.h
     watch/watcher.h
-  DEPS base model port codec etcd/api router gateway/grpc
+  DEPS base model port codec codec/etcd routing/router gateway/grpc
   TESTS
     auth/auth_service_test.cc
     kv/kv_test.cc
@@ -99,4 +99,4 @@ ostraka_module(
     watch/hub_world_test.h
     watch/watch_model_test.cc
     watch/watch_test.cc
-  TEST_DEPS etcd/store http2 sim_ports)
+  TEST_DEPS storage/etcd platform/http2 platform/sim_ports)

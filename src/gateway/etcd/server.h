@@ -13,7 +13,7 @@
 #include "port/executor.h"
 #include "port/http2.h"
 #include "port/network.h"
-#include "router/router.h"
+#include "routing/router/router.h"
 
 #include <memory>
 #include <string>

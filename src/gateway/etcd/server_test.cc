@@ -1,11 +1,11 @@
 #include "gateway/etcd/server.h"
 
-#include "etcd/api/internal_messages.h"
-#include "etcd/api/lock_messages.h"
+#include "codec/etcd/internal_messages.h"
+#include "codec/etcd/lock_messages.h"
 #include "gateway/etcd/testing/test_node.h"
 #include "gateway/grpc/client.h"
-#include "http2/library.h"
-#include "sim_ports/sim_network.h"
+#include "platform/http2/library.h"
+#include "platform/sim_ports/sim_network.h"
 
 #include <gtest/gtest.h>
 

@@ -13,7 +13,7 @@
 #include "gateway/etcd/host.h"
 #include "gateway/etcd/options.h"
 #include "port/executor.h"
-#include "router/router.h"
+#include "routing/router/router.h"
 
 #include <memory>
 #include <vector>

@@ -1,8 +1,8 @@
 #include "gateway/etcd/services.h"
 
-#include "etcd/api/cluster_messages.h"
-#include "etcd/api/internal_messages.h"
-#include "etcd/api/reply_head.h"
+#include "codec/etcd/cluster_messages.h"
+#include "codec/etcd/internal_messages.h"
+#include "codec/etcd/reply_head.h"
 #include "gateway/etcd/testing/test_node.h"
 
 #include <gtest/gtest.h>

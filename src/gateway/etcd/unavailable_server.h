@@ -9,7 +9,7 @@
 #include "gateway/grpc/server.h"
 #include "port/executor.h"
 #include "port/http2.h"
-#include "router/router.h"
+#include "routing/router/router.h"
 
 #include <functional>
 #include <memory>

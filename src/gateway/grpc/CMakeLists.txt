@@ -28,6 +28,6 @@ ostraka_module(
     internal/transport.h
   DEPS base port codec gateway/memory
   TESTS grpc_test.cc json_gateway_test.cc testing/rig_test.h
-  TEST_DEPS http2 sim_ports
+  TEST_DEPS platform/http2 platform/sim_ports
   FUZZ connection_fuzz.cc wire_fuzz.cc
   TEST_DATA testdata)

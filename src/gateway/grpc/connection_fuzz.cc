@@ -5,10 +5,10 @@
 // client finally stays silent until the server's time limits have passed.
 #include "base/assert.h"
 #include "gateway/grpc/server.h"
-#include "http2/library.h"
-#include "sim_ports/sim_executor.h"
-#include "sim_ports/sim_network.h"
-#include "sim_ports/sim_scheduler.h"
+#include "platform/http2/library.h"
+#include "platform/sim_ports/sim_executor.h"
+#include "platform/sim_ports/sim_network.h"
+#include "platform/sim_ports/sim_scheduler.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -11,4 +11,4 @@ ostraka_module(
   DEPS base model port codec gateway/memory
   TESTS
     server_test.cc
-  TEST_DEPS net)
+  TEST_DEPS platform/net)

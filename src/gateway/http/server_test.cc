@@ -1,8 +1,8 @@
 // The HTTP server on the simulated network: routing, pipelining, limits and timeouts.
 #include "gateway/http/server.h"
 
-#include "net/network.h"
-#include "net/reactor.h"
+#include "platform/net/network.h"
+#include "platform/net/reactor.h"
 
 #include <gtest/gtest.h>
 

@@ -5,4 +5,4 @@ ostraka_module(
   HEADERS client_memory.h
   DEPS base port
   TESTS client_memory_test.cc
-  TEST_DEPS sim_ports)
+  TEST_DEPS platform/sim_ports)

@@ -1,8 +1,8 @@
 // The client memory budget: reservations, their order, and eviction.
 #include "gateway/memory/client_memory.h"
 
-#include "sim_ports/sim_executor.h"
-#include "sim_ports/sim_scheduler.h"
+#include "platform/sim_ports/sim_executor.h"
+#include "platform/sim_ports/sim_scheduler.h"
 
 #include <gtest/gtest.h>
 

@@ -80,17 +80,17 @@ ostraka_module(
     types/key/sort_job.cc
     script/script_jobs.cc
     backup/sync_job.cc
-    replicas/change_translator.cc
-    replicas/database_survey.cc
-    replicas/rdb_transfer.cc
-    replicas/library_watch.cc
-    replicas/psync_job.cc
-    replicas/replica_feed.cc
-    replicas/replica_selection.cc
-    replicas/replicas.cc
-    replicas/snapshot_encoder.cc
-    replicas/stream_merge.cc
-    replicas/timestamp_writer.cc
+    psync/change_translator.cc
+    psync/database_survey.cc
+    psync/rdb_transfer.cc
+    psync/library_watch.cc
+    psync/psync_job.cc
+    psync/replica_feed.cc
+    psync/replica_selection.cc
+    psync/replicas.cc
+    psync/snapshot_encoder.cc
+    psync/stream_merge.cc
+    psync/timestamp_writer.cc
     scan/parallel_scan_job.cc
     scan/part_planner.cc
     scan/scan_lease.cc
@@ -188,17 +188,17 @@ ostraka_module(
     script/stored_code.h
     acl/command_catalog.h
   INTERNAL_HEADERS
-    replicas/change_translator.h
-    replicas/database_survey.h
-    replicas/rdb_transfer.h
-    replicas/library_watch.h
-    replicas/replica_feed.h
-    replicas/replica_history.h
-    replicas/replica_selection.h
-    replicas/replicas.h
-    replicas/snapshot_encoder.h
-    replicas/stream_merge.h
-    replicas/timestamp_writer.h
+    psync/change_translator.h
+    psync/database_survey.h
+    psync/rdb_transfer.h
+    psync/library_watch.h
+    psync/replica_feed.h
+    psync/replica_history.h
+    psync/replica_selection.h
+    psync/replicas.h
+    psync/snapshot_encoder.h
+    psync/stream_merge.h
+    psync/timestamp_writer.h
     connection/blocking_state.h
     connection/client_socket.h
     connection/command_pipeline.h
@@ -294,7 +294,8 @@ ostraka_module(
     txn/transaction_plan.h
     command/version_gates.h
     types/key/scan_range.h
-  DEPS base model port codec rdb etcd/api router kv gateway/auth gateway/memory changes
+  DEPS base model port codec codec/rdb codec/etcd routing/router storage/kv gateway/auth
+       gateway/memory routing/changes
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TESTS
     backup/backup_test.cc
@@ -331,8 +332,8 @@ ostraka_module(
     types/string/string_limit_test.cc
     types/newer_commands_test.cc
     backup/sync_test.cc
-    replicas/snapshot_encoder_test.cc
-    replicas/timestamp_writer_test.cc
+    psync/snapshot_encoder_test.cc
+    psync/timestamp_writer_test.cc
     scan/parallel_scan_test.cc
     standby/standby_job_test.cc
     scan/part_planner_test.cc
@@ -344,6 +345,6 @@ ostraka_module(
     txn/transaction_test.cc
     acl/acl_test.cc
     acl/user_changes_test.cc
-  TEST_DEPS engine_memory kv relay script sim_ports
+  TEST_DEPS platform/engine_memory storage/kv platform/relay platform/lua platform/sim_ports
   FUZZ client_fuzz.cc replica_selection_fuzz.cc script_fuzz.cc session_token_fuzz.cc
   FUZZ_SOURCES testing/test_shards.cc testing/test_world.cc)

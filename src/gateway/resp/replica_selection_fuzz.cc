@@ -1,7 +1,7 @@
 // A Redis replica's selection is a part of a user name. Any text must be refused, or be exactly the
 // spelling of the databases that it selects.
 #include "base/assert.h"
-#include "gateway/resp/replicas/replica_selection.h"
+#include "gateway/resp/psync/replica_selection.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -3,7 +3,7 @@
 #include "base/assert.h"
 #include "gateway/resp/blocking/blocked_command.h"
 #include "gateway/resp/connection/connection.h"
-#include "gateway/resp/replicas/replicas.h"
+#include "gateway/resp/psync/replicas.h"
 
 #include <deque>
 #include <map>

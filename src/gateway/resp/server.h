@@ -14,7 +14,7 @@
 #include "gateway/resp/statistics.h"
 #include "port/executor.h"
 #include "port/network.h"
-#include "router/router.h"
+#include "routing/router/router.h"
 
 #include <memory>
 #include <string>

@@ -204,8 +204,8 @@ ostraka_module(
     version_vectors/version_vectors.h
     zab/zab.h
   DEPS base model protocol/core protocol/clock protocol/multi_paxos protocol/raft protocol/ring
-       protocol/zab protocol/primary_backup port codec engine_memory sim_ports peer router leaderless
-       protocol/swim lab/core crdt
+       protocol/zab protocol/primary_backup port codec platform/engine_memory platform/sim_ports
+       replication/peer routing/router routing/leaderless protocol/swim lab/core storage/crdt
   EXTERNAL fmt::fmt
   TESTS
     primary_backup_test.cc

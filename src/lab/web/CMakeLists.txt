@@ -72,5 +72,5 @@ ostraka_module(
     api_test.cc
     site_test.cc
     static_site_test.cc
-  TEST_DEPS net lab/protocols port)
+  TEST_DEPS platform/net lab/protocols port)
 target_sources(ostraka_lab_web PRIVATE ${generated})

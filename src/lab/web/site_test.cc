@@ -1,8 +1,8 @@
 #include "lab/web/site.h"
 
 #include "lab/protocols/all.h"
-#include "net/network.h"
-#include "net/reactor.h"
+#include "platform/net/network.h"
+#include "platform/net/reactor.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

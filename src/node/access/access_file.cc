@@ -2,7 +2,7 @@
 
 #include "base/bytes.h"
 #include "base/hash.h"
-#include "store/options.h"
+#include "replication/replica_store/options.h"
 
 #include <utility>
 

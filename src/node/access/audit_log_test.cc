@@ -2,9 +2,9 @@
 #include "node/access/audit_log.h"
 
 #include "node/tests/fixtures/host_ports_test.h"
-#include "sim_ports/sim_disk.h"
-#include "sim_ports/sim_executor.h"
-#include "sim_ports/sim_scheduler.h"
+#include "platform/sim_ports/sim_disk.h"
+#include "platform/sim_ports/sim_executor.h"
+#include "platform/sim_ports/sim_scheduler.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

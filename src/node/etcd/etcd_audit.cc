@@ -1,6 +1,6 @@
 #include "node/etcd/etcd_audit.h"
 
-#include "etcd/api/error.h"
+#include "codec/etcd/error.h"
 #include "gateway/etcd/auth/caller.h"
 
 #include <algorithm>

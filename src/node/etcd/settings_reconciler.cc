@@ -1,8 +1,8 @@
 #include "node/etcd/settings_reconciler.h"
 
-#include "etcd/api/command.h"
-#include "etcd/api/internal_messages.h"
-#include "etcd/api/protobuf.h"
+#include "codec/etcd/command.h"
+#include "codec/etcd/internal_messages.h"
+#include "codec/etcd/protobuf.h"
 
 #include <algorithm>
 #include <string>

@@ -4,7 +4,7 @@
 #include "cluster/membership/fork_file.h"
 #include "cluster/membership/members.h"
 #include "cluster/membership/origin.h"
-#include "wal/data_directory.h"
+#include "storage/wal/data_directory.h"
 
 #include <optional>
 

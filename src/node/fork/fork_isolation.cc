@@ -1,8 +1,8 @@
 #include "node/fork/fork_isolation.h"
 
 #include "cluster/directory/directory_access.h"
+#include "cluster/standby/roles/forked_role.h"
 #include "codec/command/result_value.h"
-#include "standby/roles/forked_role.h"
 
 #include <string>
 

@@ -11,7 +11,7 @@
 #include "cluster/membership/fork_file.h"
 #include "node/lifecycle/node_context.h"
 #include "port/network.h"
-#include "router/callback_client.h"
+#include "routing/router/callback_client.h"
 
 #include <memory>
 #include <optional>

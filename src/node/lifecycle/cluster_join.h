@@ -8,7 +8,7 @@
 #include "base/result.h"
 #include "cluster/rpc/admin_frame.h"
 #include "node/lifecycle/node_context.h"
-#include "peer/transport.h"
+#include "replication/peer/transport.h"
 
 #include <functional>
 #include <memory>

@@ -4,9 +4,9 @@
 #pragma once
 
 #include "cluster/membership/members.h"
+#include "cluster/web_console/routes.h"
 #include "node/lifecycle/node_context.h"
 #include "node/redis/redis_front_end.h"
-#include "web_console/routes.h"
 
 #include <string>
 #include <vector>

@@ -19,7 +19,7 @@
 #include "node/lifecycle/discovery_state.h"
 #include "node/lifecycle/node_context.h"
 #include "node/lifecycle/seed_answers.h"
-#include "peer/transport.h"
+#include "replication/peer/transport.h"
 
 #include <cstddef>
 #include <functional>

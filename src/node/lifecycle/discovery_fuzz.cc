@@ -7,8 +7,8 @@
 #include "cluster/rpc/admin_frame.h"
 #include "node/lifecycle/discovery_state.h"
 #include "node/lifecycle/seed_answers.h"
-#include "peer/lineage.h"
-#include "sim_ports/sim_disk.h"
+#include "platform/sim_ports/sim_disk.h"
+#include "replication/peer/lineage.h"
 
 #include <algorithm>
 #include <cstddef>

@@ -4,7 +4,7 @@
 #include "cluster/membership/wildcard_address.h"
 #include "node/access/access_sync.h"
 #include "node/fork/fork_isolation.h"
-#include "replica/membership_target.h"
+#include "replication/replica/membership_target.h"
 
 #include <algorithm>
 #include <optional>

@@ -5,26 +5,26 @@
 // long as the node.
 #pragma once
 
-#include "admin/api/admin_api.h"
-#include "admin/status/replica_counters.h"
 #include "base/prng.h"
+#include "cluster/admin/api/admin_api.h"
+#include "cluster/admin/status/replica_counters.h"
 #include "cluster/agent/shard_agent.h"
 #include "cluster/consistency/consistency_checks.h"
 #include "cluster/controller/control_plane.h"
 #include "cluster/membership/origin.h"
 #include "cluster/membership/version_upgrade.h"
+#include "cluster/multi_leader/service.h"
 #include "cluster/rate_limited_log.h"
 #include "cluster/rpc/admin_service.h"
+#include "cluster/standby/service.h"
 #include "gateway/http/server.h"
-#include "multi_leader/service.h"
 #include "node/front_end.h"
 #include "node/node.h"
-#include "peer/transport.h"
 #include "protocol/engines/engines.h"
-#include "standby/service.h"
-#include "tables/table_fetcher.h"
-#include "wal/data_directory.h"
-#include "wal/wal.h"
+#include "replication/peer/transport.h"
+#include "storage/tables/table_fetcher.h"
+#include "storage/wal/data_directory.h"
+#include "storage/wal/wal.h"
 
 #include <memory>
 #include <string>

@@ -1,13 +1,12 @@
 #include "node/lifecycle/node_impl.h"
 
-#include "admin/http_routes.h"
 #include "base/assert.h"
 #include "base/planted_bug.h"
+#include "cluster/admin/http_routes.h"
 #include "cluster/membership/engine_choice.h"
 #include "cluster/membership/fork_file.h"
 #include "cluster/membership/members.h"
 #include "cluster/membership/wildcard_address.h"
-#include "kv/deferred_log.h"
 #include "model/shard_id_ranges.h"
 #include "node/access/access_sync.h"
 #include "node/access/audit_log.h"
@@ -20,6 +19,7 @@
 #include "node/peers/copy_guard.h"
 #include "node/recovery/contribution.h"
 #include "node/redis/redis_front_end.h"
+#include "storage/kv/deferred_log.h"
 
 #include <fmt/format.h>
 

@@ -2,7 +2,7 @@
 // phases.
 #pragma once
 
-#include "admin/http_access.h"
+#include "cluster/admin/http_access.h"
 #include "node/lifecycle/bootstrap.h"
 #include "node/lifecycle/cluster_join.h"
 #include "node/lifecycle/discovery.h"

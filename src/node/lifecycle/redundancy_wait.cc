@@ -1,9 +1,9 @@
 #include "node/lifecycle/redundancy_wait.h"
 
 #include "cluster/membership/members.h"
-#include "leaderless/membership/layout.h"
 #include "model/labels.h"
 #include "node/lifecycle/standby_parts.h"
+#include "routing/leaderless/membership/layout.h"
 
 #include <fmt/format.h>
 

@@ -1,8 +1,8 @@
 #include "node/lifecycle/reporting.h"
 
-#include "admin/status/backup_status.h"
-#include "admin/status/leaderless_metrics.h"
-#include "admin/views/standby_view.h"
+#include "cluster/admin/status/backup_status.h"
+#include "cluster/admin/status/leaderless_metrics.h"
+#include "cluster/admin/views/standby_view.h"
 #include "cluster/directory/primary_backup_shards.h"
 #include "cluster/membership/members.h"
 #include "cluster/shared_storage/shared_storage_service.h"

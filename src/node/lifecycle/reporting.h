@@ -3,9 +3,9 @@
 // Threads: one reactor.
 #pragma once
 
-#include "admin/http_routes.h"
-#include "admin/status/node_status.h"
 #include "base/metrics_text.h"
+#include "cluster/admin/http_routes.h"
+#include "cluster/admin/status/node_status.h"
 #include "node/lifecycle/bootstrap.h"
 #include "node/lifecycle/node_context.h"
 #include "node/lifecycle/redundancy_wait.h"

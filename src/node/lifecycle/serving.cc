@@ -5,7 +5,7 @@
 #include "node/fork/fork_isolation.h"
 #include "node/lifecycle/seed_answers.h"
 #include "node/peers/copy_guard.h"
-#include "replica/membership_target.h"
+#include "replication/replica/membership_target.h"
 
 #include <fmt/format.h>
 

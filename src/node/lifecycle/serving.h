@@ -9,8 +9,8 @@
 #include "node/peers/address_change.h"
 #include "node/peers/peer_handshake.h"
 #include "node/peers/peer_monitor.h"
-#include "peer/transport.h"
-#include "store/store.h"
+#include "replication/peer/transport.h"
+#include "replication/replica_store/store.h"
 
 #include <memory>
 #include <string>

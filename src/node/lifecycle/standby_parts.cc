@@ -1,9 +1,9 @@
 #include "node/lifecycle/standby_parts.h"
 
-#include "admin/views/standby_view.h"
+#include "cluster/admin/views/standby_view.h"
 #include "cluster/membership/members.h"
+#include "cluster/standby/link/resp_link.h"
 #include "node/fork/fork_isolation.h"
-#include "standby/link/resp_link.h"
 
 #include <algorithm>
 #include <functional>

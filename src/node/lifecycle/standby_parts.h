@@ -1,9 +1,9 @@
 // Connects standby and multi-leader replication to the other components of a node.
 #pragma once
 
-#include "admin/http_routes.h"
+#include "cluster/admin/http_routes.h"
+#include "cluster/standby/service.h"
 #include "node/lifecycle/node_context.h"
-#include "standby/service.h"
 
 #include <memory>
 

@@ -2,7 +2,7 @@
 #include "node/lifecycle/startup_reserve.h"
 
 #include "base/prng.h"
-#include "sim_ports/sim_disk.h"
+#include "platform/sim_ports/sim_disk.h"
 
 #include <gtest/gtest.h>
 

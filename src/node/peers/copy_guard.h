@@ -1,6 +1,7 @@
 // Protects a cluster from copies of its data directories, in three ways:
 //
-// - It stores the directory's lineage, and what the transport has seen of others (peer/lineage.h).
+// - It stores the directory's lineage, and what the transport has seen of others
+// (replication/peer/lineage.h).
 // - A node that starts at a new address first greets its recorded address. If it finds itself
 //   running there, it is a copy and exits. This also protects members of older releases.
 // - If the flags list new addresses for the whole cluster, the recorded addresses are not dialled.
@@ -13,7 +14,7 @@
 #include "base/time.h"
 #include "cluster/rpc/admin_frame.h"
 #include "node/lifecycle/node_context.h"
-#include "peer/lineage.h"
+#include "replication/peer/lineage.h"
 
 #include <cstdint>
 #include <map>

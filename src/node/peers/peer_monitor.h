@@ -10,7 +10,7 @@
 #include "model/ids.h"
 #include "model/membership.h"
 #include "node/lifecycle/node_context.h"
-#include "peer/transport.h"
+#include "replication/peer/transport.h"
 
 #include <map>
 #include <string>

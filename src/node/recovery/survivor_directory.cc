@@ -5,9 +5,9 @@
 #include "codec/cluster/access.h"
 #include "codec/command/operation.h"
 #include "codec/log/entry.h"
-#include "leaderless/membership/layout.h"
-#include "leaderless/membership/owners.h"
-#include "leaderless/repair/merkle_tree.h"
+#include "routing/leaderless/membership/layout.h"
+#include "routing/leaderless/membership/owners.h"
+#include "routing/leaderless/repair/merkle_tree.h"
 
 #include <algorithm>
 #include <optional>

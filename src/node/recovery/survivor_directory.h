@@ -5,11 +5,11 @@
 #pragma once
 
 #include "base/result.h"
-#include "kv/state_machine.h"
 #include "model/directory.h"
 #include "node/survivor.h"
 #include "port/log_store.h"
-#include "store/recovery/keyspace_shard_salvage.h"
+#include "replication/replica_store/recovery/keyspace_shard_salvage.h"
+#include "storage/kv/state_machine.h"
 
 #include <string>
 #include <vector>

@@ -13,8 +13,8 @@
 #include "model/cluster_version.h"
 #include "model/ids.h"
 #include "node/redis/end_of_turn_task.h"
-#include "peer/transport.h"
 #include "port/executor.h"
+#include "replication/peer/transport.h"
 
 #include <cstdint>
 #include <functional>

@@ -2,9 +2,9 @@
 
 #include "codec/command/fence_error.h"
 #include "codec/command/operation.h"
-#include "kv/dump.h"
 #include "port/cold_read.h"
-#include "replica/replica.h"
+#include "replication/replica/replica.h"
+#include "storage/kv/dump.h"
 
 namespace ostraka::node {
 namespace {

@@ -4,7 +4,7 @@
 // Threads: one reactor.
 #pragma once
 
-#include "admin/status/node_status.h"
+#include "cluster/admin/status/node_status.h"
 #include "cluster/caches/cache_limits.h"
 #include "cluster/caches/cache_reconciler.h"
 #include "gateway/resp/cache_control.h"

@@ -1,8 +1,8 @@
 #include "node/redis/redis_front_end.h"
 
+#include "cluster/standby/parts.h"
 #include "gateway/resp/script/script_runner.h"
 #include "node/client_listeners.h"
-#include "standby/parts.h"
 
 #include <functional>
 #include <map>

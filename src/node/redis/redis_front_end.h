@@ -4,8 +4,6 @@
 // Threads: one reactor.
 #pragma once
 
-#include "changes/routed_shards.h"
-#include "changes/streams.h"
 #include "gateway/resp/pubsub/keyspace_notifier.h"
 #include "gateway/resp/server.h"
 #include "node/front_end.h"
@@ -17,6 +15,8 @@
 #include "node/redis/sentinel_monitor.h"
 #include "node/redis/slot_view.h"
 #include "node/redis/tracking_lag_monitor.h"
+#include "routing/changes/routed_shards.h"
+#include "routing/changes/streams.h"
 
 #include <functional>
 #include <memory>

@@ -1,7 +1,7 @@
 #include "node/redis/redis_server_info.h"
 
-#include "admin/status/node_status.h"
 #include "base/hash.h"
+#include "cluster/admin/status/node_status.h"
 #include "cluster/membership/members.h"
 #include "cluster/shared_storage/store_definition.h"
 #include "node/redis/meta_shard_dump.h"

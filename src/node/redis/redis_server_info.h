@@ -5,11 +5,11 @@
 #pragma once
 
 #include "gateway/resp/server_info.h"
-#include "kv/key_count.h"
 #include "node/lifecycle/node_context.h"
 #include "node/redis/log_progress_queries.h"
 #include "node/redis/sharded_key_counts.h"
 #include "node/redis/written_shards.h"
+#include "storage/kv/key_count.h"
 
 #include <cstdint>
 #include <memory>

@@ -8,7 +8,7 @@
 #include "cluster/router_calls.h"
 #include "gateway/resp/server_info.h"
 #include "port/executor.h"
-#include "router/router.h"
+#include "routing/router/router.h"
 
 #include <cstdint>
 #include <map>

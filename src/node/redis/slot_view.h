@@ -8,8 +8,8 @@
 #include "cluster/reports/shard_reports.h"
 #include "gateway/resp/cluster/cluster_view.h"
 #include "model/directory.h"
-#include "router/cluster_router.h"
-#include "store/store.h"
+#include "replication/replica_store/store.h"
+#include "routing/router/cluster_router.h"
 
 #include <cstdint>
 #include <memory>

@@ -7,7 +7,7 @@
 #pragma once
 
 #include "gateway/resp/tracking/tracking.h"
-#include "replica/replica.h"
+#include "replication/replica/replica.h"
 
 namespace ostraka::node {
 

@@ -11,7 +11,8 @@
 //   follows the log time instead of a wall clock and does not tick: several writes can share a
 //   timestamp. A remote timestamp is bounded against the shard's clock, not against the local wall
 //   clock.
-// - A leaderless write (leaderless/record.h) takes the maximum of the wall clock, the writer's last
+// - A leaderless write (routing/leaderless/record.h) takes the maximum of the wall clock, the
+// writer's last
 //   timestamp plus one, and the record's highest timestamp plus one. It accepts a replica's
 //   timestamp however far ahead of the wall clock it is: a write has to supersede what it has read.
 //

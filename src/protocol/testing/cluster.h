@@ -2,7 +2,7 @@
 // and clocks. It runs on one thread in virtual time, is deterministic for a seed, and checks the
 // engine's invariants after every step.
 //
-// The harness implements the driver's contract (src/replica) for the engine in
+// The harness implements the driver's contract (src/replication/replica) for the engine in
 // ClusterOptions::engine. An appended entry takes its payload from the first of these sources:
 // - the proposal, if Effects::proposed names the entry's index;
 // - the entry with the same index and term in the message being stepped;

@@ -1,7 +1,7 @@
 #include "sim/faults/compound_faults.h"
 
 #include "base/plant_bug.h"
-#include "replica/membership_target.h"
+#include "replication/replica/membership_target.h"
 
 #include <algorithm>
 #include <memory>

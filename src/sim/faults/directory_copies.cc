@@ -1,8 +1,8 @@
 #include "sim/faults/directory_copies.h"
 
-#include "peer/lineage.h"
+#include "platform/sim_ports/disk_snapshot.h"
+#include "replication/peer/lineage.h"
 #include "sim/node_settings.h"
-#include "sim_ports/disk_snapshot.h"
 
 #include <algorithm>
 #include <memory>

@@ -11,9 +11,9 @@
 #include "protocol/core/invariants/cluster_invariants.h"
 #include "protocol/core/invariants/engine_probe.h"
 #include "protocol/core/protocol.h"
+#include "replication/replica_store/store.h"
 #include "sim/lessons/recording.h"
 #include "sim/schedule/message_control.h"
-#include "store/store.h"
 
 #include <cstdint>
 #include <functional>

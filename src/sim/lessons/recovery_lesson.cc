@@ -1,9 +1,9 @@
 #include "sim/lessons/recovery_lesson.h"
 
 #include "codec/command/result_value.h"
-#include "kv/shared_storage.h"
 #include "sim/lessons/lesson_cluster.h"
 #include "sim/world.h"
+#include "storage/kv/shared_storage.h"
 
 #include <fmt/format.h>
 

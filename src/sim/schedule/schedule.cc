@@ -1,6 +1,6 @@
 #include "sim/schedule/schedule.h"
 
-#include "replica/membership_target.h"
+#include "replication/replica/membership_target.h"
 #include "sim/engines.h"
 #include "sim/faults/faults.h"
 

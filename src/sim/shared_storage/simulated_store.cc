@@ -1,9 +1,9 @@
 #include "sim/shared_storage/simulated_store.h"
 
-#include "kv/shared_storage.h"
 #include "model/shard_id_ranges.h"
 #include "sim/operator.h"
 #include "sim/world.h"
+#include "storage/kv/shared_storage.h"
 
 #include <fmt/format.h>
 

@@ -6,8 +6,8 @@
 #include "base/time.h"
 #include "model/directory.h"
 #include "model/ids.h"
-#include "sim_ports/sim_object_store.h"
-#include "tables/store_client.h"
+#include "platform/sim_ports/sim_object_store.h"
+#include "storage/tables/store_client.h"
 
 #include <cstdint>
 #include <map>

@@ -1,9 +1,9 @@
 #include "sim/swarm/recovery_drill.h"
 
-#include "engine_memory/engine_memory.h"
 #include "model/cache_lookup.h"
 #include "model/replication_descriptor.h"
 #include "node/survivor.h"
+#include "platform/engine_memory/engine_memory.h"
 #include "sim/client.h"
 #include "sim/node_settings.h"
 

@@ -1,6 +1,6 @@
 #include "sim/workloads/cart_workload.h"
 
-#include "leaderless/service.h"
+#include "routing/leaderless/service.h"
 
 #include <algorithm>
 #include <map>

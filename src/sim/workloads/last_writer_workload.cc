@@ -1,6 +1,6 @@
 #include "sim/workloads/last_writer_workload.h"
 
-#include "leaderless/service.h"
+#include "routing/leaderless/service.h"
 
 #include <fmt/format.h>
 

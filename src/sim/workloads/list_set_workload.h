@@ -1,11 +1,11 @@
-// Workloads `lists` and `sets`: all clients add, remove and read elements; check/elements.h checks
-// each key's history.
+// Workloads `lists` and `sets`: all clients add, remove and read elements; sim/check/elements.h
+// checks each key's history.
 //
 // The collections grow from inline records into rows. Every second collection has elements removed
 // only by value, so that a pop with a lost reply cannot hide a lost element.
 #pragma once
 
-#include "check/elements.h"
+#include "sim/check/elements.h"
 #include "sim/workloads/client_workload.h"
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 #include "sim/workloads/recorded_workload.h"
 
-#include "check/linearizability.h"
+#include "sim/check/linearizability.h"
 #include "sim/faults/faults.h"
 
 #include <charconv>

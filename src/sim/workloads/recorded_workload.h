@@ -2,7 +2,7 @@
 // is checked for linearizability.
 #pragma once
 
-#include "check/history.h"
+#include "sim/check/history.h"
 #include "sim/workloads/client_workload.h"
 
 #include <memory>

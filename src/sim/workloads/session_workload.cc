@@ -1,7 +1,7 @@
 #include "sim/workloads/session_workload.h"
 
-#include "check/sessions.h"
 #include "gateway/resp/consistency/session_token.h"
+#include "sim/check/sessions.h"
 
 #include <fmt/format.h>
 

@@ -4,7 +4,7 @@
 // sequentially consistent, and all nodes must agree at the end.
 #pragma once
 
-#include "check/history.h"
+#include "sim/check/history.h"
 #include "sim/workloads/client_workload.h"
 
 #include <memory>

@@ -2,8 +2,8 @@
 
 #include "base/assert.h"
 #include "base/digest/sha256.h"
-#include "etcd/api/auth_messages.h"
-#include "etcd/api/credentials.h"
+#include "codec/etcd/auth_messages.h"
+#include "codec/etcd/credentials.h"
 #include "gateway/etcd/auth/caller.h"
 #include "gateway/etcd/auth/password_hasher.h"
 #include "gateway/etcd/call/unary_call.h"

@@ -1,6 +1,6 @@
 // Tests the Auth service with the other services and a real store.
-#include "etcd/api/auth_messages.h"
-#include "etcd/api/lock_messages.h"
+#include "codec/etcd/auth_messages.h"
+#include "codec/etcd/lock_messages.h"
 #include "gateway/etcd/auth/password_hasher.h"
 #include "gateway/etcd/testing/test_node.h"
 

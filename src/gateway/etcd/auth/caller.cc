@@ -1,6 +1,6 @@
 #include "gateway/etcd/auth/caller.h"
 
-#include "etcd/api/credentials.h"
+#include "codec/etcd/credentials.h"
 
 #include <string>
 #include <string_view>

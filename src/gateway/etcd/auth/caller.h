@@ -4,7 +4,7 @@
 #pragma once
 
 #include "base/time.h"
-#include "etcd/api/command.h"
+#include "codec/etcd/command.h"
 #include "gateway/grpc/call.h"
 
 namespace ostraka::gateway::etcd_api {

@@ -3,12 +3,12 @@
 // Threads: one reactor.
 #pragma once
 
-#include "etcd/api/messages.h"
+#include "codec/etcd/messages.h"
 #include "gateway/etcd/call/keyspace_client.h"
 #include "gateway/etcd/host.h"
 #include "gateway/etcd/options.h"
 #include "port/executor.h"
-#include "router/router.h"
+#include "routing/router/router.h"
 
 namespace ostraka::gateway::etcd_api {
 

@@ -1,7 +1,7 @@
 #include "gateway/etcd/call/keyspace_client.h"
 
 #include "base/assert.h"
-#include "etcd/api/reply_head.h"
+#include "codec/etcd/reply_head.h"
 
 #include <algorithm>
 #include <list>

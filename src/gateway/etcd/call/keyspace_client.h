@@ -8,13 +8,13 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "etcd/api/command.h"
-#include "etcd/api/error.h"
+#include "codec/etcd/command.h"
+#include "codec/etcd/error.h"
 #include "gateway/etcd/call/pending.h"
 #include "gateway/etcd/options.h"
 #include "gateway/grpc/call.h"
 #include "port/executor.h"
-#include "router/router.h"
+#include "routing/router/router.h"
 
 #include <cstdint>
 #include <functional>

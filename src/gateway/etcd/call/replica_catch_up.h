@@ -6,7 +6,7 @@
 // outlive this object.
 #pragma once
 
-#include "etcd/api/internal_messages.h"
+#include "codec/etcd/internal_messages.h"
 #include "gateway/etcd/call/keyspace_client.h"
 #include "gateway/etcd/call/pending.h"
 #include "port/executor.h"

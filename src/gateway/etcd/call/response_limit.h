@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/budget.h"
-#include "etcd/api/error.h"
+#include "codec/etcd/error.h"
 #include "gateway/etcd/call/context.h"
 #include "gateway/etcd/call/keyspace_client.h"
 #include "gateway/grpc/call.h"

@@ -4,8 +4,8 @@
 // a handler needs no code for them. Threads: one reactor.
 #pragma once
 
-#include "etcd/api/command.h"
-#include "etcd/api/json.h"
+#include "codec/etcd/command.h"
+#include "codec/etcd/json.h"
 #include "gateway/etcd/call/context.h"
 #include "gateway/etcd/call/unary_call.h"
 #include "gateway/grpc/call.h"

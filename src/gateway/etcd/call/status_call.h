@@ -2,8 +2,8 @@
 // store's status, which supplies the header. Threads: one reactor.
 #pragma once
 
-#include "etcd/api/command.h"
-#include "etcd/api/internal_messages.h"
+#include "codec/etcd/command.h"
+#include "codec/etcd/internal_messages.h"
 #include "gateway/etcd/call/keyspace_client.h"
 #include "gateway/etcd/call/unary_call.h"
 

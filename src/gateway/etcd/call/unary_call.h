@@ -6,9 +6,9 @@
 #pragma once
 
 #include "base/bytes.h"
-#include "etcd/api/command.h"
-#include "etcd/api/error.h"
-#include "etcd/api/messages.h"
+#include "codec/etcd/command.h"
+#include "codec/etcd/error.h"
+#include "codec/etcd/messages.h"
 #include "gateway/etcd/call/context.h"
 #include "gateway/etcd/call/keyspace_client.h"
 #include "gateway/etcd/call/pending.h"

@@ -1,6 +1,6 @@
 #include "gateway/etcd/cluster/cluster_service.h"
 
-#include "etcd/api/cluster_messages.h"
+#include "codec/etcd/cluster_messages.h"
 #include "gateway/etcd/call/status_call.h"
 
 #include <utility>

@@ -1,6 +1,6 @@
 #include "gateway/etcd/health/health_pages.h"
 
-#include "etcd/api/internal_messages.h"
+#include "codec/etcd/internal_messages.h"
 #include "gateway/etcd/version.h"
 
 #include <algorithm>

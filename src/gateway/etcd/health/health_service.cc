@@ -1,6 +1,6 @@
 #include "gateway/etcd/health/health_service.h"
 
-#include "etcd/api/cluster_messages.h"
+#include "codec/etcd/cluster_messages.h"
 #include "gateway/etcd/call/unary_call.h"
 
 namespace ostraka::gateway::etcd_api {

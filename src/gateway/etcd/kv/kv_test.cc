@@ -1,7 +1,7 @@
 #include "base/budget.h"
 #include "base/bytes.h"
 #include "base/prng.h"
-#include "etcd/api/internal_messages.h"
+#include "codec/etcd/internal_messages.h"
 #include "gateway/etcd/kv/count_cache.h"
 #include "gateway/etcd/testing/test_node.h"
 

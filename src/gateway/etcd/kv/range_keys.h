@@ -5,7 +5,7 @@
 // Threads: one reactor.
 #pragma once
 
-#include "etcd/api/messages.h"
+#include "codec/etcd/messages.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -7,9 +7,9 @@
 #pragma once
 
 #include "base/budget.h"
-#include "etcd/api/command.h"
-#include "etcd/api/internal_messages.h"
-#include "etcd/api/messages.h"
+#include "codec/etcd/command.h"
+#include "codec/etcd/internal_messages.h"
+#include "codec/etcd/messages.h"
 #include "gateway/etcd/call/context.h"
 #include "gateway/etcd/call/keyspace_client.h"
 #include "gateway/etcd/call/pending.h"

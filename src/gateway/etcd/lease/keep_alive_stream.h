@@ -6,7 +6,7 @@
 #pragma once
 
 #include "base/bytes.h"
-#include "etcd/api/command.h"
+#include "codec/etcd/command.h"
 #include "gateway/etcd/call/context.h"
 #include "gateway/etcd/call/keyspace_client.h"
 #include "gateway/etcd/call/pending.h"

@@ -1,7 +1,7 @@
 #include "gateway/etcd/lease/lease_service.h"
 
 #include "base/budget.h"
-#include "etcd/api/internal_messages.h"
+#include "codec/etcd/internal_messages.h"
 #include "gateway/etcd/call/response_limit.h"
 #include "gateway/etcd/call/unary_call.h"
 #include "gateway/etcd/lease/keep_alive_stream.h"

@@ -22,8 +22,8 @@
 // Threads: one reactor. This object outlives the handles.
 #pragma once
 
-#include "etcd/api/command.h"
-#include "etcd/api/messages.h"
+#include "codec/etcd/command.h"
+#include "codec/etcd/messages.h"
 #include "gateway/etcd/call/context.h"
 #include "gateway/etcd/call/pending.h"
 #include "gateway/grpc/call.h"

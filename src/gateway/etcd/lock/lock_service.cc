@@ -1,6 +1,6 @@
 #include "gateway/etcd/lock/lock_service.h"
 
-#include "etcd/api/lock_messages.h"
+#include "codec/etcd/lock_messages.h"
 #include "gateway/etcd/call/unary_call.h"
 #include "gateway/etcd/kv/range_reader.h"
 #include "gateway/etcd/lock/contenders.h"

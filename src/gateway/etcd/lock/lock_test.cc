@@ -1,5 +1,5 @@
-#include "etcd/api/internal_messages.h"
-#include "etcd/api/lock_messages.h"
+#include "codec/etcd/internal_messages.h"
+#include "codec/etcd/lock_messages.h"
 #include "gateway/etcd/lock/queue_keys.h"
 #include "gateway/etcd/testing/test_node.h"
 

@@ -1,7 +1,7 @@
 #include "gateway/etcd/lock/observe_call.h"
 
 #include "base/assert.h"
-#include "etcd/api/lock_messages.h"
+#include "codec/etcd/lock_messages.h"
 #include "gateway/etcd/lock/queue_keys.h"
 
 #include <utility>

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "base/bytes.h"
-#include "etcd/api/messages.h"
+#include "codec/etcd/messages.h"
 #include "gateway/etcd/call/context.h"
 #include "gateway/etcd/call/unary_call.h"
 #include "gateway/etcd/kv/range_reader.h"

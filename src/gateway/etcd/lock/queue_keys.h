@@ -1,7 +1,7 @@
 // The keys of a lock or an election. The key with the lowest create revision owns it.
 #pragma once
 
-#include "etcd/api/messages.h"
+#include "codec/etcd/messages.h"
 
 #include <array>
 #include <charconv>

@@ -1,7 +1,7 @@
 #include "gateway/etcd/maintenance/maintenance_service.h"
 
 #include "base/hash.h"
-#include "etcd/api/cluster_messages.h"
+#include "codec/etcd/cluster_messages.h"
 #include "gateway/etcd/call/status_call.h"
 #include "gateway/etcd/version.h"
 

@@ -3,7 +3,7 @@
 
 #include "base/bytes.h"
 #include "base/time.h"
-#include "etcd/api/messages.h"
+#include "codec/etcd/messages.h"
 #include "gateway/grpc/call.h"
 #include "port/executor.h"
 

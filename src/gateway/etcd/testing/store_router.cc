@@ -3,9 +3,9 @@
 #include "base/assert.h"
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
-#include "etcd/api/internal_messages.h"
-#include "etcd/store/memory_rows.h"
-#include "etcd/store/store.h"
+#include "codec/etcd/internal_messages.h"
+#include "storage/etcd/memory_rows.h"
+#include "storage/etcd/store.h"
 
 #include <algorithm>
 #include <deque>

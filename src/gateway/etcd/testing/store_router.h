@@ -5,9 +5,9 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "etcd/api/command.h"
+#include "codec/etcd/command.h"
 #include "port/executor.h"
-#include "router/router.h"
+#include "routing/router/router.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -4,15 +4,15 @@
 
 #include "base/prng.h"
 #include "base/time.h"
-#include "etcd/api/messages.h"
+#include "codec/etcd/messages.h"
 #include "gateway/etcd/host.h"
 #include "gateway/etcd/options.h"
 #include "gateway/etcd/services.h"
 #include "gateway/etcd/testing/fake_call.h"
 #include "gateway/etcd/testing/store_router.h"
-#include "sim_ports/sim_executor.h"
-#include "sim_ports/sim_scheduler.h"
-#include "sim_ports/sim_secrets.h"
+#include "platform/sim_ports/sim_executor.h"
+#include "platform/sim_ports/sim_scheduler.h"
+#include "platform/sim_ports/sim_secrets.h"
 
 #include <cstdint>
 #include <memory>

@@ -17,7 +17,7 @@
 #include "gateway/etcd/watch/watch_hub.h"
 #include "gateway/etcd/watch/watcher.h"
 #include "port/executor.h"
-#include "router/router.h"
+#include "routing/router/router.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -4,7 +4,7 @@
 // but their ID. Threads: pure functions.
 #pragma once
 
-#include "etcd/api/messages.h"
+#include "codec/etcd/messages.h"
 #include "gateway/etcd/watch/watcher.h"
 
 #include <cstdint>

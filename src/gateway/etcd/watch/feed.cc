@@ -1,7 +1,7 @@
 #include "gateway/etcd/watch/feed.h"
 
 #include "base/assert.h"
-#include "router/blocking/revision_wait.h"
+#include "routing/router/blocking/revision_wait.h"
 
 #include <string>
 #include <utility>

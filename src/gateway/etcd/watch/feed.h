@@ -6,7 +6,7 @@
 #include "gateway/etcd/watch/reads.h"
 #include "model/ids.h"
 #include "port/executor.h"
-#include "router/router.h"
+#include "routing/router/router.h"
 
 #include <cstddef>
 #include <cstdint>

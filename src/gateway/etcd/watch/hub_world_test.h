@@ -1,12 +1,12 @@
 // Fixture for the watch tests: a hub over a real store, with streams that have no transport.
 #pragma once
 
-#include "etcd/api/internal_messages.h"
+#include "codec/etcd/internal_messages.h"
 #include "gateway/etcd/testing/fake_call.h"
 #include "gateway/etcd/testing/store_router.h"
 #include "gateway/etcd/watch/watch_hub.h"
-#include "sim_ports/sim_executor.h"
-#include "sim_ports/sim_scheduler.h"
+#include "platform/sim_ports/sim_executor.h"
+#include "platform/sim_ports/sim_scheduler.h"
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,7 @@
 #include "gateway/etcd/watch/permission_check.h"
 
 #include "base/assert.h"
-#include "etcd/api/messages.h"
+#include "codec/etcd/messages.h"
 
 #include <string>
 #include <utility>

@@ -5,8 +5,8 @@
 // the check. Threads: one reactor.
 #pragma once
 
-#include "etcd/api/command.h"
-#include "etcd/api/error.h"
+#include "codec/etcd/command.h"
+#include "codec/etcd/error.h"
 #include "gateway/etcd/watch/reads.h"
 #include "gateway/etcd/watch/watcher.h"
 

@@ -5,8 +5,8 @@
 // never called from within start(). Threads: one reactor.
 #pragma once
 
-#include "etcd/api/command.h"
-#include "etcd/api/internal_messages.h"
+#include "codec/etcd/command.h"
+#include "codec/etcd/internal_messages.h"
 #include "gateway/etcd/call/keyspace_client.h"
 #include "gateway/etcd/call/pending.h"
 #include "gateway/etcd/watch/watcher.h"

@@ -6,12 +6,12 @@
 #pragma once
 
 #include "base/time.h"
-#include "etcd/api/command.h"
+#include "codec/etcd/command.h"
 #include "gateway/etcd/call/keyspace_client.h"
 #include "gateway/grpc/call.h"
 #include "model/ids.h"
 #include "port/executor.h"
-#include "router/router.h"
+#include "routing/router/router.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -7,7 +7,7 @@
 // only after every event up to its revision. Threads: one reactor.
 #pragma once
 
-#include "etcd/api/messages.h"
+#include "codec/etcd/messages.h"
 #include "gateway/etcd/watch/dispatcher.h"
 #include "gateway/etcd/watch/permission_check.h"
 #include "gateway/etcd/watch/reads.h"

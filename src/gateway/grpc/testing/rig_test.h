@@ -3,10 +3,10 @@
 
 #include "gateway/grpc/client.h"
 #include "gateway/grpc/server.h"
-#include "http2/library.h"
-#include "sim_ports/sim_executor.h"
-#include "sim_ports/sim_network.h"
-#include "sim_ports/sim_scheduler.h"
+#include "platform/http2/library.h"
+#include "platform/sim_ports/sim_executor.h"
+#include "platform/sim_ports/sim_network.h"
+#include "platform/sim_ports/sim_scheduler.h"
 
 #include <gtest/gtest.h>
 

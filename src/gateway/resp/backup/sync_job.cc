@@ -1,18 +1,18 @@
 // REPLCONF, and SYNC as `redis-cli --rdb` uses it: streams an RDB file with a snapshot of databases
-// 0 to 15. No replication stream follows; for that, see replicas/psync_job.cc.
+// 0 to 15. No replication stream follows; for that, see psync/psync_job.cc.
 //
 // The length is not known in advance, so the file ends with a random EOF mark that is announced
 // first. Only a complete file gets its checksum and the mark; after a failure, the error is the
 // last thing sent.
+#include "codec/rdb/file.h"
 #include "codec/resp/resp_number.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/job.h"
 #include "gateway/resp/command/local.h"
-#include "gateway/resp/replicas/replicas.h"
+#include "gateway/resp/psync/replicas.h"
 #include "gateway/resp/script/stored_code.h"
-#include "kv/dump.h"
 #include "port/cold_read.h"
-#include "rdb/file.h"
+#include "storage/kv/dump.h"
 
 #include <fmt/format.h>
 

@@ -1,7 +1,7 @@
 // SYNC as `redis-cli --rdb` sends it.
+#include "codec/rdb/encoding.h"
+#include "codec/rdb/file.h"
 #include "gateway/resp/testing/test_world.h"
-#include "rdb/encoding.h"
-#include "rdb/file.h"
 
 #include <gtest/gtest.h>
 

@@ -29,8 +29,8 @@
 #include "gateway/resp/connection/client_state.h"
 #include "gateway/resp/server/server_context.h"
 #include "port/executor.h"
-#include "router/blocking/waiter.h"
-#include "router/router.h"
+#include "routing/router/blocking/waiter.h"
+#include "routing/router/router.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -8,11 +8,11 @@
 #pragma once
 
 #include "base/result.h"
-#include "changes/shards.h"
 #include "codec/command/operation.h"
 #include "gateway/resp/blocking/blocked_command.h"
 #include "gateway/resp/changes/collector.h"
-#include "router/callback_client.h"
+#include "routing/changes/shards.h"
+#include "routing/router/callback_client.h"
 
 #include <functional>
 #include <memory>

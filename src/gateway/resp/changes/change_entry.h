@@ -3,8 +3,8 @@
 // Threads: pure functions.
 #pragma once
 
-#include "changes/reader.h"
 #include "codec/command/result_value.h"
+#include "routing/changes/reader.h"
 
 #include <span>
 

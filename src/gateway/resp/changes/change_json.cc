@@ -1,8 +1,8 @@
 #include "gateway/resp/changes/change_json.h"
 
 #include "codec/command/result_value.h"
+#include "codec/etcd/base64.h"
 #include "codec/resp/resp_number.h"
-#include "etcd/api/base64.h"
 #include "gateway/resp/changes/change_entry.h"
 
 #include <algorithm>

@@ -4,7 +4,7 @@
 // Threads: pure functions.
 #pragma once
 
-#include "changes/reader.h"
+#include "routing/changes/reader.h"
 
 #include <nlohmann/json.hpp>
 

@@ -5,9 +5,9 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "changes/reader.h"
-#include "changes/streams.h"
 #include "port/executor.h"
+#include "routing/changes/reader.h"
+#include "routing/changes/streams.h"
 
 #include <cstddef>
 #include <functional>

@@ -14,10 +14,10 @@
 #pragma once
 
 #include "base/bytes.h"
-#include "changes/shards.h"
 #include "codec/command/operation.h"
 #include "codec/types/stream.h"
 #include "model/ids.h"
+#include "routing/changes/shards.h"
 
 #include <cstdint>
 #include <optional>

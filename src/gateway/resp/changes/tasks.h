@@ -4,9 +4,9 @@
 #pragma once
 
 #include "base/time.h"
-#include "changes/reader.h"
 #include "codec/types/stream.h"
 #include "gateway/resp/changes/change_command.h"
+#include "routing/changes/reader.h"
 
 #include <cstddef>
 #include <cstdint>

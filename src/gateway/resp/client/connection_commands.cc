@@ -5,8 +5,8 @@
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/local.h"
 #include "gateway/resp/database/databases.h"
+#include "gateway/resp/psync/database_survey.h"
 #include "gateway/resp/pubsub/publishing.h"
-#include "gateway/resp/replicas/database_survey.h"
 
 #include <algorithm>
 

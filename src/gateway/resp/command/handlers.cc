@@ -6,7 +6,7 @@
 #include "gateway/resp/consistency/conflict_commands.h"
 #include "gateway/resp/consistency/leaderless_commands.h"
 #include "gateway/resp/etcd/etcd_commands.h"
-#include "gateway/resp/replicas/replicas.h"
+#include "gateway/resp/psync/replicas.h"
 #include "gateway/resp/scan/scan_action.h"
 #include "gateway/resp/script/script_plan.h"
 #include "gateway/resp/sentinel/sentinel_commands.h"

@@ -12,7 +12,7 @@
 #include "gateway/resp/txn/interactive_transaction.h"
 #include "model/ids.h"
 #include "model/shard.h"
-#include "router/router.h"
+#include "routing/router/router.h"
 
 #include <cstdint>
 #include <memory>

@@ -9,7 +9,7 @@
 #include "gateway/resp/connection/connection_context.h"
 #include "gateway/resp/connection/in_flight_window.h"
 #include "gateway/resp/connection/pipeline.h"
-#include "router/router.h"
+#include "routing/router/router.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -17,7 +17,7 @@
 #include "gateway/resp/connection/long_gets.h"
 #include "gateway/resp/connection/migration_retry.h"
 #include "gateway/resp/connection/push_sender.h"
-#include "gateway/resp/replicas/replicas.h"
+#include "gateway/resp/psync/replicas.h"
 #include "port/network.h"
 
 #include <cstddef>

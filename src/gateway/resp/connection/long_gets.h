@@ -24,7 +24,7 @@
 #include "gateway/resp/connection/command_pipeline.h"
 #include "gateway/resp/connection/connection_context.h"
 #include "port/executor.h"
-#include "router/callback_client.h"
+#include "routing/router/callback_client.h"
 
 #include <cstddef>
 #include <cstdint>

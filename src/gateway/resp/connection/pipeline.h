@@ -10,7 +10,7 @@
 #include "gateway/resp/command/plan.h"
 #include "gateway/resp/server/slow_log.h"
 #include "gateway/resp/tracking/tracked_client.h"
-#include "router/router.h"
+#include "routing/router/router.h"
 
 #include <cstdint>
 #include <memory>

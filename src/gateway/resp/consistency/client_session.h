@@ -6,8 +6,8 @@
 #include "base/time.h"
 #include "gateway/resp/command_table.h"
 #include "model/ids.h"
-#include "router/router.h"
-#include "router/session_progress.h"
+#include "routing/router/router.h"
+#include "routing/router/session_progress.h"
 
 #include <cstdint>
 #include <optional>

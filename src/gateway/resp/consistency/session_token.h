@@ -7,7 +7,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/time.h"
-#include "router/session_progress.h"
+#include "routing/router/session_progress.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -6,7 +6,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "model/ids.h"
-#include "router/router.h"
+#include "routing/router/router.h"
 
 #include <array>
 #include <cstdint>

@@ -4,9 +4,9 @@
 #pragma once
 
 #include "base/bytes.h"
-#include "etcd/api/command.h"
-#include "etcd/api/error.h"
-#include "etcd/api/messages.h"
+#include "codec/etcd/command.h"
+#include "codec/etcd/error.h"
+#include "codec/etcd/messages.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/job.h"
 

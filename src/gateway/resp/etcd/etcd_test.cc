@@ -1,7 +1,7 @@
 // Tests Redis commands in an etcd keyspace, on the real store.
-#include "etcd/api/auth_messages.h"
-#include "etcd/api/command.h"
-#include "etcd/api/internal_messages.h"
+#include "codec/etcd/auth_messages.h"
+#include "codec/etcd/command.h"
+#include "codec/etcd/internal_messages.h"
 #include "gateway/resp/etcd/etcd_commands.h"
 #include "gateway/resp/testing/test_world.h"
 

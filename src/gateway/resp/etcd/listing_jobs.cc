@@ -1,7 +1,7 @@
 // KEYS, SCAN and DBSIZE in an etcd keyspace.
 #include "base/glob.h"
+#include "codec/etcd/internal_messages.h"
 #include "codec/resp/resp_number.h"
-#include "etcd/api/internal_messages.h"
 #include "gateway/resp/etcd/etcd_job.h"
 
 #include <cstddef>

@@ -5,7 +5,7 @@
 
 #include "base/bytes.h"
 #include "gateway/resp/pubsub/channels.h"
-#include "kv/key_watcher.h"
+#include "storage/kv/key_watcher.h"
 
 #include <cstdint>
 #include <optional>

@@ -1,5 +1,5 @@
 // notify-keyspace-events: which events are published, and on which channels.
-// kv/changes/key_changes_test.cc tests the event names.
+// storage/kv/notifications/key_changes_test.cc tests the event names.
 #include "gateway/resp/pubsub/keyspace_notifications.h"
 
 #include "gateway/resp/testing/test_world.h"

@@ -7,8 +7,8 @@
 
 #include "gateway/resp/pubsub/channels.h"
 #include "gateway/resp/tracking/tracking.h"
-#include "kv/key_watcher.h"
 #include "model/ids.h"
+#include "storage/kv/key_watcher.h"
 
 #include <cstdint>
 #include <functional>

@@ -2,18 +2,18 @@
 //
 // A token grants nothing, because any client can construct one. Every call checks the permissions
 // of its own user, and takes the keyspace's kind from the directory. Design: docs/design/0036.
-#include "changes/streams.h"
 #include "codec/cluster/directory.h"
+#include "codec/etcd/command.h"
+#include "codec/etcd/messages.h"
+#include "codec/etcd/protobuf.h"
 #include "codec/resp/resp_number.h"
 #include "codec/scan/scan_page.h"
-#include "etcd/api/command.h"
-#include "etcd/api/messages.h"
-#include "etcd/api/protobuf.h"
 #include "gateway/resp/acl/authentication.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/database/databases.h"
 #include "gateway/resp/etcd/etcd_job.h"
 #include "gateway/resp/scan/scan_action.h"
+#include "routing/changes/streams.h"
 
 #include <fmt/format.h>
 

@@ -1,7 +1,7 @@
 #include "gateway/resp/script/function_dump.h"
 
+#include "codec/rdb/encoding.h"
 #include "gateway/resp/script/function_store.h"
-#include "rdb/encoding.h"
 
 #include <cstdint>
 #include <utility>

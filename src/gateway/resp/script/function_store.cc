@@ -5,7 +5,7 @@
 #include "gateway/resp/script/script_cache.h"
 #include "gateway/resp/script/script_header.h"
 #include "gateway/resp/server_info.h"
-#include "kv/key_count.h"
+#include "storage/kv/key_count.h"
 
 #include <algorithm>
 #include <utility>

@@ -9,7 +9,7 @@
 #include "port/executor.h"
 #include "port/interpreter.h"
 #include "port/script.h"
-#include "router/router.h"
+#include "routing/router/router.h"
 
 #include <functional>
 #include <memory>

@@ -2,7 +2,7 @@
 
 #include "gateway/resp/script/function_store.h"
 #include "gateway/resp/script/script_cache.h"
-#include "kv/dump.h"
+#include "storage/kv/dump.h"
 
 #include <optional>
 #include <utility>

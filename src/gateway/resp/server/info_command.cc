@@ -1,7 +1,7 @@
 // The INFO command and its sections.
 #include "codec/command/cache_text.h"
 #include "gateway/resp/command/local.h"
-#include "gateway/resp/replicas/replicas.h"
+#include "gateway/resp/psync/replicas.h"
 #include "gateway/resp/server/cache_commands.h"
 #include "gateway/resp/server/info_constants.h"
 

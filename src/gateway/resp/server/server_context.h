@@ -21,7 +21,7 @@
 #include "gateway/resp/tracking/tracking.h"
 #include "gateway/resp/types/key/cursor_cache.h"
 #include "port/executor.h"
-#include "router/router.h"
+#include "routing/router/router.h"
 
 #include <functional>
 #include <optional>

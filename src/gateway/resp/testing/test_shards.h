@@ -7,11 +7,11 @@
 #include "codec/command/operation.h"
 #include "codec/log/entry.h"
 #include "gateway/resp/cluster/cluster_view.h"
-#include "kv/state_machine.h"
 #include "model/shard.h"
 #include "port/engine.h"
-#include "router/blocking/blocked_clients.h"
-#include "router/router.h"
+#include "routing/router/blocking/blocked_clients.h"
+#include "routing/router/router.h"
+#include "storage/kv/state_machine.h"
 
 #include <cstdint>
 #include <map>

@@ -3,8 +3,8 @@
 #include "base/assert.h"
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
-#include "relay/network.h"
-#include "script/lua_interpreter.h"
+#include "platform/lua/lua_interpreter.h"
+#include "platform/relay/network.h"
 
 #include <algorithm>
 #include <sstream>

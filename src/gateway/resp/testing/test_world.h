@@ -2,19 +2,19 @@
 // that applies operations to the real state machine on the memory engine.
 #pragma once
 
-#include "engine_memory/engine_memory.h"
 #include "gateway/resp/pubsub/channels.h"
 #include "gateway/resp/pubsub/keyspace_notifier.h"
 #include "gateway/resp/script/script_runner.h"
 #include "gateway/resp/server.h"
 #include "gateway/resp/testing/test_shards.h"
-#include "kv/dump.h"
+#include "platform/engine_memory/engine_memory.h"
+#include "platform/sim_ports/sim_executor.h"
+#include "platform/sim_ports/sim_network.h"
+#include "platform/sim_ports/sim_reactor_group.h"
+#include "platform/sim_ports/sim_scheduler.h"
 #include "port/file_system.h"
-#include "router/router.h"
-#include "sim_ports/sim_executor.h"
-#include "sim_ports/sim_network.h"
-#include "sim_ports/sim_reactor_group.h"
-#include "sim_ports/sim_scheduler.h"
+#include "routing/router/router.h"
+#include "storage/kv/dump.h"
 
 #include <cstdint>
 #include <deque>

@@ -1,8 +1,8 @@
 #include "lab/protocols/leaderless/cart.h"
 
-#include "leaderless/membership/layout.h"
-#include "leaderless/membership/owners.h"
-#include "leaderless/repair/merkle_tree.h"
+#include "routing/leaderless/membership/layout.h"
+#include "routing/leaderless/membership/owners.h"
+#include "routing/leaderless/repair/merkle_tree.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

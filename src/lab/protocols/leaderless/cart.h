@@ -5,10 +5,10 @@
 
 #include "lab/core/parameters.h"
 #include "lab/core/process.h"
-#include "leaderless/record.h"
 #include "model/directory.h"
 #include "model/ids.h"
 #include "model/membership.h"
+#include "routing/leaderless/record.h"
 
 #include <cstdint>
 #include <set>

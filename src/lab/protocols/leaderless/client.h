@@ -12,7 +12,7 @@
 
 #include "lab/core/declaration.h"
 #include "lab/core/process.h"
-#include "router/router.h"
+#include "routing/router/router.h"
 
 #include <cstdint>
 #include <deque>

@@ -1,4 +1,4 @@
-// Leaderless replication, running the product's service (src/leaderless). Page:
+// Leaderless replication, running the product's service (src/routing/leaderless). Page:
 // docs/lab/leaderless.md.
 //
 // Source: DeCandia and others, "Dynamo: Amazon's highly available key-value store", 2007. Threads:

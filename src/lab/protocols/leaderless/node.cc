@@ -4,13 +4,13 @@
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
 #include "codec/leaderless/siblings.h"
-#include "engine_memory/engine_memory.h"
 #include "lab/protocols/leaderless/ports.h"
 #include "lab/protocols/leaderless/wire.h"
-#include "leaderless/service.h"
-#include "leaderless/storage/written_records.h"
-#include "router/router.h"
-#include "sim_ports/sim_disk.h"
+#include "platform/engine_memory/engine_memory.h"
+#include "platform/sim_ports/sim_disk.h"
+#include "routing/leaderless/service.h"
+#include "routing/leaderless/storage/written_records.h"
+#include "routing/router/router.h"
 
 #include <fmt/format.h>
 

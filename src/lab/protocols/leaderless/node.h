@@ -6,7 +6,7 @@
 
 #include "lab/core/process.h"
 #include "lab/protocols/leaderless/cart.h"
-#include "leaderless/environment.h"
+#include "routing/leaderless/environment.h"
 
 #include <memory>
 

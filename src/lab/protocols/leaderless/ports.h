@@ -6,9 +6,9 @@
 
 #include "base/time.h"
 #include "lab/core/process.h"
-#include "peer/transport.h"
 #include "port/executor.h"
 #include "port/log_store.h"
+#include "replication/peer/transport.h"
 
 #include <cstdint>
 #include <deque>

@@ -3,8 +3,8 @@
 #include "base/result.h"
 #include "codec/command/operation.h"
 #include "lab/protocols/leaderless/cart.h"
-#include "leaderless/record.h"
-#include "leaderless/repair/merkle_tree.h"
+#include "routing/leaderless/record.h"
+#include "routing/leaderless/repair/merkle_tree.h"
 
 #include <algorithm>
 #include <array>

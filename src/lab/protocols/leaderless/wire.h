@@ -7,7 +7,7 @@
 
 #include "base/bytes.h"
 #include "lab/core/process.h"
-#include "leaderless/messages.h"
+#include "routing/leaderless/messages.h"
 
 #include <cstdint>
 #include <map>

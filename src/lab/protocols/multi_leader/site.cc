@@ -1,7 +1,7 @@
 #include "lab/protocols/multi_leader/site.h"
 
-#include "crdt/edit.h"
-#include "crdt/view.h"
+#include "storage/crdt/edit.h"
+#include "storage/crdt/view.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -1,11 +1,11 @@
-// One site of a multi-leader keyspace. It edits and merges the product's cells (crdt/cell.h), and
-// sends its log to each neighbour in order. Threads: none.
+// One site of a multi-leader keyspace. It edits and merges the product's cells
+// (storage/crdt/cell.h), and sends its log to each neighbour in order. Threads: none.
 #pragma once
 
-#include "crdt/cell.h"
 #include "lab/core/parameters.h"
 #include "lab/core/process.h"
 #include "model/sites.h"
+#include "storage/crdt/cell.h"
 
 #include <array>
 #include <cstddef>

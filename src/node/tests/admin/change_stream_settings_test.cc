@@ -1,6 +1,6 @@
 // Tests how operators enable change streams on whole nodes.
 #include "node/tests/fixtures/redis_world_test.h"
-#include "store/options.h"
+#include "replication/replica_store/options.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,14 +1,14 @@
 // Tests etcd keyspaces on whole nodes: their creation, their addresses and their separation from
 // Redis clients.
-#include "etcd/api/cluster_messages.h"
-#include "etcd/api/command.h"
-#include "etcd/api/internal_messages.h"
-#include "etcd/api/messages.h"
-#include "etcd/api/protobuf.h"
+#include "codec/etcd/cluster_messages.h"
+#include "codec/etcd/command.h"
+#include "codec/etcd/internal_messages.h"
+#include "codec/etcd/messages.h"
+#include "codec/etcd/protobuf.h"
 #include "gateway/grpc/client.h"
 #include "node/tests/fixtures/redis_world_test.h"
-#include "router/callback_client.h"
-#include "store/options.h"
+#include "replication/replica_store/options.h"
+#include "routing/router/callback_client.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

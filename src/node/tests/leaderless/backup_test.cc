@@ -2,10 +2,10 @@
 // tests/process/leaderless_backup_test.py.
 #include "codec/cluster/position.h"
 #include "codec/leaderless/backup_rows.h"
-#include "leaderless/messages.h"
-#include "leaderless/repair/merkle_tree.h"
 #include "node/tests/fixtures/leaderless_world_test.h"
-#include "router/callback_client.h"
+#include "routing/leaderless/messages.h"
+#include "routing/leaderless/repair/merkle_tree.h"
+#include "routing/router/callback_client.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

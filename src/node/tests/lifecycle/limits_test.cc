@@ -1,10 +1,10 @@
 // Tests that the limits of different modules are compatible. The largest request must fit into the
 // log and reach every member, and the largest reply must get from the leader to the client's node.
 #include "gateway/resp/options.h"
-#include "peer/transport.h"
-#include "replica/options.h"
-#include "router/node_router.h"
-#include "store/store.h"
+#include "replication/peer/transport.h"
+#include "replication/replica/options.h"
+#include "replication/replica_store/store.h"
+#include "routing/router/node_router.h"
 
 #include <gtest/gtest.h>
 

@@ -1,8 +1,8 @@
 // Tests --discover: forming a cluster, joining it, and replacing a member that lost its disk.
 #include "cluster/membership/member_changes.h"
-#include "leaderless/membership/layout.h"
 #include "node/lifecycle/discovery_state.h"
 #include "node/tests/fixtures/keyspaces_world_test.h"
+#include "routing/leaderless/membership/layout.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -3,7 +3,7 @@
 #include "node/fork/fork_directory.h"
 #include "node/tests/fixtures/copies_world_test.h"
 #include "node/tests/multi_leader/sites_world_test.h"
-#include "wal/data_directory.h"
+#include "storage/wal/data_directory.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,8 +1,8 @@
 // Tests that a leader which commits entries but cannot apply them, or cannot read its state,
 // removes no member that a shard needs.
-#include "kv/state/stored_keys.h"
 #include "node/tests/fixtures/leaderless_world_test.h"
-#include "store/testing/slow_engine_test.h"
+#include "replication/replica_store/testing/slow_engine_test.h"
+#include "storage/kv/state/stored_keys.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -4,12 +4,12 @@
 
 #include "cluster/directory/directory_access.h"
 #include "codec/cluster/access.h"
-#include "kv/state/stored_keys.h"
 #include "node/tests/fixtures/recovery_world_test.h"
 #include "node/tests/fixtures/redis_client_test.h"
 #include "protocol/engines/engines.h"
-#include "store/testing/slow_engine_test.h"
-#include "wal/data_directory.h"
+#include "replication/replica_store/testing/slow_engine_test.h"
+#include "storage/kv/state/stored_keys.h"
+#include "storage/wal/data_directory.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,7 +1,7 @@
 // Tests size limits and eviction on whole nodes. In database 17, keys that start with a, b, c and d
 // are in different shards.
-#include "kv/evictor.h"
 #include "node/tests/fixtures/redis_world_test.h"
+#include "storage/kv/evictor.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // Tests primary-backup keyspaces on whole nodes: rejected operations, and what operators see.
 #include "node/tests/fixtures/keyspaces_world_test.h"
-#include "router/callback_client.h"
+#include "routing/router/callback_client.h"
 
 #include <gtest/gtest.h>
 

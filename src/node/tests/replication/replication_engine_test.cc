@@ -4,7 +4,7 @@
 #include "cluster/rpc/admin_frame.h"
 #include "node/node.h"
 #include "node/tests/fixtures/node_world_test.h"
-#include "sim_ports/sim_scheduler.h"
+#include "platform/sim_ports/sim_scheduler.h"
 
 #include <gtest/gtest.h>
 

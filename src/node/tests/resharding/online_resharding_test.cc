@@ -1,6 +1,6 @@
 // Tests what clients and operators see while database 0 is sharded and unsharded.
 #include "node/tests/fixtures/redis_world_test.h"
-#include "router/callback_client.h"
+#include "routing/router/callback_client.h"
 
 #include <set>
 #include <string>

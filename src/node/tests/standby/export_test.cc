@@ -1,7 +1,7 @@
-// Exports through the router of a whole node. kv/change_log tests the content of an export.
+// Exports through the router of a whole node. storage/kv/change_log tests the content of an export.
 #include "codec/changes/change.h"
+#include "codec/etcd/header_row.h"
 #include "codec/standby/export_changes.h"
-#include "etcd/api/header_row.h"
 #include "node/tests/fixtures/two_clusters_test.h"
 
 #include <gmock/gmock.h>

@@ -1,13 +1,13 @@
 // Standby fences and apply_changes in a running cluster: the replies that clients get, and
 // transactions of changes over all kinds of keyspace.
 #include "codec/changes/change.h"
+#include "codec/etcd/command.h"
 #include "codec/standby/steps.h"
 #include "codec/txn/transaction.h"
-#include "etcd/api/command.h"
 #include "gateway/etcd/call/keyspace_client.h"
 #include "node/tests/fixtures/two_clusters_test.h"
-#include "router/callback_client.h"
-#include "router/cluster_router.h"
+#include "routing/router/callback_client.h"
+#include "routing/router/cluster_router.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

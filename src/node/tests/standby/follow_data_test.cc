@@ -1,7 +1,7 @@
 // Tests that a standby gets exactly the data of its primary.
 #include "base/plant_bug.h"
+#include "cluster/standby/source/confirmation.h"
 #include "node/tests/standby/following_test.h"
-#include "standby/source/confirmation.h"
 
 #include <sstream>
 

@@ -1,14 +1,14 @@
 // Tests that following resumes after crashes, and stops when it must.
+#include "cluster/standby/link/resp_link.h"
+#include "cluster/standby/parts.h"
+#include "cluster/standby/source/confirmation.h"
+#include "cluster/standby/source/messages.h"
 #include "codec/changes/change.h"
 #include "codec/standby/export_changes.h"
 #include "codec/standby/steps.h"
-#include "kv/state/stored_keys.h"
 #include "node/tests/standby/following_test.h"
-#include "standby/link/resp_link.h"
-#include "standby/parts.h"
-#include "standby/source/confirmation.h"
-#include "standby/source/messages.h"
-#include "store/testing/slow_engine_test.h"
+#include "replication/replica_store/testing/slow_engine_test.h"
+#include "storage/kv/state/stored_keys.h"
 
 #include <memory>
 #include <set>

@@ -1,8 +1,8 @@
 // Tests that a standby follows the keyspaces of its primary, and their settings.
-#include "etcd/api/command.h"
-#include "etcd/api/internal_messages.h"
-#include "etcd/api/messages.h"
-#include "etcd/api/protobuf.h"
+#include "codec/etcd/command.h"
+#include "codec/etcd/internal_messages.h"
+#include "codec/etcd/messages.h"
+#include "codec/etcd/protobuf.h"
 #include "node/tests/standby/following_test.h"
 
 namespace ostraka::node::testing {

@@ -1,9 +1,9 @@
 // Test fixture: the cluster "b" follows the cluster "a".
 #pragma once
 
+#include "cluster/standby/progress_store.h"
 #include "node/tests/fixtures/two_clusters_test.h"
-#include "router/callback_client.h"
-#include "standby/progress_store.h"
+#include "routing/router/callback_client.h"
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>

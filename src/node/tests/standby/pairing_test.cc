@@ -1,7 +1,7 @@
 // Tests `standby follow` and `detach`, what a paired cluster refuses, and how it shows its role.
 #include "codec/changes/change_log.h"
 #include "node/tests/standby/roles_world_test.h"
-#include "router/callback_client.h"
+#include "routing/router/callback_client.h"
 
 #include <string>
 

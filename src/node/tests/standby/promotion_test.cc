@@ -1,10 +1,10 @@
 // Tests promotion, the fencing of the old primary, its lost writes and failback.
-#include "etcd/api/command.h"
-#include "etcd/api/internal_messages.h"
-#include "etcd/api/protobuf.h"
+#include "cluster/standby/roles/role_state.h"
+#include "codec/etcd/command.h"
+#include "codec/etcd/internal_messages.h"
+#include "codec/etcd/protobuf.h"
 #include "node/tests/standby/roles_world_test.h"
-#include "router/callback_client.h"
-#include "standby/roles/role_state.h"
+#include "routing/router/callback_client.h"
 
 #include <optional>
 #include <sstream>

@@ -1,8 +1,8 @@
 // Tests switchovers between whole clusters.
 #include "base/plant_bug.h"
+#include "cluster/standby/roles/control_messages.h"
+#include "cluster/standby/roles/role_state.h"
 #include "node/tests/standby/roles_world_test.h"
-#include "standby/roles/control_messages.h"
-#include "standby/roles/role_state.h"
 
 #include <functional>
 #include <string>

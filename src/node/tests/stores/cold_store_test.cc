@@ -1,8 +1,8 @@
 // What clients see of a keyspace whose object store is slow, or has lost a table.
-#include "kv/shared_storage.h"
 #include "node/tests/fixtures/redis_world_test.h"
 #include "node/tests/fixtures/status_client_test.h"
-#include "sim_ports/sim_object_store.h"
+#include "platform/sim_ports/sim_object_store.h"
+#include "storage/kv/shared_storage.h"
 
 #include <fmt/format.h>
 

@@ -3,7 +3,7 @@
 
 #include "node/tests/fixtures/recovery_world_test.h"
 #include "node/tests/fixtures/status_client_test.h"
-#include "sim_ports/sim_object_store.h"
+#include "platform/sim_ports/sim_object_store.h"
 
 #include <gmock/gmock.h>
 

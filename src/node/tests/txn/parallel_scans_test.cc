@@ -1,8 +1,8 @@
 // Tests OSTRAKA.SCAN on whole nodes: every kind of keyspace, concurrent writes, changes of shards,
 // faults and leases.
-#include "etcd/api/auth_messages.h"
-#include "etcd/api/command.h"
-#include "etcd/api/protobuf.h"
+#include "codec/etcd/auth_messages.h"
+#include "codec/etcd/command.h"
+#include "codec/etcd/protobuf.h"
 #include "node/tests/fixtures/txn_world_test.h"
 
 #include <gmock/gmock.h>

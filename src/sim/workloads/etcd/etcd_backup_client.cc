@@ -2,7 +2,7 @@
 
 #include "codec/txn/mvcc.h"
 #include "gateway/resp/server_info.h"
-#include "versioned/record.h"
+#include "storage/versioned/record.h"
 
 #include <optional>
 #include <utility>

@@ -7,9 +7,9 @@
 
 #include "base/bytes.h"
 #include "base/prng.h"
-#include "etcd/store/backup_rows.h"
 #include "sim/client.h"
 #include "sim/workloads/etcd/etcd_history.h"
+#include "storage/etcd/backup_rows.h"
 
 #include <cstdint>
 #include <string>

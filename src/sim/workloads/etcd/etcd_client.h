@@ -6,7 +6,7 @@
 
 #include "base/prng.h"
 #include "gateway/grpc/client.h"
-#include "http2/library.h"
+#include "platform/http2/library.h"
 #include "sim/world.h"
 
 #include <cstdint>

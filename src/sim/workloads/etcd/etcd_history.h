@@ -6,8 +6,8 @@
 #pragma once
 
 #include "base/time.h"
-#include "etcd/api/internal_messages.h"
-#include "etcd/api/messages.h"
+#include "codec/etcd/internal_messages.h"
+#include "codec/etcd/messages.h"
 #include "sim/client.h"
 
 #include <cstddef>

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "base/prng.h"
-#include "etcd/api/messages.h"
+#include "codec/etcd/messages.h"
 #include "sim/workloads/etcd/etcd_client.h"
 #include "sim/workloads/etcd/etcd_history.h"
 #include "sim/world.h"

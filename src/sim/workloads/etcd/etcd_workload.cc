@@ -1,6 +1,6 @@
 #include "sim/workloads/etcd/etcd_workload.h"
 
-#include "etcd/api/error.h"
+#include "codec/etcd/error.h"
 
 #include <algorithm>
 #include <utility>

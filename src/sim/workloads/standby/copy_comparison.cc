@@ -1,7 +1,7 @@
 #include "sim/workloads/standby/copy_comparison.h"
 
-#include "etcd/api/messages.h"
-#include "etcd/api/protobuf.h"
+#include "codec/etcd/messages.h"
+#include "codec/etcd/protobuf.h"
 #include "model/replication_descriptor.h"
 #include "sim/workloads/etcd/etcd_client.h"
 

@@ -1,6 +1,6 @@
 #include "sim/workloads/standby/lease_holder.h"
 
-#include "etcd/api/messages.h"
+#include "codec/etcd/messages.h"
 #include "sim/workloads/etcd/etcd_history.h"
 
 #include <fmt/format.h>

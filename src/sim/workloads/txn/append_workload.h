@@ -1,13 +1,13 @@
 // Workload `appends`: transactions append to lists and read them, alongside plain commands on the
-// same lists. The history must be strictly serializable (check/transactions.h). With `snapshots`,
-// every multi-operation transaction that reads runs at SNAPSHOT, and the history is checked for
-// snapshot isolation.
+// same lists. The history must be strictly serializable (sim/check/transactions.h). With
+// `snapshots`, every multi-operation transaction that reads runs at SNAPSHOT, and the history is
+// checked for snapshot isolation.
 //
 // Schedule steps: `write` appends to every list in one transaction; any other step reads them.
 // Threads: one.
 #pragma once
 
-#include "check/transactions.h"
+#include "sim/check/transactions.h"
 #include "sim/workloads/txn/cross_shard_workload.h"
 
 #include <cstddef>

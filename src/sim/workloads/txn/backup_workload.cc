@@ -1,6 +1,6 @@
 #include "sim/workloads/txn/backup_workload.h"
 
-#include "versioned/record.h"
+#include "storage/versioned/record.h"
 
 #include <fmt/format.h>
 
@@ -90,7 +90,7 @@ bool BackupWorkload::add_page(Backup& backup, base::ByteView page) {
   return backup.database == options_.databases.size();
 }
 
-// Makes the two passes of backup/read_plan.cc.
+// Makes the two passes of storage/backup/read_plan.cc.
 bool BackupWorkload::add_changed_keys(Backup& backup, base::ByteView page) {
   const std::optional<codec::ChangedKeys> keys = codec::read_changed_keys(page);
   const auto summaries = codec::read_key_summaries(keys.value_or(codec::ChangedKeys()).summaries);

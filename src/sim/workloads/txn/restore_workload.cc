@@ -1,10 +1,10 @@
 #include "sim/workloads/txn/restore_workload.h"
 
-#include "engine_memory/engine_memory.h"
-#include "kv/dump.h"
-#include "rdb/encoding.h"
-#include "rdb/value.h"
+#include "codec/rdb/encoding.h"
+#include "codec/rdb/value.h"
+#include "platform/engine_memory/engine_memory.h"
 #include "sim/workloads/standby/copy_comparison.h"
+#include "storage/kv/dump.h"
 
 #include <fmt/format.h>
 

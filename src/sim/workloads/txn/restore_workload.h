@@ -9,9 +9,9 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "codec/txn/mvcc.h"
+#include "platform/sim_ports/sim_disk.h"
 #include "port/engine.h"
 #include "sim/workloads/client_workload.h"
-#include "sim_ports/sim_disk.h"
 
 #include <cstdint>
 #include <memory>

@@ -1,6 +1,8 @@
 // DUMP and RESTORE, with payloads in Redis' RDB format. A value is read and written with the
 // ordinary operations of its type.
 #include "codec/command/write_reason.h"
+#include "codec/rdb/encoding.h"
+#include "codec/rdb/value.h"
 #include "codec/resp/resp_number.h"
 #include "codec/types/collection.h"
 #include "codec/types/stream.h"
@@ -8,8 +10,6 @@
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/name_limits.h"
 #include "gateway/resp/types/stream/dump_stream.h"
-#include "rdb/encoding.h"
-#include "rdb/value.h"
 
 #include <algorithm>
 #include <cstddef>

@@ -4,8 +4,8 @@
 #pragma once
 
 #include "codec/command/result_value.h"
+#include "codec/rdb/stream.h"
 #include "gateway/resp/command/plan.h"
-#include "rdb/stream.h"
 
 #include <cstdint>
 #include <optional>

@@ -1,8 +1,0 @@
-ostraka_module(
-  NAME chunk_store
-  LAYER 5b
-  SOURCES chunk_store.cc connections.cc
-  HEADERS chunk_store.h
-  INTERNAL_HEADERS connections.h scripts.h
-  DEPS base port client
-  EXTERNAL fmt::fmt)

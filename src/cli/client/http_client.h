@@ -1,0 +1,35 @@
+// One HTTP request to a node, blocking.
+#pragma once
+
+#include "base/result.h"
+#include "base/time.h"
+#include "platform/tls/credentials.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+namespace ostraka::client {
+
+struct HttpAnswer {
+  int status = 0;
+  std::string body;
+};
+
+struct HttpCall {
+  std::string method = "GET";
+  std::string path;
+  std::string body = {};
+  std::string password = {};              // sent as a bearer token when not empty
+  const tls::Credentials* tls = nullptr;  // null: plaintext
+  std::string token = {};                 // sent as the whole Authorization header when not empty
+  // For servers other than Ostraka: HTTP/1.0 rules out a chunked response, which is not decoded.
+  bool is_http_1_0 = false;
+  std::size_t answer_bytes_max = SIZE_MAX;
+};
+
+// Errors: connection_refused, connection_closed, deadline_exceeded, malformed, too_large.
+[[nodiscard]] base::Result<HttpAnswer> http_call(const std::string& endpoint, const HttpCall& call,
+                                                 base::Duration limit);
+
+}  // namespace ostraka::client

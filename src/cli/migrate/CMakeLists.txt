@@ -1,0 +1,59 @@
+ostraka_module(
+  NAME cli/migrate
+  LAYER 5b
+  SOURCES
+    dump/dump_file.cc
+    dump/dump_keys.cc
+    dump/large_stream.cc
+    dump/large_value.cc
+    dump/temporary_file.cc
+    expiry/expiry_release.cc
+    follow/aof_replay.cc
+    follow/command_spool.cc
+    follow/command_translation.cc
+    follow/final_offset.cc
+    follow/live_import.cc
+    follow/replication_source.cc
+    follow/stream_follower.cc
+    load/key_loader.cc
+    load/load_connection.cc
+    load/rejections.cc
+    load/value_assembler.cc
+    source/etcd_source.cc
+    source/file_source.cc
+    source/redis_cluster.cc
+    source/server_source.cc
+    source/survey.cc
+  HEADERS
+    dump/dump_file.h
+    dump/dump_keys.h
+    expiry/deferred_expiry.h
+    expiry/expiry_release.h
+    follow/aof_replay.h
+    follow/command_source.h
+    follow/command_spool.h
+    follow/live_import.h
+    follow/replication_source.h
+    load/key_loader.h
+    load/load_connection.h
+    load/rejections.h
+    load/target_databases.h
+    load/value_assembler.h
+    source/etcd_source.h
+    source/file_source.h
+    source/redis_cluster.h
+    source/server_source.h
+    source/source.h
+    source/survey.h
+  INTERNAL_HEADERS
+    dump/large_stream.h
+    dump/large_value.h
+    dump/temporary_file.h
+    follow/command_translation.h
+    follow/final_offset.h
+    follow/stream_follower.h
+  DEPS base cli/client codec cli/terminal codec/etcd codec/rdb
+  TESTS
+    follow/command_translation_test.cc
+    source/redis_cluster_test.cc
+  EXTERNAL fmt::fmt)

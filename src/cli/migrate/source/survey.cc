@@ -1,0 +1,205 @@
+#include "cli/migrate/source/survey.h"
+
+#include "cli/client/redis_server.h"
+#include "cli/migrate/follow/command_translation.h"
+#include "cli/terminal/printable.h"
+#include "cli/terminal/progress.h"
+#include "codec/rdb/aof.h"
+#include "codec/rdb/value.h"
+#include "codec/resp/resp_number.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <limits>
+#include <map>
+#include <span>
+#include <utility>
+
+namespace ostraka::migrate {
+namespace {
+
+// Counts the pending entries of a stream whose message was trimmed or deleted. Groups are stored
+// after the entries, so the value is read twice; that keeps only the pending ids in memory.
+class OrphanedPending final : public rdb::Visitor {
+ public:
+  static std::uint64_t in(const rdb::FileItem& stream) {
+    OrphanedPending counter;
+    counter.read(stream);
+    if (!counter.groups_by_id_.empty()) {
+      counter.read(stream);
+    }
+    std::uint64_t count = 0;
+    for (const auto& [id, groups] : counter.groups_by_id_) {
+      count += groups;
+    }
+    return count;
+  }
+
+ private:
+  void read(const rdb::FileItem& stream) {
+    base::Reader in(stream.value);
+    static_cast<void>(rdb::read_value(stream.form, in, std::numeric_limits<std::size_t>::max(),
+                                      *this, stream.dialect));
+  }
+  void on_item(std::string /*item*/) override {}
+  void on_expiry(std::int64_t /*ms*/) override {}
+  void on_entry(rdb::StreamEntry entry) override { groups_by_id_.erase(entry.id); }
+  void on_stream(rdb::StreamState state) override {
+    if (std::exchange(has_read_groups_, true)) {
+      return;
+    }
+    for (const rdb::StreamGroup& group : state.groups) {
+      for (const rdb::PendingEntry& entry : group.pending) {
+        ++groups_by_id_[entry.id];
+      }
+    }
+  }
+
+  std::map<codec::StreamId, std::uint64_t> groups_by_id_;
+  bool has_read_groups_ = false;
+};
+
+// Redis ignores what follows the end of an RDB file. 'redis-cli --rdb -' leaves the delimiter of a
+// diskless transfer there.
+bool is_padding(const SourcePart& part, base::ByteView tail) {
+  constexpr std::size_t kDelimiterBytes = 40;
+  return !rdb::begins_with_commands(tail) &&
+         (part.name.ends_with(".rdb") ||
+          (tail.size() == kDelimiterBytes &&
+           tail.find_first_not_of("0123456789abcdef") == base::ByteView::npos));
+}
+
+class Surveyor {
+ public:
+  explicit Surveyor(const TargetDatabases& target) : target_(target) {}
+
+  base::Status add(SourcePart& part) {
+    if (part.has_snapshot) {
+      OSTRAKA_TRY(add_snapshot(part));
+    }
+    rdb::AofReader reader(part.bytes, part.commands_at);
+    for (std::uint64_t database = 0;;) {
+      OSTRAKA_ASSIGN(const auto command, reader.next());
+      if (!command.has_value()) {
+        return {};
+      }
+      OSTRAKA_TRY(add_command(command->words, database));
+      show(reader.offset(), part);
+    }
+  }
+
+  Survey finish() && {
+    if (!modules_.empty()) {
+      survey_.omissions.push_back(fmt::format(
+          "the auxiliary data of modules (such as index definitions) is not imported: {}",
+          fmt::join(modules_, ", ")));
+    }
+    if (orphans_ > 0) {
+      survey_.omissions.push_back(
+          fmt::format("{} pending entries of consumer groups are not imported, because their "
+                      "messages were trimmed or deleted (first in the stream '{}')",
+                      orphans_, console::printable(first_with_orphans_)));
+    }
+    return std::move(survey_);
+  }
+
+ private:
+  base::Status add_snapshot(SourcePart& part) {
+    rdb::FileReader reader(part.bytes, /*compares=*/true);
+    for (;;) {
+      OSTRAKA_ASSIGN(const auto item, reader.next());
+      if (!item.has_value()) {
+        break;
+      }
+      OSTRAKA_TRY(add_item(*item));
+      show(reader.offset(), part);
+    }
+    survey_.stream_databases.push_back(reader.database_of_commands());
+    modules_.insert(reader.skipped_modules().begin(), reader.skipped_modules().end());
+    part.commands_at =
+        is_padding(part, part.bytes.substr(reader.offset())) ? part.bytes.size() : reader.offset();
+    return {};
+  }
+
+  base::Status add_item(const rdb::FileItem& item) {
+    if (item.kind == rdb::FileItem::Kind::library) {
+      survey_.libraries.insert(item.code);  // every master of a Redis Cluster has a copy
+      return {};
+    }
+    const std::optional<std::uint64_t> database = target_.of(item.database);
+    if (!database.has_value()) {
+      return base::fail(base::ErrorCode::invalid_argument,
+                        target_.unsupported_reason(item.database));
+    }
+    ++survey_.keys;
+    survey_.databases.insert(*database);
+    if (!has_expired(item)) {
+      survey_.live_databases.insert(*database);
+    }
+    if (rdb::type_of(item.form, item.dialect) == codec::DataType::stream) {
+      const std::uint64_t orphans = OrphanedPending::in(item);
+      if (orphans_ == 0 && orphans > 0) {
+        first_with_orphans_ = item.key.substr(0, 64);
+      }
+      orphans_ += orphans;
+    }
+    return {};
+  }
+
+  base::Status add_command(std::span<const base::ByteView> words, std::uint64_t& database) {
+    if (is_keyword(words[0], "SELECT")) {
+      const auto number = words.size() == 2 ? codec::parse_resp_unsigned(words[1]) : std::nullopt;
+      if (!number.has_value()) {
+        return base::fail(base::ErrorCode::malformed, "a SELECT has no database number");
+      }
+      database = *number;
+      return {};
+    }
+    ++survey_.commands;
+    std::vector<std::uint64_t> written = databases_named_by(words);
+    if (!is_database_independent(words[0]) && !is_keyword(words[0], "MULTI") &&
+        !is_keyword(words[0], "EXEC")) {
+      written.push_back(database);
+    }
+    for (const std::uint64_t each : written) {
+      if (std::string unsupported_reason = target_.unsupported_reason(each);
+          !unsupported_reason.empty()) {
+        return base::fail(base::ErrorCode::invalid_argument, std::move(unsupported_reason));
+      }
+      survey_.command_databases.insert(target_.of(each).value_or(each));
+    }
+    return {};
+  }
+
+  void show(std::uint64_t offset, const SourcePart& part) {
+    if (progress_.is_due()) {
+      progress_.show(fmt::format("{}: {} % checked", part.name, offset * 100 / part.bytes.size()));
+    }
+  }
+
+  const TargetDatabases& target_;
+  console::Progress progress_;
+  Survey survey_;
+  std::set<std::string> modules_;
+  std::uint64_t orphans_ = 0;
+  std::string first_with_orphans_;
+};
+
+}  // namespace
+
+bool has_expired(const rdb::FileItem& item) {
+  return item.expires_ms.has_value() && *item.expires_ms <= client::now_ms();
+}
+
+base::Result<Survey> survey_source(SourceParts& parts, const TargetDatabases& target) {
+  Surveyor surveyor(target);
+  for (SourcePart& part : parts) {
+    if (const base::Status added = surveyor.add(part); !added.has_value()) {
+      return base::fail(added.error().code, part.name + ": " + added.error().context);
+    }
+  }
+  return std::move(surveyor).finish();
+}
+
+}  // namespace ostraka::migrate

@@ -1,0 +1,75 @@
+ostraka_module(
+  NAME cluster/admin
+  LAYER 5a
+  SOURCES
+    api/access_requests.cc
+    api/admin_api.cc
+    api/cache_requests.cc
+    api/database_requests.cc
+    api/change_stream_requests.cc
+    api/history_requests.cc
+    api/keyspace_requests.cc
+    api/node_requests.cc
+    api/request_context.cc
+    api/request_dispatcher.cc
+    api/settings_requests.cc
+    api/site_requests.cc
+    api/shard_poller.cc
+    api/shard_requests.cc
+    api/standby_guard.cc
+    api/standby_requests.cc
+    api/store_requests.cc
+    http_access.cc
+    http_routes.cc
+    status/cache_metrics.cc
+    status/change_streams.cc
+    status/leaderless_metrics.cc
+    status/node_status.cc
+    status/replica_counters.cc
+    status/backup_status.cc
+    user_routes.cc
+    views/keyspace_view.cc
+    views/node_view.cc
+    views/replication_guarantees.cc
+    views/standby_view.cc
+  HEADERS
+    api/access_requests.h
+    api/admin_api.h
+    api/cache_requests.h
+    api/database_requests.h
+    api/change_stream_requests.h
+    api/history_requests.h
+    api/shard_poller.h
+    api/keyspace_requests.h
+    api/node_requests.h
+    api/request_context.h
+    api/request_dispatcher.h
+    api/settings_requests.h
+    api/site_requests.h
+    api/shard_requests.h
+    api/store_requests.h
+    http_access.h
+    http_routes.h
+    status/change_streams.h
+    status/leaderless_metrics.h
+    status/backup_status.h
+    status/node_status.h
+    status/replica_counters.h
+    views/keyspace_view.h
+    views/replication_guarantees.h
+    views/standby_view.h
+  INTERNAL_HEADERS
+    api/standby_guard.h
+    api/standby_requests.h
+    status/cache_metrics.h
+    user_routes.h
+    views/node_view.h
+  TESTS
+    status/node_status_test.cc
+    views/replication_guarantees_test.cc
+  DEPS base cluster codec gateway/http gateway/memory gateway/resp routing/leaderless model
+       replication/peer cluster/placement port replication/replica routing/router
+       replication/replica_store routing/changes cluster/standby cluster/multi_leader gateway/auth
+       codec/etcd storage/tables
+  EXTERNAL fmt::fmt
+  PUBLIC_EXTERNAL nlohmann_json::nlohmann_json)

@@ -1,0 +1,300 @@
+#include "cluster/admin/views/keyspace_view.h"
+
+#include "cluster/admin/views/replication_guarantees.h"
+#include "cluster/directory/key_text.h"
+#include "cluster/directory/keyspace_definition.h"
+#include "cluster/directory/primary_backup_shards.h"
+#include "cluster/directory/replication_definition.h"
+#include "cluster/migration/migration_run.h"
+#include "cluster/placement/overview.h"
+#include "codec/cluster/migration_fence.h"
+#include "codec/cluster/position.h"
+#include "model/replication_descriptor.h"
+#include "model/replication_names.h"
+#include "routing/leaderless/membership/layout.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <iterator>
+#include <optional>
+#include <utility>
+
+namespace ostraka::admin {
+namespace {
+
+using Json = nlohmann::ordered_json;
+using placement::NodeInfo;
+using placement::ReplicaInfo;
+
+// "n2", "n2 and n3"
+std::string joined(const std::vector<std::string>& names) {
+  std::string text;
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    text += (i == 0 ? "" : i + 1 == names.size() ? " and " : ", ") + names[i];
+  }
+  return text;
+}
+
+Json view_of_move(const model::KeyspaceRecord& keyspace, const codec::MigrationProgress& progress) {
+  const char* step = progress.pass == 0 ? "copying" : "catching up";
+  if (progress.is_rolled_back || keyspace.phase == model::MigrationPhase::serving) {
+    step = "clearing up";
+  } else if (cluster::is_switching(keyspace.phase)) {
+    step = "switching";
+  }
+  const bool ends_unsharded =
+      cluster::targets_meta_shard(keyspace.phase) != progress.is_rolled_back;
+  return {{"to", text_of(ends_unsharded ? model::Partition::unsharded : keyspace.partition)},
+          {"step", step},
+          {"keys", progress.keys},
+          {"bytes", progress.bytes}};
+}
+
+// None for a keyspace without a ring.
+std::optional<int> replicas_on_ring(const model::KeyspaceRecord& keyspace) {
+  const base::Result<leaderless::Layout> layout = leaderless::decode_layout(keyspace.ring);
+  if (!layout.has_value()) {
+    return std::nullopt;
+  }
+  const std::size_t nodes = layout->nodes(layout->next).size();
+  return static_cast<int>(std::min<std::size_t>(nodes, keyspace.replicas));
+}
+
+// Links that are down between a primary and its replicas. From a third node both ends look healthy
+// and the replica seems to lag, so its lag is removed from `shard`. `report` may be null.
+std::vector<std::string> take_broken_links(placement::ShardInfo& shard,
+                                           const model::ShardRecord& record,
+                                           const cluster::ShardReport* report,
+                                           const placement::ClusterInfo& cluster_info,
+                                           const NameOfNode& name_of) {
+  std::vector<std::string> links;
+  const bool is_evaluated = record.primary_config && report != nullptr && !shard.leader.is_none();
+  for (ReplicaInfo& replica : shard.replicas) {
+    if (!is_evaluated || replica.node == shard.leader) {
+      continue;
+    }
+    const auto copy =
+        std::ranges::find(report->replicas, replica.node, &cluster::ReportedReplica::node);
+    const auto node = std::ranges::find(cluster_info.nodes, replica.node, &NodeInfo::id);
+    if (copy == report->replicas.end() || copy->answers || node == cluster_info.nodes.end() ||
+        !node->alive) {
+      continue;
+    }
+    const model::PrimaryConfig& now = *record.primary_config;
+    const bool blocks = model::has_mode(now.rules, model::BackupMode::protection) &&
+                        std::ranges::find(now.backups, replica.node) != now.backups.end();
+    links.push_back(fmt::format("{}{} runs, but does not answer {}: check the link",
+                                blocks ? "no service: " : "", name_of(replica.node),
+                                name_of(shard.leader)));
+    replica.caught_up = true;
+  }
+  return links;
+}
+
+}  // namespace
+
+const char* text_of(model::Partition partition) {
+  switch (partition) {
+    case model::Partition::unsharded:
+      return "whole";
+    case model::Partition::range:
+      return "range";
+    case model::Partition::slots:
+      return "slots";
+    case model::Partition::ring:
+      return "ring";
+  }
+  return "unknown";
+}
+
+const char* partition_text(const model::KeyspaceRecord& keyspace) {
+  return !model::descriptor_of(keyspace.replication).has_shards ? "ring"
+                                                                : text_of(keyspace.partition);
+}
+
+Json view_of_unsharded(std::uint32_t database) {
+  return {{"name", std::to_string(database)}, {"database", database}, {"partition", "whole"}};
+}
+
+Json definition_of(const model::KeyspaceRecord& keyspace) {
+  Json definition{{"name", keyspace.name},
+                  {"database", keyspace.database},
+                  {"partition", partition_text(keyspace)},
+                  {"replicas", keyspace.replicas},
+                  {"spread", keyspace.spread},
+                  {"prefer_leader", keyspace.prefer_leader},
+                  {"split_bytes", keyspace.split_bytes},
+                  {"split_ops", keyspace.split_ops},
+                  {"history_ms", keyspace.history_ms},
+                  {"commit_wait_ms", keyspace.commit_wait_ms},
+                  {"pipeline_order", model::pipeline_order_name(keyspace)},
+                  {"reads", cluster::text_of(keyspace.reads)}};
+  model::for_each_field(keyspace.replication, [&definition](const char* field, const auto& value) {
+    definition[field] = value;
+  });
+  if (const model::Sites& sites = keyspace.sites; sites.is_multi_leader()) {
+    definition["replication"] = model::kMultiLeaderName;
+    definition["site"] = sites.local.name;
+    definition["sites"] = sites.names;
+    definition["topology"] = model::name_of(sites.topology);
+    definition["conflict"] = model::name_of(sites.local.policy);
+    if (sites.local.policy == model::ConflictPolicy::site_priority) {
+      definition["site_rank"] = sites.local.rank + 1;
+    }
+    definition["site_retention_ms"] = std::uint64_t{sites.local.retention_s} * 1000;
+  }
+  if (keyspace.engine != 0) {
+    definition["engine"] = cluster::engine_name_of(keyspace);
+  }
+  if (keyspace.member_order == model::MemberOrder::redis) {
+    definition["member_order"] = "redis";
+  }
+  if (!keyspace.store.empty()) {
+    definition["storage"] = "shared";
+    definition["store"] = keyspace.store;
+  }
+  if (keyspace.split_tags) {
+    definition["split_tags"] = true;
+  }
+  if (!keyspace.zone_replicas.empty()) {
+    definition["zone_replicas"] = keyspace.zone_replicas;
+  }
+  if (!keyspace.read_replicas.empty()) {
+    definition["read_replicas"] = keyspace.read_replicas;
+  }
+  if (keyspace.changes_ms != 0) {
+    definition["changes_ms"] = keyspace.changes_ms;
+  }
+  if (keyspace.api == model::KeyspaceApi::etcd) {
+    definition["api"] = "etcd";
+    definition["compact_after_ms"] = keyspace.compact_after_ms;
+  }
+  if (const auto progress = codec::decode_progress(keyspace.progress); progress.has_value()) {
+    definition["move"] = view_of_move(keyspace, *progress);
+  }
+  return definition;
+}
+
+std::vector<std::string> problems_of(const placement::ShardInfo& shard,
+                                     const model::KeyspaceRecord& keyspace,
+                                     const placement::ClusterInfo& cluster_info,
+                                     const NameOfNode& name_of) {
+  std::vector<std::string> silent;
+  std::vector<std::string> behind;
+  std::vector<std::string> coming;
+  std::size_t voters = 0;
+  for (const ReplicaInfo& replica : shard.replicas) {
+    const auto node = std::ranges::find(cluster_info.nodes, replica.node, &NodeInfo::id);
+    voters += replica.voter ? 1 : 0;
+    if (node == cluster_info.nodes.end() || !node->alive) {
+      silent.push_back(name_of(replica.node));
+    } else if (!replica.voter) {
+      coming.push_back(name_of(replica.node));
+    } else if (!replica.caught_up) {
+      behind.push_back(name_of(replica.node));
+    }
+  }
+  std::vector<std::string> troubles;
+  const auto do_not = [](const std::vector<std::string>& names) {
+    return joined(names) + (names.size() == 1 ? " does not answer" : " do not answer");
+  };
+  if (shard.leader.is_none()) {
+    troubles.push_back("no leader" + (silent.empty() ? "" : ": " + do_not(silent)));
+    if (silent.size() > voters / 2 && model::descriptor_of(shard.id).needs_majority) {
+      troubles.back() += "; start them, or see 'ostraka shard recover'";
+    }
+    return troubles;
+  }
+  if (!silent.empty()) {
+    troubles.push_back("a replica is missing: " + do_not(silent));
+  }
+  if (!behind.empty()) {
+    troubles.push_back(joined(behind) + (behind.size() == 1 ? " is behind" : " are behind"));
+  }
+  if (voters < keyspace.replicas) {  // otherwise a replica is only being rebalanced
+    troubles.push_back(fmt::format("{} of {} replicas{}", voters, keyspace.replicas,
+                                   coming.empty() ? "" : ", being copied to " + joined(coming)));
+  }
+  return troubles;
+}
+
+std::vector<std::string> placement_problems_of(const model::KeyspaceRecord& keyspace,
+                                               const placement::ClusterInfo& cluster_info,
+                                               const NameOfNode& name_of) {
+  std::vector<std::string> texts;
+  for (const placement::PlacementProblem& lack :
+       placement::placement_problems(cluster_info, name_of)) {
+    if (lack.keyspace == keyspace.id) {
+      texts.push_back(lack.text);
+    }
+  }
+  return texts;
+}
+
+Json view_of(const model::KeyspaceRecord& keyspace, const model::Directory& directory,
+             const std::map<model::ShardId, cluster::ReceivedShardReport>& heard,
+             const placement::ClusterInfo& cluster_info, const NameOfNode& name_of) {
+  Json shards = Json::array();
+  std::uint64_t bytes = 0;
+  std::uint64_t operations = 0;
+  int fewest_voters = replicas_on_ring(keyspace).value_or(keyspace.replicas);
+  for (const model::ShardRecord& shard : directory.shards) {
+    if (shard.bounds.keyspace != keyspace.id || shard.expected || shard.merged) {
+      continue;
+    }
+    const auto seen = std::ranges::find(cluster_info.shards, shard.id, &placement::ShardInfo::id);
+    const auto known = heard.find(shard.id);
+    const bool is_led = seen != cluster_info.shards.end() && !seen->leader.is_none();
+    const cluster::ShardReport* report = known == heard.end() ? nullptr : &known->second.report;
+    bytes += report == nullptr ? 0 : report->bytes;
+    operations += is_led && report != nullptr ? report->operations : 0;
+    const std::ptrdiff_t voters = seen == cluster_info.shards.end()
+                                      ? std::ssize(shard.replica_nodes)
+                                      : std::ranges::count_if(seen->replicas, &ReplicaInfo::voter);
+    fewest_voters = std::min(fewest_voters, static_cast<int>(voters));
+    Json replicas = Json::array();
+    for (const model::ReplicaNode& replica_node : shard.replica_nodes) {
+      replicas.push_back(name_of(replica_node.node));
+    }
+    std::vector<std::string> troubles;
+    if (seen != cluster_info.shards.end()) {
+      placement::ShardInfo judged = *seen;
+      troubles = take_broken_links(judged, shard, report, cluster_info, name_of);
+      std::ranges::move(problems_of(judged, keyspace, cluster_info, name_of),
+                        std::back_inserter(troubles));
+    }
+    shards.push_back(
+        {{"id", shard.id.value()},
+         {"range", cluster::range_text(shard.bounds)},
+         {"leader", is_led ? Json(name_of(seen->leader)) : Json()},
+         {"copies", std::move(replicas)},
+         {"operations", is_led && report != nullptr ? Json(report->operations) : Json()},
+         {"bytes", report == nullptr ? Json() : Json(report->bytes)},
+         {"troubles", std::move(troubles)}});
+    cluster::add_primary_config(shard, name_of, shards.back());
+    cluster::add_problems(shard, cluster_info, name_of, shards.back()["troubles"]);
+  }
+  Json view = definition_of(keyspace);
+  const Guarantees promises = guarantees_of(keyspace, fewest_voters);
+  model::KeyspaceRecord as_it_is = keyspace;
+  as_it_is.replicas = static_cast<std::uint8_t>(fewest_voters);
+  view["promises"] = {{"write", promises.write},
+                      {"read", promises.read},
+                      {"session", session_guarantee(as_it_is)},
+                      {"loss", promises.loss},
+                      {"outage", promises.outage}};
+  if (keyspace.api == model::KeyspaceApi::etcd) {  // it has neither READONLY nor sessions
+    view["promises"]["read"] = "the latest write (linearizable); serializable reads may be stale";
+    view["promises"].erase("session");
+  }
+  view["bytes"] = bytes;
+  view["operations"] = operations;
+  view["shards"] = std::move(shards);
+  view["shortcomings"] = placement_problems_of(keyspace, cluster_info, name_of);
+  return view;
+}
+
+}  // namespace ostraka::admin

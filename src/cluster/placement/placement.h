@@ -1,0 +1,87 @@
+// The placement planner: from a ClusterInfo to the next steps that change which nodes hold and lead
+// each shard (docs/design/0010).
+//
+// Every step leaves a consensus shard with one, three or five voters, a majority of them alive, and
+// removes no voter before its replacement votes. The steps of one plan are for different shards and
+// may run concurrently; a step that does not complete reappears in the next plan. The plan for a
+// balanced cluster is empty.
+//
+// Threads: pure functions; the same input gives the same plan. Time: one pass over the shards, and
+// one pass over the nodes per step.
+#pragma once
+
+#include "cluster/placement/cluster_info.h"
+#include "model/directory.h"
+#include "model/ids.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace ostraka::placement {
+
+enum class StepKind : std::uint8_t {
+  add_learner,     // `node` gets a non-voting replica
+  change_voters,   // `voters` become the voters, by joint consensus; other voters leave
+  remove_learner,  // removes the learner on `node`
+  transfer,        // transfers leadership to `node`
+  split,           // at `position`
+  merge,           // with its right neighbour `other`, which has the same replicas and leader
+};
+
+struct Step {
+  StepKind kind = StepKind::add_learner;
+  model::ShardId shard;
+  // The configuration that the step was planned for. The leader rejects the step if it differs.
+  model::LogIndex configuration;
+  model::NodeId node;
+  std::vector<model::NodeId> voters;  // sorted
+  std::string position;
+  model::ShardId other;
+  std::string reason;  // for the log
+  friend bool operator==(const Step&, const Step&) = default;
+};
+
+// The initial number of shards per node, which an idle keyspace also keeps. With only one, all the
+// load of a failed node would go to a single other node.
+inline constexpr std::size_t kShardsPerNode = 2;
+
+struct Limits {
+  std::size_t steps = 1'000;           // per plan, of steps that copy no data
+  std::size_t replica_copies = 4'096;  // concurrent copies in the cluster,
+  std::size_t copies_to_node = 2;      // to one node,
+  std::size_t copies_from_node = 2;    // and from the leaders on one node
+  std::size_t transfers = 10;          // leadership transfers per plan, to or from one node
+  bool split = false;                  // whether the cluster can execute such a step
+  bool merge = false;
+};
+
+struct Plan {
+  std::vector<Step> steps;  // the most endangered shards first
+  // Hysteresis: balancing starts at a large imbalance and continues until it is small. Pass this
+  // flag in the next ClusterInfo.
+  bool balancing = false;
+};
+
+[[nodiscard]] Plan plan(const ClusterInfo& cluster_info, const Limits& limits);
+
+// Whether a shard's size and load are low enough for a merge.
+[[nodiscard]] bool is_small(const ShardInfo& shard, const model::KeyspaceRecord& keyspace);
+
+// Chooses the founders of new shards, spread over the nodes; the first in each list leads. With too
+// few nodes, a list is shorter than the replication factor (under consensus never two), or empty.
+// Draining nodes are used only if there are too few others. `record` need not be in `cluster_info`.
+[[nodiscard]] std::vector<std::vector<model::NodeId>> place(const ClusterInfo& cluster_info,
+                                                            const model::KeyspaceRecord& record,
+                                                            std::size_t shards);
+
+// Why a step would be unsafe for the shard in its current state; empty if it is safe. The planner
+// does not use it: it is for callers that execute possibly stale steps, and for tests.
+[[nodiscard]] std::string rejection_reason(const Step& step, const ClusterInfo& cluster_info,
+                                           const ShardInfo& shard);
+
+// "shard 7: node 4 adds a replica (node 2 is lost)"
+[[nodiscard]] std::string to_text(const Step& step);
+
+}  // namespace ostraka::placement

@@ -1,0 +1,44 @@
+// Tells the primary how far the standby has applied its changes (source/confirmation.h).
+//
+// Threads: one reactor. Destruction runs no callbacks.
+#pragma once
+
+#include "base/time.h"
+#include "cluster/standby/link/link.h"
+#include "cluster/standby/progress.h"
+#include "cluster/standby/source/messages.h"
+#include "port/executor.h"
+
+#include <memory>
+#include <optional>
+
+namespace ostraka::standby {
+
+// What a standby with this record may confirm.
+[[nodiscard]] ConfirmRequest confirmation_for(const Progress& progress);
+
+class Confirmer {
+ public:
+  Confirmer(port::Executor& executor, Link& link);
+
+  // `is_awaited`: the primary holds replies until they are confirmed, so send it at once.
+  void update(const Progress& progress, bool is_awaited);
+
+ private:
+  void schedule();
+  void send();
+
+  port::Executor& executor_;
+  Link& link_;
+  PairId pair_;
+  ConfirmRequest current_;
+  std::optional<ConfirmRequest> stored_;
+  bool is_awaited_ = false;
+  bool is_sending_ = false;
+  std::optional<base::Instant> sent_at_;
+  base::Duration pause_;  // after a failure
+  std::unique_ptr<port::Timer> timer_;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace ostraka::standby

@@ -1,0 +1,27 @@
+// Merges the primary's users and size limits into a standby's directory.
+//
+// The standby remembers a digest of each user and limit that it has copied. An item that still has
+// such a digest follows the primary. Any other item was set on the standby, and stays. The digests
+// of the primary count too: after a change of roles, they identify the originals of its copies.
+//
+// Threads: pure functions.
+#pragma once
+
+#include "base/result.h"
+#include "cluster/directory/directory_access.h"
+#include "cluster/standby/progress.h"
+#include "cluster/standby/source/messages.h"
+
+#include <cstdint>
+#include <vector>
+
+namespace ostraka::standby {
+
+// Adds to `change`, and updates `copied`. Requires Catalog::settings, and a part for each keyspace
+// of the catalog. Errors: those of codec::access_of().
+[[nodiscard]] base::Status plan_settings(const model::Directory& directory,
+                                         const Progress& progress, const Catalog& catalog,
+                                         std::vector<std::uint64_t>& copied,
+                                         cluster::DirectoryChange& change);
+
+}  // namespace ostraka::standby

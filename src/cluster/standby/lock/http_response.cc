@@ -1,0 +1,74 @@
+#include "cluster/standby/lock/http_response.h"
+
+#include <charconv>
+#include <string_view>
+#include <utility>
+
+namespace ostraka::standby {
+namespace {
+
+std::unexpected<base::Error> bad_response(base::ErrorCode code) {
+  return code == base::ErrorCode::too_large
+             ? base::fail(code, "the HTTP response is too long")
+             : base::fail(base::ErrorCode::malformed, "the server sent no valid HTTP response");
+}
+
+}  // namespace
+
+// `head` ends with the empty line. Returns whether the body is complete, because it is empty.
+base::Result<bool> HttpResponseParser::take_head(base::ByteView head) {
+  constexpr std::size_t kStatusAt = std::string_view("HTTP/1.1 ").size();
+  constexpr std::size_t kStatusEnd = kStatusAt + 3;
+  const std::string_view line = head.substr(0, head.find("\r\n"));
+  if (line.size() < kStatusEnd || line[kStatusAt - 1] != ' ' ||
+      (line.size() > kStatusEnd && line[kStatusEnd] != ' ') ||
+      std::from_chars(line.data() + kStatusAt, line.data() + kStatusEnd, status_).ec !=
+          std::errc() ||
+      status_ < 200) {
+    return base::fail(base::ErrorCode::malformed);
+  }
+  std::string as_request = "POST / ";
+  as_request.append(line.substr(0, kStatusAt - 1)).append("\r\nHost: -");
+  as_request.append(head.substr(line.size()));
+  base::ByteView rest = as_request;
+  OSTRAKA_ASSIGN(const bool is_complete, message_.next(rest));
+  const codec::HttpRequest& fields = message_.request();
+  // A body that ends with the connection cannot be told from a truncated body.
+  if (fields.header("content-length").empty() && fields.header("transfer-encoding").empty()) {
+    return base::fail(base::ErrorCode::malformed);
+  }
+  return is_complete;
+}
+
+base::Result<std::optional<HttpReply>> HttpResponseParser::next(base::ByteView& in) {
+  base::Result<bool> is_complete = false;
+  if (status_ == 0) {
+    constexpr std::string_view kStart = "HTTP/1.";
+    if (!in.starts_with(kStart.substr(0, in.size()))) {
+      return bad_response(base::ErrorCode::malformed);
+    }
+    const std::size_t end = in.substr(0, kResponseHeadBytesMax).find("\r\n\r\n");
+    if (end == std::string_view::npos) {
+      if (in.size() >= kResponseHeadBytesMax) {
+        return bad_response(base::ErrorCode::too_large);
+      }
+      return std::nullopt;
+    }
+    is_complete = take_head(in.substr(0, end + 4));
+    in.remove_prefix(end + 4);
+  }
+  if (is_complete.has_value() && !*is_complete) {
+    is_complete = message_.next(in);
+  }
+  if (!is_complete.has_value()) {
+    return bad_response(is_complete.error().code);
+  }
+  if (!*is_complete) {
+    return std::nullopt;
+  }
+  return HttpReply{.status = std::exchange(status_, 0),
+                   .body = std::string(message_.request().body),
+                   .keeps_alive = message_.request().keep_alive};
+}
+
+}  // namespace ostraka::standby

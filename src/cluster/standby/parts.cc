@@ -1,0 +1,69 @@
+#include "cluster/standby/parts.h"
+
+#include "cluster/directory/change_stream_definition.h"
+#include "model/primary_config.h"
+#include "model/replication_descriptor.h"
+#include "routing/router/router.h"
+
+#include <algorithm>
+
+namespace ostraka::standby {
+
+bool can_be_followed(const model::KeyspaceRecord& keyspace) {
+  return model::descriptor_of(keyspace.replication).has_timestamps &&
+         !keyspace.sites.is_multi_leader() &&
+         !model::has_mode(keyspace.replication, model::BackupMode::performance);
+}
+
+model::KeyspaceRecord with_followed_settings(model::KeyspaceRecord local,
+                                             const model::KeyspaceRecord& source) {
+  local.history_ms = source.history_ms;
+  local.changes_ms = source.changes_ms;
+  local.commit_wait_ms = source.commit_wait_ms;
+  local.pipeline_order = source.pipeline_order;
+  local.compact_after_ms = source.compact_after_ms;
+  return local;
+}
+
+std::vector<model::KeyspaceId> parts_of(const model::Directory& directory) {
+  std::vector<model::KeyspaceId> parts{kMetaPart};
+  for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
+    if (can_be_followed(keyspace)) {
+      parts.push_back(keyspace.id);
+    }
+  }
+  return parts;
+}
+
+std::vector<std::string> unfollowed_keyspaces(const model::Directory& directory) {
+  std::vector<std::string> names;
+  for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
+    if (!can_be_followed(keyspace)) {
+      names.push_back(keyspace.name);
+    }
+  }
+  return names;
+}
+
+bool holds_client_data(model::KeyspaceId keyspace) {
+  return model::is_partitioned(keyspace) || keyspace == model::kFunctionKeyspace ||
+         (!keyspace.is_none() && keyspace.value() <= router::kDefaultDatabases);
+}
+
+std::vector<model::KeyspaceId> keyspaces_of_part(const model::Directory& directory,
+                                                 model::KeyspaceId part) {
+  if (model::is_partitioned(part)) {
+    return {part};
+  }
+  std::vector<model::KeyspaceId> keyspaces;
+  for (std::uint32_t number = 0; number < router::kDefaultDatabases; ++number) {
+    if (std::ranges::find(directory.keyspaces, number, &model::KeyspaceRecord::database) ==
+        directory.keyspaces.end()) {
+      keyspaces.push_back(cluster::unsharded_keyspace_of(number));
+    }
+  }
+  keyspaces.push_back(model::kFunctionKeyspace);
+  return keyspaces;
+}
+
+}  // namespace ostraka::standby

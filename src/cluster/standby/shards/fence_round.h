@@ -1,0 +1,78 @@
+// Sets the standby fence (codec/standby/steps.h) of all shards of some parts.
+//
+// The round first takes a new epoch from the progress record, so a late request of an earlier round
+// has no effect. If a shard has a higher epoch, as after an unsafe recovery of the meta shard, the
+// round starts again above it. It waits for unavailable shards as a ShardRound does. Two rounds
+// must not cover the same part at the same time.
+//
+// Threads: one reactor. `done` runs in a later turn, and may destroy the round. Destruction runs no
+// callbacks.
+#pragma once
+
+#include "base/result.h"
+#include "cluster/standby/progress_store.h"
+#include "cluster/standby/shards/shard_round.h"
+#include "codec/standby/steps.h"
+#include "codec/txn/mvcc.h"
+#include "model/ids.h"
+#include "port/executor.h"
+#include "routing/router/cluster_router.h"
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace ostraka::standby {
+
+struct FenceOrder {
+  std::vector<model::KeyspaceId> parts = {};  // local IDs (parts.h)
+  codec::StandbyMode mode = codec::StandbyMode::open;
+  std::int64_t retention_ms = 0;
+  bool clears = false;
+  bool raises_revisions = false;
+  bool expects_copy = false;
+  bool drains = false;  // the round also waits until no shard has a write intent or shard lock
+};
+
+// The reports of all shards, combined.
+struct FenceOutcome {
+  codec::Timestamp latest_clock = 0;
+  codec::Timestamp latest_change = 0;  // final if the round drained a fence that is not open
+  std::set<model::KeyspaceId> lost_writes =
+      {};  // the parts with StandbyFenceReport::has_lost_writes
+};
+
+class FenceRound {
+ public:
+  // Errors: those of ProgressStore::write(); malformed.
+  using OnDone = std::move_only_function<void(base::Result<FenceOutcome>)>;
+
+  FenceRound(port::Executor& executor, router::ClusterRouter& router, ProgressStore& store,
+             FenceOrder order, OnDone done);
+
+  // What the round is waiting for, as a sentence; may be empty.
+  [[nodiscard]] std::string holdup() const { return round_ == nullptr ? "" : round_->holdup(); }
+
+ private:
+  void take_epoch();
+  void send();
+  [[nodiscard]] base::Result<ShardRound::Verdict> judge(model::KeyspaceId part,
+                                                        base::ByteView results);
+  void finish(base::Result<FenceOutcome> outcome);
+
+  port::Executor& executor_;
+  router::ClusterRouter& router_;
+  ProgressStore& store_;
+  const FenceOrder order_;
+  OnDone done_;
+  std::uint64_t epoch_ = 0;
+  std::uint64_t overtaken_by_ = 0;  // the highest foreign epoch that is not below epoch_
+  FenceOutcome outcome_;
+  std::unique_ptr<ShardRound> round_;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace ostraka::standby

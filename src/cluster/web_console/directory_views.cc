@@ -1,0 +1,136 @@
+#include "cluster/web_console/directory_views.h"
+
+#include "cluster/admin/views/keyspace_view.h"
+#include "cluster/admin/views/replication_guarantees.h"
+#include "cluster/directory/key_text.h"
+#include "cluster/json_text.h"
+#include "codec/command/cache_text.h"
+#include "model/cache_lookup.h"
+
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <utility>
+
+namespace ostraka::web_console {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+struct KeyspaceTotals {
+  std::size_t shards = 0;
+  std::size_t led = 0;
+  std::uint64_t bytes = 0;
+  std::uint64_t operations = 0;
+  std::size_t fewest_voters = SIZE_MAX;
+};
+
+std::map<model::KeyspaceId, KeyspaceTotals> totals_of(const LocalView& view) {
+  std::map<model::KeyspaceId, KeyspaceTotals> all;
+  for (const model::ShardRecord& shard : view.directory.shards) {
+    if (shard.expected || shard.merged) {
+      continue;
+    }
+    KeyspaceTotals& totals = all[shard.bounds.keyspace];
+    ++totals.shards;
+    std::size_t voters = shard.replica_nodes.size();
+    if (const cluster::ReceivedShardReport* heard = view.reports.recent_report(shard.id)) {
+      ++totals.led;
+      totals.bytes += heard->report.bytes;
+      totals.operations += heard->report.operations;
+      voters = static_cast<std::size_t>(
+          std::ranges::count(heard->report.replicas, true, &cluster::ReportedReplica::votes));
+    }
+    totals.fewest_voters = std::min(totals.fewest_voters, std::max<std::size_t>(voters, 1));
+  }
+  return all;
+}
+
+// The guarantees are those of the replicas that exist, which may be fewer than were asked for.
+Json keyspace_json(const model::KeyspaceRecord& keyspace, const KeyspaceTotals& totals,
+                   std::size_t members) {
+  const auto voters = std::min<std::size_t>({keyspace.replicas, totals.fewest_voters, members});
+  const admin::Guarantees promises = admin::guarantees_of(keyspace, static_cast<int>(voters));
+  Json out = admin::definition_of(keyspace);
+  out["shards"] = totals.shards;
+  out["led"] = totals.led;
+  out["bytes"] = totals.bytes;
+  out["operations"] = totals.operations;
+  out["promises"] = {{"write", promises.write},
+                     {"read", promises.read},
+                     {"loss", promises.loss},
+                     {"outage", promises.outage}};
+  if (keyspace.api == model::KeyspaceApi::etcd) {
+    out["promises"]["read"] = "the latest write (linearizable); serializable reads may be stale";
+  }
+  return out;
+}
+
+Json size_limits_json(const model::Directory& directory) {
+  std::map<std::uint32_t, model::CacheId> ids;  // by database
+  for (std::uint32_t database = 0; database < model::kDatabasesWithOwnLimit; ++database) {
+    ids[database] = model::cache_id_of_database(database);
+  }
+  for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
+    ids[keyspace.database] = model::cache_id_of(keyspace);
+  }
+  Json limits = Json::array();
+  for (const auto& [database, id] : ids) {
+    if (const auto limit = model::cache_record_of(directory, id).limit; limit.bytes != 0) {
+      limits.push_back({{"database", database},
+                        {"maxmemory", limit.bytes},
+                        {"maxmemory_policy", codec::eviction_policy_name(limit.policy)}});
+    }
+  }
+  return limits;
+}
+
+}  // namespace
+
+std::string directory_json(const LocalView& view) {
+  std::map<model::KeyspaceId, KeyspaceTotals> totals = totals_of(view);
+  Json keyspaces = Json::array();
+  for (const model::KeyspaceRecord& keyspace : view.directory.keyspaces) {
+    keyspaces.push_back(keyspace_json(keyspace, totals[keyspace.id], view.members));
+  }
+  Json nodes = Json::array();
+  for (const model::NodeRecord& node : view.directory.nodes) {
+    nodes.push_back(
+        {{"name", view.name_of(node.id)}, {"labels", node.labels}, {"draining", node.draining}});
+  }
+  return cluster::to_text(Json{{"keyspaces", std::move(keyspaces)},
+                               {"nodes", std::move(nodes)},
+                               {"limits", size_limits_json(view.directory)}});
+}
+
+std::string local_shards_json(const LocalView& view) {
+  std::map<model::KeyspaceId, std::string> names;
+  for (const model::KeyspaceRecord& keyspace : view.directory.keyspaces) {
+    names[keyspace.id] = keyspace.name;
+  }
+  Json shards = Json::array();
+  std::size_t total = 0;
+  for (const model::ShardRecord& shard : view.directory.shards) {
+    if (shard.expected || shard.merged || ++total > kListedShardsMax) {
+      continue;
+    }
+    Json replicas = Json::array();
+    for (const model::ReplicaNode& replica : shard.replica_nodes) {
+      replicas.push_back(view.name_of(replica.node));
+    }
+    const cluster::ReceivedShardReport* heard = view.reports.recent_report(shard.id);
+    const bool is_led = heard != nullptr;
+    shards.push_back({{"id", shard.id.value()},
+                      {"keyspace", names[shard.bounds.keyspace]},
+                      {"range", cluster::range_text(shard.bounds)},
+                      {"leader", is_led ? Json(view.name_of(heard->leader)) : Json()},
+                      {"copies", std::move(replicas)},
+                      {"operations", is_led ? Json(heard->report.operations) : Json()},
+                      {"bytes", is_led ? Json(heard->report.bytes) : Json()}});
+  }
+  return cluster::to_text(Json{{"shards", std::move(shards)}, {"total", total}});
+}
+
+}  // namespace ostraka::web_console

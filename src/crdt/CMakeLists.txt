@@ -1,8 +1,0 @@
-ostraka_module(
-  NAME crdt
-  LAYER 1b
-  SOURCES cell.cc edit.cc expiry.cc view.cc
-  HEADERS cell.h edit.h expiry.h view.h
-  DEPS base model codec
-  TESTS cell_test.cc
-  FUZZ cell_fuzz.cc)

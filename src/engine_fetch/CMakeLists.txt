@@ -1,6 +1,0 @@
-ostraka_module(
-  NAME engine_fetch
-  LAYER 2
-  SOURCES pooled_cache.cc
-  HEADERS pooled_cache.h
-  DEPS base model port)

@@ -1,7 +1,0 @@
-ostraka_module(
-  NAME engine_write
-  LAYER 2
-  SOURCES deferred_write.cc
-  HEADERS deferred_write.h
-  DEPS base model port
-  TESTS deferred_write_test.cc)

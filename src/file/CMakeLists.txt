@@ -1,8 +1,0 @@
-ostraka_module(
-  NAME file
-  LAYER 2
-  SOURCES posix_file_system.cc
-  HEADERS posix_file_system.h
-  DEPS base port
-  EXTERNAL fmt::fmt
-  TESTS posix_file_system_test.cc)

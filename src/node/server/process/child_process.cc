@@ -1,0 +1,141 @@
+#include "node/server/process/child_process.h"
+
+#include <fcntl.h>
+#include <spawn.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <csignal>
+#include <string_view>
+#include <system_error>
+#include <utility>
+
+namespace ostraka::server {
+namespace {
+
+std::vector<char*> null_terminated(std::vector<std::string>& words) {
+  std::vector<char*> out;
+  out.reserve(words.size() + 1);
+  for (std::string& word : words) {
+    out.push_back(word.data());
+  }
+  out.push_back(nullptr);
+  return out;
+}
+
+// Returns 0 or an error number. No shell is involved.
+int spawn_self(ChildProcess::Command& command, int output, pid_t& process) {
+  command.arguments.insert(command.arguments.begin(), "ostraka");
+  command.variables.push_back("OSTRAKA_PARENT_PID=" + std::to_string(::getpid()));
+  for (char* const* variable = environ; *variable != nullptr; ++variable) {
+    if (const std::string_view text = *variable;
+        !text.starts_with("OSTRAKA_") || text.starts_with("OSTRAKA_STORE_")) {
+      command.variables.emplace_back(*variable);
+    }
+  }
+  posix_spawn_file_actions_t files;
+  ::posix_spawn_file_actions_init(&files);
+  ::posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
+  ::posix_spawn_file_actions_adddup2(&files, output, STDERR_FILENO);
+  // The child must not keep the server's listeners or the lock of its data directory.
+  ::posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
+  posix_spawnattr_t attributes;
+  ::posix_spawnattr_init(&attributes);
+  sigset_t none;
+  ::sigemptyset(&none);
+  ::posix_spawnattr_setsigmask(&attributes, &none);
+  ::posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
+  // This path names the running program even after an upgrade has replaced its file.
+  const int error = ::posix_spawn(&process, "/proc/self/exe", &files, &attributes,
+                                  null_terminated(command.arguments).data(),
+                                  null_terminated(command.variables).data());
+  ::posix_spawnattr_destroy(&attributes);
+  ::posix_spawn_file_actions_destroy(&files);
+  return error;
+}
+
+}  // namespace
+
+ChildProcess::ChildProcess(Command command) {
+  try {
+    thread_ = std::thread(&ChildProcess::run, this, std::move(command));
+  } catch (const std::system_error& error) {
+    state_ = {.output = std::string("cannot start a thread: ") + error.what(), .succeeded = false};
+  }
+}
+
+ChildProcess::~ChildProcess() {
+  {
+    const std::lock_guard lock(mutex_);
+    is_cancelled_ = true;
+    if (process_ != 0) {
+      ::kill(process_, SIGKILL);
+    }
+  }
+  if (thread_.joinable()) {
+    thread_.join();
+  }
+}
+
+ChildProcess::State ChildProcess::state() const {
+  const std::lock_guard lock(mutex_);
+  return state_;
+}
+
+void ChildProcess::run(Command command) {
+  std::array<int, 2> ends{-1, -1};
+  pid_t process = 0;
+  int error = ::pipe2(ends.data(), O_CLOEXEC) == 0 ? 0 : errno;
+  if (error == 0) {
+    error = spawn_self(command, ends[1], process);
+    ::close(ends[1]);
+  }
+  bool succeeded = false;
+  if (error == 0) {
+    {
+      const std::lock_guard lock(mutex_);
+      process_ = process;
+      if (is_cancelled_) {
+        ::kill(process, SIGKILL);
+      }
+    }
+    collect(ends[0], command.output_bytes_max);
+    int status = 0;
+    pid_t reaped = 0;
+    do {
+      reaped = ::waitpid(process, &status, 0);
+    } while (reaped < 0 && errno == EINTR);
+    succeeded = reaped == process && WIFEXITED(status) && WEXITSTATUS(status) == 0;
+  }
+  if (ends[0] >= 0) {
+    ::close(ends[0]);
+  }
+  const std::lock_guard lock(mutex_);
+  if (error != 0) {
+    state_.output = "cannot start a process: " + std::generic_category().message(error);
+  }
+  state_.succeeded = succeeded;
+}
+
+// Returns when the child exits, which closes the pipe.
+void ChildProcess::collect(int from, std::size_t bytes_max) {
+  std::array<char, 4096> block{};
+  for (;;) {
+    const ssize_t got = ::read(from, block.data(), block.size());
+    if (got < 0 && errno == EINTR) {
+      continue;
+    }
+    const std::lock_guard lock(mutex_);
+    if (got <= 0) {
+      process_ = 0;  // before it is reaped, after which another process may get its ID
+      return;
+    }
+    std::string& output = state_.output;
+    output.append(block.data(), static_cast<std::size_t>(got));
+    output.erase(0, output.size() > bytes_max ? output.size() - bytes_max : 0);
+  }
+}
+
+}  // namespace ostraka::server

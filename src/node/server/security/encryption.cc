@@ -1,0 +1,167 @@
+#include "node/server/security/encryption.h"
+
+#include "platform/relay/network.h"
+#include "platform/tls/mixed_network.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <limits>
+#include <string>
+#include <utility>
+
+namespace ostraka::server {
+namespace {
+
+constexpr std::int64_t kDayMs = std::int64_t{24} * 3600 * 1000;
+// Leaves enough time to obtain a new certificate. The warning repeats daily.
+constexpr std::int64_t kWarnedDays = 30;
+// A separate lane, so that peer handshakes do not queue after client handshakes.
+constexpr unsigned kLaneOfNodes = 61;
+constexpr std::size_t kHandshakeBytes = 64U << 10;  // OpenSSL's memory per handshake in progress
+
+}  // namespace
+
+Encryption::Encryption(port::ReactorGroup& reactors, const TlsSettings& settings, node::Log& log)
+    : reactors_(reactors),
+      executor_(reactors.executor(port::kMainReactor)),
+      settings_(settings),
+      log_(log),
+      warning_(executor_.make_timer([this] { warn_of_expiry(); })) {}
+
+base::Status Encryption::read_files() {
+  tls::Files files{.certificate = {.flag = "tls-cert-file", .path = settings_.cert_file},
+                   .key = {.flag = "tls-key-file", .path = settings_.key_file},
+                   .ca_certificates = {.flag = "tls-ca-cert-file", .path = settings_.ca_cert_file}};
+  const bool has_certificate = !settings_.cert_file.empty();
+  tls::Credentials own;
+  if (has_certificate) {
+    OSTRAKA_ASSIGN(own, tls::Credentials::load(files));
+  }
+  // A server for which client certificates are optional would reject an unsuitable one.
+  if (has_certificate && !own.allows_client_auth()) {
+    files = {};
+  }
+  const auto load_trusting = [&files](const char* flag, const std::string& path) {
+    files.ca_certificates = {.flag = flag, .path = path};
+    return path.empty() ? tls::Credentials() : tls::Credentials::load(files);
+  };
+  OSTRAKA_ASSIGN(tls::Credentials standby,
+                 load_trusting("standby-ca-cert-file", settings_.standby_ca_cert_file));
+  OSTRAKA_ASSIGN(lock_credentials_,
+                 load_trusting("lock-ca-cert-file", settings_.lock_ca_cert_file));
+  standby_credentials_ = std::move(standby);
+  reactors_.run_exclusively([&] { credentials_ = std::move(own); });
+  if (has_certificate) {
+    report_certificate();
+  }
+  return {};
+}
+
+void Encryption::report_certificate() {
+  log_.write(node::LogLevel::info,
+             fmt::format("TLS: the certificate in {} is valid until {}", settings_.cert_file,
+                         tls::date_of(credentials_.expires_at())));
+  if (settings_.peers != TlsMode::off && !credentials_.allows_client_auth()) {
+    log_.write(
+        node::LogLevel::error,
+        fmt::format(
+            "TLS: the certificate in {} lacks clientAuth, so other nodes reject connections from "
+            "this node; --peer-tls needs a certificate with extendedKeyUsage=serverAuth,clientAuth",
+            settings_.cert_file));
+  }
+  if (!(settings_.standby_ca_cert_file.empty() && settings_.lock_ca_cert_file.empty()) &&
+      !credentials_.allows_client_auth()) {
+    log_.write(node::LogLevel::warning,
+               fmt::format("TLS: the certificate in {} lacks clientAuth, so this node presents no "
+                           "certificate to the paired cluster and the failover lock",
+                           settings_.cert_file));
+  }
+  warn_of_expiry();
+}
+
+std::unique_ptr<port::Network> Encryption::wrap(port::Executor& executor, port::Network& plain,
+                                                TlsMode mode,
+                                                const tls::NetworkOptions& options) const {
+  return mode == TlsMode::on     ? tls::make_network(executor, plain, credentials_, options)
+         : mode == TlsMode::both ? tls::make_mixed_network(executor, plain, credentials_, options)
+                                 : nullptr;
+}
+
+std::unique_ptr<port::Network> Encryption::for_clients(TlsMode mode,
+                                                       tls::NetworkOptions options) const {
+  if (mode == TlsMode::off || reactors_.size() == 1) {
+    return wrap(executor_, reactors_.network(), mode, options);
+  }
+  // The limit holds for the process, and each reactor counts its own handshakes.
+  options.handshakes_max =
+      std::max<std::size_t>(options.handshakes_max / (reactors_.size() - 1), 1);
+  return relay::make_network(reactors_, [&](port::Executor& executor, port::Network& plain) {
+    return wrap(executor, plain, mode, options);
+  });
+}
+
+void Encryption::open(std::size_t client_bytes) {
+  port::Network& plain = reactors_.network();
+  const auto log = [this](std::string_view line) { log_.write(node::LogLevel::warning, line); };
+  const tls::NetworkOptions client_verification{
+      .verify_clients = settings_.client_verification,
+      .handshakes_max = client_bytes / 8 / kHandshakeBytes,
+      .log = log};
+  if (!settings_.redis.empty() || !settings_.http.empty()) {
+    for_clients_ = for_clients(TlsMode::on, client_verification);
+  }
+  for_redis_cluster_ = for_clients(settings_.redis_cluster, client_verification);
+  tls::NetworkOptions with_http2 = client_verification;
+  with_http2.application_protocols = {"h2", "http/1.1"};  // gRPC clients insist on ALPN
+  for_etcd_ = for_clients(settings_.etcd, with_http2);
+  const tls::NetworkOptions of_nodes{.verify_clients = tls::PeerVerification::of_node,
+                                     .verify_servers = tls::PeerVerification::of_node,
+                                     .handshake_lane = kLaneOfNodes,
+                                     .log = log};
+  for_peers_ = wrap(executor_, plain, settings_.peers, of_nodes);
+  const tls::NetworkOptions by_host_name{.verify_servers = tls::PeerVerification::required,
+                                         .handshake_lane = kLaneOfNodes};
+  if (!settings_.standby_ca_cert_file.empty()) {
+    for_standby_ = tls::make_network(executor_, plain, standby_credentials_, by_host_name);
+  }
+  if (!settings_.lock_ca_cert_file.empty()) {
+    for_lock_ = tls::make_network(executor_, plain, lock_credentials_, by_host_name);
+  }
+}
+
+void Encryption::add_networks(node::Environment& environment) const {
+  environment.secure_network = for_clients_.get();
+  environment.peer_network = for_peers_ == nullptr ? &reactors_.network() : for_peers_.get();
+  environment.redis_cluster_network = for_redis_cluster_.get();
+  environment.etcd_network = for_etcd_.get();
+  environment.standby_network = for_standby_.get();
+  environment.lock_network = for_lock_.get();
+}
+
+void Encryption::warn_of_expiry() {
+  const std::int64_t left =
+      credentials_.expires_at().as_milliseconds() - executor_.wall_now().as_milliseconds();
+  if (left <= 0) {
+    log_.write(node::LogLevel::error, fmt::format("TLS: the certificate in {} has expired and will "
+                                                  "be rejected; replace it and send SIGHUP",
+                                                  settings_.cert_file));
+  } else if (left < kWarnedDays * kDayMs) {
+    log_.write(
+        node::LogLevel::warning,
+        fmt::format("TLS: the certificate in {} expires in {} days; replace it and send SIGHUP",
+                    settings_.cert_file, left / kDayMs));
+  }
+  warning_->arm(executor_.now() + base::Duration::milliseconds(kDayMs));
+}
+
+void Encryption::append_metrics(base::MetricsText& out) const {
+  out.gauge({"ostraka_tls_certificate_end_seconds",
+             "Expiry time of this node's certificate, in seconds since 1970; +Inf without TLS."},
+            !settings_.cert_file.empty()
+                ? static_cast<double>(credentials_.expires_at().as_milliseconds()) / 1000
+                : std::numeric_limits<double>::infinity());
+}
+
+}  // namespace ostraka::server

@@ -1,0 +1,48 @@
+// Resolves and validates the --store-… flags.
+#include "codec/time_text.h"
+#include "node/server/flags.h"
+
+#include <fmt/format.h>
+
+#include <optional>
+#include <string>
+
+namespace ostraka::server {
+namespace {
+
+template <typename Bytes>
+base::Status read_store_size(const char* flag, std::optional<std::int64_t> given, std::int64_t min,
+                             Bytes& bytes) {
+  constexpr std::int64_t kMax = std::int64_t{1} << 22;
+  if (given.has_value() && (*given < min || *given > kMax)) {
+    return base::fail(base::ErrorCode::invalid_argument,
+                      fmt::format("--{} {}: must be from {} to {}", flag, *given, min, kMax));
+  }
+  bytes = given.has_value() ? static_cast<Bytes>(*given) << 20U : bytes;
+  return {};
+}
+
+base::Status read_store_period(const char* flag, const std::optional<std::string>& given,
+                               base::Duration& period) {
+  period = given.has_value() ? codec::parse_span(*given).value_or(base::Duration()) : period;
+  if (period < base::Duration::seconds(1)) {
+    return base::fail(
+        base::ErrorCode::invalid_argument,
+        fmt::format("--{} must be a duration of at least 1s, such as 30s or 5m", flag));
+  }
+  return {};
+}
+
+}  // namespace
+
+base::Status resolve_shared_storage(const Flags& flags, Settings& out) {
+  tables::Options& tables = out.tables;
+  OSTRAKA_TRY(read_store_size("store-cache-mb", flags.store_cache_mb, 0, tables.disk_cache_bytes));
+  OSTRAKA_TRY(
+      read_store_size("store-memory-mb", flags.store_memory_mb, 8, tables.memory_cache_bytes));
+  OSTRAKA_TRY(read_store_size("store-backlog-mb", flags.store_backlog_mb, 4, tables.backlog_bytes));
+  OSTRAKA_TRY(read_store_period("store-flush-after", flags.store_flush_after, tables.flush_after));
+  return read_store_period("store-collect-every", flags.store_collect_every, tables.collect_every);
+}
+
+}  // namespace ostraka::server

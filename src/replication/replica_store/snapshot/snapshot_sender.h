@@ -1,0 +1,82 @@
+// The sending side of a snapshot transfer: exports a shard's ranges from one engine snapshot into
+// tables, and streams them in chunks over the bulk channel.
+//
+// A snapshot is sent only if the engine itself holds the announced index and bounds. A window of
+// chunks is in flight, and a blocking job reads the next chunk when the window has room. A broken
+// connection, a rejection or a timeout ends the transfer, and the protocol requests a new snapshot.
+// snapshot_receiver.h describes the other side.
+//
+// Bounds: one transfer per shard and peer, and a limited number in total; the others wait.
+// Threads: one reactor.
+#pragma once
+
+#include "base/time.h"
+#include "model/ids.h"
+#include "port/engine.h"
+#include "port/executor.h"
+#include "protocol/core/effects.h"
+#include "replication/replica_store/internal/context.h"
+#include "replication/replica_store/snapshot/catch_up_tracker.h"
+#include "replication/replica_store/snapshot/snapshot_frame.h"
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+namespace ostraka::store {
+
+class SnapshotSender {
+ public:
+  explicit SnapshotSender(Context& context);
+  ~SnapshotSender();
+
+  void request(model::ShardId shard, const protocol::SendSnapshot& request);
+  void on_reply(model::NodeId from, const SnapshotReply& reply);
+  // A follower with damaged data requests a snapshot at index `at_least` or later.
+  void on_wanted(model::NodeId from, model::ShardId shard, model::LogIndex at_least);
+  void on_disconnected(model::NodeId peer);
+  // The shard was closed.
+  void forget(model::ShardId shard);
+  // Reports this shard's snapshots in flight to the tracker.
+  void report_in_flight(model::ShardId shard, CatchUpTracker& tracker) const;
+  [[nodiscard]] std::uint32_t active() const { return static_cast<std::uint32_t>(active_.size()); }
+  [[nodiscard]] std::uint64_t sent() const { return sent_; }
+
+ private:
+  struct Transfer;
+  struct Work;
+  struct Wanted {
+    model::ShardId shard;
+    protocol::SendSnapshot request;
+    model::Term term;      // of the request
+    bool repairs = false;  // requested by the peer; the protocol is not involved
+  };
+
+  void want(const Wanted& wanted);
+  void start_next();
+  void start(const Wanted& wanted);
+  void begin_export(Transfer& transfer);
+  void on_exported(std::uint64_t id);
+  void pump(Transfer& transfer);
+  [[nodiscard]] bool has_turn(Transfer& transfer);
+  void read_chunk(Transfer& transfer);
+  void on_chunk_read(std::uint64_t id);
+  void send_pending(Transfer& transfer);
+  void on_timer();
+  void remove_files(const std::shared_ptr<Work>& work);
+  void finish(std::uint64_t id, bool ok);
+
+  Context& context_;
+  std::map<std::uint64_t, std::unique_ptr<Transfer>> active_;
+  std::deque<Wanted> wanted_;
+  std::uint64_t last_id_;
+  std::uint64_t sent_ = 0;
+  base::Instant booked_until_;  // reserved by the chunks of rate-limited transfers
+  std::unique_ptr<port::Timer> timer_;
+  std::shared_ptr<bool> alive_;
+};
+
+}  // namespace ostraka::store

@@ -1,0 +1,89 @@
+ostraka_module(
+  NAME routing/leaderless
+  LAYER 4a
+  SOURCES
+    backup/merged_page.cc
+    repair/anti_entropy.cc
+    requests/client_session.cc
+    internal/context.cc
+    requests/coordinator.cc
+    requests/forwarding.cc
+    backup/backup_scanner.cc
+    membership/gossip.cc
+    repair/hinted_handoff.cc
+    storage/journal.cc
+    storage/record_cache.cc
+    requests/key_scan.cc
+    requests/scan_pipeline.cc
+    internal/outbox.cc
+    repair/tombstone_collector.cc
+    requests/responder.cc
+    requests/suspended_messages.cc
+    storage/rows.cc
+    storage/local_store.cc
+    storage/stored_state.cc
+    requests/key_commands.cc
+    membership/layout.cc
+    membership/member_clocks.cc
+    repair/merkle_tree.cc
+    messages.cc
+    membership/owners.cc
+    requests/quorum.cc
+    record.cc
+    membership/report.cc
+    service.cc
+    storage/written_records.cc
+  HEADERS
+    repair/stable_period.h
+    environment.h
+    backup/merged_page.h
+    requests/key_commands.h
+    membership/layout.h
+    membership/liveness.h
+    membership/member_clocks.h
+    repair/merkle_tree.h
+    messages.h
+    membership/owners.h
+    requests/quorum.h
+    record.h
+    membership/report.h
+    service.h
+    storage/written_records.h
+  INTERNAL_HEADERS
+    repair/anti_entropy.h
+    requests/client_session.h
+    internal/context.h
+    requests/coordinator.h
+    backup/backup_scanner.h
+    membership/gossip.h
+    repair/hinted_handoff.h
+    storage/journal.h
+    storage/record_cache.h
+    requests/key_scan.h
+    requests/scan_pipeline.h
+    internal/outbox.h
+    repair/tombstone_collector.h
+    requests/responder.h
+    requests/suspended_messages.h
+    storage/rows.h
+    storage/local_store.h
+    storage/stored_state.h
+    storage/sync_stall_detector.h
+  DEPS base model port codec protocol/core protocol/ring protocol/swim replication/peer
+       routing/router
+  EXTERNAL fmt::fmt
+  TESTS
+    repair/stable_period_test.cc
+    backup/merged_page_test.cc
+    storage/record_cache_test.cc
+    requests/key_commands_test.cc
+    membership/liveness_test.cc
+    membership/member_clocks_test.cc
+    membership/owners_test.cc
+    requests/quorum_test.cc
+    record_test.cc
+    storage/stored_state_test.cc
+    storage/sync_stall_detector_test.cc
+  TEST_DEPS platform/engine_memory platform/sim_ports storage/wal
+  TEST_EXTERNAL rapidcheck
+  FUZZ formats_fuzz.cc)

@@ -1,0 +1,50 @@
+#include "routing/txn/buffer/keyspace_operations.h"
+
+#include "codec/command/result_value.h"
+#include "routing/txn/buffer/keyspace_scan.h"
+#include "routing/txn/buffer/keyspace_swap.h"
+
+#include <utility>
+
+namespace ostraka::txn {
+
+using codec::OpCode;
+
+namespace {
+
+bool allows_keyspace_operation(const TxnBuffer::TxnOptions& txn_options,
+                               const codec::Operation& operation) {
+  if (operation.code == OpCode::flush_keyspace || operation.code == OpCode::swap_keyspaces) {
+    return txn_options.may_lock_shards;
+  }
+  const bool scans =
+      operation.code == OpCode::count || operation.code == OpCode::random_key ||
+      (operation.code == OpCode::scan && (operation.flags & codec::kScanWithValues) == 0);
+  return scans && (txn_options.snapshot != nullptr || txn_options.may_lock_shards);
+}
+
+}  // namespace
+
+void perform_on_keyspace(const std::shared_ptr<TxnBuffer>& buffer,
+                         const codec::Operation& operation, router::OnAnswer done) {
+  if (!allows_keyspace_operation(buffer->txn_options(), operation)) {
+    buffer->fail(
+        {base::ErrorCode::unsupported, "this transaction has only keys that its commands name"});
+  }
+  buffer->lock_keyspaces(
+      operation.keyspace, operation.keyspace2,
+      [held = buffer, operation, then = std::move(done)](const base::Status& status) mutable {
+        if (!status.has_value()) {
+          then(std::unexpected(status.error()));
+        } else if (operation.code == OpCode::swap_keyspaces) {
+          swap_buffered(held, operation.keyspace, operation.keyspace2, std::move(then));
+        } else if (operation.code != OpCode::flush_keyspace) {
+          scan_buffered(held, operation, std::move(then));
+        } else {
+          held->flush_keyspace(operation.keyspace);
+          then(std::string(1, static_cast<char>(codec::ValueKind::ok)));
+        }
+      });
+}
+
+}  // namespace ostraka::txn

@@ -1,0 +1,159 @@
+#include "routing/txn/recovery.h"
+
+#include "base/assert.h"
+#include "base/planted_bug.h"
+#include "codec/txn/steps.h"
+#include "routing/txn/commit/round.h"
+
+#include <memory>
+#include <optional>
+#include <span>
+#include <utility>
+
+namespace ostraka::txn {
+namespace {
+
+// A new leader sees all leases as expired. This interval lets the coordinators reach it first.
+constexpr base::Duration kRecoveryInterval = base::Duration::milliseconds(200);
+// Per shard and inspection.
+constexpr std::size_t kRecoveredMax = 4096;
+
+codec::Resolution committed_at(codec::Timestamp timestamp) {
+  OSTRAKA_ASSERT(timestamp >= codec::kUnorderedTimestamp,
+                 "a committed transaction has a timestamp");
+  return {.commits = true, .timestamp = timestamp};
+}
+
+// Derives the outcome from the replies to a status check; nullopt if they do not decide it. One
+// record is enough. A record that was dropped with its keyspace has no reply, and counts as an
+// abort.
+std::optional<codec::Resolution> reported_resolution(const RoundOutcome& outcome) {
+  OSTRAKA_ASSERT(!outcome.answers.empty(), "no outcome is decided without asking a shard");
+  PrepareTimestamps prepared;
+  bool is_in_doubt = !outcome.is_complete();
+  for (const std::string& answer : outcome.answers) {
+    const bool was_dropped = answer.empty() && outcome.is_complete();
+    const std::optional<codec::StatusReply> reply =
+        was_dropped ? codec::StatusReply{.status = codec::TxnStatus::aborted}
+                    : codec::read_status_reply(answer);
+    if (!reply.has_value()) {
+      is_in_doubt = true;
+      continue;
+    }
+    switch (reply->status) {
+      case codec::TxnStatus::prepared:
+        prepared.note({.timestamp = reply->timestamp});
+        break;
+      case codec::TxnStatus::committed:
+        return committed_at(reply->timestamp);
+      case codec::TxnStatus::aborted:
+        return codec::Resolution();
+    }
+  }
+  if (is_in_doubt) {
+    return std::nullopt;
+  }
+  const std::optional<codec::Timestamp> timestamp = prepared.parallel_commit_timestamp();
+  return timestamp.has_value() ? committed_at(*timestamp) : codec::Resolution();
+}
+
+}  // namespace
+
+void TxnRecovery::watch(model::ShardId shard) {
+  watched_.insert(shard);
+  if (!std::exchange(is_inspection_scheduled_, true)) {
+    coordinator_.async_calls.after(kRecoveryInterval, [this] { inspect_shards(); });
+  }
+}
+
+void TxnRecovery::on_leading(model::ShardId shard) {
+  const kv::StateMachine* const state = coordinator_.shards.at(shard).state();
+  if (state != nullptr && state->unresolved_txns({}, 0).has_unresolved) {
+    watch(shard);
+  }
+}
+
+void TxnRecovery::inspect_shards() {
+  is_inspection_scheduled_ = false;
+  for (const model::ShardId id : std::exchange(watched_, {})) {
+    router::Shard& shard = coordinator_.shards.at(id);
+    if (coordinator_.context.stopped() || !shard.leads() || shard.state() == nullptr) {
+      continue;
+    }
+    kv::UnresolvedTxns unresolved_txns =
+        shard.state()->unresolved_txns(shard.log_time_now(), kRecoveredMax);
+    if (unresolved_txns.has_unresolved) {
+      watch(id);
+      recover_all(std::move(unresolved_txns));
+    }
+  }
+}
+
+void TxnRecovery::recover_all(kv::UnresolvedTxns unresolved_txns) {
+  for (auto& [id, keys] : unresolved_txns.expired_locks) {
+    if (Task task{.transaction = id, .kind = TaskKind::expire_locks};
+        in_progress_.insert(task).second) {
+      coordinator_.resolve(id, std::move(keys), {.only_if_expired = true},
+                           [this, task](bool /*heard*/) { in_progress_.erase(task); });
+    }
+  }
+  for (auto& [name, keys] : unresolved_txns.prepared) {
+    if (planted(base::PlantedBug::router_cleans_unasked)) {
+      coordinator_.resolve(codec::decode_txn_meta(name).value(), keys, {});
+    }
+    check_status(name, std::move(keys));
+  }
+  for (auto& [encoded, commit] : unresolved_txns.committed) {
+    const auto name = codec::decode_txn_meta(encoded);
+    if (Task task{.transaction = encoded, .kind = TaskKind::finish_commit};
+        name.has_value() && in_progress_.insert(task).second) {
+      coordinator_.finish(*name, std::move(commit.keys), commit.timestamp,
+                          [this, task] { in_progress_.erase(task); });
+    }
+  }
+  for (const std::string& encoded : unresolved_txns.aborted) {
+    if (const auto name = codec::decode_txn_meta(encoded); name.has_value()) {
+      coordinator_.forget(*name);
+    }
+  }
+}
+
+void TxnRecovery::check_status(const std::string& encoded_txn_meta,
+                               std::vector<codec::QualifiedKey> keys) {
+  struct Kept {
+    Task task;
+    codec::TxnMeta name;
+    std::vector<codec::QualifiedKey> keys;
+    std::vector<std::string> asked_names = {};
+  };
+  auto name = codec::decode_txn_meta(encoded_txn_meta);
+  Task task{.transaction = encoded_txn_meta, .kind = TaskKind::check_status};
+  if (!name.has_value() || !in_progress_.insert(task).second) {
+    return;
+  }
+  const auto kept = std::make_shared<Kept>(std::move(task), *name, std::move(keys));
+  const std::span<const std::string> record_keys = codec::record_keys_of(kept->name);
+  kept->asked_names.reserve(record_keys.size());  // the operations point into it
+  RoundRequest request{.deadline = coordinator_.background_deadline(),
+                       .is_background_cleanup = true};
+  for (const std::string& primary_key : record_keys) {
+    name->primary_key.key = primary_key;
+    const codec::CheckStatusStep step{
+        .keyspace = name->primary_key.keyspace,
+        .key = primary_key,
+        .name = kept->asked_names.emplace_back(codec::encode_txn_meta(*name))};
+    request.operations.push_back(step.encode());
+  }
+  run_round(coordinator_, std::move(request), [this, kept](const RoundOutcome& outcome) {
+    const std::optional<codec::Resolution> ending = reported_resolution(outcome);
+    if (!ending.has_value()) {
+      in_progress_.erase(kept->task);
+      return;
+    }
+    ++coordinator_.context.counters.settled;
+    coordinator_.resolve(kept->name, std::move(kept->keys), *ending,
+                         [this, kept](bool /*heard*/) { in_progress_.erase(kept->task); });
+  });
+}
+
+}  // namespace ostraka::txn

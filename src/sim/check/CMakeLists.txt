@@ -1,0 +1,48 @@
+ostraka_module(
+  NAME sim/check
+  LAYER 1b
+  SOURCES
+    elements.cc
+    internal/accesses.cc
+    internal/cycle_report.cc
+    internal/cycles.cc
+    internal/dependencies.cc
+    internal/total_order.cc
+    internal/precedence.cc
+    internal/reads.cc
+    internal/registers.cc
+    internal/search.cc
+    internal/session_events.cc
+    internal/history_formatter.cc
+    linearizability.cc
+    sessions.cc
+    stale_reads.cc
+    transactions.cc
+  HEADERS
+    elements.h
+    history.h
+    linearizability.h
+    sessions.h
+    stale_reads.h
+    transactions.h
+  INTERNAL_HEADERS
+    internal/accesses.h
+    internal/cycle_report.h
+    internal/cycles.h
+    internal/dependencies.h
+    internal/graph.h
+    internal/total_order.h
+    internal/precedence.h
+    internal/reads.h
+    internal/registers.h
+    internal/search.h
+    internal/session_events.h
+    internal/history_formatter.h
+  DEPS base
+  TESTS
+    elements_test.cc
+    linearizability_test.cc
+    sessions_test.cc
+    stale_reads_test.cc
+    transactions_property_test.cc
+    transactions_test.cc)

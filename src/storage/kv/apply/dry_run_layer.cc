@@ -1,0 +1,96 @@
+#include "storage/kv/apply/dry_run_layer.h"
+
+#include "codec/command/result_value.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+namespace ostraka::kv {
+
+DryRunLayer::DryRunLayer(ShardState& state, TxnParticipant& steps, const Sessions& sessions,
+                         const std::uint64_t& loads, base::WallTime log_time)
+    : state_(state),
+      participant_(steps),
+      sessions_(sessions),
+      loads_now_(loads),
+      loads_(loads),
+      applied_(state.meta.applied.index),
+      index_(state.meta.applied.index),
+      overlay_(std::in_place, state),
+      refusals_(state.locks.refusals),
+      log_time_(std::max(state.meta.applied.log_time, log_time)) {}
+
+std::optional<model::Serial> DryRunLayer::begin_entry(model::SessionId session, model::Serial first,
+                                                      std::uint32_t count) {
+  index_ = index_.next();
+  {
+    const Overlay::Scope turn(*overlay_, log_time_);
+    state_.begin_entry();
+  }
+  auto tried = tried_.find(session);
+  if (tried == tried_.end()) {
+    const auto last = sessions_.last_serial(session, log_time_);
+    if (!last.has_value()) {
+      return std::nullopt;
+    }
+    tried = tried_.emplace(session, *last).first;
+  }
+  const model::Serial last = tried->second;
+  if (first > last.next()) {
+    return std::nullopt;
+  }
+  tried->second = std::max(last, first + count - 1);
+  return last;
+}
+
+base::Status DryRunLayer::execute(base::ByteView command, std::string& results) {
+  return execute_in(*overlay_, refusals_, command, results);
+}
+
+void DryRunLayer::rewind() {
+  index_ = applied_;
+  tried_.clear();
+  overlay_.emplace(state_);
+  refusals_ = state_.locks.refusals;
+}
+
+void DryRunLayer::try_on_applied_state(base::ByteView command) {
+  Overlay discarded(state_);
+  LockConflicts refusals;
+  std::string results;
+  std::ignore = execute_in(discarded, refusals, command, results);  // execute() reports errors
+}
+
+base::Status DryRunLayer::execute_in(Overlay& overlay, LockConflicts& refusals,
+                                     base::ByteView command, std::string& results) {
+  OSTRAKA_TRY(state_.buffer.check_epoch());
+  if (loads_now_ != loads_ || state_.meta.applied.index != applied_) {
+    return base::fail(base::ErrorCode::stale_epoch, "the shard's state has moved on");
+  }
+  OSTRAKA_ASSIGN(const bool understood, decode_command(command, decoded_));
+  if (!understood || codec::changes_locks(command)) {  // locks have no overlay
+    return base::fail(base::ErrorCode::malformed, "command");
+  }
+  codec::ResultWriter out(results);
+  if (flushes_shard()) {
+    out.failure(codec::Failure::wrong_shard);
+    return {};
+  }
+  const Overlay::Scope turn(overlay, log_time_);
+  std::swap(state_.locks.refusals, refusals);
+  base::Status status =
+      participant_.execute(decoded_, index_ + state_.meta.merge.version_offset, out);
+  std::swap(state_.locks.refusals, refusals);
+  return status;
+}
+
+// In a shard with bounds, a flush discards buffered writes at once, which a dry run could not undo.
+// No script needs it here: such a keyspace is flushed by a cross-shard transaction.
+bool DryRunLayer::flushes_shard() const {
+  return state_.meta.extent.bounds().has_value() &&
+         std::ranges::find(decoded_, codec::OpCode::flush_keyspace, &codec::Operation::code) !=
+             decoded_.end();
+}
+
+}  // namespace ostraka::kv
