@@ -2,10 +2,12 @@
 
 #include "base/assert.h"
 
+#include <algorithm>
+
 namespace ostraka::base {
 namespace {
 
-enum class Retry : std::uint8_t { retry, final };
+enum class Retry : std::uint8_t { retry, idempotent, client, final };
 
 struct Row {
   ErrorCode code;
@@ -13,11 +15,12 @@ struct Row {
   std::string_view text;
   Certainty certainty;
   Retry retry;
+  std::string_view redis_prefix;
 };
 
 constexpr Row kRows[] = {
-#define OSTRAKA_ERROR_ROW(name, number, certainty, retry, text) \
-  Row{ErrorCode::name, #name, text, Certainty::certainty, Retry::retry},
+#define OSTRAKA_ERROR_ROW(name, number, certainty, retry, prefix, text) \
+  Row{ErrorCode::name, #name, text, Certainty::certainty, Retry::retry, #prefix},
     OSTRAKA_ERROR_TABLE(OSTRAKA_ERROR_ROW)
 #undef OSTRAKA_ERROR_ROW
 };
@@ -37,6 +40,18 @@ std::string_view name_of(ErrorCode code) { return row_of(code).name; }
 std::string_view text_of(ErrorCode code) { return row_of(code).text; }
 Certainty certainty_of(ErrorCode code) { return row_of(code).certainty; }
 bool is_retryable(ErrorCode code) { return row_of(code).retry == Retry::retry; }
+std::string_view redis_prefix_of(ErrorCode code) { return row_of(code).redis_prefix; }
+
+bool is_retryable_if_idempotent(ErrorCode code) {
+  return is_retryable(code) || row_of(code).retry == Retry::idempotent;
+}
+
+bool is_retryable_redis_prefix(std::string_view prefix) {
+  // ERR is also the prefix of most final errors.
+  return prefix != "ERR" && std::ranges::any_of(kRows, [prefix](const Row& row) {
+           return row.redis_prefix == prefix && row.retry != Retry::final;
+         });
+}
 
 std::expected<ErrorCode, std::uint16_t> error_code_from(std::uint16_t number) {
   for (const Row& row : kRows) {

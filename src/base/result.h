@@ -16,7 +16,7 @@
 namespace ostraka::base {
 
 enum class ErrorCode : std::uint16_t {
-#define OSTRAKA_ERROR_ENUM(name, number, certainty, retry, text) name = number,
+#define OSTRAKA_ERROR_ENUM(name, number, certainty, retry, prefix, text) name = number,
   OSTRAKA_ERROR_TABLE(OSTRAKA_ERROR_ENUM)
 #undef OSTRAKA_ERROR_ENUM
 };
@@ -31,6 +31,12 @@ enum class Certainty : std::uint8_t { definite, indefinite };
 [[nodiscard]] Certainty certainty_of(ErrorCode code);
 // True when the same request may succeed later.
 [[nodiscard]] bool is_retryable(ErrorCode code);
+// Like is_retryable(), for a request that does no harm if it takes effect twice.
+[[nodiscard]] bool is_retryable_if_idempotent(ErrorCode code);
+// The first word of the Redis error reply, such as "NOLEADER".
+[[nodiscard]] std::string_view redis_prefix_of(ErrorCode code);
+// Whether a client should repeat an idempotent command whose Redis error reply has this first word.
+[[nodiscard]] bool is_retryable_redis_prefix(std::string_view prefix);
 // The code with this number. Returns the number as the error if the table lacks it, as happens with
 // a peer of a later version.
 [[nodiscard]] std::expected<ErrorCode, std::uint16_t> error_code_from(std::uint16_t number);

@@ -7,35 +7,6 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-// The prefix for an error after which the command has definitely not run.
-std::string_view definite_prefix(base::ErrorCode code) {
-  using base::ErrorCode;
-  struct Row {
-    ErrorCode code;
-    std::string_view prefix;
-  };
-  constexpr Row kPrefixes[] = {
-      {ErrorCode::not_leader, "NOLEADER"},
-      {ErrorCode::no_leader, "NOLEADER"},
-      {ErrorCode::no_quorum, "NOQUORUM"},
-      {ErrorCode::busy, "BUSY"},
-      {ErrorCode::too_stale, "TOOSTALE"},
-      {ErrorCode::disk_full, "DISKFULL"},
-      {ErrorCode::cursor_too_old, "CURSOREXPIRED"},
-      {ErrorCode::history_diverged, "CURSOREXPIRED"},
-      {ErrorCode::read_only, "READONLY"},
-      {ErrorCode::loading, "LOADING"},
-      {ErrorCode::out_of_memory, "OOM"},
-      {ErrorCode::store_unavailable, "STOREDOWN"},
-  };
-  for (const Row& row : kPrefixes) {
-    if (row.code == code) {
-      return row.prefix;
-    }
-  }
-  return base::is_retryable(code) ? "TRYAGAIN" : "ERR";
-}
-
 std::string_view stream_failure_reply(codec::Failure failure) {
   struct Row {
     codec::Failure failure;
@@ -69,7 +40,7 @@ std::string_view version_error(const ServerContext& server, std::string_view ref
 
 std::string error_reply(const base::Error& error, Effect effect) {
   if (base::certainty_of(error.code) == base::Certainty::definite) {
-    return std::string(definite_prefix(error.code)) + " " + error.to_string();
+    return std::string(base::redis_prefix_of(error.code)) + " " + error.to_string();
   }
   if (effect == Effect::read_only) {
     // A read through the log fails like a write, but has no effect, so its outcome is never
