@@ -4,6 +4,7 @@
 #include "codec/command/directory_flags.h"
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
+#include "port/task/wait.h"
 
 #include <algorithm>
 
@@ -282,6 +283,30 @@ std::string change_command(const ReadDirectory& now, const DirectoryChange& chan
     }
   }
   return command.take();
+}
+
+port::Task<base::Result<ReadDirectory>> DirectoryAccess::read() {
+  co_return co_await port::completion<base::Result<ReadDirectory>>([&](auto done) { read(done); });
+}
+
+port::Task<base::Status> DirectoryAccess::change(ReadDirectory now, DirectoryChange change) {
+  co_return co_await port::completion<base::Status>(
+      [&](auto done) { this->change(now, change, done); });
+}
+
+port::Task<base::Status> DirectoryAccess::update(Edit edit, unsigned attempts_max) {
+  for (unsigned attempts = 1;; ++attempts) {
+    OSTRAKA_CO_ASSIGN(ReadDirectory now, co_await read());
+    OSTRAKA_CO_ASSIGN(DirectoryChange edited, edit(now));
+    if (edited.empty()) {
+      co_return {};
+    }
+    base::Status status = co_await change(std::move(now), std::move(edited));
+    if (status.has_value() || status.error().code != base::ErrorCode::stale_epoch ||
+        attempts >= attempts_max) {
+      co_return status;
+    }
+  }
 }
 
 std::optional<ReadDirectory> local_directory(replica::Replica& meta_shard) {

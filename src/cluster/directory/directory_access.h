@@ -15,6 +15,7 @@
 #include "codec/cluster/directory_changes.h"
 #include "model/directory.h"
 #include "port/executor.h"
+#include "port/task/task.h"
 #include "replication/replica/replica.h"
 #include "replication/replica_store/store.h"
 #include "routing/router/router.h"
@@ -103,6 +104,15 @@ class DirectoryAccess {
   // `now`: the directory as read, with its next identifiers advanced as needed. Errors: stale_epoch
   // (the directory has changed: read it again), and the errors of a write.
   void change(const ReadDirectory& now, const DirectoryChange& change, OnDone on_done);
+  port::Task<base::Result<ReadDirectory>> read();
+  port::Task<base::Status> change(ReadDirectory now, DirectoryChange change);
+
+  // Derives a change from the current directory, and may advance its next identifiers.
+  using Edit = std::move_only_function<base::Result<DirectoryChange>(ReadDirectory& now)>;
+  // Reads, edits and changes the directory, and starts again if another change came first. An empty
+  // change writes nothing. Errors: those of `edit`, read() and change(); stale_epoch only after
+  // `attempts_max` conflicts.
+  port::Task<base::Status> update(Edit edit, unsigned attempts_max = 20);
 
  private:
   class Asking;

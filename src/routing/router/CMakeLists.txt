@@ -24,6 +24,7 @@ ostraka_module(
     forward/write_path.cc
     sharded/write_run.cc
     node_router.cc
+    shard_client.cc
     shard_map.cc
     sharded/async_calls.cc
     sharded/api_guard.cc
@@ -42,6 +43,7 @@ ostraka_module(
     router.h
     session_progress.h
     shard.h
+    shard_client.h
     shard_map.h
     sharded/shard_scan.h
     sharded/async_calls.h
