@@ -2,6 +2,7 @@
 
 #include "port/task/task_group.h"
 #include "port/task/wait.h"
+#include "routing/router/cluster_router.h"
 #include "routing/router/shard_map.h"
 
 #include <fmt/format.h>
@@ -41,12 +42,13 @@ port::Task<ShardClient::Results> submit_and_wait(Router* router, std::string com
 
 class BroadcastRun {
  public:
-  BroadcastRun(port::Executor& executor, ShardClient client, const ShardMap* map, Broadcast request)
-      : executor_(executor), client_(client), map_(map), request_(std::move(request)) {
+  BroadcastRun(port::Executor& executor, ShardClient client, const ClusterRouter* cluster,
+               Broadcast request)
+      : executor_(executor), client_(client), cluster_(cluster), request_(std::move(request)) {
     for (const model::KeyspaceId keyspace : request_.keyspaces) {
       add({keyspace, {}});
-      if (map_ != nullptr) {
-        for (const model::ShardRecord& shard : map_->shards(keyspace)) {
+      if (cluster_ != nullptr) {
+        for (const model::ShardRecord& shard : cluster_->map().shards(keyspace)) {
           add({keyspace, shard.bounds.lower});
         }
       }
@@ -81,7 +83,7 @@ class BroadcastRun {
     const ShardClient::Results results = co_await client_.call(
         request_.encode(place.first, place.second), executor_.now() + request_.call_timeout);
     answered_.notify_all();
-    if (!status_.has_value() || (map_ != nullptr && map_->was_dropped(place.first))) {
+    if (!status_.has_value() || (cluster_ != nullptr && cluster_->map().was_dropped(place.first))) {
       co_return;
     }
     const base::Result<ShardReply> reply = results.has_value()
@@ -117,7 +119,8 @@ class BroadcastRun {
   }
 
   [[nodiscard]] std::string shard_name(const Place& place) const {
-    if (const auto* shard = map_ == nullptr ? nullptr : map_->find(place.first, place.second)) {
+    if (const auto* shard =
+            cluster_ == nullptr ? nullptr : cluster_->map().find(place.first, place.second)) {
       return fmt::format("shard {}", shard->id.value());
     }
     return model::is_partitioned(place.first) ? "a shard" : "the meta shard";
@@ -125,7 +128,7 @@ class BroadcastRun {
 
   port::Executor& executor_;
   const ShardClient client_;
-  const ShardMap* const map_;
+  const ClusterRouter* const cluster_;  // may be null; it replaces its map, so no reference is kept
   const Broadcast request_;
   const base::Instant began_ = executor_.now();
   std::set<Place> known_;
@@ -137,15 +140,18 @@ class BroadcastRun {
   port::TaskGroup calls_{executor_};
 };
 
-port::Task<base::Status> run_broadcast(ShardClient client, const ShardMap* map, Broadcast request) {
+port::Task<base::Status> run_broadcast(ShardClient client, const ClusterRouter* cluster,
+                                       Broadcast request) {
   if (request.keyspaces.empty()) {
     co_await port::yield();  // a call always waits
   }
-  BroadcastRun broadcast(co_await port::ThisExecutor(), client, map, std::move(request));
+  BroadcastRun broadcast(co_await port::ThisExecutor(), client, cluster, std::move(request));
   co_return co_await broadcast.run();
 }
 
 }  // namespace
+
+ShardClient::ShardClient(ClusterRouter& router) : router_(&router), cluster_(&router) {}
 
 port::Task<ShardClient::Results> ShardClient::call(codec::CommandBuilder command,
                                                    base::Instant deadline) const {
@@ -172,7 +178,7 @@ port::Task<ShardClient::Results> ShardClient::write(std::string command,
 
 port::Task<base::Status> ShardClient::call_all(Broadcast request) const {
   OSTRAKA_ASSERT(request.in_flight_max > 0, "at least one call may be in flight");
-  return run_broadcast(*this, map_, std::move(request));
+  return run_broadcast(*this, cluster_, std::move(request));
 }
 
 }  // namespace ostraka::router

@@ -20,7 +20,7 @@
 
 namespace ostraka::router {
 
-class ShardMap;
+class ClusterRouter;
 
 // What a caller of call_all() reads from one shard's reply.
 struct ShardReply {
@@ -46,9 +46,9 @@ class ShardClient {
  public:
   using Results = base::Result<std::string>;
 
-  // Without a map, call_all() finds the shards of a keyspace one after the other.
-  explicit ShardClient(Router& router, const ShardMap* map = nullptr)
-      : router_(&router), map_(map) {}
+  // A plain router has no shard map, so call_all() finds a keyspace's shards one after the other.
+  explicit ShardClient(Router& router) : router_(&router) {}
+  explicit ShardClient(ClusterRouter& router);
 
   port::Task<Results> call(codec::CommandBuilder command, base::Instant deadline) const;
   // Encodes the operation before it returns.
@@ -64,7 +64,7 @@ class ShardClient {
 
  private:
   Router* router_;
-  const ShardMap* map_;
+  const ClusterRouter* cluster_ = nullptr;
 };
 
 }  // namespace ostraka::router
