@@ -29,7 +29,6 @@ ostraka_module(
     changes/change_command.cc
     changes/change_entry.cc
     changes/change_json.cc
-    changes/collector.cc
     changes/group_state.cc
     changes/group_tasks.cc
     changes/tasks.cc
@@ -81,7 +80,7 @@ ostraka_module(
     script/script_jobs.cc
     backup/sync_job.cc
     psync/change_translator.cc
-    psync/database_survey.cc
+    psync/followed_databases.cc
     psync/rdb_transfer.cc
     psync/library_watch.cc
     psync/psync_job.cc
@@ -189,7 +188,7 @@ ostraka_module(
     acl/command_catalog.h
   INTERNAL_HEADERS
     psync/change_translator.h
-    psync/database_survey.h
+    psync/followed_databases.h
     psync/rdb_transfer.h
     psync/library_watch.h
     psync/replica_feed.h
@@ -221,7 +220,6 @@ ostraka_module(
     blocking/blocking_arguments.h
     changes/change_command.h
     changes/change_entry.h
-    changes/collector.h
     changes/stream_names.h
     changes/tasks.h
     types/hyperloglog/cardinality.h
@@ -236,7 +234,7 @@ ostraka_module(
     etcd/etcd_commands.h
     etcd/etcd_job.h
     scan/part_planner.h
-    scan/scan_action.h
+    scan/parallel_scan.h
     types/type_names.h
     types/string/float_text.h
     server/cache_commands.h
@@ -251,6 +249,7 @@ ostraka_module(
     sentinel/sentinel_commands.h
     server/info_constants.h
     command/job.h
+    txn/exec_transaction.h
     command/key_specs.h
     command/name_limits.h
     server/latency_events.h

@@ -4,6 +4,7 @@
 #include "gateway/resp/blocking/blocked_command.h"
 #include "gateway/resp/connection/connection.h"
 #include "gateway/resp/psync/replicas.h"
+#include "port/task/task_group.h"
 
 #include <deque>
 #include <map>
@@ -134,12 +135,10 @@ class Server::Impl final : public ConnectionOwner {
     }
     // The connection is on the call stack, so it is destroyed later. The closure must not own it:
     // the executor outlives the server and the router, which the connection's destructor uses.
-    ended_->push_back(std::move(found->second));
-    context_.executor.post([weak = std::weak_ptr(ended_)] {
-      if (const auto ended = weak.lock()) {
-        ended->front().reset();
-        ended->pop_front();
-      }
+    ended_.push_back(std::move(found->second));
+    tasks_.post([this] {
+      ended_.front().reset();
+      ended_.pop_front();
     });
     connections_.erase(found);
     --context_.statistics.connections_open;
@@ -152,8 +151,6 @@ class Server::Impl final : public ConnectionOwner {
   [[nodiscard]] port::Network& network() { return network_; }
 
  private:
-  using EndedConnections = std::deque<std::shared_ptr<Connection>>;
-
   void on_accept(std::unique_ptr<port::Stream> stream) {
     ++context_.statistics.connections_accepted;
     if (connections_.size() >= context_.options.clients_max) {
@@ -243,11 +240,12 @@ class Server::Impl final : public ConnectionOwner {
   std::unique_ptr<port::Timer> timer_;
   std::vector<std::unique_ptr<port::Listener>> listeners_;
   std::map<std::uint64_t, std::shared_ptr<Connection>> connections_;
-  std::shared_ptr<EndedConnections> ended_ = std::make_shared<EndedConnections>();
+  std::deque<std::shared_ptr<Connection>> ended_;
   std::uint64_t last_id_ = 0;
   port::Closure on_drained_;
   base::Instant drain_until_;
   base::Instant grace_until_;
+  port::TaskGroup tasks_{context_.executor};
 };
 
 Server::Server(port::Executor& executor, port::Network& network, router::Router& router,

@@ -3,7 +3,6 @@
 
 #include "gateway/resp/command/job.h"
 
-#include <memory>
 #include <string_view>
 
 namespace ostraka::gateway::resp {
@@ -16,6 +15,6 @@ inline constexpr std::string_view kUsersAreInFile =
 // Whether commands can change the users that this server uses.
 [[nodiscard]] bool has_cluster_users(const ServerContext& server);
 
-[[nodiscard]] std::unique_ptr<Job> make_user_change_job();
+JobTask<> run_user_change(JobContext* job, Arguments args);
 
 }  // namespace ostraka::gateway::resp

@@ -47,106 +47,68 @@ std::string_view refusal_of_sync(const ServerContext& server, const ClientState&
   return {};
 }
 
-class SyncJob final : public Job {
+// Counts a dump in ServerContext::dumps, also if its job is cancelled.
+class CountedDump {
  public:
-  ~SyncJob() override {
-    if (server_ != nullptr) {
-      --server_->dumps;
-    }
-  }
-
-  JobNext start(JobContext& context, Arguments /*words*/) override {
-    if (const std::string_view refusal = refusal_of_sync(context.server, context.client);
-        !refusal.empty()) {
-      context.reply.error(refusal);
-      return JobNext::done;
-    }
-    server_ = &context.server;
-    ++server_->dumps;
-    context.client.close_after_reply = true;
-    database_ = context.client.sync.without_keys ? kDatabases : 0;
-    return JobNext::more;
-  }
-
-  JobNext resume(JobContext& context, base::ByteView /*results*/) override {
-    out_ = &context.reply.out();
-    const base::Result<JobNext> next = dump_ == nullptr ? take_dump()
-                                       : mark_.empty()  ? begin()
-                                                        : proceed();
-    if (!next.has_value()) {
-      context.reply.error(error_reply(next.error(), Effect::read_only));
-    }
-    return next.value_or(JobNext::done);
-  }
+  explicit CountedDump(ServerContext& server) : server_(server) { ++server_.dumps; }
+  CountedDump(const CountedDump&) = delete;
+  CountedDump& operator=(const CountedDump&) = delete;
+  ~CountedDump() { --server_.dumps; }
 
  private:
-  // Whether `read` had all its data. If not, the job repeats the call for its next chunk. After
-  // JobNext::wait, the output would go to a buffer that is sent after all the chunks.
-  template <typename Read>
-  bool has_read(Read read) {
-    return !cold_.is_waiting() && cold_.attempt(dump_->engine(), read, [] {});
-  }
+  ServerContext& server_;
+};
 
-  base::Result<JobNext> take_dump() {
-    const base::Instant now = server_->executor.now();
-    if (request_ == nullptr) {
-      OSTRAKA_ASSIGN(request_, server_->info.ask_for_dump());
-      deadline_ = now + server_->options.call_deadline;
+port::Task<base::Result<std::unique_ptr<kv::Dump>>> take_dump(JobContext* job) {
+  const base::Instant deadline = job->server.executor.now() + job->server.options.call_deadline;
+  OSTRAKA_CO_ASSIGN(const std::unique_ptr<DumpRequest> request, job->server.info.ask_for_dump());
+  while (true) {
+    base::Result<std::unique_ptr<kv::Dump>> taken = request->take();
+    if (taken.has_value() || job->server.executor.now() >= deadline) {
+      co_return taken;
     }
-    base::Result<std::unique_ptr<kv::Dump>> taken = request_->take();
-    if (!taken.has_value() && now < deadline_) {
-      return JobNext::more;
-    }
-    OSTRAKA_ASSIGN(dump_, std::move(taken));
-    request_.reset();
-    return begin();
+    co_await job->next_chunk();
   }
+}
 
-  base::Result<JobNext> begin() {
-    base::Result<std::vector<std::string>> found;
-    if (!has_read([&] { found = libraries_in(*dump_); })) {
-      return JobNext::more;
-    }
-    OSTRAKA_ASSIGN(const auto libraries, std::move(found));
-    mark_ = draw_replication_secret(*server_);
-    out_->append("$EOF:" + mark_ + "\r\n");
-    // redis-cli overwrites an old file without truncating it. This field makes a partial new file
-    // invalidate the old checksum even if the keys are the same.
-    OSTRAKA_TRY(file_.add_note("ostraka-log-index", std::to_string(dump_->index().value())));
-    for (const std::string& code : libraries) {
-      OSTRAKA_TRY(file_.add_library(code));
-    }
-    return JobNext::more;
+// Repeats `read` until it has all its data. It polls, because the job may write to the output only
+// after next_chunk().
+template <typename Read>
+port::Task<> read_from_dump(JobContext* job, kv::Dump* dump, Read read) {
+  port::ColdRead cold;
+  while (cold.is_waiting() || !cold.attempt(dump->engine(), read, [] {})) {
+    co_await job->next_chunk();
   }
+}
 
-  base::Result<JobNext> proceed() {
-    if (database_ == kDatabases) {
-      OSTRAKA_TRY(file_.finish());
-      out_->append(mark_);
-      return JobNext::done;
-    }
-    if (!has_read([this] { dump_->read_ahead(keyspace_of(database_)); })) {
-      return JobNext::more;
-    }
-    OSTRAKA_ASSIGN(const bool has_more,
-                   dump_->write_more(keyspace_of(database_), database_, file_));
-    database_ += has_more ? 0 : 1;
-    return JobNext::more;
-  }
-
-  ServerContext* server_ = nullptr;  // set once this job counts in ServerContext::dumps
-  std::unique_ptr<DumpRequest> request_;
-  base::Instant deadline_;  // of the request
-  std::unique_ptr<kv::Dump> dump_;
-  port::ColdRead cold_;
-  std::uint32_t database_ = 0;
-  std::string mark_;
-  std::string* out_ = nullptr;  // valid during resume()
-  rdb::FileWriter file_{[this](base::ByteView bytes) {
-    out_->append(bytes);
+port::Task<base::Status> stream_dump(JobContext* job, std::string* out) {
+  OSTRAKA_CO_ASSIGN(const std::unique_ptr<kv::Dump> dump, co_await take_dump(job));
+  rdb::FileWriter file{[out](base::ByteView bytes) {
+    out->append(bytes);
     return base::Status();
   }};
-};
+  base::Result<std::vector<std::string>> found;
+  co_await read_from_dump(job, dump.get(), [&] { found = libraries_in(*dump); });
+  OSTRAKA_CO_ASSIGN(const auto libraries, std::move(found));
+  const std::string mark = draw_replication_secret(job->server);
+  out->append("$EOF:" + mark + "\r\n");
+  // redis-cli overwrites an old file without truncating it. This field makes a partial new file
+  // invalidate the old checksum even if the keys are the same.
+  OSTRAKA_CO_TRY(file.add_note("ostraka-log-index", std::to_string(dump->index().value())));
+  for (const std::string& code : libraries) {
+    OSTRAKA_CO_TRY(file.add_library(code));
+  }
+  co_await job->next_chunk();
+  for (std::uint32_t database = 0; database < kDatabases && !job->client.sync.without_keys;) {
+    co_await read_from_dump(job, dump.get(), [&] { dump->read_ahead(keyspace_of(database)); });
+    OSTRAKA_CO_ASSIGN(const bool has_more, dump->write_more(keyspace_of(database), database, file));
+    database += has_more ? 0 : 1;
+    co_await job->next_chunk();
+  }
+  OSTRAKA_CO_TRY(file.finish());
+  out->append(mark);
+  co_return {};
+}
 
 }  // namespace
 
@@ -178,6 +140,17 @@ void answer_replconf(LocalContext& context, Arguments args, codec::RespWriter& r
   reply.simple("OK");
 }
 
-std::unique_ptr<Job> make_sync_job() { return std::make_unique<SyncJob>(); }
+JobTask<> run_sync(JobContext* job, Arguments /*args*/) {
+  OSTRAKA_CO_TRY(reject_if(refusal_of_sync(job->server, job->client)));
+  const CountedDump counted(job->server);
+  job->client.close_after_reply = true;
+  std::string* const out = co_await job->next_chunk();
+  const base::Status sent = co_await stream_dump(job, out);
+  if (!sent.has_value()) {
+    codec::RespWriter(*out, job->reply.protocol())
+        .error(error_reply(sent.error(), Effect::read_only));
+  }
+  co_return {};
+}
 
 }  // namespace ostraka::gateway::resp

@@ -395,10 +395,9 @@ void BlockedCommand::give_up() {
 }
 
 BlockedCommands::BlockedCommands(ServerContext& server)
-    : server_(server), alive_(std::make_shared<BlockedCommands*>(this)) {}
+    : server_(server), tasks_(server.executor) {}
 
 BlockedCommands::~BlockedCommands() {
-  *alive_ = nullptr;
   ending_ = true;
   for (const auto& [number, command] : all_) {
     server_.router.leave(*command);
@@ -459,11 +458,7 @@ void BlockedCommands::remove(BlockedCommand& command) {
   const auto found = all_.find(command.number_);
   command.timer_->disarm();
   if (ended_.empty()) {
-    server_.executor.post([alive = alive_] {
-      if (*alive != nullptr) {
-        (*alive)->ended_.clear();
-      }
-    });
+    tasks_.post([this] { ended_.clear(); });
   }
   ended_.push_back(std::move(found->second));
   all_.erase(found);

@@ -29,6 +29,7 @@
 #include "gateway/resp/connection/client_state.h"
 #include "gateway/resp/server/server_context.h"
 #include "port/executor.h"
+#include "port/task/task_group.h"
 #include "routing/router/blocking/waiter.h"
 #include "routing/router/router.h"
 
@@ -198,8 +199,7 @@ class BlockedCommands {
   std::uint64_t last_number_ = 0;
   std::vector<std::unique_ptr<BlockedCommand>> ended_;  // kept until the end of the turn
   std::unique_ptr<router::Session> session_;            // opened for the first command
-  // Lets posted closures detect that this object was destroyed.
-  std::shared_ptr<BlockedCommands*> alive_;
+  port::TaskGroup tasks_;
 };
 
 }  // namespace ostraka::gateway::resp

@@ -2,39 +2,56 @@
 //
 // A stream that is stored under that name takes precedence, because earlier releases allowed the
 // name. Otherwise the command checks the user's permissions and passes control to its task
-// (tasks.h), for which it sends requests, collects changes and replies.
+// (tasks.h), for which it sends requests and collects changes.
 //
-// Threads: the server's reactor. Owned by a shared_ptr.
+// Threads: the server's reactor.
 #pragma once
 
 #include "base/result.h"
 #include "codec/command/operation.h"
 #include "gateway/resp/blocking/blocked_command.h"
-#include "gateway/resp/changes/collector.h"
+#include "gateway/resp/command/job.h"
+#include "port/task/task_group.h"
+#include "port/task/wait.h"
+#include "routing/changes/reader.h"
 #include "routing/changes/shards.h"
-#include "routing/router/callback_client.h"
 
-#include <functional>
+#include <expected>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <variant>
 #include <vector>
 
 namespace ostraka::gateway::resp {
 
-// The steps of one kind of command. It ends the command with reply() or fail().
-class ChangeTask {
- public:
-  ChangeTask() = default;
-  ChangeTask(const ChangeTask&) = delete;
-  ChangeTask& operator=(const ChangeTask&) = delete;
-  virtual ~ChangeTask() = default;
-  virtual void start() = 0;
+struct ChangeQuery {
+  changes::Start start;
+  changes::Limits limits = {};
+  // Waits for a first change until then. Without it, the batch covers all acknowledged changes, as
+  // far as the limits allow.
+  std::optional<base::Instant> block_until = {};
+  // If a shard holds the stream back, the changes before that point are better than an error.
+  bool accepts_part = false;
 };
 
-class ChangeCommand final : public WaitingCommand,
-                            public std::enable_shared_from_this<ChangeCommand> {
+struct Collected {
+  changes::Batch batch;
+  changes::Progress progress = changes::Progress::caught_up;
+  changes::ChangeId position = {};  // both as in changes::Reader
+  changes::ChangeId oldest_cursor = {};
+};
+
+// The text of an error reply, which is empty for a timeout; or the error of a write, whose outcome
+// may be unknown.
+using ChangeError = std::variant<std::string, base::Error>;
+// A command's own results have the shape that ChangeCommand::operation() would return.
+template <typename T = std::string>
+using ChangeResult = std::expected<T, ChangeError>;
+
+// The client's callbacks may destroy the command.
+class ChangeCommand final : public WaitingCommand {
  public:
   struct Client {
     ClientState& state;
@@ -48,7 +65,7 @@ class ChangeCommand final : public WaitingCommand,
 
   // --- WaitingCommand ---
   void start() override;
-  void abandon() override;
+  void abandon() override { tasks_.cancel(); }
   void unblock(Unblock how) override;
   [[nodiscard]] bool has_begun() const override { return is_started_ && blocks_; }
   [[nodiscard]] bool is_being_served() const override { return !is_waiting_; }
@@ -64,26 +81,25 @@ class ChangeCommand final : public WaitingCommand,
   [[nodiscard]] base::Instant now() const { return server_.executor.now(); }
   [[nodiscard]] base::Duration call_deadline() const { return server_.options.call_deadline; }
 
-  // The closures run in a later turn, unless the command has ended. A failed call ends it.
-  void ask(codec::CommandBuilder command, std::move_only_function<void(base::ByteView)> then);
-  void collect(const ChangeQuery& query, std::move_only_function<void(Collected)> then);
-  // Like collect(), but passes nothing if the start is no longer retained.
-  void collect_if_retained(const ChangeQuery& query,
-                           std::move_only_function<void(std::optional<Collected>)> then);
-
-  // `results` have the shape that operation() would return.
-  void reply(base::ByteView results);
-  void fail(std::string_view error);
+  port::Task<ChangeResult<>> ask(codec::CommandBuilder command);
+  // One query at a time.
+  port::Task<ChangeResult<Collected>> collect(ChangeQuery query);
+  // Like collect(), but returns nothing if the start is no longer retained.
+  port::Task<ChangeResult<std::optional<Collected>>> collect_if_retained(ChangeQuery query);
 
  private:
-  void on_key_types(base::ByteView results);
-  void on_no_stream(const base::Error& reason);
-  void on_stream_found();
-  [[nodiscard]] bool check_permissions();
-  void use_ordinary_key();
-  void on_blocked();
-  void fail_with(const base::Error& error);
-  void release();
+  using Outcome = ChangeResult<std::optional<std::string>>;  // nothing: the key is an ordinary one
+
+  port::Task<Outcome> run();
+  // Both return false if the key is an ordinary one.
+  port::Task<ChangeResult<bool>> find_stream();
+  [[nodiscard]] ChangeResult<bool> without_stream(const base::Error& reason) const;
+  [[nodiscard]] ChangeResult<void> encode_operation();
+  [[nodiscard]] ChangeResult<void> check_permissions();
+  // Returns nothing if it would block a client that has been unblocked. Errors: those of the
+  // reader; deadline_exceeded, whose context names the shard if possible.
+  port::Task<std::optional<base::Result<changes::Progress>>> fill_batch(ChangeQuery query);
+  void finish(const Outcome& outcome);
 
   ServerContext& server_;
   Client client_;
@@ -96,14 +112,15 @@ class ChangeCommand final : public WaitingCommand,
   std::string encoded_;  // operation_ points into it
   codec::Operation operation_;
   Render render_ = Render::value;
-  std::unique_ptr<ChangeTask> task_;
 
-  std::unique_ptr<router::CallbackClient> calls_;  // null once the command has ended
-  std::shared_ptr<Collector> collector_;
+  std::unique_ptr<changes::Reader> reader_;  // null between queries
+  changes::Batch batch_;
+  port::Condition reader_progress_;
   base::Instant began_;  // excludes the time spent blocked
   bool is_started_ = false;
   bool is_waiting_ = false;
   std::optional<Unblock> unblock_reason_;
+  port::TaskGroup tasks_{server_.executor};
 };
 
 }  // namespace ostraka::gateway::resp

@@ -54,249 +54,160 @@ std::vector<StreamId> delivered_ids_in(base::ByteView result) {
                                           : std::vector<StreamId>();
 }
 
-class GroupTask : public ChangeTask {
- public:
-  explicit GroupTask(ChangeCommand& command) : command_(command), state_(command.keyspace()) {}
+std::string no_group_results(const ChangeCommand* command, base::ByteView group) {
+  std::string names;
+  codec::append_item(names, command->key());
+  codec::append_item(names, group);
+  std::string results;
+  codec::ResultWriter(results).failure(codec::Failure::no_such_group, names);
+  return results;
+}
 
- protected:
-  [[nodiscard]] ChangeCommand& command() const { return command_; }
-  [[nodiscard]] const GroupState& state() const { return state_; }
-
-  void reply_no_group(base::ByteView group) {
-    std::string names;
-    codec::append_item(names, command_.key());
-    codec::append_item(names, group);
-    std::string results;
-    codec::ResultWriter(results).failure(codec::Failure::no_such_group, names);
-    command_.reply(results);
+// The command's results if `result` is a failure. They must not name the internal key.
+std::optional<std::string> group_failure(const ChangeCommand* command, base::ByteView result,
+                                         base::ByteView group) {
+  if (codec::is_sole_failure(result, codec::Failure::no_such_key) ||
+      codec::is_sole_failure(result, codec::Failure::no_such_group)) {
+    return no_group_results(command, group);
   }
-
-  // Returns false if the result is no failure. The reply must not name the internal key.
-  [[nodiscard]] bool reply_if_failed(base::ByteView result, base::ByteView group) {
-    const std::optional<codec::ResultValue> failure = codec::sole_failure(result);
-    if (codec::is_sole_failure(result, codec::Failure::no_such_key) ||
-        codec::is_sole_failure(result, codec::Failure::no_such_group)) {
-      reply_no_group(group);
-    } else if (failure.has_value()) {
-      command_.reply(result);
-    }
-    return failure.has_value();
-  }
-
- private:
-  ChangeCommand& command_;
-  const GroupState state_;
-};
+  return codec::sole_failure(result).has_value() ? std::optional<std::string>(result)
+                                                 : std::nullopt;
+}
 
 // XGROUP, XACK, XPENDING and XINFO CONSUMERS, which need no changes.
-class ManageGroup final : public GroupTask {
- public:
-  using GroupTask::GroupTask;
-
-  void start() override {
-    const codec::Operation& operation = command().operation();
-    const bool sets_position =
-        operation.code == OpCode::stream_group_create || operation.code == OpCode::stream_group_set;
-    if (!sets_position || !operation.value.empty()) {
-      apply(operation);
-      return;
-    }
-    command().collect(
-        {.start = changes::Start::now(), .limits = {.changes = 0}}, [this](const Collected& now) {
-          const std::string id = codec::encode_stream_id(changes::to_stream_id(now.position));
-          codec::Operation at_end = command().operation();
-          at_end.value = id;
-          apply(at_end);
-        });
+port::Task<ChangeResult<>> manage_group(ChangeCommand* command) {
+  codec::Operation operation = command->operation();
+  const bool sets_position =
+      operation.code == OpCode::stream_group_create || operation.code == OpCode::stream_group_set;
+  std::string end_id;
+  if (sets_position && operation.value.empty()) {
+    const ChangeQuery query{.start = changes::Start::now(), .limits = {.changes = 0}};
+    OSTRAKA_CO_ASSIGN(const Collected end, co_await command->collect(query));
+    end_id = codec::encode_stream_id(changes::to_stream_id(end.position));
+    operation.value = end_id;
   }
-
- private:
-  void apply(codec::Operation operation) {
-    operation.flags |= operation.code == OpCode::stream_group_create ? codec::kStreamMake : 0;
-    command().ask(state().apply(operation), [this](base::ByteView results) {
-      const base::ByteView result = codec::take_value(results).value_or("");
-      if (command().id() == CommandId::xgroup_destroy &&
-          codec::is_sole_failure(result, codec::Failure::no_such_key)) {
-        std::string none;
-        codec::ResultWriter(none).integer(0);
-        command().reply(none);
-      } else if (!reply_if_failed(result, command().operation().key2)) {
-        command().reply(result);
-      }
-    });
+  operation.flags |= operation.code == OpCode::stream_group_create ? codec::kStreamMake : 0;
+  OSTRAKA_CO_ASSIGN(const std::string applied,
+                    co_await command->ask(GroupState(command->keyspace()).apply(operation)));
+  base::ByteView results = applied;
+  const base::ByteView result = codec::take_value(results).value_or("");
+  if (command->id() == CommandId::xgroup_destroy &&
+      codec::is_sole_failure(result, codec::Failure::no_such_key)) {
+    std::string none;
+    codec::ResultWriter(none).integer(0);
+    co_return none;
   }
-};
+  co_return group_failure(command, result, operation.key2).value_or(std::string(result));
+}
 
-class ListGroups final : public GroupTask {
- public:
-  using GroupTask::GroupTask;
-
-  void start() override {
-    command().ask(state().list_groups(), [this](base::ByteView listed) {
-      const std::vector<GroupState::Group> groups = GroupState::groups_in(listed);
-      std::string results;
-      codec::ResultWriter out(results);
-      out.array(static_cast<std::uint32_t>(groups.size()));
-      for (const GroupState::Group& group : groups) {
-        out.array(6);
-        out.bytes(group.name);
-        out.integer(group.consumers);
-        out.integer(group.pending);
-        out.bytes(codec::text_of(group.last_delivered));
-        out.nil();  // changes are not counted, so `entries-read` and `lag` are unknown
-        out.nil();
-      }
-      command().reply(results);
-    });
+port::Task<ChangeResult<>> list_change_groups(ChangeCommand* command) {
+  OSTRAKA_CO_ASSIGN(const std::string listed,
+                    co_await command->ask(GroupState(command->keyspace()).list_groups()));
+  const std::vector<GroupState::Group> groups = GroupState::groups_in(listed);
+  std::string results;
+  codec::ResultWriter out(results);
+  out.array(static_cast<std::uint32_t>(groups.size()));
+  for (const GroupState::Group& group : groups) {
+    out.array(6);
+    out.bytes(group.name);
+    out.integer(group.consumers);
+    out.integer(group.pending);
+    out.bytes(codec::text_of(group.last_delivered));
+    out.nil();  // changes are not counted, so `entries-read` and `lag` are unknown
+    out.nil();
   }
-};
+  co_return results;
+}
 
 // XREADGROUP with the ID `>`.
-class DeliverNew final : public GroupTask {
- public:
-  DeliverNew(ChangeCommand& command, const ChangeRead& read)
-      : GroupTask(command),
-        read_(read),
-        count_(reply_limits(command.operation().number, kGroupChangesMax).changes),
-        offered_(count_),
-        gives_up_at_(command.now() + command.call_deadline()) {}
-
-  void start() override {
-    command().ask(state().list_groups(), [this](base::ByteView listed) {
-      const std::vector<GroupState::Group> groups = GroupState::groups_in(listed);
-      const auto group = std::ranges::find(groups, read_.group, &GroupState::Group::name);
-      if (group == groups.end()) {
-        reply_no_group(read_.group);
-        return;
+port::Task<ChangeResult<>> deliver_new(ChangeCommand* command, ChangeRead read) {
+  const GroupState state(command->keyspace());
+  const std::size_t count = reply_limits(command->operation().number, kGroupChangesMax).changes;
+  const base::Instant gives_up_at = command->now() + command->call_deadline();
+  const auto may_block = [&] {
+    return read.block_until.has_value() && command->now() < *read.block_until;
+  };
+  std::size_t offered = count;
+  while (true) {
+    OSTRAKA_CO_ASSIGN(const std::string listed, co_await command->ask(state.list_groups()));
+    const std::vector<GroupState::Group> groups = GroupState::groups_in(listed);
+    const auto group = std::ranges::find(groups, read.group, &GroupState::Group::name);
+    if (group == groups.end()) {
+      co_return no_group_results(command, read.group);
+    }
+    const ChangeQuery query{.start = start_after(group->last_delivered),
+                            .limits = {.changes = offered, .bytes = kChangeReplyBytes},
+                            .block_until = read.block_until.transform([&](base::Instant end) {
+                              return std::min(end, command->now() + kGroupPollInterval);
+                            }),
+                            .accepts_part = true};
+    OSTRAKA_CO_ASSIGN(const Collected collected, co_await command->collect(query));
+    const std::vector<changes::Event>& events = collected.batch.events;
+    if (events.empty()) {
+      if (may_block()) {
+        continue;
       }
-      version_ = GroupState::version_in(listed);
-      const ChangeQuery query{.start = start_after(group->last_delivered),
-                              .limits = {.changes = offered_, .bytes = kChangeReplyBytes},
-                              .block_until = read_.block_until.transform([this](base::Instant end) {
-                                return std::min(end, command().now() + kGroupPollInterval);
-                              }),
-                              .accepts_part = true};
-      command().collect(query, [this](Collected collected) { offer(std::move(collected.batch)); });
-    });
-  }
-
- private:
-  [[nodiscard]] bool may_block() const {
-    return read_.block_until.has_value() && command().now() < *read_.block_until;
-  }
-
-  void offer(changes::Batch batch) {
-    batch_ = std::move(batch);
-    if (batch_.events.empty()) {
-      may_block() ? start() : reply({});
-      return;
+      co_return read_results(command->key(), {});
     }
     std::vector<StreamId> ids;
-    ids.reserve(batch_.events.size());
-    for (const changes::Event& event : batch_.events) {
+    ids.reserve(events.size());
+    for (const changes::Event& event : events) {
       ids.push_back(changes::to_stream_id(event.id));
     }
-    codec::Operation deliver = command().operation();
-    deliver.number = static_cast<std::int64_t>(count_);
-    command().ask(state().apply_with_entries(deliver, ids, version_),
-                  [this](base::ByteView results) { on_offered(GroupState::result_in(results)); });
-  }
-
-  void on_offered(base::ByteView result) {
-    if (reply_if_failed(result, read_.group)) {
-      return;
+    codec::Operation deliver = command->operation();
+    deliver.number = static_cast<std::int64_t>(count);
+    const std::int64_t version = GroupState::version_in(listed);
+    OSTRAKA_CO_ASSIGN(const std::string applied,
+                      co_await command->ask(state.apply_with_entries(deliver, ids, version)));
+    const base::ByteView result = GroupState::result_in(applied);
+    if (const auto failure = group_failure(command, result, read.group)) {
+      co_return *failure;
     }
     const std::vector<StreamId> delivered = delivered_ids_in(result);
     if (!delivered.empty()) {
-      const auto first = std::ranges::find(
-          batch_.events, changes::from_stream_id(delivered.front()), &changes::Event::id);
-      OSTRAKA_ASSERT(std::cmp_less_equal(delivered.size(), batch_.events.end() - first),
+      const auto first = std::ranges::find(events, changes::from_stream_id(delivered.front()),
+                                           &changes::Event::id);
+      OSTRAKA_ASSERT(std::cmp_less_equal(delivered.size(), events.end() - first),
                      "a group delivers a run of the offered changes");
-      reply(std::span(first, delivered.size()));
-    } else if (may_block() || command().now() < gives_up_at_) {
-      // Other consumers were faster. Offering more than they take keeps this one from starving.
-      offered_ = std::min(2 * offered_, kGroupChangesMax);
-      start();
-    } else {
-      reply({});
+      co_return read_results(command->key(), std::span(first, delivered.size()));
     }
-  }
-
-  void reply(std::span<const changes::Event> events) {
-    std::string results;
-    codec::ResultWriter out(results);
-    if (events.empty()) {
-      out.nil();
-    } else {
-      out.array(2);
-      out.bytes(command().key());
-      write_change_entries(events, out);
+    if (!may_block() && command->now() >= gives_up_at) {
+      co_return read_results(command->key(), {});
     }
-    command().reply(results);
+    // Other consumers were faster. Offering more than they take keeps this one from starving.
+    offered = std::min(2 * offered, kGroupChangesMax);
   }
+}
 
-  const ChangeRead read_;
-  const std::size_t count_;
-  std::size_t offered_;
-  const base::Instant gives_up_at_;
-  std::int64_t version_ = 0;
-  changes::Batch batch_;
+struct PendingSelection {
+  base::ByteView group;
+  std::optional<base::ByteView> consumer = {};
+  StreamId first = {};
+  std::int64_t idle_ms = 0;
+  std::size_t count = 0;
 };
 
-// The base of the commands that return pending changes, which are read from the stream again.
-class PendingTask : public GroupTask {
- public:
-  using GroupTask::GroupTask;
-
- protected:
-  struct Selection {
-    base::ByteView group;
-    std::optional<base::ByteView> consumer = {};
-    StreamId first = {};
-    std::int64_t idle_ms = 0;
-    std::size_t count = 0;
-  };
-
-  void look_up_pending(const Selection& selection) {
-    std::string list;
-    codec::append_item(list, codec::encode_stream_id(selection.first) +
-                                 codec::encode_stream_id(codec::kStreamIdMax));
-    if (selection.consumer.has_value()) {
-      codec::append_item(list, *selection.consumer);
-    }
-    command().ask(state().apply({.code = OpCode::stream_pending,
-                                 .number = static_cast<std::int64_t>(selection.count),
-                                 .number2 = selection.idle_ms,
-                                 .key2 = selection.group,
-                                 .value = list}),
-                  [this, group = selection.group](base::ByteView result) {
-                    if (!reply_if_failed(result, group)) {
-                      look_up(ids_in(result));
-                    }
-                  });
+codec::CommandBuilder list_pending(const GroupState& state, const PendingSelection& selection) {
+  std::string list;
+  codec::append_item(list, codec::encode_stream_id(selection.first) +
+                               codec::encode_stream_id(codec::kStreamIdMax));
+  if (selection.consumer.has_value()) {
+    codec::append_item(list, *selection.consumer);
   }
+  return state.apply({.code = OpCode::stream_pending,
+                      .number = static_cast<std::int64_t>(selection.count),
+                      .number2 = selection.idle_ms,
+                      .key2 = selection.group,
+                      .value = list});
+}
 
-  // Reads the changes with these ascending IDs, or at least the first of them, and then calls
-  // on_looked_up().
-  void look_up(std::vector<StreamId> ids) {
-    wanted_ = std::move(ids);
-    examined_ = 0;
-    entries_.clear();
-    entry_bytes_ = 0;
-    stops_at_ = command().now() + kPendingReadTime;
-    look_up_next();
-  }
-  virtual void on_looked_up() = 0;
-
-  [[nodiscard]] std::size_t wanted_count() const { return wanted_.size(); }
-  [[nodiscard]] std::span<const StreamId> examined() const {
-    return std::span(wanted_).first(examined_);
-  }
-  [[nodiscard]] bool is_retained(StreamId id) const { return entries_.contains(id); }
+// Pending changes that have been read from the stream again.
+struct PendingChanges {
+  [[nodiscard]] bool is_retained(StreamId id) const { return entries.contains(id); }
   [[nodiscard]] std::vector<StreamId> retained() const {
     std::vector<StreamId> ids;
-    ids.reserve(entries_.size());
-    for (const auto& [id, entry] : entries_) {
+    ids.reserve(entries.size());
+    for (const auto& [id, entry] : entries) {
       ids.push_back(id);
     }
     return ids;
@@ -306,7 +217,7 @@ class PendingTask : public GroupTask {
     out.array(static_cast<std::uint32_t>(ids.size()));
     for (const StreamId id : ids) {
       if (is_retained(id)) {
-        out.raw(entries_.at(id));
+        out.raw(entries.at(id));
       } else {
         out.array(2);
         out.bytes(codec::text_of(id));
@@ -315,233 +226,209 @@ class PendingTask : public GroupTask {
     }
   }
 
- private:
-  void look_up_next() {
-    if (examined_ == wanted_.size() || entry_bytes_ >= kChangeReplyBytes ||
-        (examined_ > 0 && command().now() >= stops_at_)) {
-      on_looked_up();
-      return;
-    }
-    const StreamId first = wanted_[examined_];
-    std::size_t last = examined_;
-    while (last + 1 < wanted_.size() && wanted_[last + 1].ms - first.ms <= kPendingRunMs) {
+  std::vector<StreamId> examined;  // ascending
+  std::map<StreamId, std::string> entries;
+};
+
+// Reads the changes with these ascending IDs, or at least the first of them.
+port::Task<ChangeResult<PendingChanges>> read_pending(ChangeCommand* command,
+                                                      std::vector<StreamId> wanted) {
+  const base::Instant stops_at = command->now() + kPendingReadTime;
+  std::map<StreamId, std::string> entries;
+  std::size_t entry_bytes = 0;
+  std::size_t examined = 0;
+  while (examined < wanted.size() && entry_bytes < kChangeReplyBytes &&
+         (examined == 0 || command->now() < stops_at)) {
+    const StreamId first = wanted[examined];
+    std::size_t last = examined;
+    while (last + 1 < wanted.size() && wanted[last + 1].ms - first.ms <= kPendingRunMs) {
       ++last;
     }
     ChangeQuery query{.start = start_at(first), .limits = reply_limits(0, kGroupChangesMax)};
-    query.limits.last = changes::from_stream_id(wanted_[last]);
-    command().collect_if_retained(query, [this](const std::optional<Collected>& collected) {
-      if (collected.has_value()) {
-        keep_wanted(collected->batch);
-      }
-      const StreamId reached =
-          collected.has_value() ? changes::to_stream_id(collected->position) : StreamId();
-      if (collected.has_value() && reached < wanted_[examined_] &&
-          collected->progress == changes::Progress::caught_up) {
-        stop_at_frontier();
-        return;
-      }
-      do {
-        ++examined_;
-      } while (examined_ < wanted_.size() && wanted_[examined_] <= reached);
-      look_up_next();
-    });
-  }
-
-  // Another node may have delivered a change that is beyond this node's frontier. It must not be
-  // taken for an expired change.
-  void stop_at_frontier() {
-    if (examined_ == 0 && command().id() != CommandId::xclaim) {
-      command().fail("TRYAGAIN this node has not reached the pending changes yet");
-    } else {
-      on_looked_up();
+    query.limits.last = changes::from_stream_id(wanted[last]);
+    OSTRAKA_CO_ASSIGN(const auto collected, co_await command->collect_if_retained(query));
+    if (!collected.has_value()) {
+      ++examined;
+      continue;
     }
-  }
-
-  void keep_wanted(const changes::Batch& batch) {
-    for (const changes::Event& event : batch.events) {
+    for (const changes::Event& event : collected->batch.events) {
       const StreamId id = changes::to_stream_id(event.id);
-      if (std::ranges::binary_search(wanted_, id)) {
-        codec::ResultWriter out(entries_[id]);
+      if (std::ranges::binary_search(wanted, id)) {
+        codec::ResultWriter out(entries[id]);
         write_change_entry(event, out);
-        entry_bytes_ += out.size();
+        entry_bytes += out.size();
       }
     }
+    const StreamId reached = changes::to_stream_id(collected->position);
+    // Another node may have delivered a change that is beyond this node's frontier. It must not be
+    // taken for an expired change.
+    if (reached < first && collected->progress == changes::Progress::caught_up) {
+      if (examined == 0 && command->id() != CommandId::xclaim) {
+        co_return reject("TRYAGAIN this node has not reached the pending changes yet");
+      }
+      break;
+    }
+    do {
+      ++examined;
+    } while (examined < wanted.size() && wanted[examined] <= reached);
   }
-
-  std::vector<StreamId> wanted_;
-  std::size_t examined_ = 0;
-  std::map<StreamId, std::string> entries_;
-  std::size_t entry_bytes_ = 0;
-  base::Instant stops_at_;
-};
+  wanted.resize(examined);
+  co_return PendingChanges{.examined = std::move(wanted), .entries = std::move(entries)};
+}
 
 // XREADGROUP with an ID: the consumer's own pending changes.
-class DeliverAgain final : public PendingTask {
- public:
-  DeliverAgain(ChangeCommand& command, const ChangeRead& read)
-      : PendingTask(command), read_(read) {}
-
-  void start() override {
-    look_up_pending(
-        {.group = read_.group,
-         .consumer = read_.consumer,
-         .first = codec::next_id(read_.after).value_or(codec::kStreamIdMax),
-         .count = reply_limits(command().operation().number, kGroupChangesMax).changes});
-  }
-
- private:
-  void on_looked_up() override {
-    codec::Operation deliver = command().operation();
-    deliver.number = std::max<std::int64_t>(std::ssize(examined()), 1);
-    command().ask(state().apply_with_entries(deliver, retained()),
-                  [this](base::ByteView results) { on_delivered(GroupState::result_in(results)); });
-  }
-
-  void on_delivered(base::ByteView result) {
-    if (reply_if_failed(result, read_.group)) {
-      return;
+port::Task<ChangeResult<>> deliver_again(ChangeCommand* command, ChangeRead read) {
+  const GroupState state(command->keyspace());
+  const PendingSelection selection{
+      .group = read.group,
+      .consumer = read.consumer,
+      .first = codec::next_id(read.after).value_or(codec::kStreamIdMax),
+      .count = reply_limits(command->operation().number, kGroupChangesMax).changes};
+  while (true) {
+    OSTRAKA_CO_ASSIGN(const std::string listed,
+                      co_await command->ask(list_pending(state, selection)));
+    if (const auto failure = group_failure(command, listed, read.group)) {
+      co_return *failure;
+    }
+    OSTRAKA_CO_ASSIGN(const PendingChanges pending, co_await read_pending(command, ids_in(listed)));
+    codec::Operation deliver = command->operation();
+    deliver.number = std::max<std::int64_t>(std::ssize(pending.examined), 1);
+    OSTRAKA_CO_ASSIGN(const std::string applied,
+                      co_await command->ask(state.apply_with_entries(deliver, pending.retained())));
+    const base::ByteView result = GroupState::result_in(applied);
+    if (const auto failure = group_failure(command, result, read.group)) {
+      co_return *failure;
     }
     // An ID that has become pending meanwhile was not looked up, and must not appear as expired.
     std::vector<StreamId> ids = delivered_ids_in(result);
     const auto unexamined = std::ranges::find_if(
-        ids, [this](StreamId id) { return !std::ranges::binary_search(examined(), id); });
+        ids, [&](StreamId id) { return !std::ranges::binary_search(pending.examined, id); });
     if (!ids.empty() && unexamined == ids.begin()) {
-      start();
-      return;
+      continue;
     }
     ids.erase(unexamined, ids.end());
     std::string results;
     codec::ResultWriter out(results);
     out.array(2);
-    out.bytes(command().key());
-    write_entries(ids, out);
-    command().reply(results);
+    out.bytes(command->key());
+    pending.write_entries(ids, out);
+    co_return results;
   }
+}
 
-  const ChangeRead read_;
-};
+port::Task<ChangeResult<>> read_change_group(ChangeCommand* command) {
+  OSTRAKA_CO_ASSIGN(const ChangeRead read, change_read_of(*command));
+  const auto deliver = read.start == codec::StreamStart::group ? deliver_new : deliver_again;
+  co_return co_await deliver(command, read);
+}
 
-// XCLAIM and XAUTOCLAIM. Like Redis, they drop the pending IDs whose entries are gone.
-class ClaimPending final : public PendingTask {
- public:
-  using PendingTask::PendingTask;
-
-  void start() override {
-    const codec::Operation& claim = command().operation();
-    codec::ListReader names(claim.key2);
-    base::ByteView id;
-    const bool has_names = names.next(group_) && names.next(consumer_);
-    OSTRAKA_ASSERT(has_names, "the encoder lists the group and the consumer");
-    if (is_automatic() && names.next(id)) {
-      count_ = reply_limits(claim.number2, kGroupChangesMax).changes;
-      look_up_pending({.group = group_,
-                       .first = codec::decode_stream_id(id),
-                       .idle_ms = claim.number,
-                       .count = count_});
-      return;
-    }
-    std::vector<StreamId> ids;
-    for (id = claim.value; !id.empty(); id.remove_prefix(codec::kStreamIdBytes)) {
-      ids.push_back(codec::decode_stream_id(id));
-    }
-    if (ids.size() > kGroupChangesMax) {
-      command().fail(failure_reply(codec::Failure::too_many_elements));
-      return;
-    }
-    std::ranges::sort(ids);
-    ids.erase(std::ranges::unique(ids).begin(), ids.end());
-    look_up(std::move(ids));
+// Returns the result of stream_claim. Like Redis, it drops the pending IDs whose entries are gone.
+port::Task<ChangeResult<>> claim_examined(ChangeCommand* command, codec::Operation claim,
+                                          const PendingChanges* pending) {
+  std::string ids;
+  for (const StreamId id : pending->examined) {
+    codec::append_stream_id(ids, id);
   }
+  claim.value = ids;
+  const GroupState state(command->keyspace());
+  OSTRAKA_CO_ASSIGN(const std::string applied,
+                    co_await command->ask(state.apply_with_entries(claim, pending->retained())));
+  co_return std::string(GroupState::result_in(applied));
+}
 
- private:
-  [[nodiscard]] bool is_automatic() const { return command().id() == CommandId::xautoclaim; }
+void write_claimed(const codec::Operation& claim, base::ByteView result,
+                   const PendingChanges& pending, codec::ResultWriter& out) {
+  const bool ids_only = (claim.flags & codec::kClaimIdsOnly) != 0;
+  ids_only ? out.raw(result) : pending.write_entries(ids_in(result), out);
+}
 
-  void on_looked_up() override {
-    codec::Operation claim = command().operation();
-    std::string names;
-    if (is_automatic()) {
-      codec::append_item(names, group_);
-      codec::append_item(names, consumer_);
-      claim.code = OpCode::stream_claim;
-      claim.key2 = names;
-    }
-    std::string ids;
-    for (const StreamId id : examined()) {
-      codec::append_stream_id(ids, id);
-    }
-    claim.value = ids;
-    command().ask(state().apply_with_entries(claim, retained()),
-                  [this](base::ByteView results) { on_claimed(GroupState::result_in(results)); });
+// XCLAIM.
+port::Task<ChangeResult<>> claim_changes(ChangeCommand* command) {
+  const codec::Operation& claim = command->operation();
+  base::ByteView group;
+  const bool has_group = codec::ListReader(claim.key2).next(group);
+  OSTRAKA_ASSERT(has_group, "the encoder lists the group");
+  std::vector<StreamId> ids;
+  for (base::ByteView id = claim.value; !id.empty(); id.remove_prefix(codec::kStreamIdBytes)) {
+    ids.push_back(codec::decode_stream_id(id));
   }
-
-  void on_claimed(base::ByteView result) {
-    if (reply_if_failed(result, group_)) {
-      return;
-    }
-    std::string results;
-    codec::ResultWriter out(results);
-    if (is_automatic()) {
-      const bool has_more = wanted_count() == count_ || examined().size() < wanted_count();
-      out.array(3);
-      out.bytes(codec::text_of(has_more ? codec::next_id(examined().back()).value_or(StreamId())
-                                        : StreamId()));
-    }
-    const bool ids_only = (command().operation().flags & codec::kClaimIdsOnly) != 0;
-    ids_only ? out.raw(result) : write_entries(ids_in(result), out);
-    if (is_automatic()) {
-      out.array(static_cast<std::uint32_t>(examined().size() - retained().size()));
-      for (const StreamId id : examined()) {
-        if (!is_retained(id)) {
-          out.bytes(codec::text_of(id));
-        }
-      }
-    }
-    command().reply(results);
+  if (ids.size() > kGroupChangesMax) {
+    co_return reject(failure_reply(codec::Failure::too_many_elements));
   }
-
-  base::ByteView group_;
-  base::ByteView consumer_;
-  std::size_t count_ = 0;
-};
-
-class ReadGroup final : public ChangeTask {
- public:
-  explicit ReadGroup(ChangeCommand& command) : command_(command) {}
-
-  void start() override {
-    const std::optional<ChangeRead> read = change_read_of(command_);
-    if (!read.has_value()) {
-      return;
-    }
-    if (read->start == codec::StreamStart::group) {
-      delivery_ = std::make_unique<DeliverNew>(command_, *read);
-    } else {
-      delivery_ = std::make_unique<DeliverAgain>(command_, *read);
-    }
-    delivery_->start();
+  std::ranges::sort(ids);
+  ids.erase(std::ranges::unique(ids).begin(), ids.end());
+  OSTRAKA_CO_ASSIGN(const PendingChanges pending, co_await read_pending(command, std::move(ids)));
+  OSTRAKA_CO_ASSIGN(const std::string result, co_await claim_examined(command, claim, &pending));
+  if (const auto failure = group_failure(command, result, group)) {
+    co_return *failure;
   }
+  std::string results;
+  codec::ResultWriter out(results);
+  write_claimed(claim, result, pending, out);
+  co_return results;
+}
 
- private:
-  ChangeCommand& command_;
-  std::unique_ptr<ChangeTask> delivery_;
-};
+// XAUTOCLAIM.
+port::Task<ChangeResult<>> autoclaim_changes(ChangeCommand* command) {
+  codec::Operation claim = command->operation();
+  base::ByteView group;
+  base::ByteView consumer;
+  base::ByteView first;
+  codec::ListReader items(claim.key2);
+  const bool has_items = items.next(group) && items.next(consumer) && items.next(first);
+  OSTRAKA_ASSERT(has_items, "the encoder lists the group, the consumer and the first ID");
+  const PendingSelection selection{.group = group,
+                                   .first = codec::decode_stream_id(first),
+                                   .idle_ms = claim.number,
+                                   .count = reply_limits(claim.number2, kGroupChangesMax).changes};
+  const GroupState state(command->keyspace());
+  OSTRAKA_CO_ASSIGN(const std::string listed,
+                    co_await command->ask(list_pending(state, selection)));
+  if (const auto failure = group_failure(command, listed, group)) {
+    co_return *failure;
+  }
+  const std::vector<StreamId> wanted = ids_in(listed);
+  OSTRAKA_CO_ASSIGN(const PendingChanges pending, co_await read_pending(command, wanted));
+  std::string names;
+  codec::append_item(names, group);
+  codec::append_item(names, consumer);
+  claim.code = OpCode::stream_claim;
+  claim.key2 = names;
+  OSTRAKA_CO_ASSIGN(const std::string result, co_await claim_examined(command, claim, &pending));
+  if (const auto failure = group_failure(command, result, group)) {
+    co_return *failure;
+  }
+  std::string results;
+  codec::ResultWriter out(results);
+  const bool has_more = wanted.size() == selection.count || pending.examined.size() < wanted.size();
+  out.array(3);
+  out.bytes(codec::text_of(has_more ? codec::next_id(pending.examined.back()).value_or(StreamId())
+                                    : StreamId()));
+  write_claimed(claim, result, pending, out);
+  out.array(static_cast<std::uint32_t>(pending.examined.size() - pending.entries.size()));
+  for (const StreamId id : pending.examined) {
+    if (!pending.is_retained(id)) {
+      out.bytes(codec::text_of(id));
+    }
+  }
+  co_return results;
+}
 
 }  // namespace
 
-std::unique_ptr<ChangeTask> make_change_group_task(ChangeCommand& command) {
-  const CommandId id = command.id();
+ChangeFunction group_function_of(CommandId id) {
   if (id == CommandId::xreadgroup) {
-    return std::make_unique<ReadGroup>(command);
+    return read_change_group;
   }
   if (id == CommandId::xclaim || id == CommandId::xautoclaim) {
-    return std::make_unique<ClaimPending>(command);
+    return id == CommandId::xclaim ? claim_changes : autoclaim_changes;
   }
   if (id == CommandId::xinfo_groups) {
-    return std::make_unique<ListGroups>(command);
+    return list_change_groups;
   }
   const bool manages = id == CommandId::xack || id == CommandId::xpending ||
                        id == CommandId::xinfo_consumers || spec_of(id).name.starts_with("xgroup|");
-  return manages ? std::make_unique<ManageGroup>(command) : nullptr;
+  return manages ? manage_group : nullptr;
 }
 
 }  // namespace ostraka::gateway::resp

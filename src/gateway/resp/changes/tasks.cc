@@ -25,142 +25,84 @@ changes::Start resume_after(codec::StreamId id) {
   return start;
 }
 
-class ReadChanges final : public ChangeTask {
- public:
-  explicit ReadChanges(ChangeCommand& command) : command_(command) {}
+port::Task<ChangeResult<>> read_changes(ChangeCommand* command) {
+  OSTRAKA_CO_ASSIGN(const ChangeRead read, change_read_of(*command));
+  const ChangeQuery query{.start = read.start == codec::StreamStart::newest
+                                       ? changes::Start::now()
+                                       : resume_after(read.after),
+                          .limits = reply_limits(command->operation().number, kChangesPerReplyMax),
+                          .block_until = read.block_until,
+                          .accepts_part = true};
+  OSTRAKA_CO_ASSIGN(const Collected collected, co_await command->collect(query));
+  co_return read_results(command->key(), collected.batch.events);
+}
 
-  void start() override {
-    const std::optional<ChangeRead> read = change_read_of(command_);
-    if (!read.has_value()) {
-      return;
-    }
-    const ChangeQuery query{
-        .start = read->start == codec::StreamStart::newest ? changes::Start::now()
-                                                           : resume_after(read->after),
-        .limits = reply_limits(command_.operation().number, kChangesPerReplyMax),
-        .block_until = read->block_until,
-        .accepts_part = true};
-    command_.collect(query, [this](const Collected& collected) {
-      std::string results;
-      codec::ResultWriter out(results);
-      if (collected.batch.events.empty()) {
-        out.nil();
-      } else {
-        out.array(2);
-        out.bytes(command_.key());
-        write_change_entries(collected.batch.events, out);
-      }
-      command_.reply(results);
-    });
+port::Task<ChangeResult<>> read_change_range(ChangeCommand* command) {
+  const codec::Operation& range = command->operation();
+  std::string results;
+  codec::ResultWriter out(results);
+  if (range.number < 0) {  // COUNT 0
+    out.nil();
+    co_return results;
   }
-
- private:
-  ChangeCommand& command_;
-};
-
-class ReadChangeRange final : public ChangeTask {
- public:
-  explicit ReadChangeRange(ChangeCommand& command) : command_(command) {}
-
-  void start() override {
-    const codec::Operation& range = command_.operation();
-    std::string none;
-    if (range.number < 0) {  // COUNT 0
-      codec::ResultWriter(none).nil();
-      command_.reply(none);
-      return;
-    }
-    const auto before = codec::previous_id(codec::decode_stream_id(range.key2));
-    ChangeQuery query{.start = resume_after(before.value_or(codec::StreamId())),
-                      .limits = reply_limits(range.number, kChangesPerReplyMax + 1)};
-    query.limits.last =
-        changes::from_stream_id(codec::decode_stream_id(range.key2.substr(codec::kStreamIdBytes)));
-    command_.collect(query, [this](const Collected& collected) { on_collected(collected); });
-  }
-
- private:
+  const auto before = codec::previous_id(codec::decode_stream_id(range.key2));
+  ChangeQuery query{.start = resume_after(before.value_or(codec::StreamId())),
+                    .limits = reply_limits(range.number, kChangesPerReplyMax + 1)};
+  query.limits.last =
+      changes::from_stream_id(codec::decode_stream_id(range.key2.substr(codec::kStreamIdBytes)));
+  OSTRAKA_CO_ASSIGN(const Collected collected, co_await command->collect(query));
   // A shortened reply would look like the end of the range.
-  void on_collected(const Collected& collected) {
-    if (collected.progress == changes::Progress::full &&
-        std::cmp_not_equal(collected.batch.events.size(), command_.operation().number)) {
-      command_.fail(failure_reply(codec::Failure::too_many_elements));
-      return;
-    }
-    std::string results;
-    codec::ResultWriter out(results);
-    write_change_entries(collected.batch.events, out);
-    command_.reply(results);
+  if (collected.progress == changes::Progress::full &&
+      std::cmp_not_equal(collected.batch.events.size(), range.number)) {
+    co_return reject(failure_reply(codec::Failure::too_many_elements));
   }
-
-  ChangeCommand& command_;
-};
+  write_change_entries(collected.batch.events, out);
+  co_return results;
+}
 
 // XINFO STREAM has exactly Redis' fields, because some clients reject others.
-class DescribeChanges final : public ChangeTask {
- public:
-  explicit DescribeChanges(ChangeCommand& command) : command_(command) {}
-
-  void start() override {
-    if ((command_.operation().flags & codec::kStreamFull) != 0) {
-      command_.fail("ERR FULL does not work on a change stream: use XRANGE and XINFO GROUPS");
-      return;
-    }
-    command_.collect({.start = changes::Start::now(), .limits = {.changes = 0}},
-                     [this](const Collected& now) { read_first(now.position); });
+port::Task<ChangeResult<>> describe_changes(ChangeCommand* command) {
+  if ((command->operation().flags & codec::kStreamFull) != 0) {
+    co_return reject("ERR FULL does not work on a change stream: use XRANGE and XINFO GROUPS");
   }
-
- private:
-  void read_first(changes::ChangeId end) {
-    end_ = end;
-    command_.collect({.start = changes::Start::oldest(), .limits = {.changes = 1, .last = end}},
-                     [this](Collected first) {
-                       first_ = std::move(first);
-                       command_.ask(GroupState(command_.keyspace()).list_groups(),
-                                    [this](base::ByteView groups) { reply(groups); });
-                     });
-  }
-
-  void reply(base::ByteView groups) {
-    constexpr std::int64_t kNotCounted = -1;
-    const std::vector<changes::Event>& first = first_.batch.events;
-    const auto id_text = [](changes::ChangeId id) {
-      return codec::text_of(changes::to_stream_id(id));
-    };
-    std::string results;
-    codec::ResultWriter out(results);
-    out.array(8);
-    out.integer(kNotCounted);
-    out.bytes(id_text(end_));
-    out.bytes(id_text(first_.oldest_cursor));
-    out.integer(kNotCounted);
-    out.bytes(id_text(first.empty() ? changes::ChangeId() : first.front().id));
-    out.integer(static_cast<std::int64_t>(GroupState::groups_in(groups).size()));
-    first.empty() ? out.nil() : write_change_entry(first.front(), out);
-    out.nil();
-    command_.reply(results);
-  }
-
-  ChangeCommand& command_;
-  changes::ChangeId end_;
-  Collected first_;
-};
+  ChangeQuery query{.start = changes::Start::now(), .limits = {.changes = 0}};
+  OSTRAKA_CO_ASSIGN(const Collected end, co_await command->collect(query));
+  query = {.start = changes::Start::oldest(), .limits = {.changes = 1, .last = end.position}};
+  OSTRAKA_CO_ASSIGN(const Collected oldest, co_await command->collect(query));
+  OSTRAKA_CO_ASSIGN(const std::string groups,
+                    co_await command->ask(GroupState(command->keyspace()).list_groups()));
+  constexpr std::int64_t kNotCounted = -1;
+  const std::vector<changes::Event>& first = oldest.batch.events;
+  const auto id_text = [](changes::ChangeId id) {
+    return codec::text_of(changes::to_stream_id(id));
+  };
+  std::string results;
+  codec::ResultWriter out(results);
+  out.array(8);
+  out.integer(kNotCounted);
+  out.bytes(id_text(end.position));
+  out.bytes(id_text(oldest.oldest_cursor));
+  out.integer(kNotCounted);
+  out.bytes(id_text(first.empty() ? changes::ChangeId() : first.front().id));
+  out.integer(static_cast<std::int64_t>(GroupState::groups_in(groups).size()));
+  first.empty() ? out.nil() : write_change_entry(first.front(), out);
+  out.nil();
+  co_return results;
+}
 
 }  // namespace
 
-std::unique_ptr<ChangeTask> make_change_task(ChangeCommand& command) {
-  if (command.id() == CommandId::xread) {
-    return std::make_unique<ReadChanges>(command);
+ChangeFunction change_function_of(CommandId id) {
+  if (id == CommandId::xread) {
+    return read_changes;
   }
-  if (command.id() == CommandId::xrange) {
-    return std::make_unique<ReadChangeRange>(command);
+  if (id == CommandId::xrange) {
+    return read_change_range;
   }
-  if (command.id() == CommandId::xinfo_stream) {
-    return std::make_unique<DescribeChanges>(command);
-  }
-  return make_change_group_task(command);
+  return id == CommandId::xinfo_stream ? describe_changes : group_function_of(id);
 }
 
-std::optional<ChangeRead> change_read_of(ChangeCommand& command) {
+ChangeResult<ChangeRead> change_read_of(const ChangeCommand& command) {
   codec::CommandBuilder unused;
   Plan plan(unused);
   const std::optional<XreadOptions> options =
@@ -172,17 +114,15 @@ std::optional<ChangeRead> change_read_of(ChangeCommand& command) {
     mark = item;
   }
   if (options->claim_idle_ms.has_value() || mark == codec::kStreamStartAtLast) {
-    command.fail(mark == codec::kStreamStartAtLast
-                     ? "ERR a change stream can only be read forwards: use $ instead of +"
-                     : "ERR CLAIM does not work on a change stream: use XAUTOCLAIM");
-    return std::nullopt;
+    return reject(mark == codec::kStreamStartAtLast
+                      ? "ERR a change stream can only be read forwards: use $ instead of +"
+                      : "ERR CLAIM does not work on a change stream: use XAUTOCLAIM");
   }
   ChangeRead read{.start = static_cast<codec::StreamStart>(mark.front()),
                   .group = options->group.value_or(""),
                   .consumer = options->consumer};
   if (read.start == codec::StreamStart::refusal) {
-    command.fail(mark.substr(1));
-    return std::nullopt;
+    return reject(mark.substr(1));
   }
   if (read.start == codec::StreamStart::behind) {
     read.after = codec::decode_stream_id(mark.substr(1));
@@ -194,6 +134,19 @@ std::optional<ChangeRead> change_read_of(ChangeCommand& command) {
     read.block_until = is_forever ? base::Instant::never() : now + *options->block;
   }
   return read;
+}
+
+std::string read_results(base::ByteView key, std::span<const changes::Event> events) {
+  std::string results;
+  codec::ResultWriter out(results);
+  if (events.empty()) {
+    out.nil();
+  } else {
+    out.array(2);
+    out.bytes(key);
+    write_change_entries(events, out);
+  }
+  return results;
 }
 
 changes::Start start_after(codec::StreamId id) {

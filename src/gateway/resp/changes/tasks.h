@@ -10,18 +10,21 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <optional>
+#include <span>
+#include <string>
 
 namespace ostraka::gateway::resp {
 
 // A reply ends with the change that reaches this size.
 inline constexpr std::size_t kChangeReplyBytes = std::size_t{4} << 20;
 
+using ChangeFunction = port::Task<ChangeResult<>> (*)(ChangeCommand* command);
+
 // Null if the command does not work on a change stream.
-[[nodiscard]] std::unique_ptr<ChangeTask> make_change_task(ChangeCommand& command);
+[[nodiscard]] ChangeFunction change_function_of(CommandId id);
 // XREADGROUP and the commands that manage groups; null for other commands.
-[[nodiscard]] std::unique_ptr<ChangeTask> make_change_group_task(ChangeCommand& command);
+[[nodiscard]] ChangeFunction group_function_of(CommandId id);
 
 // The arguments of XREAD and XREADGROUP.
 struct ChangeRead {
@@ -31,8 +34,9 @@ struct ChangeRead {
   base::ByteView consumer = {};
   std::optional<base::Instant> block_until = {};
 };
-// On nullopt the command has failed.
-[[nodiscard]] std::optional<ChangeRead> change_read_of(ChangeCommand& command);
+[[nodiscard]] ChangeResult<ChangeRead> change_read_of(const ChangeCommand& command);
+// Their results for these changes.
+[[nodiscard]] std::string read_results(base::ByteView key, std::span<const changes::Event> events);
 
 // The ID 0-0 means the oldest retained change. Any other ID must not have expired.
 [[nodiscard]] changes::Start start_after(codec::StreamId id);

@@ -5,7 +5,7 @@
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/local.h"
 #include "gateway/resp/database/databases.h"
-#include "gateway/resp/psync/database_survey.h"
+#include "gateway/resp/psync/followed_databases.h"
 #include "gateway/resp/pubsub/publishing.h"
 
 #include <algorithm>

@@ -14,7 +14,7 @@ class HandlerTable {
  public:
   constexpr void encode(CommandId id, EncodeFunction function) { at(id).encode = function; }
   constexpr void local(CommandId id, LocalFunction function) { at(id).local = function; }
-  constexpr void job(CommandId id, JobFactory factory) { at(id).job = factory; }
+  constexpr void job(CommandId id, JobFunction function) { at(id).job = function; }
   constexpr void job_unless(CommandId id, bool (*needs_no_job)(const ServerContext&, Arguments)) {
     at(id).needs_no_job = needs_no_job;
   }

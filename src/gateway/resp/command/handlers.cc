@@ -7,7 +7,7 @@
 #include "gateway/resp/consistency/leaderless_commands.h"
 #include "gateway/resp/etcd/etcd_commands.h"
 #include "gateway/resp/psync/replicas.h"
-#include "gateway/resp/scan/scan_action.h"
+#include "gateway/resp/scan/parallel_scan.h"
 #include "gateway/resp/script/script_plan.h"
 #include "gateway/resp/sentinel/sentinel_commands.h"
 #include "gateway/resp/server/cache_commands.h"
@@ -40,7 +40,7 @@ constexpr void add_strings(Table& table) {
   table.encode(CommandId::getset, encode_getset);
   table.encode(CommandId::incr, encode_increment);
   table.encode(CommandId::incrby, encode_increment);
-  table.job(CommandId::incrbyfloat, make_incrbyfloat_job);
+  table.job(CommandId::incrbyfloat, run_incrbyfloat);
   table.computed(CommandId::incrbyfloat);
   table.encode(CommandId::lcs, encode_lcs);
   table.encode(CommandId::mget, encode_mget);
@@ -80,7 +80,7 @@ constexpr void add_keys(Table& table) {
   table.encode(CommandId::expireat, encode_expire);
   table.encode(CommandId::expiretime, encode_ttl);
   table.encode(CommandId::keys, encode_keys);
-  table.job(CommandId::keys, make_keys_job);
+  table.job(CommandId::keys, run_keys);
   table.encode(CommandId::move, encode_move);
   table.encode(CommandId::object_encoding, encode_object);
   table.encode(CommandId::object_freq, encode_object);
@@ -94,18 +94,18 @@ constexpr void add_keys(Table& table) {
   table.encode(CommandId::randomkey, encode_randomkey);
   table.encode(CommandId::rename, encode_rename);
   table.encode(CommandId::renamenx, encode_rename);
-  table.job(CommandId::scan, make_scan_job);
+  table.job(CommandId::scan, run_scan);
   table.encode(CommandId::touch, encode_exists);
   table.encode(CommandId::ttl, encode_ttl);
   table.encode(CommandId::type, encode_type);
   table.encode(CommandId::unlink, encode_remove);
   table.encode(CommandId::dbsize, encode_dbsize);
-  table.job(CommandId::dbsize, make_dbsize_job);
+  table.job(CommandId::dbsize, run_dbsize);
   table.encode(CommandId::flushall, encode_flush);
   table.encode(CommandId::flushdb, encode_flush);
   table.encode(CommandId::memory_usage, encode_memory_usage);
   table.encode(CommandId::swapdb, encode_swapdb);
-  table.job(CommandId::watch, make_watch_job);
+  table.job(CommandId::watch, run_watch);
 }
 
 constexpr void add_local(Table& table) {
@@ -153,13 +153,13 @@ constexpr void add_local(Table& table) {
   table.is_barrier(CommandId::wait);
   table.local(CommandId::unwatch, answer_unwatch);
   table.local(CommandId::ostraka_begin, answer_begin);
-  table.job(CommandId::ostraka_commit, make_commit_job);
+  table.job(CommandId::ostraka_commit, run_commit);
   table.local(CommandId::ostraka_rollback, answer_rollback);
 }
 
 constexpr void add_users(Table& table) {
   table.local(CommandId::acl_cat, answer_acl_cat);
-  table.job(CommandId::acl_deluser, make_user_change_job);
+  table.job(CommandId::acl_deluser, run_user_change);
   table.local(CommandId::acl_dryrun, answer_acl_dryrun);
   table.local(CommandId::acl_genpass, answer_acl_genpass);
   table.local(CommandId::acl_getuser, answer_acl_getuser);
@@ -168,15 +168,15 @@ constexpr void add_users(Table& table) {
   table.local(CommandId::acl_load, answer_acl_load);
   table.local(CommandId::acl_log, answer_acl_log);
   table.local(CommandId::acl_save, answer_acl_save);
-  table.job(CommandId::acl_setuser, make_user_change_job);
+  table.job(CommandId::acl_setuser, run_user_change);
   table.local(CommandId::acl_users, answer_acl_users);
   table.local(CommandId::acl_whoami, answer_acl_whoami);
 }
 
 constexpr void add_operators(Table& table) {
-  table.job(CommandId::config_set, make_config_set_job);
+  table.job(CommandId::config_set, run_config_set);
   table.job_unless(CommandId::config_set, is_config_set_local);
-  table.job(CommandId::info, make_info_job);
+  table.job(CommandId::info, run_info);
   table.job_unless(CommandId::info, is_info_local);
   table.local(CommandId::latency_doctor, answer_latency_doctor);
   table.local(CommandId::latency_graph, answer_latency_graph);
@@ -213,12 +213,12 @@ constexpr void add_admin(Table& table) {
   table.local(CommandId::replicaof, answer_replicaof);
   table.local(CommandId::slaveof, answer_replicaof);
   table.local(CommandId::replconf, answer_replconf);
-  table.job(CommandId::psync, make_psync_job);
-  table.job(CommandId::sync, make_sync_job);
-  table.job(CommandId::ostraka_backup, make_backup_job);
-  table.job(CommandId::ostraka_standby, make_standby_job);
-  table.job(CommandId::ostraka_site, make_site_job);
-  table.job(CommandId::ostraka_scan, make_parallel_scan_job);
+  table.job(CommandId::psync, run_psync);
+  table.job(CommandId::sync, run_sync);
+  table.job(CommandId::ostraka_backup, run_backup);
+  table.job(CommandId::ostraka_standby, run_standby);
+  table.job(CommandId::ostraka_site, run_site);
+  table.job(CommandId::ostraka_scan, run_parallel_scan);
   for (const CommandId id : {CommandId::bgrewriteaof,
                              CommandId::bgsave,
                              CommandId::cluster_addslots,
@@ -273,8 +273,8 @@ constexpr void add_pubsub(Table& table) {
 constexpr void add_cluster(Table& table) {
   table.local(CommandId::asking, answer_asking);
   table.local(CommandId::cluster_count_failure_reports, answer_cluster_count_failure_reports);
-  table.job(CommandId::cluster_countkeysinslot, make_countkeysinslot_job);
-  table.job(CommandId::cluster_getkeysinslot, make_getkeysinslot_job);
+  table.job(CommandId::cluster_countkeysinslot, run_countkeysinslot);
+  table.job(CommandId::cluster_getkeysinslot, run_getkeysinslot);
   table.local(CommandId::cluster_help, answer_help);
   table.local(CommandId::cluster_info, answer_cluster_info);
   table.local(CommandId::cluster_keyslot, answer_cluster_keyslot);
@@ -297,7 +297,7 @@ constexpr void add_hashes(Table& table) {
   table.encode(CommandId::hget, encode_element_get);
   table.encode(CommandId::hgetall, encode_element_all);
   table.encode(CommandId::hincrby, encode_hincrby);
-  table.job(CommandId::hincrbyfloat, make_incrbyfloat_job);
+  table.job(CommandId::hincrbyfloat, run_incrbyfloat);
   table.computed(CommandId::hincrbyfloat);
   table.encode(CommandId::hkeys, encode_element_all);
   table.encode(CommandId::hlen, encode_element_count);
@@ -395,7 +395,7 @@ constexpr void add_geo(Table& table) {
        {CommandId::georadius, CommandId::georadius_ro, CommandId::georadiusbymember,
         CommandId::georadiusbymember_ro, CommandId::geosearch, CommandId::geosearchstore}) {
     table.encode(id, encode_geo_search);
-    table.job(id, make_geo_search_job);
+    table.job(id, run_geo_search);
     table.job_unless(id, has_no_center);
     table.at_leader_if(id, geo_needs_atomic_steps);
   }
@@ -406,7 +406,7 @@ bool is_enough(const ServerContext& /*server*/, Arguments /*words*/) { return tr
 constexpr void add_sorting(Table& table) {
   for (const CommandId id : {CommandId::sort, CommandId::sort_ro}) {
     table.encode(id, encode_sort);
-    table.job(id, make_sort_job);
+    table.job(id, run_sort);
     table.job_unless(id, is_enough);  // the multi-step form runs on the leader
     table.at_leader_if(id, sort_needs_atomic_steps);
   }
@@ -419,11 +419,11 @@ constexpr void add_conditional_writes(Table& table) {
   table.encode(CommandId::delifeq, encode_delex);
   table.encode(CommandId::digest, encode_digest);
   table.encode(CommandId::increx, encode_at_leader);
-  table.job(CommandId::increx, make_increx_job);
+  table.job(CommandId::increx, run_increx);
   table.at_leader_if(CommandId::increx, is_always_atomic);
   table.encode(CommandId::msetex, encode_msetex);
   for (const CommandId id : {CommandId::hsetex, CommandId::msetex}) {
-    table.job(id, make_key_condition_job);
+    table.job(id, run_key_condition);
     table.job_unless(id, is_enough);
     table.at_leader_if(id, has_key_condition);
   }
@@ -495,28 +495,28 @@ constexpr void add_scripts(Table& table) {
   table.encode(CommandId::eval_ro, encode_script);
   for (const CommandId id : {CommandId::evalsha, CommandId::evalsha_ro}) {
     table.encode(id, encode_script);
-    table.job(id, make_evalsha_job);
+    table.job(id, run_evalsha);
     table.job_unless(id, is_script_known);
   }
-  table.job(CommandId::script_exists, make_script_exists_job);
-  table.job(CommandId::script_flush, make_script_flush_job);
-  table.job(CommandId::script_load, make_script_load_job);
+  table.job(CommandId::script_exists, run_script_exists);
+  table.job(CommandId::script_flush, run_script_flush);
+  table.job(CommandId::script_load, run_script_load);
   table.local(CommandId::script_debug, answer_script_debug);
   table.local(CommandId::script_help, answer_help);
   for (const CommandId kill : {CommandId::script_kill, CommandId::function_kill}) {
     table.local(kill, answer_script_kill);
-    table.job(kill, make_script_kill_job);
+    table.job(kill, run_script_kill);
   }
   table.encode(CommandId::fcall, encode_script);
   table.encode(CommandId::fcall_ro, encode_script);
-  table.job(CommandId::function_delete, make_function_delete_job);
-  table.job(CommandId::function_dump, make_function_dump_job);
-  table.job(CommandId::function_flush, make_function_flush_job);
+  table.job(CommandId::function_delete, run_function_delete);
+  table.job(CommandId::function_dump, run_function_dump);
+  table.job(CommandId::function_flush, run_function_flush);
   table.local(CommandId::function_help, answer_help);
-  table.job(CommandId::function_list, make_function_list_job);
-  table.job(CommandId::function_load, make_function_load_job);
-  table.job(CommandId::function_restore, make_function_restore_job);
-  table.job(CommandId::function_stats, make_function_stats_job);
+  table.job(CommandId::function_list, run_function_list);
+  table.job(CommandId::function_load, run_function_load);
+  table.job(CommandId::function_restore, run_function_restore);
+  table.job(CommandId::function_stats, run_function_stats);
 }
 
 constexpr void add_blocking(Table& table) {

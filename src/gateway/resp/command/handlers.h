@@ -12,13 +12,13 @@ namespace ostraka::gateway::resp {
 struct Handler {
   EncodeFunction encode = nullptr;  // one call; always used inside MULTI if set
   LocalFunction local = nullptr;
-  JobFactory job = nullptr;  // outside MULTI; takes precedence over encode and local
+  JobFunction job = nullptr;  // outside MULTI; takes precedence over encode and local
   // Whether `encode` is sufficient for these arguments.
   bool (*needs_no_job)(const ServerContext&, Arguments) = nullptr;
   // Whether the command's steps must be atomic for these arguments. If so, the command runs on the
   // shard's leader (encode_at_leader), and so does a transaction that contains it.
   bool (*needs_atomic_steps)(Arguments, bool in_transaction) = nullptr;
-  // Inside MULTI, EXEC must read before it can write (make_computed_exec_job()).
+  // Inside MULTI, EXEC must read before it can write (run_computed_exec).
   bool is_computed = false;
   // Outside MULTI, the command blocks until `encode` finds an element (blocking/blocked_command.h).
   bool blocks = false;

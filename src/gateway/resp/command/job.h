@@ -2,8 +2,8 @@
 // INCRBYFLOAT, and EXEC of a transaction that must read first or that changes the connection
 // (SELECT).
 //
-// The connection parses no later request until the job has replied. A job does no I/O; the
-// connection submits its calls.
+// A job is a task that either writes its reply or returns an error reply. It runs on a connection,
+// which parses no later request meanwhile, or in a script. It waits only through its JobContext.
 #pragma once
 
 #include "base/result.h"
@@ -12,86 +12,118 @@
 #include "gateway/resp/command_table.h"
 #include "gateway/resp/server/server_context.h"
 #include "port/executor.h"
+#include "port/task/task.h"
+#include "port/task/wait.h"
 
-#include <memory>
+#include <expected>
+#include <functional>
 #include <optional>
+#include <string>
+#include <string_view>
 
 namespace ostraka::gateway::resp {
 
-enum class JobNext : std::uint8_t {
-  call,  // submit what is in the builder
-  done,  // the reply has been written
-  // A streamed reply, which is the last reply on its connection. resume() is called without results
-  // whenever the client can accept more, and its output is sent at once.
-  more,
-  wait,  // for an event outside the router: see Job::wait()
+// The error is the text of an error reply.
+template <typename T = void>
+using JobResult = std::expected<T, std::string>;
+template <typename T = void>
+using JobTask = port::Task<JobResult<T>>;
+
+[[nodiscard]] inline std::unexpected<std::string> reject(std::string_view error) {
+  return std::unexpected(std::string(error));
+}
+// For the checks that return an error reply or an empty string.
+[[nodiscard]] inline JobResult<> reject_if(std::string_view error) {
+  return error.empty() ? JobResult<>() : reject(error);
+}
+
+struct JobContext;
+// The context and the arguments outlive the task.
+using JobFunction = JobTask<> (*)(JobContext* job, Arguments args);
+
+// Where a job runs. Each function is described in JobContext.
+class JobHost {
+ public:
+  JobHost() = default;
+  JobHost(const JobHost&) = delete;
+  JobHost& operator=(const JobHost&) = delete;
+  virtual ~JobHost() = default;
+
+  virtual port::Completion<base::ByteView> submit() = 0;
+  virtual port::Completion<std::string*> next_chunk() = 0;
+  // Completes like a call without results.
+  virtual port::Completion<base::ByteView> next_turn() = 0;
 };
 
 struct JobContext {
+  // Submits the operations in `call`. The results are valid until the job waits again. If the call
+  // fails, the job is cancelled here: the host replies with the error, or starts the job again if
+  // its database has moved. So only a job's last call may write to a database.
+  port::Completion<base::ByteView> submit() { return host.submit(); }
+  // For a streamed reply, which is the last reply on its connection. Waits until the client can
+  // accept more. Returns the connection's output, which is sent when the job waits again or ends.
+  port::Completion<std::string*> next_chunk() { return host.next_chunk(); }
+  // Awaits a task or a completion outside the router, which must have its own time limit. The job
+  // continues in a later turn, if the connection is still open.
+  template <template <typename> typename Event, typename T>
+  port::Task<T> wait_for(Event<T> event) {
+    T result = co_await event;
+    co_await host.next_turn();
+    co_return result;
+  }
+
+  JobHost& host;
+  CommandId id;
   ServerContext& server;
   ClientState& client;
-  codec::CommandBuilder& call;  // initially empty; the job adds the next call's operations
-  codec::RespWriter& reply;
+  codec::CommandBuilder& call;  // empty at first, and after submit()
+  codec::RespWriter reply;
+
+  // The job sets the rest.
+  bool needs_latest = false;              // its reads are linearizable even after READONLY
+  bool bypasses_interactive_txn = false;  // for calls that touch no client data
+  std::size_t held_bytes = 0;             // buffered for the reply
+  // Runs before a connection cancels the job because a call has failed.
+  port::Closure on_failure = {};
+  // For a job that cannot start again from its arguments alone. Runs after `on_failure`, restores
+  // what the job has taken from the client, and returns the job to start.
+  std::move_only_function<JobFunction()> on_restart = {};
 };
 
-class Job {
- public:
-  Job() = default;
-  Job(const Job&) = delete;
-  Job& operator=(const Job&) = delete;
-  virtual ~Job() = default;
-  // `args` is valid only during the call.
-  [[nodiscard]] virtual JobNext start(JobContext& context, Arguments args) = 0;
-  // Receives the results of a successful call. The connection replies to errors itself.
-  [[nodiscard]] virtual JobNext resume(JobContext& context, base::ByteView results) = 0;
-  // Follows JobNext::wait. After the job has called `wake`, resume() is called without results, in
-  // a later turn. The job calls it once, and bounds its own wait.
-  virtual void wait(port::Closure wake) { wake(); }
-  // The call failed, and the connection sends the error reply.
-  virtual void abandoned(JobContext& context) { static_cast<void>(context); }
-  // For an EXEC whose last call had no effect: restores the client's queued transaction and returns
-  // the job that retries it. Null: the command can be restarted from its arguments alone.
-  [[nodiscard]] virtual std::unique_ptr<Job> give_back(ClientState& /*client*/) { return nullptr; }
-  // Size of the results that are buffered for the reply.
-  [[nodiscard]] virtual std::size_t held_bytes() const { return 0; }
-  // Whether the job's reads must be linearizable even after READONLY.
-  [[nodiscard]] virtual bool needs_latest() const { return false; }
-  // Whether the next call touches no client data and so is not part of an interactive transaction.
-  [[nodiscard]] virtual bool bypasses_interactive_txn() const { return false; }
-};
-
-using JobFactory = std::unique_ptr<Job> (*)();
-
-std::unique_ptr<Job> make_watch_job();
-std::unique_ptr<Job> make_scan_job();
-std::unique_ptr<Job> make_keys_job();
-std::unique_ptr<Job> make_dbsize_job();
-std::unique_ptr<Job> make_getkeysinslot_job();
-std::unique_ptr<Job> make_countkeysinslot_job();
-std::unique_ptr<Job> make_incrbyfloat_job();  // and HINCRBYFLOAT
-std::unique_ptr<Job> make_geo_search_job();
-std::unique_ptr<Job> make_sort_job();
-std::unique_ptr<Job> make_sync_job();
-std::unique_ptr<Job> make_backup_job();
-std::unique_ptr<Job> make_standby_job();
-std::unique_ptr<Job> make_site_job();
+JobTask<> run_watch(JobContext* job, Arguments args);
+JobTask<> run_scan(JobContext* job, Arguments args);
+JobTask<> run_keys(JobContext* job, Arguments args);
+JobTask<> run_dbsize(JobContext* job, Arguments args);
+JobTask<> run_getkeysinslot(JobContext* job, Arguments args);
+JobTask<> run_countkeysinslot(JobContext* job, Arguments args);
+JobTask<> run_incrbyfloat(JobContext* job, Arguments args);  // and HINCRBYFLOAT
+JobTask<> run_geo_search(JobContext* job, Arguments args);
+JobTask<> run_sort(JobContext* job, Arguments args);
+JobTask<> run_sync(JobContext* job, Arguments args);
+JobTask<> run_backup(JobContext* job, Arguments args);
+JobTask<> run_standby(JobContext* job, Arguments args);
+JobTask<> run_site(JobContext* job, Arguments args);
 // Runs the client's queued transaction optimistically: reads, computes, writes with read-set
 // checks, and retries on a conflict.
-std::unique_ptr<Job> make_computed_exec_job();
+JobTask<> run_computed_exec(JobContext* job, Arguments args);
 // Runs a queued transaction that contains scripts on the shard's leader.
-std::unique_ptr<Job> make_scripted_exec_job();
-std::unique_ptr<Job> make_evalsha_job();  // for a script that is not in this node's cache
-std::unique_ptr<Job> make_script_load_job();
-std::unique_ptr<Job> make_script_exists_job();
-std::unique_ptr<Job> make_script_kill_job();
-std::unique_ptr<Job> make_script_flush_job();
-std::unique_ptr<Job> make_function_delete_job();
-std::unique_ptr<Job> make_function_dump_job();
-std::unique_ptr<Job> make_function_flush_job();
-std::unique_ptr<Job> make_function_list_job();
-std::unique_ptr<Job> make_function_load_job();
-std::unique_ptr<Job> make_function_restore_job();
-std::unique_ptr<Job> make_function_stats_job();
+JobTask<> run_scripted_exec(JobContext* job, Arguments args);
+JobTask<> run_evalsha(JobContext* job,
+                      Arguments args);  // for a script that is not in this node's cache
+JobTask<> run_script_load(JobContext* job, Arguments args);
+JobTask<> run_script_exists(JobContext* job, Arguments args);
+JobTask<> run_script_kill(JobContext* job, Arguments args);
+JobTask<> run_script_flush(JobContext* job, Arguments args);
+JobTask<> run_function_delete(JobContext* job, Arguments args);
+JobTask<> run_function_dump(JobContext* job, Arguments args);
+JobTask<> run_function_flush(JobContext* job, Arguments args);
+JobTask<> run_function_list(JobContext* job, Arguments args);
+JobTask<> run_function_load(JobContext* job, Arguments args);
+JobTask<> run_function_restore(JobContext* job, Arguments args);
+JobTask<> run_function_stats(JobContext* job, Arguments args);
+
+// Stores a script as SCRIPT LOAD does, and returns its digest.
+JobTask<std::string> load_script(JobContext* job, base::ByteView source);
 
 // Replies to a command that stores a computed result: the count, or the failure of an operation.
 void answer_stored(base::ByteView results, std::size_t stored, codec::RespWriter& reply);

@@ -52,7 +52,7 @@ void BlockingState::execute_on_changes(const CommandSpec& spec, Arguments args,
     host_.close_if_requested();
     host_.resume_reading_if_possible();
   };
-  change_command_ = std::make_shared<ChangeCommand>(
+  change_command_ = std::make_unique<ChangeCommand>(
       server_,
       ChangeCommand::Client{
           .state = client_, .replies = *this, .on_ordinary_key = std::move(on_ordinary_key)},

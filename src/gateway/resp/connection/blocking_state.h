@@ -51,7 +51,7 @@ class BlockingState final : public BlockedClient {
   ConnectionHost& host_;
   CommandPipeline& pipeline_;
   WaitingCommand* blocked_ = nullptr;
-  std::shared_ptr<WaitingCommand> change_command_;  // blocked_, if it is on a change stream
+  std::unique_ptr<WaitingCommand> change_command_;  // blocked_, if it is on a change stream
   Slot* blocked_slot_ = nullptr;
 };
 

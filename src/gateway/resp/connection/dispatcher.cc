@@ -287,7 +287,7 @@ bool Dispatcher::divert_to_etcd(const CommandSpec& spec, Arguments args) {
   client_.last_command = spec.id;
   pipeline_.note_accepted(spec.id);
   if (!server_.monitors.any() || feed_monitors(spec, args)) {
-    jobs_.start(spec, make_etcd_job(spec.id), args);
+    jobs_.start(spec, etcd_job_of(spec.id), args);
   }
   return true;
 }
@@ -364,7 +364,7 @@ void Dispatcher::execute(const CommandSpec& spec, Arguments args) {
     execute_plan(spec, encode_at_leader, args);
   } else if (handler.job != nullptr &&
              (handler.needs_no_job == nullptr || !handler.needs_no_job(server_, args))) {
-    jobs_.start(spec, handler.job(), args);
+    jobs_.start(spec, handler.job, args);
   } else if (handler.encode != nullptr && (!may_block(handler, args) || client_.open != nullptr)) {
     execute_plan(spec, handler.encode, args);
   } else if (handler.encode != nullptr) {

@@ -47,17 +47,49 @@ class JobRunner::JobCall final : public router::Call {
     }
     runner_.resume_next_turn();
   }
-  // Stands in for a call while the job waits. The event may have an effect.
-  void clear() {
-    read_only = false;
-    results_ = std::string();
-  }
+  void clear() { results_ = std::string(); }
   [[nodiscard]] const base::Result<std::string>& results() const { return results_; }
 
  private:
   JobRunner& runner_;
   base::Result<std::string> results_;
 };
+
+JobRunner::RunningJob::RunningJob(JobRunner& owner, Arguments request)
+    : runner(owner),
+      words(request.begin(), request.end()),
+      args(words.begin(), words.end()),
+      context{.host = *this,
+              .id = owner.slot_->id,
+              .server = owner.server_,
+              .client = owner.client_,
+              .call = owner.pipeline_.builder(),
+              .reply = codec::RespWriter(owner.slot_->reply, owner.slot_->protocol)},
+      task(owner.server_.executor) {}
+
+port::Completion<base::ByteView> JobRunner::RunningJob::submit() {
+  return port::completion<base::ByteView>([this](auto done) {
+    on_results = std::move(done);
+    only_reads = context.call.is_read_only();
+    runner.submit_call();
+  });
+}
+
+port::Completion<std::string*> JobRunner::RunningJob::next_chunk() {
+  OSTRAKA_ASSERT(context.client.close_after_reply, "a streamed reply is the last one");
+  return port::completion<std::string*>([this](auto done) {
+    on_chunk = std::move(done);
+    runner.wait_for_next_chunk();
+  });
+}
+
+port::Completion<base::ByteView> JobRunner::RunningJob::next_turn() {
+  return port::completion<base::ByteView>([this](auto done) {
+    on_results = std::move(done);
+    runner.job_call().clear();
+    runner.resume_next_turn();
+  });
+}
 
 JobRunner::JobRunner(const ConnectionContext& context, CommandPipeline& pipeline)
     : server_(context.server),
@@ -73,50 +105,49 @@ base::ByteView JobRunner::last_command() const { return call_->command.view(); }
 
 const base::Result<std::string>& JobRunner::last_results() const { return call_->results(); }
 
-JobContext JobRunner::context_for(codec::RespWriter& reply) {
-  return {.server = server_, .client = client_, .call = pipeline_.builder(), .reply = reply};
-}
-
-void JobRunner::start(const CommandSpec& spec, std::unique_ptr<Job> job, Arguments args) {
+void JobRunner::start(const CommandSpec& spec, JobFunction function, Arguments args) {
+  OSTRAKA_ASSERT(!is_running(), "no request is parsed while a job runs");
   Slot& slot = pipeline_.begin_slot(spec.id);
   slot.started = server_.executor.now();
   slot.request.keep(request_.bytes, request_.arguments());
-  job_ = std::move(job);
   slot_ = &slot;
   deadline_ = slot.started + server_.options.call_deadline;
-  codec::RespWriter reply(slot.reply, slot.protocol);
-  JobContext context = context_for(reply);
-  advance(job_->start(context, args));
+  spawn(function, args);
 }
 
-void JobRunner::advance(JobNext next) {
-  if (next == JobNext::more) {
-    wait_for_next_chunk();
-    return;
-  }
-  if (next != JobNext::done && call_ == nullptr) {
+void JobRunner::spawn(JobFunction function, Arguments args) {
+  job_ = std::make_unique<RunningJob>(*this, args);
+  job_->task.spawn(function(&job_->context, job_->args),
+                   [this](const JobResult<>& result) { finish(result); });
+}
+
+JobRunner::JobCall& JobRunner::job_call() {
+  if (call_ == nullptr) {
     call_ = std::make_unique<JobCall>(*this);
   }
-  if (next == JobNext::wait) {
-    call_->clear();
-    job_->wait([this] { resume_next_turn(); });
-    return;
+  return *call_;
+}
+
+void JobRunner::submit_call() {
+  const JobContext& job = job_->context;
+  JobCall& call = job_call();
+  call.read_only = pipeline_.builder().is_read_only();
+  call.command = base::Buffer::take(pipeline_.builder().take());
+  call.consistency = job.needs_latest ? router::Consistency() : client_.consistency;
+  call.deadline = deadline_;
+  call.began = slot_->started;
+  client_.note_last(slot_->id, call);
+  if (slot_->id == CommandId::ostraka_commit) {  // the call is a placeholder for the commit
+    client_.last.read_only = !client_.open->may_have_written();
+    client_.last.is_of_snapshot = client_.open->is_snapshot();
   }
-  if (next == JobNext::call) {
-    JobCall& call = *call_;
-    call.read_only = pipeline_.builder().is_read_only();
-    call.command = base::Buffer::take(pipeline_.builder().take());
-    call.consistency = job_->needs_latest() ? router::Consistency() : client_.consistency;
-    call.deadline = deadline_;
-    call.began = slot_->started;
-    client_.note_last(slot_->id, call);
-    if (slot_->id == CommandId::ostraka_commit) {  // the call is a placeholder for the commit
-      client_.last.read_only = !client_.open->may_have_written();
-      client_.last.is_of_snapshot = client_.open->is_snapshot();
-    }
-    (job_->bypasses_interactive_txn() ? pipeline_.session() : pipeline_.session_for(slot_->id))
-        .submit(call);
-    return;
+  (job.bypasses_interactive_txn ? pipeline_.session() : pipeline_.session_for(slot_->id))
+      .submit(call);
+}
+
+void JobRunner::finish(const JobResult<>& result) {
+  if (!result.has_value()) {
+    job_->context.reply.error(result.error());
   }
   Slot& slot = *slot_;
   pipeline_.account(slot.id, slot.started, slot.reply, &slot);
@@ -139,37 +170,36 @@ void JobRunner::resume() {
   if (scans_all_keys(slot_->id)) {
     deadline_ = server_.executor.now() + server_.options.call_deadline;
   }
-  codec::RespWriter reply(slot_->reply, slot_->protocol);
-  JobContext context = context_for(reply);
-  advance(job_->resume(context, *call_->results()));
+  job_->only_reads = false;
+  job_->on_results(*call_->results());
 }
 
 void JobRunner::abandon(const base::Error& error) {
   slot_->is_parked = false;
-  codec::RespWriter reply(slot_->reply, slot_->protocol);
-  JobContext context = context_for(reply);
-  job_->abandoned(context);
-  reply.error(error_reply(error, call_->read_only ? Effect::read_only : Effect::may_write));
-  advance(JobNext::done);
+  if (job_->context.on_failure != nullptr) {
+    job_->context.on_failure();
+  }
+  finish(reject(error_reply(error, job_->only_reads ? Effect::read_only : Effect::may_write)));
 }
 
 // Restarting is safe, because only the last call of a job writes to a database.
 void JobRunner::restart() {
   Slot& slot = *slot_;
   slot.reply.clear();
-  codec::RespWriter reply(slot.reply, slot.protocol);
-  JobContext context = context_for(reply);
-  job_->abandoned(context);
-  std::unique_ptr<Job> job = job_->give_back(client_);
-  job_ = job != nullptr ? std::move(job) : handler_of(slot.id).job();
+  JobContext& job = job_->context;
+  if (job.on_failure != nullptr) {
+    job.on_failure();
+  }
+  const JobFunction function =
+      job.on_restart != nullptr ? job.on_restart() : handler_of(slot.id).job;
   client_.database = current_database(server_, client_.database);
   codec::RespRequestParser request(server_.options.connection.requests);
   static_cast<void>(request.parse(slot.request.raw_request()));  // parsed successfully before
   if (slot.id == CommandId::exec && abort_if_watched_key_moved(server_, client_)) {
-    reply.null_array();
-    advance(JobNext::done);
+    job.reply.null_array();
+    finish({});
   } else {
-    advance(job_->start(context, request.arguments()));
+    spawn(function, request.arguments());
   }
 }
 
@@ -187,9 +217,7 @@ void JobRunner::send_next_chunk() {
     return;
   }
   socket_.note_large_reply();
-  codec::RespWriter reply(pipeline_.output(), slot.protocol);
-  JobContext context = context_for(reply);
-  advance(job_->resume(context, {}));
+  job_->on_chunk(&pipeline_.output());
   host_.flush();
   host_.close_if_requested();
 }

@@ -1,5 +1,5 @@
 // Runs the job of a connection (job.h): submits its calls one at a time, and paces a streamed reply
-// (JobNext::more). No later request is parsed while a job runs.
+// (JobContext::next_chunk). No later request is parsed while a job runs.
 //
 // Threads: the server's reactor.
 #pragma once
@@ -8,10 +8,12 @@
 #include "gateway/resp/connection/command_pipeline.h"
 #include "gateway/resp/connection/connection_context.h"
 #include "port/executor.h"
+#include "port/task/task_group.h"
 
 #include <cstddef>
 #include <memory>
 #include <string>
+#include <vector>
 
 namespace ostraka::gateway::resp {
 
@@ -26,9 +28,11 @@ class JobRunner {
   // The slot of the running job.
   [[nodiscard]] Slot* slot() const { return slot_; }
   [[nodiscard]] base::Instant deadline() const { return deadline_; }
-  [[nodiscard]] std::size_t held_bytes() const { return is_running() ? job_->held_bytes() : 0; }
+  [[nodiscard]] std::size_t held_bytes() const {
+    return is_running() ? job_->context.held_bytes : 0;
+  }
 
-  void start(const CommandSpec& spec, std::unique_ptr<Job> job, Arguments args);
+  void start(const CommandSpec& spec, JobFunction function, Arguments args);
 
   // The call that completed last.
   [[nodiscard]] base::ByteView last_command() const;
@@ -47,8 +51,27 @@ class JobRunner {
  private:
   class JobCall;
 
-  [[nodiscard]] JobContext context_for(codec::RespWriter& reply);
-  void advance(JobNext next);
+  // Allocated for each job, to keep idle connections small.
+  struct RunningJob final : JobHost {
+    RunningJob(JobRunner& owner, Arguments request);
+    port::Completion<base::ByteView> submit() override;
+    port::Completion<std::string*> next_chunk() override;
+    port::Completion<base::ByteView> next_turn() override;
+
+    JobRunner& runner;
+    const std::vector<std::string> words;
+    const std::vector<base::ByteView> args;
+    JobContext context;
+    bool only_reads = false;  // the call that the job awaits; any other event may have an effect
+    port::Completion<base::ByteView>::Callback on_results{{}};
+    port::Completion<std::string*>::Callback on_chunk{{}};
+    port::TaskGroup task;
+  };
+
+  void spawn(JobFunction function, Arguments args);
+  JobCall& job_call();
+  void submit_call();
+  void finish(const JobResult<>& result);
   void resume_next_turn();
   void wait_for_next_chunk();
   void send_next_chunk();
@@ -59,7 +82,7 @@ class JobRunner {
   CurrentRequest& request_;
   ConnectionHost& host_;
   CommandPipeline& pipeline_;
-  std::unique_ptr<Job> job_;  // null: no job runs
+  std::unique_ptr<RunningJob> job_;  // null: no job runs
   Slot* slot_ = nullptr;
   std::unique_ptr<JobCall> call_;
   base::Instant deadline_;

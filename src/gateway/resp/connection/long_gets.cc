@@ -5,6 +5,8 @@
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/local.h"
 #include "gateway/resp/database/database_migrations.h"
+#include "port/task/combine.h"
+#include "routing/router/shard_client.h"
 
 #include <algorithm>
 #include <utility>
@@ -44,8 +46,7 @@ LongGets::LongGets(const ConnectionContext& context, CommandPipeline& pipeline)
       client_(context.client),
       socket_(context.socket),
       host_(context.host),
-      pipeline_(pipeline),
-      calls_(server_.executor, server_.router) {}
+      pipeline_(pipeline) {}
 
 // An interactive transaction reads its own writes, which no timestamp shows.
 bool LongGets::take(Slot& slot, base::ByteView results) {
@@ -55,100 +56,47 @@ bool LongGets::take(Slot& slot, base::ByteView results) {
     return false;
   }
   waiting_.push_back({.slot = &slot, .string = *std::move(string)});
-  if (timer_ == nullptr) {
-    timer_ = server_.executor.make_timer([this] { tick(); });
+  if (serving_.empty()) {
+    serving_.spawn(serve_waiting());
   }
-  timer_->arm(server_.executor.now());
   return true;
 }
 
-void LongGets::tick() {
-  if (!socket_.is_open() || !is_busy()) {
-    return;
+port::Task<> LongGets::serve_waiting() {
+  co_await port::yield();  // take() runs within the completion of a call
+  while (socket_.is_open() && !waiting_.empty()) {
+    const auto first = std::ranges::find(waiting_, pipeline_.slots().first(), &Get::slot);
+    if (first != waiting_.end()) {
+      Get get = std::move(*first);
+      waiting_.erase(first);
+      co_await serve(std::move(get));
+    }
+    co_await port::delay(kLongGetTick);
   }
-  const std::shared_ptr<ConnectionHost> kept = host_.shared_from_this();
-  const base::Instant now = server_.executor.now();
-  timer_->arm(now + kLongGetTick);
-  if (!transfer_.has_value()) {
-    begin_first();
-    return;
-  }
-  if (now >= transfer_->renew_at) {
-    transfer_->renew_at = now + kLongGetRenewal;
-    ask_lease(kLongGetLeaseMs, nullptr);  // if a failed renewal matters, a later part fails
-  }
-  ask_part_if_taken();
 }
 
-void LongGets::begin_first() {
-  const auto first = std::ranges::find(waiting_, pipeline_.slots().first(), &Get::slot);
-  if (first == waiting_.end()) {
-    return;
-  }
+port::Task<> LongGets::serve(Get get) {
+  OSTRAKA_ASSERT(!transfer_.has_value(), "one reply is streamed at a time");
   Transfer& transfer = transfer_.emplace(Transfer{
-      .get = *first, .read = {}, .lease_owner = "get " + std::to_string(server_.prng.next())});
-  waiting_.erase(first);
-  static_cast<void>(codec::CommandReader(transfer.get.slot->command.view()).next(transfer.read));
+      .slot = get.slot, .read = {}, .lease_owner = "get " + std::to_string(server_.prng.next())});
+  static_cast<void>(codec::CommandReader(get.slot->command.view()).next(transfer.read));
   // An earlier write of this client may have been repeated in the database's new keyspace.
   if (has_moved(server_, transfer.read.keyspace)) {
     answer(base::fail(base::ErrorCode::database_moves));
-  } else {
-    ask_lease(kLongGetLeaseMs, &LongGets::on_timestamp);
+    co_return;
   }
-}
-
-void LongGets::ask(codec::CommandBuilder command, Step then) {
-  calls_.ask(std::move(command), server_.executor.now() + server_.options.call_deadline,
-             [this, then](const Results& results) {
-               if (then != nullptr && socket_.is_open()) {
-                 const std::shared_ptr<ConnectionHost> kept = host_.shared_from_this();
-                 (this->*then)(results);
-               }
-             });
-}
-
-void LongGets::ask_as_of(const codec::Operation& read, Step then) {
-  const codec::AsOfStep as_of{.keyspace = read.keyspace,
-                              .timestamp = transfer_->timestamp,
-                              .log_time_ms = transfer_->expiry_time_ms};
-  codec::CommandBuilder command;
-  command.add(as_of.encode());
-  command.add(read);
-  ask(std::move(command), then);
-}
-
-void LongGets::ask_lease(std::int64_t duration_ms, Step then) {
-  codec::CommandBuilder command;
-  command.add(codec::export_lease(transfer_->read.keyspace, transfer_->lease_owner,
-                                  transfer_->timestamp, duration_ms));
-  ask(std::move(command), then);
-}
-
-void LongGets::on_timestamp(const Results& results) {
+  if (!co_await choose_timestamp()) {
+    co_return;
+  }
+  renewal_.spawn(renew_lease());
+  const Results results = co_await ask_as_of(transfer.read);
+  if (!socket_.is_open()) {
+    co_return;
+  }
   if (!results.has_value()) {
     answer(std::unexpected(results.error()));
-    return;
+    co_return;
   }
-  base::ByteView rest = *results;
-  const auto chosen = codec::read_snapshot_timestamp(codec::take_value(rest).value_or(""));
-  if (!chosen.has_value() || chosen->timestamp <= 0) {
-    answer(codec::sole_failure(*results) ? *results : results_refusing(text::kBadResults));
-    return;
-  }
-  transfer_->timestamp = chosen->timestamp;
-  transfer_->renew_at = server_.executor.now() + kLongGetRenewal;
-  // A timestamp that is ahead of the clocks must not expire the key early.
-  transfer_->expiry_time_ms = std::min(chosen->timestamp / codec::kTimestampsPerMs,
-                                       server_.router.log_time_now().as_milliseconds());
-  ask_as_of(transfer_->read, &LongGets::on_string);
-}
-
-void LongGets::on_string(const Results& results) {
-  if (!results.has_value()) {
-    answer(std::unexpected(results.error()));
-    return;
-  }
-  Get& get = transfer_->get;
   const std::optional<codec::LongString> string = codec::read_long_string(after_as_of(*results));
   if (codec::sole_failure(*results).has_value()) {
     answer(*results);
@@ -160,53 +108,59 @@ void LongGets::on_string(const Results& results) {
     slot.consistency.is_progress_updated = false;
     pipeline_.session().submit(slot);
   } else {
-    get.string = *string;
-    transfer_->needs_part = true;
-    pipeline_.output().append("$" + std::to_string(string->length) + "\r\n");
-    pipeline_.set_reply_partial(true);
-    ask_part_if_taken();
+    co_await send_string(string->length);
   }
 }
 
-void LongGets::ask_part_if_taken() {
-  if (!transfer_->needs_part || socket_.pending_bytes() > kLongGetPartBytes) {
-    return;
+port::Task<bool> LongGets::choose_timestamp() {
+  const Results results = co_await ask_lease(kLongGetLeaseMs);
+  if (!socket_.is_open()) {
+    co_return false;
   }
-  transfer_->needs_part = false;
-  codec::Operation read = transfer_->read;
-  read.code = codec::OpCode::get_range;
-  read.number = static_cast<std::int64_t>(transfer_->sent);
-  read.number2 = static_cast<std::int64_t>(transfer_->sent + kLongGetPartBytes - 1);
-  ask_as_of(read, &LongGets::on_part);
+  if (!results.has_value()) {
+    answer(std::unexpected(results.error()));
+    co_return false;
+  }
+  base::ByteView rest = *results;
+  const auto chosen = codec::read_snapshot_timestamp(codec::take_value(rest).value_or(""));
+  if (!chosen.has_value() || chosen->timestamp <= 0) {
+    answer(codec::sole_failure(*results) ? *results : results_refusing(text::kBadResults));
+    co_return false;
+  }
+  transfer_->timestamp = chosen->timestamp;
+  // A timestamp that is ahead of the clocks must not expire the key early.
+  transfer_->expiry_time_ms = std::min(chosen->timestamp / codec::kTimestampsPerMs,
+                                       server_.router.log_time_now().as_milliseconds());
+  co_return true;
 }
 
-void LongGets::on_part(const Results& results) {
-  Transfer& transfer = *transfer_;
-  const base::Instant now = server_.executor.now();
-  transfer.needs_part = true;
-  transfer.retry_until = std::min(transfer.retry_until, now + kLongGetRetryMax);
-  if (!results.has_value() && now < transfer.retry_until) {
-    timer_->arm(now + kLongGetRetryPause);
-    return;
-  }
-  const std::uint64_t left = transfer.get.string.length - transfer.sent;
-  codec::ResultValue part;
-  if (!results.has_value() || !codec::ResultReader(after_as_of(*results)).take(part) ||
-      part.kind != codec::ValueKind::bytes ||
-      part.bytes.size() != std::min<std::uint64_t>(left, kLongGetPartBytes)) {
-    ++server_.statistics.connections_dropped;
-    host_.disconnect();
-    return;
-  }
-  transfer.retry_until = base::Instant::never();
-  transfer.sent += part.bytes.size();
-  pipeline_.output().append(part.bytes);
-  if (part.bytes.size() < left) {
-    host_.flush();
-    if (socket_.is_open()) {
-      ask_part_if_taken();
+port::Task<> LongGets::send_string(std::uint64_t length) {
+  pipeline_.output().append("$" + std::to_string(length) + "\r\n");
+  pipeline_.set_reply_partial(true);
+  for (std::uint64_t sent = 0; sent < length;) {
+    while (socket_.is_open() && socket_.pending_bytes() > kLongGetPartBytes) {
+      co_await port::delay(kLongGetTick);
     }
-    return;
+    if (!socket_.is_open()) {
+      co_return;
+    }
+    const Results results = co_await read_part(sent);
+    if (!socket_.is_open()) {
+      co_return;
+    }
+    codec::ResultValue part;
+    if (!results.has_value() || !codec::ResultReader(after_as_of(*results)).take(part) ||
+        part.kind != codec::ValueKind::bytes ||
+        part.bytes.size() != std::min<std::uint64_t>(length - sent, kLongGetPartBytes)) {
+      ++server_.statistics.connections_dropped;
+      host_.disconnect();
+      co_return;
+    }
+    sent += part.bytes.size();
+    pipeline_.output().append(part.bytes);
+    if (sent < length) {
+      host_.flush();
+    }
   }
   pipeline_.output().append("\r\n");
   pipeline_.set_reply_partial(false);
@@ -220,11 +174,55 @@ void LongGets::on_part(const Results& results) {
   host_.end_slot(slot);
 }
 
+port::Task<LongGets::Results> LongGets::read_part(std::uint64_t offset) {
+  codec::Operation read = transfer_->read;
+  read.code = codec::OpCode::get_range;
+  read.number = static_cast<std::int64_t>(offset);
+  read.number2 = static_cast<std::int64_t>(offset + kLongGetPartBytes - 1);
+  Results results = co_await ask_as_of(read);
+  if (results.has_value()) {
+    co_return results;
+  }
+  // The time limit counts from the first failure.
+  const port::RetryPolicy policy{.on = port::RetryOn::any_error,
+                                 .pause = kLongGetRetryPause,
+                                 .deadline = server_.executor.now() + kLongGetRetryMax};
+  co_await port::delay(policy.pause);
+  co_return co_await port::retry(policy, [&] { return ask_as_of(read); });
+}
+
+// If a failed renewal matters, a later part fails.
+port::Task<> LongGets::renew_lease() {
+  while (true) {
+    co_await port::delay(kLongGetRenewal);
+    lease_calls_.spawn(ask_lease(kLongGetLeaseMs), [](const Results&) {});
+  }
+}
+
+port::Task<LongGets::Results> LongGets::ask_as_of(const codec::Operation& read) {
+  const codec::AsOfStep as_of{.keyspace = read.keyspace,
+                              .timestamp = transfer_->timestamp,
+                              .log_time_ms = transfer_->expiry_time_ms};
+  codec::CommandBuilder command;
+  command.add(as_of.encode());
+  command.add(read);
+  const base::Instant deadline = server_.executor.now() + server_.options.call_deadline;
+  return router::ShardClient(server_.router).call(std::move(command), deadline);
+}
+
+port::Task<LongGets::Results> LongGets::ask_lease(std::int64_t duration_ms) {
+  const codec::Operation lease = codec::export_lease(
+      transfer_->read.keyspace, transfer_->lease_owner, transfer_->timestamp, duration_ms);
+  const base::Instant deadline = server_.executor.now() + server_.options.call_deadline;
+  return router::ShardClient(server_.router).call(lease, deadline);
+}
+
 Slot& LongGets::end_transfer() {
   if (transfer_->timestamp != 0) {
-    ask_lease(0, nullptr);
+    renewal_.cancel();
+    lease_calls_.spawn(ask_lease(0), [](const Results&) {});
   }
-  Slot& slot = *transfer_->get.slot;
+  Slot& slot = *transfer_->slot;
   transfer_.reset();
   return slot;
 }

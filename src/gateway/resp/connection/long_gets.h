@@ -23,12 +23,10 @@
 #include "codec/types/long_string.h"
 #include "gateway/resp/connection/command_pipeline.h"
 #include "gateway/resp/connection/connection_context.h"
-#include "port/executor.h"
-#include "routing/router/callback_client.h"
+#include "port/task/task_group.h"
 
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -45,33 +43,29 @@ class LongGets {
 
  private:
   using Results = base::Result<std::string>;
-  using Step = void (LongGets::*)(const Results&);
 
   struct Get {
     Slot* slot = nullptr;
     codec::LongString string;
   };
   struct Transfer {
-    Get get;
+    Slot* slot = nullptr;
     codec::Operation read;  // of the slot's command
     std::string lease_owner;
     codec::Timestamp timestamp = 0;  // 0 until it is chosen
     std::int64_t expiry_time_ms = 0;
-    base::Instant renew_at = base::Instant::never();
-    bool needs_part = false;  // the reply has begun, and no part is being read
-    std::uint64_t sent = 0;
-    base::Instant retry_until = base::Instant::never();
   };
 
-  void tick();
-  void begin_first();
-  void ask(codec::CommandBuilder command, Step then);
-  void ask_as_of(const codec::Operation& read, Step then);
-  void ask_lease(std::int64_t duration_ms, Step then);
-  void ask_part_if_taken();
-  void on_timestamp(const Results& results);
-  void on_string(const Results& results);
-  void on_part(const Results& results);
+  port::Task<> serve_waiting();
+  // These tasks work on `transfer_`, and do nothing more once the connection has closed.
+  port::Task<> serve(Get get);
+  // Returns false if the transfer has ended.
+  port::Task<bool> choose_timestamp();
+  port::Task<> send_string(std::uint64_t length);
+  port::Task<Results> read_part(std::uint64_t offset);
+  port::Task<> renew_lease();
+  port::Task<Results> ask_as_of(const codec::Operation& read);
+  port::Task<Results> ask_lease(std::int64_t duration_ms);
   // Releases the lease, and returns the transfer's slot.
   Slot& end_transfer();
   void answer(const base::Result<base::ByteView>& results);
@@ -83,8 +77,9 @@ class LongGets {
   CommandPipeline& pipeline_;
   std::vector<Get> waiting_;  // for earlier replies
   std::optional<Transfer> transfer_;
-  std::unique_ptr<port::Timer> timer_;
-  router::CallbackClient calls_;
+  port::TaskGroup lease_calls_{server_.executor};  // nothing waits for their results
+  port::TaskGroup renewal_{server_.executor};
+  port::TaskGroup serving_{server_.executor};
 };
 
 }  // namespace ostraka::gateway::resp

@@ -107,7 +107,7 @@ void MultiExec::exec(const CommandSpec& spec) {
   }
   transaction.active = false;
   if (std::ranges::any_of(transaction.queue, runs_at_leader)) {
-    jobs_.start(spec, make_scripted_exec_job(), {});
+    jobs_.start(spec, run_scripted_exec, {});
     return;
   }
   // Local commands need the job too: a SELECT must have no effect if the transaction aborts.
@@ -116,7 +116,7 @@ void MultiExec::exec(const CommandSpec& spec) {
     return handler.is_computed || (handler.local != nullptr && !publishes(queued.id));
   });
   if (takes_steps) {
-    jobs_.start(spec, make_computed_exec_job(), {});
+    jobs_.start(spec, run_computed_exec, {});
     return;
   }
   const std::vector<QueuedCommand> queue = std::exchange(transaction.queue, {});

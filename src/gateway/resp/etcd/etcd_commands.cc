@@ -1,6 +1,5 @@
 #include "gateway/resp/etcd/etcd_commands.h"
 
-#include "base/assert.h"
 #include "gateway/resp/database/databases.h"
 #include "gateway/resp/etcd/etcd_job.h"
 
@@ -8,12 +7,8 @@
 #pragma GCC diagnostic ignored "-Wswitch-enum"
 
 namespace ostraka::gateway::resp {
-namespace {
 
-using EtcdJobFactory = std::unique_ptr<Job> (*)(CommandId);
-
-// Null if the command has no translation.
-EtcdJobFactory translation_of(CommandId id) {
+JobFunction etcd_job_of(CommandId id) {
   switch (id) {
     case CommandId::get:
     case CommandId::mget:
@@ -21,38 +16,36 @@ EtcdJobFactory translation_of(CommandId id) {
     case CommandId::strlen:
     case CommandId::type:
     case CommandId::ttl:
-      return make_etcd_read_job;
+      return run_etcd_read;
     case CommandId::set:
     case CommandId::setnx:
-      return make_etcd_set_job;
+      return run_etcd_set;
     case CommandId::mset:
     case CommandId::del:
     case CommandId::unlink:
     case CommandId::getdel:
-      return make_etcd_batch_job;
+      return run_etcd_batch;
     case CommandId::incr:
     case CommandId::incrby:
     case CommandId::decr:
     case CommandId::decrby:
-      return make_etcd_increment_job;
+      return run_etcd_increment;
     case CommandId::keys:
     case CommandId::scan:
-      return make_etcd_listing_job;
+      return run_etcd_listing;
     case CommandId::dbsize:
-      return make_etcd_dbsize_job;
+      return run_etcd_dbsize;
     case CommandId::ostraka_lease:
-      return make_etcd_lease_job;
+      return run_etcd_lease;
     case CommandId::ostraka_lock:
     case CommandId::ostraka_unlock:
     case CommandId::ostraka_campaign:
     case CommandId::ostraka_leader:
-      return make_etcd_lock_job;
+      return run_etcd_lock;
     default:
       return nullptr;
   }
 }
-
-}  // namespace
 
 // MULTI is accepted, because the commands after a refused MULTI would run one by one.
 // OSTRAKA.COMMIT ends a transaction whose BEGIN was rejected.
@@ -68,7 +61,7 @@ std::string etcd_refusal(const ServerContext& server, const ClientState& client,
       spec.id == CommandId::ostraka_begin) {
     return std::string(kNoEtcdTransaction);
   }
-  if (translation_of(spec.id) == nullptr) {
+  if (etcd_job_of(spec.id) == nullptr) {
     return "ERR '" + std::string(spec.name) +
            "' is refused in an etcd keyspace: it has only basic string commands, leases and locks";
   }
@@ -76,12 +69,6 @@ std::string etcd_refusal(const ServerContext& server, const ClientState& client,
     return "ERR CLIENT TRACKING does not work in an etcd keyspace: use Watch of the etcd API";
   }
   return missing_database(server, client.database);
-}
-
-std::unique_ptr<Job> make_etcd_job(CommandId id) {
-  const EtcdJobFactory factory = translation_of(id);
-  OSTRAKA_ASSERT(factory != nullptr, "etcd_refusal() has accepted the command");
-  return factory(id);
 }
 
 void refuse_outside_etcd(LocalContext& /*context*/, Arguments /*args*/, codec::RespWriter& reply) {

@@ -9,7 +9,6 @@
 #include "gateway/resp/command/local.h"
 #include "gateway/resp/command_table.h"
 
-#include <memory>
 #include <string>
 #include <string_view>
 
@@ -21,10 +20,11 @@ inline constexpr std::string_view kNoEtcdTransaction =
 
 // Whether the command does not use the selected keyspace, and so runs as in any other database.
 [[nodiscard]] bool runs_beside_etcd(const CommandSpec& spec);
-// For every other command: the error reply, or an empty string if make_etcd_job() can run it.
+// For every other command: the error reply, or an empty string if its job can run it.
 [[nodiscard]] std::string etcd_refusal(const ServerContext& server, const ClientState& client,
                                        const CommandSpec& spec);
-[[nodiscard]] std::unique_ptr<Job> make_etcd_job(CommandId id);
+// Null if the command has no translation.
+[[nodiscard]] JobFunction etcd_job_of(CommandId id);
 
 // Answers OSTRAKA.LEASE, OSTRAKA.LOCK and related commands in other databases.
 void refuse_outside_etcd(LocalContext& context, Arguments args, codec::RespWriter& reply);

@@ -25,39 +25,25 @@ std::string_view reply_prefix_of(etcd::Error error) {
 
 }  // namespace
 
-JobNext EtcdJob::resume(JobContext& context, base::ByteView results) {
-  const base::Result<etcd::Reply> reply = etcd::decode_shard_results(results);
-  if (!reply.has_value()) {
-    return fail(context,
-                error_reply(reply.error(), is_write(id_) ? Effect::may_write : Effect::read_only));
-  }
-  return reply->error == etcd::Error::none ? on_response(context, reply->body)
-                                           : on_refusal(context, *reply);
-}
-
-JobNext EtcdJob::on_refusal(JobContext& context, const etcd::Reply& refusal) {
-  return fail(context, etcd_error_reply(refusal));
-}
-
-JobNext EtcdJob::send(JobContext& context, etcd::CommandKind kind, base::ByteView request) {
+JobTask<etcd::Reply> send_to_etcd(JobContext* job, etcd::CommandKind kind, std::string request) {
   if (request.size() > kEtcdRequestBytesMax) {
-    return fail(context, "ERR " + std::string(etcd::text_of(etcd::Error::request_too_large)));
+    co_return reject("ERR " + std::string(etcd::text_of(etcd::Error::request_too_large)));
   }
-  const std::string command =
-      etcd::encode_shard_command(context.client.database.keyspace,
-                                 {.kind = kind,
-                                  .caller = {.user = std::string(user_name_of(context.client))},
-                                  .request = request});
+  const std::string command = etcd::encode_shard_command(
+      job->client.database.keyspace, {.kind = kind,
+                                      .caller = {.user = std::string(user_name_of(job->client))},
+                                      .request = request});
   codec::Operation operation;
   const bool has_operation = codec::CommandReader(command).next(operation).value_or(false);
   OSTRAKA_ASSERT(has_operation, "an etcd command is one operation");
-  context.call.add(operation);
-  return JobNext::call;
-}
-
-JobNext EtcdJob::fail(JobContext& context, std::string_view error) {
-  context.reply.error(error);
-  return JobNext::done;
+  job->call.add(operation);
+  const base::ByteView results = co_await job->submit();
+  const base::Result<etcd::Reply> reply = etcd::decode_shard_results(results);
+  if (!reply.has_value()) {
+    co_return reject(
+        error_reply(reply.error(), is_write(job->id) ? Effect::may_write : Effect::read_only));
+  }
+  co_return *reply;
 }
 
 std::string etcd_error_reply(const etcd::Reply& refusal) {

@@ -1,4 +1,4 @@
-// The base class of the jobs that translate a Redis command into etcd commands.
+// The jobs that translate a Redis command into etcd commands, and what they share.
 //
 // Threads: the server's reactor.
 #pragma once
@@ -11,50 +11,44 @@
 #include "gateway/resp/command/job.h"
 
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace ostraka::gateway::resp {
 
 inline constexpr std::string_view kBadLease = "ERR a lease is a hexadecimal number other than 0";
 
-class EtcdJob : public Job {
- public:
-  explicit EtcdJob(CommandId id) : id_(id) {}
-
-  JobNext resume(JobContext& context, base::ByteView results) final;
-
- protected:
-  // Receives the response to a successful command.
-  [[nodiscard]] virtual JobNext on_response(JobContext& context, base::ByteView body) = 0;
-  // Replies with the store's refusal.
-  [[nodiscard]] virtual JobNext on_refusal(JobContext& context, const etcd::Reply& refusal);
-
-  // Sends a command in the name of the connection's user.
-  [[nodiscard]] static JobNext send(JobContext& context, etcd::CommandKind kind,
-                                    base::ByteView request);
-  [[nodiscard]] static JobNext fail(JobContext& context, std::string_view error);
-
-  // Returns false after writing an error reply.
-  template <typename Message>
-  [[nodiscard]] static bool unpack(JobContext& context, base::ByteView body, Message& message) {
-    const bool is_valid = etcd::read_protobuf(Message::kSchema, body, &message).has_value();
-    if (!is_valid) {
-      context.reply.error(text::kBadResults);
-    }
-    return is_valid;
-  }
-
-  [[nodiscard]] CommandId id() const { return id_; }
-
- private:
-  CommandId id_;
-};
-
 // The Redis error for a command that the store has refused.
 [[nodiscard]] std::string etcd_error_reply(const etcd::Reply& refusal);
+
+// Sends a command in the name of the connection's user. The reply may be a refusal.
+JobTask<etcd::Reply> send_to_etcd(JobContext* job, etcd::CommandKind kind, std::string request);
+
+template <typename Response>
+[[nodiscard]] JobResult<Response> etcd_response_in(const etcd::Reply& reply) {
+  if (reply.error != etcd::Error::none) {
+    return reject(etcd_error_reply(reply));
+  }
+  Response response;
+  if (!etcd::read_protobuf(Response::kSchema, reply.body, &response).has_value()) {
+    return reject(text::kBadResults);
+  }
+  return response;
+}
+
+// Like send_to_etcd(), but a refusal is an error.
+template <typename Response>
+JobTask<Response> call_etcd(JobContext* job, etcd::CommandKind kind, std::string request) {
+  OSTRAKA_CO_ASSIGN(const etcd::Reply reply, co_await send_to_etcd(job, kind, std::move(request)));
+  co_return etcd_response_in<Response>(reply);
+}
+
+inline JobTask<etcd::TxnResponse> call_etcd_txn(JobContext* job, const etcd::TxnRequest& txn,
+                                                etcd::CommandKind kind = etcd::CommandKind::txn) {
+  return call_etcd<etcd::TxnResponse>(job, kind, etcd::encode(txn));
+}
 
 // True if no key exists in the range.
 [[nodiscard]] etcd::Compare is_absent(base::ByteView key, base::ByteView range_end = {});
@@ -68,13 +62,13 @@ class EtcdJob : public Job {
 [[nodiscard]] std::optional<std::int64_t> parse_lease(base::ByteView word);
 [[nodiscard]] std::string lease_text(std::int64_t lease);
 
-std::unique_ptr<Job> make_etcd_read_job(CommandId id);
-std::unique_ptr<Job> make_etcd_set_job(CommandId id);
-std::unique_ptr<Job> make_etcd_batch_job(CommandId id);
-std::unique_ptr<Job> make_etcd_increment_job(CommandId id);
-std::unique_ptr<Job> make_etcd_listing_job(CommandId id);
-std::unique_ptr<Job> make_etcd_dbsize_job(CommandId id);
-std::unique_ptr<Job> make_etcd_lease_job(CommandId id);
-std::unique_ptr<Job> make_etcd_lock_job(CommandId id);
+JobTask<> run_etcd_read(JobContext* job, Arguments args);
+JobTask<> run_etcd_set(JobContext* job, Arguments args);
+JobTask<> run_etcd_batch(JobContext* job, Arguments args);
+JobTask<> run_etcd_increment(JobContext* job, Arguments args);
+JobTask<> run_etcd_listing(JobContext* job, Arguments args);
+JobTask<> run_etcd_dbsize(JobContext* job, Arguments args);
+JobTask<> run_etcd_lease(JobContext* job, Arguments args);
+JobTask<> run_etcd_lock(JobContext* job, Arguments args);
 
 }  // namespace ostraka::gateway::resp

@@ -12,118 +12,91 @@ namespace {
 
 constexpr std::int64_t kKeysPerRangeStep = 1000;
 
-// Reads the keys that start with the pattern's literal prefix, at one revision. SCAN returns them
-// all at once, which its contract allows, and so needs no cursor.
-class EtcdListingJob final : public EtcdJob {
- public:
-  using EtcdJob::EtcdJob;
+struct EtcdKeyFilter {
+  base::ByteView pattern = "*";
+  bool wants_strings = true;
+};
 
-  JobNext start(JobContext& context, Arguments args) override {
-    if (id() == CommandId::keys) {
-      pattern_ = args[1];
-    } else if (const std::string_view error = read_scan_options(args); !error.empty()) {
-      return fail(context, error);
-    }
-    const std::string prefix = pattern_.substr(0, pattern_.find_first_of("*?[\\"));
-    step_.range = {.key = prefix.empty() ? std::string(1, '\0') : prefix,
-                   .range_end = end_of_prefix(prefix),
-                   .limit = kKeysPerRangeStep,
-                   .keys_only = true};
-    step_.stop_at_limit = true;
-    return send(context, etcd::CommandKind::range_step, etcd::encode(step_));
+// Returns the error reply, or an empty string.
+std::string_view read_etcd_scan(Arguments args, EtcdKeyFilter& filter) {
+  if (args[1] != "0") {
+    return "ERR invalid cursor";
   }
-
-  [[nodiscard]] std::size_t held_bytes() const override { return listed_.size(); }
-
- private:
-  // Returns the error reply, or an empty string.
-  std::string_view read_scan_options(Arguments args) {
-    if (args[1] != "0") {
-      return "ERR invalid cursor";
-    }
-    if (args.size() % 2 != 0) {
+  if (args.size() % 2 != 0) {
+    return text::kSyntax;
+  }
+  for (std::size_t i = 2; i < args.size(); i += 2) {
+    const base::ByteView value = args[i + 1];
+    if (equals_ignoring_case(args[i], "match")) {
+      filter.pattern = value;
+    } else if (equals_ignoring_case(args[i], "type")) {
+      filter.wants_strings = equals_ignoring_case(value, "string");
+    } else if (!equals_ignoring_case(args[i], "count")) {
       return text::kSyntax;
+    } else if (const auto count = codec::parse_resp_integer(value); !count || *count < 1) {
+      return count ? text::kSyntax : text::kNotInteger;
     }
-    for (std::size_t i = 2; i < args.size(); i += 2) {
-      const base::ByteView value = args[i + 1];
-      if (equals_ignoring_case(args[i], "match")) {
-        pattern_ = value;
-      } else if (equals_ignoring_case(args[i], "type")) {
-        wants_strings_ = equals_ignoring_case(value, "string");
-      } else if (!equals_ignoring_case(args[i], "count")) {
-        return text::kSyntax;
-      } else if (const auto count = codec::parse_resp_integer(value); !count || *count < 1) {
-        return count ? text::kSyntax : text::kNotInteger;
-      }
-    }
-    return {};
   }
-
-  JobNext on_response(JobContext& context, base::ByteView body) override {
-    etcd::RangeStepResponse step;
-    if (!unpack(context, body, step)) {
-      return JobNext::done;
-    }
-    codec::RespWriter listed(listed_, context.reply.protocol());
-    for (const etcd::KeyValue& each : step.kvs) {
-      if (wants_strings_ && base::glob_matches(pattern_, each.key)) {
-        listed.bulk(each.key);
-        ++count_;
-      }
-    }
-    if (listed_.size() > context.server.options.connection.output_bytes_max) {
-      return fail(context,
-                  "ERR the reply is larger than a client may be sent, use a longer prefix");
-    }
-    if (!step.next_key.empty()) {
-      step_.range.revision = step.revision;
-      step_.resume_key = std::move(step.next_key);
-      return send(context, etcd::CommandKind::range_step, etcd::encode(step_));
-    }
-    if (id() == CommandId::scan) {
-      context.reply.array(2);
-      context.reply.bulk("0");
-    }
-    context.reply.array(count_);
-    context.reply.out().append(listed_);
-    return JobNext::done;
-  }
-
-  std::string pattern_ = "*";
-  bool wants_strings_ = true;
-  etcd::RangeStepRequest step_;
-  std::string listed_;
-  std::size_t count_ = 0;
-};
-
-// Uses check_watch, which returns the status only to a user who may read all keys.
-class EtcdDbsizeJob final : public EtcdJob {
- public:
-  using EtcdJob::EtcdJob;
-
-  JobNext start(JobContext& context, Arguments /*args*/) override {
-    const std::string zero(1, '\0');
-    return send(context, etcd::CommandKind::check_watch,
-                etcd::encode(etcd::WatchCreateRequest{.key = zero, .range_end = zero}));
-  }
-
- private:
-  JobNext on_response(JobContext& context, base::ByteView body) override {
-    if (etcd::StoreStatus status; unpack(context, body, status)) {
-      context.reply.integer(static_cast<std::int64_t>(status.key_count));
-    }
-    return JobNext::done;
-  }
-};
+  return {};
+}
 
 }  // namespace
 
-std::unique_ptr<Job> make_etcd_listing_job(CommandId id) {
-  return std::make_unique<EtcdListingJob>(id);
+// Reads the keys that start with the pattern's literal prefix, at one revision. SCAN returns them
+// all at once, which its contract allows, and so needs no cursor.
+JobTask<> run_etcd_listing(JobContext* job, Arguments args) {
+  EtcdKeyFilter filter;
+  if (job->id == CommandId::keys) {
+    filter.pattern = args[1];
+  } else {
+    OSTRAKA_CO_TRY(reject_if(read_etcd_scan(args, filter)));
+  }
+  const std::string prefix(filter.pattern.substr(0, filter.pattern.find_first_of("*?[\\")));
+  etcd::RangeStepRequest request;
+  request.range = {.key = prefix.empty() ? std::string(1, '\0') : prefix,
+                   .range_end = end_of_prefix(prefix),
+                   .limit = kKeysPerRangeStep,
+                   .keys_only = true};
+  request.stop_at_limit = true;
+  std::string listed;
+  std::size_t count = 0;
+  while (true) {
+    OSTRAKA_CO_ASSIGN(auto step, co_await call_etcd<etcd::RangeStepResponse>(
+                                     job, etcd::CommandKind::range_step, etcd::encode(request)));
+    for (const etcd::KeyValue& each : step.kvs) {
+      if (filter.wants_strings && base::glob_matches(filter.pattern, each.key)) {
+        codec::RespWriter(listed, job->reply.protocol()).bulk(each.key);
+        ++count;
+      }
+    }
+    if (listed.size() > job->server.options.connection.output_bytes_max) {
+      co_return reject("ERR the reply is larger than a client may be sent, use a longer prefix");
+    }
+    if (step.next_key.empty()) {
+      break;
+    }
+    job->held_bytes = listed.size();
+    request.range.revision = step.revision;
+    request.resume_key = std::move(step.next_key);
+  }
+  if (job->id == CommandId::scan) {
+    job->reply.array(2);
+    job->reply.bulk("0");
+  }
+  job->reply.array(count);
+  job->reply.out().append(listed);
+  co_return {};
 }
 
-std::unique_ptr<Job> make_etcd_dbsize_job(CommandId id) {
-  return std::make_unique<EtcdDbsizeJob>(id);
+// Uses check_watch, which returns the status only to a user who may read all keys.
+JobTask<> run_etcd_dbsize(JobContext* job, Arguments /*args*/) {
+  const std::string zero(1, '\0');
+  const etcd::WatchCreateRequest request{.key = zero, .range_end = zero};
+  OSTRAKA_CO_ASSIGN(const auto status,
+                    co_await call_etcd<etcd::StoreStatus>(job, etcd::CommandKind::check_watch,
+                                                          etcd::encode(request)));
+  job->reply.integer(static_cast<std::int64_t>(status.key_count));
+  co_return {};
 }
 
 }  // namespace ostraka::gateway::resp

@@ -28,109 +28,22 @@ const etcd::KeyValue* first_key_in(const etcd::TxnResponse& txn) {
   return txn.responses.empty() ? nullptr : key_in(txn.responses.front());
 }
 
-// GET, MGET, EXISTS, STRLEN, TYPE and TTL. All keys are read at one revision.
-class EtcdReadJob final : public EtcdJob {
- public:
-  using EtcdJob::EtcdJob;
-
-  JobNext start(JobContext& context, Arguments args) override {
-    const bool needs_values =
-        id() == CommandId::get || id() == CommandId::mget || id() == CommandId::strlen;
-    etcd::TxnRequest txn;
-    for (const base::ByteView key : args.subspan(1)) {
-      txn.success.push_back(
-          {etcd::RangeRequest{.key = std::string(key), .keys_only = !needs_values}});
-    }
-    return send(context, etcd::CommandKind::read_txn, etcd::encode(txn));
-  }
-
- private:
-  JobNext on_response(JobContext& context, base::ByteView body) override {
-    if (reads_lease_) {
-      return answer_ttl(context, body);
-    }
-    etcd::TxnResponse txn;
-    if (!unpack(context, body, txn)) {
-      return JobNext::done;
-    }
-    const etcd::KeyValue* const found = first_key_in(txn);
-    if (id() == CommandId::get) {
-      write_value(found, context.reply);
-    } else if (id() == CommandId::mget) {
-      context.reply.array(txn.responses.size());
-      for (const etcd::ResponseOp& response : txn.responses) {
-        write_value(key_in(response), context.reply);
-      }
-    } else if (id() == CommandId::exists) {
-      context.reply.integer(std::ranges::count_if(
-          txn.responses, [](const etcd::ResponseOp& each) { return key_in(each) != nullptr; }));
-    } else if (id() == CommandId::strlen) {
-      context.reply.integer(found != nullptr ? static_cast<std::int64_t>(found->value.size()) : 0);
-    } else if (id() == CommandId::type) {
-      context.reply.simple(found != nullptr ? "string" : "none");
-    } else if (found == nullptr || found->lease == 0) {
-      context.reply.integer(found == nullptr ? -2 : -1);
-    } else {
-      reads_lease_ = true;
-      return send(context, etcd::CommandKind::lease_time_to_live,
-                  etcd::encode(etcd::LeaseTimeToLiveRequest{.id = found->lease}));
-    }
-    return JobNext::done;
-  }
-
-  // If the lease has ended since the key was read, so has the key.
-  static JobNext answer_ttl(JobContext& context, base::ByteView body) {
-    if (etcd::LeaseTimeToLiveResponse lease; unpack(context, body, lease)) {
-      context.reply.integer(lease.ttl < 0 ? -2 : lease.ttl);
-    }
-    return JobNext::done;
-  }
-
-  bool reads_lease_ = false;
-};
-
-// SET and SETNX.
-class EtcdSetJob final : public EtcdJob {
- public:
-  using EtcdJob::EtcdJob;
-
-  JobNext start(JobContext& context, Arguments args) override {
-    only_new_ = id() == CommandId::setnx;
-    if (const std::string_view error = read_options(args); !error.empty()) {
-      return fail(context, error);
-    }
-    etcd::TxnRequest txn;
-    txn.success.push_back({etcd::PutRequest{.key = std::string(args[1]),
-                                            .value = std::string(args[2]),
-                                            .lease = lease_,
-                                            .prev_kv = returns_old_}});
-    if (only_new_ || only_existing_) {
-      txn.compare.push_back(is_absent(args[1]));
-      txn.compare.back().result =
-          only_new_ ? etcd::CompareResult::equal : etcd::CompareResult::not_equal;
-      if (returns_old_) {
-        txn.failure.push_back({etcd::RangeRequest{.key = std::string(args[1])}});
-      }
-    }
-    return send(context, etcd::CommandKind::txn, etcd::encode(txn));
-  }
-
- private:
+struct EtcdSetOptions {
   // Returns the error reply, or an empty string.
-  std::string_view read_options(Arguments args) {
+  std::string_view read(Arguments args) {
     for (std::size_t i = 3; i < args.size(); ++i) {
       const auto is = [word = args[i]](base::ByteView name) {
         return equals_ignoring_case(word, name);
       };
-      if (is("nx") && !only_existing_) {
-        only_new_ = true;
-      } else if (is("xx") && !only_new_) {
-        only_existing_ = true;
+      if (is("nx") && !only_existing) {
+        only_new = true;
+      } else if (is("xx") && !only_new) {
+        only_existing = true;
       } else if (is("get")) {
-        returns_old_ = true;
+        returns_old = true;
       } else if (is("lease") && i + 1 < args.size()) {
-        lease_ = parse_lease(args[++i]).value_or(0);
-        if (lease_ == 0) {
+        lease = parse_lease(args[++i]).value_or(0);
+        if (lease == 0) {
           return kBadLease;
         }
       } else if (comparison_named(args[i]).has_value()) {
@@ -146,46 +59,94 @@ class EtcdSetJob final : public EtcdJob {
     return {};
   }
 
-  JobNext on_response(JobContext& context, base::ByteView body) override {
-    etcd::TxnResponse txn;
-    if (!unpack(context, body, txn)) {
-      return JobNext::done;
-    }
-    if (id() == CommandId::setnx) {
-      context.reply.integer(txn.succeeded ? 1 : 0);
-    } else if (returns_old_) {
-      write_value(first_key_in(txn), context.reply);
-    } else if (txn.succeeded) {
-      context.reply.simple("OK");
-    } else {
-      context.reply.null();
-    }
-    return JobNext::done;
-  }
-
-  bool only_new_ = false;
-  bool only_existing_ = false;
-  bool returns_old_ = false;
-  std::int64_t lease_ = 0;
+  bool only_new = false;
+  bool only_existing = false;
+  bool returns_old = false;
+  std::int64_t lease = 0;
 };
 
-// MSET, DEL, UNLINK and GETDEL.
-class EtcdBatchJob final : public EtcdJob {
- public:
-  using EtcdJob::EtcdJob;
+}  // namespace
 
-  JobNext start(JobContext& context, Arguments args) override {
-    etcd::TxnRequest txn;
-    if (id() != CommandId::mset) {
-      for (const base::ByteView key : args.subspan(1)) {
-        txn.success.push_back({etcd::DeleteRangeRequest{.key = std::string(key),
-                                                        .prev_kv = id() == CommandId::getdel}});
-      }
-      return send(context, etcd::CommandKind::txn, etcd::encode(txn));
+// GET, MGET, EXISTS, STRLEN, TYPE and TTL. All keys are read at one revision.
+JobTask<> run_etcd_read(JobContext* job, Arguments args) {
+  const bool needs_values =
+      job->id == CommandId::get || job->id == CommandId::mget || job->id == CommandId::strlen;
+  etcd::TxnRequest txn;
+  for (const base::ByteView key : args.subspan(1)) {
+    txn.success.push_back(
+        {etcd::RangeRequest{.key = std::string(key), .keys_only = !needs_values}});
+  }
+  OSTRAKA_CO_ASSIGN(const etcd::TxnResponse result,
+                    co_await call_etcd_txn(job, txn, etcd::CommandKind::read_txn));
+  const etcd::KeyValue* const found = first_key_in(result);
+  if (job->id == CommandId::get) {
+    write_value(found, job->reply);
+  } else if (job->id == CommandId::mget) {
+    job->reply.array(result.responses.size());
+    for (const etcd::ResponseOp& response : result.responses) {
+      write_value(key_in(response), job->reply);
     }
-    if (args.size() % 2 == 0) {
-      return fail(context, wrong_arity("mset"));
+  } else if (job->id == CommandId::exists) {
+    job->reply.integer(std::ranges::count_if(
+        result.responses, [](const etcd::ResponseOp& each) { return key_in(each) != nullptr; }));
+  } else if (job->id == CommandId::strlen) {
+    job->reply.integer(found != nullptr ? static_cast<std::int64_t>(found->value.size()) : 0);
+  } else if (job->id == CommandId::type) {
+    job->reply.simple(found != nullptr ? "string" : "none");
+  } else if (found == nullptr || found->lease == 0) {
+    job->reply.integer(found == nullptr ? -2 : -1);
+  } else {
+    const etcd::LeaseTimeToLiveRequest request{.id = found->lease};
+    OSTRAKA_CO_ASSIGN(const auto lease,
+                      co_await call_etcd<etcd::LeaseTimeToLiveResponse>(
+                          job, etcd::CommandKind::lease_time_to_live, etcd::encode(request)));
+    // If the lease has ended since the key was read, so has the key.
+    job->reply.integer(lease.ttl < 0 ? -2 : lease.ttl);
+  }
+  co_return {};
+}
+
+// SET and SETNX.
+JobTask<> run_etcd_set(JobContext* job, Arguments args) {
+  EtcdSetOptions options{.only_new = job->id == CommandId::setnx};
+  OSTRAKA_CO_TRY(reject_if(options.read(args)));
+  etcd::TxnRequest txn;
+  txn.success.push_back({etcd::PutRequest{.key = std::string(args[1]),
+                                          .value = std::string(args[2]),
+                                          .lease = options.lease,
+                                          .prev_kv = options.returns_old}});
+  if (options.only_new || options.only_existing) {
+    txn.compare.push_back(is_absent(args[1]));
+    txn.compare.back().result =
+        options.only_new ? etcd::CompareResult::equal : etcd::CompareResult::not_equal;
+    if (options.returns_old) {
+      txn.failure.push_back({etcd::RangeRequest{.key = std::string(args[1])}});
     }
+  }
+  OSTRAKA_CO_ASSIGN(const etcd::TxnResponse result, co_await call_etcd_txn(job, txn));
+  if (job->id == CommandId::setnx) {
+    job->reply.integer(result.succeeded ? 1 : 0);
+  } else if (options.returns_old) {
+    write_value(first_key_in(result), job->reply);
+  } else if (result.succeeded) {
+    job->reply.simple("OK");
+  } else {
+    job->reply.null();
+  }
+  co_return {};
+}
+
+// MSET, DEL, UNLINK and GETDEL.
+JobTask<> run_etcd_batch(JobContext* job, Arguments args) {
+  etcd::TxnRequest txn;
+  if (job->id != CommandId::mset) {
+    for (const base::ByteView key : args.subspan(1)) {
+      txn.success.push_back({etcd::DeleteRangeRequest{.key = std::string(key),
+                                                      .prev_kv = job->id == CommandId::getdel}});
+    }
+  } else if (args.size() % 2 == 0) {
+    co_return reject(wrong_arity("mset"));
+  } else {
     // A Txn must not put a key twice. As in Redis, the last value counts.
     std::map<base::ByteView, std::size_t> last_position;
     for (std::size_t i = 1; i < args.size(); i += 2) {
@@ -197,102 +158,62 @@ class EtcdBatchJob final : public EtcdJob {
             {etcd::PutRequest{.key = std::string(args[i]), .value = std::string(args[i + 1])}});
       }
     }
-    return send(context, etcd::CommandKind::txn, etcd::encode(txn));
   }
-
- private:
-  JobNext on_response(JobContext& context, base::ByteView body) override {
-    etcd::TxnResponse txn;
-    if (!unpack(context, body, txn)) {
-      return JobNext::done;
+  OSTRAKA_CO_ASSIGN(const etcd::TxnResponse result, co_await call_etcd_txn(job, txn));
+  if (job->id == CommandId::mset) {
+    job->reply.simple("OK");
+  } else if (job->id == CommandId::getdel) {
+    write_value(first_key_in(result), job->reply);
+  } else {
+    std::int64_t deleted = 0;
+    for (const etcd::ResponseOp& each : result.responses) {
+      const auto* const removal = std::get_if<etcd::DeleteRangeResponse>(&each.response);
+      deleted += removal != nullptr ? removal->deleted : 0;
     }
-    if (id() == CommandId::mset) {
-      context.reply.simple("OK");
-    } else if (id() == CommandId::getdel) {
-      write_value(first_key_in(txn), context.reply);
-    } else {
-      std::int64_t deleted = 0;
-      for (const etcd::ResponseOp& each : txn.responses) {
-        const auto* const removal = std::get_if<etcd::DeleteRangeResponse>(&each.response);
-        deleted += removal != nullptr ? removal->deleted : 0;
-      }
-      context.reply.integer(deleted);
-    }
-    return JobNext::done;
+    job->reply.integer(deleted);
   }
-};
+  co_return {};
+}
 
 // INCR, INCRBY, DECR and DECRBY. Each attempt puts the sum if the key is unchanged, and otherwise
 // reads the key for the next attempt. The first attempt assumes that the key is absent.
-class EtcdIncrementJob final : public EtcdJob {
- public:
-  using EtcdJob::EtcdJob;
-
-  JobNext start(JobContext& context, Arguments args) override {
-    key_ = args[1];
-    const auto amount = codec::parse_resp_integer(args.size() > 2 ? args[2] : "1");
-    if (!amount) {
-      return fail(context, text::kNotInteger);
-    }
-    const bool subtracts = id() == CommandId::decr || id() == CommandId::decrby;
-    if (subtracts && *amount == std::numeric_limits<std::int64_t>::min()) {
-      return fail(context, "ERR decrement would overflow");
-    }
-    step_ = subtracts ? -*amount : *amount;
-    return attempt(context, nullptr);
+JobTask<> run_etcd_increment(JobContext* job, Arguments args) {
+  const std::string key(args[1]);
+  const auto amount = codec::parse_resp_integer(args.size() > 2 ? args[2] : "1");
+  if (!amount) {
+    co_return reject(text::kNotInteger);
   }
-
- private:
-  JobNext attempt(JobContext& context, const etcd::KeyValue* current) {
+  const bool subtracts = job->id == CommandId::decr || job->id == CommandId::decrby;
+  if (subtracts && *amount == std::numeric_limits<std::int64_t>::min()) {
+    co_return reject("ERR decrement would overflow");
+  }
+  const std::int64_t step = subtracts ? -*amount : *amount;
+  etcd::TxnResponse result;
+  for (std::uint32_t attempt = 0; attempt < kIncrementAttemptsMax; ++attempt) {
+    const etcd::KeyValue* const current = first_key_in(result);
     const auto number = codec::parse_resp_integer(current != nullptr ? current->value : "0");
     if (!number) {
-      return fail(context, text::kNotInteger);
+      co_return reject(text::kNotInteger);
     }
-    if (__builtin_add_overflow(*number, step_, &sum_)) {
-      return fail(context, text::kOverflow);
+    std::int64_t sum = 0;
+    if (__builtin_add_overflow(*number, step, &sum)) {
+      co_return reject(text::kOverflow);
     }
     etcd::TxnRequest txn;
     txn.compare.push_back({.target = etcd::CompareTarget::mod,
-                           .key = key_,
+                           .key = key,
                            .mod_revision = current != nullptr ? current->mod_revision : 0});
     // The key keeps its lease, as a Redis key keeps its TTL.
     txn.success.push_back({etcd::PutRequest{
-        .key = key_, .value = std::to_string(sum_), .ignore_lease = current != nullptr}});
-    txn.failure.push_back({etcd::RangeRequest{.key = key_}});
-    return send(context, etcd::CommandKind::txn, etcd::encode(txn));
-  }
-
-  JobNext on_response(JobContext& context, base::ByteView body) override {
-    etcd::TxnResponse txn;
-    if (!unpack(context, body, txn)) {
-      return JobNext::done;
+        .key = key, .value = std::to_string(sum), .ignore_lease = current != nullptr}});
+    txn.failure.push_back({etcd::RangeRequest{.key = key}});
+    OSTRAKA_CO_ASSIGN(result, co_await call_etcd_txn(job, txn));
+    if (result.succeeded) {
+      job->reply.integer(sum);
+      co_return {};
     }
-    if (txn.succeeded) {
-      context.reply.integer(sum_);
-      return JobNext::done;
-    }
-    return ++attempts_ < kIncrementAttemptsMax ? attempt(context, first_key_in(txn))
-                                               : fail(context, text::kTooManyConflicts);
   }
-
-  std::string key_;
-  std::int64_t step_ = 0;
-  std::int64_t sum_ = 0;
-  std::uint32_t attempts_ = 0;
-};
-
-}  // namespace
-
-std::unique_ptr<Job> make_etcd_read_job(CommandId id) { return std::make_unique<EtcdReadJob>(id); }
-
-std::unique_ptr<Job> make_etcd_set_job(CommandId id) { return std::make_unique<EtcdSetJob>(id); }
-
-std::unique_ptr<Job> make_etcd_batch_job(CommandId id) {
-  return std::make_unique<EtcdBatchJob>(id);
-}
-
-std::unique_ptr<Job> make_etcd_increment_job(CommandId id) {
-  return std::make_unique<EtcdIncrementJob>(id);
+  co_return reject(text::kTooManyConflicts);
 }
 
 }  // namespace ostraka::gateway::resp

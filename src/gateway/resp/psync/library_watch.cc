@@ -10,15 +10,8 @@ namespace {
 constexpr base::Duration kLibraryPollDeadline = base::Duration::seconds(5);
 constexpr std::int64_t kPolledLibrariesPerCall = 100;
 
-}  // namespace
-
-void LibraryWatch::poll() {
-  if (!is_polling_) {
-    ask(std::nullopt);
-  }
-}
-
-void LibraryWatch::ask(std::optional<base::ByteView> from) {
+// Without `from`, it asks only for the version.
+codec::CommandBuilder library_poll(const std::optional<std::string>& from) {
   codec::CommandBuilder command;
   command.add(
       {.code = codec::OpCode::key_version, .keyspace = kFunctionKeyspace, .key = kVersionKey});
@@ -30,45 +23,62 @@ void LibraryWatch::ask(std::optional<base::ByteView> from) {
                  .key = *from,
                  .key2 = "m"});  // just past the last library row
   }
-  is_polling_ = true;
-  calls_.ask(std::move(command), executor_.now() + kLibraryPollDeadline,
-             [this](const base::Result<std::string>& results) {
-               is_polling_ = false;
-               on_results(results.value_or(""));
-             });
+  return command;
 }
 
-void LibraryWatch::on_results(base::ByteView results) {
-  codec::ResultReader reader(results);
-  codec::ResultValue version;
-  if (!reader.take(version) || version.kind != codec::ValueKind::integer ||
-      version.integer == published_version_) {
-    return;
+}  // namespace
+
+void LibraryWatch::poll() {
+  if (poll_.empty()) {
+    poll_.spawn(read_if_changed());
   }
-  codec::ResultValue value;
-  codec::ResultValue next;
-  if (reader.remaining() == 0 || version.integer != read_version_) {
-    read_version_ = version.integer;
-    read_.clear();
-    ask(library_key({}));
-    return;
-  }
-  if (!reader.take(value) || !reader.take(next) || !reader.take(value)) {
-    return;
-  }
-  for (codec::ResultValue key; reader.take(key) && reader.take(value);) {
-    std::optional<Library> library = decode_library(value.bytes);
-    if (!library.has_value()) {
-      publish(base::fail(base::ErrorCode::corruption, "a library of functions"));
-      return;
+}
+
+port::Task<> LibraryWatch::read_if_changed() {
+  std::optional<std::string> from;
+  std::optional<std::int64_t> read_version;
+  Sources read;
+  while (true) {
+    const base::Result<std::string> results =
+        co_await shards_.call(library_poll(from), executor_.now() + kLibraryPollDeadline);
+    if (!results.has_value()) {
+      co_return;
     }
-    read_.push_back(std::move(library->code));
+    codec::ResultReader reader(*results);
+    codec::ResultValue version;
+    if (!reader.take(version) || version.kind != codec::ValueKind::integer ||
+        version.integer == published_version_) {
+      co_return;
+    }
+    if (version.integer != read_version) {  // all pages must be of one version
+      read_version = version.integer;
+      read.clear();
+      from = library_key({});
+      continue;
+    }
+    codec::ResultValue value;
+    codec::ResultValue next;
+    if (!reader.take(value) || !reader.take(next) || !reader.take(value)) {
+      co_return;
+    }
+    for (codec::ResultValue key; reader.take(key) && reader.take(value);) {
+      std::optional<Library> library = decode_library(value.bytes);
+      if (!library.has_value()) {
+        publish(version.integer, base::fail(base::ErrorCode::corruption, "a library of functions"));
+        co_return;
+      }
+      read.push_back(std::move(library->code));
+    }
+    if (next.kind != codec::ValueKind::bytes) {
+      publish(version.integer, std::move(read));
+      co_return;
+    }
+    from = next.bytes;
   }
-  next.kind == codec::ValueKind::bytes ? ask(next.bytes) : publish(std::exchange(read_, {}));
 }
 
-void LibraryWatch::publish(base::Result<Sources> sources) {
-  published_version_ = read_version_;
+void LibraryWatch::publish(std::int64_t version, base::Result<Sources> sources) {
+  published_version_ = version;
   changed_ = std::move(sources);
   on_change_();
 }

@@ -6,7 +6,8 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "port/executor.h"
-#include "routing/router/callback_client.h"
+#include "port/task/task_group.h"
+#include "routing/router/shard_client.h"
 
 #include <cstdint>
 #include <functional>
@@ -23,7 +24,7 @@ class LibraryWatch {
 
   // `on_change` is called when take() has something.
   LibraryWatch(port::Executor& executor, router::Router& router, std::function<void()> on_change)
-      : executor_(executor), calls_(executor, router), on_change_(std::move(on_change)) {}
+      : executor_(executor), shards_(router), on_change_(std::move(on_change)) {}
 
   // Does nothing while a poll is running. A poll that gets no reply has no effect.
   void poll();
@@ -34,19 +35,15 @@ class LibraryWatch {
   }
 
  private:
-  // Without `from`, it asks only for the version.
-  void ask(std::optional<base::ByteView> from);
-  void on_results(base::ByteView results);
-  void publish(base::Result<Sources> sources);
+  port::Task<> read_if_changed();
+  void publish(std::int64_t version, base::Result<Sources> sources);
 
   port::Executor& executor_;
-  router::CallbackClient calls_;
+  router::ShardClient shards_;
   const std::function<void()> on_change_;
-  bool is_polling_ = false;
   std::optional<std::int64_t> published_version_;
-  std::int64_t read_version_ = 0;
-  Sources read_;
   std::optional<base::Result<Sources>> changed_;
+  port::TaskGroup poll_{executor_};
 };
 
 }  // namespace ostraka::gateway::resp

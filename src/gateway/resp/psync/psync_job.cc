@@ -46,96 +46,59 @@ std::string refusal_of_psync(ServerContext& server, const ClientState& client) {
   return replica_permission_error(server, client, {});
 }
 
-class PsyncJob final : public Job {
- public:
-  JobNext start(JobContext& context, Arguments args) override {
-    if (const std::string refusal = refusal_of_psync(context.server, context.client);
-        !refusal.empty()) {
-      return fail(context, refusal);
-    }
-    known_id_ = args[1].substr(0, kIdBytesMax);
-    wanted_offset_ = codec::parse_resp_unsigned(args[2]).value_or(0);
-    survey_.emplace(context.server.router, context.server.options.changes->shards(),
-                    context.client.sync.selection);
-    return after_survey_step(context, survey_->start(context.call));
-  }
+port::Task<base::Result<std::string>> submit_for_psync(JobContext* job,
+                                                       codec::CommandBuilder command) {
+  job->call = std::move(command);
+  const base::ByteView results = co_await job->submit();
+  co_return std::string(results);
+}
 
-  JobNext resume(JobContext& context, base::ByteView results) override {
-    if (start_.id.empty()) {
-      return after_survey_step(context, survey_->resume(results, context.call));
-    }
-    const auto chosen = codec::read_snapshot_timestamp(codec::take_value(results).value_or(""));
-    if (!chosen.has_value() || chosen->timestamp <= 0) {
-      return fail(context, fmt::format("{}the shards could not agree on a timestamp", kPsyncLater));
-    }
-    start_.source.timestamp = chosen->timestamp;
-    return accept(context, fmt::format("FULLRESYNC {} 0", start_.id));
-  }
-
-  bool needs_latest() const override { return true; }
-
- private:
-  static constexpr std::size_t kIdBytesMax = 64;
-
-  static JobNext fail(JobContext& context, std::string_view error) {
-    context.reply.error(error);
-    return JobNext::done;
-  }
-
-  JobNext after_survey_step(JobContext& context, const base::Status& status) {
-    if (!status.has_value()) {
-      const base::Error& error = status.error();
-      return fail(context, base::is_retryable(error.code)
-                               ? fmt::format("{}{}", kPsyncLater, error.to_string())
-                               : fmt::format("{}{}", kPsyncRefused, error.context));
-    }
-    if (context.call.operation_count() > 0) {
-      return JobNext::call;
-    }
-    start_.id = draw_replication_secret(context.server);
-    start_.source = {.databases = survey_->followed(), .lease_owner = "replica " + start_.id};
-    if (const std::string refusal =
-            replica_permission_error(context.server, context.client, start_.source.databases);
-        !refusal.empty()) {
-      return fail(context, refusal);
-    }
-    if (const std::optional<ReplicaHistory::Point> point = known_point(context)) {
-      start_.source.timestamp = point->timestamp;
-      start_.continued_offset = point->offset;
-      return accept(context, "CONTINUE " + start_.id);
-    }
-    context.call = start_.source.lease(kReplicaLeaseMs);
-    return JobNext::call;
-  }
-
-  // The replica asks for the byte after its offset. Only with psync2 can it take a new ID.
-  [[nodiscard]] std::optional<ReplicaHistory::Point> known_point(const JobContext& context) const {
-    const ReplicaHistory* const history = context.server.replicas->history(known_id_);
-    return history != nullptr && context.client.sync.takes_new_id && wanted_offset_ > 0 &&
-                   history->databases() == start_.source.databases
-               ? history->find(wanted_offset_ - 1)
-               : std::nullopt;
-  }
-
-  JobNext accept(JobContext& context, std::string_view reply) {
-    // Other replicas may have come meanwhile. An unused lease ends by itself.
-    if (const std::string refusal = refusal_of_psync(context.server, context.client);
-        !refusal.empty()) {
-      return fail(context, refusal);
-    }
-    context.reply.simple(reply);
-    context.server.replicas->add(context.client, std::move(start_));
-    return JobNext::done;
-  }
-
-  std::string known_id_;
-  std::uint64_t wanted_offset_ = 0;
-  std::optional<DatabaseSurvey> survey_;
-  ReplicaStart start_;  // its ID is set when the survey is complete
-};
+// The replica asks for the byte after its offset. Only with psync2 can it take a new ID.
+std::optional<ReplicaHistory::Point> known_point(const JobContext* job, Arguments args,
+                                                 const FollowedDatabases& databases) {
+  const std::uint64_t wanted_offset = codec::parse_resp_unsigned(args[2]).value_or(0);
+  const ReplicaHistory* const history = job->server.replicas->history(args[1]);
+  return history != nullptr && job->client.sync.takes_new_id && wanted_offset > 0 &&
+                 history->databases() == databases
+             ? history->find(wanted_offset - 1)
+             : std::nullopt;
+}
 
 }  // namespace
 
-std::unique_ptr<Job> make_psync_job() { return std::make_unique<PsyncJob>(); }
+JobTask<> run_psync(JobContext* job, Arguments args) {
+  job->needs_latest = true;
+  OSTRAKA_CO_TRY(reject_if(refusal_of_psync(job->server, job->client)));
+  const base::Result<FollowedDatabases> databases = co_await find_followed_databases(
+      &job->server, job->client.sync.selection, std::bind_front(submit_for_psync, job));
+  if (!databases.has_value()) {
+    const base::Error& error = databases.error();
+    co_return reject(base::is_retryable(error.code)
+                         ? fmt::format("{}{}", kPsyncLater, error.to_string())
+                         : fmt::format("{}{}", kPsyncRefused, error.context));
+  }
+  ReplicaStart start;
+  start.id = draw_replication_secret(job->server);
+  start.source = {.databases = *databases, .lease_owner = "replica " + start.id};
+  OSTRAKA_CO_TRY(reject_if(replica_permission_error(job->server, job->client, *databases)));
+  if (const std::optional<ReplicaHistory::Point> point = known_point(job, args, *databases)) {
+    start.source.timestamp = point->timestamp;
+    start.continued_offset = point->offset;
+  } else {
+    job->call = start.source.lease(kReplicaLeaseMs);
+    base::ByteView results = co_await job->submit();
+    const auto chosen = codec::read_snapshot_timestamp(codec::take_value(results).value_or(""));
+    if (!chosen.has_value() || chosen->timestamp <= 0) {
+      co_return reject(fmt::format("{}the shards could not agree on a timestamp", kPsyncLater));
+    }
+    start.source.timestamp = chosen->timestamp;
+  }
+  // Other replicas may have come meanwhile. An unused lease ends by itself.
+  OSTRAKA_CO_TRY(reject_if(refusal_of_psync(job->server, job->client)));
+  job->reply.simple(start.continued_offset.has_value() ? "CONTINUE " + start.id
+                                                       : fmt::format("FULLRESYNC {} 0", start.id));
+  job->server.replicas->add(job->client, std::move(start));
+  co_return {};
+}
 
 }  // namespace ostraka::gateway::resp

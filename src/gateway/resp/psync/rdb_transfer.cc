@@ -26,7 +26,7 @@ codec::CommandBuilder CopySource::lease(std::int64_t duration_ms) const {
 RdbTransfer::RdbTransfer(port::Executor& executor, router::Router& router, CopySource source,
                          std::string& out, std::function<void()> on_progress)
     : executor_(executor),
-      calls_(executor, router),
+      shards_(router),
       source_(std::move(source)),
       out_(out),
       on_progress_(std::move(on_progress)),
@@ -64,13 +64,11 @@ void RdbTransfer::ask_page() {
       .timestamp = source_.timestamp,
       .position = encoder_->wanted().position,
       .cursor = encoder_->wanted().cursor};
-  codec::CommandBuilder command;
-  command.add(step.encode());
-  calls_.ask(std::move(command), executor_.now() + kCopyCallDeadline,
-             [this](const base::Result<std::string>& results) {
-               page_ = results;
-               on_progress_();
-             });
+  calls_.spawn(shards_.call(step.encode(), executor_.now() + kCopyCallDeadline),
+               [this](base::Result<std::string> results) {
+                 page_ = std::move(results);
+                 on_progress_();
+               });
 }
 
 base::Result<bool> RdbTransfer::step() {
@@ -114,7 +112,8 @@ base::Status RdbTransfer::tick() {
   if (now >= renew_at_) {
     renew_at_ = now + kCopyRenewalInterval;
     // If a failed renewal matters, a later page fails.
-    calls_.ask(source_.lease(kReplicaLeaseMs), now + kCopyCallDeadline, [](const auto&) {});
+    calls_.spawn(shards_.call(source_.lease(kReplicaLeaseMs), now + kCopyCallDeadline),
+                 [](const auto&) {});
   }
   if (std::exchange(must_repeat_, false)) {
     ask_page();

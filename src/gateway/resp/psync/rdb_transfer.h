@@ -12,10 +12,11 @@
 #include "codec/command/operation.h"
 #include "codec/rdb/file.h"
 #include "codec/txn/mvcc.h"
-#include "gateway/resp/psync/database_survey.h"
+#include "gateway/resp/psync/followed_databases.h"
 #include "gateway/resp/psync/snapshot_encoder.h"
 #include "port/executor.h"
-#include "routing/router/callback_client.h"
+#include "port/task/task_group.h"
+#include "routing/router/shard_client.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -59,7 +60,7 @@ class RdbTransfer {
   [[nodiscard]] base::Status begin_next_database();
 
   port::Executor& executor_;
-  router::CallbackClient calls_;
+  router::ShardClient shards_;
   const CopySource source_;
   std::string& out_;
   const std::function<void()> on_progress_;
@@ -71,6 +72,7 @@ class RdbTransfer {
   bool must_repeat_ = false;
   bool is_done_ = false;
   base::Instant renew_at_;
+  port::TaskGroup calls_{executor_};
 };
 
 }  // namespace ostraka::gateway::resp

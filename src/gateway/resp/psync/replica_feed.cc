@@ -2,6 +2,7 @@
 
 #include "codec/resp/resp_number.h"
 #include "gateway/resp/acl/authentication.h"
+#include "routing/router/shard_client.h"
 
 #include <fmt/format.h>
 
@@ -50,7 +51,6 @@ ReplicaFeed::ReplicaFeed(ServerContext& server, const ClientState& client, Repli
       writer_(draw_replication_secret(server), out_) {
   libraries_.emplace(server.executor, server.router, [this] { wake(); });
   libraries_->poll();
-  survey_calls_.emplace(server.executor, server.router);
   if (start.continued_offset.has_value()) {
     go_online();
   } else {
@@ -69,8 +69,7 @@ void ReplicaFeed::stop() {
   timer_->disarm();
   libraries_.reset();
   merge_.reset();
-  survey_calls_.reset();
-  survey_.reset();
+  database_check_.cancel();
 }
 
 void ReplicaFeed::end_copy() {
@@ -167,7 +166,9 @@ base::Status ReplicaFeed::tick() {
     return base::fail(base::ErrorCode::deadline_exceeded, "the replica does not acknowledge");
   }
   libraries_->poll();
-  survey();
+  if (database_check_.empty() && client_.sync.selection.empty()) {
+    database_check_.spawn(check_databases());
+  }
   if (copy_.has_value()) {
     return copy_->tick();
   }
@@ -179,36 +180,18 @@ base::Status ReplicaFeed::tick() {
 }
 
 // Without this, a replica would silently lack a database that gets its first key later. Errors
-// that may pass are left to the next survey.
-void ReplicaFeed::survey() {
-  if (!survey_.has_value() && client_.sync.selection.empty()) {
-    survey_.emplace(server_.router, server_.options.changes->shards(), std::string());
-    codec::CommandBuilder command;
-    const base::Status status = survey_->start(command);
-    ask_survey(status, std::move(command));
-  }
-}
-
-void ReplicaFeed::ask_survey(const base::Status& status, codec::CommandBuilder command) {
-  if (status.has_value() && command.operation_count() > 0) {
-    survey_calls_->ask(std::move(command), server_.executor.now() + server_.options.call_deadline,
-                       [this](const base::Result<std::string>& results) {
-                         if (!results.has_value()) {
-                           survey_.reset();
-                           return;
-                         }
-                         codec::CommandBuilder next;
-                         const base::Status resumed = survey_->resume(*results, next);
-                         ask_survey(resumed, std::move(next));
-                       });
-    return;
-  }
-  if (status.has_value() && survey_->followed() != source_.databases) {
+// that may pass are left to the next check.
+port::Task<> ReplicaFeed::check_databases() {
+  const auto submit = [this](codec::CommandBuilder command) {
+    return router::ShardClient(server_.router)
+        .call(std::move(command), server_.executor.now() + server_.options.call_deadline);
+  };
+  const auto databases = co_await find_followed_databases(&server_, {}, submit);
+  if (databases.has_value() && *databases != source_.databases) {
     error_ = {base::ErrorCode::unsupported, "other databases have a change stream now"};
-  } else if (!status.has_value() && !base::is_retryable(status.error().code)) {
-    error_ = status.error();
+  } else if (!databases.has_value() && !base::is_retryable(databases.error().code)) {
+    error_ = databases.error();
   }
-  survey_.reset();
   wake();
 }
 

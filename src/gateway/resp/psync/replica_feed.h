@@ -16,13 +16,14 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "gateway/resp/psync/database_survey.h"
+#include "gateway/resp/psync/followed_databases.h"
 #include "gateway/resp/psync/library_watch.h"
 #include "gateway/resp/psync/rdb_transfer.h"
 #include "gateway/resp/psync/replica_history.h"
 #include "gateway/resp/psync/replicas.h"
 #include "gateway/resp/psync/stream_merge.h"
 #include "gateway/resp/psync/timestamp_writer.h"
+#include "port/task/task_group.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -70,8 +71,7 @@ class ReplicaFeed {
   void wake();
   void run();
   [[nodiscard]] base::Status tick();
-  void survey();
-  void ask_survey(const base::Status& status, codec::CommandBuilder command);
+  port::Task<> check_databases();
   // Each returns false if it must wait.
   [[nodiscard]] base::Result<bool> produce();
   [[nodiscard]] base::Result<bool> produce_copy();
@@ -102,8 +102,7 @@ class ReplicaFeed {
   std::optional<LibraryWatch> libraries_;
   std::optional<RdbTransfer> copy_;
   std::optional<StreamMerge> merge_;
-  std::optional<DatabaseSurvey> survey_;  // while one is running
-  std::optional<router::CallbackClient> survey_calls_;
+  port::TaskGroup database_check_{server_.executor};
 };
 
 }  // namespace ostraka::gateway::resp

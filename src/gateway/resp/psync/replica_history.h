@@ -9,7 +9,7 @@
 #pragma once
 
 #include "codec/txn/mvcc.h"
-#include "gateway/resp/psync/database_survey.h"
+#include "gateway/resp/psync/followed_databases.h"
 
 #include <algorithm>
 #include <cstddef>

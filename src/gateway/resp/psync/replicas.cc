@@ -1,6 +1,7 @@
 #include "gateway/resp/psync/replicas.h"
 
 #include "gateway/resp/psync/replica_feed.h"
+#include "routing/router/shard_client.h"
 
 #include <fmt/format.h>
 
@@ -8,8 +9,7 @@
 
 namespace ostraka::gateway::resp {
 
-Replicas::Replicas(ServerContext& server)
-    : server_(server), calls_(server.executor, server.router) {}
+Replicas::Replicas(ServerContext& server) : server_(server), calls_(server.executor) {}
 
 Replicas::~Replicas() = default;
 
@@ -58,8 +58,9 @@ std::size_t Replicas::held_bytes(const ClientState& client) const {
 }
 
 void Replicas::submit(codec::CommandBuilder command) {
-  calls_.ask(std::move(command), server_.executor.now() + server_.options.call_deadline,
-             [](const auto&) {});
+  const base::Instant deadline = server_.executor.now() + server_.options.call_deadline;
+  calls_.spawn(router::ShardClient(server_.router).call(std::move(command), deadline),
+               [](const auto&) {});
 }
 
 std::string Replicas::describe() const {

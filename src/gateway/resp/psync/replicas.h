@@ -6,7 +6,7 @@
 #include "base/bytes.h"
 #include "gateway/resp/command/job.h"
 #include "gateway/resp/server/server_context.h"
-#include "routing/router/callback_client.h"
+#include "port/task/task_group.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -66,15 +66,15 @@ class Replicas {
 
  private:
   ServerContext& server_;
-  router::CallbackClient calls_;
   std::map<std::uint64_t, std::shared_ptr<ReplicaFeed>> feeds_;  // by client ID
   std::deque<std::shared_ptr<ReplicaHistory>> ended_;            // the oldest first
   std::string last_error_;
+  port::TaskGroup calls_;
 };
 
 // 40 hexadecimal digits that no client can guess.
 [[nodiscard]] std::string draw_replication_secret(ServerContext& server);
 // The job of PSYNC.
-[[nodiscard]] std::unique_ptr<Job> make_psync_job();
+JobTask<> run_psync(JobContext* job, Arguments args);
 
 }  // namespace ostraka::gateway::resp

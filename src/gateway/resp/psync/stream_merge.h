@@ -8,7 +8,7 @@
 
 #include "base/result.h"
 #include "codec/txn/mvcc.h"
-#include "gateway/resp/psync/database_survey.h"
+#include "gateway/resp/psync/followed_databases.h"
 #include "gateway/resp/psync/timestamp_writer.h"
 #include "routing/changes/reader.h"
 #include "routing/changes/streams.h"

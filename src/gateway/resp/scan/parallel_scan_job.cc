@@ -12,7 +12,7 @@
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/database/databases.h"
 #include "gateway/resp/etcd/etcd_job.h"
-#include "gateway/resp/scan/scan_action.h"
+#include "gateway/resp/scan/parallel_scan.h"
 #include "routing/changes/streams.h"
 
 #include <fmt/format.h>
@@ -62,22 +62,22 @@ std::optional<SelectedDatabase> database_of_token(const ServerContext& server,
 }
 
 // DATABASE: the number of the keyspace that the change stream of this name belongs to.
-JobNext answer_scanned_database(JobContext& context, base::ByteView name) {
-  changes::Streams* const streams = context.server.options.changes;
+JobResult<> answer_scanned_database(JobContext* job, base::ByteView name) {
+  changes::Streams* const streams = job->server.options.changes;
   if (streams == nullptr) {
-    return fail_scan(context, "ERR this server has no change streams");
+    return reject("ERR this server has no change streams");
   }
   const base::Result<changes::Keyspace> keyspace = streams->shards().named(name);
   if (!keyspace.has_value()) {
-    return fail_scan(context, error_reply(keyspace.error(), Effect::read_only));
+    return reject(error_reply(keyspace.error(), Effect::read_only));
   }
   if (const std::string error =
-          select_permission_error(context.server, context.client, keyspace->database);
+          select_permission_error(job->server, job->client, keyspace->database);
       !error.empty()) {
-    return fail_scan(context, error);
+    return reject(error);
   }
-  context.reply.integer(keyspace->database);
-  return JobNext::done;
+  job->reply.integer(keyspace->database);
+  return {};
 }
 
 struct ScanNumber {
@@ -86,153 +86,126 @@ struct ScanNumber {
   std::int64_t most = 0;
 };
 
-class ParallelScanJob final : public Job {
- public:
-  JobNext start(JobContext& context, Arguments args) override {
-    error_ = refusal_of_scan(context.server, context.client);
-    if (error_.empty() && equals_ignoring_case(args[1], "database") && args.size() == 3) {
-      return answer_scanned_database(context, args[2]);
-    }
-    if (error_.empty()) {
-      is_plan_ = equals_ignoring_case(args[1], "plan");
-      is_plan_ ? parse_plan(context, args) : parse_with_token(context, args);
-    }
-    if (!error_.empty()) {
-      return fail_scan(context, error_);
-    }
-    if (action_ == nullptr) {
-      // This node's directory may be stale, so only the meta shard can tell that a keyspace is
-      // gone.
-      context.call.add({.code = codec::OpCode::get,
-                        .keyspace = model::kDirectoryKeyspace,
-                        .key = codec::directory_key(database_.keyspace)});
-      return JobNext::call;
-    }
-    return database_.is_etcd ? ask_etcd_permission(context) : action_->begin(context);
+JobResult<std::int64_t> parse_scan_number(base::ByteView word, const ScanNumber& range) {
+  const std::optional<std::int64_t> number = codec::parse_resp_integer(word);
+  if (!number.has_value() || *number < range.least || *number > range.most) {
+    return reject(fmt::format("ERR {} must be an integer from {} to {}", range.name, range.least,
+                              range.most));
   }
+  return *number;
+}
 
-  JobNext resume(JobContext& context, base::ByteView results) override {
-    if (const auto failure = codec::sole_failure(results)) {
-      return fail_scan(context, reply_to(*failure));
-    }
-    if (action_ == nullptr) {
-      return fail_scan(context, codec::begins_with_nil(results)
-                                    ? kScannedKeyspaceIsGone
-                                    : "TRYAGAIN this node does not serve the token's keyspace now");
-    }
-    return std::exchange(awaits_etcd_permission_, false) ? on_etcd_permission(context, results)
-                                                         : action_->resume(context, results);
+// `rest` is empty, or the option's name and its value.
+JobResult<std::int64_t> parse_scan_option(Arguments rest, const ScanNumber& option,
+                                          std::int64_t otherwise) {
+  if (rest.size() == 2 && equals_ignoring_case(rest[0], option.name)) {
+    return parse_scan_number(rest[1], option);
   }
-
-  bool needs_latest() const override { return true; }
-
- private:
-  // The parsing functions set error_ if the arguments are wrong.
-  std::int64_t parse_number(base::ByteView word, const ScanNumber& range) {
-    const std::optional<std::int64_t> number = codec::parse_resp_integer(word);
-    if (!number.has_value() || *number < range.least || *number > range.most) {
-      error_ = fmt::format("ERR {} must be an integer from {} to {}", range.name, range.least,
-                           range.most);
-    }
-    return number.value_or(0);
+  if (!rest.empty()) {
+    return reject(text::kSyntax);
   }
+  return otherwise;
+}
 
-  // `rest` is empty, or the option's name and its value.
-  std::int64_t parse_option(Arguments rest, const ScanNumber& option, std::int64_t otherwise) {
-    if (rest.size() == 2 && equals_ignoring_case(rest[0], option.name)) {
-      return parse_number(rest[1], option);
-    }
-    if (!rest.empty()) {
-      error_ = text::kSyntax;
-    }
-    return otherwise;
+// check_watch succeeds only if the etcd user with the Redis user's name may read the range.
+JobTask<> check_etcd_permission(JobContext* job, SelectedDatabase database,
+                                std::string_view if_expired) {
+  if (!database.is_etcd) {
+    co_return {};
   }
-
-  void parse_plan(JobContext& context, Arguments args) {
-    database_ = context.client.database;
-    error_ = missing_database(context.server, database_);
-    const std::int64_t parts =
-        parse_number(args[2], {"the number of parts", 1, codec::kScanPartsMax});
-    const std::int64_t lease_ms = parse_option(
-        args.subspan(3), {"LEASE", 1, codec::kScanLeaseMsMax}, codec::kScanLeaseMsDefault);
-    action_ = make_scan_plan(database_, static_cast<std::size_t>(parts), lease_ms);
+  const std::string zero(1, '\0');
+  etcd::add_command(
+      job->call, database.keyspace,
+      {.kind = etcd::CommandKind::check_watch,
+       .caller = {.user = std::string(user_name_of(job->client))},
+       .request = etcd::encode(etcd::WatchCreateRequest{.key = zero, .range_end = zero})});
+  OSTRAKA_CO_ASSIGN(const base::ByteView results, co_await submit_scan_call(job, if_expired));
+  const base::Result<etcd::Reply> reply = etcd::decode_shard_results(results);
+  if (!reply.has_value()) {
+    co_return reject(error_reply(reply.error(), Effect::read_only));
   }
+  co_return reply->error == etcd::Error::none ? JobResult<>() : reject(etcd_error_reply(*reply));
+}
 
-  // Leaves action_ null if this node does not know the token's keyspace.
-  void parse_with_token(JobContext& context, Arguments args) {
-    const bool is_read = equals_ignoring_case(args[1], "read") && args.size() >= 4;
-    if (!is_read && !(equals_ignoring_case(args[1], "renew") && args.size() == 4)) {
-      error_ = text::kSyntax;
-      return;
-    }
-    const std::optional<codec::ScanToken> token = codec::decode_scan_token(args[2]);
-    if (!token.has_value()) {
-      error_ = kBadScanToken;
-      return;
-    }
-    error_ = select_permission_error(context.server, context.client, token->database);
-    const std::optional<SelectedDatabase> database = database_of_token(context.server, *token);
-    database_ = database.value_or(SelectedDatabase{.keyspace = token->keyspace});
-    if (!error_.empty() || !database.has_value()) {
-      return;
-    }
-    if (database_.is_leaderless() != (token->timestamp == 0)) {
-      error_ = kBadScanToken;
-    } else if (!is_read) {
-      action_ = make_scan_renewal(database_, *token,
-                                  parse_number(args[3], {"the lease", 0, codec::kScanLeaseMsMax}));
-    } else if (const auto cursor = codec::decode_scan_cursor(*token, args[3])) {
-      const std::int64_t count =
-          parse_option(args.subspan(4), {"COUNT", 1, codec::kScanCountMax}, codec::kScanCountMax);
-      action_ = make_scan_read(database_, *token, *cursor, static_cast<std::size_t>(count));
-    } else {
-      error_ = "ERR invalid cursor: pass 0, or a cursor that READ returned for this token";
-    }
+JobTask<> run_scan_plan(JobContext* job, Arguments args) {
+  const SelectedDatabase database = job->client.database;
+  OSTRAKA_CO_ASSIGN(const std::int64_t lease_ms,
+                    parse_scan_option(args.subspan(3), {"LEASE", 1, codec::kScanLeaseMsMax},
+                                      codec::kScanLeaseMsDefault));
+  OSTRAKA_CO_ASSIGN(const std::int64_t parts,
+                    parse_scan_number(args[2], {"the number of parts", 1, codec::kScanPartsMax}));
+  OSTRAKA_CO_TRY(reject_if(missing_database(job->server, database)));
+  OSTRAKA_CO_TRY(co_await check_etcd_permission(job, database, kPlanLostHistory));
+  co_return co_await plan_scan(job, database, static_cast<std::size_t>(parts), lease_ms);
+}
+
+// READ and RENEW.
+JobTask<> run_with_scan_token(JobContext* job, Arguments args) {
+  const bool is_read = equals_ignoring_case(args[1], "read") && args.size() >= 4;
+  if (!is_read && !(equals_ignoring_case(args[1], "renew") && args.size() == 4)) {
+    co_return reject(text::kSyntax);
   }
-
-  // check_watch succeeds only if the etcd user with the Redis user's name may read the range.
-  JobNext ask_etcd_permission(JobContext& context) {
-    const std::string zero(1, '\0');
-    etcd::add_command(
-        context.call, database_.keyspace,
-        {.kind = etcd::CommandKind::check_watch,
-         .caller = {.user = std::string(user_name_of(context.client))},
-         .request = etcd::encode(etcd::WatchCreateRequest{.key = zero, .range_end = zero})});
-    awaits_etcd_permission_ = true;
-    return JobNext::call;
+  const std::optional<codec::ScanToken> token = codec::decode_scan_token(args[2]);
+  if (!token.has_value()) {
+    co_return reject(kBadScanToken);
   }
-
-  JobNext on_etcd_permission(JobContext& context, base::ByteView results) {
-    const base::Result<etcd::Reply> reply = etcd::decode_shard_results(results);
-    if (!reply.has_value()) {
-      return fail_scan(context, error_reply(reply.error(), Effect::read_only));
-    }
-    return reply->error == etcd::Error::none ? action_->begin(context)
-                                             : fail_scan(context, etcd_error_reply(*reply));
+  OSTRAKA_CO_TRY(reject_if(select_permission_error(job->server, job->client, token->database)));
+  const std::optional<SelectedDatabase> database = database_of_token(job->server, *token);
+  if (!database.has_value()) {
+    // This node's directory may be stale, so only the meta shard can tell that a keyspace is gone.
+    job->call.add({.code = codec::OpCode::get,
+                   .keyspace = model::kDirectoryKeyspace,
+                   .key = codec::directory_key(token->keyspace)});
+    OSTRAKA_CO_ASSIGN(const base::ByteView results, co_await submit_scan_call(job, kScanExpired));
+    co_return reject(codec::begins_with_nil(results)
+                         ? kScannedKeyspaceIsGone
+                         : "TRYAGAIN this node does not serve the token's keyspace now");
   }
-
-  [[nodiscard]] std::string_view reply_to(const codec::ResultValue& failure) const {
-    const auto reason = static_cast<codec::Failure>(failure.integer);
-    if (reason == codec::Failure::past_is_gone) {
-      return is_plan_ ? kPlanLostHistory : kScanExpired;
-    }
-    return reason == codec::Failure::refused ? failure.bytes : failure_reply(reason);
+  if (database->is_leaderless() != (token->timestamp == 0)) {
+    co_return reject(kBadScanToken);
   }
-
-  std::string error_;
-  bool is_plan_ = false;
-  SelectedDatabase database_;
-  std::unique_ptr<ScanAction> action_;
-  bool awaits_etcd_permission_ = false;
-};
+  if (!is_read) {
+    OSTRAKA_CO_ASSIGN(const std::int64_t lease_ms,
+                      parse_scan_number(args[3], {"the lease", 0, codec::kScanLeaseMsMax}));
+    OSTRAKA_CO_TRY(co_await check_etcd_permission(job, *database, kScanExpired));
+    co_return co_await renew_scan(job, *token, lease_ms);
+  }
+  const auto cursor = codec::decode_scan_cursor(*token, args[3]);
+  if (!cursor.has_value()) {
+    co_return reject("ERR invalid cursor: pass 0, or a cursor that READ returned for this token");
+  }
+  OSTRAKA_CO_ASSIGN(
+      const std::int64_t count,
+      parse_scan_option(args.subspan(4), {"COUNT", 1, codec::kScanCountMax}, codec::kScanCountMax));
+  OSTRAKA_CO_TRY(co_await check_etcd_permission(job, *database, kScanExpired));
+  co_return co_await read_scan(job, *token, *cursor, static_cast<std::size_t>(count));
+}
 
 }  // namespace
 
-JobNext fail_scan(JobContext& context, std::string_view error) {
-  context.reply.error(error);
-  return JobNext::done;
+JobTask<base::ByteView> submit_scan_call(JobContext* job, std::string_view if_expired) {
+  const base::ByteView results = co_await job->submit();
+  const std::optional<codec::ResultValue> failure = codec::sole_failure(results);
+  if (!failure.has_value()) {
+    co_return results;
+  }
+  const auto reason = static_cast<codec::Failure>(failure->integer);
+  if (reason == codec::Failure::past_is_gone) {
+    co_return reject(if_expired);
+  }
+  co_return reject(reason == codec::Failure::refused ? failure->bytes : failure_reply(reason));
 }
 
-std::unique_ptr<Job> make_parallel_scan_job() { return std::make_unique<ParallelScanJob>(); }
+JobTask<> run_parallel_scan(JobContext* job, Arguments args) {
+  job->needs_latest = true;
+  OSTRAKA_CO_TRY(reject_if(refusal_of_scan(job->server, job->client)));
+  if (equals_ignoring_case(args[1], "database") && args.size() == 3) {
+    co_return answer_scanned_database(job, args[2]);
+  }
+  if (equals_ignoring_case(args[1], "plan")) {
+    co_return co_await run_scan_plan(job, args);
+  }
+  co_return co_await run_with_scan_token(job, args);
+}
 
 }  // namespace ostraka::gateway::resp

@@ -2,8 +2,8 @@
 #include "codec/scan/scan_page.h"
 #include "codec/txn/read_steps.h"
 #include "gateway/resp/command/errors.h"
+#include "gateway/resp/scan/parallel_scan.h"
 #include "gateway/resp/scan/part_planner.h"
-#include "gateway/resp/scan/scan_action.h"
 #include "model/cluster_version.h"
 
 #include <algorithm>
@@ -19,155 +19,7 @@ namespace {
 constexpr std::int64_t kPlanningLeaseMs = 30'000;
 constexpr model::ClusterVersion kClusterVersionTokenSuffix{6};
 
-class ScanPlan final : public ScanAction {
- public:
-  ScanPlan(const SelectedDatabase& database, std::size_t parts, std::int64_t lease_ms)
-      : database_(database), parts_(parts), lease_ms_(lease_ms) {}
-
-  JobNext begin(JobContext& context) override {
-    scan_ = {.scan = context.server.prng.next(),
-             .database = database_.number,
-             .keyspace = database_.keyspace};
-    if (database_.is_leaderless()) {
-      return answer(context, even_ring_bounds(parts_));
-    }
-    began_ = context.server.executor.now();
-    add_scan_lease(scan_, kPlanningLeaseMs, context.call);
-    return JobNext::call;
-  }
-
-  JobNext resume(JobContext& context, base::ByteView results) override {
-    return (this->*next_)(context, results);
-  }
-
- private:
-  JobNext on_timestamp(JobContext& context, base::ByteView results) {
-    const auto chosen = codec::read_snapshot_timestamp(codec::take_value(results).value_or(""));
-    if (!chosen.has_value() || chosen->timestamp <= 0) {
-      return fail_scan(context, text::kBadResults);
-    }
-    scan_.timestamp = chosen->timestamp;
-    // A timestamp that is ahead of the clocks must not expire keys early.
-    scan_.expiry_time_ms = std::min(chosen->timestamp / codec::kTimestampsPerMs,
-                                    context.server.router.log_time_now().as_milliseconds());
-    std::vector<std::string> shard_ends;
-    if (codec::ResultValue bounds; codec::ResultReader(results).take(bounds)) {
-      codec::ListReader ends(bounds.bytes);
-      for (base::ByteView end; ends.next(end);) {
-        shard_ends.emplace_back(end);
-      }
-    }
-    planner_.emplace(parts_, std::move(shard_ends));
-    if (database_.number >= kDatabases) {
-      return ask_sizes(context, {});
-    }
-    // The other requests pass a migration fence. If this node has missed a resharding, they would
-    // find the old keyspace empty. An ordinary read is refused there, and restarts the command.
-    context.call.add({.code = codec::OpCode::exists, .keyspace = database_.keyspace});
-    next_ = &ScanPlan::ask_sizes;
-    return JobNext::call;
-  }
-
-  JobNext ask_sizes(JobContext& context, base::ByteView /*results*/) {
-    codec::ScanStep step = planner_->next_step();
-    step.keyspace = scan_.keyspace;
-    step.timestamp = scan_.timestamp;
-    step.expiry_time_ms = scan_.expiry_time_ms;
-    codec::add_scan_step(step, context.call);
-    next_ = &ScanPlan::on_sizes;
-    return JobNext::call;
-  }
-
-  JobNext on_sizes(JobContext& context, base::ByteView results) {
-    const std::optional<codec::ScanPage> page = codec::read_scan_page(results);
-    const auto samples = page.has_value() ? codec::read_scan_samples(page->items) : std::nullopt;
-    if (!samples.has_value()) {
-      return fail_scan(context, text::kBadResults);
-    }
-    revision_ = page->revision;
-    const base::Duration used = context.server.executor.now() - began_;
-    planner_->add(*page, *samples,
-                  static_cast<double>(used.as_nanoseconds()) /
-                      static_cast<double>(context.server.options.call_deadline.as_nanoseconds()));
-    if (!planner_->is_done()) {
-      return ask_sizes(context, {});
-    }
-    add_scan_lease(scan_, lease_ms_, context.call);
-    next_ = &ScanPlan::on_lease;
-    return JobNext::call;
-  }
-
-  JobNext on_lease(JobContext& context, base::ByteView results) {
-    const auto held = codec::read_snapshot_timestamp(results);
-    if (!held.has_value() || held->since > scan_.timestamp) {
-      return fail_scan(context, held.has_value() ? kPlanLostHistory : text::kBadResults);
-    }
-    return answer(context, planner_->bounds());
-  }
-
-  JobNext answer(JobContext& context, const std::vector<std::string>& bounds) {
-    codec::RespWriter& reply = context.reply;
-    reply.array(3);
-    database_.is_leaderless() ? reply.null() : reply.integer(scan_.timestamp);
-    // A shard that was never written does not know that it belongs to an etcd keyspace.
-    database_.is_etcd ? reply.integer(std::max<std::int64_t>(revision_, 1)) : reply.null();
-    reply.array(parts_);
-    const bool has_suffix = context.server.info.cluster_version() >= kClusterVersionTokenSuffix;
-    for (codec::ScanToken token = scan_; token.part < parts_; ++token.part) {
-      token.lower = token.upper;
-      token.upper = token.part < bounds.size() ? bounds[token.part] : std::string();
-      reply.bulk(codec::encode_scan_token(token).append(has_suffix ? codec::kScanTokenSuffix : ""));
-    }
-    return JobNext::done;
-  }
-
-  const SelectedDatabase database_;
-  const std::size_t parts_;
-  const std::int64_t lease_ms_;
-  JobNext (ScanPlan::*next_)(JobContext&, base::ByteView) = &ScanPlan::on_timestamp;
-  codec::ScanToken scan_;  // what all parts have in common
-  base::Instant began_;
-  std::optional<PartPlanner> planner_;
-  std::int64_t revision_ = 0;
-};
-
-class ScanRenewal final : public ScanAction {
- public:
-  ScanRenewal(bool has_lease, codec::ScanToken token, std::int64_t lease_ms)
-      : has_lease_(has_lease), token_(std::move(token)), lease_ms_(lease_ms) {}
-
-  JobNext begin(JobContext& context) override {
-    if (!has_lease_) {
-      context.reply.simple("OK");
-      return JobNext::done;
-    }
-    add_scan_lease(token_, lease_ms_, context.call);
-    return JobNext::call;
-  }
-
-  JobNext resume(JobContext& context, base::ByteView results) override {
-    const auto held = codec::read_snapshot_timestamp(results);
-    if (!held.has_value() || has_expired_) {
-      return fail_scan(context, has_expired_ ? kScanExpired : text::kBadResults);
-    }
-    if (lease_ms_ > 0 && held->since > token_.timestamp) {
-      has_expired_ = true;
-      add_scan_lease(token_, 0, context.call);  // the new lease would retain versions for nobody
-      return JobNext::call;
-    }
-    context.reply.simple("OK");
-    return JobNext::done;
-  }
-
- private:
-  const bool has_lease_;
-  const codec::ScanToken token_;
-  const std::int64_t lease_ms_;
-  bool has_expired_ = false;
-};
-
-}  // namespace
-
+// Retains the scan's versions for `lease_ms` from now. Chooses a timestamp if `scan` has none.
 void add_scan_lease(const codec::ScanToken& scan, std::int64_t lease_ms,
                     codec::CommandBuilder& call) {
   const std::string owner = "scan " + std::to_string(scan.scan);
@@ -182,14 +34,117 @@ void add_scan_lease(const codec::ScanToken& scan, std::int64_t lease_ms,
   call.add(operation);
 }
 
-std::unique_ptr<ScanAction> make_scan_plan(const SelectedDatabase& database, std::size_t parts,
-                                           std::int64_t lease_ms) {
-  return std::make_unique<ScanPlan>(database, parts, lease_ms);
+struct ScanPlan {
+  codec::ScanToken scan;  // what all parts have in common
+  std::vector<std::string> bounds = {};
+  std::int64_t revision = 0;  // of an etcd keyspace
+};
+
+// Sets the scan's timestamp, and returns the upper bounds of the shards.
+JobTask<std::vector<std::string>> choose_scan_timestamp(JobContext* job, codec::ScanToken* scan) {
+  add_scan_lease(*scan, kPlanningLeaseMs, job->call);
+  OSTRAKA_CO_ASSIGN(base::ByteView results, co_await submit_scan_call(job, kPlanLostHistory));
+  const auto chosen = codec::read_snapshot_timestamp(codec::take_value(results).value_or(""));
+  if (!chosen.has_value() || chosen->timestamp <= 0) {
+    co_return reject(text::kBadResults);
+  }
+  scan->timestamp = chosen->timestamp;
+  // A timestamp that is ahead of the clocks must not expire keys early.
+  scan->expiry_time_ms = std::min(chosen->timestamp / codec::kTimestampsPerMs,
+                                  job->server.router.log_time_now().as_milliseconds());
+  std::vector<std::string> shard_ends;
+  if (codec::ResultValue bounds; codec::ResultReader(results).take(bounds)) {
+    codec::ListReader ends(bounds.bytes);
+    for (base::ByteView end; ends.next(end);) {
+      shard_ends.emplace_back(end);
+    }
+  }
+  co_return shard_ends;
 }
 
-std::unique_ptr<ScanAction> make_scan_renewal(const SelectedDatabase& database,
-                                              codec::ScanToken token, std::int64_t lease_ms) {
-  return std::make_unique<ScanRenewal>(!database.is_leaderless(), std::move(token), lease_ms);
+JobTask<ScanPlan> plan_by_sizes(JobContext* job, codec::ScanToken scan, std::size_t parts,
+                                std::int64_t lease_ms) {
+  const base::Instant began = job->server.executor.now();
+  OSTRAKA_CO_ASSIGN(auto shard_ends, co_await choose_scan_timestamp(job, &scan));
+  if (scan.database < kDatabases) {
+    // The other requests pass a migration fence. If this node has missed a resharding, they would
+    // find the old keyspace empty. An ordinary read is refused there, and restarts the command.
+    job->call.add({.code = codec::OpCode::exists, .keyspace = scan.keyspace});
+    OSTRAKA_CO_TRY(co_await submit_scan_call(job, kPlanLostHistory));
+  }
+  PartPlanner planner(parts, std::move(shard_ends));
+  std::int64_t revision = 0;
+  do {
+    codec::ScanStep step = planner.next_step();
+    step.keyspace = scan.keyspace;
+    step.timestamp = scan.timestamp;
+    step.expiry_time_ms = scan.expiry_time_ms;
+    codec::add_scan_step(step, job->call);
+    OSTRAKA_CO_ASSIGN(const base::ByteView results,
+                      co_await submit_scan_call(job, kPlanLostHistory));
+    const std::optional<codec::ScanPage> page = codec::read_scan_page(results);
+    const auto samples = page.has_value() ? codec::read_scan_samples(page->items) : std::nullopt;
+    if (!samples.has_value()) {
+      co_return reject(text::kBadResults);
+    }
+    revision = page->revision;
+    const base::Duration used = job->server.executor.now() - began;
+    planner.add(*page, *samples,
+                static_cast<double>(used.as_nanoseconds()) /
+                    static_cast<double>(job->server.options.call_deadline.as_nanoseconds()));
+  } while (!planner.is_done());
+  add_scan_lease(scan, lease_ms, job->call);
+  OSTRAKA_CO_ASSIGN(const base::ByteView results, co_await submit_scan_call(job, kPlanLostHistory));
+  const auto held = codec::read_snapshot_timestamp(results);
+  if (!held.has_value() || held->since > scan.timestamp) {
+    co_return reject(held.has_value() ? kPlanLostHistory : text::kBadResults);
+  }
+  co_return ScanPlan{.scan = scan, .bounds = planner.bounds(), .revision = revision};
+}
+
+}  // namespace
+
+JobTask<> plan_scan(JobContext* job, SelectedDatabase database, std::size_t parts,
+                    std::int64_t lease_ms) {
+  ScanPlan plan{.scan = {.scan = job->server.prng.next(),
+                         .database = database.number,
+                         .keyspace = database.keyspace}};
+  if (database.is_leaderless()) {
+    plan.bounds = even_ring_bounds(parts);
+  } else {
+    OSTRAKA_CO_ASSIGN(plan, co_await plan_by_sizes(job, plan.scan, parts, lease_ms));
+  }
+  codec::RespWriter& reply = job->reply;
+  reply.array(3);
+  database.is_leaderless() ? reply.null() : reply.integer(plan.scan.timestamp);
+  // A shard that was never written does not know that it belongs to an etcd keyspace.
+  database.is_etcd ? reply.integer(std::max<std::int64_t>(plan.revision, 1)) : reply.null();
+  reply.array(parts);
+  const bool has_suffix = job->server.info.cluster_version() >= kClusterVersionTokenSuffix;
+  for (codec::ScanToken token = plan.scan; token.part < parts; ++token.part) {
+    token.lower = token.upper;
+    token.upper = token.part < plan.bounds.size() ? plan.bounds[token.part] : std::string();
+    reply.bulk(codec::encode_scan_token(token).append(has_suffix ? codec::kScanTokenSuffix : ""));
+  }
+  co_return {};
+}
+
+JobTask<> renew_scan(JobContext* job, codec::ScanToken token, std::int64_t lease_ms) {
+  if (token.timestamp != 0) {
+    add_scan_lease(token, lease_ms, job->call);
+    OSTRAKA_CO_ASSIGN(const base::ByteView results, co_await submit_scan_call(job, kScanExpired));
+    const auto held = codec::read_snapshot_timestamp(results);
+    if (!held.has_value()) {
+      co_return reject(text::kBadResults);
+    }
+    if (lease_ms > 0 && held->since > token.timestamp) {
+      add_scan_lease(token, 0, job->call);  // the new lease would retain versions for nobody
+      OSTRAKA_CO_TRY(co_await submit_scan_call(job, kScanExpired));
+      co_return reject(kScanExpired);
+    }
+  }
+  job->reply.simple("OK");
+  co_return {};
 }
 
 }  // namespace ostraka::gateway::resp

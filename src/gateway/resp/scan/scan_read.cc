@@ -6,7 +6,7 @@
 #include "codec/types/score.h"
 #include "codec/types/stream.h"
 #include "gateway/resp/command/errors.h"
-#include "gateway/resp/scan/scan_action.h"
+#include "gateway/resp/scan/parallel_scan.h"
 #include "gateway/resp/types/type_names.h"
 #include "gateway/resp/types/zset/score_text.h"
 
@@ -117,102 +117,86 @@ void write_leaderless_entry(base::ByteView key, const codec::MergedKey& merged,
   }
 }
 
-class ScanRead final : public ScanAction {
- public:
-  ScanRead(bool is_leaderless, codec::ScanToken token, codec::ScanCursor cursor, std::size_t count)
-      : is_leaderless_(is_leaderless),
-        token_(std::move(token)),
-        cursor_(std::move(cursor)),
-        count_(count) {}
-
-  JobNext begin(JobContext& context) override {
-    if (is_leaderless_) {
-      const codec::MvccRowsStep step{
-          .keyspace = token_.keyspace, .position = cursor_.position, .cursor = cursor_.resume};
-      context.call.add(step.encode());
-    } else {
-      codec::add_scan_step({.keyspace = token_.keyspace,
-                            .timestamp = token_.timestamp,
-                            .expiry_time_ms = token_.expiry_time_ms,
-                            .limit = count_,
-                            .position = cursor_.position,
-                            .resume = cursor_.resume,
-                            .upper = token_.upper},
-                           context.call);
-    }
-    return JobNext::call;
-  }
-
-  JobNext resume(JobContext& context, base::ByteView results) override {
-    std::string entries;
-    codec::RespWriter out(entries, context.reply.protocol());
-    const std::int64_t now_ms = context.server.router.log_time_now().as_milliseconds();
-    if (!(is_leaderless_ ? take_merged_rows(results, now_ms, out) : take_page(results, out))) {
-      return fail_scan(context, text::kBadResults);
-    }
-    context.reply.array(2);
-    context.reply.bulk(next_.has_value() && token_.contains(next_->position)
-                           ? codec::encode_scan_cursor(token_, *next_)
-                           : std::string(codec::kScanCursorZero));
-    context.reply.array(written_);
-    context.reply.out().append(entries);
-    return JobNext::done;
-  }
-
- private:
-  // Both functions return false if the results are malformed.
-  bool take_page(base::ByteView results, codec::RespWriter& out) {
-    const std::optional<codec::ScanPage> page = codec::read_scan_page(results);
-    const auto entries = page.has_value() ? codec::read_scan_entries(page->items) : std::nullopt;
-    if (!entries.has_value()) {
-      return false;
-    }
-    if (!page->is_last) {
-      next_ = {.position = std::string(page->position), .resume = std::string(page->resume)};
-    }
-    written_ = entries->size();
-    return std::ranges::all_of(
-        *entries, [&out](const codec::ScanEntry& entry) { return write_entry(entry, out); });
-  }
-
-  // The page is that of a backup. It ignores the count, and may extend beyond the part.
-  bool take_merged_rows(base::ByteView results, std::int64_t now_ms, codec::RespWriter& out) {
-    const std::optional<codec::MergedKeyRows> page = codec::read_merged_key_rows(results);
-    if (!page.has_value()) {
-      return false;
-    }
-    for (base::Reader in(page->rows.rows); in.remaining() > 0;) {
-      const base::ByteView position = in.bytes();
-      const std::optional<codec::MergedKey> merged = codec::decode_merged_key(in.bytes());
-      if (!in.ok() || !merged.has_value() || position.size() < codec::kRingHashBytes) {
-        return false;
-      }
-      if (token_.contains(position) && (merged->expiry_ms == 0 || merged->expiry_ms > now_ms)) {
-        write_leaderless_entry(codec::key_at(model::Partition::ring, position), *merged, out);
-        ++written_;
-      }
-    }
-    if (!page->rows.cursor.empty()) {
-      next_ = {.position = std::string(page->rows.position),
-               .resume = std::string(page->rows.cursor)};
-    }
-    return true;
-  }
-
-  const bool is_leaderless_;
-  const codec::ScanToken token_;
-  const codec::ScanCursor cursor_;
-  const std::size_t count_;
-  std::optional<codec::ScanCursor> next_;
-  std::size_t written_ = 0;
+struct WrittenPage {
+  std::size_t entries = 0;
+  std::optional<codec::ScanCursor> next;
 };
+
+// Both functions return false if the results are malformed.
+bool take_page(base::ByteView results, codec::RespWriter& out, WrittenPage& written) {
+  const std::optional<codec::ScanPage> page = codec::read_scan_page(results);
+  const auto entries = page.has_value() ? codec::read_scan_entries(page->items) : std::nullopt;
+  if (!entries.has_value()) {
+    return false;
+  }
+  if (!page->is_last) {
+    written.next = {.position = std::string(page->position), .resume = std::string(page->resume)};
+  }
+  written.entries = entries->size();
+  return std::ranges::all_of(
+      *entries, [&out](const codec::ScanEntry& entry) { return write_entry(entry, out); });
+}
+
+// The page is that of a backup. It ignores the count, and may extend beyond the part.
+bool take_merged_rows(base::ByteView results, const codec::ScanToken& token, std::int64_t now_ms,
+                      codec::RespWriter& out, WrittenPage& written) {
+  const std::optional<codec::MergedKeyRows> page = codec::read_merged_key_rows(results);
+  if (!page.has_value()) {
+    return false;
+  }
+  for (base::Reader in(page->rows.rows); in.remaining() > 0;) {
+    const base::ByteView position = in.bytes();
+    const std::optional<codec::MergedKey> merged = codec::decode_merged_key(in.bytes());
+    if (!in.ok() || !merged.has_value() || position.size() < codec::kRingHashBytes) {
+      return false;
+    }
+    if (token.contains(position) && (merged->expiry_ms == 0 || merged->expiry_ms > now_ms)) {
+      write_leaderless_entry(codec::key_at(model::Partition::ring, position), *merged, out);
+      ++written.entries;
+    }
+  }
+  if (!page->rows.cursor.empty()) {
+    written.next = {.position = std::string(page->rows.position),
+                    .resume = std::string(page->rows.cursor)};
+  }
+  return true;
+}
 
 }  // namespace
 
-std::unique_ptr<ScanAction> make_scan_read(const SelectedDatabase& database, codec::ScanToken token,
-                                           codec::ScanCursor cursor, std::size_t count) {
-  return std::make_unique<ScanRead>(database.is_leaderless(), std::move(token), std::move(cursor),
-                                    count);
+JobTask<> read_scan(JobContext* job, codec::ScanToken token, codec::ScanCursor cursor,
+                    std::size_t count) {
+  const bool is_leaderless = token.timestamp == 0;
+  if (is_leaderless) {
+    const codec::MvccRowsStep step{
+        .keyspace = token.keyspace, .position = cursor.position, .cursor = cursor.resume};
+    job->call.add(step.encode());
+  } else {
+    codec::add_scan_step({.keyspace = token.keyspace,
+                          .timestamp = token.timestamp,
+                          .expiry_time_ms = token.expiry_time_ms,
+                          .limit = count,
+                          .position = cursor.position,
+                          .resume = cursor.resume,
+                          .upper = token.upper},
+                         job->call);
+  }
+  OSTRAKA_CO_ASSIGN(const base::ByteView results, co_await submit_scan_call(job, kScanExpired));
+  WrittenPage written;
+  std::string entries;
+  codec::RespWriter out(entries, job->reply.protocol());
+  const std::int64_t now_ms = job->server.router.log_time_now().as_milliseconds();
+  if (!(is_leaderless ? take_merged_rows(results, token, now_ms, out, written)
+                      : take_page(results, out, written))) {
+    co_return reject(text::kBadResults);
+  }
+  job->reply.array(2);
+  job->reply.bulk(written.next.has_value() && token.contains(written.next->position)
+                      ? codec::encode_scan_cursor(token, *written.next)
+                      : std::string(codec::kScanCursorZero));
+  job->reply.array(written.entries);
+  job->reply.out().append(entries);
+  co_return {};
 }
 
 }  // namespace ostraka::gateway::resp

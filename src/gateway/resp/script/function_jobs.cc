@@ -21,85 +21,43 @@ using codec::ValueKind;
 
 constexpr std::int64_t kLibrariesPerCall = 16;
 
-class LibrariesJob : public Job {
- public:
-  JobNext start(JobContext& context, Arguments args) final {
-    if (context.server.options.interpreter == nullptr) {
-      return answer_error(context, "ERR this node runs no scripts");
-    }
-    if (!has_collections(context.server)) {
-      return answer_error(context, version_error(context.server, text::kNoScripts));
-    }
-    if (const std::string error = read_arguments(context, args); !error.empty()) {
-      return answer_error(context, error);
-    }
-    return ask(context);
+JobResult<> check_has_functions(const JobContext* job) {
+  if (job->server.options.interpreter == nullptr) {
+    return reject("ERR this node runs no scripts");
   }
-
-  JobNext resume(JobContext& context, base::ByteView results) final {
-    ResultReader reader(results);
-    ResultValue value;
-    if (!writing_) {
-      return read_page(context, reader);
-    }
-    if (reader.take(value) && value.kind != ValueKind::aborted) {
-      answer(context.reply);
-      return JobNext::done;
-    }
-    if (++attempts_ == context.server.options.attempts_max) {
-      return answer_error(context, text::kTooManyConflicts);
-    }
-    return ask(context);
+  if (!has_collections(job->server)) {
+    return reject(version_error(job->server, text::kNoScripts));
   }
+  return {};
+}
 
-  bool needs_latest() const final { return true; }
+struct StoredLibraries {
+  Libraries libraries;
+  std::int64_t version = 0;  // when the first library was read
+};
 
- protected:
-  // Parses the arguments after the subcommand. Returns an error reply, or an empty string.
-  virtual std::string read_arguments(JobContext& context, Arguments args) = 0;
-  // Modifies the libraries. Returns an error reply or an empty string. Not called for pure reads.
-  virtual std::string change(JobContext& /*context*/, Libraries& /*libraries*/) { return {}; }
-  virtual bool only_reads() const { return false; }
-  virtual void answer(RespWriter& reply) = 0;
-
-  [[nodiscard]] const Libraries& stored() const { return stored_; }
-
- private:
-  static JobNext answer_error(JobContext& context, std::string_view error) {
-    context.reply.error(error);
-    return JobNext::done;
-  }
-
-  JobNext ask(JobContext& context) {
-    writing_ = false;
-    stored_.clear();
-    from_ = library_key({});
-    return ask_page(context);
-  }
-
-  JobNext ask_page(JobContext& context) const {
-    context.call.add(
-        {.code = OpCode::key_version, .keyspace = kFunctionKeyspace, .key = kVersionKey});
-    context.call.add({.code = OpCode::scan,
-                      .keyspace = kFunctionKeyspace,
-                      .flags = codec::kScanWithValues,
-                      .number = kLibrariesPerCall,
-                      .key = from_,
-                      .key2 = "m"});  // just past the last library row
-    return JobNext::call;
-  }
-
-  JobNext read_page(JobContext& context, ResultReader& results) {
+JobTask<StoredLibraries> read_libraries(JobContext* job) {
+  job->needs_latest = true;
+  StoredLibraries stored;
+  std::string from = library_key({});
+  while (true) {
+    job->call.add({.code = OpCode::key_version, .keyspace = kFunctionKeyspace, .key = kVersionKey});
+    job->call.add({.code = OpCode::scan,
+                   .keyspace = kFunctionKeyspace,
+                   .flags = codec::kScanWithValues,
+                   .number = kLibrariesPerCall,
+                   .key = from,
+                   .key2 = "m"});  // just past the last library row
+    ResultReader results(co_await job->submit());
     ResultValue version;
     ResultValue page;
     ResultValue continuation;
     ResultValue rows;
     bool fits = results.take(version) && results.take(page) && results.take(continuation) &&
                 results.take(rows) && rows.kind == ValueKind::array;
-    if (fits && stored_.empty()) {
-      version_ = version.integer;
+    if (fits && stored.libraries.empty()) {
+      stored.version = version.integer;
     }
-    const std::string behind(continuation.bytes);
     for (std::int64_t i = 0; fits && i < rows.integer; i += 2) {
       ResultValue key;
       ResultValue value;
@@ -107,110 +65,131 @@ class LibrariesJob : public Job {
       auto library = fits ? decode_library(value.bytes) : std::nullopt;
       fits = library.has_value();
       if (fits) {
-        stored_.emplace(key.bytes.substr(1), std::move(*library));
+        stored.libraries.emplace(key.bytes.substr(1), std::move(*library));
       }
     }
     if (!fits) {
-      return answer_error(context, text::kBadResults);
+      co_return reject(text::kBadResults);
     }
-    if (continuation.kind == ValueKind::bytes) {
-      from_ = behind;
-      return ask_page(context);
+    if (continuation.kind != ValueKind::bytes) {
+      co_return stored;
     }
-    return write(context);
+    from = continuation.bytes;
   }
+}
 
-  JobNext write(JobContext& context) {
-    if (only_reads()) {
-      answer(context.reply);
-      return JobNext::done;
+// `change` runs once for each attempt. It returns an error reply, or an empty string.
+JobTask<> change_libraries(JobContext* job, std::function<std::string(Libraries&)> change) {
+  std::uint32_t attempts = 0;
+  do {
+    OSTRAKA_CO_ASSIGN(const StoredLibraries stored, co_await read_libraries(job));
+    Libraries wanted = stored.libraries;
+    OSTRAKA_CO_TRY(reject_if(change(wanted)));
+    job->call.add({.code = OpCode::check_version,
+                   .keyspace = kFunctionKeyspace,
+                   .number = stored.version,
+                   .key = kVersionKey});
+    add_changes(stored.libraries, wanted, job->call);
+    ResultReader results(co_await job->submit());
+    if (ResultValue check; results.take(check) && check.kind != ValueKind::aborted) {
+      co_return {};
     }
-    Libraries wanted = stored_;
-    if (const std::string error = change(context, wanted); !error.empty()) {
-      return answer_error(context, error);
+  } while (++attempts < job->server.options.attempts_max);
+  co_return reject(text::kTooManyConflicts);
+}
+
+void describe_library(const std::string& name, const Library& library, bool with_code,
+                      RespWriter& reply) {
+  reply.map(with_code ? 4 : 3);
+  reply.bulk("library_name");
+  reply.bulk(name);
+  reply.bulk("engine");
+  reply.bulk("LUA");
+  reply.bulk("functions");
+  reply.array(library.functions.size());
+  for (const port::ScriptFunction& function : library.functions) {
+    reply.map(3);
+    reply.bulk("name");
+    reply.bulk(function.name);
+    reply.bulk("description");
+    if (function.description.empty()) {
+      reply.null();
+    } else {
+      reply.bulk(function.description);
     }
-    writing_ = true;
-    context.call.add({.code = OpCode::check_version,
-                      .keyspace = kFunctionKeyspace,
-                      .number = version_,
-                      .key = kVersionKey});
-    add_changes(stored_, wanted, context.call);
-    return JobNext::call;
-  }
-
-  Libraries stored_;
-  std::int64_t version_ = 0;
-  std::string from_;
-  bool writing_ = false;
-  std::uint32_t attempts_ = 0;
-};
-
-class LoadJob final : public LibrariesJob {
-  std::string read_arguments(JobContext& context, Arguments args) override {
-    replaces_ = args.size() == 4 && equals_ignoring_case(args[2], "replace");
-    if (args.size() > 3 && !replaces_) {
-      return "ERR Unknown option given: " + std::string(args[2].substr(0, 64));
+    reply.bulk("flags");
+    reply.set(function.flags.size());
+    for (const std::string& flag : function.flags) {
+      reply.simple(flag);
     }
-    read_ = read_library(*context.server.options.interpreter, args.back());
-    return read_.error;
   }
-  std::string change(JobContext& /*context*/, Libraries& libraries) override {
-    if (!replaces_ && libraries.contains(read_.name)) {
-      return "ERR Library '" + read_.name + "' already exists";
+  if (with_code) {
+    reply.bulk("library_code");
+    reply.bulk(library.code);
+  }
+}
+
+}  // namespace
+
+JobTask<> run_function_load(JobContext* job, Arguments args) {
+  OSTRAKA_CO_TRY(check_has_functions(job));
+  const bool replaces = args.size() == 4 && equals_ignoring_case(args[2], "replace");
+  if (args.size() > 3 && !replaces) {
+    co_return reject("ERR Unknown option given: " + std::string(args[2].substr(0, 64)));
+  }
+  const ReadLibrary read = read_library(*job->server.options.interpreter, args.back());
+  OSTRAKA_CO_TRY(reject_if(read.error));
+  const auto load = [&](Libraries& libraries) {
+    if (!replaces && libraries.contains(read.name)) {
+      return "ERR Library '" + read.name + "' already exists";
     }
-    return put_library(read_, libraries);
+    return put_library(read, libraries);
+  };
+  OSTRAKA_CO_TRY(co_await change_libraries(job, load));
+  job->reply.bulk(read.name);
+  co_return {};
+}
+
+JobTask<> run_function_delete(JobContext* job, Arguments args) {
+  OSTRAKA_CO_TRY(check_has_functions(job));
+  const auto erase = [name = std::string(args[2])](Libraries& libraries) {
+    return libraries.erase(name) == 0 ? "ERR Library not found" : "";
+  };
+  OSTRAKA_CO_TRY(co_await change_libraries(job, erase));
+  job->reply.simple("OK");
+  co_return {};
+}
+
+JobTask<> run_function_restore(JobContext* job, Arguments args) {
+  OSTRAKA_CO_TRY(check_has_functions(job));
+  if (args.size() > 4) {
+    co_return reject(wrong_subcommand(args));
   }
-  void answer(RespWriter& reply) override { reply.bulk(read_.name); }
-
-  bool replaces_ = false;
-  ReadLibrary read_;
-};
-
-class DeleteJob final : public LibrariesJob {
-  std::string read_arguments(JobContext& /*context*/, Arguments args) override {
-    name_ = args[2];
-    return {};
-  }
-  std::string change(JobContext& /*context*/, Libraries& libraries) override {
-    return libraries.erase(name_) == 0 ? "ERR Library not found" : "";
-  }
-  void answer(RespWriter& reply) override { reply.simple("OK"); }
-
-  std::string name_;
-};
-
-class RestoreJob final : public LibrariesJob {
   enum class Policy : std::uint8_t { append, replace, flush };
-
-  std::string read_arguments(JobContext& context, Arguments args) override {
-    if (args.size() > 4) {
-      return wrong_subcommand(args);
-    }
-    if (args.size() == 4 && equals_ignoring_case(args[3], "replace")) {
-      policy_ = Policy::replace;
-    } else if (args.size() == 4 && equals_ignoring_case(args[3], "flush")) {
-      policy_ = Policy::flush;
-    } else if (args.size() == 4 && !equals_ignoring_case(args[3], "append")) {
-      return "ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.";
-    }
-    const auto codes = read_function_dump(args[2]);
-    if (!codes) {
-      return "ERR DUMP payload version or checksum are wrong";
-    }
-    for (const std::string& code : *codes) {
-      read_.push_back(read_library(*context.server.options.interpreter, code));
-      if (!read_.back().error.empty()) {
-        return read_.back().error;
-      }
-    }
-    return {};
+  Policy policy = Policy::append;
+  if (args.size() == 4 && equals_ignoring_case(args[3], "replace")) {
+    policy = Policy::replace;
+  } else if (args.size() == 4 && equals_ignoring_case(args[3], "flush")) {
+    policy = Policy::flush;
+  } else if (args.size() == 4 && !equals_ignoring_case(args[3], "append")) {
+    co_return reject(
+        "ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.");
   }
-  std::string change(JobContext& /*context*/, Libraries& libraries) override {
-    if (policy_ == Policy::flush) {
+  const auto codes = read_function_dump(args[2]);
+  if (!codes) {
+    co_return reject("ERR DUMP payload version or checksum are wrong");
+  }
+  std::vector<ReadLibrary> restored;
+  for (const std::string& code : *codes) {
+    restored.push_back(read_library(*job->server.options.interpreter, code));
+    OSTRAKA_CO_TRY(reject_if(restored.back().error));
+  }
+  const auto restore = [&](Libraries& libraries) -> std::string {
+    if (policy == Policy::flush) {
       libraries.clear();
     }
-    for (const ReadLibrary& read : read_) {
-      if (policy_ == Policy::append && libraries.contains(read.name)) {
+    for (const ReadLibrary& read : restored) {
+      if (policy == Policy::append && libraries.contains(read.name)) {
         return "ERR Library " + read.name + " already exists";
       }
       if (std::string error = put_library(read, libraries); !error.empty()) {
@@ -218,133 +197,90 @@ class RestoreJob final : public LibrariesJob {
       }
     }
     return {};
-  }
-  void answer(RespWriter& reply) override { reply.simple("OK"); }
+  };
+  OSTRAKA_CO_TRY(co_await change_libraries(job, restore));
+  job->reply.simple("OK");
+  co_return {};
+}
 
-  Policy policy_ = Policy::append;
-  std::vector<ReadLibrary> read_;
-};
-
-class ListJob final : public LibrariesJob {
-  std::string read_arguments(JobContext& /*context*/, Arguments args) override {
-    for (std::size_t i = 2; i < args.size(); ++i) {
-      if (!with_code_ && equals_ignoring_case(args[i], "withcode")) {
-        with_code_ = true;
-      } else if (!pattern_ && equals_ignoring_case(args[i], "libraryname")) {
-        if (++i == args.size()) {
-          return "ERR library name argument was not given";
-        }
-        pattern_ = args[i];
-      } else {
-        return "ERR Unknown argument " + std::string(args[i].substr(0, 64));
-      }
-    }
-    return {};
+JobTask<> run_function_flush(JobContext* job, Arguments args) {
+  OSTRAKA_CO_TRY(check_has_functions(job));
+  if (args.size() > 3) {
+    co_return reject(wrong_subcommand(args));
   }
-  bool only_reads() const override { return true; }
-  void answer(RespWriter& reply) override {
-    const auto is_wanted = [this](const auto& entry) {
-      return !pattern_ || base::glob_matches(*pattern_, entry.first, base::LetterCase::ignored);
-    };
-    reply.array(static_cast<std::size_t>(std::ranges::count_if(stored(), is_wanted)));
-    for (const auto& entry : stored()) {
-      if (is_wanted(entry)) {
-        describe(entry.first, entry.second, reply);
-      }
-    }
+  const bool fits = args.size() == 2 || equals_ignoring_case(args[2], "sync") ||
+                    equals_ignoring_case(args[2], "async");
+  if (!fits) {
+    co_return reject("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
   }
-  void describe(const std::string& name, const Library& library, RespWriter& reply) const {
-    reply.map(with_code_ ? 4 : 3);
-    reply.bulk("library_name");
-    reply.bulk(name);
-    reply.bulk("engine");
-    reply.bulk("LUA");
-    reply.bulk("functions");
-    reply.array(library.functions.size());
-    for (const port::ScriptFunction& function : library.functions) {
-      reply.map(3);
-      reply.bulk("name");
-      reply.bulk(function.name);
-      reply.bulk("description");
-      if (function.description.empty()) {
-        reply.null();
-      } else {
-        reply.bulk(function.description);
-      }
-      reply.bulk("flags");
-      reply.set(function.flags.size());
-      for (const std::string& flag : function.flags) {
-        reply.simple(flag);
-      }
-    }
-    if (with_code_) {
-      reply.bulk("library_code");
-      reply.bulk(library.code);
-    }
-  }
-
-  bool with_code_ = false;
-  std::optional<std::string> pattern_;
-};
-
-class StatsJob final : public LibrariesJob {
-  std::string read_arguments(JobContext& /*context*/, Arguments /*words*/) override { return {}; }
-  bool only_reads() const override { return true; }
-  void answer(RespWriter& reply) override {
-    std::size_t functions = 0;
-    for (const auto& [name, library] : stored()) {
-      functions += library.functions.size();
-    }
-    reply.map(2);
-    reply.bulk("running_script");
-    reply.null();  // a paused script may exist, but is not reported
-    reply.bulk("engines");
-    reply.map(1);
-    reply.bulk("LUA");
-    reply.map(2);
-    reply.bulk("libraries_count");
-    reply.integer(static_cast<std::int64_t>(stored().size()));
-    reply.bulk("functions_count");
-    reply.integer(static_cast<std::int64_t>(functions));
-  }
-};
-
-class DumpJob final : public LibrariesJob {
-  std::string read_arguments(JobContext& /*context*/, Arguments /*words*/) override { return {}; }
-  bool only_reads() const override { return true; }
-  void answer(RespWriter& reply) override {
-    std::vector<base::ByteView> codes;
-    for (const auto& [name, library] : stored()) {
-      codes.emplace_back(library.code);
-    }
-    reply.bulk(dump_functions(codes));
-  }
-};
-
-class FlushJob final : public LibrariesJob {
-  std::string read_arguments(JobContext& /*context*/, Arguments args) override {
-    if (args.size() > 3) {
-      return wrong_subcommand(args);
-    }
-    const bool fits = args.size() == 2 || equals_ignoring_case(args[2], "sync") ||
-                      equals_ignoring_case(args[2], "async");
-    return fits ? "" : "ERR FUNCTION FLUSH only supports SYNC|ASYNC option";
-  }
-  std::string change(JobContext& /*context*/, Libraries& libraries) override {
+  const auto clear = [](Libraries& libraries) {
     libraries.clear();
-    return {};
+    return std::string();
+  };
+  OSTRAKA_CO_TRY(co_await change_libraries(job, clear));
+  job->reply.simple("OK");
+  co_return {};
+}
+
+JobTask<> run_function_list(JobContext* job, Arguments args) {
+  OSTRAKA_CO_TRY(check_has_functions(job));
+  bool with_code = false;
+  std::optional<std::string> pattern;
+  for (std::size_t i = 2; i < args.size(); ++i) {
+    if (!with_code && equals_ignoring_case(args[i], "withcode")) {
+      with_code = true;
+    } else if (!pattern && equals_ignoring_case(args[i], "libraryname")) {
+      if (++i == args.size()) {
+        co_return reject("ERR library name argument was not given");
+      }
+      pattern = args[i];
+    } else {
+      co_return reject("ERR Unknown argument " + std::string(args[i].substr(0, 64)));
+    }
   }
-  void answer(RespWriter& reply) override { reply.simple("OK"); }
-};
+  OSTRAKA_CO_ASSIGN(const StoredLibraries stored, co_await read_libraries(job));
+  const auto is_wanted = [&pattern](const auto& entry) {
+    return !pattern || base::glob_matches(*pattern, entry.first, base::LetterCase::ignored);
+  };
+  job->reply.array(static_cast<std::size_t>(std::ranges::count_if(stored.libraries, is_wanted)));
+  for (const auto& entry : stored.libraries) {
+    if (is_wanted(entry)) {
+      describe_library(entry.first, entry.second, with_code, job->reply);
+    }
+  }
+  co_return {};
+}
 
-}  // namespace
+JobTask<> run_function_stats(JobContext* job, Arguments /*args*/) {
+  OSTRAKA_CO_TRY(check_has_functions(job));
+  OSTRAKA_CO_ASSIGN(const StoredLibraries stored, co_await read_libraries(job));
+  std::size_t functions = 0;
+  for (const auto& [name, library] : stored.libraries) {
+    functions += library.functions.size();
+  }
+  job->reply.map(2);
+  job->reply.bulk("running_script");
+  job->reply.null();  // a paused script may exist, but is not reported
+  job->reply.bulk("engines");
+  job->reply.map(1);
+  job->reply.bulk("LUA");
+  job->reply.map(2);
+  job->reply.bulk("libraries_count");
+  job->reply.integer(static_cast<std::int64_t>(stored.libraries.size()));
+  job->reply.bulk("functions_count");
+  job->reply.integer(static_cast<std::int64_t>(functions));
+  co_return {};
+}
 
-std::unique_ptr<Job> make_function_delete_job() { return std::make_unique<DeleteJob>(); }
-std::unique_ptr<Job> make_function_dump_job() { return std::make_unique<DumpJob>(); }
-std::unique_ptr<Job> make_function_flush_job() { return std::make_unique<FlushJob>(); }
-std::unique_ptr<Job> make_function_list_job() { return std::make_unique<ListJob>(); }
-std::unique_ptr<Job> make_function_load_job() { return std::make_unique<LoadJob>(); }
-std::unique_ptr<Job> make_function_restore_job() { return std::make_unique<RestoreJob>(); }
-std::unique_ptr<Job> make_function_stats_job() { return std::make_unique<StatsJob>(); }
+JobTask<> run_function_dump(JobContext* job, Arguments /*args*/) {
+  OSTRAKA_CO_TRY(check_has_functions(job));
+  OSTRAKA_CO_ASSIGN(const StoredLibraries stored, co_await read_libraries(job));
+  std::vector<base::ByteView> codes;
+  for (const auto& [name, library] : stored.libraries) {
+    codes.emplace_back(library.code);
+  }
+  job->reply.bulk(dump_functions(codes));
+  co_return {};
+}
 
 }  // namespace ostraka::gateway::resp

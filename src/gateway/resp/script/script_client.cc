@@ -9,6 +9,7 @@
 #include "gateway/resp/database/databases.h"
 #include "gateway/resp/pubsub/publishing.h"
 #include "gateway/resp/txn/transaction_plan.h"
+#include "port/task/task_group.h"
 
 #include <algorithm>
 #include <utility>
@@ -255,7 +256,7 @@ void ScriptClient::execute(const CommandSpec& spec, Arguments args, codec::RespW
     LocalContext context{.server = server_, .client = client_};
     handler.local(context, args, reply);
   } else if (handler.job != nullptr && !has_flag(spec, "blocking")) {
-    execute_job(*handler.job(), args, reply);
+    execute_job(spec.id, args, reply);
   } else if (handler.encode != nullptr) {
     execute_plan(spec, handler.encode, args, reply);
   } else {
@@ -281,15 +282,42 @@ void ScriptClient::execute_plan(const CommandSpec& spec, EncodeFunction encode, 
   }
 }
 
-void ScriptClient::execute_job(Job& job, Arguments args, codec::RespWriter& reply) {
-  JobContext context{.server = server_, .client = client_, .call = builder_, .reply = reply};
-  JobNext next = job.start(context, args);
-  while (next == JobNext::call) {
-    if (!ask(results_, reply)) {
-      return;
-    }
-    next = job.resume(context, results_);
+// Completes a call at once or never. The jobs that wait for anything else cannot run in scripts.
+class ScriptClient::SynchronousHost final : public JobHost {
+ public:
+  SynchronousHost(ScriptClient& script, codec::RespWriter& reply)
+      : script_(script), reply_(reply) {}
+
+  port::Completion<base::ByteView> submit() override {
+    return port::completion<base::ByteView>([this](const auto& done) {
+      if (script_.ask(script_.results_, reply_)) {
+        done(script_.results_);
+      }
+    });
   }
+  port::Completion<std::string*> next_chunk() override { return {}; }
+  port::Completion<base::ByteView> next_turn() override { return {}; }
+
+ private:
+  ScriptClient& script_;
+  codec::RespWriter& reply_;
+};
+
+// Cancels a job whose call has failed or has no results yet. In the second case it is replayed.
+void ScriptClient::execute_job(CommandId id, Arguments args, codec::RespWriter& reply) {
+  SynchronousHost host(*this, reply);
+  JobContext job{.host = host,
+                 .id = id,
+                 .server = server_,
+                 .client = client_,
+                 .call = builder_,
+                 .reply = reply};
+  port::TaskGroup task(server_.executor);
+  task.spawn(handler_of(id).job(&job, args), [&reply](const JobResult<>& result) {
+    if (!result.has_value()) {
+      reply.error(result.error());
+    }
+  });
 }
 
 void ScriptClient::begin_asking() {

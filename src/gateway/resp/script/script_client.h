@@ -56,6 +56,8 @@ class ScriptClient final : public port::ScriptHost {
   [[nodiscard]] const std::string& published() const { return published_; }
 
  private:
+  class SynchronousHost;
+
   // Whether a call is known to be its command's last, so that no replay needs its results.
   enum class IsLast : bool { no, yes };
 
@@ -64,7 +66,7 @@ class ScriptClient final : public port::ScriptHost {
   void execute(const CommandSpec& spec, Arguments args, codec::RespWriter& reply);
   void execute_plan(const CommandSpec& spec, EncodeFunction encode, Arguments args,
                     codec::RespWriter& reply);
-  void execute_job(Job& job, Arguments args, codec::RespWriter& reply);
+  void execute_job(CommandId id, Arguments args, codec::RespWriter& reply);
   // Reads a row of the meta shard. Returns nullopt if it is absent or the state has failed.
   [[nodiscard]] std::optional<std::string> find_row(const std::string& key);
   // Returns the name of the function's library, and sets `function` to its registered spelling.

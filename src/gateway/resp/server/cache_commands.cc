@@ -32,113 +32,6 @@ struct CacheSettingValues {
   }
 };
 
-// Waits for one callback of CacheControl, which may outlive the connection.
-template <typename Outcome>
-class CacheJob : public Job {
- public:
-  void wait(port::Closure wake) final {
-    if (call_->outcome.has_value()) {
-      wake();
-    } else {
-      call_->wake = std::move(wake);
-    }
-  }
-
- protected:
-  [[nodiscard]] std::move_only_function<void(Outcome)> callback() {
-    return [weak = std::weak_ptr(call_)](Outcome outcome) {
-      if (const auto call = weak.lock(); call != nullptr) {
-        call->outcome.emplace(std::move(outcome));
-        if (call->wake != nullptr) {
-          call->wake();
-        }
-      }
-    };
-  }
-  [[nodiscard]] const Outcome& outcome() const { return *call_->outcome; }
-  void keep(base::ByteView word) { words_.emplace_back(word); }
-  [[nodiscard]] std::vector<base::ByteView> kept() const { return {words_.begin(), words_.end()}; }
-
- private:
-  struct Call {
-    std::optional<Outcome> outcome;
-    port::Closure wake;
-  };
-
-  const std::shared_ptr<Call> call_ = std::make_shared<Call>();
-  std::vector<std::string> words_;
-};
-
-// The node's own settings in the same command are checked first and changed last, so that a
-// refusal changes nothing.
-class ConfigSetJob final : public CacheJob<base::Status> {
- public:
-  JobNext start(JobContext& context, Arguments args) override {
-    LocalContext local{.server = context.server, .client = context.client};
-    std::string error = check_config_set(local, args);
-    CacheSettingValues values;
-    for (std::size_t i = 0; i < args.size() && error.empty(); i += 2) {
-      if (i == 0 || !is_cache_setting(args[i])) {
-        keep(args[i]);
-        keep(args[i + 1]);
-      } else if (const std::string why = values.parse(args[i], args[i + 1]); !why.empty()) {
-        error = refusal_of_setting(args[i], why);
-      }
-    }
-    if (error.empty() && context.client.database.is_suspended) {
-      error = text::kNoDatabase;
-    }
-    if (!error.empty()) {
-      context.reply.error(error);
-      return JobNext::done;
-    }
-    name_ = values.bytes.has_value() ? kMaxMemory : kMaxMemoryPolicy;
-    context.server.options.caches->change(selected_keyspace(context.server, context.client),
-                                          values.bytes, values.policy, callback());
-    return JobNext::wait;
-  }
-
-  JobNext resume(JobContext& context, base::ByteView /*results*/) override {
-    if (outcome().has_value()) {
-      LocalContext local{.server = context.server, .client = context.client};
-      answer_config_set(local, kept(), context.reply);
-      return JobNext::done;
-    }
-    const base::Error& error = outcome().error();
-    const bool is_refusal = error.code == base::ErrorCode::invalid_argument ||
-                            error.code == base::ErrorCode::unsupported;
-    context.reply.error(is_refusal ? refusal_of_setting(name_, error.context)
-                                   : error_reply(error, Effect::may_write));
-    return JobNext::done;
-  }
-
- private:
-  std::string_view name_;
-};
-
-class InfoJob final : public CacheJob<std::optional<CacheControl::Usage>> {
- public:
-  JobNext start(JobContext& context, Arguments args) override {
-    LocalContext local{.server = context.server, .client = context.client};
-    if (selected_cache_limit(local).bytes == 0) {
-      answer_info(local, args, context.reply);
-      return JobNext::done;
-    }
-    for (const base::ByteView word : args) {
-      keep(word);
-    }
-    context.server.options.caches->usage(selected_keyspace(context.server, context.client),
-                                         callback());
-    return JobNext::wait;
-  }
-
-  JobNext resume(JobContext& context, base::ByteView /*results*/) override {
-    LocalContext local{.server = context.server, .client = context.client};
-    write_info(local, kept(), outcome(), context.reply);
-    return JobNext::done;
-  }
-};
-
 }  // namespace
 
 model::CacheLimit selected_cache_limit(const LocalContext& context) {
@@ -193,8 +86,52 @@ bool is_info_local(const ServerContext& server, Arguments args) {
   return !shows_usage || server.options.caches == nullptr || !server.options.caches->has_limits();
 }
 
-std::unique_ptr<Job> make_config_set_job() { return std::make_unique<ConfigSetJob>(); }
+// The node's own settings in the same command are checked first and changed last, so that a
+// refusal changes nothing.
+JobTask<> run_config_set(JobContext* job, Arguments args) {
+  LocalContext local{.server = job->server, .client = job->client};
+  OSTRAKA_CO_TRY(reject_if(check_config_set(local, args)));
+  std::vector<base::ByteView> local_args;
+  CacheSettingValues values;
+  for (std::size_t i = 0; i < args.size(); i += 2) {
+    if (i == 0 || !is_cache_setting(args[i])) {
+      local_args.push_back(args[i]);
+      local_args.push_back(args[i + 1]);
+    } else if (const std::string why = values.parse(args[i], args[i + 1]); !why.empty()) {
+      co_return reject(refusal_of_setting(args[i], why));
+    }
+  }
+  if (job->client.database.is_suspended) {
+    co_return reject(text::kNoDatabase);
+  }
+  port::Completion<base::Status> changed;
+  job->server.options.caches->change(selected_keyspace(job->server, job->client), values.bytes,
+                                     values.policy, changed.callback());
+  const base::Status status = co_await job->wait_for(std::move(changed));
+  if (status.has_value()) {
+    answer_config_set(local, local_args, job->reply);
+    co_return {};
+  }
+  const base::Error& error = status.error();
+  const bool is_refusal =
+      error.code == base::ErrorCode::invalid_argument || error.code == base::ErrorCode::unsupported;
+  const std::string_view name = values.bytes.has_value() ? kMaxMemory : kMaxMemoryPolicy;
+  co_return reject(is_refusal ? refusal_of_setting(name, error.context)
+                              : error_reply(error, Effect::may_write));
+}
 
-std::unique_ptr<Job> make_info_job() { return std::make_unique<InfoJob>(); }
+JobTask<> run_info(JobContext* job, Arguments args) {
+  LocalContext local{.server = job->server, .client = job->client};
+  if (selected_cache_limit(local).bytes == 0) {
+    answer_info(local, args, job->reply);
+    co_return {};
+  }
+  port::Completion<std::optional<CacheControl::Usage>> measured;
+  job->server.options.caches->usage(selected_keyspace(job->server, job->client),
+                                    measured.callback());
+  const std::optional<CacheControl::Usage> usage = co_await job->wait_for(std::move(measured));
+  write_info(local, args, usage, job->reply);
+  co_return {};
+}
 
 }  // namespace ostraka::gateway::resp

@@ -8,7 +8,6 @@
 #include "gateway/resp/command/local.h"
 #include "model/cache_limit.h"
 
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -28,8 +27,8 @@ inline constexpr std::string_view kMaxMemoryPolicy = "maxmemory-policy";
 
 [[nodiscard]] bool is_config_set_local(const ServerContext& server, Arguments args);
 [[nodiscard]] bool is_info_local(const ServerContext& server, Arguments args);
-[[nodiscard]] std::unique_ptr<Job> make_config_set_job();
-[[nodiscard]] std::unique_ptr<Job> make_info_job();
+JobTask<> run_config_set(JobContext* job, Arguments args);
+JobTask<> run_info(JobContext* job, Arguments args);
 
 // config_commands.cc: returns the error reply for a CONFIG SET, or an empty string. Changes
 // nothing, and does not check the values of the cache settings.

@@ -6,8 +6,8 @@
 #include "codec/standby/link_reply.h"
 #include "gateway/resp/command/job.h"
 #include "model/cluster_version.h"
+#include "port/task/combine.h"
 
-#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -40,101 +40,50 @@ std::string refusal_of_standby(const ServerContext& server, const ClientState& c
   return handler ? std::string() : unsupported("this node serves no other cluster");
 }
 
-class StandbyJob final : public Job {
- public:
-  explicit StandbyJob(StandbyHandler Options::* handler) : handler_(handler) {}
+port::Task<base::Result<std::string>> ask_handler(const StandbyHandler* handler,
+                                                  base::ByteView request) {
+  co_return co_await port::completion<base::Result<std::string>>(
+      [&](auto done) { (*handler)(std::string(request), std::move(done)); });
+}
 
-  JobNext start(JobContext& context, Arguments args) override {
-    const StandbyHandler& handler = context.server.options.*handler_;
-    if (const std::string refusal = refusal_of_standby(context.server, context.client, handler);
-        !refusal.empty()) {
-      context.reply.error(refusal);
-      return JobNext::done;
-    }
-    call_->timer = context.server.executor.make_timer([call = call_.get()] {
-      call->end(base::fail(base::ErrorCode::deadline_exceeded, "the node did not answer"));
-    });
-    call_->timer->arm(context.server.executor.now() + kStandbyWaitMax);
-    handler(std::string(args[1]), [weak = std::weak_ptr(call_)](base::Result<std::string> reply) {
-      if (const auto call = weak.lock(); call != nullptr) {
-        call->end(std::move(reply));
-      }
-    });
-    return JobNext::wait;
+// Written at once, the reply could exceed the connection's limit on unread output.
+port::Task<> stream_link_reply(JobContext* job, base::ByteView reply) {
+  job->held_bytes = reply.size();
+  job->client.close_after_reply = true;
+  std::string* const out = co_await job->next_chunk();
+  out->append("$" + std::to_string(reply.size()) + "\r\n");
+  for (; reply.size() > kStandbyPieceBytes; reply.remove_prefix(kStandbyPieceBytes)) {
+    out->append(reply.substr(0, kStandbyPieceBytes));
+    co_await job->next_chunk();
   }
+  out->append(reply).append("\r\n");
+}
 
-  void wait(port::Closure wake) override {
-    if (call_->has_ended) {
-      wake();
-    } else {
-      call_->wake = std::move(wake);
-    }
+JobTask<> pass_to_node(JobContext* job, const StandbyHandler* handler, base::ByteView request) {
+  OSTRAKA_CO_TRY(reject_if(refusal_of_standby(job->server, job->client, *handler)));
+  const base::Instant deadline = job->server.executor.now() + kStandbyWaitMax;
+  auto in_time = co_await job->wait_for(port::until(deadline, ask_handler(handler, request)));
+  const base::Result<std::string> reply = std::move(in_time).value_or(
+      base::fail(base::ErrorCode::deadline_exceeded, "the node did not answer"));
+  if (!reply.has_value()) {
+    co_return reject(codec::link_error_text(reply.error()));
   }
-
-  JobNext resume(JobContext& context, base::ByteView /*results*/) override {
-    const base::Result<std::string>& reply = call_->reply;
-    if (!reply.has_value()) {
-      context.reply.error(codec::link_error_text(reply.error()));
-    } else if (reply->size() <= codec::kStreamedLinkReplyAboveBytes) {
-      context.reply.bulk(*reply);
-    } else {
-      return stream(context, *reply);
-    }
-    return JobNext::done;
+  if (reply->size() <= codec::kStreamedLinkReplyAboveBytes) {
+    job->reply.bulk(*reply);
+  } else {
+    co_await stream_link_reply(job, *reply);
   }
-
-  [[nodiscard]] std::size_t held_bytes() const override {
-    return call_->reply.has_value() ? call_->reply->size() : 0;
-  }
-
- private:
-  // The handler holds a weak reference, because the connection may end first.
-  struct Call {
-    void end(base::Result<std::string> result) {
-      if (std::exchange(has_ended, true)) {
-        return;
-      }
-      reply = std::move(result);
-      if (wake != nullptr) {
-        wake();
-      }
-    }
-
-    bool has_ended = false;
-    base::Result<std::string> reply;
-    port::Closure wake;
-    std::unique_ptr<port::Timer> timer;
-  };
-
-  // Written at once, the reply could exceed the connection's limit on unread output.
-  JobNext stream(JobContext& context, base::ByteView reply) {
-    if (!sent_.has_value()) {
-      context.client.close_after_reply = true;
-      sent_ = 0;
-      return JobNext::more;
-    }
-    std::string& out = context.reply.out();
-    if (*sent_ == 0) {
-      out.append("$" + std::to_string(reply.size()) + "\r\n");
-    }
-    out.append(reply.substr(*sent_, kStandbyPieceBytes));
-    *sent_ += kStandbyPieceBytes;
-    if (*sent_ < reply.size()) {
-      return JobNext::more;
-    }
-    out.append("\r\n");
-    return JobNext::done;
-  }
-
-  StandbyHandler Options::* const handler_;
-  const std::shared_ptr<Call> call_ = std::make_shared<Call>();
-  std::optional<std::size_t> sent_;  // of a streamed reply
-};
+  co_return {};
+}
 
 }  // namespace
 
-std::unique_ptr<Job> make_standby_job() { return std::make_unique<StandbyJob>(&Options::standby); }
+JobTask<> run_standby(JobContext* job, Arguments args) {
+  return pass_to_node(job, &job->server.options.standby, args[1]);
+}
 
-std::unique_ptr<Job> make_site_job() { return std::make_unique<StandbyJob>(&Options::site); }
+JobTask<> run_site(JobContext* job, Arguments args) {
+  return pass_to_node(job, &job->server.options.site, args[1]);
+}
 
 }  // namespace ostraka::gateway::resp

@@ -21,6 +21,7 @@
 #include "gateway/resp/command/handlers.h"
 #include "gateway/resp/command/job.h"
 #include "gateway/resp/database/databases.h"
+#include "gateway/resp/txn/exec_transaction.h"
 #include "gateway/resp/txn/transaction_plan.h"
 #include "gateway/resp/types/string/float_text.h"
 
@@ -52,47 +53,16 @@ constexpr std::string_view kDependent =
     "EXECABORT Transaction discarded: INCRBYFLOAT, HINCRBYFLOAT and MSETNX must not follow, on the "
     "same key, a command of the same transaction whose result is only known when it runs.";
 
-class ComputedExecJob final : public Job {
+// The read set of a transaction, and the writes that follow from its values.
+class ComputedTransaction {
  public:
-  JobNext start(JobContext& context, Arguments /*words*/) override {
-    queue_ = std::exchange(context.client.transaction.queue, {});
-    context.client.transaction.clear();
-    watched_ = std::exchange(context.client.watched, {});
-    database_ = context.client.database;
-    collect_keys(context.server);
-    return ask(context);
-  }
+  enum class Read : std::uint8_t { fine, watched_changed, malformed };
 
-  void abandoned(JobContext& context) override { context.client.database = database_; }
-
-  std::unique_ptr<Job> give_back(ClientState& client) override {
-    if (at_leader_ != nullptr) {
-      return at_leader_->give_back(client);
-    }
-    client.transaction.queue = std::move(queue_);
-    client.watched = std::move(watched_);
-    return make_computed_exec_job();
-  }
-
-  JobNext resume(JobContext& context, base::ByteView results) override {
-    if (at_leader_ != nullptr) {
-      return at_leader_->resume(context, results);
-    }
-    if (writing_) {
-      return finish(context, results);
-    }
-    ResultReader reader(results);
-    return compute(context, reader);
-  }
-
-  bool needs_latest() const override { return true; }
-
- private:
   // Collects the keys of computing commands and resolves each SELECT. This happens once, so that a
   // keyspace created or dropped between steps cannot redirect the writes.
-  void collect_keys(const ServerContext& server) {
-    SelectedDatabase database = database_;
-    for (const QueuedCommand& queued : queue_) {
+  ComputedTransaction(const ServerContext& server, const ExecTransaction& txn) : txn_(txn) {
+    SelectedDatabase database = txn_.database;
+    for (const QueuedCommand& queued : txn_.queue) {
       if (queued.id == CommandId::select) {
         choices_.push_back(choose_database(server, queued.args[1]));
         database = choices_.back().value_or(database);
@@ -109,28 +79,20 @@ class ComputedExecJob final : public Job {
     }
   }
 
-  JobNext ask(JobContext& context) {
-    writing_ = false;
-    for (const WatchedKey& watched : watched_) {
-      context.call.add(
+  void add_reads(JobContext* job) const {
+    for (const WatchedKey& watched : txn_.watched) {
+      job->call.add(
           {.code = codec::OpCode::key_version, .keyspace = watched.keyspace, .key = watched.key});
     }
     for (const auto& [name, version] : versions_) {
-      context.call.add(
+      job->call.add(
           {.code = codec::OpCode::key_version, .keyspace = name.first, .key = name.second});
-      context.call.add({.code = codec::OpCode::get, .keyspace = name.first, .key = name.second});
+      job->call.add({.code = codec::OpCode::get, .keyspace = name.first, .key = name.second});
     }
     for (const auto& [field, state] : fields_) {
-      add_field_read(field.first.first, field.first.second, field.second, context.call);
+      add_field_read(field.first.first, field.first.second, field.second, job->call);
     }
-    if (context.call.operation_count() > 0) {
-      return JobNext::call;
-    }
-    ResultReader nothing({});
-    return compute(context, nothing);
   }
-
-  enum class Read : std::uint8_t { fine, watched_changed, malformed };
 
   Read take_values(ResultReader& results) {
     ResultValue version;
@@ -139,7 +101,7 @@ class ComputedExecJob final : public Job {
       const auto more = results.next(into);
       return more.has_value() && *more;
     };
-    for (const WatchedKey& watched : watched_) {
+    for (const WatchedKey& watched : txn_.watched) {
       if (!next(version)) {
         return Read::malformed;
       }
@@ -165,6 +127,33 @@ class ComputedExecJob final : public Job {
     return Read::fine;
   }
 
+  // Returns false, and adds nothing, if a command depends on a result that is unknown here.
+  bool add_writes(JobContext* job) {
+    parts_ = {};
+    parts_.watch_checks = add_watch_checks(txn_.watched, job->call);
+    for (const auto& [name, version] : versions_) {
+      job->call.add({.code = codec::OpCode::check_version,
+                     .keyspace = name.first,
+                     .number = version,
+                     .key = name.second});
+      ++parts_.watch_checks;
+    }
+    job->client.database = txn_.database;
+    next_choice_ = 0;
+    for (const QueuedCommand& queued : txn_.queue) {
+      if (!add_part(job, queued)) {
+        static_cast<void>(job->call.take());
+        job->client.database = txn_.database;
+        return false;
+      }
+    }
+    add_writer_id(job->client, job->call);
+    return true;
+  }
+
+  [[nodiscard]] TransactionParts& parts() { return parts_; }
+
+ private:
   static KeyState state_from(const ResultValue& value) {
     if (codec::is_string_too_large(value)) {
       return {.kind = KeyState::Kind::present};  // like the empty string, it is not a number
@@ -177,97 +166,29 @@ class ComputedExecJob final : public Job {
             .value = std::string(value.bytes)};
   }
 
-  JobNext compute(JobContext& context, ResultReader& results) {
-    switch (take_values(results)) {
-      case Read::malformed:
-        context.reply.error(text::kBadResults);
-        return JobNext::done;
-      case Read::watched_changed:
-        context.client.database = database_;
-        context.reply.null_array();
-        return JobNext::done;
-      case Read::fine:
-        break;
-    }
-    parts_ = {};
-    parts_.watch_checks = add_watch_checks(watched_, context.call);
-    for (const auto& [name, version] : versions_) {
-      context.call.add({.code = codec::OpCode::check_version,
-                        .keyspace = name.first,
-                        .number = version,
-                        .key = name.second});
-      ++parts_.watch_checks;
-    }
-    context.client.database = database_;
-    next_choice_ = 0;
-    for (const QueuedCommand& queued : queue_) {
-      if (!add_part(context, queued)) {
-        static_cast<void>(context.call.take());
-        context.client.database = database_;
-        return hand_to_leader(context);
-      }
-    }
-    add_writer_id(context.client, context.call);
-    writing_ = true;
-    return context.call.operation_count() > 0 ? JobNext::call : finish(context, {});
-  }
-
-  // Only executing the commands reveals what each leaves for the next, so the leader runs them.
-  JobNext hand_to_leader(JobContext& context) {
-    if (!has_collections(context.server)) {  // this cluster version has no scripts either
-      context.reply.error(kDependent);
-      return JobNext::done;
-    }
-    context.client.transaction.queue = std::exchange(queue_, {});
-    context.client.watched = std::exchange(watched_, {});
-    at_leader_ = make_scripted_exec_job();
-    return at_leader_->start(context, {});
-  }
-
-  JobNext finish(JobContext& context, base::ByteView results) {
-    std::string reply;
-    codec::RespWriter writer(reply, context.reply.protocol());
-    switch (render_transaction(parts_, results, writer, context.server)) {
-      case ExecOutcome::done:
-        context.reply.out().append(reply);
-        break;
-      case ExecOutcome::malformed:
-        context.reply.error(text::kBadResults);
-        break;
-      case ExecOutcome::aborted:
-        // The next read shows whether a watched key or another key in the read set has changed.
-        if (++attempts_ < context.server.options.attempts_max) {
-          return ask(context);
-        }
-        context.reply.error(text::kTooManyConflicts);
-        break;
-    }
-    return JobNext::done;
-  }
-
   // Returns false if a computing command depends on a value that is not known yet.
-  bool add_part(JobContext& context, const QueuedCommand& queued) {
-    const model::KeyspaceId keyspace = context.client.database.keyspace;
+  bool add_part(JobContext* job, const QueuedCommand& queued) {
+    const model::KeyspaceId keyspace = job->client.database.keyspace;
     if (queued.id == CommandId::select) {
-      parts_.parts.push_back({.id = queued.id, .protocol = context.client.protocol});
-      codec::RespWriter reply(parts_.parts.back().reply, context.client.protocol);
-      select(choices_[next_choice_++], context.client, reply);
+      parts_.parts.push_back({.id = queued.id, .protocol = job->client.protocol});
+      codec::RespWriter reply(parts_.parts.back().reply, job->client.protocol);
+      select(choices_[next_choice_++], job->client, reply);
       return true;
     }
     if (queued.id == CommandId::incrbyfloat || queued.id == CommandId::hincrbyfloat) {
-      return add_float(context, keyspace, queued);
+      return add_float(job, keyspace, queued);
     }
     if (queued.id == CommandId::msetnx) {
-      return add_msetnx(context, keyspace, queued);
+      return add_msetnx(job, keyspace, queued);
     }
-    parts_.parts.push_back(plan_part(context.server, context.client, queued, context.call));
+    parts_.parts.push_back(plan_part(job->server, job->client, queued, job->call));
     if (parts_.parts.back().operations > 0 && is_write(queued.id)) {
-      note_write(context.server, keyspace, queued);
+      note_write(job->server, keyspace, queued);
     }
     return true;
   }
 
-  bool add_float(JobContext& context, model::KeyspaceId keyspace, const QueuedCommand& queued) {
+  bool add_float(JobContext* job, model::KeyspaceId keyspace, const QueuedCommand& queued) {
     const bool in_hash = queued.id == CommandId::hincrbyfloat;
     const QualifiedKey name{keyspace, queued.args[1]};
     KeyState& key = states_[name];
@@ -276,7 +197,7 @@ class ComputedExecJob final : public Job {
         (in_hash && key.is_replaced)) {
       return false;
     }
-    TransactionPart& part = add_known_part(context, queued.id);
+    TransactionPart& part = add_known_part(job, queued.id);
     codec::RespWriter reply(part.reply, part.protocol);
     const auto increment = parse_float(queued.args.back());
     if (in_hash && increment && std::isinf(*increment)) {
@@ -299,15 +220,15 @@ class ComputedExecJob final : public Job {
       return true;
     }
     if (in_hash) {
-      add_field_write(keyspace, name.second, queued.args[2], *sum, context.call);
+      add_field_write(keyspace, name.second, queued.args[2], *sum, job->call);
       key = {.kind = KeyState::Kind::other_type};
     } else {
-      context.call.add({.code = codec::OpCode::set,
-                        .keyspace = keyspace,
-                        .flags = codec::kSetKeepTtl,
-                        .number2 = increment_event_reason(context.server),
-                        .key = name.second,
-                        .value = *sum});
+      job->call.add({.code = codec::OpCode::set,
+                     .keyspace = keyspace,
+                     .flags = codec::kSetKeepTtl,
+                     .number2 = increment_event_reason(job->server),
+                     .key = name.second,
+                     .value = *sum});
     }
     part.operations = 1;
     reply.bulk(*sum);
@@ -315,7 +236,7 @@ class ComputedExecJob final : public Job {
     return true;
   }
 
-  bool add_msetnx(JobContext& context, model::KeyspaceId keyspace, const QueuedCommand& queued) {
+  bool add_msetnx(JobContext* job, model::KeyspaceId keyspace, const QueuedCommand& queued) {
     bool any_present = false;
     for (std::size_t i = 1; i < queued.args.size(); i += 2) {
       const KeyState& state = states_[{keyspace, queued.args[i]}];
@@ -324,7 +245,7 @@ class ComputedExecJob final : public Job {
       }
       any_present = any_present || state.kind != KeyState::Kind::absent;
     }
-    TransactionPart& part = add_known_part(context, queued.id);
+    TransactionPart& part = add_known_part(job, queued.id);
     codec::RespWriter reply(part.reply, part.protocol);
     const bool has_pairs = queued.args.size() % 2 == 1;
     if (!has_pairs) {
@@ -332,8 +253,8 @@ class ComputedExecJob final : public Job {
     } else if (any_present) {
       reply.integer(0);
     } else {
-      Plan plan(context.call);
-      const EncodeContext encode = make_encode_context(context.server, context.client, queued.id);
+      Plan plan(job->call);
+      const EncodeContext encode = make_encode_context(job->server, job->client, queued.id);
       const bool encoded = encode_mset(encode, views_of(queued), plan);
       OSTRAKA_ASSERT(encoded, "the arguments are pairs");
       part.operations = plan.operations();
@@ -343,9 +264,8 @@ class ComputedExecJob final : public Job {
     return true;
   }
 
-  TransactionPart& add_known_part(JobContext& context, CommandId id) {
-    parts_.parts.push_back(
-        {.id = id, .protocol = context.client.protocol, .render = Render::fixed});
+  TransactionPart& add_known_part(JobContext* job, CommandId id) {
+    parts_.parts.push_back({.id = id, .protocol = job->client.protocol, .render = Render::fixed});
     return parts_.parts.back();
   }
 
@@ -393,9 +313,7 @@ class ComputedExecJob final : public Job {
     }
   }
 
-  std::vector<QueuedCommand> queue_;
-  std::vector<WatchedKey> watched_;
-  SelectedDatabase database_;
+  const ExecTransaction& txn_;
   std::vector<DatabaseChoice> choices_;  // of each SELECT
   std::size_t next_choice_ = 0;
   std::map<QualifiedKey, std::int64_t> versions_;
@@ -403,13 +321,58 @@ class ComputedExecJob final : public Job {
   std::map<std::pair<QualifiedKey, std::string>, KeyState> fields_;  // for HINCRBYFLOAT
   bool everything_unknown_ = false;
   TransactionParts parts_;
-  std::unique_ptr<Job> at_leader_;  // once set, this job runs the transaction
-  bool writing_ = false;
-  std::uint32_t attempts_ = 0;
 };
+
+port::Task<base::ByteView> submit_unless_empty(JobContext* job) {
+  if (job->call.operation_count() == 0) {
+    co_return {};
+  }
+  co_return co_await job->submit();
+}
 
 }  // namespace
 
-std::unique_ptr<Job> make_computed_exec_job() { return std::make_unique<ComputedExecJob>(); }
+JobTask<> run_computed_exec(JobContext* job, Arguments args) {
+  using Read = ComputedTransaction::Read;
+  ExecTransaction txn(job, run_computed_exec);
+  ComputedTransaction computed(job->server, txn);
+  std::uint32_t attempts = 0;
+  do {
+    computed.add_reads(job);
+    ResultReader values(co_await submit_unless_empty(job));
+    switch (computed.take_values(values)) {
+      case Read::malformed:
+        co_return reject(text::kBadResults);
+      case Read::watched_changed:
+        job->client.database = txn.database;
+        job->reply.null_array();
+        co_return {};
+      case Read::fine:
+        break;
+    }
+    if (!computed.add_writes(job)) {
+      if (!has_collections(job->server)) {  // this cluster version has no scripts either
+        co_return reject(kDependent);
+      }
+      // Only executing the commands reveals what each leaves for the next, so the leader runs them.
+      txn.give_back(job->client);
+      co_return co_await run_scripted_exec(job, args);
+    }
+    const base::ByteView results = co_await submit_unless_empty(job);
+    std::string reply;
+    codec::RespWriter writer(reply, job->reply.protocol());
+    switch (render_transaction(computed.parts(), results, writer, job->server)) {
+      case ExecOutcome::done:
+        job->reply.out().append(reply);
+        co_return {};
+      case ExecOutcome::malformed:
+        co_return reject(text::kBadResults);
+      case ExecOutcome::aborted:
+        // The next read shows whether a watched key or another key in the read set has changed.
+        break;
+    }
+  } while (++attempts < job->server.options.attempts_max);
+  co_return reject(text::kTooManyConflicts);
+}
 
 }  // namespace ostraka::gateway::resp

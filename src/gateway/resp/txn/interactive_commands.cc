@@ -108,36 +108,6 @@ bool scans_keys(CommandId id) {
          id == CommandId::randomkey;
 }
 
-class CommitJob final : public Job {
- public:
-  JobNext start(JobContext& context, Arguments /*words*/) override {
-    InteractiveTransaction* const open = context.client.open.get();
-    if (open == nullptr) {
-      context.reply.error("ERR OSTRAKA.COMMIT without OSTRAKA.BEGIN");
-      return JobNext::done;
-    }
-    if (open->has_failed()) {
-      context.reply.error(open->refusal());
-      drop_open(context.client, CommandId::ostraka_commit);
-      return JobNext::done;
-    }
-    open->commit_next();
-    // A placeholder write, so that a commit without a response has an unknown outcome.
-    context.call.add({.code = codec::OpCode::touch, .keyspace = context.client.database.keyspace});
-    return JobNext::call;
-  }
-
-  JobNext resume(JobContext& context, base::ByteView /*results*/) override {
-    // Publishes before the reply is started, because the client may be a subscriber itself.
-    std::exchange(context.client.open, nullptr)->publish(context.server.channels);
-    context.reply.simple("OK");
-    return JobNext::done;
-  }
-
-  void abandoned(JobContext& context) override { end_uncommitted(context.client); }
-  bool needs_latest() const override { return true; }  // transactions ignore READONLY
-};
-
 }  // namespace
 
 void answer_begin(LocalContext& context, Arguments args, codec::RespWriter& reply) {
@@ -172,7 +142,27 @@ void answer_rollback(LocalContext& context, Arguments /*words*/, codec::RespWrit
   reply.simple("OK");
 }
 
-std::unique_ptr<Job> make_commit_job() { return std::make_unique<CommitJob>(); }
+JobTask<> run_commit(JobContext* job, Arguments /*args*/) {
+  InteractiveTransaction* const open = job->client.open.get();
+  if (open == nullptr) {
+    co_return reject("ERR OSTRAKA.COMMIT without OSTRAKA.BEGIN");
+  }
+  if (open->has_failed()) {
+    const std::string refusal = open->refusal();
+    drop_open(job->client, CommandId::ostraka_commit);
+    co_return reject(refusal);
+  }
+  job->needs_latest = true;  // transactions ignore READONLY
+  job->on_failure = [job] { end_uncommitted(job->client); };
+  open->commit_next();
+  // A placeholder write, so that a commit without a response has an unknown outcome.
+  job->call.add({.code = codec::OpCode::touch, .keyspace = job->client.database.keyspace});
+  co_await job->submit();
+  // Publishes before the reply is started, because the client may be a subscriber itself.
+  std::exchange(job->client.open, nullptr)->publish(job->server.channels);
+  job->reply.simple("OK");
+  co_return {};
+}
 
 std::string interactive_txn_error(const ClientState& client, const CommandSpec& spec) {
   if (ends_open(spec.id)) {

@@ -6,7 +6,6 @@
 #include "gateway/resp/command/job.h"
 #include "gateway/resp/command/local.h"
 
-#include <memory>
 #include <string>
 #include <string_view>
 
@@ -14,7 +13,7 @@ namespace ostraka::gateway::resp {
 
 void answer_begin(LocalContext& context, Arguments args, codec::RespWriter& reply);
 void answer_rollback(LocalContext& context, Arguments args, codec::RespWriter& reply);
-std::unique_ptr<Job> make_commit_job();
+JobTask<> run_commit(JobContext* job, Arguments args);
 
 // The error reply if the client's interactive transaction does not allow the command; else empty.
 [[nodiscard]] std::string interactive_txn_error(const ClientState& client, const CommandSpec& spec);

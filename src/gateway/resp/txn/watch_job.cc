@@ -10,69 +10,50 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-class WatchJob final : public Job {
- public:
-  JobNext start(JobContext& context, Arguments args) override {
-    if (context.client.transaction.active) {
-      context.reply.error("ERR WATCH inside MULTI is not allowed");
-      return JobNext::done;
-    }
-    database_ = context.client.database;
-    for (const base::ByteView key : args.subspan(1)) {
-      if (!is_watched(context.client, key) && std::ranges::find(keys_, key) == keys_.end()) {
-        keys_.emplace_back(key);
-      }
-    }
-    if (context.client.watched.size() + keys_.size() >
-        context.server.options.connection.watched_keys_max) {
-      context.reply.error("ERR too many watched keys");
-      return JobNext::done;
-    }
-    if (keys_.empty()) {
-      context.reply.simple("OK");
-      return JobNext::done;
-    }
-    for (const std::string& key : keys_) {
-      context.call.add(
-          {.code = codec::OpCode::key_version, .keyspace = database_.keyspace, .key = key});
-    }
-    return JobNext::call;
-  }
-
-  JobNext resume(JobContext& context, base::ByteView results) override {
-    codec::ResultReader reader(results);
-    codec::ResultValue version;
-    for (std::string& key : keys_) {
-      const auto more = reader.next(version);
-      if (!more.has_value() || !*more || version.kind != codec::ValueKind::integer) {
-        context.reply.error(text::kBadResults);
-        return JobNext::done;
-      }
-      context.client.watched.push_back({.keyspace = database_.keyspace,
-                                        .partition = database_.partition,
-                                        .key = std::move(key),
-                                        .version = version.integer});
-    }
-    context.reply.simple("OK");
-    return JobNext::done;
-  }
-
-  // A stale version would make EXEC abort needlessly.
-  bool needs_latest() const override { return true; }
-
- private:
-  [[nodiscard]] bool is_watched(const ClientState& client, base::ByteView key) const {
-    return std::ranges::any_of(client.watched, [&](const WatchedKey& watched) {
-      return watched.keyspace == database_.keyspace && watched.key == key;
-    });
-  }
-
-  SelectedDatabase database_;
-  std::vector<std::string> keys_;
-};
+bool is_watched(const ClientState& client, base::ByteView key) {
+  return std::ranges::any_of(client.watched, [&](const WatchedKey& watched) {
+    return watched.keyspace == client.database.keyspace && watched.key == key;
+  });
+}
 
 }  // namespace
 
-std::unique_ptr<Job> make_watch_job() { return std::make_unique<WatchJob>(); }
+JobTask<> run_watch(JobContext* job, Arguments args) {
+  job->needs_latest = true;  // a stale version would make EXEC abort needlessly
+  if (job->client.transaction.active) {
+    co_return reject("ERR WATCH inside MULTI is not allowed");
+  }
+  const SelectedDatabase database = job->client.database;
+  std::vector<std::string> keys;
+  for (const base::ByteView key : args.subspan(1)) {
+    if (!is_watched(job->client, key) && std::ranges::find(keys, key) == keys.end()) {
+      keys.emplace_back(key);
+    }
+  }
+  if (job->client.watched.size() + keys.size() > job->server.options.connection.watched_keys_max) {
+    co_return reject("ERR too many watched keys");
+  }
+  if (keys.empty()) {
+    job->reply.simple("OK");
+    co_return {};
+  }
+  for (const std::string& key : keys) {
+    job->call.add({.code = codec::OpCode::key_version, .keyspace = database.keyspace, .key = key});
+  }
+  codec::ResultReader reader(co_await job->submit());
+  codec::ResultValue version;
+  for (std::string& key : keys) {
+    const auto more = reader.next(version);
+    if (!more.has_value() || !*more || version.kind != codec::ValueKind::integer) {
+      co_return reject(text::kBadResults);
+    }
+    job->client.watched.push_back({.keyspace = database.keyspace,
+                                   .partition = database.partition,
+                                   .key = std::move(key),
+                                   .version = version.integer});
+  }
+  job->reply.simple("OK");
+  co_return {};
+}
 
 }  // namespace ostraka::gateway::resp

@@ -23,175 +23,84 @@ using codec::ValueKind;
 
 constexpr std::uint32_t kSortedSet = codec::flags_for(codec::DataType::sorted_set);
 
-class GeoSearchJob final : public Job {
- public:
-  JobNext start(JobContext& context, Arguments args) override {
-    keyspace_ = context.client.database.keyspace;
-    command_ = find_command(args[0])->id;
-    texts_.assign(args.begin(), args.end());
-    args_.assign(texts_.begin(), texts_.end());
-    key_ = args_[source_of(command_)];
-    centers_ = centers_in(command_, args_);
-    return ask_for_centers(context);
+// Reads whether the sorted set exists, and the scores of the possible centres.
+void add_source_reads(model::KeyspaceId keyspace, base::ByteView key, Arguments centers,
+                      codec::CommandBuilder& call) {
+  std::string names;
+  for (const base::ByteView center : centers) {
+    codec::append_item(names, center);
   }
+  call.add({.code = OpCode::exists, .keyspace = keyspace, .key = key});
+  call.add({.code = OpCode::element_get,
+            .keyspace = keyspace,
+            .flags = kSortedSet,
+            .key = key,
+            .value = names});
+}
 
-  JobNext resume(JobContext& context, base::ByteView results) override {
-    ResultReader reader(results);
-    if (step_ == Step::store) {
-      answer_stored(results, stored_, context.reply);
-      return JobNext::done;
-    }
-    GeoSource source;
-    std::optional<codec::Failure> failure;
-    if (!read_source(reader, source, failure)) {
-      return fail(context, text::kBadResults);
-    }
-    if (failure) {
-      return fail(context, failure_reply(*failure));
-    }
-    const bool is_as_before = step_ == Step::search && source.is_present == source_.is_present &&
-                              source.scores == source_.scores;
-    if (is_as_before) {
-      return finish(context, reader);
-    }
-    if (step_ == Step::search && ++attempts_ == context.server.options.attempts_max) {
-      return fail(context, text::kTooManyConflicts);
-    }
-    source_ = std::move(source);
-    return search(context);
+JobResult<GeoSource> read_source(ResultReader& results, Arguments centers) {
+  ResultValue present;
+  ResultValue scores;
+  if (!results.take(present) || present.kind != ValueKind::integer || !results.take(scores)) {
+    return reject(text::kBadResults);
   }
-
- private:
-  enum class Step : std::uint8_t { centers, search, store };
-
-  static JobNext fail(JobContext& context, std::string_view error) {
-    context.reply.error(error);
-    return JobNext::done;
+  GeoSource source;
+  source.is_present = present.integer != 0;
+  if (scores.kind == ValueKind::failure) {
+    return reject(failure_reply(static_cast<codec::Failure>(scores.integer)));
   }
-
-  // Reads whether the sorted set exists, and the scores of the possible centres.
-  void add_source(JobContext& context) const {
-    std::string names;
-    for (const base::ByteView center : centers_) {
-      codec::append_item(names, center);
+  ResultValue score;
+  for (const base::ByteView center : centers) {
+    if (!results.take(score)) {
+      return reject(text::kBadResults);
     }
-    context.call.add({.code = OpCode::exists, .keyspace = keyspace_, .key = key_});
-    context.call.add({.code = OpCode::element_get,
-                      .keyspace = keyspace_,
-                      .flags = kSortedSet,
-                      .key = key_,
-                      .value = names});
+    auto& known = source.scores[std::string(center)];
+    if (score.kind == ValueKind::bytes && score.bytes.size() == codec::kScoreBytes) {
+      known = codec::decode_score(score.bytes);
+    }
   }
-
-  JobNext ask_for_centers(JobContext& context) {
-    step_ = Step::centers;
-    add_source(context);
-    return JobNext::call;
+  if (scores.kind != ValueKind::array) {
+    return reject(text::kBadResults);
   }
+  return source;
+}
 
-  bool read_source(ResultReader& results, GeoSource& source,
-                   std::optional<codec::Failure>& failure) const {
-    ResultValue present;
-    ResultValue scores;
-    if (!results.take(present) || present.kind != ValueKind::integer || !results.take(scores)) {
-      return false;
-    }
-    source.is_present = present.integer != 0;
-    if (scores.kind == ValueKind::failure) {
-      failure = static_cast<codec::Failure>(scores.integer);
-      return true;
-    }
-    ResultValue score;
-    for (const base::ByteView center : centers_) {
-      if (!results.take(score)) {
-        return false;
-      }
-      auto& known = source.scores[std::string(center)];
-      if (score.kind == ValueKind::bytes && score.bytes.size() == codec::kScoreBytes) {
-        known = codec::decode_score(score.bytes);
-      }
-    }
-    return scores.kind == ValueKind::array;
+// Replies with the matches, or stores them.
+JobTask<> answer_matches(JobContext* job, model::KeyspaceId keyspace, GeoSearch search,
+                         std::vector<GeoMatch> found) {
+  if (!search.destination) {
+    write_geo_matches(search, found, job->reply);
+    co_return {};
   }
-
-  JobNext search(JobContext& context) {
-    search_ = {};
-    const std::string error = read_geo_search(command_, args_, source_, search_);
-    if (!error.empty()) {
-      return fail(context, error);
-    }
-    if (!source_.is_present) {
-      return answer(context, {});
-    }
-    step_ = Step::search;
-    add_source(context);
-    const std::vector<std::string> ranges = score_bounds_of(search_);
-    for (const std::string& bounds : ranges) {
-      context.call.add(range_between(keyspace_, key_, bounds));
-    }
-    ranges_ = static_cast<std::uint32_t>(ranges.size());
-    return JobNext::call;
+  const std::string error = stored_key_error(job->server, *search.destination, found.size());
+  if (!error.empty()) {
+    co_return reject(error);
   }
-
-  JobNext finish(JobContext& context, ResultReader& results) {
-    std::optional<codec::Failure> failure;
-    const auto found = find_geo_matches(search_, ranges_, results, failure);
-    if (!found || failure) {
-      return fail(context, failure ? failure_reply(*failure) : text::kBadResults);
+  job->call.add(
+      {.code = OpCode::remove,
+       .keyspace = keyspace,
+       .number2 = codec::encode_write_reason(found.empty() ? codec::WriteReason::itself
+                                                           : codec::WriteReason::part_of_another),
+       .key = *search.destination});
+  if (!found.empty()) {
+    const bool is_search = job->id == CommandId::geosearchstore;
+    std::string members;
+    for (const GeoMatch& member : found) {
+      const double score = search.stores_distance ? member.distance / search.unit : member.score;
+      codec::append_item(members, codec::encode_score(score));
+      codec::append_item(members, member.name);
     }
-    return answer(context, *found);
+    job->call.add({.code = OpCode::sorted_put,
+                   .keyspace = keyspace,
+                   .number2 = codec::encode_write_reason(is_search ? codec::WriteReason::geosearch
+                                                                   : codec::WriteReason::georadius),
+                   .key = *search.destination,
+                   .value = members});
   }
-
-  JobNext answer(JobContext& context, const std::vector<GeoMatch>& found) {
-    if (!search_.destination) {
-      write_geo_matches(search_, found, context.reply);
-      return JobNext::done;
-    }
-    const std::string error = stored_key_error(context.server, *search_.destination, found.size());
-    if (!error.empty()) {
-      return fail(context, error);
-    }
-    step_ = Step::store;
-    stored_ = found.size();
-    context.call.add(
-        {.code = OpCode::remove,
-         .keyspace = keyspace_,
-         .number2 = codec::encode_write_reason(found.empty() ? codec::WriteReason::itself
-                                                             : codec::WriteReason::part_of_another),
-         .key = *search_.destination});
-    if (!found.empty()) {
-      const bool is_search = command_ == CommandId::geosearchstore;
-      std::string members;
-      for (const GeoMatch& member : found) {
-        const double score =
-            search_.stores_distance ? member.distance / search_.unit : member.score;
-        codec::append_item(members, codec::encode_score(score));
-        codec::append_item(members, member.name);
-      }
-      context.call.add(
-          {.code = OpCode::sorted_put,
-           .keyspace = keyspace_,
-           .number2 = codec::encode_write_reason(is_search ? codec::WriteReason::geosearch
-                                                           : codec::WriteReason::georadius),
-           .key = *search_.destination,
-           .value = members});
-    }
-    return JobNext::call;
-  }
-
-  CommandId command_ = CommandId::geosearch;
-  model::KeyspaceId keyspace_;
-  std::vector<std::string> texts_;
-  std::vector<base::ByteView> args_;  // views into texts_
-  base::ByteView key_;
-  std::vector<base::ByteView> centers_;
-  Step step_ = Step::centers;
-  GeoSource source_;
-  GeoSearch search_;
-  std::uint32_t ranges_ = 0;
-  std::size_t stored_ = 0;
-  std::uint32_t attempts_ = 0;
-};
+  const base::ByteView results = co_await job->submit();
+  answer_stored(results, found.size(), job->reply);
+  co_return {};
+}
 
 }  // namespace
 
@@ -206,6 +115,39 @@ void answer_stored(base::ByteView results, std::size_t stored, codec::RespWriter
   reply.integer(static_cast<std::int64_t>(stored));
 }
 
-std::unique_ptr<Job> make_geo_search_job() { return std::make_unique<GeoSearchJob>(); }
+JobTask<> run_geo_search(JobContext* job, Arguments args) {
+  const model::KeyspaceId keyspace = job->client.database.keyspace;
+  const base::ByteView key = args[source_of(job->id)];
+  const std::vector<base::ByteView> centers = centers_in(job->id, args);
+  add_source_reads(keyspace, key, centers, job->call);
+  ResultReader first(co_await job->submit());
+  OSTRAKA_CO_ASSIGN(GeoSource source, read_source(first, centers));
+  std::uint32_t attempts = 0;
+  do {
+    GeoSearch search;
+    OSTRAKA_CO_TRY(reject_if(read_geo_search(job->id, args, source, search)));
+    if (!source.is_present) {
+      co_return co_await answer_matches(job, keyspace, search, {});
+    }
+    add_source_reads(keyspace, key, centers, job->call);
+    const std::vector<std::string> ranges = score_bounds_of(search);
+    for (const std::string& bounds : ranges) {
+      job->call.add(range_between(keyspace, key, bounds));
+    }
+    ResultReader results(co_await job->submit());
+    OSTRAKA_CO_ASSIGN(GeoSource current, read_source(results, centers));
+    if (current.is_present == source.is_present && current.scores == source.scores) {
+      std::optional<codec::Failure> failure;
+      auto found =
+          find_geo_matches(search, static_cast<std::uint32_t>(ranges.size()), results, failure);
+      if (!found || failure) {
+        co_return reject(failure ? failure_reply(*failure) : text::kBadResults);
+      }
+      co_return co_await answer_matches(job, keyspace, search, *std::move(found));
+    }
+    source = std::move(current);
+  } while (++attempts < job->server.options.attempts_max);
+  co_return reject(text::kTooManyConflicts);
+}
 
 }  // namespace ostraka::gateway::resp

@@ -49,75 +49,27 @@ KeyCondition split_key_condition(const CommandSpec& spec, Arguments args) {
   return condition;
 }
 
-class KeyConditionJob final : public Job {
- public:
-  JobNext start(JobContext& context, Arguments args) override {
-    const CommandSpec& spec = *find_command(args[0]);
-    const KeyCondition condition = split_key_condition(spec, args);
-    codec::CommandBuilder writes;
-    Plan plan(condition.wants_present.has_value() ? writes : context.call);
-    if (!handler_of(spec.id).encode(make_encode_context(context.server, context.client, spec.id),
-                                    condition.other_arguments, plan)) {
-      context.reply.error(plan.error());
-      return JobNext::done;
-    }
-    render_ = plan.render();
-    operations_ = plan.operations();
-    wants_present_ = condition.wants_present;
-    if (!wants_present_.has_value()) {
-      return JobNext::call;
-    }
-    writes_ = writes.take();
-    // Counting the fields of a hash also checks the type of its key.
-    const bool is_hash = spec.id == CommandId::hsetex;
-    const KeyPositions keys = key_positions(spec, args);
-    for (std::size_t i = keys.first; i <= keys.last; i = keys.next(i)) {
-      context.call.add({.code = is_hash ? codec::OpCode::element_count : codec::OpCode::exists,
-                        .keyspace = context.client.database.keyspace,
-                        .flags = is_hash ? codec::flags_for(codec::DataType::hash) : 0,
-                        .key = args[i]});
-    }
-    return JobNext::call;
+JobTask<bool> holds_for_all_keys(JobContext* job, Arguments args, bool wants_present) {
+  // Counting the fields of a hash also checks the type of its key.
+  const bool is_hash = job->id == CommandId::hsetex;
+  const KeyPositions keys = key_positions(spec_of(job->id), args);
+  for (std::size_t i = keys.first; i <= keys.last; i = keys.next(i)) {
+    job->call.add({.code = is_hash ? codec::OpCode::element_count : codec::OpCode::exists,
+                   .keyspace = job->client.database.keyspace,
+                   .flags = is_hash ? codec::flags_for(codec::DataType::hash) : 0,
+                   .key = args[i]});
   }
-
-  JobNext resume(JobContext& context, base::ByteView results) override {
-    codec::ResultReader reader(results);
-    if (wants_present_.has_value()) {
-      return write_if(context, *wants_present_, reader);
+  codec::ResultReader presence(co_await job->submit());
+  for (codec::ResultValue value; presence.take(value);) {
+    if (value.kind == codec::ValueKind::failure) {
+      co_return reject(failure_reply(static_cast<codec::Failure>(value.integer)));
     }
-    const std::size_t start = context.reply.out().size();
-    if (!render_reply(render_, operations_, reader, context.reply)) {
-      context.reply.out().resize(start);
-      context.reply.error(text::kBadResults);
+    if ((value.integer != 0) != wants_present) {
+      co_return false;
     }
-    return JobNext::done;
   }
-
- private:
-  JobNext write_if(JobContext& context, bool wants_present, codec::ResultReader& presence) {
-    for (codec::ResultValue value; presence.take(value);) {
-      if (value.kind == codec::ValueKind::failure) {
-        context.reply.error(failure_reply(static_cast<codec::Failure>(value.integer)));
-        return JobNext::done;
-      }
-      if ((value.integer != 0) != wants_present) {
-        context.reply.integer(0);
-        return JobNext::done;
-      }
-    }
-    wants_present_.reset();
-    codec::CommandReader writes(writes_);
-    for (codec::Operation write; writes.next(write).value_or(false);) {
-      context.call.add(write);
-    }
-    return JobNext::call;
-  }
-
-  std::optional<bool> wants_present_;  // set until the condition has been checked
-  std::string writes_;
-  Render render_ = Render::value;
-  std::uint32_t operations_ = 0;
-};
+  co_return true;
+}
 
 }  // namespace
 
@@ -125,6 +77,32 @@ bool has_key_condition(Arguments args, bool /*in_transaction*/) {
   return split_key_condition(*find_command(args[0]), args).wants_present.has_value();
 }
 
-std::unique_ptr<Job> make_key_condition_job() { return std::make_unique<KeyConditionJob>(); }
+JobTask<> run_key_condition(JobContext* job, Arguments args) {
+  const CommandSpec& spec = spec_of(job->id);
+  const KeyCondition condition = split_key_condition(spec, args);
+  codec::CommandBuilder writes;
+  Plan plan(condition.wants_present.has_value() ? writes : job->call);
+  if (!handler_of(spec.id).encode(make_encode_context(job->server, job->client, spec.id),
+                                  condition.other_arguments, plan)) {
+    co_return reject(plan.error());
+  }
+  const std::uint32_t operations = plan.operations();
+  if (condition.wants_present.has_value()) {
+    OSTRAKA_CO_ASSIGN(const bool holds,
+                      co_await holds_for_all_keys(job, args, *condition.wants_present));
+    if (!holds) {
+      job->reply.integer(0);
+      co_return {};
+    }
+    job->call = std::move(writes);
+  }
+  codec::ResultReader reader(co_await job->submit());
+  const std::size_t start = job->reply.out().size();
+  if (!render_reply(plan.render(), operations, reader, job->reply)) {
+    job->reply.out().resize(start);
+    co_return reject(text::kBadResults);
+  }
+  co_return {};
+}
 
 }  // namespace ostraka::gateway::resp

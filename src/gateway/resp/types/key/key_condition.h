@@ -7,11 +7,9 @@
 #include "gateway/resp/command/job.h"
 #include "gateway/resp/command_table.h"
 
-#include <memory>
-
 namespace ostraka::gateway::resp {
 
 [[nodiscard]] bool has_key_condition(Arguments args, bool in_transaction);
-std::unique_ptr<Job> make_key_condition_job();
+JobTask<> run_key_condition(JobContext* job, Arguments args);
 
 }  // namespace ostraka::gateway::resp

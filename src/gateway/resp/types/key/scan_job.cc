@@ -45,297 +45,244 @@ std::string anchor_key(std::uint32_t number) {
   return key;
 }
 
-class ScanJob final : public Job {
- public:
-  JobNext start(JobContext& context, Arguments args) override {
-    database_ = context.client.database;
-    format_ = has_short_cursors(context.server) ? kShortCursors : kLongCursors;
-    const auto number = codec::parse_resp_unsigned(args[1]);
-    const auto cursor = number ? decode_cursor(in_own_order(context, *number)) : std::nullopt;
-    if (!cursor) {
-      return fail(context, "ERR invalid cursor");
-    }
-    if (!read_options(context, args)) {
-      return JobNext::done;
-    }
-    from_ = cursor->tail;
-    if (!cursor->anchor) {
-      return ask_page(context);
-    }
-    anchor_number_ = *cursor->anchor;
-    if (const std::string* known = context.server.cursors.find(anchor_number_); known != nullptr) {
-      anchor_ = *known;
-      from_.insert(0, anchor_);
-      return ask_page(context);
-    }
-    phase_ = Phase::resolving;
-    context.call.add({.code = codec::OpCode::get,
-                      .keyspace = kCursorKeyspace,
-                      .key = anchor_key(anchor_number_)});
-    return JobNext::call;
-  }
-
-  JobNext resume(JobContext& context, base::ByteView results) override {
-    ResultReader reader(results);
-    switch (phase_) {
-      case Phase::resolving:
-        return resolve(context, reader);
-      case Phase::paging:
-        return take_page(context, reader);
-      case Phase::storing:
-        break;
-    }
-    return stored(context, reader);
-  }
-
-  // An anchor that another node has just stored must be found.
-  bool needs_latest() const override { return phase_ == Phase::resolving; }
-  bool bypasses_interactive_txn() const override { return phase_ != Phase::paging; }
-
- private:
-  enum class Phase : std::uint8_t { resolving, paging, storing };
-
-  static JobNext fail(JobContext& context, std::string_view error) {
-    context.reply.error(error);
-    return JobNext::done;
-  }
-
-  // Resharding changes the key order of databases 0 to 15. Obfuscating the cursors of the slot
-  // order makes a cursor from the other order fail instead of skipping keys.
-  [[nodiscard]] std::uint64_t in_own_order(const JobContext& context, std::uint64_t cursor) const {
-    const bool differs = database_.partition == model::Partition::slots &&
-                         database_.number < kDatabases && context.server.options.cluster == nullptr;
-    return differs ? obfuscate_cursor(cursor) : cursor;
-  }
-
-  // Returns false after writing a reply.
-  bool read_options(JobContext& context, Arguments args) {
+struct KeyScanOptions {
+  JobResult<> read(const ServerContext& server, Arguments args) {
     for (std::size_t i = 2; i < args.size(); i += 2) {
       if (i + 1 == args.size()) {
-        context.reply.error(text::kSyntax);
-        return false;
+        return reject(text::kSyntax);
       }
       const base::ByteView value = args[i + 1];
       if (equals_ignoring_case(args[i], "match")) {
-        pattern_ = value;
-        has_pattern_ = true;
+        pattern = value;
       } else if (equals_ignoring_case(args[i], "type")) {
-        choose_type(context.server, value);
+        choose_type(server, value);
       } else if (equals_ignoring_case(args[i], "count")) {
         const auto count = codec::parse_resp_integer(value);
         if (!count || *count < 1) {
-          context.reply.error(count ? text::kSyntax : text::kNotInteger);
-          return false;
+          return reject(count ? text::kSyntax : text::kNotInteger);
         }
-        count_ = std::min<std::int64_t>(*count, context.server.options.scan_keys_max);
+        limit = std::min<std::int64_t>(*count, server.options.scan_keys_max);
       } else {
-        context.reply.error(text::kSyntax);
-        return false;
+        return reject(text::kSyntax);
       }
     }
-    return true;
+    return {};
   }
 
   void choose_type(const ServerContext& server, base::ByteView name) {
     if (equals_ignoring_case(name, "conflict") &&
         server.info.cluster_version() >= model::kClusterVersionMultiLeader) {
-      no_type_fits_ = false;
-      type_ = codec::kScanConflicts;
+      no_type_fits = false;
+      type = codec::kScanConflicts;
       return;
     }
     const auto* const found = std::ranges::find_if(
         kTypeNames, [name](std::string_view each) { return equals_ignoring_case(name, each); });
-    const auto type = static_cast<codec::DataType>(found - kTypeNames.begin());
+    const auto named = static_cast<codec::DataType>(found - kTypeNames.begin());
     const bool any_type = has_collections(server);
-    no_type_fits_ = found == kTypeNames.end() || (!any_type && type != codec::DataType::string);
-    type_ =
-        no_type_fits_ || !any_type ? std::nullopt : std::optional(static_cast<std::int64_t>(type));
+    no_type_fits = found == kTypeNames.end() || (!any_type && named != codec::DataType::string);
+    type =
+        no_type_fits || !any_type ? std::nullopt : std::optional(static_cast<std::int64_t>(named));
   }
 
-  JobNext resolve(JobContext& context, ResultReader& results) {
-    ResultValue anchor;
-    if (!results.take(anchor)) {
-      return fail(context, text::kBadResults);
-    }
-    if (anchor.kind != ValueKind::bytes) {
-      return fail(context, "ERR invalid cursor: it has expired or was never given; start at 0");
-    }
-    anchor_ = anchor.bytes;
-    from_.insert(0, anchor_);
-    // The anchor's expiry is unknown, so it is stored again before another cursor uses it.
-    context.server.cursors.put(anchor_number_, anchor_, {});
-    return ask_page(context);
+  [[nodiscard]] bool lists(base::ByteView key) const {
+    return !no_type_fits && (!pattern || base::glob_matches(*pattern, key));
   }
 
-  JobNext ask_page(JobContext& context) {
-    auto part = scan_from(context.server, from_);
-    if (!part) {
-      return finish(context, 0);
-    }
-    from_ = std::move(part->begin);
-    end_ = std::move(part->end);
-    return ask(context);
-  }
+  std::optional<base::ByteView> pattern;
+  bool no_type_fits = false;
+  std::optional<std::int64_t> type;  // a DataType or kScanConflicts; none: any
+  std::int64_t limit = kDefaultCount;
+};
 
-  JobNext ask(JobContext& context) {
-    phase_ = Phase::paging;
-    context.call.add({.code = codec::OpCode::scan,
-                      .keyspace = database_.keyspace,
-                      .flags = type_ ? codec::kScanOfType : 0,
-                      .number = count_,
-                      .number2 = type_.value_or(0),
-                      .key = from_,
-                      .key2 = end_});
-    return JobNext::call;
-  }
+struct KeyPage {
+  std::string listed;
+  std::size_t found = 0;
+  std::optional<std::string> separator;  // where the next page begins; none at the end
+};
 
-  JobNext take_page(JobContext& context, ResultReader& results) {
-    ResultValue page;
+// Resharding changes the key order of databases 0 to 15. Obfuscating the cursors of the slot
+// order makes a cursor from the other order fail instead of skipping keys.
+std::uint64_t in_own_order(const ServerContext& server, const SelectedDatabase& database,
+                           std::uint64_t cursor) {
+  const bool differs = database.partition == model::Partition::slots &&
+                       database.number < kDatabases && server.options.cluster == nullptr;
+  return differs ? obfuscate_cursor(cursor) : cursor;
+}
+
+JobTask<std::string> find_anchor(JobContext* job, std::uint32_t number) {
+  if (const std::string* known = job->server.cursors.find(number); known != nullptr) {
+    co_return *known;
+  }
+  job->needs_latest = true;  // an anchor that another node has just stored must be found
+  job->bypasses_interactive_txn = true;
+  job->call.add(
+      {.code = codec::OpCode::get, .keyspace = kCursorKeyspace, .key = anchor_key(number)});
+  ResultReader results(co_await job->submit());
+  job->needs_latest = false;
+  job->bypasses_interactive_txn = false;
+  ResultValue anchor;
+  if (!results.take(anchor)) {
+    co_return reject(text::kBadResults);
+  }
+  if (anchor.kind != ValueKind::bytes) {
+    co_return reject("ERR invalid cursor: it has expired or was never given; start at 0");
+  }
+  // The anchor's expiry is unknown, so it is stored again before another cursor uses it.
+  job->server.cursors.put(number, anchor.bytes, {});
+  co_return std::string(anchor.bytes);
+}
+
+JobTask<KeyPage> read_key_page(JobContext* job, SelectedDatabase database, KeyScanOptions options,
+                               CursorFormat format, std::string from) {
+  KeyPage page;
+  std::uint32_t slot_calls = 0;
+  std::uint32_t empty_pages = 0;
+  for (std::optional<ScanPart> part = scan_from(job->server, from); part.has_value();) {
+    job->call.add({.code = codec::OpCode::scan,
+                   .keyspace = database.keyspace,
+                   .flags = options.type ? codec::kScanOfType : 0,
+                   .number = options.limit,
+                   .number2 = options.type.value_or(0),
+                   .key = part->begin,
+                   .key2 = part->end});
+    ResultReader results(co_await job->submit());
+    ResultValue pair;
     ResultValue continuation;
     ResultValue keys;
-    bool fits = results.take(page) && page.kind == ValueKind::array && page.integer == 2 &&
+    bool fits = results.take(pair) && pair.kind == ValueKind::array && pair.integer == 2 &&
                 results.take(continuation) && results.take(keys) && keys.kind == ValueKind::array;
-    std::string last = from_;
+    std::string last = part->begin;
     std::string position;
     for (std::int64_t i = 0; fits && i < keys.integer; ++i) {
       ResultValue key;
       fits = results.take(key) && key.kind == ValueKind::bytes;
       position.clear();
-      codec::append_position(position, database_.partition, key.bytes);
+      codec::append_position(position, database.partition, key.bytes);
       fits = fits && position >= last;
       last.swap(position);
-      list(context, key.bytes);
+      if (options.lists(key.bytes)) {
+        codec::RespWriter(page.listed, job->reply.protocol()).bulk(key.bytes);
+        ++page.found;
+      }
     }
     // Continue after the scanned keys, or after the requested range.
     const base::ByteView next_one =
-        continuation.kind == ValueKind::bytes ? continuation.bytes : base::ByteView(end_);
+        continuation.kind == ValueKind::bytes ? continuation.bytes : base::ByteView(part->end);
     if (!fits || (!next_one.empty() && last >= next_one)) {
-      return fail(context, text::kBadResults);
+      co_return reject(text::kBadResults);
     }
-    const auto rest = next_one.empty() ? std::nullopt : scan_from(context.server, next_one);
+    const auto rest = next_one.empty() ? std::nullopt : scan_from(job->server, next_one);
     if (!rest) {
-      return finish(context, 0);
+      break;
     }
-    if (database_.is_sharded() && keys.integer == 0) {
-      from_ = rest->begin;
-      separator_ = from_;
-      return ++empty_pages_ < kEmptyPagesMax ? ask_page(context) : hand_out(context);
+    if (database.is_sharded() && keys.integer == 0) {
+      if (++empty_pages == kEmptyPagesMax) {
+        page.separator = rest->begin;
+        break;
+      }
+      part = scan_from(job->server, rest->begin);
+      continue;
     }
-    return hand_out(context, last, rest->begin);
+    // The page ends between two positions, or is extended to the end of their slot.
+    std::string separator(separator_of(last, rest->begin));
+    if (database.partition != model::Partition::slots ||
+        separator.size() <= format.direct_bytes_max || ++slot_calls > kSlotCallsMax) {
+      page.separator = std::move(separator);
+      break;
+    }
+    const std::uint32_t slot = codec::slot_of(codec::key_at(database.partition, rest->begin));
+    part = {.begin = rest->begin, .end = codec::slot_begin(slot + 1)};
+    options.limit = kSlotKeysPerCall;
   }
+  co_return page;
+}
 
-  void list(JobContext& context, base::ByteView key) {
-    if (!no_type_fits_ && (!has_pattern_ || base::glob_matches(pattern_, key))) {
-      codec::RespWriter(listed_, context.reply.protocol()).bulk(key);
-      ++found_;
-    }
+// Returns the number under which the anchor is stored for at least half a cursor's lifetime.
+JobTask<std::uint32_t> store_anchor(JobContext* job, CursorFormat format, std::string anchor) {
+  const base::Duration lifetime = job->server.options.cursor_lifetime;
+  const std::int64_t now = job->server.router.log_time_now().as_milliseconds();
+  const auto known = job->server.cursors.number_of(
+      anchor, base::WallTime::from_milliseconds(now + lifetime.as_milliseconds() / 2));
+  // An anchor that was stored for a long cursor may have a number that a short cursor cannot
+  // hold.
+  if (known && *known < format.anchor_numbers()) {
+    co_return *known;
   }
-
-  // Ends the page between two positions, or extends it to the end of their slot.
-  JobNext hand_out(JobContext& context, base::ByteView last, base::ByteView next_one) {
-    separator_ = separator_of(last, next_one);
-    if (database_.partition == model::Partition::slots &&
-        separator_.size() > format_.direct_bytes_max && ++slot_calls_ <= kSlotCallsMax) {
-      from_ = next_one;
-      end_ = codec::slot_begin(codec::slot_of(codec::key_at(database_.partition, from_)) + 1U);
-      count_ = kSlotKeysPerCall;
-      return ask(context);
-    }
-    return hand_out(context);
-  }
-
-  // Encodes the separator as a cursor. A long separator needs a stored anchor.
-  JobNext hand_out(JobContext& context) {
-    if (separator_.size() <= format_.direct_bytes_max) {
-      return finish(context, encode_direct(format_, separator_));
-    }
-    const bool same_anchor = !anchor_.empty() && separator_.starts_with(anchor_) &&
-                             separator_.size() > anchor_.size() &&
-                             separator_.size() - anchor_.size() <= format_.tail_bytes_max;
-    if (!same_anchor) {
-      anchor_ = anchor_of(separator_);
-    }
-    const base::Duration lifetime = context.server.options.cursor_lifetime;
-    const std::int64_t now = context.server.router.log_time_now().as_milliseconds();
-    const auto known = context.server.cursors.number_of(
-        anchor_, base::WallTime::from_milliseconds(now + lifetime.as_milliseconds() / 2));
-    // An anchor that was stored for a long cursor may have a number that a short cursor cannot
-    // hold.
-    if (known && *known < format_.anchor_numbers()) {
-      return finish(context, encode_anchored(format_, *known,
-                                             base::ByteView(separator_).substr(anchor_.size())));
-    }
-    phase_ = Phase::storing;
-    lives_until_ = now + lifetime.as_milliseconds();
-    return store(context);
-  }
-
-  // Stores the anchor if the number is free; otherwise extends the TTL of the existing record.
-  JobNext store(JobContext& context) {
-    anchor_number_ = anchor_number(format_, anchor_, probe_);
-    const std::string key = anchor_key(anchor_number_);
-    context.call.add({.code = codec::OpCode::set,
-                      .keyspace = kCursorKeyspace,
-                      .flags = codec::kSetIfAbsent | codec::kSetGet,
-                      .expiry_ms = lives_until_,
-                      .key = key,
-                      .value = anchor_});
-    context.call.add({.code = codec::OpCode::expire_at,
-                      .keyspace = kCursorKeyspace,
-                      .flags = codec::kExpireIfGreater,
-                      .expiry_ms = lives_until_,
-                      .key = key});
-    return JobNext::call;
-  }
-
-  JobNext stored(JobContext& context, ResultReader& results) {
+  job->bypasses_interactive_txn = true;
+  const std::int64_t lives_until = now + lifetime.as_milliseconds();
+  for (std::uint32_t probe = 0; probe < kProbesMax; ++probe) {
+    const std::uint32_t number = anchor_number(format, anchor, probe);
+    const std::string key = anchor_key(number);
+    // Stores the anchor if the number is free; otherwise extends the TTL of the existing record.
+    job->call.add({.code = codec::OpCode::set,
+                   .keyspace = kCursorKeyspace,
+                   .flags = codec::kSetIfAbsent | codec::kSetGet,
+                   .expiry_ms = lives_until,
+                   .key = key,
+                   .value = anchor});
+    job->call.add({.code = codec::OpCode::expire_at,
+                   .keyspace = kCursorKeyspace,
+                   .flags = codec::kExpireIfGreater,
+                   .expiry_ms = lives_until,
+                   .key = key});
+    ResultReader results(co_await job->submit());
     ResultValue before;
     if (!results.take(before) || before.kind == ValueKind::failure) {
-      return fail(context, text::kBadResults);
+      co_return reject(text::kBadResults);
     }
-    if (before.kind == ValueKind::bytes && before.bytes != anchor_) {
-      if (++probe_ == kProbesMax) {
-        return fail(context, "BUSY too many SCAN cursors are open, try again");
-      }
-      return store(context);
+    if (before.kind != ValueKind::bytes || before.bytes == anchor) {
+      job->server.cursors.put(number, anchor, base::WallTime::from_milliseconds(lives_until));
+      co_return number;
     }
-    context.server.cursors.put(anchor_number_, anchor_,
-                               base::WallTime::from_milliseconds(lives_until_));
-    return finish(context, encode_anchored(format_, anchor_number_,
-                                           base::ByteView(separator_).substr(anchor_.size())));
   }
+  co_return reject("BUSY too many SCAN cursors are open, try again");
+}
 
-  JobNext finish(JobContext& context, std::uint64_t cursor) {
-    context.reply.array(2);
-    context.reply.bulk(std::to_string(in_own_order(context, cursor)));
-    context.reply.array(found_);
-    context.reply.out().append(listed_);
-    return JobNext::done;
+// A long separator needs a stored anchor. `anchor` is that of the request's cursor, if any.
+JobTask<std::uint64_t> cursor_at(JobContext* job, CursorFormat format, std::string separator,
+                                 std::string anchor) {
+  if (separator.size() <= format.direct_bytes_max) {
+    co_return encode_direct(format, separator);
   }
-
-  Phase phase_ = Phase::paging;
-  SelectedDatabase database_;
-  CursorFormat format_ = kLongCursors;  // of the returned cursor
-  bool has_pattern_ = false;
-  std::string pattern_;
-  bool no_type_fits_ = false;
-  std::optional<std::int64_t> type_;  // a DataType or kScanConflicts; none: any
-  std::int64_t count_ = kDefaultCount;
-  std::string from_;    // the page's first possible position
-  std::string end_;     // end of the requested range; empty: unbounded
-  std::string anchor_;  // of the request's cursor, later of the returned cursor
-  std::uint32_t anchor_number_ = 0;
-  std::uint32_t probe_ = 0;
-  std::int64_t lives_until_ = 0;
-  std::string separator_;
-  std::string listed_;
-  std::size_t found_ = 0;
-  std::uint32_t slot_calls_ = 0;
-  std::uint32_t empty_pages_ = 0;
-};
+  const bool same_anchor = !anchor.empty() && separator.starts_with(anchor) &&
+                           separator.size() > anchor.size() &&
+                           separator.size() - anchor.size() <= format.tail_bytes_max;
+  if (!same_anchor) {
+    anchor = anchor_of(separator);
+  }
+  OSTRAKA_CO_ASSIGN(const std::uint32_t number, co_await store_anchor(job, format, anchor));
+  co_return encode_anchored(format, number, base::ByteView(separator).substr(anchor.size()));
+}
 
 }  // namespace
 
-std::unique_ptr<Job> make_scan_job() { return std::make_unique<ScanJob>(); }
+JobTask<> run_scan(JobContext* job, Arguments args) {
+  const SelectedDatabase database = job->client.database;
+  const CursorFormat format = has_short_cursors(job->server) ? kShortCursors : kLongCursors;
+  const auto number = codec::parse_resp_unsigned(args[1]);
+  const auto cursor =
+      number ? decode_cursor(in_own_order(job->server, database, *number)) : std::nullopt;
+  if (!cursor) {
+    co_return reject("ERR invalid cursor");
+  }
+  KeyScanOptions options;
+  OSTRAKA_CO_TRY(options.read(job->server, args));
+  std::string anchor;
+  if (cursor->anchor) {
+    OSTRAKA_CO_ASSIGN(anchor, co_await find_anchor(job, *cursor->anchor));
+  }
+  OSTRAKA_CO_ASSIGN(const KeyPage page,
+                    co_await read_key_page(job, database, options, format, anchor + cursor->tail));
+  std::uint64_t next = 0;
+  if (page.separator.has_value()) {
+    OSTRAKA_CO_ASSIGN(next, co_await cursor_at(job, format, *page.separator, anchor));
+  }
+  job->reply.array(2);
+  job->reply.bulk(std::to_string(in_own_order(job->server, database, next)));
+  job->reply.array(page.found);
+  job->reply.out().append(page.listed);
+  co_return {};
+}
 
 }  // namespace ostraka::gateway::resp

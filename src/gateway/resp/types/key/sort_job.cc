@@ -23,13 +23,11 @@ using codec::ResultReader;
 using codec::ResultValue;
 using codec::ValueKind;
 
+constexpr base::ByteView kElementItself = "#";
+
 // Lookups of BY and GET patterns. A pattern that names no key causes no read.
 class Lookups {
  public:
-  void begin() {
-    asked_.clear();
-    at_ = 0;
-  }
   void add(base::ByteView pattern, base::ByteView element, model::KeyspaceId keyspace,
            codec::CommandBuilder& call) {
     const auto lookup = find_by_pattern(pattern, element);
@@ -62,7 +60,6 @@ class Lookups {
     is_too_large_ = codec::is_string_too_large(result);
     return more.has_value() && *more && !is_too_large_;
   }
-  void rewind() { at_ = 0; }
   [[nodiscard]] std::string_view error() const {
     return is_too_large_ ? failure_reply(codec::Failure::string_too_large) : text::kBadResults;
   }
@@ -73,169 +70,114 @@ class Lookups {
   bool is_too_large_ = false;
 };
 
-class SortJob final : public Job {
- public:
-  JobNext start(JobContext& context, Arguments args) override {
-    keyspace_ = context.client.database.keyspace;
-    texts_.assign(args.begin(), args.end());
-    args_.assign(texts_.begin(), texts_.end());
-    const bool has_any_key = !context.client.database.is_sharded() || spans_shards(context.server);
-    const std::string error = parse_sort_options(args_, has_any_key, sorting_);
-    if (!error.empty()) {
-      return fail(context, error);
+using SortedValues = std::vector<std::optional<std::string>>;
+
+// The values of the GET patterns for each element; without patterns, the elements themselves.
+JobTask<SortedValues> get_sorted_values(JobContext* job, model::KeyspaceId keyspace,
+                                        Arguments patterns, std::vector<std::string> elements) {
+  SortedValues values;
+  if (patterns.empty()) {
+    for (std::string& element : elements) {
+      values.emplace_back(std::move(element));
     }
-    for (std::size_t read = 0; read < kSortReads; ++read) {
-      context.call.add(read_to_sort(read, keyspace_, args_[1]));
-    }
-    return JobNext::call;
+    co_return values;
   }
-
-  JobNext resume(JobContext& context, base::ByteView results) override {
-    ResultReader reader(results);
-    lookups_.rewind();
-    switch (step_) {
-      case Step::elements:
-        return take_elements(context, reader);
-      case Step::weights:
-        return take_weights(context, reader);
-      case Step::values:
-        return take_values(context, reader);
-      case Step::store:
-        break;
-    }
-    answer_stored(results, values_.size(), context.reply);
-    return JobNext::done;
-  }
-
-  [[nodiscard]] bool needs_latest() const override { return true; }
-
- private:
-  enum class Step : std::uint8_t { elements, weights, values, store };
-
-  static JobNext fail(JobContext& context, std::string_view error) {
-    context.reply.error(error);
-    return JobNext::done;
-  }
-
-  JobNext take_elements(JobContext& context, ResultReader& results) {
-    if (!read_elements(results, source_)) {
-      return fail(context, text::kBadResults);
-    }
-    if (source_.failure) {
-      return fail(context, failure_reply(*source_.failure));
-    }
-    if (!sorting_.by || sorting_.keeps_stored_order || source_.items.empty()) {
-      return sort(context);
-    }
-    step_ = Step::weights;
-    lookups_.begin();
-    for (const SortItem& item : source_.items) {
-      lookups_.add(*sorting_.by, item.element, keyspace_, context.call);
-    }
-    return JobNext::call;
-  }
-
-  JobNext take_weights(JobContext& context, ResultReader& results) {
-    for (SortItem& item : source_.items) {
-      if (!lookups_.next(results, item.weight)) {
-        return fail(context, lookups_.error());
+  Lookups lookups;
+  for (const std::string& element : elements) {
+    for (const base::ByteView pattern : patterns) {
+      if (pattern != kElementItself) {
+        lookups.add(pattern, element, keyspace, job->call);
       }
     }
-    return sort(context);
   }
-
-  JobNext sort(JobContext& context) {
-    auto elements = sort_elements(sorting_, std::exchange(source_, {}));
-    if (!elements) {
-      return fail(context, kNoNumber);
-    }
-    elements_ = std::move(*elements);
-    if (sorting_.gets.empty()) {
-      for (std::string& element : elements_) {
-        values_.emplace_back(std::move(element));
-      }
-      return answer(context);
-    }
-    lookups_.begin();
-    for (const std::string& element : elements_) {
-      for (const base::ByteView pattern : sorting_.gets) {
-        if (pattern != kElementItself) {
-          lookups_.add(pattern, element, keyspace_, context.call);
-        }
-      }
-    }
-    step_ = Step::values;
-    if (context.call.operation_count() == 0) {
-      ResultReader none{base::ByteView()};
-      lookups_.rewind();
-      return take_values(context, none);
-    }
-    return JobNext::call;
+  base::ByteView found;
+  if (job->call.operation_count() > 0) {
+    found = co_await job->submit();
   }
-
-  JobNext take_values(JobContext& context, ResultReader& results) {
-    for (const std::string& element : elements_) {
-      for (const base::ByteView pattern : sorting_.gets) {
-        std::optional<std::string>& value = values_.emplace_back();
-        if (pattern == kElementItself) {
-          value = element;
-        } else if (!lookups_.next(results, value)) {
-          return fail(context, lookups_.error());
-        }
+  ResultReader results(found);
+  for (const std::string& element : elements) {
+    for (const base::ByteView pattern : patterns) {
+      std::optional<std::string>& value = values.emplace_back();
+      if (pattern == kElementItself) {
+        value = element;
+      } else if (!lookups.next(results, value)) {
+        co_return reject(lookups.error());
       }
     }
-    return answer(context);
   }
+  co_return values;
+}
 
-  JobNext answer(JobContext& context) {
-    if (!sorting_.destination) {
-      context.reply.array(values_.size());
-      for (const std::optional<std::string>& value : values_) {
-        value ? context.reply.bulk(*value) : context.reply.null();
-      }
-      return JobNext::done;
+JobTask<> store_sorted(JobContext* job, model::KeyspaceId keyspace, base::ByteView destination,
+                       SortedValues values) {
+  OSTRAKA_CO_TRY(reject_if(stored_key_error(job->server, destination, values.size())));
+  job->call.add(
+      {.code = OpCode::remove,
+       .keyspace = keyspace,
+       .number2 = codec::encode_write_reason(values.empty() ? codec::WriteReason::itself
+                                                            : codec::WriteReason::part_of_another),
+       .key = destination});
+  if (!values.empty()) {
+    std::string items;
+    for (const std::optional<std::string>& value : values) {
+      codec::append_item(items, value ? base::ByteView(*value) : base::ByteView());
     }
-    const std::string error =
-        stored_key_error(context.server, *sorting_.destination, values_.size());
-    if (!error.empty()) {
-      return fail(context, error);
-    }
-    step_ = Step::store;
-    context.call.add(
-        {.code = OpCode::remove,
-         .keyspace = keyspace_,
-         .number2 = codec::encode_write_reason(
-             values_.empty() ? codec::WriteReason::itself : codec::WriteReason::part_of_another),
-         .key = *sorting_.destination});
-    if (!values_.empty()) {
-      std::string items;
-      for (const std::optional<std::string>& value : values_) {
-        codec::append_item(items, value ? base::ByteView(*value) : base::ByteView());
-      }
-      context.call.add({.code = OpCode::list_push,
-                        .keyspace = keyspace_,
-                        .number2 = codec::encode_write_reason(codec::WriteReason::sort),
-                        .key = *sorting_.destination,
-                        .value = items});
-    }
-    return JobNext::call;
+    job->call.add({.code = OpCode::list_push,
+                   .keyspace = keyspace,
+                   .number2 = codec::encode_write_reason(codec::WriteReason::sort),
+                   .key = destination,
+                   .value = items});
   }
-
-  static constexpr base::ByteView kElementItself = "#";
-
-  model::KeyspaceId keyspace_;
-  std::vector<std::string> texts_;
-  std::vector<base::ByteView> args_;  // views into texts_
-  SortOptions sorting_;
-  Step step_ = Step::elements;
-  Lookups lookups_;
-  SortSource source_;
-  std::vector<std::string> elements_;
-  std::vector<std::optional<std::string>> values_;
-};
+  const base::ByteView results = co_await job->submit();
+  answer_stored(results, values.size(), job->reply);
+  co_return {};
+}
 
 }  // namespace
 
-std::unique_ptr<Job> make_sort_job() { return std::make_unique<SortJob>(); }
+JobTask<> run_sort(JobContext* job, Arguments args) {
+  job->needs_latest = true;
+  const model::KeyspaceId keyspace = job->client.database.keyspace;
+  const bool has_any_key = !job->client.database.is_sharded() || spans_shards(job->server);
+  SortOptions sorting;
+  OSTRAKA_CO_TRY(reject_if(parse_sort_options(args, has_any_key, sorting)));
+  for (std::size_t read = 0; read < kSortReads; ++read) {
+    job->call.add(read_to_sort(read, keyspace, args[1]));
+  }
+  ResultReader results(co_await job->submit());
+  SortSource source;
+  if (!read_elements(results, source)) {
+    co_return reject(text::kBadResults);
+  }
+  if (source.failure) {
+    co_return reject(failure_reply(*source.failure));
+  }
+  if (sorting.by && !sorting.keeps_stored_order && !source.items.empty()) {
+    Lookups lookups;
+    for (const SortItem& item : source.items) {
+      lookups.add(*sorting.by, item.element, keyspace, job->call);
+    }
+    ResultReader weights(co_await job->submit());
+    for (SortItem& item : source.items) {
+      if (!lookups.next(weights, item.weight)) {
+        co_return reject(lookups.error());
+      }
+    }
+  }
+  auto elements = sort_elements(sorting, std::move(source));
+  if (!elements) {
+    co_return reject(kNoNumber);
+  }
+  OSTRAKA_CO_ASSIGN(SortedValues values,
+                    co_await get_sorted_values(job, keyspace, sorting.gets, *std::move(elements)));
+  if (sorting.destination) {
+    co_return co_await store_sorted(job, keyspace, *sorting.destination, std::move(values));
+  }
+  job->reply.array(values.size());
+  for (const std::optional<std::string>& value : values) {
+    value ? job->reply.bulk(*value) : job->reply.null();
+  }
+  co_return {};
+}
 
 }  // namespace ostraka::gateway::resp

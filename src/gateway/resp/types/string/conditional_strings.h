@@ -7,7 +7,6 @@
 #include "gateway/resp/command/job.h"
 #include "gateway/resp/command/plan.h"
 
-#include <memory>
 #include <optional>
 
 namespace ostraka::gateway::resp {
@@ -21,6 +20,6 @@ bool encode_digest(const EncodeContext& context, Arguments args, Plan& plan);
 bool encode_msetex(const EncodeContext& context, Arguments args, Plan& plan);
 
 // Reads and then writes, so it must run on the shard's leader.
-std::unique_ptr<Job> make_increx_job();
+JobTask<> run_increx(JobContext* job, Arguments args);
 
 }  // namespace ostraka::gateway::resp

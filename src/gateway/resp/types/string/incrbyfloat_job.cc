@@ -22,119 +22,61 @@ using codec::ResultReader;
 using codec::ResultValue;
 using codec::ValueKind;
 
-// Increments a string key or a hash field.
-class IncrbyfloatJob final : public Job {
- public:
-  JobNext start(JobContext& context, Arguments args) override {
-    keyspace_ = context.client.database.keyspace;
-    key_ = args[1];
-    increment_ = parse_float(args.back());
-    if (args.size() > 3) {
-      field_ = args[2];
-      if (!increment_) {
-        return fail(context, text::kNotFloat);
-      }
-      if (std::isinf(*increment_)) {
-        return fail(context, text::kInfinite);
-      }
-      if (const auto too_long = member_error(context.server, args[2]); !too_long.empty()) {
-        return fail(context, too_long);
-      }
+// The increment of a string key or a hash field.
+struct FloatIncrement {
+  void add_read(JobContext* job) const {
+    if (field) {
+      add_field_read(keyspace, key, *field, job->call);
+      return;
     }
-    return ask(context);
+    job->call.add({.code = codec::OpCode::key_version, .keyspace = keyspace, .key = key});
+    job->call.add({.code = codec::OpCode::get, .keyspace = keyspace, .key = key});
   }
 
-  JobNext resume(JobContext& context, base::ByteView results) override {
-    ResultReader reader(results);
-    return writing_ ? finish(context, reader) : compute(context, reader);
-  }
-
-  bool needs_latest() const override { return true; }
-
- private:
-  static JobNext fail(JobContext& context, std::string_view error) {
-    context.reply.error(error);
-    return JobNext::done;
-  }
-
-  JobNext ask(JobContext& context) {
-    writing_ = false;
-    if (field_) {
-      add_field_read(keyspace_, key_, *field_, context.call);
-      return JobNext::call;
-    }
-    context.call.add({.code = codec::OpCode::key_version, .keyspace = keyspace_, .key = key_});
-    context.call.add({.code = codec::OpCode::get, .keyspace = keyspace_, .key = key_});
-    return JobNext::call;
-  }
-
-  JobNext compute(JobContext& context, ResultReader& results) {
+  // Returns the sum.
+  JobResult<std::string> add_checked_write(JobContext* job, ResultReader& results) const {
     ResultValue version;
     ResultValue value;
-    const auto first = field_ ? base::Result<bool>(true) : results.next(version);
+    const auto first = field ? base::Result<bool>(true) : results.next(version);
     const auto second = results.next(value);
     if (!first.has_value() || !*first || !second.has_value() || !*second) {
-      return fail(context, text::kBadResults);
+      return reject(text::kBadResults);
     }
     if (value.kind == ValueKind::failure) {
-      return fail(context, failure_reply(static_cast<codec::Failure>(value.integer)));
+      return reject(failure_reply(static_cast<codec::Failure>(value.integer)));
     }
     const bool present = value.kind == ValueKind::bytes;
     const auto base = present ? parse_float(value.bytes) : std::optional<long double>(0.0L);
-    if (!base || !increment_) {
-      return fail(context, field_ ? text::kNotFloatInHash : text::kNotFloat);
+    if (!base || !increment) {
+      return reject(field ? text::kNotFloatInHash : text::kNotFloat);
     }
-    const auto sum = add_floats(*base, *increment_);
+    const auto sum = add_floats(*base, *increment);
     if (!sum) {
-      return fail(context, text::kNotFinite);
+      return reject(text::kNotFinite);
     }
-    sum_ = *sum;
-    writing_ = true;
-    if (field_) {
-      add_field_check(keyspace_, key_, *field_, present ? std::optional(value.bytes) : std::nullopt,
-                      context.call);
-      add_field_write(keyspace_, key_, *field_, sum_, context.call);
-      return JobNext::call;
+    if (field) {
+      add_field_check(keyspace, key, *field, present ? std::optional(value.bytes) : std::nullopt,
+                      job->call);
+      add_field_write(keyspace, key, *field, *sum, job->call);
+      return *sum;
     }
-    context.call.add({.code = codec::OpCode::check_version,
-                      .keyspace = keyspace_,
-                      .number = version.integer,
-                      .key = key_});
-    context.call.add({.code = codec::OpCode::set,
-                      .keyspace = keyspace_,
-                      .flags = codec::kSetKeepTtl,
-                      .number2 = increment_event_reason(context.server),
-                      .key = key_,
-                      .value = sum_});
-    return JobNext::call;
+    job->call.add({.code = codec::OpCode::check_version,
+                   .keyspace = keyspace,
+                   .number = version.integer,
+                   .key = key});
+    job->call.add({.code = codec::OpCode::set,
+                   .keyspace = keyspace,
+                   .flags = codec::kSetKeepTtl,
+                   .number2 = increment_event_reason(job->server),
+                   .key = key,
+                   .value = *sum});
+    return *sum;
   }
 
-  JobNext finish(JobContext& context, ResultReader& results) {
-    ResultValue guard;
-    const auto more = results.next(guard);
-    if (!more.has_value() || !*more) {
-      return fail(context, text::kBadResults);
-    }
-    if (guard.kind == ValueKind::failure) {
-      return fail(context, failure_reply(static_cast<codec::Failure>(guard.integer)));
-    }
-    if (guard.kind != ValueKind::aborted) {
-      context.reply.bulk(sum_);
-    } else if (++attempts_ < context.server.options.attempts_max) {
-      return ask(context);
-    } else {
-      context.reply.error(text::kTooManyConflicts);
-    }
-    return JobNext::done;
-  }
-
-  model::KeyspaceId keyspace_;
-  std::string key_;
-  std::optional<std::string> field_;
-  std::optional<long double> increment_;
-  std::string sum_;
-  bool writing_ = false;
-  std::uint32_t attempts_ = 0;
+  model::KeyspaceId keyspace;
+  base::ByteView key;
+  std::optional<base::ByteView> field;
+  std::optional<long double> increment;
 };
 
 }  // namespace
@@ -178,6 +120,42 @@ void add_field_write(model::KeyspaceId keyspace, base::ByteView key, base::ByteV
             .value = pair});
 }
 
-std::unique_ptr<Job> make_incrbyfloat_job() { return std::make_unique<IncrbyfloatJob>(); }
+JobTask<> run_incrbyfloat(JobContext* job, Arguments args) {
+  job->needs_latest = true;
+  FloatIncrement change{.keyspace = job->client.database.keyspace,
+                        .key = args[1],
+                        .field = {},
+                        .increment = parse_float(args.back())};
+  if (args.size() > 3) {
+    change.field = args[2];
+    if (!change.increment) {
+      co_return reject(text::kNotFloat);
+    }
+    if (std::isinf(*change.increment)) {
+      co_return reject(text::kInfinite);
+    }
+    OSTRAKA_CO_TRY(reject_if(member_error(job->server, args[2])));
+  }
+  std::uint32_t attempts = 0;
+  do {
+    change.add_read(job);
+    ResultReader old(co_await job->submit());
+    OSTRAKA_CO_ASSIGN(const std::string sum, change.add_checked_write(job, old));
+    ResultReader results(co_await job->submit());
+    ResultValue guard;
+    const auto more = results.next(guard);
+    if (!more.has_value() || !*more) {
+      co_return reject(text::kBadResults);
+    }
+    if (guard.kind == ValueKind::failure) {
+      co_return reject(failure_reply(static_cast<codec::Failure>(guard.integer)));
+    }
+    if (guard.kind != ValueKind::aborted) {
+      job->reply.bulk(sum);
+      co_return {};
+    }
+  } while (++attempts < job->server.options.attempts_max);
+  co_return reject(text::kTooManyConflicts);
+}
 
 }  // namespace ostraka::gateway::resp

@@ -120,10 +120,11 @@ struct BoundedIncrement {
   }
 };
 
-class IncrexJob final : public Job {
+class Increx {
  public:
-  JobNext start(JobContext& context, Arguments args) override {
-    keyspace_ = context.client.database.keyspace;
+  // Returns the error reply, or an empty string.
+  std::string read(JobContext* job, Arguments args) {
+    keyspace_ = job->client.database.keyspace;
     key_ = args[1];
     const IncrexWords words = split_increx(args);
     is_float_ = words.increment.is("byfloat");
@@ -132,53 +133,27 @@ class IncrexJob final : public Job {
                                   : integers_.read(words, codec::parse_resp_integer,
                                                    " is not an integer or out of range");
     if (error.empty()) {
-      error = words.is_malformed ? std::string(text::kSyntax) : read_expiry(context, words);
+      error = words.is_malformed ? std::string(text::kSyntax) : read_expiry(job, words);
     }
-    if (!error.empty()) {
-      return fail(context, error);
-    }
-    context.call.add({.code = codec::OpCode::get, .keyspace = keyspace_, .key = key_});
-    return JobNext::call;
+    return error;
   }
 
-  JobNext resume(JobContext& context, base::ByteView results) override {
-    codec::ResultReader reader(results);
-    codec::ResultValue value;
-    if (!reader.take(value)) {
-      return fail(context, text::kBadResults);
-    }
-    if (value.kind == codec::ValueKind::failure) {
-      const auto failure = static_cast<codec::Failure>(value.integer);
-      return fail(context,
-                  failure == codec::Failure::refused ? value.bytes : failure_reply(failure));
-    }
-    if (!reply_.empty()) {
-      context.reply.out().append(reply_);
-      return JobNext::done;
-    }
-    codec::RespWriter reply(reply_, context.reply.protocol());
-    const base::ByteView old = value.kind == codec::ValueKind::nil ? "0" : value.bytes;
-    if (!(is_float_ ? add_float(old, context.call, reply)
-                    : add_integer(old, context.call, reply))) {
-      context.reply.out().append(reply_);
-      return JobNext::done;
+  // Writes the reply, and returns whether it has added writes to `call`.
+  bool apply(base::ByteView old, codec::CommandBuilder& call, codec::RespWriter& reply) {
+    if (!(is_float_ ? add_float(old, call, reply) : add_integer(old, call, reply))) {
+      return false;
     }
     if (expiry_.has_value()) {
       expiry_->keyspace = keyspace_;
       expiry_->key = key_;
-      context.call.add(*expiry_);
+      call.add(*expiry_);
     }
-    return JobNext::call;
+    return true;
   }
 
  private:
-  static JobNext fail(JobContext& context, std::string_view error) {
-    context.reply.error(error);
-    return JobNext::done;
-  }
-
   // Returns the error reply, or an empty string.
-  std::string read_expiry(JobContext& context, const IncrexWords& words) {
+  std::string read_expiry(JobContext* job, const IncrexWords& words) {
     const IncrexWords::Option& option = words.expiry;
     const bool only_new = words.only_without_expiry.is("enx");
     if (option.name.empty()) {
@@ -196,7 +171,7 @@ class IncrexJob final : public Job {
     const std::optional<std::int64_t> expiry_ms = expiry_from(
         *number, option.name.starts_with('e') ? TimeUnit::seconds : TimeUnit::milliseconds,
         is_relative ? TimeBase::relative : TimeBase::absolute,
-        make_encode_context(context.server, context.client, CommandId::increx).now_ms);
+        make_encode_context(job->server, job->client, CommandId::increx).now_ms);
     if (*number <= 0 || !expiry_ms.has_value()) {
       return invalid_expire("increx");
     }
@@ -268,11 +243,36 @@ class IncrexJob final : public Job {
   BoundedIncrement<std::int64_t> integers_;
   BoundedIncrement<long double> floats_;
   std::optional<codec::Operation> expiry_;  // without its key
-  std::string reply_;                       // set once the old value has been read
 };
+
+JobResult<codec::ResultValue> first_value_in(base::ByteView results) {
+  codec::ResultReader reader(results);
+  codec::ResultValue value;
+  if (!reader.take(value)) {
+    return reject(text::kBadResults);
+  }
+  if (value.kind == codec::ValueKind::failure) {
+    const auto failure = static_cast<codec::Failure>(value.integer);
+    return reject(failure == codec::Failure::refused ? value.bytes : failure_reply(failure));
+  }
+  return value;
+}
 
 }  // namespace
 
-std::unique_ptr<Job> make_increx_job() { return std::make_unique<IncrexJob>(); }
+JobTask<> run_increx(JobContext* job, Arguments args) {
+  Increx increx;
+  OSTRAKA_CO_TRY(reject_if(increx.read(job, args)));
+  job->call.add(
+      {.code = codec::OpCode::get, .keyspace = job->client.database.keyspace, .key = args[1]});
+  OSTRAKA_CO_ASSIGN(const codec::ResultValue old, first_value_in(co_await job->submit()));
+  std::string reply;
+  codec::RespWriter writer(reply, job->reply.protocol());
+  if (increx.apply(old.kind == codec::ValueKind::nil ? "0" : old.bytes, job->call, writer)) {
+    OSTRAKA_CO_TRY(first_value_in(co_await job->submit()));
+  }
+  job->reply.out().append(reply);
+  co_return {};
+}
 
 }  // namespace ostraka::gateway::resp
