@@ -248,6 +248,7 @@ ostraka_module(
     command/handlers.h
     sentinel/sentinel_commands.h
     server/info_constants.h
+    command/argument_cursor.h
     command/job.h
     txn/exec_transaction.h
     command/key_specs.h
@@ -303,6 +304,7 @@ ostraka_module(
     client/clients_test.cc
     cluster/cluster_test.cc
     types/collections_test.cc
+    command/argument_cursor_test.cc
     command/command_test.cc
     connection/connection_test.cc
     connection/drain_test.cc

@@ -1,6 +1,7 @@
 // CLIENT KILL, PAUSE, UNPAUSE and REPLY.
 #include "codec/resp/resp_number.h"
 #include "gateway/resp/acl/authentication.h"
+#include "gateway/resp/command/argument_cursor.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/local.h"
 
@@ -34,43 +35,30 @@ struct KillFilter {
   }
 };
 
-// Parses one option and its value. Returns an error reply, or an empty string.
-std::string read_option(base::ByteView option, base::ByteView value, KillFilter& filter) {
-  const auto is = [option](base::ByteView name) { return equals_ignoring_case(option, name); };
-  if (is("id")) {
-    const auto id = codec::parse_resp_integer(value);
-    if (!id || *id < 1) {
-      return "ERR client-id should be greater than 0";
-    }
-    filter.id = static_cast<std::uint64_t>(*id);
-  } else if (is("type")) {
-    filter.type = client_type_named(value);
-    if (!filter.type) {
-      return unknown_client_type(value);
-    }
-  } else if (is("addr")) {
-    filter.address = value;
-  } else if (is("laddr")) {
-    filter.local_address = value;
-  } else if (is("user")) {
-    filter.user = value;
-  } else if (is("skipme") && equals_ignoring_case(value, "yes")) {
-    filter.spares_self = true;
-  } else if (is("skipme") && equals_ignoring_case(value, "no")) {
-    filter.spares_self = false;
-  } else {
-    return std::string(text::kSyntax);
-  }
-  return {};
-}
-
+// Returns an error reply, or an empty string.
 std::string read_filter(Arguments options, KillFilter& filter) {
-  for (std::size_t i = 0; i + 1 < options.size(); i += 2) {
-    if (std::string error = read_option(options[i], options[i + 1], filter); !error.empty()) {
-      return error;
+  ArgumentCursor in(options);
+  while (in.has_more()) {
+    if (in.take("id", 1)) {
+      filter.id =
+          static_cast<std::uint64_t>(in.integer_from(1, "ERR client-id should be greater than 0"));
+    } else if (in.take("type", 1)) {
+      const base::ByteView name = in.word();
+      filter.type = in.value_of(client_type_named(name), unknown_client_type(name));
+    } else if (in.take("addr", 1)) {
+      filter.address = in.word();
+    } else if (in.take("laddr", 1)) {
+      filter.local_address = in.word();
+    } else if (in.take("user", 1)) {
+      filter.user = in.word();
+    } else if (in.take("skipme", 1)) {
+      filter.spares_self = in.take("yes");
+      in.require(filter.spares_self || in.take("no"));
+    } else {
+      in.fail();
     }
   }
-  return options.size() % 2 == 0 ? std::string() : std::string(text::kSyntax);
+  return in.error();
 }
 
 // Returns the number of clients killed. The caller's own connection closes after the reply.

@@ -2,6 +2,7 @@
 #include "base/hash.h"
 #include "codec/resp/resp_number.h"
 #include "gateway/resp/acl/authentication.h"
+#include "gateway/resp/command/argument_cursor.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/local.h"
 #include "gateway/resp/database/databases.h"
@@ -27,32 +28,26 @@ struct HelloOptions {
 
 // Returns an error reply, or an empty string.
 std::string read_hello(Arguments args, HelloOptions& options) {
-  if (args.size() >= 2) {
-    const auto version = codec::parse_resp_integer(args[1]);
-    if (!version) {
-      return "ERR Protocol version is not an integer or out of range";
-    }
-    if (*version != 2 && *version != 3) {
-      return "NOPROTO unsupported protocol version";
-    }
-    options.protocol = *version == 3 ? RespProtocol::resp3 : RespProtocol::resp2;
+  ArgumentCursor in(args.subspan(1));
+  if (in.has_more()) {
+    const std::int64_t version =
+        in.integer("ERR Protocol version is not an integer or out of range");
+    in.require(version == 2 || version == 3, "NOPROTO unsupported protocol version");
+    options.protocol = version == 3 ? RespProtocol::resp3 : RespProtocol::resp2;
   }
-  for (std::size_t i = 2; i < args.size(); ++i) {
-    const std::size_t left = args.size() - 1 - i;
-    if (equals_ignoring_case(args[i], "auth") && left >= 2) {
+  while (in.has_more()) {
+    if (in.take("auth", 2)) {
       options.has_login = true;
-      options.user = args[i + 1];
-      options.password = args[i + 2];
-      i += 2;
-    } else if (equals_ignoring_case(args[i], "setname") && left >= 1) {
+      options.user = in.word();
+      options.password = in.word();
+    } else if (in.take("setname", 1)) {
       options.has_name = true;
-      options.name = args[i + 1];
-      ++i;
+      options.name = in.word();
     } else {
-      return "ERR Syntax error in HELLO option '" + std::string(args[i]) + "'";
+      in.fail("ERR Syntax error in HELLO option '" + std::string(in.peek()) + "'");
     }
   }
-  return {};
+  return in.error();
 }
 
 void write_greeting(const LocalContext& context, RespWriter& reply) {

@@ -1,7 +1,7 @@
 // KEYS, SCAN and DBSIZE in an etcd keyspace.
 #include "base/glob.h"
 #include "codec/etcd/internal_messages.h"
-#include "codec/resp/resp_number.h"
+#include "gateway/resp/command/argument_cursor.h"
 #include "gateway/resp/etcd/etcd_job.h"
 
 #include <cstddef>
@@ -18,26 +18,22 @@ struct EtcdKeyFilter {
 };
 
 // Returns the error reply, or an empty string.
-std::string_view read_etcd_scan(Arguments args, EtcdKeyFilter& filter) {
-  if (args[1] != "0") {
-    return "ERR invalid cursor";
-  }
-  if (args.size() % 2 != 0) {
-    return text::kSyntax;
-  }
-  for (std::size_t i = 2; i < args.size(); i += 2) {
-    const base::ByteView value = args[i + 1];
-    if (equals_ignoring_case(args[i], "match")) {
-      filter.pattern = value;
-    } else if (equals_ignoring_case(args[i], "type")) {
-      filter.wants_strings = equals_ignoring_case(value, "string");
-    } else if (!equals_ignoring_case(args[i], "count")) {
-      return text::kSyntax;
-    } else if (const auto count = codec::parse_resp_integer(value); !count || *count < 1) {
-      return count ? text::kSyntax : text::kNotInteger;
+std::string read_etcd_scan(Arguments args, EtcdKeyFilter& filter) {
+  ArgumentCursor in(args.subspan(1));
+  in.require(in.take("0"), "ERR invalid cursor");
+  in.require(args.size() % 2 == 0);
+  while (in.has_more()) {
+    if (in.take("match", 1)) {
+      filter.pattern = in.word();
+    } else if (in.take("type", 1)) {
+      filter.wants_strings = equals_ignoring_case(in.word(), "string");
+    } else if (in.take("count", 1)) {
+      in.require(in.integer() >= 1);
+    } else {
+      in.fail();
     }
   }
-  return {};
+  return in.error();
 }
 
 }  // namespace

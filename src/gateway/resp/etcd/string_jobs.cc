@@ -1,5 +1,6 @@
 // The string and key commands of an etcd keyspace.
 #include "codec/resp/resp_number.h"
+#include "gateway/resp/command/argument_cursor.h"
 #include "gateway/resp/etcd/etcd_job.h"
 #include "gateway/resp/types/string/conditional_strings.h"
 
@@ -30,33 +31,28 @@ const etcd::KeyValue* first_key_in(const etcd::TxnResponse& txn) {
 
 struct EtcdSetOptions {
   // Returns the error reply, or an empty string.
-  std::string_view read(Arguments args) {
-    for (std::size_t i = 3; i < args.size(); ++i) {
-      const auto is = [word = args[i]](base::ByteView name) {
-        return equals_ignoring_case(word, name);
-      };
-      if (is("nx") && !only_existing) {
+  std::string read(Arguments args) {
+    ArgumentCursor in(args.subspan(3));
+    while (in.has_more()) {
+      if (!only_existing && in.take("nx")) {
         only_new = true;
-      } else if (is("xx") && !only_new) {
+      } else if (!only_new && in.take("xx")) {
         only_existing = true;
-      } else if (is("get")) {
+      } else if (in.take("get")) {
         returns_old = true;
-      } else if (is("lease") && i + 1 < args.size()) {
-        lease = parse_lease(args[++i]).value_or(0);
-        if (lease == 0) {
-          return kBadLease;
-        }
-      } else if (comparison_named(args[i]).has_value()) {
-        return "ERR SET cannot compare values in an etcd keyspace: use Txn of the etcd API";
-      } else if (is("ex") || is("px") || is("exat") || is("pxat") || is("keepttl")) {
-        return "ERR keys of an etcd keyspace expire only with a lease: use OSTRAKA.LEASE GRANT, "
-               "and "
-               "SET with LEASE";
+      } else if (in.take("lease", 1)) {
+        lease = in.value_of(parse_lease(in.word()), kBadLease);
+      } else if (comparison_named(in.peek()).has_value()) {
+        in.fail("ERR SET cannot compare values in an etcd keyspace: use Txn of the etcd API");
+      } else if (in.is("ex") || in.is("px") || in.is("exat") || in.is("pxat") || in.is("keepttl")) {
+        in.fail(
+            "ERR keys of an etcd keyspace expire only with a lease: use OSTRAKA.LEASE GRANT, and "
+            "SET with LEASE");
       } else {
-        return text::kSyntax;
+        in.fail();
       }
     }
-    return {};
+    return in.error();
   }
 
   bool only_new = false;

@@ -2,6 +2,7 @@
 // optimistic: the write checks that no other change has happened since, and retries otherwise.
 #include "base/glob.h"
 #include "codec/command/result_value.h"
+#include "gateway/resp/command/argument_cursor.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/job.h"
 #include "gateway/resp/script/function_dump.h"
@@ -226,18 +227,18 @@ JobTask<> run_function_list(JobContext* job, Arguments args) {
   OSTRAKA_CO_TRY(check_has_functions(job));
   bool with_code = false;
   std::optional<std::string> pattern;
-  for (std::size_t i = 2; i < args.size(); ++i) {
-    if (!with_code && equals_ignoring_case(args[i], "withcode")) {
+  ArgumentCursor in(args.subspan(2));
+  while (in.has_more()) {
+    if (!with_code && in.take("withcode")) {
       with_code = true;
-    } else if (!pattern && equals_ignoring_case(args[i], "libraryname")) {
-      if (++i == args.size()) {
-        co_return reject("ERR library name argument was not given");
-      }
-      pattern = args[i];
+    } else if (!pattern && in.take("libraryname")) {
+      in.require(in.has_more(), "ERR library name argument was not given");
+      pattern = in.word();
     } else {
-      co_return reject("ERR Unknown argument " + std::string(args[i].substr(0, 64)));
+      in.fail("ERR Unknown argument " + std::string(in.peek().substr(0, 64)));
     }
   }
+  OSTRAKA_CO_TRY(reject_if(in.error()));
   OSTRAKA_CO_ASSIGN(const StoredLibraries stored, co_await read_libraries(job));
   const auto is_wanted = [&pattern](const auto& entry) {
     return !pattern || base::glob_matches(*pattern, entry.first, base::LetterCase::ignored);

@@ -1,5 +1,5 @@
 // CLIENT TRACKING, CACHING, TRACKINGINFO, GETREDIR.
-#include "codec/resp/resp_number.h"
+#include "gateway/resp/command/argument_cursor.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/local.h"
 #include "gateway/resp/database/databases.h"
@@ -29,44 +29,35 @@ bool is_connected(const ServerContext& server, std::uint64_t id) {
   return found;
 }
 
-std::string read_redirect(const ServerContext& server, base::ByteView word, TrackedClient& wanted) {
-  if (wanted.redirect != 0) {
-    return "ERR A client can only redirect to a single other client";
-  }
-  const auto id = codec::parse_resp_integer(word);
-  if (!id) {
-    return std::string(text::kNotInteger);
-  }
-  if (*id < 0 || !is_connected(server, static_cast<std::uint64_t>(*id))) {
-    return "ERR The client ID you want redirect to does not exist";
-  }
-  wanted.redirect = static_cast<std::uint64_t>(*id);
-  return {};
+void read_redirect(const ServerContext& server, ArgumentCursor& in, TrackedClient& wanted) {
+  in.require(wanted.redirect == 0, "ERR A client can only redirect to a single other client");
+  const std::int64_t id = in.integer();
+  wanted.redirect = static_cast<std::uint64_t>(id);
+  in.require(id >= 0 && is_connected(server, wanted.redirect),
+             "ERR The client ID you want redirect to does not exist");
 }
 
 // This function and those below return an error reply, or an empty string.
 std::string read_tracking_options(const ServerContext& server, Arguments options, Wanted& wanted) {
-  for (std::size_t i = 0; i < options.size(); ++i) {
-    const bool has_value = i + 1 < options.size();
-    if (equals_ignoring_case(options[i], "redirect") && has_value) {
-      if (std::string error = read_redirect(server, options[++i], wanted.client); !error.empty()) {
-        return error;
-      }
-    } else if (equals_ignoring_case(options[i], "prefix") && has_value) {
-      wanted.prefixes.push_back(options[++i]);
-    } else if (equals_ignoring_case(options[i], "bcast")) {
+  ArgumentCursor in(options);
+  while (in.has_more()) {
+    if (in.take("redirect", 1)) {
+      read_redirect(server, in, wanted.client);
+    } else if (in.take("prefix", 1)) {
+      wanted.prefixes.push_back(in.word());
+    } else if (in.take("bcast")) {
       wanted.client.broadcasts = true;
-    } else if (equals_ignoring_case(options[i], "optin")) {
+    } else if (in.take("optin")) {
       wanted.client.opts_in = true;
-    } else if (equals_ignoring_case(options[i], "optout")) {
+    } else if (in.take("optout")) {
       wanted.client.opts_out = true;
-    } else if (equals_ignoring_case(options[i], "noloop")) {
+    } else if (in.take("noloop")) {
       wanted.client.no_loop = true;
     } else {
-      return std::string(text::kSyntax);
+      in.fail();
     }
   }
-  return {};
+  return in.error();
 }
 
 bool overlap(base::ByteView a, base::ByteView b) { return a.starts_with(b) || b.starts_with(a); }

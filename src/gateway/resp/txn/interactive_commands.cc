@@ -1,6 +1,7 @@
 #include "gateway/resp/txn/interactive_commands.h"
 
 #include "codec/time_text.h"
+#include "gateway/resp/command/argument_cursor.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/handlers.h"
 #include "gateway/resp/pubsub/publishing.h"
@@ -16,47 +17,43 @@ constexpr std::string_view kNotAtClusterAddress =
 constexpr std::string_view kNoOpenTransactions =
     "ERR no OSTRAKA.BEGIN until every node runs this release and the cluster version is 3";
 
-// Returns an error reply, or an empty string.
-std::string read_at(base::ByteView word, base::WallTime now,
-                    InteractiveTransaction::Settings& terms) {
-  terms.at = codec::parse_time(word, now);
+void read_at(ArgumentCursor& in, base::WallTime now, InteractiveTransaction::Settings& terms) {
+  terms.at = codec::parse_time(in.word(), now);
   terms.is_snapshot = true;
   terms.is_read_only = true;
   if (!terms.at.has_value()) {
-    return "ERR AT takes " + std::string(codec::kTimeForms);
+    in.fail("ERR AT takes " + std::string(codec::kTimeForms));
+  } else if (*terms.at > now) {
+    in.fail("ERR the time " + codec::time_text(*terms.at) + " has not come yet: here it is " +
+            codec::time_text(now));
   }
-  if (*terms.at > now) {
-    return "ERR the time " + codec::time_text(*terms.at) + " has not come yet: here it is " +
-           codec::time_text(now);
-  }
-  return {};
 }
 
 // Returns an error reply, or an empty string.
 std::string read_begin(Arguments args, base::WallTime now,
                        InteractiveTransaction::Settings& terms) {
   bool is_serializable = false;
-  for (std::size_t i = 1; i < args.size(); ++i) {
-    if (equals_ignoring_case(args[i], "readonly")) {
+  ArgumentCursor in(args.subspan(1));
+  while (in.has_more()) {
+    if (in.take("readonly")) {
       terms.is_read_only = true;
-    } else if (equals_ignoring_case(args[i], "snapshot")) {
+    } else if (in.take("snapshot")) {
       terms.is_snapshot = true;
-    } else if (equals_ignoring_case(args[i], "serializable")) {
+    } else if (in.take("serializable")) {
       is_serializable = true;
-    } else if (equals_ignoring_case(args[i], "locking")) {
+    } else if (in.take("locking")) {
       terms.is_locking = true;
-    } else if (!equals_ignoring_case(args[i], "at") || terms.at.has_value() ||
-               i + 1 == args.size()) {
-      return std::string(text::kSyntax);
-    } else if (std::string refusal = read_at(args[++i], now, terms); !refusal.empty()) {
-      return refusal;
+    } else if (!terms.at.has_value() && in.take("at", 1)) {
+      read_at(in, now, terms);
+    } else {
+      in.fail();
     }
   }
-  if (terms.is_locking && terms.is_snapshot) {
-    return "ERR LOCKING goes with neither SNAPSHOT nor AT";
-  }
-  return is_serializable && terms.is_snapshot ? "ERR SERIALIZABLE goes with neither SNAPSHOT nor AT"
-                                              : "";
+  in.require(!(terms.is_locking && terms.is_snapshot),
+             "ERR LOCKING goes with neither SNAPSHOT nor AT");
+  in.require(!(is_serializable && terms.is_snapshot),
+             "ERR SERIALIZABLE goes with neither SNAPSHOT nor AT");
+  return in.error();
 }
 
 std::unique_ptr<router::Transaction> begin_at(router::Router& router, ClientState& client,

@@ -2,6 +2,7 @@
 #include "codec/resp/resp_number.h"
 #include "codec/types/collection.h"
 #include "codec/types/element_cursor.h"
+#include "gateway/resp/command/argument_cursor.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/name_limits.h"
@@ -162,35 +163,28 @@ bool encode_element_scan(const EncodeContext& context, Arguments args, Plan& pla
     scan.flags |= codec::kElementShortCursor;
     scan.number = static_cast<std::int64_t>(codec::hash_of_cursor(*cursor));
   }
-  const auto refuse = [&](Render render) {
+  ArgumentCursor in(args.subspan(3));
+  while (in.has_more()) {
+    if (type != DataType::set && in.take(type == DataType::hash ? "novalues" : "noscores")) {
+      scan.flags &= ~codec::kElementValues;
+    } else if (in.take("match", 1)) {
+      scan.key2 = in.word();
+      scan.flags |= codec::kElementMatching;
+    } else if (in.take("count", 1)) {
+      scan.number2 = in.integer();
+      in.require(scan.number2 >= 1);
+    } else {
+      in.fail();
+    }
+  }
+  if (!in.ok()) {
     plan.add({.code = OpCode::element_count,
               .keyspace = context.keyspace,
               .flags = flags_for(type_of(context.command)),
               .key = args[1]});
-    plan.render_as(render);
+    plan.render_as(in.error() == text::kSyntax ? Render::scan_syntax_error
+                                               : Render::scan_not_integer);
     return true;
-  };
-  for (std::size_t i = 3; i < args.size(); ++i) {
-    if (type != DataType::set &&
-        equals_ignoring_case(args[i], type == DataType::hash ? "novalues" : "noscores")) {
-      scan.flags &= ~codec::kElementValues;
-      continue;
-    }
-    if (i + 1 == args.size()) {
-      return refuse(Render::scan_syntax_error);
-    }
-    if (equals_ignoring_case(args[i], "match")) {
-      scan.key2 = args[++i];
-      scan.flags |= codec::kElementMatching;
-    } else if (equals_ignoring_case(args[i], "count")) {
-      const auto count = codec::parse_resp_integer(args[++i]);
-      if (!count || *count < 1) {
-        return refuse(count ? Render::scan_syntax_error : Render::scan_not_integer);
-      }
-      scan.number2 = *count;
-    } else {
-      return refuse(Render::scan_syntax_error);
-    }
   }
   plan.add(scan);
   const bool has_scores = type == DataType::sorted_set && (scan.flags & codec::kElementValues) != 0;

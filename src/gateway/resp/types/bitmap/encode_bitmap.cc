@@ -2,6 +2,7 @@
 #include "codec/resp/resp_number.h"
 #include "codec/types/bitmap.h"
 #include "codec/types/collection.h"
+#include "gateway/resp/command/argument_cursor.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/version_gates.h"
@@ -91,23 +92,16 @@ bool read_overflow(base::ByteView word, BitField::Overflow& overflow) {
   return true;
 }
 
-// Parses a BITFIELD subcommand. Returns its argument count, or 0 if it is unknown or incomplete.
-std::size_t read_change(Arguments args, BitField& field) {
-  struct Row {
-    std::string_view name;
-    BitField::Change change;
-    std::size_t args;
-  };
-  constexpr Row kRows[] = {{"get", BitField::Change::none, 3},
-                           {"set", BitField::Change::set, 4},
-                           {"incrby", BitField::Change::increment, 4}};
-  for (const Row& row : kRows) {
-    if (equals_ignoring_case(args[0], row.name) && args.size() >= row.args) {
-      field.change = row.change;
-      return row.args;
-    }
+// The name of a BITFIELD subcommand.
+BitField::Change read_change(ArgumentCursor& in) {
+  if (in.take("set", 3)) {
+    return BitField::Change::set;
   }
-  return 0;
+  if (in.take("incrby", 3)) {
+    return BitField::Change::increment;
+  }
+  in.require(in.take("get", 2));
+  return BitField::Change::none;
 }
 
 struct Fields {
@@ -117,41 +111,23 @@ struct Fields {
 
 bool read_fields(const EncodeContext& context, Arguments args, Fields& fields, Plan& plan) {
   BitField::Overflow overflow = BitField::Overflow::wrap;
-  while (!args.empty()) {
-    if (args.size() > 1 && equals_ignoring_case(args[0], "overflow")) {
-      if (!read_overflow(args[1], overflow)) {
-        return plan.fail("ERR Invalid OVERFLOW type specified");
-      }
-      args = args.subspan(2);
+  ArgumentCursor in(args);
+  while (in.has_more()) {
+    if (in.take("overflow", 1)) {
+      in.require(read_overflow(in.word(), overflow), "ERR Invalid OVERFLOW type specified");
       continue;
     }
     BitField field{.overflow = overflow};
-    const std::size_t taken = read_change(args, field);
-    if (taken == 0) {
-      return plan.fail(text::kSyntax);
-    }
-    if (!read_type(args[1], field)) {
-      return plan.fail(kFieldType);
-    }
+    field.change = read_change(in);
+    in.require(read_type(in.word(), field), kFieldType);
     const bool writes = field.change != BitField::Change::none;
-    const auto offset =
-        parse_offset(args[2], writes ? bits_of(context) : codec::kBitsMax, field.width);
-    if (!offset) {
-      return plan.fail(kOffset);
-    }
-    field.offset = *offset;
-    if (writes) {
-      const auto value = codec::parse_resp_integer(args[3]);
-      if (!value) {
-        return plan.fail(text::kNotInteger);
-      }
-      field.value = *value;
-    }
+    const std::uint64_t end = writes ? bits_of(context) : codec::kBitsMax;
+    field.offset = in.value_of(parse_offset(in.word(), end, field.width), kOffset);
+    field.value = writes ? in.integer() : 0;
     codec::append_field(fields.list, field);
     fields.writes = fields.writes || writes;
-    args = args.subspan(taken);
   }
-  return true;
+  return in.ok() || plan.fail(in.error());
 }
 
 }  // namespace

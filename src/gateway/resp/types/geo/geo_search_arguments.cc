@@ -1,5 +1,5 @@
 // Argument parsing for GEOSEARCH, GEORADIUS and their variants.
-#include "codec/resp/resp_number.h"
+#include "gateway/resp/command/argument_cursor.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/types/geo/geo_arguments.h"
 #include "gateway/resp/types/geo/geo_search.h"
@@ -27,250 +27,177 @@ bool may_store(CommandId command) {
 class Words {
  public:
   Words(CommandId command, Arguments args, const GeoSource* source, GeoSearch& search)
-      : command_(command), args_(args), source_(source), search_(search) {}
+      : command_(command),
+        args_(args),
+        in_(args.subspan(source_of(command) + 1)),
+        source_(source),
+        search_(search) {}
 
   // Without a source, only centers() is meaningful.
   std::string read() {
-    const bool went_well = read_circle() && read_options() && judge();
-    return went_well ? std::string() : error_;
+    read_positional();
+    while (in_.has_more()) {
+      read_option();
+    }
+    check_combination();
+    return in_.error();
   }
   [[nodiscard]] const std::vector<base::ByteView>& centers() const { return centers_; }
 
  private:
-  bool fail(std::string_view error) {
-    error_ = error;
-    return false;
-  }
-  [[nodiscard]] std::size_t left() const { return args_.size() - at_ - 1; }
-  [[nodiscard]] bool is(std::string_view option) const {
-    return equals_ignoring_case(args_[at_], option);
+  void read_point(GeoPoint& point) {
+    const base::ByteView longitude = in_.word();
+    const std::string error = parse_geo_point(longitude, in_.word(), point);
+    in_.require(error.empty(), error);
   }
 
-  bool read_center(std::size_t at) {
-    error_ = parse_geo_point(args_[at], args_[at + 1], search_.shape.center);
-    return error_.empty();
-  }
-
-  bool read_member(std::size_t at) {
-    centers_.push_back(args_[at]);
+  void read_member() {
+    centers_.push_back(in_.word());
     if (source_ == nullptr || !source_->is_present) {
-      return true;
+      return;
     }
-    const auto known = source_->scores.find(args_[at]);
+    const auto known = source_->scores.find(centers_.back());
     if (known == source_->scores.end() || !known->second) {
-      return fail("ERR could not decode requested zset member");
+      in_.fail("ERR could not decode requested zset member");
+      return;
     }
     search_.shape.center = point_of(*known->second);
-    return true;
   }
 
-  bool read_unit(std::size_t at) {
-    const auto unit = parse_unit(args_[at]);
-    search_.unit = unit.value_or(1);
-    return unit ? true : fail(kUnknownUnit);
+  void read_radius() {
+    const double radius = in_.value_of(parse_score(in_.word()), "ERR need numeric radius");
+    in_.require(radius >= 0, "ERR radius cannot be negative");
+    search_.unit = in_.value_of(parse_unit(in_.word()), kUnknownUnit);
+    search_.shape.radius = radius * search_.unit;
   }
 
-  bool read_radius(std::size_t at) {
-    const auto radius = parse_score(args_[at]);
-    if (!radius) {
-      return fail("ERR need numeric radius");
-    }
-    if (*radius < 0) {
-      return fail("ERR radius cannot be negative");
-    }
-    if (!read_unit(at + 1)) {
-      return false;
-    }
-    search_.shape.radius = *radius * search_.unit;
-    return true;
-  }
-
-  bool read_box(std::size_t at) {
-    const auto width = parse_score(args_[at]);
-    if (!width) {
-      return fail("ERR need numeric width");
-    }
-    const auto height = parse_score(args_[at + 1]);
-    if (!height) {
-      return fail("ERR need numeric height");
-    }
-    if (*width < 0 || *height < 0) {
-      return fail("ERR height or width cannot be negative");
-    }
-    if (!read_unit(at + 2)) {
-      return false;
-    }
+  void read_box() {
+    const double width = in_.value_of(parse_score(in_.word()), "ERR need numeric width");
+    const double height = in_.value_of(parse_score(in_.word()), "ERR need numeric height");
+    in_.require(width >= 0 && height >= 0, "ERR height or width cannot be negative");
+    search_.unit = in_.value_of(parse_unit(in_.word()), kUnknownUnit);
     search_.shape.is_box = true;
-    search_.shape.width = *width * search_.unit;
-    search_.shape.height = *height * search_.unit;
-    return true;
+    search_.shape.width = width * search_.unit;
+    search_.shape.height = height * search_.unit;
   }
 
-  bool read_polygon() {
-    const auto count = codec::parse_resp_integer(args_[++at_]);
-    if (!count) {
-      return fail("ERR invalid number of vertices");
+  void read_polygon() {
+    const std::int64_t count = in_.integer("ERR invalid number of vertices");
+    in_.require(count >= 3 && count <= std::ssize(in_.rest()) / 2,
+                "ERR GEOSEARCH BYPOLYGON must have at least 3 vertices");
+    if (static_cast<std::uint64_t>(count) > kPolygonVerticesMax) {
+      in_.fail("ERR a polygon has at most " + std::to_string(kPolygonVerticesMax) + " vertices");
     }
-    if (*count < 3 || static_cast<std::uint64_t>(*count) > left() / 2) {
-      return fail("ERR GEOSEARCH BYPOLYGON must have at least 3 vertices");
+    search_.shape.vertices.clear();
+    for (std::int64_t i = 0; i < count && in_.ok(); ++i) {
+      read_point(search_.shape.vertices.emplace_back());
     }
-    if (static_cast<std::uint64_t>(*count) > kPolygonVerticesMax) {
-      return fail("ERR a polygon has at most " + std::to_string(kPolygonVerticesMax) + " vertices");
+    if (in_.ok()) {
+      search_.shape.center = center_of_polygon(search_.shape.vertices);
     }
-    search_.shape.vertices.resize(static_cast<std::size_t>(*count));
-    for (GeoPoint& vertex : search_.shape.vertices) {
-      error_ = parse_geo_point(args_[at_ + 1], args_[at_ + 2], vertex);
-      if (!error_.empty()) {
-        return false;
-      }
-      at_ += 2;
-    }
-    search_.shape.center = center_of_polygon(search_.shape.vertices);
-    return true;
   }
   [[nodiscard]] bool has_polygon() const { return !search_.shape.vertices.empty(); }
 
-  // The positional arguments of GEORADIUS and GEORADIUSBYMEMBER.
-  bool read_circle() {
+  void read_positional() {
     if (is_search(command_)) {
-      at_ = source_of(command_) + 1;
       if (command_ == CommandId::geosearchstore) {
         search_.destination = args_[1];
       }
-      return true;
-    }
-    if (!is_by_member(command_)) {
-      at_ = 6;
-      return read_center(2) && read_radius(4);
-    }
-    at_ = 5;
-    const bool is_absent = source_ != nullptr && !source_->is_present;
-    return is_absent || (read_member(2) && read_radius(3));
-  }
-
-  bool read_count() {
-    const auto count = codec::parse_resp_integer(args_[at_ + 1]);
-    if (!count) {
-      return fail(text::kNotInteger);
-    }
-    if (*count <= 0) {
-      return fail("ERR COUNT must be > 0");
-    }
-    search_.count = *count;
-    ++at_;
-    return true;
-  }
-
-  // Options without a value.
-  bool read_flag() {
-    if (is("withdist")) {
-      search_.with_distance = true;
-    } else if (is("withhash")) {
-      search_.with_hash = true;
-    } else if (is("withcoord")) {
-      search_.with_coordinates = true;
-    } else if (is("any")) {
-      search_.any = true;
-    } else if (is("asc")) {
-      search_.order = GeoSearch::Order::nearest;
-    } else if (is("desc")) {
-      search_.order = GeoSearch::Order::farthest;
-    } else if (command_ == CommandId::geosearchstore && is("storedist")) {
-      search_.stores_distance = true;
+    } else if (!is_by_member(command_)) {
+      read_point(search_.shape.center);
+      read_radius();
+    } else if (source_ != nullptr && !source_->is_present) {
+      in_.skip(3);
     } else {
-      return false;
+      read_member();
+      read_radius();
     }
-    return true;
   }
 
-  bool read_shape() {
-    if (is("bypolygon") && left() >= 2 && !has_member_ && !has_place_ && !has_radius_ &&
-        !has_box_) {
-      return read_polygon();
+  void read_option() {
+    if (in_.take("withdist")) {
+      search_.with_distance = true;
+    } else if (in_.take("withhash")) {
+      search_.with_hash = true;
+    } else if (in_.take("withcoord")) {
+      search_.with_coordinates = true;
+    } else if (in_.take("any")) {
+      search_.any = true;
+    } else if (in_.take("asc")) {
+      search_.order = GeoSearch::Order::nearest;
+    } else if (in_.take("desc")) {
+      search_.order = GeoSearch::Order::farthest;
+    } else if (command_ == CommandId::geosearchstore && in_.take("storedist")) {
+      search_.stores_distance = true;
+    } else if (in_.take("count", 1)) {
+      search_.count = in_.integer();
+      in_.require(search_.count > 0, "ERR COUNT must be > 0");
+    } else if (may_store(command_) && (in_.is("store", 1) || in_.is("storedist", 1))) {
+      search_.stores_distance = equals_ignoring_case(in_.word(), "storedist");
+      search_.destination = in_.word();
+    } else if (is_search(command_)) {
+      read_shape();
+    } else {
+      in_.fail();
     }
-    if (has_polygon()) {
-      return fail(text::kSyntax);
+  }
+
+  void read_shape() {
+    if (!has_member_ && !has_place_ && !has_radius_ && !has_box_ && in_.take("bypolygon", 2)) {
+      read_polygon();
+      return;
     }
-    if (is("frommember") && left() >= 1 && !has_place_) {
+    in_.require(!has_polygon());
+    if (!has_place_ && in_.take("frommember", 1)) {
       has_member_ = true;
-      return read_member(at_ + 1) && pass(1);
-    }
-    if (is("fromlonlat") && left() >= 2 && !has_member_) {
+      read_member();
+    } else if (!has_member_ && in_.take("fromlonlat", 2)) {
       has_place_ = true;
-      return read_center(at_ + 1) && pass(2);
-    }
-    if (is("byradius") && left() >= 2 && !has_box_) {
+      read_point(search_.shape.center);
+    } else if (!has_box_ && in_.take("byradius", 2)) {
       has_radius_ = true;
-      return read_radius(at_ + 1) && pass(2);
-    }
-    if (is("bybox") && left() >= 3 && !has_radius_) {
+      read_radius();
+    } else if (!has_radius_ && in_.take("bybox", 3)) {
       has_box_ = true;
-      return read_box(at_ + 1) && pass(3);
+      read_box();
+    } else {
+      in_.fail();
     }
-    return fail(text::kSyntax);
   }
 
-  bool pass(std::size_t args) {
-    at_ += args;
-    return true;
-  }
-
-  bool read_options() {
-    for (; at_ < args_.size(); ++at_) {
-      if (read_flag()) {
-        continue;
-      }
-      if (is("count") && left() >= 1) {
-        if (!read_count()) {
-          return false;
-        }
-      } else if (may_store(command_) && left() >= 1 && (is("store") || is("storedist"))) {
-        search_.stores_distance = is("storedist");
-        search_.destination = args_[++at_];
-      } else if (!is_search(command_)) {
-        return fail(text::kSyntax);
-      } else if (!read_shape()) {
-        return false;
-      }
-    }
-    return true;
-  }
-
-  bool judge() {
+  void check_combination() {
     const std::string name(args_[0]);
     if (search_.destination &&
         (search_.with_distance || search_.with_hash || search_.with_coordinates)) {
-      return fail(std::string(command_ == CommandId::geosearchstore
-                                  ? "ERR GEOSEARCHSTORE"
-                                  : "ERR STORE option in GEORADIUS") +
-                  " is not compatible with WITHDIST, WITHHASH and WITHCOORD options");
+      in_.fail(std::string(command_ == CommandId::geosearchstore
+                               ? "ERR GEOSEARCHSTORE"
+                               : "ERR STORE option in GEORADIUS") +
+               " is not compatible with WITHDIST, WITHHASH and WITHCOORD options");
     }
     if (is_search(command_) && !has_polygon() && !has_member_ && !has_place_) {
-      return fail("ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for " + name);
+      in_.fail("ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for " + name);
     }
     if (is_search(command_) && !has_polygon() && !has_radius_ && !has_box_) {
-      return fail("ERR exactly one of BYRADIUS and BYBOX can be specified for " + name);
+      in_.fail("ERR exactly one of BYRADIUS and BYBOX can be specified for " + name);
     }
     if (search_.any && search_.count == 0) {
-      return fail("ERR the ANY argument requires COUNT argument");
+      in_.fail("ERR the ANY argument requires COUNT argument");
     }
     if (search_.count != 0 && search_.order == GeoSearch::Order::none && !search_.any) {
       search_.order = GeoSearch::Order::nearest;
     }
-    return true;
   }
 
   CommandId command_;
   Arguments args_;
+  ArgumentCursor in_;
   const GeoSource* source_;
   GeoSearch& search_;
-  std::size_t at_ = 0;
   std::vector<base::ByteView> centers_;
   bool has_member_ = false;
   bool has_place_ = false;
   bool has_radius_ = false;
   bool has_box_ = false;
-  std::string error_;
 };
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include "codec/resp/resp_number.h"
 #include "codec/types/collection.h"
 #include "codec/types/stream.h"
+#include "gateway/resp/command/argument_cursor.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/name_limits.h"
@@ -108,37 +109,28 @@ struct RestoreOptions {
 };
 
 // IDLETIME and FREQ are validated and then ignored.
-bool read_number(base::ByteView word, std::int64_t max, std::string_view refusal,
-                 RestoreOptions& options) {
-  const auto number = codec::parse_resp_integer(word);
-  if (!number) {
-    options.error = text::kNotInteger;
-  } else if (*number < 0 || *number > max) {
-    options.error = refusal;
-  }
-  return options.error.empty();
-}
-
 RestoreOptions read_restore_options(Arguments args) {
   constexpr std::int64_t kFrequencyMax = 255;
   constexpr std::int64_t kIdleMax = std::int64_t{1} << 62;
   RestoreOptions options;
-  for (std::size_t i = 0; i < args.size() && options.error.empty(); ++i) {
-    const bool has_value = i + 1 < args.size();
-    if (equals_ignoring_case(args[i], "replace")) {
+  ArgumentCursor in(args);
+  while (in.has_more()) {
+    if (in.take("replace")) {
       options.replaces = true;
-    } else if (equals_ignoring_case(args[i], "absttl")) {
+    } else if (in.take("absttl")) {
       options.is_absolute = true;
-    } else if (has_value && equals_ignoring_case(args[i], "idletime")) {
-      static_cast<void>(
-          read_number(args[++i], kIdleMax, "ERR Invalid IDLETIME value, must be >= 0", options));
-    } else if (has_value && equals_ignoring_case(args[i], "freq")) {
-      static_cast<void>(read_number(args[++i], kFrequencyMax,
-                                    "ERR Invalid FREQ value, must be >= 0 and <= 255", options));
+    } else if (in.take("idletime", 1)) {
+      const std::int64_t idle = in.integer();
+      in.require(idle >= 0 && idle <= kIdleMax, "ERR Invalid IDLETIME value, must be >= 0");
+    } else if (in.take("freq", 1)) {
+      const std::int64_t frequency = in.integer();
+      in.require(frequency >= 0 && frequency <= kFrequencyMax,
+                 "ERR Invalid FREQ value, must be >= 0 and <= 255");
     } else {
-      options.error = text::kSyntax;
+      in.fail();
     }
   }
+  options.error = in.error();
   return options;
 }
 

@@ -3,6 +3,7 @@
 #include "codec/cluster/position.h"
 #include "codec/resp/resp_number.h"
 #include "codec/txn/transaction.h"
+#include "gateway/resp/command/argument_cursor.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/database/colocation.h"
@@ -90,11 +91,11 @@ bool encode_rename(const EncodeContext& context, Arguments args, Plan& plan) {
 bool encode_copy(const EncodeContext& context, Arguments args, Plan& plan) {
   std::uint32_t flags = 0;
   SelectedDatabase destination{.keyspace = context.keyspace, .partition = context.partition};
-  for (std::size_t i = 3; i < args.size(); ++i) {
-    if (equals_ignoring_case(args[i], "replace")) {
+  for (ArgumentCursor in(args.subspan(3)); in.has_more();) {
+    if (in.take("replace")) {
       flags |= codec::kCopyReplace;
-    } else if (equals_ignoring_case(args[i], "db") && i + 1 < args.size()) {
-      const DatabaseChoice choice = choose_database(context.server, args[++i]);
+    } else if (in.take("db", 1)) {
+      const DatabaseChoice choice = choose_database(context.server, in.word());
       if (!choice) {
         return plan.fail(choice.error() == text::kNoSelect ? text::kCopyUnsupported
                                                            : choice.error());
@@ -249,18 +250,14 @@ bool encode_object(const EncodeContext& context, Arguments args, Plan& plan) {
 bool encode_memory_usage(const EncodeContext& context, Arguments args, Plan& plan) {
   constexpr std::int64_t kSamplesUsual = 5;
   std::int64_t samples = kSamplesUsual;
-  for (std::size_t i = 3; i < args.size(); i += 2) {
-    if (!equals_ignoring_case(args[i], "samples") || i + 1 == args.size()) {
-      return plan.fail(text::kSyntax);
-    }
-    const auto number = codec::parse_resp_integer(args[i + 1]);
-    if (!number) {
-      return plan.fail(text::kNotInteger);
-    }
-    if (*number < 0) {
-      return plan.fail(text::kSyntax);
-    }
-    samples = *number;
+  ArgumentCursor in(args.subspan(3));
+  while (in.has_more()) {
+    in.require(in.take("samples", 1));
+    samples = in.integer();
+    in.require(samples >= 0);
+  }
+  if (!in.ok()) {
+    return plan.fail(in.error());
   }
   plan.add(
       {.code = OpCode::memory_of, .keyspace = context.keyspace, .number = samples, .key = args[2]});

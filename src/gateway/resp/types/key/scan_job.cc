@@ -6,6 +6,7 @@
 #include "codec/multi_leader/steps.h"
 #include "codec/resp/resp_number.h"
 #include "codec/types/collection.h"
+#include "gateway/resp/command/argument_cursor.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/job.h"
 #include "gateway/resp/command/version_gates.h"
@@ -47,26 +48,21 @@ std::string anchor_key(std::uint32_t number) {
 
 struct KeyScanOptions {
   JobResult<> read(const ServerContext& server, Arguments args) {
-    for (std::size_t i = 2; i < args.size(); i += 2) {
-      if (i + 1 == args.size()) {
-        return reject(text::kSyntax);
-      }
-      const base::ByteView value = args[i + 1];
-      if (equals_ignoring_case(args[i], "match")) {
-        pattern = value;
-      } else if (equals_ignoring_case(args[i], "type")) {
-        choose_type(server, value);
-      } else if (equals_ignoring_case(args[i], "count")) {
-        const auto count = codec::parse_resp_integer(value);
-        if (!count || *count < 1) {
-          return reject(count ? text::kSyntax : text::kNotInteger);
-        }
-        limit = std::min<std::int64_t>(*count, server.options.scan_keys_max);
+    ArgumentCursor in(args.subspan(2));
+    while (in.has_more()) {
+      if (in.take("match", 1)) {
+        pattern = in.word();
+      } else if (in.take("type", 1)) {
+        choose_type(server, in.word());
+      } else if (in.take("count", 1)) {
+        const std::int64_t count = in.integer();
+        in.require(count >= 1);
+        limit = std::min<std::int64_t>(count, server.options.scan_keys_max);
       } else {
-        return reject(text::kSyntax);
+        in.fail();
       }
     }
-    return {};
+    return reject_if(in.error());
   }
 
   void choose_type(const ServerContext& server, base::ByteView name) {

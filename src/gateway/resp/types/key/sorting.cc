@@ -1,7 +1,7 @@
 #include "gateway/resp/types/key/sorting.h"
 
-#include "codec/resp/resp_number.h"
 #include "codec/types/collection.h"
+#include "gateway/resp/command/argument_cursor.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
 
@@ -91,44 +91,37 @@ std::vector<std::string> apply_limit(const SortOptions& sorting, std::vector<Wei
 
 std::string parse_sort_options(Arguments args, bool may_read_other_keys, SortOptions& sorting) {
   const bool may_store = !equals_ignoring_case(args[0], "sort_ro");
-  for (std::size_t i = 2; i < args.size(); ++i) {
-    const std::size_t left = args.size() - i - 1;
-    const auto is = [word = args[i]](std::string_view option) {
-      return equals_ignoring_case(word, option);
-    };
-    if (is("asc") || is("desc")) {
-      sorting.descending = is("desc");
-    } else if (is("alpha")) {
+  ArgumentCursor in(args.subspan(2));
+  while (in.has_more()) {
+    if (in.take("asc")) {
+      sorting.descending = false;
+    } else if (in.take("desc")) {
+      sorting.descending = true;
+    } else if (in.take("alpha")) {
       sorting.alpha = true;
-    } else if (is("limit") && left >= 2) {
-      const auto first = codec::parse_resp_integer(args[i + 1]);
-      const auto count = codec::parse_resp_integer(args[i + 2]);
-      if (!first || !count) {
-        return std::string(text::kNotInteger);
-      }
-      sorting.first = *first;
-      sorting.count = *count;
-      i += 2;
-    } else if (may_store && is("store") && left >= 1) {
-      sorting.destination = args[++i];
-    } else if (is("by") && left >= 1) {
-      const base::ByteView pattern = args[++i];
+    } else if (in.take("limit", 2)) {
+      sorting.first = in.integer();
+      sorting.count = in.integer();
+    } else if (may_store && in.take("store", 1)) {
+      sorting.destination = in.word();
+    } else if (in.take("by", 1)) {
+      const base::ByteView pattern = in.word();
       const bool has_place = pattern.find('*') != base::ByteView::npos;
       if (has_place && !may_read_other_keys) {
         return "ERR BY" + std::string(kNoOtherKeys);
       }
       sorting.by = has_place ? std::optional(pattern) : std::nullopt;
       sorting.keeps_stored_order = sorting.keeps_stored_order || !has_place;
-    } else if (is("get") && left >= 1) {
+    } else if (in.take("get", 1)) {
       if (!may_read_other_keys) {
         return "ERR GET" + std::string(kNoOtherKeys);
       }
-      sorting.gets.push_back(args[++i]);
+      sorting.gets.push_back(in.word());
     } else {
-      return std::string(text::kSyntax);
+      in.fail();
     }
   }
-  return {};
+  return in.error();
 }
 
 bool sort_needs_atomic_steps(Arguments args, bool /*in_transaction*/) {

@@ -2,6 +2,7 @@
 // as in Redis.
 #include "codec/resp/resp_number.h"
 #include "codec/types/collection.h"
+#include "gateway/resp/command/argument_cursor.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/server/server_context.h"
@@ -45,17 +46,6 @@ bool read_span(Arguments args, Operation& operation, Plan& plan) {
   return true;
 }
 
-// Parses a number of at least `least`; otherwise fails with `error`.
-bool read_from(std::int64_t least, base::ByteView word, std::int64_t& number,
-               std::string_view error, Plan& plan) {
-  const auto read = codec::parse_resp_integer(word);
-  if (!read || *read < least) {
-    return plan.fail(error);
-  }
-  number = *read;
-  return true;
-}
-
 }  // namespace
 
 // LPUSH, LPUSHX, RPUSH, RPUSHX
@@ -88,8 +78,10 @@ bool encode_list_pop(const EncodeContext& context, Arguments args, Plan& plan) {
     pop.flags |= codec::kElementSingle;
   } else {
     constexpr std::string_view kRefusal = "ERR value is out of range, must be positive";
-    if (!read_from(0, args[2], pop.number, kRefusal, plan)) {
-      return false;
+    ArgumentCursor in(args.subspan(2));
+    pop.number = in.integer_from(0, kRefusal);
+    if (!in.ok()) {
+      return plan.fail(in.error());
     }
     plan.render_as(Render::popped);
   }
@@ -211,31 +203,25 @@ bool encode_lpos(const EncodeContext& context, Arguments args, Plan& plan) {
                  .key = args[1],
                  .value = args[2]};
   std::int64_t comparisons_max = 0;
-  for (std::size_t i = 3; i < args.size(); i += 2) {
-    if (i + 1 == args.size()) {
-      return plan.fail(text::kSyntax);
-    }
-    if (equals_ignoring_case(args[i], "rank")) {
-      if (!read_from(-kMax, args[i + 1], find.number, text::kNotInteger, plan)) {
-        return false;
-      }
-      if (find.number == 0) {
-        return plan.fail(
-            "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or "
-            "use negative to start from the end of the list");
-      }
-    } else if (equals_ignoring_case(args[i], "count")) {
-      if (!read_from(0, args[i + 1], find.number2, "ERR COUNT can't be negative", plan)) {
-        return false;
-      }
+  ArgumentCursor in(args.subspan(3));
+  while (in.has_more()) {
+    if (in.take("rank", 1)) {
+      find.number = in.integer_from(-kMax, text::kNotInteger);
+      in.require(
+          find.number != 0,
+          "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or "
+          "use negative to start from the end of the list");
+    } else if (in.take("count", 1)) {
+      find.number2 = in.integer_from(0, "ERR COUNT can't be negative");
       find.flags = 0;
-    } else if (equals_ignoring_case(args[i], "maxlen")) {
-      if (!read_from(0, args[i + 1], comparisons_max, "ERR MAXLEN can't be negative", plan)) {
-        return false;
-      }
+    } else if (in.take("maxlen", 1)) {
+      comparisons_max = in.integer_from(0, "ERR MAXLEN can't be negative");
     } else {
-      return plan.fail(text::kSyntax);
+      in.fail();
     }
+  }
+  if (!in.ok()) {
+    return plan.fail(in.error());
   }
   const std::string looks = comparisons_max == 0 ? std::string() : std::to_string(comparisons_max);
   find.flags |= long_list_flag(context);
@@ -245,37 +231,23 @@ bool encode_lpos(const EncodeContext& context, Arguments args, Plan& plan) {
 }
 
 bool encode_lmpop(const EncodeContext& context, Arguments args, Plan& plan) {
-  std::int64_t keys = 0;
-  if (!read_from(1, args[1], keys, "ERR numkeys should be greater than 0", plan)) {
-    return false;
-  }
-  if (static_cast<std::uint64_t>(keys) >= args.size() - 2) {
-    return plan.fail(text::kSyntax);
-  }
-  const std::size_t behind = 2 + static_cast<std::size_t>(keys);
-  const auto side = side_in(args[behind], codec::kListLeft);
-  if (!side) {
-    return plan.fail(text::kSyntax);
-  }
-  std::int64_t count = 1;
-  if (args.size() > behind + 1) {
-    if (args.size() < behind + 3 || !equals_ignoring_case(args[behind + 1], "count")) {
-      return plan.fail(text::kSyntax);
-    }
-    if (!read_from(1, args[behind + 2], count, "ERR count should be greater than 0", plan)) {
-      return false;
-    }
-    if (args.size() > behind + 3) {
-      return plan.fail(text::kSyntax);
-    }
+  ArgumentCursor in(args.subspan(1));
+  const std::int64_t key_count = in.integer_from(1, "ERR numkeys should be greater than 0");
+  const Arguments keys = in.words(static_cast<std::size_t>(key_count));
+  const std::uint32_t side = in.value_of(side_in(in.word(), codec::kListLeft));
+  const std::int64_t count =
+      in.take("count", 1) ? in.integer_from(1, "ERR count should be greater than 0") : 1;
+  in.require(!in.has_more());
+  if (!in.ok()) {
+    return plan.fail(in.error());
   }
   std::string others;
-  for (const base::ByteView key : args.subspan(3, behind - 3)) {
+  for (const base::ByteView key : keys.subspan(1)) {
     codec::append_item(others, key);
   }
   plan.add({.code = OpCode::list_pop_any,
             .keyspace = context.keyspace,
-            .flags = *side,
+            .flags = side,
             .number = count,
             .key = args[2],
             .value = others});

@@ -1,6 +1,7 @@
 // Encoders for set commands. The commands that sets share with hashes are in encode_collections.cc.
 #include "codec/resp/resp_number.h"
 #include "codec/types/collection.h"
+#include "gateway/resp/command/argument_cursor.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/name_limits.h"
@@ -105,15 +106,13 @@ bool encode_sintercard(const EncodeContext& context, Arguments args, Plan& plan)
   }
   const auto count = static_cast<std::size_t>(*keys);
   std::int64_t limit = 0;
-  for (std::size_t i = 2 + count; i < args.size(); i += 2) {
-    if (!equals_ignoring_case(args[i], "limit") || i + 1 == args.size()) {
-      return plan.fail(text::kSyntax);
-    }
-    const auto number = codec::parse_resp_integer(args[i + 1]);
-    if (!number || *number < 0) {
-      return plan.fail("ERR LIMIT can't be negative");
-    }
-    limit = *number;
+  ArgumentCursor in(args.subspan(2 + count));
+  while (in.has_more()) {
+    in.require(in.take("limit", 1));
+    limit = in.integer_from(0, "ERR LIMIT can't be negative");
+  }
+  if (!in.ok()) {
+    return plan.fail(in.error());
   }
   const std::string others = list_of(args.subspan(3, count - 1));
   plan.add({.code = OpCode::set_combine,

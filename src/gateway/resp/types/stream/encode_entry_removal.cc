@@ -1,7 +1,7 @@
 #include "gateway/resp/types/stream/encode_entry_removal.h"
 
-#include "codec/resp/resp_number.h"
 #include "codec/types/stream_options.h"
+#include "gateway/resp/command/argument_cursor.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/version_gates.h"
 #include "gateway/resp/types/stream/stream_arguments.h"
@@ -18,36 +18,26 @@ struct EntryRemovalOptions {
 };
 
 // Returns the error reply, or an empty string.
-std::string_view read_entry_removal(Arguments args, EntryRemovalOptions& options) {
+std::string read_entry_removal(Arguments args, EntryRemovalOptions& options) {
   Arguments ids;
-  while (!args.empty()) {
-    const std::optional<std::uint32_t> references = reference_flags_named(args[0]);
-    if (references.has_value() && !options.references.has_value()) {
-      options.references = references;
-      args = args.subspan(1);
-      continue;
+  ArgumentCursor in(args);
+  while (in.has_more()) {
+    if (!options.references.has_value() && reference_flags_named(in.peek()).has_value()) {
+      options.references = reference_flags_named(in.word());
+    } else if (in.take("ids", 1)) {
+      const std::int64_t count = in.integer_from(1, "ERR Number of IDs must be a positive integer");
+      in.require(count <= std::ssize(in.rest()),
+                 "ERR The `numids` parameter must match the number of arguments");
+      ids = in.words(static_cast<std::size_t>(count));
+    } else {
+      in.fail();
     }
-    if (args.size() < 2 || !equals_ignoring_case(args[0], "ids")) {
-      return text::kSyntax;
-    }
-    const std::int64_t count = codec::parse_resp_integer(args[1]).value_or(0);
-    if (count < 1) {
-      return "ERR Number of IDs must be a positive integer";
-    }
-    if (static_cast<std::uint64_t>(count) > args.size() - 2) {
-      return "ERR The `numids` parameter must match the number of arguments";
-    }
-    ids = args.subspan(2, static_cast<std::size_t>(count));
-    args = args.subspan(2 + ids.size());
   }
+  in.require(!ids.empty());
   for (const base::ByteView word : ids) {
-    const std::optional<codec::StreamId> id = parse_stream_id(word);
-    if (!id.has_value()) {
-      return kBadStreamId;
-    }
-    codec::append_stream_id(options.ids, *id);
+    codec::append_stream_id(options.ids, in.value_of(parse_stream_id(word), kBadStreamId));
   }
-  return ids.empty() ? text::kSyntax : "";
+  return in.error();
 }
 
 }  // namespace
@@ -68,7 +58,7 @@ bool encode_entry_removal(const EncodeContext& context, Arguments args, Plan& pl
     return false;
   }
   EntryRemovalOptions options;
-  const std::string_view error = read_entry_removal(args.subspan(acknowledges ? 3 : 2), options);
+  const std::string error = read_entry_removal(args.subspan(acknowledges ? 3 : 2), options);
   if (!error.empty()) {  // as in Redis, WRONGTYPE takes precedence
     plan.add({.code = codec::OpCode::stream_refuse,
               .keyspace = context.keyspace,

@@ -3,6 +3,7 @@
 #include "codec/resp/resp_number.h"
 #include "codec/types/collection.h"
 #include "codec/types/stream.h"
+#include "gateway/resp/command/argument_cursor.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/types/stream/stream_arguments.h"
@@ -39,21 +40,18 @@ bool refuse(const EncodeContext& context, const Group& group, std::uint32_t flag
 bool read_group_options(const EncodeContext& context, Arguments args, Operation& operation,
                         Plan& plan) {
   const bool creates = context.command == CommandId::xgroup_create;
-  for (std::size_t i = 5; i < args.size(); ++i) {
-    if (creates && equals_ignoring_case(args[i], "mkstream")) {
+  ArgumentCursor in(args.subspan(5));
+  while (in.has_more()) {
+    if (creates && in.take("mkstream")) {
       operation.flags = codec::kStreamMake;
-    } else if (i + 1 < args.size() && equals_ignoring_case(args[i], "entriesread")) {
-      const auto read = codec::parse_resp_integer(args[++i]);
-      if (!read || *read < -1) {
-        return plan.fail(read ? "ERR value for ENTRIESREAD must be positive or -1"
-                              : text::kNotInteger);
-      }
-      operation.number = *read;
+    } else if (in.take("entriesread", 1)) {
+      operation.number = in.integer();
+      in.require(operation.number >= -1, "ERR value for ENTRIESREAD must be positive or -1");
     } else {
-      return plan.fail(wrong_subcommand(args));
+      in.fail(wrong_subcommand(args));
     }
   }
-  return true;
+  return in.ok() || plan.fail(in.error());
 }
 
 // CREATE, SETID
@@ -141,34 +139,24 @@ bool encode_xpending(const EncodeContext& context, Arguments args, Plan& plan) {
     plan.add(pending);
     return true;
   }
-  if (args.size() < 6 || args.size() > 9) {
-    return plan.fail(text::kSyntax);
+  ArgumentCursor in(args.subspan(3));
+  in.require(args.size() >= 6 && args.size() <= 9);
+  pending.number2 = in.take("idle") ? in.integer() : 0;
+  const Arguments ends = in.words(2);
+  pending.number = in.integer();
+  if (!in.ok()) {
+    return plan.fail(in.error());
   }
-  std::size_t at = 3;
-  if (equals_ignoring_case(args[3], "idle")) {
-    const auto idle = codec::parse_resp_integer(args[4]);
-    if (!idle || args.size() < 8) {
-      return plan.fail(idle ? text::kSyntax : text::kNotInteger);
-    }
-    pending.number2 = *idle;
-    at = 5;
-  }
-  const auto count = codec::parse_resp_integer(args[at + 2]);
-  if (!count) {
-    return plan.fail(text::kNotInteger);
-  }
-  const auto first = parse_interval_end(args[at], IntervalEnd::first, plan);
-  const auto last =
-      first ? parse_interval_end(args[at + 1], IntervalEnd::last, plan) : std::nullopt;
+  const auto first = parse_interval_end(ends[0], IntervalEnd::first, plan);
+  const auto last = first ? parse_interval_end(ends[1], IntervalEnd::last, plan) : std::nullopt;
   if (!last) {
     return false;
   }
   std::string list;
   codec::append_item(list, codec::encode_stream_id(*first) + codec::encode_stream_id(*last));
-  if (at + 3 < args.size()) {
-    codec::append_item(list, args[at + 3]);
+  if (in.has_more()) {
+    codec::append_item(list, in.word());
   }
-  pending.number = *count;
   pending.value = list;
   plan.add(pending);
   return true;
@@ -176,51 +164,29 @@ bool encode_xpending(const EncodeContext& context, Arguments args, Plan& plan) {
 
 namespace {
 
-// IDLE, TIME, RETRYCOUNT, FORCE, JUSTID and LASTID. Returns an error reply, or an empty string.
-std::string read_claim_options(Arguments args, std::size_t at, Operation& claim,
-                               std::optional<StreamId>& last) {
-  for (; at < args.size(); ++at) {
-    const bool has_more = at + 1 < args.size();
-    if (equals_ignoring_case(args[at], "force")) {
+void read_claim_options(ArgumentCursor& in, Operation& claim, std::optional<StreamId>& last) {
+  while (in.has_more()) {
+    if (in.take("force")) {
       claim.flags |= codec::kClaimForce;
-      continue;
-    }
-    if (equals_ignoring_case(args[at], "justid")) {
+    } else if (in.take("justid")) {
       claim.flags |= codec::kClaimIdsOnly;
-      continue;
-    }
-    const bool is_idle = equals_ignoring_case(args[at], "idle");
-    const bool is_time = equals_ignoring_case(args[at], "time");
-    const bool is_count = equals_ignoring_case(args[at], "retrycount");
-    const bool is_last = equals_ignoring_case(args[at], "lastid");
-    if (!has_more || !(is_idle || is_time || is_count || is_last)) {
-      const base::ByteView printed = args[at].substr(0, args[at].find('\0'));
-      return "ERR Unrecognized XCLAIM option '" + std::string(printed) + "'";
-    }
-    ++at;
-    if (is_last) {
-      last = parse_stream_id(args[at]);
-      if (!last) {
-        return std::string(kBadStreamId);
-      }
-      continue;
-    }
-    const auto number = codec::parse_resp_integer(args[at]);
-    if (!number) {
-      const std::string_view name = is_idle ? "IDLE" : is_time ? "TIME" : "RETRYCOUNT";
-      return "ERR Invalid " + std::string(name) + " option argument for XCLAIM";
-    }
-    if (is_count) {
+    } else if (in.take("idle", 1)) {
+      claim.expiry_ms = in.integer("ERR Invalid IDLE option argument for XCLAIM");
+      claim.flags = (claim.flags & ~codec::kClaimTime) | codec::kClaimIdle;
+    } else if (in.take("time", 1)) {
+      claim.expiry_ms = in.integer("ERR Invalid TIME option argument for XCLAIM");
+      claim.flags = (claim.flags & ~codec::kClaimIdle) | codec::kClaimTime;
+    } else if (in.take("retrycount", 1)) {
+      claim.number2 = in.integer("ERR Invalid RETRYCOUNT option argument for XCLAIM");
       claim.flags &= ~codec::kClaimDelivered;
-      claim.flags |= *number >= 0 ? codec::kClaimDelivered : 0;
-      claim.number2 = *number;
+      claim.flags |= claim.number2 >= 0 ? codec::kClaimDelivered : 0;
+    } else if (in.take("lastid", 1)) {
+      last = in.value_of(parse_stream_id(in.word()), kBadStreamId);
     } else {
-      claim.flags &= ~(codec::kClaimIdle | codec::kClaimTime);
-      claim.flags |= is_idle ? codec::kClaimIdle : codec::kClaimTime;
-      claim.expiry_ms = *number;
+      const base::ByteView printed = in.peek().substr(0, in.peek().find('\0'));
+      in.fail("ERR Unrecognized XCLAIM option '" + std::string(printed) + "'");
     }
   }
-  return {};
 }
 
 }  // namespace
@@ -228,26 +194,17 @@ std::string read_claim_options(Arguments args, std::size_t at, Operation& claim,
 bool encode_xclaim(const EncodeContext& context, Arguments args, Plan& plan) {
   plan.render_as(Render::stream);
   Operation claim{.code = OpCode::stream_claim, .keyspace = context.keyspace, .key = args[1]};
-  const auto idle = codec::parse_resp_integer(args[4]);
-  std::string error;
+  ArgumentCursor in(args.subspan(4));
+  claim.number = in.integer("ERR Invalid min-idle-time argument for XCLAIM");
   std::string ids;
-  std::optional<StreamId> last;
-  if (!idle) {
-    error = "ERR Invalid min-idle-time argument for XCLAIM";
-  } else {
-    claim.number = *idle;
-    std::size_t at = 5;
-    for (; at < args.size(); ++at) {
-      const std::optional<StreamId> id = parse_stream_id(args[at]);
-      if (!id) {
-        break;
-      }
-      codec::append_stream_id(ids, *id);
-    }
-    error = read_claim_options(args, at, claim, last);
+  while (const std::optional<StreamId> id = parse_stream_id(in.peek())) {
+    codec::append_stream_id(ids, *id);
+    in.skip();
   }
-  if (!error.empty()) {
-    return refuse(context, {.key = args[1], .name = args[2]}, codec::kStreamGroupNeeded, error,
+  std::optional<StreamId> last;
+  read_claim_options(in, claim, last);
+  if (!in.ok()) {
+    return refuse(context, {.key = args[1], .name = args[2]}, codec::kStreamGroupNeeded, in.error(),
                   plan);
   }
   if (args[3].size() > kGroupNameMax) {
@@ -281,18 +238,20 @@ bool encode_xautoclaim(const EncodeContext& context, Arguments args, Plan& plan)
                   .number = *idle,
                   .number2 = kDefaultCount,
                   .key = args[1]};
-  for (std::size_t i = 6; i < args.size(); ++i) {
-    if (i + 1 < args.size() && equals_ignoring_case(args[i], "count")) {
-      const auto count = codec::parse_resp_integer(args[++i]);
-      if (!count || *count < 1 || *count > kCountMax) {
-        return plan.fail("ERR COUNT must be > 0");
-      }
-      claim.number2 = *count;
-    } else if (equals_ignoring_case(args[i], "justid")) {
+  ArgumentCursor in(args.subspan(6));
+  while (in.has_more()) {
+    if (in.take("count", 1)) {
+      constexpr std::string_view kBadCount = "ERR COUNT must be > 0";
+      claim.number2 = in.integer_from(1, kBadCount);
+      in.require(claim.number2 <= kCountMax, kBadCount);
+    } else if (in.take("justid")) {
       claim.flags = codec::kClaimIdsOnly;
     } else {
-      return plan.fail(text::kSyntax);
+      in.fail();
     }
+  }
+  if (!in.ok()) {
+    return plan.fail(in.error());
   }
   if (args[3].size() > kGroupNameMax) {
     return plan.fail(text::kNameTooLong);

@@ -3,6 +3,7 @@
 #include "codec/resp/resp_number.h"
 #include "codec/types/collection.h"
 #include "codec/types/stream.h"
+#include "gateway/resp/command/argument_cursor.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/version_gates.h"
@@ -38,70 +39,45 @@ struct TrimOptions {
   [[nodiscard]] bool is_nearly() const { return (flags & codec::kStreamTrimApproximate) != 0; }
 };
 
-// Parses the MAXLEN or MINID option at `at`, which must have a following argument. Moves `at` to
-// the option's last argument.
-bool read_bound(Arguments args, std::size_t& at, TrimOptions& trimming, Plan& plan) {
-  if (trimming.trims()) {
-    return plan.fail(
-        "ERR syntax error, MAXLEN and MINID options at the same time are not compatible");
+// MAXLEN or MINID.
+void read_bound(ArgumentCursor& in, TrimOptions& trimming) {
+  in.require(!trimming.trims(),
+             "ERR syntax error, MAXLEN and MINID options at the same time are not compatible");
+  const bool by_length = equals_ignoring_case(in.word(), "maxlen");
+  if (in.is("~", 1) || in.is("=", 1)) {
+    trimming.flags |= in.word() == "~" ? codec::kStreamTrimApproximate : 0;
   }
-  const bool by_length = equals_ignoring_case(args[at], "maxlen");
-  ++at;
-  if (at + 1 < args.size() && (args[at] == "~" || args[at] == "=")) {
-    trimming.flags |= args[at] == "~" ? codec::kStreamTrimApproximate : 0;
-    ++at;
-  }
-  if (!by_length) {
-    const std::optional<StreamId> id = parse_stream_id(args[at]);
+  if (by_length) {
+    trimming.flags |= codec::kStreamTrimLength;
+    trimming.length = in.integer();
+    in.require(trimming.length >= 0, "ERR The MAXLEN argument must be >= 0.");
+  } else {
     trimming.flags |= codec::kStreamTrimId;
-    trimming.lowest = id.value_or(StreamId());
-    return id.has_value() || plan.fail(kBadStreamId);
+    trimming.lowest = in.value_of(parse_stream_id(in.word()), kBadStreamId);
   }
-  const auto length = codec::parse_resp_integer(args[at]);
-  if (!length) {
-    return plan.fail(text::kNotInteger);
-  }
-  trimming.flags |= codec::kStreamTrimLength;
-  trimming.length = *length;
-  return *length >= 0 || plan.fail("ERR The MAXLEN argument must be >= 0.");
 }
 
-bool read_limit(base::ByteView word, TrimOptions& trimming, Plan& plan) {
-  const auto limit = codec::parse_resp_integer(word);
-  if (!limit) {
-    return plan.fail(text::kNotInteger);
-  }
-  trimming.limit = *limit;
-  trimming.has_limit = true;
-  return *limit >= 0 || plan.fail("ERR The LIMIT argument must be >= 0.");
-}
-
-// Parses the options from the third argument on. Sets `at` to the first non-option argument.
-bool read_trimming(Arguments args, bool adds, std::size_t& at, TrimOptions& trimming, Plan& plan) {
-  for (; at < args.size(); ++at) {
-    const bool has_more = at + 1 < args.size();
-    if (has_more &&
-        (equals_ignoring_case(args[at], "maxlen") || equals_ignoring_case(args[at], "minid"))) {
-      if (!read_bound(args, at, trimming, plan)) {
-        return false;
-      }
-    } else if (has_more && equals_ignoring_case(args[at], "limit")) {
-      if (!read_limit(args[++at], trimming, plan)) {
-        return false;
-      }
-    } else if (adds && equals_ignoring_case(args[at], "nomkstream")) {
+// Stops at the first argument that is no option.
+TrimOptions read_trimming(ArgumentCursor& in, bool adds) {
+  TrimOptions trimming;
+  while (in.has_more()) {
+    if (in.is("maxlen", 1) || in.is("minid", 1)) {
+      read_bound(in, trimming);
+    } else if (in.take("limit", 1)) {
+      trimming.has_limit = true;
+      trimming.limit = in.integer();
+      in.require(trimming.limit >= 0, "ERR The LIMIT argument must be >= 0.");
+    } else if (adds && in.take("nomkstream")) {
       trimming.flags |= codec::kStreamIfPresent;
-    } else if (const auto references = reference_flags_named(args[at]);
-               references.has_value() && !trimming.references.has_value()) {
-      trimming.references = references;
-    } else if (adds && (equals_ignoring_case(args[at], "idmp") ||
-                        equals_ignoring_case(args[at], "idmpauto"))) {
-      return plan.fail("ERR IDMP and IDMPAUTO are not supported: run XADD through OSTRAKA.ONCE");
+    } else if (!trimming.references.has_value() && reference_flags_named(in.peek()).has_value()) {
+      trimming.references = reference_flags_named(in.word());
+    } else if (adds && (in.is("idmp") || in.is("idmpauto"))) {
+      in.fail("ERR IDMP and IDMPAUTO are not supported: run XADD through OSTRAKA.ONCE");
     } else {
-      return true;
+      break;
     }
   }
-  return true;
+  return trimming;
 }
 
 bool judge(const EncodeContext& context, TrimOptions& trimming, Plan& plan) {
@@ -139,16 +115,16 @@ void add_trimming(const TrimOptions& trimming, std::string& key2, Operation& ope
 }  // namespace
 
 bool encode_xadd(const EncodeContext& context, Arguments args, Plan& plan) {
-  TrimOptions trimming;
-  std::size_t at = 2;
-  if (!read_trimming(args, true, at, trimming, plan)) {
-    return false;
+  ArgumentCursor in(args.subspan(2));
+  TrimOptions trimming = read_trimming(in, /*adds=*/true);
+  if (!in.ok()) {
+    return plan.fail(in.error());
   }
   Operation add{.code = OpCode::stream_add, .keyspace = context.keyspace, .key = args[1]};
   std::string key2;
   std::optional<StreamId> id;
-  if (at < args.size() && args[at] != "*") {
-    base::ByteView word = args[at];
+  if (in.has_more() && !in.take("*")) {
+    base::ByteView word = in.word();
     if (word.ends_with("-*") && word.find('-') == word.size() - 2) {
       word.remove_suffix(2);
       add.flags = codec::kStreamMakeNumber;
@@ -162,14 +138,14 @@ bool encode_xadd(const EncodeContext& context, Arguments args, Plan& plan) {
   if (!judge(context, trimming, plan)) {
     return false;
   }
-  if (at + 2 >= args.size() || (args.size() - at) % 2 == 0) {
+  if (!in.has_more() || in.rest().size() % 2 != 0) {
     return plan.fail(wrong_arity("xadd"));
   }
   if (id == StreamId() && add.flags == 0) {
     return plan.fail("ERR The ID specified in XADD must be greater than 0-0");
   }
   std::string fields;
-  for (const base::ByteView word : args.subspan(at + 1)) {
+  for (const base::ByteView word : in.rest()) {
     codec::append_item(fields, word);
   }
   add_trimming(trimming, key2, add);
@@ -179,13 +155,11 @@ bool encode_xadd(const EncodeContext& context, Arguments args, Plan& plan) {
 }
 
 bool encode_xtrim(const EncodeContext& context, Arguments args, Plan& plan) {
-  TrimOptions trimming;
-  std::size_t at = 2;
-  if (!read_trimming(args, false, at, trimming, plan)) {
-    return false;
-  }
-  if (at < args.size()) {
-    return plan.fail(text::kSyntax);
+  ArgumentCursor in(args.subspan(2));
+  TrimOptions trimming = read_trimming(in, /*adds=*/false);
+  in.require(!in.has_more());
+  if (!in.ok()) {
+    return plan.fail(in.error());
   }
   if (!judge(context, trimming, plan)) {
     return false;
@@ -237,15 +211,14 @@ bool encode_xrange(const EncodeContext& context, Arguments args, Plan& plan) {
     return false;
   }
   std::int64_t count = 0;
-  for (std::size_t i = 4; i < args.size(); i += 2) {
-    if (!equals_ignoring_case(args[i], "count") || i + 1 == args.size()) {
-      return plan.fail(text::kSyntax);
-    }
-    const auto given = codec::parse_resp_integer(args[i + 1]);
-    if (!given) {
-      return plan.fail(text::kNotInteger);
-    }
-    count = *given <= 0 ? -1 : *given;
+  ArgumentCursor in(args.subspan(4));
+  while (in.has_more()) {
+    in.require(in.take("count", 1));
+    const std::int64_t given = in.integer();
+    count = given <= 0 ? -1 : given;
+  }
+  if (!in.ok()) {
+    return plan.fail(in.error());
   }
   const std::string ends = codec::encode_stream_id(*first) + codec::encode_stream_id(*last);
   plan.add({.code = OpCode::stream_range,
@@ -265,29 +238,25 @@ bool encode_xsetid(const EncodeContext& context, Arguments args, Plan& plan) {
   }
   Operation set{.code = OpCode::stream_set_id, .keyspace = context.keyspace, .key = args[1]};
   std::string ids = codec::encode_stream_id(*id);
-  for (std::size_t i = 3; i < args.size(); i += 2) {
-    if (i + 1 == args.size()) {
-      return plan.fail(text::kSyntax);
-    }
-    if (equals_ignoring_case(args[i], "entriesadded")) {
-      const auto added = codec::parse_resp_integer(args[i + 1]);
-      if (!added || *added < 0) {
-        return plan.fail(added ? "ERR entries_added must be positive" : text::kNotInteger);
-      }
+  ArgumentCursor in(args.subspan(3));
+  while (in.has_more()) {
+    if (in.take("entriesadded", 1)) {
       set.flags = codec::kStreamSetAdded;
-      set.number = *added;
-    } else if (equals_ignoring_case(args[i], "maxdeletedid")) {
-      const std::optional<StreamId> removed = parse_stream_id(args[i + 1]);
-      if (!removed || *id < *removed) {
-        return plan.fail(removed ? "ERR The ID specified in XSETID is smaller than the provided "
-                                   "max_deleted_entry_id"
-                                 : kBadStreamId);
-      }
+      set.number = in.integer();
+      in.require(set.number >= 0, "ERR entries_added must be positive");
+    } else if (in.take("maxdeletedid", 1)) {
+      const StreamId removed = in.value_of(parse_stream_id(in.word()), kBadStreamId);
+      in.require(
+          removed <= *id,
+          "ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id");
       ids.resize(codec::kStreamIdBytes);
-      codec::append_stream_id(ids, *removed);
+      codec::append_stream_id(ids, removed);
     } else {
-      return plan.fail(text::kSyntax);
+      in.fail();
     }
+  }
+  if (!in.ok()) {
+    return plan.fail(in.error());
   }
   set.key2 = ids;
   plan.add(set);

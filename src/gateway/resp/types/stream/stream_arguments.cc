@@ -1,6 +1,7 @@
 #include "gateway/resp/types/stream/stream_arguments.h"
 
 #include "codec/resp/resp_number.h"
+#include "gateway/resp/command/argument_cursor.h"
 #include "gateway/resp/command/errors.h"
 
 #include <algorithm>
@@ -24,39 +25,12 @@ std::optional<std::uint64_t> parse_number(base::ByteView word) {
   return codec::parse_resp_unsigned(word.substr(zeros));
 }
 
-bool read_timeout(base::ByteView word, XreadOptions& reading, Plan& plan) {
-  const auto ms = codec::parse_resp_integer(word);
-  if (!ms) {
-    return plan.fail("ERR timeout is not an integer or out of range");
-  }
-  if (*ms < 0) {
-    return plan.fail("ERR timeout is negative");
-  }
+base::Duration read_timeout(ArgumentCursor& in) {
+  const std::int64_t ms = in.integer("ERR timeout is not an integer or out of range");
+  in.require(ms >= 0, "ERR timeout is negative");
   // The most milliseconds that fit a Duration; a larger timeout means forever.
   constexpr std::int64_t kMsMax = std::numeric_limits<std::int64_t>::max() / 1'000'000;
-  reading.block = base::Duration::milliseconds(*ms > kMsMax ? 0 : *ms);
-  return true;
-}
-
-bool read_count(base::ByteView word, XreadOptions& reading, Plan& plan) {
-  const auto count = codec::parse_resp_integer(word);
-  if (!count) {
-    return plan.fail(text::kNotInteger);
-  }
-  reading.count = std::max<std::int64_t>(*count, 0);
-  return true;
-}
-
-bool read_claim(CommandId id, base::ByteView word, XreadOptions& reading, Plan& plan) {
-  if (id != CommandId::xreadgroup) {
-    return plan.fail(
-        "ERR The CLAIM option is only supported by XREADGROUP. You called XREAD instead.");
-  }
-  reading.claim_idle_ms = codec::parse_resp_integer(word);
-  if (!reading.claim_idle_ms.has_value()) {
-    return plan.fail("ERR min-idle-time is not an integer or out of range");
-  }
-  return *reading.claim_idle_ms >= 0 || plan.fail("ERR min-idle-time must be a positive integer");
+  return base::Duration::milliseconds(in.ok() && ms <= kMsMax ? ms : 0);
 }
 
 }  // namespace
@@ -98,57 +72,40 @@ std::optional<StreamId> parse_interval_end(base::ByteView word, IntervalEnd end,
 std::optional<XreadOptions> parse_xread_options(CommandId id, Arguments args, Plan& plan) {
   XreadOptions reading;
   const bool of_group = id == CommandId::xreadgroup;
-  const auto fail = [&plan](std::string_view error) {
-    plan.fail(error);
-    return std::nullopt;
-  };
-  std::size_t i = 1;
-  for (; i < args.size() && reading.first_key == 0; ++i) {
-    const std::size_t more = args.size() - i - 1;
-    if (equals_ignoring_case(args[i], "block") && more > 0) {
-      if (!read_timeout(args[++i], reading, plan)) {
-        return std::nullopt;
-      }
-    } else if (equals_ignoring_case(args[i], "count") && more > 0) {
-      if (!read_count(args[++i], reading, plan)) {
-        return std::nullopt;
-      }
-    } else if (equals_ignoring_case(args[i], "claim") && more > 0) {
-      if (!read_claim(id, args[++i], reading, plan)) {
-        return std::nullopt;
-      }
-    } else if (equals_ignoring_case(args[i], "streams") && more > 0) {
-      reading.first_key = i + 1;
-    } else if (equals_ignoring_case(args[i], "group") && more >= 2) {
-      if (!of_group) {
-        return fail(
-            "ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead.");
-      }
-      reading.group = args[i + 1];
-      reading.consumer = args[i + 2];
-      i += 2;
-    } else if (equals_ignoring_case(args[i], "noack")) {
-      if (!of_group) {
-        return fail(
-            "ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead.");
-      }
+  ArgumentCursor in(args.subspan(1));
+  while (in.ok() && !in.take("streams", 1)) {
+    if (in.take("block", 1)) {
+      reading.block = read_timeout(in);
+    } else if (in.take("count", 1)) {
+      reading.count = std::max<std::int64_t>(in.integer(), 0);
+    } else if (in.take("claim", 1)) {
+      in.require(of_group,
+                 "ERR The CLAIM option is only supported by XREADGROUP. You called XREAD instead.");
+      reading.claim_idle_ms = in.integer("ERR min-idle-time is not an integer or out of range");
+      in.require(*reading.claim_idle_ms >= 0, "ERR min-idle-time must be a positive integer");
+    } else if (in.take("group", 2)) {
+      in.require(of_group,
+                 "ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead.");
+      reading.group = in.word();
+      reading.consumer = in.word();
+    } else if (in.take("noack")) {
+      in.require(of_group,
+                 "ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead.");
       reading.no_pending = true;
     } else {
-      return fail(text::kSyntax);
+      in.fail();
     }
   }
-  if (reading.first_key == 0) {
-    return fail(text::kSyntax);
+  in.require(in.rest().size() % 2 == 0,
+             "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be "
+             "specified.");
+  in.require(!of_group || reading.group.has_value(), "ERR Missing GROUP option for XREADGROUP");
+  if (!in.ok()) {
+    plan.fail(in.error());
+    return std::nullopt;
   }
-  if ((args.size() - reading.first_key) % 2 != 0) {
-    return fail(
-        "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be "
-        "specified.");
-  }
-  if (of_group && !reading.group) {
-    return fail("ERR Missing GROUP option for XREADGROUP");
-  }
-  reading.keys = (args.size() - reading.first_key) / 2;
+  reading.first_key = args.size() - in.rest().size();
+  reading.keys = in.rest().size() / 2;
   return reading;
 }
 

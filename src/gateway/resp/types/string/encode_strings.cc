@@ -90,7 +90,7 @@ bool see_set_option(base::ByteView word, SeenOptions& seen) {
   return true;
 }
 
-// `is_set`: SET's options, else GETEX's.
+// `is_set`: SET's options, else GETEX's. It uses no ArgumentCursor, to keep SET cheap.
 bool read_set_options(const EncodeContext& context, Arguments args, bool is_set,
                       SetOptions& options, Plan& plan) {
   SeenOptions seen;

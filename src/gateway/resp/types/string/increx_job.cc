@@ -3,6 +3,7 @@
 #include "codec/command/result_value.h"
 #include "codec/command/write_reason.h"
 #include "codec/resp/resp_number.h"
+#include "gateway/resp/command/argument_cursor.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/txn/transaction_plan.h"
@@ -66,14 +67,14 @@ IncrexWords split_increx(Arguments args) {
     before.is_malformed = true;
     return before;
   };
-  for (std::size_t i = 2; i < args.size(); ++i) {
+  for (ArgumentCursor in(args.subspan(2)); in.has_more();) {
     const Row* const row = std::ranges::find_if(
-        kOptions, [&](const Row& each) { return equals_ignoring_case(args[i], each.name); });
-    if (row == std::end(kOptions) || !(words.*row->option).name.empty() ||
-        (row->has_value && i + 1 == args.size())) {
+        kOptions, [&](const Row& each) { return in.is(each.name, each.has_value ? 1 : 0); });
+    if (row == std::end(kOptions) || !(words.*row->option).name.empty()) {
       return malformed();
     }
-    words.*row->option = {.name = row->name, .value = row->has_value ? args[++i] : ""};
+    in.skip();
+    words.*row->option = {.name = row->name, .value = row->has_value ? in.word() : ""};
     if (words.expiry.is("persist") && words.only_without_expiry.is("enx")) {
       return malformed();
     }

@@ -1,7 +1,7 @@
 // LCS: the longest common subsequence of two strings. The state machine returns both strings, and
 // the gateway computes the result.
-#include "codec/resp/resp_number.h"
 #include "codec/types/long_string.h"
+#include "gateway/resp/command/argument_cursor.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
 
@@ -59,28 +59,23 @@ bool decode(base::ByteView encoded, Wanted& wanted) {
 }
 
 void read_lcs_options(Arguments args, Wanted& wanted) {
-  for (std::size_t i = 0; i < args.size(); ++i) {
-    if (equals_ignoring_case(args[i], "idx")) {
+  ArgumentCursor in(args);
+  while (in.has_more()) {
+    if (in.take("idx")) {
       wanted.matches = true;
-    } else if (equals_ignoring_case(args[i], "len")) {
+    } else if (in.take("len")) {
       wanted.length = true;
-    } else if (equals_ignoring_case(args[i], "withmatchlen")) {
+    } else if (in.take("withmatchlen")) {
       wanted.match_lengths = true;
-    } else if (equals_ignoring_case(args[i], "minmatchlen") && i + 1 < args.size()) {
-      const auto number = codec::parse_resp_integer(args[++i]);
-      if (!number) {
-        wanted.error = text::kNotInteger;
-        return;
-      }
-      wanted.match_length_min = std::max<std::int64_t>(*number, 0);
+    } else if (in.take("minmatchlen", 1)) {
+      wanted.match_length_min = std::max<std::int64_t>(in.integer(), 0);
     } else {
-      wanted.error = text::kSyntax;
-      return;
+      in.fail();
     }
   }
-  if (wanted.length && wanted.matches) {
-    wanted.error = "ERR If you want both the length and indexes, please just use IDX.";
-  }
+  in.require(!(wanted.length && wanted.matches),
+             "ERR If you want both the length and indexes, please just use IDX.");
+  wanted.error = in.error();
 }
 
 // The dynamic programming table: the LCS length for every pair of prefixes.

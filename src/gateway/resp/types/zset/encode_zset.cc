@@ -3,6 +3,7 @@
 #include "codec/resp/resp_number.h"
 #include "codec/types/collection.h"
 #include "codec/types/score.h"
+#include "gateway/resp/command/argument_cursor.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/name_limits.h"
@@ -162,30 +163,25 @@ struct RangeOptions {
 bool read_range_options(CommandId command, Arguments args, RangeOptions& options, Plan& plan) {
   const bool stores = command == CommandId::zrangestore;
   const bool chooses = stores || command == CommandId::zrange;
-  for (std::size_t i = 0; i < args.size(); ++i) {
-    if (!stores && equals_ignoring_case(args[i], "withscores")) {
+  ArgumentCursor in(args);
+  while (in.has_more()) {
+    if (!stores && in.take("withscores")) {
       options.flags |= codec::kElementValues;
-    } else if (equals_ignoring_case(args[i], "limit") && i + 2 < args.size()) {
-      const auto offset = codec::parse_resp_integer(args[i + 1]);
-      const auto count = codec::parse_resp_integer(args[i + 2]);
-      if (!offset || !count) {
-        return plan.fail(text::kNotInteger);
-      }
-      options.offset = offset;
-      options.count = *count;
-      i += 2;
-    } else if (chooses && (options.flags & codec::kSortedReverse) == 0 &&
-               equals_ignoring_case(args[i], "rev")) {
+    } else if (in.take("limit", 2)) {
+      options.offset = in.integer();
+      options.count = in.integer();
+    } else if (chooses && (options.flags & codec::kSortedReverse) == 0 && in.take("rev")) {
       options.flags |= codec::kSortedReverse;
-    } else if (chooses && (options.flags & kHasBounds) == 0 &&
-               equals_ignoring_case(args[i], "bylex")) {
+    } else if (chooses && (options.flags & kHasBounds) == 0 && in.take("bylex")) {
       options.flags |= codec::kSortedByName;
-    } else if (chooses && (options.flags & kHasBounds) == 0 &&
-               equals_ignoring_case(args[i], "byscore")) {
+    } else if (chooses && (options.flags & kHasBounds) == 0 && in.take("byscore")) {
       options.flags |= codec::kSortedByScore;
     } else {
-      return plan.fail(text::kSyntax);
+      in.fail();
     }
+  }
+  if (!in.ok()) {
+    return plan.fail(in.error());
   }
   if (options.count != -1 && (options.flags & kHasBounds) == 0) {
     return plan.fail(

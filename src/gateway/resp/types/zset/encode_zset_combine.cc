@@ -2,6 +2,7 @@
 #include "codec/resp/resp_number.h"
 #include "codec/types/collection.h"
 #include "codec/types/score.h"
+#include "gateway/resp/command/argument_cursor.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/version_gates.h"
@@ -54,50 +55,29 @@ bool read_aggregate(base::ByteView word, Combine& combine) {
   return true;
 }
 
-bool read_weights(Arguments args, Combine& combine, Plan& plan) {
-  combine.weights.clear();
-  for (const base::ByteView word : args) {
-    const auto weight = parse_score(word);
-    if (!weight) {
-      return plan.fail("ERR weight value is not a float");
-    }
-    combine.weights.append(codec::encode_score(*weight));
-  }
-  return true;
-}
-
 bool read_combine_options(CommandId command, Arguments args, std::size_t keys, Combine& combine,
                           Plan& plan) {
   const bool counts = (combine.flags & codec::kCombineCount) != 0;
   const bool has_weights = !counts && (combine.flags & codec::kCombineDifference) == 0;
-  std::size_t i = 0;
-  while (i < args.size()) {
-    const std::size_t left = args.size() - i;
-    if (has_weights && left > keys && equals_ignoring_case(args[i], "weights")) {
-      if (!read_weights(args.subspan(i + 1, keys), combine, plan)) {
-        return false;
+  ArgumentCursor in(args);
+  while (in.has_more()) {
+    if (has_weights && in.take("weights", keys)) {
+      combine.weights.clear();
+      for (const base::ByteView word : in.words(keys)) {
+        const double weight = in.value_of(parse_score(word), "ERR weight value is not a float");
+        combine.weights.append(codec::encode_score(weight));
       }
-      i += 1 + keys;
-    } else if (has_weights && left > 1 && equals_ignoring_case(args[i], "aggregate")) {
-      if (!read_aggregate(args[i + 1], combine)) {
-        return plan.fail(text::kSyntax);
-      }
-      i += 2;
-    } else if (!counts && !is_write(command) && equals_ignoring_case(args[i], "withscores")) {
+    } else if (has_weights && in.take("aggregate", 1)) {
+      in.require(read_aggregate(in.word(), combine));
+    } else if (!counts && !is_write(command) && in.take("withscores")) {
       combine.flags |= codec::kCombineScores;
-      i += 1;
-    } else if (counts && left > 1 && equals_ignoring_case(args[i], "limit")) {
-      const auto limit = codec::parse_resp_integer(args[i + 1]);
-      if (!limit || *limit < 0) {
-        return plan.fail("ERR LIMIT can't be negative");
-      }
-      combine.limit = *limit;
-      i += 2;
+    } else if (counts && in.take("limit", 1)) {
+      combine.limit = in.integer_from(0, "ERR LIMIT can't be negative");
     } else {
-      return plan.fail(text::kSyntax);
+      in.fail();
     }
   }
-  return true;
+  return in.ok() || plan.fail(in.error());
 }
 
 }  // namespace
@@ -141,35 +121,18 @@ bool encode_zcombine(const EncodeContext& context, Arguments args, Plan& plan) {
 }
 
 bool encode_zmpop(const EncodeContext& context, Arguments args, Plan& plan) {
-  const auto number = codec::parse_resp_integer(args[1]);
-  if (!number || *number < 1) {
-    return plan.fail("ERR numkeys should be greater than 0");
+  ArgumentCursor in(args.subspan(1));
+  const std::int64_t key_count = in.integer_from(1, "ERR numkeys should be greater than 0");
+  const Arguments keys = in.words(static_cast<std::size_t>(key_count));
+  const bool from_end = in.take("max");
+  in.require(from_end || in.take("min"));
+  const std::int64_t count =
+      in.take("count", 1) ? in.integer_from(1, "ERR count should be greater than 0") : 1;
+  in.require(!in.has_more());
+  if (!in.ok()) {
+    return plan.fail(in.error());
   }
-  if (static_cast<std::uint64_t>(*number) >= args.size() - 2) {
-    return plan.fail(text::kSyntax);
-  }
-  const auto keys = static_cast<std::size_t>(*number);
-  const base::ByteView end = args[2 + keys];
-  const bool from_end = equals_ignoring_case(end, "max");
-  if (!from_end && !equals_ignoring_case(end, "min")) {
-    return plan.fail(text::kSyntax);
-  }
-  const Arguments options = args.subspan(3 + keys);
-  std::int64_t count = 1;
-  if (!options.empty()) {
-    if (options.size() == 1 || !equals_ignoring_case(options[0], "count")) {
-      return plan.fail(text::kSyntax);
-    }
-    const auto given = codec::parse_resp_integer(options[1]);
-    if (!given || *given < 1) {
-      return plan.fail("ERR count should be greater than 0");
-    }
-    if (options.size() > 2) {
-      return plan.fail(text::kSyntax);
-    }
-    count = *given;
-  }
-  const std::string others = list_of(args.subspan(3, keys - 1));
+  const std::string others = list_of(keys.subspan(1));
   plan.add({.code = OpCode::sorted_take,
             .keyspace = context.keyspace,
             .flags = from_end ? codec::kSortedReverse : 0,
