@@ -212,6 +212,30 @@ TEST_F(Transactions, ComputedCommandsTryAgainWhenTheirKeysChange) {
   world.router.before_call = nullptr;
 }
 
+TEST_F(Transactions, ThatGiveUpAfterConflictsKeepTheSelectedDatabase) {
+  bool is_disturbing = false;
+  world.router.before_call = [&](const router::Call& call) -> std::optional<base::Error> {
+    if (!call.read_only && !is_disturbing) {
+      is_disturbing = true;
+      struct Done final : router::Call {
+        void complete(const base::Result<base::ByteView>&) override {}
+      } write;
+      codec::CommandBuilder builder;
+      builder.add(
+          {.code = codec::OpCode::set, .keyspace = model::KeyspaceId(1), .key = "a", .value = "1"});
+      write.command = base::Buffer::take(builder.take());
+      const auto session = world.router.open_session();
+      session->submit(write);
+      is_disturbing = false;
+    }
+    return std::nullopt;
+  };
+  play({"MULTI", "INCRBYFLOAT a 0.5", "SELECT 1"});
+  EXPECT_TRUE(client->command("EXEC").starts_with("-BUSY "));
+  world.router.before_call = nullptr;
+  EXPECT_EQ(client->command("GET a"), "$1\r\n1\r\n");
+}
+
 TEST_F(Transactions, WatchedKeyThatChangesAbortsAComputedTransaction) {
   client->command("WATCH w");
   other->command("SET w 1");
