@@ -6,4 +6,6 @@ ostraka_module(
     interpreter.h log_store.h network.h object_store.h reactor_group.h script.h secrets.h
     task/combine.h task/task.h task/task_group.h task/wait.h
   INTERNAL_HEADERS durable_write_contract.h file_system_contract.h
-  DEPS base model protocol/core)
+  DEPS base model protocol/core
+  TESTS task/task_test.cc
+  TEST_DEPS platform/sim_ports)

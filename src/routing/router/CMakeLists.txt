@@ -91,5 +91,6 @@ ostraka_module(
         shard_map_test.cc sharded/api_guard_test.cc
         sharded/lock_conflict_test.cc blocking/blocked_clients_test.cc blocking/blocking_test.cc
         blocking/blocking_world_test.h
+        shard_client_test.cc
   TEST_DEPS platform/engine_memory platform/sim_ports
   FUZZ forward/frames_fuzz.cc)
