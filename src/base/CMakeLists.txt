@@ -15,6 +15,7 @@ ostraka_module(
     digest/sha1.cc
     digest/sha256.cc
     text_encoding.cc
+    wire.cc
   HEADERS
     assert.h
     budget.h
@@ -37,6 +38,7 @@ ostraka_module(
     strong_id.h
     text_encoding.h
     time.h
+    wire.h
   EXTERNAL xxhash::xxhash
   TESTS
     testing/allocation_count_test.h
@@ -53,4 +55,5 @@ ostraka_module(
     testing/seeds_test.h
     digest/sha1_test.cc
     digest/sha256_test.cc
-    text_encoding_test.cc)
+    text_encoding_test.cc
+    wire_test.cc)

@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/planted_bug.h"
+#include "base/wire.h"
 #include "cluster/agent/step_observer.h"
 #include "cluster/membership/voter_check.h"
 #include "cluster/reports/shard_report.h"
@@ -10,7 +11,6 @@
 #include "replication/replica/membership_target.h"
 
 #include <algorithm>
-#include <limits>
 #include <utility>
 
 namespace ostraka::cluster {
@@ -18,7 +18,6 @@ namespace {
 
 constexpr std::uint8_t kVersion = 1;
 constexpr std::uint8_t kVersionWithController = 2;
-constexpr std::size_t kNodeBytesMin = 1 + 8;
 
 using OnDone = std::move_only_function<void(base::Status)>;
 using Target = base::Result<replica::Target>;
@@ -117,6 +116,39 @@ model::LogIndex index_after_merges(model::ShardId shard, replica::Replica& repli
   return is_applied ? state.configuration_index() : replica.protocol().status().last_index;
 }
 
+void shard_step_layout(wire::Io& io, ShardStep& m) {
+  const std::uint8_t format = io.format(m.controller.is_none() ? kVersion : kVersionWithController,
+                                        {kVersion, kVersionWithController});
+  io.u8(m.kind);
+  io.check_known(std::to_underlying(m.kind) != 0 && m.kind <= ShardStepKind::confirm_replica);
+  if (format == kVersionWithController) {
+    io.varint(m.controller);
+  }
+  io.varint(m.shard);
+  io.u64(m.configuration);
+  io.list(m.nodes, [&io](wire::Io&, model::ReplicaNode& node) {
+    io.varint(node.node);
+    io.u64(node.incarnation);
+  });
+  if (m.kind == ShardStepKind::split) {
+    io.check(m.nodes.empty());
+    io.varint(m.child);
+    io.bytes(m.position);
+    if (io.has_more(!m.epoch.is_none())) {  // set from cluster version 3 on
+      io.varint(m.epoch);
+    }
+  } else if (m.kind == ShardStepKind::merge) {
+    io.varint(m.child);
+    io.bytes(m.position);
+    io.nested(io.present(m.merge), codec::encode_merge, codec::decode_merge);
+  } else {
+    io.check(!m.nodes.empty());
+  }
+  if (m.kind == ShardStepKind::confirm_replica) {
+    io.varint(m.applied);
+  }
+}
+
 }  // namespace
 
 model::Term meta_shard_term(store::Store& store) {
@@ -124,85 +156,10 @@ model::Term meta_shard_term(store::Store& store) {
   return meta_shard == nullptr ? model::Term() : meta_shard->protocol().status().term;
 }
 
-std::string encode(const ShardStep& step) {
-  std::string out;
-  base::Writer writer(out);
-  const bool has_controller = step.controller != model::Term();
-  writer.u8(has_controller ? kVersionWithController : kVersion);
-  writer.u8(static_cast<std::uint8_t>(step.kind));
-  if (has_controller) {
-    writer.varint(step.controller.value());
-  }
-  writer.varint(step.shard.value());
-  writer.u64(step.configuration);
-  writer.varint(step.nodes.size());
-  for (const model::ReplicaNode& node : step.nodes) {
-    writer.varint(node.node.value());
-    writer.u64(node.incarnation.value());
-  }
-  if (step.kind == ShardStepKind::split) {
-    writer.varint(step.child.value());
-    writer.bytes(step.position);
-    if (step.epoch != model::Epoch()) {  // set from cluster version 3 on
-      writer.varint(step.epoch.value());
-    }
-  }
-  if (step.kind == ShardStepKind::merge) {
-    writer.varint(step.child.value());
-    writer.bytes(step.position);
-    std::string merge;
-    codec::encode_merge(*step.merge, merge);
-    writer.bytes(merge);
-  }
-  if (step.kind == ShardStepKind::confirm_replica) {
-    writer.varint(step.applied.value());
-  }
-  return out;
-}
+std::string encode(const ShardStep& step) { return wire::encode(step, shard_step_layout); }
 
 base::Result<ShardStep> decode_shard_step(base::ByteView encoded) {
-  base::Reader in(encoded);
-  const std::uint8_t version = in.u8();
-  const std::uint8_t kind = in.u8();
-  if (version < kVersion || version > kVersionWithController || kind < 1 || kind > 7) {
-    return base::fail(in.ok() ? base::ErrorCode::format_unknown : base::ErrorCode::malformed,
-                      "step of a shard");
-  }
-  ShardStep step;
-  step.kind = static_cast<ShardStepKind>(kind);
-  if (version == kVersionWithController) {
-    step.controller = model::Term(in.varint());
-  }
-  step.shard = model::ShardId(in.varint());
-  step.configuration = in.u64();
-  const std::uint64_t count = in.varint();
-  const bool splits = step.kind == ShardStepKind::split;
-  const bool merges = step.kind == ShardStepKind::merge;
-  bool valid =
-      (splits ? count == 0 : merges || count > 0) && count <= in.remaining() / kNodeBytesMin;
-  for (std::uint64_t i = 0; valid && i < count; ++i) {
-    const std::uint64_t node = in.varint();
-    valid = node <= std::numeric_limits<model::NodeId::rep>::max();
-    step.nodes.push_back({.node = model::NodeId(static_cast<model::NodeId::rep>(node)),
-                          .incarnation = model::Incarnation(in.u64())});
-  }
-  if (splits) {
-    step.child = model::ShardId(in.varint());
-    step.position = in.bytes();
-    step.epoch = in.remaining() > 0 ? model::Epoch(in.varint()) : model::Epoch();
-  }
-  if (merges && in.ok()) {
-    step.child = model::ShardId(in.varint());
-    step.position = in.bytes();
-    OSTRAKA_ASSIGN(step.merge, codec::decode_merge(in.bytes()));
-  }
-  if (step.kind == ShardStepKind::confirm_replica) {
-    step.applied = model::LogIndex(in.varint());
-  }
-  if (!in.finished() || !valid) {
-    return base::fail(base::ErrorCode::malformed, "step of a shard");
-  }
-  return step;
+  return wire::decode(encoded, shard_step_layout, "step of a shard");
 }
 
 std::vector<ShardStep> confirmations_for(store::Store& store, const ShardStep& step) {

@@ -1,5 +1,6 @@
 #include "cluster/multi_leader/clock_probe.h"
 
+#include "base/wire.h"
 #include "storage/crdt/expiry.h"
 
 #include <algorithm>
@@ -23,7 +24,7 @@ std::string encode_clock_reply(base::WallTime log_time) {
 std::optional<Timestamp> decode_clock_reply(base::ByteView bytes) {
   base::Reader in(bytes);
   const bool is_clock = in.raw(kClockRequest.size()) == kClockRequest;
-  const Timestamp clock = read_site_timestamp(in);
+  const Timestamp clock = wire::read(in, site_timestamp_layout);
   return is_clock && in.finished() ? std::optional(clock) : std::nullopt;
 }
 

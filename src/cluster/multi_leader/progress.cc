@@ -1,6 +1,7 @@
 #include "cluster/multi_leader/progress.h"
 
 #include "base/planted_bug.h"
+#include "base/wire.h"
 
 #include <algorithm>
 
@@ -22,6 +23,16 @@ Timestamp acknowledged_by(const Acknowledgements& all, const std::string& site,
 }
 
 void raise_to(Timestamp& timestamp, Timestamp other) { timestamp = std::max(timestamp, other); }
+
+void link_progress_layout(wire::Io& io, LinkProgress& m) {
+  io.format(kLinkProgressFormat);
+  position_layout(io, m.position);
+  site_timestamp_layout(io, m.local_intact_since);
+  site_timestamp_layout(io, m.merged_until);
+  site_timestamp_layout(io, m.merged_at);
+  acknowledgements_layout(io, m.heard);
+  io.varint(m.conflicts);
+}
 
 }  // namespace
 
@@ -80,90 +91,35 @@ std::string progress_key(model::KeyspaceId keyspace, const std::string& neighbou
 
 std::string rollback_key(model::KeyspaceId keyspace) { return progress_key(keyspace, ""); }
 
-Timestamp read_site_timestamp(base::Reader& in) {
-  const Timestamp timestamp = in.i64();
-  if (timestamp < 0 || timestamp > kSiteTimestampMax) {
-    in.mark_bad();
-    return 0;
-  }
-  return timestamp;
+void site_timestamp_layout(wire::Io& io, Timestamp& m) {
+  io.i64(m);
+  io.check(m >= 0 && m <= kSiteTimestampMax);
 }
 
-void write_position(const Position& position, base::Writer& out) {
-  out.i64(position.intact_since);
-  out.u8(position.is_copying ? 1 : 0);
-  out.bytes(position.next_key);
-  out.i64(position.row.timestamp);
-  out.u64(position.row.epoch);
-  out.bytes(position.row.anchor);
-  out.varint(position.row.sequence);
+void position_layout(wire::Io& io, Position& m) {
+  site_timestamp_layout(io, m.intact_since);
+  io.u8(m.is_copying);
+  io.bytes(m.next_key);
+  site_timestamp_layout(io, m.row.timestamp);
+  io.u64(m.row.epoch);
+  io.bytes(m.row.anchor);
+  io.varint(m.row.sequence);
 }
 
-Position read_position(base::Reader& in) {
-  return {.intact_since = read_site_timestamp(in),
-          .is_copying = in.u8() != 0,
-          .next_key = std::string(in.bytes()),
-          .row = {.timestamp = read_site_timestamp(in),
-                  .epoch = in.u64(),
-                  .anchor = std::string(in.bytes()),
-                  .sequence = in.varint()}};
-}
-
-void write_acknowledgements(const Acknowledgements& all, base::Writer& out) {
-  out.varint(all.size());
-  for (const auto& [site, row] : all) {
-    out.bytes(site);
-    out.varint(row.size());
-    for (const auto& [of, timestamp] : row) {
-      out.bytes(of);
-      out.i64(timestamp);
-    }
-  }
-}
-
-Acknowledgements read_acknowledgements(base::Reader& in) {
-  Acknowledgements all;
-  for (std::uint64_t rows = in.varint(); rows > 0 && in.ok(); --rows) {
-    std::map<std::string, Timestamp>& row = all[std::string(in.bytes())];
-    for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-      const std::string of(in.bytes());
-      row[of] = read_site_timestamp(in);
-    }
-  }
-  return all;
+void acknowledgements_layout(wire::Io& io, Acknowledgements& m) {
+  io.list(m, wire::kBytes,
+          [&io](wire::Io&, auto& row) { io.list(row, wire::kBytes, site_timestamp_layout); });
 }
 
 std::string encode(const LinkProgress& progress) {
-  std::string bytes;
-  base::Writer out(bytes);
-  out.u8(kLinkProgressFormat);
-  write_position(progress.position, out);
-  out.i64(progress.local_intact_since);
-  out.i64(progress.merged_until);
-  out.i64(progress.merged_at);
-  write_acknowledgements(progress.heard, out);
-  out.varint(progress.conflicts);
-  return bytes;
+  return wire::encode(progress, link_progress_layout);
 }
 
 base::Result<LinkProgress> decode_link_progress(base::ByteView bytes) {
   if (bytes.empty()) {
     return LinkProgress();
   }
-  base::Reader in(bytes);
-  if (in.u8() != kLinkProgressFormat) {
-    return base::fail(base::ErrorCode::format_unknown, "progress of a site");
-  }
-  LinkProgress progress{.position = read_position(in),
-                        .local_intact_since = read_site_timestamp(in),
-                        .merged_until = read_site_timestamp(in),
-                        .merged_at = read_site_timestamp(in),
-                        .heard = read_acknowledgements(in),
-                        .conflicts = in.varint()};
-  if (!in.finished()) {
-    return base::fail(base::ErrorCode::malformed, "progress of a site");
-  }
-  return progress;
+  return wire::decode(bytes, link_progress_layout, "progress of a site");
 }
 
 }  // namespace ostraka::multi_leader

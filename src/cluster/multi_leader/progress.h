@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "base/wire.h"
 #include "codec/changes/change_log.h"
 #include "model/ids.h"
 #include "model/sites.h"
@@ -73,10 +74,8 @@ using LinksProgress = std::map<std::string, LinkProgress>;
 [[nodiscard]] base::Result<LinkProgress> decode_link_progress(base::ByteView bytes);
 
 // The readers mark invalid input as bad.
-void write_position(const Position& position, base::Writer& out);
-[[nodiscard]] Position read_position(base::Reader& in);
-void write_acknowledgements(const Acknowledgements& all, base::Writer& out);
-[[nodiscard]] Acknowledgements read_acknowledgements(base::Reader& in);
-[[nodiscard]] Timestamp read_site_timestamp(base::Reader& in);
+void site_timestamp_layout(wire::Io& io, Timestamp& m);
+void position_layout(wire::Io& io, Position& m);
+void acknowledgements_layout(wire::Io& io, Acknowledgements& m);
 
 }  // namespace ostraka::multi_leader

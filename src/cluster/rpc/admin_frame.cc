@@ -1,5 +1,6 @@
 #include "cluster/rpc/admin_frame.h"
 
+#include "base/wire.h"
 #include "codec/log/configuration.h"
 #include "codec/peer/peer_frame_greeting.h"
 
@@ -11,116 +12,71 @@ constexpr std::size_t kTextMax = 1U << 20;
 // Enough to list some 40,000 shards, and half of what a control connection may queue.
 constexpr std::size_t kReplyTextMax = 8U << 20;
 
-base::Error malformed(const char* what) { return {base::ErrorCode::malformed, what}; }
-
-std::string text_of(base::Reader& in, std::size_t bytes_max = kTextMax) {
-  const base::ByteView bytes = in.bytes();
-  if (bytes.size() > bytes_max) {
-    in.mark_bad();
-    return {};
+void admin_request_layout(wire::Io& io, AdminRequest& m) {
+  io.u64(m.id);
+  io.u8(m.op);
+  io.bytes(m.name);
+  io.bytes(m.address);
+  io.check(m.name.size() <= kTextMax && m.address.size() <= kTextMax);
+  io.u64(m.incarnation);
+  if (io.has_more(m.engine != 0)) {
+    io.u8(m.engine);
   }
-  return std::string(bytes);
+  io.check(!io.has_more(false));
+  if (m.op < AdminOp::status || m.op > AdminOp::tables) {
+    io.fail({base::ErrorCode::unsupported, "administrative request of a later version"});
+  }
+}
+
+void admin_reply_layout(wire::Io& io, AdminReply& m) {
+  io.u64(m.id);
+  io.u16(m.error);
+  io.bytes(m.text);
+  io.check(m.text.size() <= kReplyTextMax);
+}
+
+void join_reply_layout(wire::Io& io, JoinReply& m) {
+  io.u16(m.error);
+  io.bytes(m.text);
+  io.bytes(m.redirect);
+  io.check(m.text.size() <= kTextMax && m.redirect.size() <= kTextMax);
+  io.u64(m.cluster);
+  io.u32(m.node);
+  io.nested(m.members, codec::encode_configuration, codec::decode_configuration);
+  if (io.has_more(m.engine != codec::kPeerEngineRaft)) {
+    io.u8(m.engine);
+  }
 }
 
 }  // namespace
 
 std::string encode(const AdminRequest& request) {
-  std::string out;
-  base::Writer writer(out);
-  writer.u64(request.id);
-  writer.u8(static_cast<std::uint8_t>(request.op));
-  writer.bytes(request.name);
-  writer.bytes(request.address);
-  writer.u64(request.incarnation.value());
-  if (request.engine != 0) {
-    writer.u8(request.engine);
-  }
-  return out;
+  return wire::encode(request, admin_request_layout);
 }
 
 base::Result<AdminRequest> decode_admin_request(base::ByteView body) {
-  base::Reader in(body);
-  AdminRequest request;
-  request.id = in.u64();
-  const std::uint8_t op = in.u8();
-  request.name = text_of(in);
-  request.address = text_of(in);
-  request.incarnation = model::Incarnation(in.u64());
-  if (in.remaining() != 0) {
-    request.engine = in.u8();
-  }
-  if (!in.finished()) {
-    return std::unexpected(malformed("administrative request"));
-  }
-  if (op < static_cast<std::uint8_t>(AdminOp::status) ||
-      op > static_cast<std::uint8_t>(AdminOp::tables)) {
-    return base::fail(base::ErrorCode::unsupported, "administrative request of a later version");
-  }
-  request.op = static_cast<AdminOp>(op);
-  return request;
+  return wire::decode(body, admin_request_layout, "administrative request");
 }
 
 std::string encode(const AdminReply& reply) {
-  std::string out;
-  base::Writer writer(out);
-  writer.u64(reply.id);
   // The receiver would drop the frame, and report after its timeout that the leader is silent.
   if (reply.text.size() > kReplyTextMax) {
-    writer.u16(static_cast<std::uint16_t>(base::ErrorCode::too_large));
-    writer.bytes("the reply is too large to be forwarded; ask the leader of the meta shard");
-    return out;
+    return encode(AdminReply{
+        .id = reply.id,
+        .error = static_cast<std::uint16_t>(base::ErrorCode::too_large),
+        .text = "the reply is too large to be forwarded; ask the leader of the meta shard"});
   }
-  writer.u16(reply.error);
-  writer.bytes(reply.text);
-  return out;
+  return wire::encode(reply, admin_reply_layout);
 }
 
 base::Result<AdminReply> decode_admin_reply(base::ByteView body) {
-  base::Reader in(body);
-  AdminReply reply;
-  reply.id = in.u64();
-  reply.error = in.u16();
-  reply.text = text_of(in, kReplyTextMax);
-  if (!in.finished()) {
-    return std::unexpected(malformed("administrative reply"));
-  }
-  return reply;
+  return wire::decode(body, admin_reply_layout, "administrative reply");
 }
 
-std::string encode(const JoinReply& reply) {
-  std::string out;
-  base::Writer writer(out);
-  writer.u16(reply.error);
-  writer.bytes(reply.text);
-  writer.bytes(reply.redirect);
-  writer.u64(reply.cluster.value());
-  writer.u32(reply.node.value());
-  std::string members;
-  codec::encode_configuration(reply.members, members);
-  writer.bytes(members);
-  if (reply.engine != codec::kPeerEngineRaft) {
-    writer.u8(reply.engine);
-  }
-  return out;
-}
+std::string encode(const JoinReply& reply) { return wire::encode(reply, join_reply_layout); }
 
 base::Result<JoinReply> decode_join_reply(base::ByteView body) {
-  base::Reader in(body);
-  JoinReply reply;
-  reply.error = in.u16();
-  reply.text = text_of(in);
-  reply.redirect = text_of(in);
-  reply.cluster = model::ClusterId(in.u64());
-  reply.node = model::NodeId(in.u32());
-  const base::ByteView members = in.bytes();
-  if (in.remaining() != 0) {
-    reply.engine = in.u8();
-  }
-  if (!in.finished()) {
-    return std::unexpected(malformed("reply to a request to join"));
-  }
-  OSTRAKA_ASSIGN(reply.members, codec::decode_configuration(members));
-  return reply;
+  return wire::decode(body, join_reply_layout, "reply to a request to join");
 }
 
 }  // namespace ostraka::cluster

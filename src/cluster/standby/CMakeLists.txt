@@ -114,7 +114,6 @@ ostraka_module(
     follow/puller.h
     follow/settings_plan.h
     follow/staging.h
-    encoded_lists.h
     lost/lost_file.h
     lost/lost_writes_saver.h
     metrics.h

@@ -1,5 +1,6 @@
 #include "cluster/standby/consumer_groups.h"
 
+#include "base/wire.h"
 #include "cluster/standby/parts.h"
 #include "codec/command/result_value.h"
 
@@ -56,45 +57,31 @@ base::Result<SourceGroups> before_pending(SourceGroups groups, const std::vector
   return groups;
 }
 
+void group_id_layout(wire::Io& io, GroupId& m) {
+  io.u32(m.keyspace);
+  io.bytes(m.name);
+}
+
+void group_copies_layout(wire::Io& io, GroupCopies& m) {
+  io.format(kGroupCopiesFormat);
+  pair_id_layout(io, m.pair);
+  io.list(m.groups, group_id_layout, [&io](wire::Io&, auto& copy) {
+    io.i64(copy.processed);
+    io.u64(copy.position.ms);
+    io.u64(copy.position.number);
+    io.u8(copy.is_taken);
+  });
+}
+
 }  // namespace
 
-std::string encode(const GroupCopies& copies) {
-  std::string encoded;
-  base::Writer out(encoded);
-  out.u8(kGroupCopiesFormat);
-  out.u64(copies.pair.id);
-  out.varint(copies.pair.term);
-  out.varint(copies.groups.size());
-  for (const auto& [id, copy] : copies.groups) {
-    out.u32(id.keyspace.value());
-    out.bytes(id.name);
-    out.i64(copy.processed);
-    out.u64(copy.position.ms);
-    out.u64(copy.position.number);
-    out.u8(copy.is_taken ? 1 : 0);
-  }
-  return encoded;
-}
+std::string encode(const GroupCopies& copies) { return wire::encode(copies, group_copies_layout); }
 
 base::Result<GroupCopies> decode_group_copies(base::ByteView encoded) {
   if (encoded.empty()) {
     return GroupCopies();
   }
-  base::Reader in(encoded);
-  if (in.u8() != kGroupCopiesFormat) {
-    return base::fail(base::ErrorCode::format_unknown, "the record of copied consumer groups");
-  }
-  GroupCopies copies{.pair = {.id = in.u64(), .term = in.varint()}};
-  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-    const GroupId id{.keyspace = model::KeyspaceId(in.u32()), .name = std::string(in.bytes())};
-    copies.groups[id] = {.processed = in.i64(),
-                         .position = {.ms = in.u64(), .number = in.u64()},
-                         .is_taken = in.u8() != 0};
-  }
-  if (!in.finished()) {
-    return base::fail(base::ErrorCode::malformed, "the record of copied consumer groups");
-  }
-  return copies;
+  return wire::decode(encoded, group_copies_layout, "the record of copied consumer groups");
 }
 
 GroupStates group_states_of(const model::Directory& directory,

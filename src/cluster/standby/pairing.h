@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "base/wire.h"
 #include "model/ids.h"
 
 #include <cstdint>
@@ -55,5 +56,6 @@ struct Pairing {
 [[nodiscard]] std::string encode(const Pairing& pairing);
 // Empty input gives the default values. Errors: malformed, format_unknown.
 [[nodiscard]] base::Result<Pairing> decode_pairing(base::ByteView encoded);
+void pair_id_layout(wire::Io& io, PairId& m);
 
 }  // namespace ostraka::standby

@@ -1,6 +1,6 @@
 #include "cluster/standby/progress.h"
 
-#include "cluster/standby/encoded_lists.h"
+#include "base/wire.h"
 #include "cluster/standby/parts.h"
 
 #include <algorithm>
@@ -22,33 +22,50 @@ std::vector<PartMapping> mapping_of_parts(const std::vector<PartProgress>& parts
   return mapping;
 }
 
-void read_part_progress(base::Reader& in, std::vector<PartProgress>& parts) {
-  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-    PartProgress part{.source = model::KeyspaceId(in.u32()),
-                      .local = model::KeyspaceId(in.u32()),
-                      .state = static_cast<PartState>(in.u8()),
-                      .copied_at = in.i64(),
-                      .copy_cursor = std::string(in.bytes()),
-                      .copied_bytes = in.varint()};
-    if (part.state > PartState::visible || (!parts.empty() && part.source <= parts.back().source)) {
-      in.mark_bad();
-    }
-    parts.push_back(std::move(part));
-  }
+void part_progress_layout(wire::Io& io, PartProgress& m) {
+  io.u32(m.source);
+  io.u32(m.local);
+  io.choice(m.state, PartState::visible);
+  io.i64(m.copied_at);
+  io.bytes(m.copy_cursor);
+  io.varint(m.copied_bytes);
 }
 
-StagedTimestamp read_staged_timestamp(base::Reader& in) {
-  StagedTimestamp staged{.timestamp = in.i64(), .is_complete = in.u8() != 0};
-  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-    staged.keyspaces.push_back({.keyspace = model::KeyspaceId(in.u32()),
-                                .pieces = in.varint(),
-                                .applied = in.varint(),
-                                .has_flush = in.u8() != 0});
-    if (staged.keyspaces.back().applied > staged.keyspaces.back().pieces) {
-      in.mark_bad();
-    }
+void staged_changes_layout(wire::Io& io, StagedChanges& m) {
+  io.u32(m.keyspace);
+  io.varint(m.pieces);
+  io.varint(m.applied);
+  io.u8(m.has_flush);
+  io.check(m.applied <= m.pieces);
+}
+
+void retired_part_layout(wire::Io& io, RetiredPart& m) {
+  io.u32(m.local);
+  io.i64(m.applied);
+}
+
+void progress_layout(wire::Io& io, Progress& m) {
+  const bool is_extended = !m.retired.empty() || !m.excluded.empty();
+  const std::uint8_t format = io.format(is_extended ? kProgressFormatExtended : kProgressFormat,
+                                        {kProgressFormat, kProgressFormatExtended});
+  io.varint(m.fence_epoch);
+  io.bytes(m.role_state);
+  pair_id_layout(io, m.pair);
+  io.i64(m.applied);
+  io.u8(m.is_consistent);
+  io.list(m.parts, part_progress_layout);
+  io.check(wire::is_ascending(m.parts, &PartProgress::source));
+  io.u32(m.source_next_keyspace);
+  io.list(m.discarded, wire::kU32);
+  io.i64(m.staged.timestamp);
+  io.u8(m.staged.is_complete);
+  io.list(m.staged.keyspaces, staged_changes_layout);
+  io.bytes(m.stop_reason);
+  io.u8(m.is_damaged);
+  if (format == kProgressFormatExtended) {
+    io.list(m.retired, retired_part_layout);
+    io.list(m.excluded, wire::kBytes);
   }
-  return staged;
 }
 
 }  // namespace
@@ -106,80 +123,13 @@ PartProgress* Progress::find_part(model::KeyspaceId source) {
   return found == parts.end() || found->source != source ? nullptr : &*found;
 }
 
-std::string encode(const Progress& progress) {
-  std::string encoded;
-  base::Writer out(encoded);
-  const bool is_extended = !progress.retired.empty() || !progress.excluded.empty();
-  out.u8(is_extended ? kProgressFormatExtended : kProgressFormat);
-  out.varint(progress.fence_epoch);
-  out.bytes(progress.role_state);
-  out.u64(progress.pair.id);
-  out.varint(progress.pair.term);
-  out.i64(progress.applied);
-  out.u8(progress.is_consistent ? 1 : 0);
-  out.varint(progress.parts.size());
-  for (const PartProgress& part : progress.parts) {
-    out.u32(part.source.value());
-    out.u32(part.local.value());
-    out.u8(static_cast<std::uint8_t>(part.state));
-    out.i64(part.copied_at);
-    out.bytes(part.copy_cursor);
-    out.varint(part.copied_bytes);
-  }
-  out.u32(progress.source_next_keyspace.value());
-  write_items(progress.discarded, out);
-  out.i64(progress.staged.timestamp);
-  out.u8(progress.staged.is_complete ? 1 : 0);
-  out.varint(progress.staged.keyspaces.size());
-  for (const StagedChanges& staged : progress.staged.keyspaces) {
-    out.u32(staged.keyspace.value());
-    out.varint(staged.pieces);
-    out.varint(staged.applied);
-    out.u8(staged.has_flush ? 1 : 0);
-  }
-  out.bytes(progress.stop_reason);
-  out.u8(progress.is_damaged ? 1 : 0);
-  if (is_extended) {
-    out.varint(progress.retired.size());
-    for (const RetiredPart& part : progress.retired) {
-      out.u32(part.local.value());
-      out.i64(part.applied);
-    }
-    write_items(progress.excluded, out);
-  }
-  return encoded;
-}
+std::string encode(const Progress& progress) { return wire::encode(progress, progress_layout); }
 
 base::Result<Progress> decode_progress(base::ByteView encoded) {
   if (encoded.empty()) {
     return Progress();
   }
-  base::Reader in(encoded);
-  const std::uint8_t format = in.u8();
-  if (format != kProgressFormat && format != kProgressFormatExtended) {
-    return base::fail(base::ErrorCode::format_unknown, "the standby's progress record");
-  }
-  Progress progress{.fence_epoch = in.varint(),
-                    .role_state = std::string(in.bytes()),
-                    .pair = {.id = in.u64(), .term = in.varint()},
-                    .applied = in.i64(),
-                    .is_consistent = in.u8() != 0};
-  read_part_progress(in, progress.parts);
-  progress.source_next_keyspace = model::KeyspaceId(in.u32());
-  progress.discarded = read_items<model::KeyspaceId>(in);
-  progress.staged = read_staged_timestamp(in);
-  progress.stop_reason = in.bytes();
-  progress.is_damaged = in.u8() != 0;
-  if (format == kProgressFormatExtended) {
-    for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-      progress.retired.push_back({.local = model::KeyspaceId(in.u32()), .applied = in.i64()});
-    }
-    progress.excluded = read_items<std::string>(in);
-  }
-  if (!in.finished()) {
-    return base::fail(base::ErrorCode::malformed, "the standby's progress record");
-  }
-  return progress;
+  return wire::decode(encoded, progress_layout, "the standby's progress record");
 }
 
 }  // namespace ostraka::standby

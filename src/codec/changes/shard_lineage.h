@@ -7,6 +7,7 @@
 #pragma once
 
 #include "base/bytes.h"
+#include "base/wire.h"
 #include "codec/changes/change_log.h"
 #include "codec/cluster/lineage.h"
 #include "codec/command/result_array.h"
@@ -66,13 +67,10 @@ struct LineageReply {
 };
 
 inline void write_lineage_reply(const LineageReply& reply, ResultWriter& out) {
-  std::string lineage;
-  base::Writer writer(lineage);
-  write_lineage(writer, reply.lineage);
   out.array(3);
   out.bytes(reply.upper);
   out.integer(reply.complete_after);
-  out.bytes(lineage);
+  out.bytes(wire::encode(reply.lineage, lineage_layout));
 }
 
 // A shard without a lineage ignores the flag and sends its status. nullopt for any other shape.
@@ -85,9 +83,8 @@ inline void write_lineage_reply(const LineageReply& reply, ResultWriter& out) {
     return std::nullopt;
   }
   const auto& [upper, complete_after, encoded] = *values;
-  base::Reader in(encoded.bytes);
-  std::optional<model::Lineage> lineage = read_lineage(in);
-  if (!lineage.has_value() || !in.finished()) {
+  base::Result<model::Lineage> lineage = wire::decode(encoded.bytes, lineage_layout, "lineage");
+  if (!lineage.has_value()) {
     return std::nullopt;
   }
   return LineageReply{.upper = std::string(upper.bytes),

@@ -1,5 +1,6 @@
 #include "codec/cluster/directory.h"
 
+#include "base/wire.h"
 #include "codec/cluster/directory_changes.h"
 #include "codec/cluster/keyspace_record.h"
 #include "codec/cluster/store_state.h"
@@ -28,7 +29,6 @@ constexpr std::uint8_t kStoresWithState = 2;
 constexpr std::uint8_t kShardWithPrimaryConfig = 2;
 constexpr std::uint8_t kExpected = 1;
 constexpr std::uint8_t kMerged = 2;
-constexpr std::size_t kReplicaNodeBytesMin = 1 + 8;
 
 enum class Kind : char {
   stores = 'b',
@@ -51,80 +51,42 @@ std::string key_of(Kind kind, std::uint64_t id) {
   return key;
 }
 
-void write_bounds(const model::ShardBounds& bounds, base::Writer& writer) {
-  const bool has_redis_order = bounds.member_order == model::MemberOrder::redis;
-  writer.varint(bounds.keyspace.value());
-  writer.u8(static_cast<std::uint8_t>(
-      static_cast<std::uint8_t>(bounds.partition) | (bounds.splits_tags ? kSplitsTags : 0U) |
-      (has_redis_order ? kHasRedisOrder : 0U) | (bounds.site.name.empty() ? 0U : kHasSite)));
-  writer.bytes(bounds.lower);
-  writer.bytes(bounds.upper);
-  writer.varint(bounds.epoch.value());
-  if (!bounds.site.name.empty()) {
-    write_local_site(bounds.site, writer);
+void bounds_layout(wire::Io& io, model::ShardBounds& m) {
+  unsigned bits = static_cast<unsigned>(m.partition) | (m.splits_tags ? kSplitsTags : 0U) |
+                  (m.member_order == model::MemberOrder::redis ? kHasRedisOrder : 0U) |
+                  (m.site.name.empty() ? 0U : kHasSite);
+  io.varint(m.keyspace);
+  io.u8(bits);
+  if (io.is_decoding()) {
+    m.partition = to_partition(
+        static_cast<std::uint8_t>(bits & ~unsigned{kSplitsTags | kHasSite | kHasRedisOrder}),
+        io.reader());
+    m.splits_tags = (bits & kSplitsTags) != 0;
+    m.member_order =
+        (bits & kHasRedisOrder) != 0 ? model::MemberOrder::redis : model::MemberOrder::storage;
+  }
+  io.bytes(m.lower);
+  io.bytes(m.upper);
+  io.varint(m.epoch);
+  if ((bits & kHasSite) != 0) {
+    local_site_layout(io, m.site);
+    io.check(m.partition == model::Partition::slots && !m.splits_tags);
   }
 }
 
-void read_bounds(base::Reader& in, model::ShardBounds& bounds) {
-  bounds.keyspace = read_id<model::KeyspaceId>(in);
-  const std::uint8_t partition = in.u8();
-  bounds.partition = to_partition(
-      static_cast<std::uint8_t>(partition & ~unsigned{kSplitsTags | kHasSite | kHasRedisOrder}),
-      in);
-  bounds.splits_tags = (partition & kSplitsTags) != 0;
-  bounds.member_order =
-      (partition & kHasRedisOrder) != 0 ? model::MemberOrder::redis : model::MemberOrder::storage;
-  bounds.lower = in.bytes();
-  bounds.upper = in.bytes();
-  bounds.epoch = model::Epoch(in.varint());
-  if ((partition & kHasSite) != 0) {
-    bounds.site = read_local_site(in);
-    if (bounds.partition != model::Partition::slots || bounds.splits_tags) {
-      in.mark_bad();
-    }
-  }
+void versioned_bounds_layout(wire::Io& io, model::ShardBounds& m) {
+  io.format(kDirectoryFormat);
+  bounds_layout(io, m);
 }
 
-void write_replica_nodes(const std::vector<model::ReplicaNode>& replica_nodes,
-                         base::Writer& writer) {
-  writer.varint(replica_nodes.size());
-  for (const model::ReplicaNode& replica_node : replica_nodes) {
-    writer.varint(replica_node.node.value());
-    writer.u64(replica_node.incarnation.value());
-  }
+void replica_node_layout(wire::Io& io, model::ReplicaNode& m) {
+  io.varint(m.node);
+  io.u64(m.incarnation);
 }
 
-void read_replica_nodes(base::Reader& in, std::vector<model::ReplicaNode>& replica_nodes) {
-  const std::uint64_t count = in.varint();
-  if (count > in.remaining() / kReplicaNodeBytesMin) {
-    in.mark_bad();
-    return;
-  }
-  for (std::uint64_t i = 0; i < count; ++i) {
-    const auto node = read_id<model::NodeId>(in);
-    replica_nodes.push_back({.node = node, .incarnation = model::Incarnation(in.u64())});
-  }
-}
-
-void write_primary_config(const model::PrimaryConfig& primary_config, base::Writer& writer) {
-  writer.varint(primary_config.serial);
-  writer.varint(primary_config.epoch.value());
-  writer.varint(primary_config.primary.value());
-  writer.varint(primary_config.backups.size());
-  for (const model::NodeId backup : primary_config.backups) {
-    writer.varint(backup.value());
-  }
-  std::string members;
-  encode_configuration(primary_config.members, members);
-  writer.bytes(members);
-  write_replication(primary_config.rules, writer);
-  writer.u8(primary_config.is_handed_over ? 1 : 0);
-  writer.varint(primary_config.ends_of.value());
-  writer.varint(primary_config.ends.size());
-  for (const model::EpochEnd& end : primary_config.ends) {
-    writer.varint(end.epoch.value());
-    writer.varint(end.last.value());
-  }
+void epoch_end_layout(wire::Io& io, model::EpochEnd& m) {
+  io.varint(m.epoch);
+  io.varint(m.last);
 }
 
 // Whether each named node is a voter and is named only once.
@@ -135,140 +97,141 @@ bool names_voters(const model::PrimaryConfig& primary_config) {
   return static_cast<std::size_t>(named) == primary_config.backups.size() + 1;
 }
 
-void read_primary_config(base::Reader& in, model::PrimaryConfig& primary_config) {
-  primary_config.serial = in.varint();
-  primary_config.epoch = model::Term(in.varint());
-  primary_config.primary = read_id<model::NodeId>(in);
-  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-    primary_config.backups.push_back(read_id<model::NodeId>(in));
+void primary_config_layout(wire::Io& io, model::PrimaryConfig& m) {
+  io.varint(m.serial);
+  io.varint(m.epoch);
+  io.varint(m.primary);
+  io.list(m.backups, wire::kVarint);
+  io.nested(m.members, encode_configuration, decode_configuration);
+  if (io.is_decoding()) {
+    read_replication(io.reader(), m.rules);
+  } else {
+    write_replication(m.rules, io.writer());
   }
-  primary_config.members = decode_configuration(in.bytes()).value_or(model::Configuration());
-  read_replication(in, primary_config.rules);
-  primary_config.is_handed_over = in.u8() != 0;
-  primary_config.ends_of = model::Term(in.varint());
-  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-    const model::Term epoch(in.varint());
-    primary_config.ends.push_back({epoch, model::LogIndex(in.varint())});
+  io.u8(m.is_handed_over);
+  io.varint(m.ends_of);
+  io.list(m.ends, epoch_end_layout);
+  io.check(model::descriptor_of(m.rules).has_external_configuration && names_voters(m));
+}
+
+void shard_layout(wire::Io& io, model::ShardRecord& m) {
+  const std::uint8_t format =
+      io.format(m.primary_config ? kShardWithPrimaryConfig : kDirectoryFormat,
+                {kDirectoryFormat, kShardWithPrimaryConfig});
+  io.varint(m.id);
+  bounds_layout(io, m.bounds);
+  io.list(m.initial_members, replica_node_layout);
+  io.list(m.replica_nodes, replica_node_layout);
+  std::uint8_t state = m.expected ? kExpected : m.merged ? kMerged : 0;
+  io.choice(state, kMerged);
+  if (io.is_decoding()) {
+    m.expected = state == kExpected;
+    m.merged = state == kMerged;
   }
-  if (!model::descriptor_of(primary_config.rules).has_external_configuration ||
-      !names_voters(primary_config)) {
-    in.mark_bad();
+  if (format == kShardWithPrimaryConfig) {
+    io.shared(m.primary_config, primary_config_layout);
+    io.varint(m.lost.node);
+    io.varint(m.lost.epoch);
+    io.varint(m.lost.from);
+    io.varint(m.lost.count);
   }
 }
 
-void read_primary_backup(base::Reader& in, model::ShardRecord& record) {
-  auto primary_config = std::make_shared<model::PrimaryConfig>();
-  read_primary_config(in, *primary_config);
-  record.primary_config = {std::move(primary_config)};
-  record.lost.node = read_id<model::NodeId>(in);
-  record.lost.epoch = model::Term(in.varint());
-  record.lost.from = model::LogIndex(in.varint());
-  record.lost.count = in.varint();
-}
-
-void read_shard(base::Reader& in, std::uint8_t version, model::ShardRecord& record) {
-  record.id = model::ShardId(in.varint());
-  read_bounds(in, record.bounds);
-  read_replica_nodes(in, record.initial_members);
-  read_replica_nodes(in, record.replica_nodes);
-  const std::uint8_t state = in.u8();
-  record.expected = state == kExpected;
-  record.merged = state == kMerged;
-  if (state > kMerged) {
-    in.mark_bad();
-  }
-  if (version == kShardWithPrimaryConfig) {
-    read_primary_backup(in, record);
+void node_layout(wire::Io& io, model::NodeRecord& m) {
+  const std::uint8_t format = io.format(m.etcd_urls.empty() ? kDirectoryFormat : kNodeWithEtcdUrls,
+                                        {kDirectoryFormat, kNodeWithEtcdUrls});
+  io.varint(m.id);
+  io.u8(m.draining);
+  io.list(m.labels, wire::kBytes, wire::kBytes);
+  io.list(m.cluster_addresses, wire::kBytes, wire::kBytes);
+  if (format == kNodeWithEtcdUrls) {
+    io.list(m.etcd_urls, wire::kBytes, wire::kBytes);
+    io.check(!m.etcd_urls.empty());
   }
 }
 
-void write_texts(const std::map<std::string, std::string>& texts, base::Writer& writer) {
-  writer.varint(texts.size());
-  for (const auto& [name, value] : texts) {
-    writer.bytes(name);
-    writer.bytes(value);
-  }
+void recovery_layout(wire::Io& io, model::RecoveryRecord& m) {
+  io.format(kDirectoryFormat);
+  io.varint(m.id.shard);
+  io.varint(m.successor);
+  replica_node_layout(io, m.survivor);
 }
 
-void read_texts(base::Reader& in, std::map<std::string, std::string>& texts) {
-  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-    const std::string name(in.bytes());
-    texts[name] = in.bytes();
+void order_layout(wire::Io& io, model::ManualPlacementRecord& m) {
+  io.format(kDirectoryFormat);
+  io.varint(m.id.shard);
+  io.choice(m.id.kind, model::ManualPlacementKind::merge);
+  io.check(m.id.kind >= model::ManualPlacementKind::move);
+  io.choice(m.state, model::ManualPlacementState::failed);
+  io.varint(m.from);
+  io.varint(m.to);
+  std::int64_t since_ms = m.since.as_milliseconds();
+  io.i64(since_ms);
+  if (io.is_decoding()) {
+    m.since = base::WallTime::from_milliseconds(since_ms);
   }
+  io.bytes(m.reason);
 }
 
-void read_node(base::Reader& in, std::uint8_t version, model::NodeRecord& record) {
-  record.id = read_id<model::NodeId>(in);
-  record.draining = in.u8() != 0;
-  read_texts(in, record.labels);
-  read_texts(in, record.cluster_addresses);
-  if (version == kNodeWithEtcdUrls) {
-    read_texts(in, record.etcd_urls);
-    if (record.etcd_urls.empty()) {
-      in.mark_bad();
+void cache_layout(wire::Io& io, model::CacheRecord& m) {
+  io.format(kDirectoryFormat);
+  io.varint(m.id.keyspace);
+  io.varint(m.version);
+  io.varint(m.limit.bytes);
+  io.choice(m.limit.policy, model::EvictionPolicy::volatile_ttl);
+}
+
+void standby_layout(wire::Io& io, model::StandbyRecord& m) {
+  io.format(kDirectoryFormat);
+  io.choice(m.role, model::ClusterRole::fenced);
+  io.bytes(m.pairing);
+}
+
+void settings_layout(wire::Io& io, model::SettingsRecord& m) {
+  io.format(kDirectoryFormat);
+  io.u32(m.timeouts.lease_ms);
+  io.u32(m.timeouts.election_ms);
+  io.check(m.timeouts.is_valid());
+  io.bytes(m.prefer_leader);
+  io.rest(m.sites, wire::kBytes,
+          [&io](wire::Io&, auto& addresses) { io.list(addresses, wire::kBytes); });
+}
+
+void access_record_layout(wire::Io& io, model::AccessRecord& m) {
+  io.format(kDirectoryFormat);
+  io.shared(m.contents, wire::kBytes);
+}
+
+void stores_layout(wire::Io& io, model::StoresRecord& m) {
+  const bool has_state =
+      std::ranges::any_of(m.by_name, [](const auto& each) { return !each.second.state.empty(); });
+  const std::uint8_t format = io.format(has_state ? kStoresWithState : kDirectoryFormat,
+                                        {kDirectoryFormat, kStoresWithState});
+  io.rest(m.by_name, wire::kBytes, [&](wire::Io&, model::ObjectStoreRecord& store) {
+    io.bytes(store.url);
+    io.bytes(store.folder);
+    io.list(store.dropped, wire::kVarint);
+    if (format == kStoresWithState) {
+      io.bytes(store.state);
+      io.check(decode_store_state(store.state).has_value());
     }
+  });
+}
+
+void head_layout(wire::Io& io, model::Directory& m) {
+  const std::uint8_t format = io.format(kDirectoryFormat, {kDirectoryFormat, kHeadWithSteps});
+  io.varint(m.next_keyspace);
+  io.varint(m.next_shard);
+  if (format == kHeadWithSteps) {
+    static_cast<void>(read_steps(io.reader()));  // used only by incremental readers
   }
 }
 
-void read_recovery(base::Reader& in, model::RecoveryRecord& record) {
-  record.id.shard = model::ShardId(in.varint());
-  record.successor = model::ShardId(in.varint());
-  record.survivor.node = read_id<model::NodeId>(in);
-  record.survivor.incarnation = model::Incarnation(in.u64());
-}
-
-void read_order(base::Reader& in, model::ManualPlacementRecord& record) {
-  record.id.shard = model::ShardId(in.varint());
-  const std::uint8_t kind = in.u8();
-  const std::uint8_t state = in.u8();
-  if (kind < static_cast<std::uint8_t>(model::ManualPlacementKind::move) ||
-      kind > static_cast<std::uint8_t>(model::ManualPlacementKind::merge) ||
-      state > static_cast<std::uint8_t>(model::ManualPlacementState::failed)) {
-    in.mark_bad();
-  }
-  // NOLINTNEXTLINE(clang-analyzer-optin.core.EnumCastOutOfRange): it has a fixed type
-  record.id.kind = static_cast<model::ManualPlacementKind>(kind);
-  record.state = static_cast<model::ManualPlacementState>(state);
-  record.from = read_id<model::NodeId>(in);
-  record.to = read_id<model::NodeId>(in);
-  record.since = base::WallTime::from_milliseconds(static_cast<std::int64_t>(in.u64()));
-  record.reason = in.bytes();
-}
-
-void read_cache(base::Reader& in, model::CacheRecord& record) {
-  record.id.keyspace = read_id<model::KeyspaceId>(in);
-  record.version = in.varint();
-  record.limit.bytes = in.varint();
-  record.limit.policy = read_choice_up_to(in, model::EvictionPolicy::volatile_ttl);
-}
-
-void read_settings(base::Reader& in, model::SettingsRecord& record) {
-  record.timeouts.lease_ms = in.u32();
-  record.timeouts.election_ms = in.u32();
-  record.prefer_leader = in.bytes();
-  while (in.ok() && in.remaining() > 0) {
-    std::vector<std::string>& addresses = record.sites[std::string(in.bytes())];
-    for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-      addresses.emplace_back(in.bytes());
-    }
-  }
-  if (!record.timeouts.is_valid()) {
-    in.mark_bad();
-  }
-}
-
-void read_stores(base::Reader& in, std::uint8_t version, model::StoresRecord& record) {
-  while (in.ok() && in.remaining() > 0) {
-    model::ObjectStoreRecord& store = record.by_name[std::string(in.bytes())];
-    store.url = in.bytes();
-    store.folder = in.bytes();
-    for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-      store.dropped.insert(read_id<model::KeyspaceId>(in));
-    }
-    store.state = version == kStoresWithState ? in.bytes() : base::ByteView();
-    if (!decode_store_state(store.state).has_value()) {
-      in.mark_bad();
-    }
+void decode_keyspace_record(wire::Io& io, model::KeyspaceRecord& record) {
+  const std::uint8_t format = io.reader().u8();
+  io.check_known(format == kDirectoryFormat || is_keyspace_format(format));
+  if (io.ok()) {
+    read_keyspace(io.reader(), format, record);
   }
 }
 
@@ -288,209 +251,92 @@ std::string directory_key(model::ManualPlacementId order) {
   return key_of(Kind::order, order.shard.value()) + static_cast<char>(order.kind);
 }
 
-std::string encode(const model::ShardRecord& record) {
-  std::string out;
-  base::Writer writer(out);
-  writer.u8(record.primary_config ? kShardWithPrimaryConfig : kDirectoryFormat);
-  writer.varint(record.id.value());
-  write_bounds(record.bounds, writer);
-  write_replica_nodes(record.initial_members, writer);
-  write_replica_nodes(record.replica_nodes, writer);
-  writer.u8(record.expected ? kExpected : record.merged ? kMerged : 0);
-  if (record.primary_config) {
-    write_primary_config(*record.primary_config, writer);
-    writer.varint(record.lost.node.value());
-    writer.varint(record.lost.epoch.value());
-    writer.varint(record.lost.from.value());
-    writer.varint(record.lost.count);
-  }
-  return out;
-}
+std::string encode(const model::ShardRecord& record) { return wire::encode(record, shard_layout); }
 
-std::string encode(const model::NodeRecord& record) {
-  std::string out;
-  base::Writer writer(out);
-  writer.u8(record.etcd_urls.empty() ? kDirectoryFormat : kNodeWithEtcdUrls);
-  writer.varint(record.id.value());
-  writer.u8(record.draining ? 1 : 0);
-  write_texts(record.labels, writer);
-  write_texts(record.cluster_addresses, writer);
-  if (!record.etcd_urls.empty()) {
-    write_texts(record.etcd_urls, writer);
-  }
-  return out;
-}
+std::string encode(const model::NodeRecord& record) { return wire::encode(record, node_layout); }
 
 std::string encode(const model::RecoveryRecord& record) {
-  std::string out;
-  base::Writer writer(out);
-  writer.u8(kDirectoryFormat);
-  writer.varint(record.id.shard.value());
-  writer.varint(record.successor.value());
-  writer.varint(record.survivor.node.value());
-  writer.u64(record.survivor.incarnation.value());
-  return out;
+  return wire::encode(record, recovery_layout);
 }
 
 std::string encode(const model::ManualPlacementRecord& record) {
-  std::string out;
-  base::Writer writer(out);
-  writer.u8(kDirectoryFormat);
-  writer.varint(record.id.shard.value());
-  writer.u8(static_cast<std::uint8_t>(record.id.kind));
-  writer.u8(static_cast<std::uint8_t>(record.state));
-  writer.varint(record.from.value());
-  writer.varint(record.to.value());
-  writer.u64(static_cast<std::uint64_t>(record.since.as_milliseconds()));
-  writer.bytes(record.reason);
-  return out;
+  return wire::encode(record, order_layout);
 }
 
 std::string directory_key(model::StandbyId /*standby*/) { return key_of(Kind::standby, 0); }
 
 std::string encode(const model::StandbyRecord& record) {
-  std::string out;
-  base::Writer writer(out);
-  writer.u8(kDirectoryFormat);
-  writer.u8(static_cast<std::uint8_t>(record.role));
-  writer.bytes(record.pairing);
-  return out;
+  return wire::encode(record, standby_layout);
 }
 
 std::string directory_key(model::SettingsId /*settings*/) { return key_of(Kind::settings, 0); }
 
 std::string encode(const model::SettingsRecord& record) {
-  std::string out;
-  base::Writer writer(out);
-  writer.u8(kDirectoryFormat);
-  writer.u32(record.timeouts.lease_ms);
-  writer.u32(record.timeouts.election_ms);
-  writer.bytes(record.prefer_leader);
-  for (const auto& [site, addresses] : record.sites) {
-    writer.bytes(site);
-    writer.varint(addresses.size());
-    for (const std::string& address : addresses) {
-      writer.bytes(address);
-    }
-  }
-  return out;
+  return wire::encode(record, settings_layout);
 }
 
 std::string directory_key(model::AccessId /*access*/) { return key_of(Kind::access, 0); }
 
 std::string encode(const model::AccessRecord& record) {
-  std::string out;
-  base::Writer writer(out);
-  writer.u8(kDirectoryFormat);
-  writer.bytes(record.contents == nullptr ? base::ByteView() : base::ByteView(*record.contents));
-  return out;
+  return wire::encode(record, access_record_layout);
 }
 
 std::string directory_key(model::CacheId cache) {
   return key_of(Kind::cache, cache.keyspace.value());
 }
 
-std::string encode(const model::CacheRecord& record) {
-  std::string out;
-  base::Writer writer(out);
-  writer.u8(kDirectoryFormat);
-  writer.varint(record.id.keyspace.value());
-  writer.varint(record.version);
-  writer.varint(record.limit.bytes);
-  writer.u8(static_cast<std::uint8_t>(record.limit.policy));
-  return out;
-}
+std::string encode(const model::CacheRecord& record) { return wire::encode(record, cache_layout); }
 
 std::string directory_key(model::StoresId /*stores*/) { return key_of(Kind::stores, 0); }
 
 std::string encode(const model::StoresRecord& record) {
-  std::string out;
-  base::Writer writer(out);
-  const bool has_state = std::ranges::any_of(
-      record.by_name, [](const auto& each) { return !each.second.state.empty(); });
-  writer.u8(has_state ? kStoresWithState : kDirectoryFormat);
-  for (const auto& [name, store] : record.by_name) {
-    writer.bytes(name);
-    writer.bytes(store.url);
-    writer.bytes(store.folder);
-    writer.varint(store.dropped.size());
-    for (const model::KeyspaceId keyspace : store.dropped) {
-      writer.varint(keyspace.value());
-    }
-    if (has_state) {
-      writer.bytes(store.state);
-    }
-  }
-  return out;
+  return wire::encode(record, stores_layout);
 }
 
 std::string encode_directory_head(const model::Directory& directory) {
-  std::string out;
-  base::Writer writer(out);
-  writer.u8(kDirectoryFormat);
-  writer.varint(directory.next_keyspace.value());
-  writer.varint(directory.next_shard.value());
-  return out;
+  return wire::encode(directory, head_layout);
 }
 
 base::Status decode_directory_record(base::ByteView key, base::ByteView value,
                                      model::Directory& directory) {
   base::Reader in(value);
-  const std::uint8_t version = in.u8();
-  const bool is_keyspace = key.starts_with(static_cast<char>(Kind::keyspace));
-  const bool is_shard = key.starts_with(static_cast<char>(Kind::shard));
-  const bool is_node = key.starts_with(static_cast<char>(Kind::node));
-  const bool is_known = version == kDirectoryFormat ||
-                        (is_keyspace && is_keyspace_format(version)) ||
-                        (version == kNodeWithEtcdUrls && is_node) ||
-                        (version == kStoresWithState && key == directory_key(model::StoresId())) ||
-                        (version == kShardWithPrimaryConfig && is_shard) ||
-                        (version == kHeadWithSteps && key == kDirectoryHead);
-  if (in.ok() && !is_known) {
-    return base::fail(base::ErrorCode::format_unknown, "record of the directory");
-  }
-  bool known = true;
-  if (key == kDirectoryHead) {
-    directory.next_keyspace = read_id<model::KeyspaceId>(in);
-    directory.next_shard = model::ShardId(in.varint());
-    if (version == kHeadWithSteps) {
-      static_cast<void>(read_steps(in));  // used only by incremental readers
+  wire::Io io(in, "record of the directory");
+  const auto is = [key](Kind kind) { return key.starts_with(static_cast<char>(kind)); };
+  const auto decode_into = [&]<typename Record>(Record& place, auto layout) {
+    Record record;
+    layout(io, record);
+    io.check(key == directory_key(record.id));
+    if (in.finished()) {
+      place = std::move(record);
     }
-  } else if (is_keyspace) {
-    read_keyspace(in, version, directory.keyspaces.emplace_back());
-    known = key == directory_key(directory.keyspaces.back().id);
-  } else if (is_shard) {
-    read_shard(in, version, directory.shards.emplace_back());
-    known = key == directory_key(directory.shards.back().id);
-  } else if (is_node) {
-    read_node(in, version, directory.nodes.emplace_back());
-    known = key == directory_key(directory.nodes.back().id);
-  } else if (key.starts_with(static_cast<char>(Kind::recovery))) {
-    read_recovery(in, directory.recoveries.emplace_back());
-    known = key == directory_key(directory.recoveries.back().id);
-  } else if (key.starts_with(static_cast<char>(Kind::order))) {
-    read_order(in, directory.orders.emplace_back());
-    known = key == directory_key(directory.orders.back().id);
-  } else if (key.starts_with(static_cast<char>(Kind::cache))) {
-    read_cache(in, directory.caches.emplace_back());
-    known = key == directory_key(directory.caches.back().id);
-  } else if (key == directory_key(model::StandbyId())) {
-    directory.standby = {.role = static_cast<model::ClusterRole>(in.u8()),
-                         .pairing = std::string(in.bytes())};
-    known = directory.standby.role <= model::ClusterRole::fenced;
-  } else if (key == directory_key(model::SettingsId())) {
-    read_settings(in, directory.settings);
-  } else if (key == directory_key(model::AccessId())) {
-    directory.access.contents = std::make_shared<const std::string>(in.bytes());
-  } else if (key == directory_key(model::StoresId())) {
-    read_stores(in, version, directory.stores);
+  };
+  if (key == kDirectoryHead) {
+    head_layout(io, directory);
+  } else if (is(Kind::keyspace)) {
+    decode_into(directory.keyspaces.emplace_back(), decode_keyspace_record);
+  } else if (is(Kind::shard)) {
+    decode_into(directory.shards.emplace_back(), shard_layout);
+  } else if (is(Kind::node)) {
+    decode_into(directory.nodes.emplace_back(), node_layout);
+  } else if (is(Kind::recovery)) {
+    decode_into(directory.recoveries.emplace_back(), recovery_layout);
+  } else if (is(Kind::order)) {
+    decode_into(directory.orders.emplace_back(), order_layout);
+  } else if (is(Kind::cache)) {
+    decode_into(directory.caches.emplace_back(), cache_layout);
+  } else if (is(Kind::standby)) {
+    decode_into(directory.standby, standby_layout);
+  } else if (is(Kind::settings)) {
+    decode_into(directory.settings, settings_layout);
+  } else if (is(Kind::access)) {
+    decode_into(directory.access, access_record_layout);
+  } else if (is(Kind::stores)) {
+    decode_into(directory.stores, stores_layout);
   } else {
-    known = false;
+    io.format(kDirectoryFormat);
+    io.check(false);
   }
-  if (!in.finished() || !known) {
-    return base::fail(base::ErrorCode::malformed, "record of the directory");
-  }
-  return {};
+  return io.finish();
 }
 
 void sort_directory(model::Directory& directory) {
@@ -505,23 +351,11 @@ void sort_directory(model::Directory& directory) {
 }
 
 void encode_bounds(const model::ShardBounds& bounds, std::string& out) {
-  base::Writer writer(out);
-  writer.u8(kDirectoryFormat);
-  write_bounds(bounds, writer);
+  wire::append(bounds, versioned_bounds_layout, out);
 }
 
 base::Result<model::ShardBounds> decode_bounds(base::ByteView encoded) {
-  base::Reader in(encoded);
-  const std::uint8_t version = in.u8();
-  if (in.ok() && version != kDirectoryFormat) {
-    return base::fail(base::ErrorCode::format_unknown, "bounds of a shard");
-  }
-  model::ShardBounds bounds;
-  read_bounds(in, bounds);
-  if (!in.finished()) {
-    return base::fail(base::ErrorCode::malformed, "bounds of a shard");
-  }
-  return bounds;
+  return wire::decode(encoded, versioned_bounds_layout, "bounds of a shard");
 }
 
 }  // namespace ostraka::codec

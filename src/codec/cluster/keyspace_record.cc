@@ -1,5 +1,6 @@
 #include "codec/cluster/keyspace_record.h"
 
+#include "base/wire.h"
 #include "codec/cluster/directory.h"
 #include "codec/multi_leader/sites.h"
 #include "model/replication_descriptor.h"
@@ -62,7 +63,7 @@ void read_flags(base::Reader& in, model::KeyspaceRecord& record) {
 
 void read_sites_or_store(base::Reader& in, std::uint8_t version, model::KeyspaceRecord& record) {
   if (version == kKeyspaceWithSites) {
-    record.sites = read_sites(in);
+    record.sites = wire::read(in, sites_layout);
   } else if (version == kKeyspaceWithStore) {
     record.store = in.bytes();
     if (record.store.empty()) {
@@ -250,7 +251,7 @@ std::string encode(const model::KeyspaceRecord& record) {
       writer.u8(flags_of(record));
     }
     if (version == kKeyspaceWithSites) {
-      write_sites(record.sites, writer);
+      wire::append(record.sites, sites_layout, writer.out());
     } else if (version == kKeyspaceWithStore) {
       writer.bytes(record.store);
     }

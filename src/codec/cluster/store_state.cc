@@ -1,6 +1,7 @@
 #include "codec/cluster/store_state.h"
 
 #include "base/assert.h"
+#include "base/wire.h"
 #include "codec/cluster/lineage.h"
 
 #include <utility>
@@ -8,34 +9,37 @@
 namespace ostraka::codec {
 namespace {
 
-void write_optional_bool(base::Writer& out, std::optional<bool> value) {
-  out.u8(!value.has_value() ? 0 : *value ? 2 : 1);
+void optional_bool_layout(wire::Io& io, std::optional<bool>& m) {
+  unsigned stored = !m.has_value() ? 0 : *m ? 2 : 1;
+  io.choice(stored, 2U);
+  if (io.is_decoding() && stored != 0) {
+    m = stored == 2;
+  }
 }
 
-std::optional<bool> read_optional_bool(base::Reader& in) {
-  const std::uint8_t stored = in.u8();
-  if (stored > 2) {
-    in.mark_bad();
+void store_source_layout(wire::Io& io, StoreState::Source& m) {
+  io.bytes(m.url);
+  io.bytes(m.folder);
+}
+
+void store_state_layout(wire::Io& io, StoreState& m) {
+  std::int64_t keep_ms = m.keep_unused.as_milliseconds();
+  io.varint(keep_ms);
+  io.check(keep_ms >= 0 && keep_ms <= StoreState::kKeepUnusedMax.as_milliseconds());
+  if (io.is_decoding() && io.ok()) {
+    m.keep_unused = base::Duration::milliseconds(keep_ms);
   }
-  return stored == 0 ? std::nullopt : std::optional(stored == 2);
+  optional_bool_layout(io, m.allows_plaintext);
+  optional_bool_layout(io, m.is_own_keyspace);
+  io.u64(m.fork);
+  io.list(m.sources, store_source_layout);
+  lineage_layout(io, m.lineage);
 }
 
 }  // namespace
 
 std::string encode_store_state(const StoreState& state) {
-  std::string encoded;
-  base::Writer out(encoded);
-  out.varint(static_cast<std::uint64_t>(state.keep_unused.as_milliseconds()));
-  write_optional_bool(out, state.allows_plaintext);
-  write_optional_bool(out, state.is_own_keyspace);
-  out.u64(state.fork);
-  out.varint(state.sources.size());
-  for (const StoreState::Source& source : state.sources) {
-    out.bytes(source.url);
-    out.bytes(source.folder);
-  }
-  write_lineage(out, state.lineage);
-  return encoded;
+  return wire::encode(state, store_state_layout);
 }
 
 std::optional<StoreState> decode_store_state(base::ByteView encoded) {
@@ -43,21 +47,8 @@ std::optional<StoreState> decode_store_state(base::ByteView encoded) {
     return StoreState();
   }
   base::Reader in(encoded);
-  const std::uint64_t keep_ms = in.varint();
-  StoreState state{.allows_plaintext = read_optional_bool(in),
-                   .is_own_keyspace = read_optional_bool(in),
-                   .fork = in.u64()};
-  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-    state.sources.push_back({.url = std::string(in.bytes()), .folder = std::string(in.bytes())});
-  }
-  std::optional<model::Lineage> lineage = read_lineage(in);
-  if (!lineage.has_value() || !in.finished() ||
-      std::cmp_greater(keep_ms, StoreState::kKeepUnusedMax.as_milliseconds())) {
-    return std::nullopt;
-  }
-  state.keep_unused = base::Duration::milliseconds(static_cast<std::int64_t>(keep_ms));
-  state.lineage = *std::move(lineage);
-  return state;
+  StoreState state = wire::read(in, store_state_layout);
+  return in.finished() ? std::optional(std::move(state)) : std::nullopt;
 }
 
 StoreState state_of(const model::ObjectStoreRecord& store) {

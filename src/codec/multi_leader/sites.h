@@ -1,17 +1,15 @@
-// Encodes the settings of multi-leader keyspaces. The readers mark invalid input as bad.
+// The layouts of the settings of multi-leader keyspaces.
 //
 // Format: docs/formats/multi_leader.md. Threads: pure functions.
 #pragma once
 
-#include "base/bytes.h"
+#include "base/wire.h"
 #include "model/sites.h"
 
 namespace ostraka::codec {
 
-void write_local_site(const model::LocalSite& site, base::Writer& out);
-[[nodiscard]] model::LocalSite read_local_site(base::Reader& in);
+void local_site_layout(wire::Io& io, model::LocalSite& m);
 
-void write_sites(const model::Sites& sites, base::Writer& out);
-[[nodiscard]] model::Sites read_sites(base::Reader& in);
+void sites_layout(wire::Io& io, model::Sites& m);
 
 }  // namespace ostraka::codec

@@ -1,6 +1,7 @@
 #include "codec/scan/scan_token.h"
 
 #include "base/hash.h"
+#include "base/wire.h"
 #include "model/shard.h"
 
 namespace ostraka::codec {
@@ -83,21 +84,34 @@ base::ByteView without_token_suffix(base::ByteView text) {
 // A cursor of another part or scan would skip or repeat keys, so its checksum must not match.
 std::uint64_t cursor_seed(const ScanToken& token) { return token.scan + token.part + 1; }
 
+void scan_token_layout(wire::Io& io, ScanToken& m) {
+  const auto number_below = [&io](auto& number, std::uint64_t limit) {
+    io.varint(number);
+    io.check(static_cast<std::uint64_t>(number) < limit);
+  };
+  io.format(kScanTextVersion);
+  io.u64(m.scan);
+  io.u32(m.database);
+  io.u32(m.keyspace);
+  number_below(m.timestamp, kScanTimeMax);
+  number_below(m.expiry_time_ms, kScanTimeMax / kTimestampsPerMs);
+  number_below(m.part, kScanPartsMax);
+  io.bytes(m.lower);
+  io.bytes(m.upper);
+  io.check(m.lower.size() <= kScanBoundBytesMax && m.upper.size() <= kScanBoundBytesMax);
+  io.check(m.upper.empty() || m.upper >= m.lower);
+}
+
+void scan_cursor_layout(wire::Io& io, ScanCursor& m) {
+  io.format(kScanTextVersion);
+  io.bytes(m.position);
+  io.bytes(m.resume);
+}
+
 }  // namespace
 
 std::string encode_scan_token(const ScanToken& token) {
-  std::string fields;
-  base::Writer out(fields);
-  out.u8(kScanTextVersion);
-  out.u64(token.scan);
-  out.u32(token.database);
-  out.u32(token.keyspace.value());
-  out.varint(static_cast<std::uint64_t>(token.timestamp));
-  out.varint(static_cast<std::uint64_t>(token.expiry_time_ms));
-  out.varint(token.part);
-  out.bytes(token.lower);
-  out.bytes(token.upper);
-  return std::string(kScanTokenPrefix) + to_checked_text(fields, 0);
+  return std::string(kScanTokenPrefix) + to_checked_text(wire::encode(token, scan_token_layout), 0);
 }
 
 std::optional<ScanToken> decode_scan_token(base::ByteView text) {
@@ -107,28 +121,8 @@ std::optional<ScanToken> decode_scan_token(base::ByteView text) {
   const std::string fields =
       from_checked_text(without_token_suffix(text.substr(kScanTokenPrefix.size())), 0).value_or("");
   base::Reader in(fields);
-  const auto number_below = [&in](std::uint64_t limit) {
-    const std::uint64_t number = in.varint();
-    if (number >= limit) {
-      in.mark_bad();
-    }
-    return static_cast<std::int64_t>(number);
-  };
-  const std::uint8_t version = in.u8();
-  ScanToken token{.scan = in.u64(),
-                  .database = in.u32(),
-                  .keyspace = model::KeyspaceId(in.u32()),
-                  .timestamp = number_below(kScanTimeMax),
-                  .expiry_time_ms = number_below(kScanTimeMax / kTimestampsPerMs),
-                  .part = static_cast<std::uint32_t>(number_below(kScanPartsMax)),
-                  .lower = std::string(in.bytes()),
-                  .upper = std::string(in.bytes())};
-  if (!in.finished() || version != kScanTextVersion || token.lower.size() > kScanBoundBytesMax ||
-      token.upper.size() > kScanBoundBytesMax ||
-      (!token.upper.empty() && token.upper < token.lower)) {
-    return std::nullopt;
-  }
-  return token;
+  ScanToken token = wire::read(in, scan_token_layout);
+  return in.finished() ? std::optional(std::move(token)) : std::nullopt;
 }
 
 bool is_cut_scan_token(base::ByteView text) {
@@ -165,12 +159,7 @@ bool ends_like_scan_token(base::ByteView text) {
 }
 
 std::string encode_scan_cursor(const ScanToken& token, const ScanCursor& cursor) {
-  std::string fields;
-  base::Writer out(fields);
-  out.u8(kScanTextVersion);
-  out.bytes(cursor.position);
-  out.bytes(cursor.resume);
-  return to_checked_text(fields, cursor_seed(token));
+  return to_checked_text(wire::encode(cursor, scan_cursor_layout), cursor_seed(token));
 }
 
 std::optional<ScanCursor> decode_scan_cursor(const ScanToken& token, base::ByteView text) {
@@ -179,9 +168,8 @@ std::optional<ScanCursor> decode_scan_cursor(const ScanToken& token, base::ByteV
   }
   const std::string fields = from_checked_text(text, cursor_seed(token)).value_or("");
   base::Reader in(fields);
-  const std::uint8_t version = in.u8();
-  ScanCursor cursor{.position = std::string(in.bytes()), .resume = std::string(in.bytes())};
-  if (!in.finished() || version != kScanTextVersion || !token.contains(cursor.position)) {
+  ScanCursor cursor = wire::read(in, scan_cursor_layout);
+  if (!in.finished() || !token.contains(cursor.position)) {
     return std::nullopt;
   }
   return cursor;

@@ -1,6 +1,7 @@
 #include "replication/peer/lineage.h"
 
 #include "base/hash.h"
+#include "base/wire.h"
 #include "codec/cluster/lineage.h"
 
 namespace ostraka::peer {
@@ -8,20 +9,28 @@ namespace {
 
 constexpr std::uint16_t kLineageFileVersion = 1;
 
+void directory_lineage_layout(wire::Io& io, DirectoryLineage& m) {
+  io.u64(m.incarnation);
+  codec::lineage_layout(io, m.own);
+  io.list(m.seen, wire::kU32, [&io](wire::Io&, auto& sighting) {
+    io.u64(sighting.incarnation);
+    codec::lineage_point_layout(io, sighting.point);
+  });
+}
+
+void lineage_offer_layout(wire::Io& io, LineageOffer& m) {
+  codec::lineage_layout(io, m.own);
+  codec::lineage_point_layout(io, m.seen);
+  io.check(!m.own.present().timeline.is_none());
+}
+
 }  // namespace
 
 std::string encode(const DirectoryLineage& lineage) {
   std::string contents;
   base::Writer out(contents);
   out.u16(kLineageFileVersion);
-  out.u64(lineage.incarnation.value());
-  codec::write_lineage(out, lineage.own);
-  out.varint(lineage.seen.size());
-  for (const auto& [member, sighting] : lineage.seen) {
-    out.u32(member.value());
-    out.u64(sighting.incarnation.value());
-    codec::write_lineage_point(out, sighting.point);
-  }
+  wire::append(lineage, directory_lineage_layout, contents);
   out.u64(base::hash64(contents));
   return contents;
 }
@@ -31,35 +40,17 @@ base::Result<DirectoryLineage> decode_directory_lineage(base::ByteView contents)
   if (in.u16() > kLineageFileVersion) {
     return base::fail(base::ErrorCode::format_unknown, "file 'LINEAGE'");
   }
-  DirectoryLineage lineage{.incarnation = model::Incarnation(in.u64()),
-                           .own = codec::read_lineage(in).value_or(model::Lineage())};
-  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-    const model::NodeId member(in.u32());
-    lineage.seen[member] = {.incarnation = model::Incarnation(in.u64()),
-                            .point = codec::read_lineage_point(in)};
-  }
-  if (contents != encode(lineage)) {
+  DirectoryLineage lineage = wire::read(in, directory_lineage_layout);
+  if (!in.ok() || contents != encode(lineage)) {
     return base::fail(base::ErrorCode::corruption, "file 'LINEAGE': the checksum is wrong");
   }
   return lineage;
 }
 
-std::string encode(const LineageOffer& offer) {
-  std::string body;
-  base::Writer out(body);
-  codec::write_lineage(out, offer.own);
-  codec::write_lineage_point(out, offer.seen);
-  return body;
-}
+std::string encode(const LineageOffer& offer) { return wire::encode(offer, lineage_offer_layout); }
 
 base::Result<LineageOffer> decode_lineage_offer(base::ByteView body) {
-  base::Reader in(body);
-  LineageOffer offer{.own = codec::read_lineage(in).value_or(model::Lineage()),
-                     .seen = codec::read_lineage_point(in)};
-  if (!in.finished() || offer.own.present().timeline.is_none()) {
-    return base::fail(base::ErrorCode::malformed, "a peer's lineage");
-  }
-  return offer;
+  return wire::decode(body, lineage_offer_layout, "a peer's lineage");
 }
 
 }  // namespace ostraka::peer

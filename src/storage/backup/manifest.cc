@@ -1,6 +1,7 @@
 #include "storage/backup/manifest.h"
 
 #include "base/hash.h"
+#include "base/wire.h"
 #include "codec/cluster/directory.h"
 #include "codec/time_text.h"
 
@@ -20,76 +21,66 @@ constexpr std::uint16_t kSelectiveManifestFormat = 2;
 // Releases without it would prune the last backup of an omitted keyspace.
 constexpr std::uint16_t kIncompleteManifestFormat = 3;
 
-void write_part(const Part& part, base::Writer& out) {
-  const bool is_meta_shard = part.keyspace.id == kMetaShardPart;
-  out.bytes(is_meta_shard ? std::string() : codec::encode(part.keyspace));
-  if (is_meta_shard) {
-    out.varint(part.keyspace.history_ms);
+void rows_file_layout(wire::Io& io, RowsFile& m) {
+  io.u32(m.number);
+  io.u8(m.kind);
+  io.varint(m.bytes);
+  io.varint(m.index_at);
+  io.u64(m.checksum);
+  io.bytes(m.last_key);
+  io.check(std::to_underlying(m.kind) < kRowKinds && m.index_at < m.bytes);
+}
+
+// The meta shard has an empty definition.
+void encode_definition(const model::KeyspaceRecord& keyspace, std::string& out) {
+  out = keyspace.id == kMetaShardPart ? std::string() : codec::encode(keyspace);
+}
+
+base::Result<model::KeyspaceRecord> decode_definition(base::ByteView encoded) {
+  if (encoded.empty()) {
+    model::KeyspaceRecord meta_shard;
+    meta_shard.id = kMetaShardPart;
+    return meta_shard;
   }
-  if (is_leaderless(part.keyspace)) {
-    out.varint(part.absent.size());
-    for (const std::string& name : part.absent) {
-      out.bytes(name);
-    }
+  base::Result<model::KeyspaceRecord> keyspace = decode_keyspace(encoded);
+  if (!keyspace.has_value()) {
+    return base::fail(base::ErrorCode::format_unknown,
+                      "has a keyspace that requires a newer release");
   }
-  out.i64(part.since);
-  out.varint(part.rows);
-  out.varint(part.files.size());
-  for (const RowsFile& file : part.files) {
-    out.u32(file.number);
-    out.u8(static_cast<std::uint8_t>(file.kind));
-    out.varint(file.bytes);
-    out.varint(file.index_at);
-    out.u64(file.checksum);
-    out.bytes(file.last_key);
+  return model::is_partitioned(keyspace->id) ? keyspace : base::fail(base::ErrorCode::malformed);
+}
+
+void part_layout(wire::Io& io, Part& m) {
+  io.nested(m.keyspace, encode_definition, decode_definition);
+  if (m.keyspace.id == kMetaShardPart) {
+    io.varint(m.keyspace.history_ms);
+  }
+  if (is_leaderless(m.keyspace)) {
+    io.list(m.absent, wire::kBytes);
+  }
+  io.i64(m.since);
+  io.varint(m.rows);
+  io.list(m.files, rows_file_layout);
+}
+
+void checkpoint_layout(wire::Io& io, Checkpoint& m) {
+  io.varint(m.part);
+  io.bytes(m.position);
+  io.bytes(m.cursor);
+  for (std::string& key : m.last_keys) {
+    io.bytes(key);
+  }
+  io.i64(m.saved_ms);
+  // Earlier releases reject this field and start again. If they resumed, they would take the
+  // rows that were skipped for deleted.
+  if (io.has_more(m.streamed != 0)) {
+    io.u32(m.streamed);
   }
 }
 
-base::Result<Part> read_part(base::Reader& in) {
-  Part part;
-  if (const base::ByteView definition = in.bytes(); definition.empty()) {
-    part.keyspace.id = kMetaShardPart;
-    part.keyspace.history_ms = in.varint();
-  } else {
-    OSTRAKA_ASSIGN(part.keyspace, decode_keyspace(definition));
-    if (!model::is_partitioned(part.keyspace.id)) {
-      in.mark_bad();
-    }
-  }
-  for (std::uint64_t left = is_leaderless(part.keyspace) ? in.varint() : 0; left > 0 && in.ok();
-       --left) {
-    part.absent.emplace_back(in.bytes());
-  }
-  part.since = in.i64();
-  part.rows = in.varint();
-  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-    RowsFile& file = part.files.emplace_back();
-    file.number = in.u32();
-    const std::uint8_t kind = in.u8();
-    file.bytes = in.varint();
-    file.index_at = in.varint();
-    file.checksum = in.u64();
-    file.last_key = in.bytes();
-    if (kind >= kRowKinds || file.index_at >= file.bytes) {
-      in.mark_bad();
-    } else {
-      file.kind = static_cast<codec::RowKind>(kind);
-    }
-  }
-  return part;
-}
-
-Checkpoint read_place(base::Reader& in) {
-  Checkpoint place;
-  place.part = in.varint();
-  place.position = in.bytes();
-  place.cursor = in.bytes();
-  for (std::string& key : place.last_keys) {
-    key = in.bytes();
-  }
-  place.saved_ms = in.i64();
-  place.streamed = in.remaining() > 0 ? in.u32() : 0;
-  return place;
+void omission_layout(wire::Io& io, Omission& m) {
+  io.u32(m.keyspace);
+  io.bytes(m.problem);
 }
 
 bool is_consistent(const Manifest& manifest) {
@@ -100,6 +91,34 @@ bool is_consistent(const Manifest& manifest) {
          manifest.parts.front().keyspace.id == kMetaShardPart &&
          std::ranges::all_of(manifest.parts, has_window) &&
          (!manifest.unfinished.has_value() || manifest.unfinished->part < manifest.parts.size());
+}
+
+void manifest_layout(wire::Io& io, Manifest& m) {
+  const std::uint16_t body_format = m.selected.empty() ? kManifestFormat : kSelectiveManifestFormat;
+  std::uint16_t format = m.omitted.empty() ? body_format : kIncompleteManifestFormat;
+  io.u16(format);
+  if (format == kIncompleteManifestFormat) {
+    io.list(m.omitted, omission_layout);
+    format = body_format;
+    io.u16(format);
+  }
+  if (format == kSelectiveManifestFormat) {
+    io.list(m.selected, wire::kBytes);
+    io.check(!m.selected.empty());
+  } else if (format != kManifestFormat) {
+    io.fail({base::ErrorCode::format_unknown,
+             fmt::format("has format {}, which requires a newer release", format)});
+  }
+  io.bytes(m.cluster);
+  io.u32(m.number);
+  io.i64(m.timestamp);
+  io.u32(m.base);
+  io.i64(m.base_timestamp);
+  io.list(m.parts, part_layout);
+  if (io.has_more(m.unfinished.has_value())) {
+    checkpoint_layout(io, io.present(m.unfinished));
+  }
+  io.check(is_consistent(m));
 }
 
 // The keyspace id follows the version of the record.
@@ -144,46 +163,8 @@ std::string partial_read_warning(const Part& part) {
 
 std::string encode(const Manifest& manifest) {
   std::string encoded(kManifestMagic);
-  base::Writer out(encoded);
-  if (!manifest.omitted.empty()) {
-    out.u16(kIncompleteManifestFormat);
-    out.varint(manifest.omitted.size());
-    for (const Omission& omission : manifest.omitted) {
-      out.u32(omission.keyspace.value());
-      out.bytes(omission.problem);
-    }
-  }
-  out.u16(manifest.selected.empty() ? kManifestFormat : kSelectiveManifestFormat);
-  if (!manifest.selected.empty()) {
-    out.varint(manifest.selected.size());
-    for (const std::string& name : manifest.selected) {
-      out.bytes(name);
-    }
-  }
-  out.bytes(manifest.cluster);
-  out.u32(manifest.number);
-  out.i64(manifest.timestamp);
-  out.u32(manifest.base);
-  out.i64(manifest.base_timestamp);
-  out.varint(manifest.parts.size());
-  for (const Part& part : manifest.parts) {
-    write_part(part, out);
-  }
-  if (const std::optional<Checkpoint>& place = manifest.unfinished; place.has_value()) {
-    out.varint(place->part);
-    out.bytes(place->position);
-    out.bytes(place->cursor);
-    for (const std::string& key : place->last_keys) {
-      out.bytes(key);
-    }
-    out.i64(place->saved_ms);
-    // Earlier releases reject this field and start again. If they resumed, they would take the
-    // rows that were skipped for deleted.
-    if (place->streamed != 0) {
-      out.u32(place->streamed);
-    }
-  }
-  out.u64(base::hash64(encoded));
+  wire::append(manifest, manifest_layout, encoded);
+  base::Writer(encoded).u64(base::hash64(encoded));
   return encoded;
 }
 
@@ -194,44 +175,9 @@ base::Result<Manifest> decode_manifest(base::ByteView encoded) {
   if (whole.u64() != base::hash64(body) || !body.starts_with(kManifestMagic)) {
     return base::fail(base::ErrorCode::corruption, "is damaged: checksum mismatch");
   }
-  base::Reader in(body.substr(kManifestMagic.size()));
-  Manifest manifest;
-  std::uint16_t format = in.u16();
-  if (format == kIncompleteManifestFormat) {
-    for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-      manifest.omitted.push_back({model::KeyspaceId(in.u32()), std::string(in.bytes())});
-    }
-    format = in.u16();
-  }
-  if (format != kManifestFormat && format != kSelectiveManifestFormat) {
-    return base::fail(base::ErrorCode::format_unknown,
-                      fmt::format("has format {}, which requires a newer release", format));
-  }
-  if (format == kSelectiveManifestFormat) {
-    for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-      manifest.selected.emplace_back(in.bytes());
-    }
-    if (manifest.selected.empty()) {
-      in.mark_bad();
-    }
-  }
-  manifest.cluster = in.bytes();
-  manifest.number = in.u32();
-  manifest.timestamp = in.i64();
-  manifest.base = in.u32();
-  manifest.base_timestamp = in.i64();
-  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-    base::Result<Part> part = read_part(in);
-    if (!part.has_value()) {
-      return base::fail(base::ErrorCode::format_unknown,
-                        "has a keyspace that requires a newer release");
-    }
-    manifest.parts.push_back(*std::move(part));
-  }
-  if (in.remaining() > 0) {
-    manifest.unfinished = read_place(in);
-  }
-  if (!in.finished() || !is_consistent(manifest)) {
+  base::Result<Manifest> manifest =
+      wire::decode(body.substr(kManifestMagic.size()), manifest_layout, "manifest");
+  if (!manifest.has_value() && manifest.error().code == base::ErrorCode::malformed) {
     return base::fail(base::ErrorCode::corruption, "is not a valid manifest");
   }
   return manifest;

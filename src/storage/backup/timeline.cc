@@ -1,5 +1,6 @@
 #include "storage/backup/timeline.h"
 
+#include "base/wire.h"
 #include "codec/changes/shard_lineage.h"
 #include "storage/backup/format/file_names.h"
 
@@ -15,8 +16,9 @@ std::string encode_timeline(const model::Lineage& lineage, const Manifest& point
   std::string encoded;
   base::Writer out(encoded);
   out.u8(kTimelineFormat);
-  codec::write_lineage_point(out, {.timeline = codec::timeline_at(lineage, point.timestamp),
-                                   .position = static_cast<std::uint64_t>(point.timestamp)});
+  const model::LineagePoint end{.timeline = codec::timeline_at(lineage, point.timestamp),
+                                .position = static_cast<std::uint64_t>(point.timestamp)};
+  wire::append(end, codec::lineage_point_layout, encoded);
   return encoded;
 }
 

@@ -1,42 +1,32 @@
 #include "storage/tables/garbage.h"
 
 #include "base/hash.h"
+#include "base/wire.h"
 
 namespace ostraka::tables {
+namespace {
 
-std::string encode(const TableUse& use) {
-  std::string encoded;
-  base::Writer out(encoded);
-  out.varint(use.replicas.size());
-  for (const auto& [shard, position] : use.replicas) {
-    out.varint(shard.value());
-    out.varint(position.epoch.value());
-    out.varint(position.sequence);
-  }
-  out.varint(use.tables.size());
-  for (const TableId& table : use.tables) {
-    out.varint(table.shard.value());
-    out.varint(table.sequence);
-    out.u64(table.random);
-  }
-  return encoded;
+constexpr std::uint8_t kUnusedTimesFormat = 1;
+
+void table_use_layout(wire::Io& io, TableUse& m) {
+  io.list(m.replicas, wire::kVarint, [&io](wire::Io&, auto& position) {
+    io.varint(position.epoch);
+    io.varint(position.sequence);
+  });
+  io.list(m.tables, table_id_layout);
 }
 
+void unused_times_layout(wire::Io& io, UnusedTimes& m) {
+  io.format(kUnusedTimesFormat);
+  io.list(m, table_id_layout, wire::kVarint);
+}
+
+}  // namespace
+
+std::string encode(const TableUse& use) { return wire::encode(use, table_use_layout); }
+
 base::Result<TableUse> decode_table_use(base::ByteView encoded) {
-  base::Reader in(encoded);
-  TableUse use;
-  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-    const model::ShardId shard(in.varint());
-    use.replicas[shard] = {.epoch = model::Epoch(in.varint()), .sequence = in.varint()};
-  }
-  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-    use.tables.insert(
-        {.shard = model::ShardId(in.varint()), .sequence = in.varint(), .random = in.u64()});
-  }
-  if (!in.finished()) {
-    return base::fail(base::ErrorCode::malformed, "a node's list of tables");
-  }
-  return use;
+  return wire::decode(encoded, table_use_layout, "a node's list of tables");
 }
 
 void remove_needed(const TableUse& use, std::set<TableId>& candidates) {
@@ -48,31 +38,15 @@ void remove_needed(const TableUse& use, std::set<TableId>& candidates) {
 }
 
 std::string encode_unused_times(const UnusedTimes& times) {
-  constexpr std::uint8_t kFormat = 1;
-  std::string encoded;
-  base::Writer out(encoded);
-  out.u8(kFormat);
-  out.varint(times.size());
-  for (const auto& [table, ms] : times) {
-    out.varint(table.shard.value());
-    out.varint(table.sequence);
-    out.u64(table.random);
-    out.varint(ms);
-  }
-  out.u64(base::hash64(encoded));
+  std::string encoded = wire::encode(times, unused_times_layout);
+  base::Writer(encoded).u64(base::hash64(encoded));
   return encoded;
 }
 
 UnusedTimes decode_unused_times(base::ByteView encoded) {
   base::Reader in(encoded);
-  static_cast<void>(in.u8());
-  UnusedTimes times;
-  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-    const TableId table{
-        .shard = model::ShardId(in.varint()), .sequence = in.varint(), .random = in.u64()};
-    times[table] = in.varint();
-  }
-  return encode_unused_times(times) == encoded ? times : UnusedTimes();  // format and checksum
+  const UnusedTimes times = wire::read(in, unused_times_layout);
+  return encode_unused_times(times) == encoded ? times : UnusedTimes();  // verifies the checksum
 }
 
 }  // namespace ostraka::tables

@@ -1,6 +1,7 @@
 #include "storage/tables/layered_engine.h"
 
 #include "base/assert.h"
+#include "base/wire.h"
 #include "storage/tables/local_row.h"
 #include "storage/tables/read/layered_iterator.h"
 #include "storage/tables/read/run_cursor.h"
@@ -39,31 +40,24 @@ void note_deleted(ManifestRecord& record, const KeyRange& range) {
   }
 }
 
+void manifest_record_layout(wire::Io& io, ManifestRecord& m) {
+  io.format(kManifestRecordFormat);
+  manifest_layout(io, m.manifest);
+  io.u8(m.is_job_open);
+  io.rest(m.deleted, key_range_layout);
+}
+
 }  // namespace
 
 std::string encode(const ManifestRecord& record) {
-  std::string encoded;
-  base::Writer out(encoded);
-  out.u8(kManifestRecordFormat);
-  write_manifest(record.manifest, out);
-  out.u8(record.is_job_open ? 1 : 0);
-  for (const KeyRange& range : record.deleted) {
-    write_key_range(range, out);
-  }
-  return encoded;
+  return wire::encode(record, manifest_record_layout);
 }
 
 base::Result<ManifestRecord> decode_manifest_record(base::ByteView encoded) {
-  base::Reader in(encoded);
-  if (in.u8() != kManifestRecordFormat && in.ok()) {
-    return base::fail(base::ErrorCode::format_unknown, "manifest record");
-  }
-  ManifestRecord record{.manifest = read_manifest(in), .is_job_open = in.u8() != 0};
-  while (in.remaining() > 0) {
-    record.deleted.push_back(read_key_range(in));
-  }
-  if (!in.finished()) {
-    return base::fail(base::ErrorCode::corruption, "manifest record");
+  base::Result<ManifestRecord> record =
+      wire::decode(encoded, manifest_record_layout, "manifest record");
+  if (!record.has_value() && record.error().code == base::ErrorCode::malformed) {
+    record.error().code = base::ErrorCode::corruption;
   }
   return record;
 }

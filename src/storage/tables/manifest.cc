@@ -1,6 +1,7 @@
 #include "storage/tables/manifest.h"
 
 #include "base/assert.h"
+#include "base/wire.h"
 
 #include <fmt/format.h>
 
@@ -41,21 +42,20 @@ bool is_sorted(const Run& run) {
          }) == run.end();
 }
 
-TableRef read_table_ref(base::Reader& in) {
-  TableRef ref;
-  ref.table.shard = model::ShardId(in.varint());
-  ref.table.sequence = in.varint();
-  ref.table.random = in.u64();
-  ref.index.offset = in.varint();
-  ref.index.bytes = in.varint();
-  ref.keys = read_key_range(in);
-  ref.bytes = in.varint();
-  ref.rows = in.varint();
-  ref.tombstones = in.varint();
-  if (ref.index.bytes == 0) {
-    in.mark_bad();
-  }
-  return ref;
+void table_ref_layout(wire::Io& io, TableRef& m) {
+  table_id_layout(io, m.table);
+  io.varint(m.index.offset);
+  io.varint(m.index.bytes);
+  io.check(m.index.bytes != 0);
+  key_range_layout(io, m.keys);
+  io.varint(m.bytes);
+  io.varint(m.rows);
+  io.varint(m.tombstones);
+}
+
+void run_layout(wire::Io& io, Run& m) {
+  io.list(m, table_ref_layout);
+  io.check(is_sorted(m));
 }
 
 }  // namespace
@@ -153,53 +153,23 @@ void absorb(Manifest& manifest, const Manifest& other) {
   }
 }
 
-void write_key_range(const KeyRange& range, base::Writer& out) {
-  out.bytes(range.lower);
-  out.bytes(range.upper);
+void table_id_layout(wire::Io& io, TableId& m) {
+  io.varint(m.shard);
+  io.varint(m.sequence);
+  io.u64(m.random);
 }
 
-KeyRange read_key_range(base::Reader& in) {
-  return {.lower = std::string(in.bytes()), .upper = std::string(in.bytes())};
+void key_range_layout(wire::Io& io, KeyRange& m) {
+  io.bytes(m.lower);
+  io.bytes(m.upper);
 }
 
-void write_manifest(const Manifest& manifest, base::Writer& out) {
-  out.bytes(manifest.location.url);
-  out.bytes(manifest.location.folder);
-  out.varint(manifest.sequence);
-  out.varint(manifest.flushed_version);
-  out.varint(manifest.runs.size());
-  for (const Run& run : manifest.runs) {
-    out.varint(run.size());
-    for (const TableRef& ref : run) {
-      out.varint(ref.table.shard.value());
-      out.varint(ref.table.sequence);
-      out.u64(ref.table.random);
-      out.varint(ref.index.offset);
-      out.varint(ref.index.bytes);
-      write_key_range(ref.keys, out);
-      out.varint(ref.bytes);
-      out.varint(ref.rows);
-      out.varint(ref.tombstones);
-    }
-  }
-}
-
-Manifest read_manifest(base::Reader& in) {
-  Manifest manifest;
-  manifest.location.url = in.bytes();
-  manifest.location.folder = in.bytes();
-  manifest.sequence = in.varint();
-  manifest.flushed_version = in.varint();
-  for (std::uint64_t runs = in.varint(); runs > 0 && in.ok(); --runs) {
-    Run& run = manifest.runs.emplace_back();
-    for (std::uint64_t refs = in.varint(); refs > 0 && in.ok(); --refs) {
-      run.push_back(read_table_ref(in));
-    }
-    if (!is_sorted(run)) {
-      in.mark_bad();
-    }
-  }
-  return manifest;
+void manifest_layout(wire::Io& io, Manifest& m) {
+  io.bytes(m.location.url);
+  io.bytes(m.location.folder);
+  io.varint(m.sequence);
+  io.varint(m.flushed_version);
+  io.list(m.runs, run_layout);
 }
 
 }  // namespace ostraka::tables

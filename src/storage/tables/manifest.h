@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "base/wire.h"
 #include "model/ids.h"
 #include "storage/tables/key_range.h"
 
@@ -83,10 +84,8 @@ void insert(Run& run, const Run& added);
 // Adds the tables of `other`, whose keys are different.
 void absorb(Manifest& manifest, const Manifest& other);
 
-void write_key_range(const KeyRange& range, base::Writer& out);
-[[nodiscard]] KeyRange read_key_range(base::Reader& in);
-void write_manifest(const Manifest& manifest, base::Writer& out);
-// Marks the reader as bad if the runs are not sorted.
-[[nodiscard]] Manifest read_manifest(base::Reader& in);
+void table_id_layout(wire::Io& io, TableId& m);
+void key_range_layout(wire::Io& io, KeyRange& m);
+void manifest_layout(wire::Io& io, Manifest& m);
 
 }  // namespace ostraka::tables

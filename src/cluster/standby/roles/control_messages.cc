@@ -1,8 +1,8 @@
 #include "cluster/standby/roles/control_messages.h"
 
+#include "base/wire.h"
 #include "cluster/membership/members.h"
 #include "cluster/membership/wildcard_address.h"
-#include "cluster/standby/encoded_lists.h"
 
 #include <fmt/format.h>
 
@@ -44,77 +44,49 @@ bool has_valid_fields(const ControlRequest& request) {
   return request.pair.id != 0;
 }
 
+void follow_request_layout(wire::Io& io, FollowRequest& m) {
+  io.u64(m.proposed_id);
+  io.list(m.addresses, wire::kBytes);
+  io.u8(m.are_addresses_default);
+  io.i64(m.retention_ms);
+  io.u8(m.may_erase);
+  io.u8(m.needs_copy);
+  io.u8(m.skips_unsupported);
+}
+
+void control_request_layout(wire::Io& io, ControlRequest& m) {
+  io.u8(m.kind);
+  io.format(kControlFormat);
+  io.check_known(m.kind >= ControlKind::hello && m.kind <= ControlKind::inventory);
+  pair_id_layout(io, m.pair);
+  io.varint(m.attempt);
+  takeover_layout(io, m.takeover);
+  follow_request_layout(io, m.follow);
+  io.check(has_valid_fields(m));
+}
+
+void control_reply_layout(wire::Io& io, ControlReply& m) {
+  io.format(kControlFormat);
+  pair_id_layout(io, m.pair);
+  io.i64(m.timestamp);
+  io.i64(m.milliseconds);
+  io.bytes(m.text);
+}
+
 }  // namespace
 
 std::string encode(const ControlRequest& request) {
-  std::string encoded;
-  base::Writer out(encoded);
-  out.u8(static_cast<std::uint8_t>(request.kind));
-  out.u8(kControlFormat);
-  out.u64(request.pair.id);
-  out.varint(request.pair.term);
-  out.varint(request.attempt);
-  write_takeover(request.takeover, out);
-  const FollowRequest& follow = request.follow;
-  out.u64(follow.proposed_id);
-  write_items(follow.addresses, out);
-  out.u8(follow.are_addresses_default ? 1 : 0);
-  out.i64(follow.retention_ms);
-  out.u8(follow.may_erase ? 1 : 0);
-  out.u8(follow.needs_copy ? 1 : 0);
-  out.u8(follow.skips_unsupported ? 1 : 0);
-  return encoded;
+  return wire::encode(request, control_request_layout);
 }
 
 base::Result<ControlRequest> decode_control_request(base::ByteView encoded) {
-  base::Reader in(encoded);
-  const std::uint8_t kind = in.u8();
-  if (in.u8() != kControlFormat || kind < std::to_underlying(ControlKind::hello) ||
-      kind > std::to_underlying(ControlKind::inventory)) {
-    return base::fail(base::ErrorCode::format_unknown, "control request");
-  }
-  ControlRequest request{.kind = static_cast<ControlKind>(kind),
-                         .pair = {.id = in.u64(), .term = in.varint()},
-                         .attempt = in.varint(),
-                         .takeover = read_takeover(in),
-                         .follow = {.proposed_id = in.u64(),
-                                    .addresses = read_items<std::string>(in),
-                                    .are_addresses_default = in.u8() != 0,
-                                    .retention_ms = in.i64(),
-                                    .may_erase = in.u8() != 0,
-                                    .needs_copy = in.u8() != 0,
-                                    .skips_unsupported = in.u8() != 0}};
-  if (!in.finished() || !has_valid_fields(request)) {
-    return base::fail(base::ErrorCode::malformed, "control request");
-  }
-  return request;
+  return wire::decode(encoded, control_request_layout, "control request");
 }
 
-std::string encode(const ControlReply& reply) {
-  std::string encoded;
-  base::Writer out(encoded);
-  out.u8(kControlFormat);
-  out.u64(reply.pair.id);
-  out.varint(reply.pair.term);
-  out.i64(reply.timestamp);
-  out.i64(reply.milliseconds);
-  out.bytes(reply.text);
-  return encoded;
-}
+std::string encode(const ControlReply& reply) { return wire::encode(reply, control_reply_layout); }
 
 base::Result<ControlReply> decode_control_reply(base::ByteView encoded) {
-  base::Reader in(encoded);
-  if (in.u8() != kControlFormat) {
-    return base::fail(base::ErrorCode::format_unknown, "control reply");
-  }
-  ControlReply reply{.pair = {.id = in.u64(), .term = in.varint()},
-                     .timestamp = in.i64(),
-                     .milliseconds = in.i64(),
-                     .text = std::string(in.bytes())};
-  if (!in.finished()) {
-    return base::fail(base::ErrorCode::malformed, "control reply");
-  }
-  return reply;
+  return wire::decode(encoded, control_reply_layout, "control reply");
 }
 
 base::Status check_peer_addresses(const std::vector<std::string>& addresses, const char* what) {

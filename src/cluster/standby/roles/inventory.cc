@@ -1,5 +1,6 @@
 #include "cluster/standby/roles/inventory.h"
 
+#include "base/wire.h"
 #include "cluster/shared_storage/store_definition.h"
 #include "cluster/standby/follow/staging.h"
 #include "cluster/standby/parts.h"
@@ -83,10 +84,7 @@ std::string inventory_text(const model::Directory& directory, const Progress& pr
       inventory.own_keyspaces[keyspace.name] = keyspace.database;
     }
   }
-  std::string text;
-  base::Writer out(text);
-  write_inventory(inventory, out);
-  return text;
+  return wire::encode(inventory, inventory_layout);
 }
 
 std::optional<Inventory> inventory_in(const base::Result<ControlReply>& reply) {
@@ -94,7 +92,7 @@ std::optional<Inventory> inventory_in(const base::Result<ControlReply>& reply) {
     return std::nullopt;
   }
   base::Reader in(reply->text);
-  Inventory inventory = read_inventory(in);
+  Inventory inventory = wire::read(in, inventory_layout);
   return in.finished() ? std::optional(std::move(inventory)) : std::nullopt;
 }
 

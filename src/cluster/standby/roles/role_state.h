@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "base/wire.h"
 #include "cluster/standby/pairing.h"
 #include "cluster/standby/parts.h"
 #include "codec/txn/mvcc.h"
@@ -110,10 +111,8 @@ struct RoleRecord {
 // Errors: malformed, format_unknown.
 [[nodiscard]] base::Result<RoleRecord> decode_role_record(const model::StandbyRecord& stored);
 
-void write_inventory(const Inventory& inventory, base::Writer& out);
-[[nodiscard]] Inventory read_inventory(base::Reader& in);
-void write_takeover(const Takeover& takeover, base::Writer& out);
-[[nodiscard]] Takeover read_takeover(base::Reader& in);
+void inventory_layout(wire::Io& io, Inventory& m);
+void takeover_layout(wire::Io& io, Takeover& m);
 
 // The spelling that operators see.
 [[nodiscard]] const char* name_of(model::ClusterRole role);

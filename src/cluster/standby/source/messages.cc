@@ -1,6 +1,6 @@
 #include "cluster/standby/source/messages.h"
 
-#include "cluster/standby/encoded_lists.h"
+#include "base/wire.h"
 #include "cluster/standby/parts.h"
 #include "codec/changes/change.h"
 #include "codec/cluster/directory.h"
@@ -14,6 +14,7 @@ namespace ostraka::standby {
 namespace {
 
 constexpr std::uint8_t kDataFormat = 1;
+constexpr std::string_view kDataMessage = "a message of the paired cluster";
 // Limits the arithmetic on a reply's offset to what a duration can hold.
 constexpr std::int64_t kCompleteOffsetMsMax = std::int64_t{1} << 42;
 
@@ -26,274 +27,209 @@ enum class DataKind : std::uint8_t {
   pull_all = 5
 };
 
-base::Status check_data_format(base::Reader& in) {
-  if (in.u8() != kDataFormat && in.ok()) {
-    return base::fail(base::ErrorCode::format_unknown, "a message of the paired cluster");
-  }
-  return {};
+void timestamp_layout(wire::Io& io, codec::Timestamp& m) {
+  io.i64(m);
+  io.check(m >= 0 && m <= changes::kChangeIdMax.timestamp);
 }
 
-template <typename Message>
-base::Result<Message> finish_message(const base::Reader& in, Message message) {
-  if (!in.finished()) {
-    return base::fail(base::ErrorCode::malformed, "a message of the paired cluster");
-  }
-  return message;
+void retention_ms_layout(wire::Io& io, std::int64_t& m) {
+  io.i64(m);
+  io.check(m >= 0 && m <= codec::kRetentionMsMax);
 }
 
-codec::Timestamp read_data_timestamp(base::Reader& in) {
-  const codec::Timestamp timestamp = in.i64();
-  if (timestamp < 0 || timestamp > changes::kChangeIdMax.timestamp) {
-    in.mark_bad();
-  }
-  return timestamp;
-}
-
-std::int64_t read_retention_ms(base::Reader& in) {
-  const std::int64_t retention_ms = in.i64();
-  if (retention_ms < 0 || retention_ms > codec::kRetentionMsMax) {
-    in.mark_bad();
-  }
-  return retention_ms;
-}
-
-void write_pull_position(const changes::MergedRowId& position, base::Writer& out) {
-  out.u32(position.keyspace.value());
-  out.i64(position.row.timestamp);
-  out.varint(position.row.epoch);
-  out.bytes(position.row.anchor);
-  out.varint(position.row.sequence);
-}
-
-changes::MergedRowId read_pull_position(base::Reader& in) {
-  return {.keyspace = model::KeyspaceId(in.u32()),
-          .row = {.timestamp = read_data_timestamp(in),
-                  .epoch = in.varint(),
-                  .anchor = std::string(in.bytes()),
-                  .sequence = in.varint()}};
+void pull_position_layout(wire::Io& io, changes::MergedRowId& m) {
+  io.u32(m.keyspace);
+  timestamp_layout(io, m.row.timestamp);
+  io.varint(m.row.epoch);
+  io.bytes(m.row.anchor);
+  io.varint(m.row.sequence);
 }
 
 // Any other keyspace of the meta shard, such as the directory, must not leave the cluster.
-model::KeyspaceId read_part_id(base::Reader& in) {
-  const model::KeyspaceId part(in.u32());
-  if (part_of(part) != part) {
-    in.mark_bad();
-  }
-  return part;
+void part_id_layout(wire::Io& io, model::KeyspaceId& m) {
+  io.u32(m);
+  io.check(part_of(m) == m);
 }
 
-DataKind write_data_body(const PullRequest& request, base::Writer& out) {
-  out.varint(request.parts.size());
-  for (const auto& [part, copied_at] : request.parts) {
-    out.u32(part.value());
-    out.i64(copied_at);
-  }
-  write_pull_position(request.after, out);
-  out.i64(request.wanted);
-  out.u32(request.known_below.value());
-  if (!request.known_settings.has_value()) {
-    return DataKind::pull;
-  }
-  out.varint(*request.known_settings);
-  return DataKind::pull_all;
+void body_layout(wire::Io& io, PullRequest& m) {
+  io.list(m.parts, part_id_layout, timestamp_layout);
+  pull_position_layout(io, m.after);
+  timestamp_layout(io, m.wanted);
+  io.u32(m.known_below);
 }
 
-DataKind write_data_body(const BeginCopyRequest& request, base::Writer& out) {
-  out.u32(request.part.value());
-  out.i64(request.after);
-  return DataKind::begin_copy;
+void body_layout(wire::Io& io, BeginCopyRequest& m) {
+  part_id_layout(io, m.part);
+  timestamp_layout(io, m.after);
 }
 
-DataKind write_data_body(const CopyRequest& request, base::Writer& out) {
-  out.u32(request.part.value());
-  out.i64(request.timestamp);
-  out.bytes(request.cursor);
-  out.u8(static_cast<std::uint8_t>(request.lease));
-  return DataKind::copy;
+void body_layout(wire::Io& io, CopyRequest& m) {
+  part_id_layout(io, m.part);
+  timestamp_layout(io, m.timestamp);
+  io.check(m.timestamp != 0);
+  io.bytes(m.cursor);
+  io.choice(m.lease, LeaseAction::release);
 }
 
-DataKind write_data_body(const ConfirmRequest& request, base::Writer& out) {
-  out.i64(request.applied);
-  out.u32(request.consistent_below.value());
-  return DataKind::confirm;
+void body_layout(wire::Io& io, ConfirmRequest& m) {
+  timestamp_layout(io, m.applied);
+  io.u32(m.consistent_below);
 }
 
-PullRequest read_pull_request(DataKind kind, base::Reader& in) {
-  PullRequest request;
-  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-    const model::KeyspaceId part = read_part_id(in);
-    request.parts[part] = read_data_timestamp(in);
-  }
-  request.after = read_pull_position(in);
-  request.wanted = read_data_timestamp(in);
-  request.known_below = model::KeyspaceId(in.u32());
-  if (kind == DataKind::pull_all) {
-    request.known_settings = in.varint();
-  }
-  return request;
+// The first four kinds are in the order of the variant.
+DataKind data_kind_of(const DataRequest& request) {
+  const auto* const pull = std::get_if<PullRequest>(&request.body);
+  return pull != nullptr && pull->known_settings.has_value()
+             ? DataKind::pull_all
+             : static_cast<DataKind>(request.body.index() + 1);
 }
 
-CopyRequest read_copy_request(base::Reader& in) {
-  CopyRequest request{.part = read_part_id(in),
-                      .timestamp = read_data_timestamp(in),
-                      .cursor = std::string(in.bytes()),
-                      .lease = static_cast<LeaseAction>(in.u8())};
-  if (request.lease > LeaseAction::release || request.timestamp == 0) {
-    in.mark_bad();
-  }
-  return request;
-}
-
-void write_segments(const std::vector<Segment>& segments, base::Writer& out) {
-  out.varint(segments.size());
-  for (const Segment& segment : segments) {
-    out.u32(segment.keyspace.value());
-    out.i64(segment.timestamp);
-    out.bytes(segment.changes);
-  }
-}
-
-base::Result<std::vector<Segment>> read_segments(base::Reader& in) {
-  std::vector<Segment> segments;
-  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-    Segment segment{.keyspace = model::KeyspaceId(in.u32()),
-                    .timestamp = read_data_timestamp(in),
-                    .changes = std::string(in.bytes())};
-    codec::ChangeReader reader(segment.changes);
-    for (codec::Change change;; ++segment.count) {
-      OSTRAKA_ASSIGN(const bool has_change, reader.next(change));
-      if (!has_change) {
-        break;
-      }
-      segment.has_flush = segment.has_flush || change.kind == codec::ChangeKind::flush;
+void data_request_layout(wire::Io& io, DataRequest& m) {
+  DataKind kind = data_kind_of(m);
+  io.u8(kind);
+  io.format(kDataFormat);
+  pair_id_layout(io, m.pair);
+  if (kind == DataKind::pull || kind == DataKind::pull_all) {
+    auto& pull = io.alternative<PullRequest>(m.body);
+    body_layout(io, pull);
+    if (kind == DataKind::pull_all) {
+      io.varint(io.present(pull.known_settings));
     }
-    if (!holds_client_data(segment.keyspace) ||
-        (!segments.empty() && segment.timestamp < segments.back().timestamp)) {
-      in.mark_bad();
+  } else if (kind == DataKind::begin_copy) {
+    body_layout(io, io.alternative<BeginCopyRequest>(m.body));
+  } else if (kind == DataKind::copy) {
+    body_layout(io, io.alternative<CopyRequest>(m.body));
+  } else if (kind == DataKind::confirm) {
+    body_layout(io, io.alternative<ConfirmRequest>(m.body));
+  } else {
+    io.fail({base::ErrorCode::format_unknown, "a request of the standby"});
+  }
+}
+
+base::Status count_changes(Segment& segment) {
+  codec::ChangeReader reader(segment.changes);
+  for (codec::Change change;; ++segment.count) {
+    OSTRAKA_ASSIGN(const bool has_change, reader.next(change));
+    if (!has_change) {
+      return {};
     }
-    segments.push_back(std::move(segment));
+    segment.has_flush = segment.has_flush || change.kind == codec::ChangeKind::flush;
   }
-  return segments;
 }
 
-void write_catalog(const Catalog& catalog, base::Writer& out) {
-  out.u32(catalog.next_keyspace.value());
-  out.varint(catalog.keyspaces.size());
-  for (const FollowedKeyspace& keyspace : catalog.keyspaces) {
-    out.u32(keyspace.record.id.value());
-    out.bytes(codec::encode(keyspace.record));
-    write_items(keyspace.split_points, out);
-  }
-  write_items(catalog.unfollowed, out);
-  out.i64(catalog.unsharded.history_ms);
-  out.varint(catalog.unsharded.changes_ms.size());
-  for (const auto& [database, changes_ms] : catalog.unsharded.changes_ms) {
-    out.u32(database.value());
-    out.i64(changes_ms);
-  }
-  out.bytes(encode(catalog.pairing));
-  write_items(catalog.addresses, out);
-}
-
-base::Result<FollowedKeyspace> read_followed_keyspace(base::Reader& in) {
-  const model::KeyspaceId id(in.u32());
-  model::Directory decoded;
-  OSTRAKA_TRY(codec::decode_directory_record(codec::directory_key(id), in.bytes(), decoded));
-  FollowedKeyspace keyspace{.record = std::move(decoded.keyspaces.at(0)),
-                            .split_points = read_items<std::string>(in)};
-  const std::vector<std::string>& points = keyspace.split_points;
-  if (!model::is_partitioned(id) || !can_be_followed(keyspace.record) ||
-      std::ranges::adjacent_find(points, std::greater_equal()) != points.end() ||
-      (!points.empty() && points.front().empty())) {
-    in.mark_bad();
-  }
-  return keyspace;
-}
-
-base::Result<Catalog> read_catalog(base::Reader& in) {
-  Catalog catalog{.next_keyspace = model::KeyspaceId(in.u32())};
-  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-    OSTRAKA_ASSIGN(FollowedKeyspace keyspace, read_followed_keyspace(in));
-    if (!catalog.keyspaces.empty() && keyspace.record.id <= catalog.keyspaces.back().record.id) {
-      in.mark_bad();
-    }
-    catalog.keyspaces.push_back(std::move(keyspace));
-  }
-  catalog.unfollowed = read_items<std::string>(in);
-  catalog.unsharded.history_ms = read_retention_ms(in);
-  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-    const model::KeyspaceId database(in.u32());
-    catalog.unsharded.changes_ms[database] = read_retention_ms(in);
-  }
-  OSTRAKA_ASSIGN(catalog.pairing, decode_pairing(in.bytes()));
-  catalog.addresses = read_items<std::string>(in);
-  return catalog;
-}
-
-void write_client_settings(const ClientSettings& settings, base::Writer& out) {
-  out.varint(settings.users.size());
-  for (const auto& [name, rules] : settings.users) {
-    out.bytes(name);
-    out.bytes(rules);
-    out.varint(settings.generations.contains(name) ? settings.generations.at(name) : 0);
-  }
-  out.varint(settings.limits.size());
-  for (const auto& [database, limit] : settings.limits) {
-    out.u32(database);
-    out.varint(limit.bytes);
-    out.u8(static_cast<std::uint8_t>(limit.policy));
-  }
-  write_items(settings.copied, out);
-}
-
-ClientSettings read_client_settings(base::Reader& in) {
-  ClientSettings settings;
-  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-    const std::string name(in.bytes());
-    settings.users[name] = in.bytes();
-    if (const std::uint64_t generation = in.varint(); generation != 0) {
-      settings.generations[name] = generation;
+void segment_layout(wire::Io& io, Segment& m) {
+  io.u32(m.keyspace);
+  timestamp_layout(io, m.timestamp);
+  io.bytes(m.changes);
+  if (io.is_decoding()) {
+    if (base::Status counted = count_changes(m); !counted.has_value()) {
+      io.fail(std::move(counted).error());
     }
   }
-  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-    model::CacheLimit& limit = settings.limits[in.u32()];
-    limit = {.bytes = in.varint(), .policy = static_cast<model::EvictionPolicy>(in.u8())};
-    if (limit.bytes > codec::kCacheBytesMax || limit.policy > model::EvictionPolicy::volatile_ttl) {
-      in.mark_bad();
-    }
-  }
-  settings.copied = read_items<std::uint64_t>(in);
-  return settings;
+  io.check(holds_client_data(m.keyspace));
 }
 
-void write_groups_and_settings(const PullReply& reply, base::Writer& out) {
-  out.varint(reply.groups->size());
-  for (const auto& [id, group] : *reply.groups) {
-    out.u32(id.keyspace.value());
-    out.bytes(id.name);
-    out.i64(group.processed);
-    out.u8(group.is_copy ? 1 : 0);
-  }
-  out.varint(reply.directory_version);
-  out.u8(reply.catalog.settings.has_value() ? 1 : 0);
-  if (reply.catalog.settings.has_value()) {
-    write_client_settings(*reply.catalog.settings, out);
+void segments_layout(wire::Io& io, std::vector<Segment>& m) {
+  io.list(m, segment_layout);
+  io.check(std::ranges::is_sorted(m, {}, &Segment::timestamp));
+}
+
+void followed_keyspace_layout(wire::Io& io, FollowedKeyspace& m) {
+  io.u32(m.record.id);
+  io.nested(
+      m.record, [](const auto& record, std::string& out) { out = codec::encode(record); },
+      [id = m.record.id](base::ByteView encoded) -> base::Result<model::KeyspaceRecord> {
+        model::Directory decoded;
+        OSTRAKA_TRY(codec::decode_directory_record(codec::directory_key(id), encoded, decoded));
+        return std::move(decoded.keyspaces.at(0));
+      });
+  io.check(model::is_partitioned(m.record.id) && can_be_followed(m.record));
+  io.list(m.split_points, wire::kBytes);
+  io.check(wire::is_ascending(m.split_points) &&
+           (m.split_points.empty() || !m.split_points.front().empty()));
+}
+
+void catalog_layout(wire::Io& io, Catalog& m) {
+  io.u32(m.next_keyspace);
+  io.list(m.keyspaces, followed_keyspace_layout);
+  io.check(wire::is_ascending(m.keyspaces, [](const auto& each) { return each.record.id; }));
+  io.list(m.unfollowed, wire::kBytes);
+  retention_ms_layout(io, m.unsharded.history_ms);
+  io.list(m.unsharded.changes_ms, wire::kU32, retention_ms_layout);
+  io.nested(
+      m.pairing, [](const Pairing& pairing, std::string& out) { out = encode(pairing); },
+      decode_pairing);
+  io.list(m.addresses, wire::kBytes);
+}
+
+void cache_limit_layout(wire::Io& io, model::CacheLimit& m) {
+  io.varint(m.bytes);
+  io.check(m.bytes <= codec::kCacheBytesMax);
+  io.choice(m.policy, model::EvictionPolicy::volatile_ttl);
+}
+
+void client_settings_layout(wire::Io& io, ClientSettings& m) {
+  std::string user;
+  const auto name_layout = [&](wire::Io&, std::string& name) {
+    io.bytes(name);
+    user = name;
+  };
+  io.list(m.users, name_layout, [&](wire::Io&, std::string& rules) {
+    std::uint64_t generation = m.generations.contains(user) ? m.generations.at(user) : 0;
+    io.bytes(rules);
+    io.varint(generation);
+    if (io.is_decoding() && generation != 0) {
+      m.generations[user] = generation;
+    }
+  });
+  io.list(m.limits, wire::kU32, cache_limit_layout);
+  io.list(m.copied, wire::kU64);
+}
+
+void source_group_id_layout(wire::Io& io, GroupId& m) {
+  io.u32(m.keyspace);
+  io.check(holds_client_data(m.keyspace) && m.keyspace != model::kFunctionKeyspace);
+  io.bytes(m.name);
+}
+
+void source_group_layout(wire::Io& io, SourceGroups::mapped_type& m) {
+  timestamp_layout(io, m.processed);
+  io.u8(m.is_copy);
+}
+
+void complete_offset_layout(wire::Io& io, std::int64_t& m) {
+  std::int64_t stored = std::clamp(m, -kCompleteOffsetMsMax, kCompleteOffsetMsMax);
+  io.i64(stored);
+  if (io.is_decoding()) {
+    m = std::clamp(stored, -kCompleteOffsetMsMax, kCompleteOffsetMsMax);
   }
 }
 
-void read_groups_and_settings(base::Reader& in, PullReply& reply) {
-  SourceGroups& groups = reply.groups.emplace();
-  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-    const GroupId id{.keyspace = model::KeyspaceId(in.u32()), .name = std::string(in.bytes())};
-    groups[id] = {.processed = read_data_timestamp(in), .is_copy = in.u8() != 0};
-    if (!holds_client_data(id.keyspace) || id.keyspace == model::kFunctionKeyspace) {
-      in.mark_bad();
-    }
+void pull_reply_layout(wire::Io& io, PullReply& m) {
+  io.format(kDataFormat);
+  catalog_layout(io, m.catalog);
+  pull_position_layout(io, m.position);
+  timestamp_layout(io, m.latest_event);
+  io.optional(m.complete_offset_ms, complete_offset_layout);
+  io.bytes(m.holdup);
+  segments_layout(io, m.segments);
+  io.check(m.segments.empty() || m.segments.back().timestamp <= m.position.row.timestamp);
+  if (io.has_more(m.groups.has_value())) {
+    io.list(io.present(m.groups), source_group_id_layout, source_group_layout);
+    io.varint(m.directory_version);
+    io.optional(m.catalog.settings, client_settings_layout);
   }
-  reply.directory_version = in.varint();
-  if (in.u8() != 0) {
-    reply.catalog.settings = read_client_settings(in);
-  }
+}
+
+void copy_reply_layout(wire::Io& io, CopyReply& m) {
+  io.format(kDataFormat);
+  io.bytes(m.cursor);
+  segments_layout(io, m.segments);
+}
+
+void copy_timestamp_layout(wire::Io& io, codec::Timestamp& m) {
+  io.format(kDataFormat);
+  timestamp_layout(io, m);
 }
 
 }  // namespace
@@ -305,107 +241,31 @@ const FollowedKeyspace* Catalog::find(model::KeyspaceId id) const {
 }
 
 std::string encode(const DataRequest& request) {
-  std::string encoded(1, '\0');
-  base::Writer out(encoded);
-  out.u8(kDataFormat);
-  out.u64(request.pair.id);
-  out.varint(request.pair.term);
-  const DataKind kind =
-      std::visit([&out](const auto& body) { return write_data_body(body, out); }, request.body);
-  encoded.front() = static_cast<char>(kind);
-  return encoded;
+  return wire::encode(request, data_request_layout);
 }
 
 base::Result<DataRequest> decode_data_request(base::ByteView encoded) {
-  base::Reader in(encoded);
-  const auto kind = static_cast<DataKind>(in.u8());
-  OSTRAKA_TRY(check_data_format(in));
-  DataRequest request{.pair = {.id = in.u64(), .term = in.varint()}, .body = {}};
-  if (kind == DataKind::pull || kind == DataKind::pull_all) {
-    request.body = read_pull_request(kind, in);
-  } else if (kind == DataKind::begin_copy) {
-    request.body = BeginCopyRequest{.part = read_part_id(in), .after = read_data_timestamp(in)};
-  } else if (kind == DataKind::copy) {
-    request.body = read_copy_request(in);
-  } else if (kind == DataKind::confirm) {
-    request.body = ConfirmRequest{.applied = read_data_timestamp(in),
-                                  .consistent_below = model::KeyspaceId(in.u32())};
-  } else if (in.ok()) {
-    return base::fail(base::ErrorCode::format_unknown, "a request of the standby");
-  }
-  return finish_message(in, std::move(request));
+  return wire::decode(encoded, data_request_layout, kDataMessage);
 }
 
-std::string encode(const PullReply& reply) {
-  std::string encoded;
-  base::Writer out(encoded);
-  out.u8(kDataFormat);
-  write_catalog(reply.catalog, out);
-  write_pull_position(reply.position, out);
-  out.i64(reply.latest_event);
-  out.u8(reply.complete_offset_ms.has_value() ? 1 : 0);
-  if (reply.complete_offset_ms.has_value()) {
-    out.i64(std::clamp(*reply.complete_offset_ms, -kCompleteOffsetMsMax, kCompleteOffsetMsMax));
-  }
-  out.bytes(reply.holdup);
-  write_segments(reply.segments, out);
-  if (reply.groups.has_value()) {
-    write_groups_and_settings(reply, out);
-  }
-  return encoded;
-}
+std::string encode(const PullReply& reply) { return wire::encode(reply, pull_reply_layout); }
 
 base::Result<PullReply> decode_pull_reply(base::ByteView encoded) {
-  base::Reader in(encoded);
-  OSTRAKA_TRY(check_data_format(in));
-  PullReply reply;
-  OSTRAKA_ASSIGN(reply.catalog, read_catalog(in));
-  reply.position = read_pull_position(in);
-  reply.latest_event = read_data_timestamp(in);
-  if (in.u8() != 0) {
-    reply.complete_offset_ms = std::clamp(in.i64(), -kCompleteOffsetMsMax, kCompleteOffsetMsMax);
-  }
-  reply.holdup = in.bytes();
-  OSTRAKA_ASSIGN(reply.segments, read_segments(in));
-  if (in.ok() && !in.finished()) {
-    read_groups_and_settings(in, reply);
-  }
-  if (!reply.segments.empty() && reply.segments.back().timestamp > reply.position.row.timestamp) {
-    in.mark_bad();
-  }
-  return finish_message(in, std::move(reply));
+  return wire::decode(encoded, pull_reply_layout, kDataMessage);
 }
 
-std::string encode(const CopyReply& reply) {
-  std::string encoded;
-  base::Writer out(encoded);
-  out.u8(kDataFormat);
-  out.bytes(reply.cursor);
-  write_segments(reply.segments, out);
-  return encoded;
-}
+std::string encode(const CopyReply& reply) { return wire::encode(reply, copy_reply_layout); }
 
 base::Result<CopyReply> decode_copy_reply(base::ByteView encoded) {
-  base::Reader in(encoded);
-  OSTRAKA_TRY(check_data_format(in));
-  CopyReply reply{.cursor = std::string(in.bytes())};
-  OSTRAKA_ASSIGN(reply.segments, read_segments(in));
-  return finish_message(in, std::move(reply));
+  return wire::decode(encoded, copy_reply_layout, kDataMessage);
 }
 
 std::string encode_copy_timestamp(codec::Timestamp timestamp) {
-  std::string encoded;
-  base::Writer out(encoded);
-  out.u8(kDataFormat);
-  out.i64(timestamp);
-  return encoded;
+  return wire::encode(timestamp, copy_timestamp_layout);
 }
 
 base::Result<codec::Timestamp> decode_copy_timestamp(base::ByteView encoded) {
-  base::Reader in(encoded);
-  OSTRAKA_TRY(check_data_format(in));
-  const codec::Timestamp timestamp = read_data_timestamp(in);
-  return finish_message(in, timestamp);
+  return wire::decode(encoded, copy_timestamp_layout, kDataMessage);
 }
 
 base::Result<std::size_t> append_to_segments(std::vector<Segment>& segments,

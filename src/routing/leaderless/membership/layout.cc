@@ -1,5 +1,6 @@
 #include "routing/leaderless/membership/layout.h"
 
+#include "base/wire.h"
 #include "protocol/ring/ring.h"
 
 #include <algorithm>
@@ -59,38 +60,6 @@ RingNodes wanted_nodes(const Layout& layout, std::span<const Candidate> members,
   return wanted;
 }
 
-void write_shape(const RingShape& shape, base::Writer& out) {
-  out.varint(shape.steps);
-  out.u8(shape.replicas);
-  out.varint(shape.spread.size());
-  for (const std::string& label : shape.spread) {
-    out.bytes(label);
-  }
-}
-
-RingShape read_shape(base::Reader& in) {
-  RingShape shape{.steps = in.varint(), .replicas = in.u8()};
-  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-    shape.spread.emplace_back(in.bytes());
-  }
-  return shape;
-}
-
-void write_nodes(const std::vector<model::NodeId>& nodes, base::Writer& out) {
-  out.varint(nodes.size());
-  for (const model::NodeId node : nodes) {
-    out.u32(node.value());
-  }
-}
-
-std::vector<model::NodeId> read_nodes(base::Reader& in) {
-  std::vector<model::NodeId> nodes;
-  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-    nodes.emplace_back(in.u32());
-  }
-  return nodes;
-}
-
 // Whether the layout yields a valid ring that is never empty.
 bool is_possible(const Layout& layout) {
   std::map<model::NodeId, std::uint32_t> weights;
@@ -105,6 +74,38 @@ bool is_possible(const Layout& layout) {
   return layout.now.steps > 0 && layout.now.steps <= layout.next.steps &&
          layout.next.steps == layout.steps.size() && layout.now.replicas > 0 &&
          layout.next.replicas > 0 && std::ranges::is_sorted(layout.declared_dead);
+}
+
+void ring_shape_layout(wire::Io& io, RingShape& m) {
+  io.varint(m.steps);
+  io.u8(m.replicas);
+  io.list(m.spread, wire::kBytes);
+}
+
+void ring_step_layout(wire::Io& io, RingStep& m) {
+  io.u32(m.node);
+  io.u8(m.weight);
+  io.list(m.labels, wire::kBytes, wire::kBytes);
+}
+
+void ring_layout(wire::Io& io, Layout& m) {
+  io.format(kLayoutFormat);
+  io.varint(m.epoch);
+  io.list(m.steps, ring_step_layout);
+  ring_shape_layout(io, m.now);
+  ring_shape_layout(io, m.next);
+  io.list(m.declared_dead, wire::kU32);
+  io.list(m.removed, wire::kU32);
+  io.check(!io.is_decoding() || is_possible(m));
+}
+
+void definition_layout(wire::Io& io, Definition& m) {
+  io.u32(m.id);
+  io.u8(m.read_quorum);
+  io.u8(m.write_quorum);
+  io.choice(m.conflicts, model::ConflictRule::last_writer_wins);
+  io.check(model::is_partitioned(m.id) && m.read_quorum != 0 && m.write_quorum != 0);
+  ring_layout(io, m.layout);
 }
 
 }  // namespace
@@ -166,79 +167,18 @@ Layout settled(Layout layout) {
   return layout;
 }
 
-std::string encode(const Layout& layout) {
-  std::string bytes;
-  base::Writer out(bytes);
-  out.u8(kLayoutFormat);
-  out.varint(layout.epoch);
-  out.varint(layout.steps.size());
-  for (const RingStep& step : layout.steps) {
-    out.u32(step.node.value());
-    out.u8(static_cast<std::uint8_t>(step.weight));
-    out.varint(step.labels.size());
-    for (const auto& [name, value] : step.labels) {
-      out.bytes(name);
-      out.bytes(value);
-    }
-  }
-  write_shape(layout.now, out);
-  write_shape(layout.next, out);
-  write_nodes(layout.declared_dead, out);
-  write_nodes(layout.removed, out);
-  return bytes;
-}
+std::string encode(const Layout& layout) { return wire::encode(layout, ring_layout); }
 
 base::Result<Layout> decode_layout(base::ByteView bytes) {
-  base::Reader in(bytes);
-  if (in.u8() != kLayoutFormat && in.ok()) {
-    return base::fail(base::ErrorCode::format_unknown, "ring of a keyspace");
-  }
-  Layout layout;
-  layout.epoch = in.varint();
-  for (std::uint64_t steps = in.varint(); steps > 0 && in.ok(); --steps) {
-    RingStep step{.node = model::NodeId(in.u32()), .weight = in.u8()};
-    for (std::uint64_t labels = in.varint(); labels > 0 && in.ok(); --labels) {
-      const std::string name(in.bytes());
-      step.labels[name] = in.bytes();
-    }
-    layout.steps.push_back(std::move(step));
-  }
-  layout.now = read_shape(in);
-  layout.next = read_shape(in);
-  layout.declared_dead = read_nodes(in);
-  layout.removed = read_nodes(in);
-  if (!in.finished() || !is_possible(layout)) {
-    return base::fail(base::ErrorCode::malformed, "ring of a keyspace");
-  }
-  return layout;
+  return wire::decode(bytes, ring_layout, "ring of a keyspace");
 }
 
 std::string encode(const Definition& definition) {
-  std::string bytes;
-  base::Writer out(bytes);
-  out.u32(definition.id.value());
-  out.u8(definition.read_quorum);
-  out.u8(definition.write_quorum);
-  out.u8(static_cast<std::uint8_t>(definition.conflicts));
-  out.raw(encode(definition.layout));
-  return bytes;
+  return wire::encode(definition, definition_layout);
 }
 
 base::Result<Definition> decode_definition(base::ByteView bytes) {
-  base::Reader in(bytes);
-  Definition definition;
-  definition.id = model::KeyspaceId(in.u32());
-  definition.read_quorum = in.u8();
-  definition.write_quorum = in.u8();
-  const std::uint8_t rule = in.u8();
-  if (!model::is_partitioned(definition.id) || definition.read_quorum == 0 ||
-      definition.write_quorum == 0 ||
-      rule > static_cast<std::uint8_t>(model::ConflictRule::last_writer_wins)) {
-    return base::fail(base::ErrorCode::malformed, "definition of a leaderless keyspace");
-  }
-  definition.conflicts = static_cast<model::ConflictRule>(rule);
-  OSTRAKA_ASSIGN(definition.layout, decode_layout(in.rest()));
-  return definition;
+  return wire::decode(bytes, definition_layout, "definition of a leaderless keyspace");
 }
 
 base::Result<Definition> parse_definition(const model::KeyspaceRecord& keyspace) {

@@ -1,49 +1,33 @@
 #include "storage/kv/manifest_step.h"
 
+#include "base/wire.h"
+
 namespace ostraka::kv {
 namespace {
 
 constexpr std::uint8_t kBeginJobStep = 1;
 constexpr std::uint8_t kCommitJobStep = 2;
 
-}  // namespace
-
-std::string encode(const ManifestStep& step) {
-  std::string encoded;
-  base::Writer out(encoded);
-  if (const auto* const begin = std::get_if<BeginJob>(&step)) {
-    out.u8(kBeginJobStep);
-    out.u64(begin->token);
-    return encoded;
+void manifest_step_layout(wire::Io& io, ManifestStep& m) {
+  const std::uint8_t kind = std::holds_alternative<BeginJob>(m) ? kBeginJobStep : kCommitJobStep;
+  if (io.format(kind, {kBeginJobStep, kCommitJobStep}) == kBeginJobStep) {
+    io.u64(io.alternative<BeginJob>(m).token);
+    return;
   }
-  const auto& commit = std::get<CommitJob>(step);
-  out.u8(kCommitJobStep);
-  tables::write_manifest(commit.manifest, out);
-  out.varint(commit.epoch.value());
-  if (commit.unindexed.has_value()) {
-    out.bytes(*commit.unindexed);
+  auto& commit = io.alternative<CommitJob>(m);
+  tables::manifest_layout(io, commit.manifest);
+  io.varint(commit.epoch);
+  if (io.has_more(commit.unindexed.has_value())) {
+    io.bytes(io.present(commit.unindexed));
   }
-  return encoded;
 }
 
+}  // namespace
+
+std::string encode(const ManifestStep& step) { return wire::encode(step, manifest_step_layout); }
+
 base::Result<ManifestStep> decode_manifest_step(base::ByteView encoded) {
-  base::Reader in(encoded);
-  const std::uint8_t kind = in.u8();
-  ManifestStep step;
-  if (kind == kBeginJobStep) {
-    step = BeginJob{.token = in.u64()};
-  } else if (kind == kCommitJobStep) {
-    step = CommitJob{
-        .manifest = tables::read_manifest(in),
-        .epoch = model::Epoch(in.varint()),
-        .unindexed = in.remaining() > 0 ? std::optional<std::string>(in.bytes()) : std::nullopt};
-  } else if (in.ok()) {
-    return base::fail(base::ErrorCode::format_unknown, "log entry: manifest step");
-  }
-  if (!in.finished()) {
-    return base::fail(base::ErrorCode::malformed, "log entry: manifest step");
-  }
-  return step;
+  return wire::decode(encoded, manifest_step_layout, "log entry: manifest step");
 }
 
 }  // namespace ostraka::kv

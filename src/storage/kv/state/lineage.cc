@@ -1,5 +1,6 @@
 #include "storage/kv/state/lineage.h"
 
+#include "base/wire.h"
 #include "codec/changes/shard_lineage.h"
 #include "storage/kv/state/meta_record.h"
 #include "storage/kv/state/shard_state.h"
@@ -24,11 +25,11 @@ base::Result<model::Lineage> load_lineage(port::Engine& engine, model::ShardId s
   if (in.u8() != kMetaFormatVersion && in.ok()) {
     return base::fail(base::ErrorCode::format_unknown, "lineage record");
   }
-  std::optional<model::Lineage> lineage = codec::read_lineage(in);
-  if (!lineage.has_value() || !in.finished()) {
+  model::Lineage lineage = wire::read(in, codec::lineage_layout);
+  if (!in.finished()) {
     return base::fail(base::ErrorCode::corruption, "lineage record");
   }
-  return *std::move(lineage);
+  return lineage;
 }
 
 // What happened before the first timeline is unknown.
@@ -110,7 +111,7 @@ std::string ShardLineage::encode() const {
   if (!empty()) {
     base::Writer out(record);
     out.u8(kMetaFormatVersion);
-    codec::write_lineage(out, stored_);
+    wire::append(stored_, codec::lineage_layout, record);
   }
   return record;
 }
