@@ -1,5 +1,8 @@
 cmake_minimum_required(VERSION 3.25)
 project(ostraka VERSION 0.2.0 LANGUAGES CXX)
+if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  message(FATAL_ERROR "Ostraka needs Clang (docs/design/0056-tasks.md); use a preset")
+endif()
 
 option(OSTRAKA_WERROR "Turn compiler warnings into errors (packagers may switch it off)" ON)
 option(OSTRAKA_UNITE "Compile the sources of a module in batches: half the work for all of them" OFF)

@@ -3,7 +3,8 @@
 
 Reads the manifest that CMake writes (module, dep, test_dep and private lines). The check fails if a
 module includes a header of a module that it does not declare, if product code includes another
-module's INTERNAL_HEADERS, or if there is a cycle. The graph goes to a dot file.
+module's INTERNAL_HEADERS, if there is a cycle, or if a top-level folder uses a later one. The graph
+goes to a dot file.
 """
 
 import argparse
@@ -12,6 +13,9 @@ import re
 import sys
 
 INCLUDE = re.compile(r'^\s*#\s*include\s+"([^"]+)"', re.M)
+# The order of src/README.md.
+FOLDERS = ["base", "model", "protocol", "codec", "port", "platform", "storage", "replication",
+           "routing", "gateway", "cluster", "node", "lab", "sim", "cli"]
 
 
 def read_manifest(path):
@@ -83,6 +87,15 @@ def check(root, layers, deps, test_deps, private):
     return violations, edges
 
 
+def misordered(edges: set[tuple[str, str]]) -> list[str]:
+    """The edges that break the order of the top-level folders, or name an unknown folder."""
+    def is_ordered(user: str, used: str) -> bool:
+        return user in FOLDERS and used in FOLDERS[:FOLDERS.index(user) + 1]
+
+    return [f"folder-order: {a} uses {b}; see src/README.md" for a, b in sorted(edges)
+            if not is_ordered(a.split("/")[0], b.split("/")[0])]
+
+
 def cycles(edges):
     """One cycle for each strongly connected walk found by depth-first search."""
     out, done = [], set()
@@ -122,6 +135,7 @@ def main():
     args = parser.parse_args()
     layers, deps, test_deps, private = read_manifest(args.manifest)
     violations, edges = check(args.root, layers, deps, test_deps, private)
+    violations += misordered(edges)
     if args.dot:
         pathlib.Path(args.dot).write_text(to_dot(layers, edges))
     for module in sorted(layers, key=lambda m: (layers[m], m)):

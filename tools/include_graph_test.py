@@ -49,6 +49,12 @@ class IncludeGraphTest(unittest.TestCase):
         files = {"base/a.h": '#include "model/b.h"\n', "model/b.h": '#include "base/a.h"\n'}
         self.assertTrue(any("cycle" in v for v in self.run_on(files, manifest)[0]))
 
+    def test_top_level_folders_keep_their_order(self):
+        edges = {("storage/kv", "storage/wal"), ("storage/kv", "base"), ("storage/kv", "routing"),
+                 ("extra", "base")}
+        self.assertEqual([line.split(";")[0] for line in include_graph.misordered(edges)],
+                         ["folder-order: extra uses base", "folder-order: storage/kv uses routing"])
+
 
 if __name__ == "__main__":
     unittest.main()

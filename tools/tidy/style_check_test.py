@@ -14,6 +14,7 @@ EDGES = """
 ostraka_edges(base 0)
 ostraka_edges(protocol/raft 1b base)
 ostraka_edges(net 2 base)
+ostraka_edges(platform/net 2 base)
 ostraka_edges(wal 3a base)
 ostraka_edges(sim 5b base)
 ostraka_edges(lab/core 5b base)
