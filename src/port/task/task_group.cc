@@ -31,7 +31,7 @@ void TaskGroup::spawn(Task<> task) {
 }
 
 void TaskGroup::cancel() {
-  alive_.reset();
+  guard_.cancel();
   // Mark all tasks first: a destructor in one task may complete a call that another awaits.
   std::list<SpawnedTask> cancelled;
   cancelled.swap(tasks_);
@@ -46,13 +46,6 @@ SpawnedTask& TaskGroup::add() {
   place->group_ = this;
   place->place_ = place;
   return *place;
-}
-
-std::weak_ptr<void> TaskGroup::watch() {
-  if (alive_ == nullptr) {
-    alive_ = std::make_shared<bool>();
-  }
-  return alive_;
 }
 
 }  // namespace ostraka::port

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "port/executor.h"
+#include "port/task/callback_guard.h"
 #include "port/task/task.h"
 
 #include <coroutine>
@@ -66,11 +67,7 @@ class TaskGroup {
   // For work of a single step: wraps a callback so that it does nothing after cancel().
   template <typename Callback>
   [[nodiscard]] auto guard(Callback callback) {
-    return [token = watch(), call = std::move(callback)]<typename... Args>(Args&&... args) mutable {
-      if (!token.expired()) {
-        call(std::forward<Args>(args)...);
-      }
-    };
+    return guard_.wrap(std::move(callback));
   }
   template <typename Callback>
   void post(Callback callback) {
@@ -88,11 +85,10 @@ class TaskGroup {
   friend class SpawnedTask;
 
   SpawnedTask& add();
-  std::weak_ptr<void> watch();
 
   Executor& executor_;
   std::list<SpawnedTask> tasks_;
-  std::shared_ptr<void> alive_;  // allocated by the first guard()
+  CallbackGuard guard_;
 };
 
 }  // namespace ostraka::port

@@ -134,10 +134,7 @@ void TableFetcher::start(Source& source, const Load& load) {
         *blocks =
             is_on_disk ? tables->fetch_from_disk(*request) : tables->fetch_from_store(*request);
       },
-      [this, alive = std::weak_ptr(alive_), &source, lane, id = load.request->id(), blocks] {
-        if (alive.expired()) {
-          return;
-        }
+      guard_.wrap([this, &source, lane, id = load.request->id(), blocks] {
         source.idle_lanes.push_back(lane);
         const bool was_evicted = blocks->has_value() && (*blocks)->empty();
         if (was_evicted) {
@@ -148,7 +145,7 @@ void TableFetcher::start(Source& source, const Load& load) {
         if (!was_evicted) {
           finish(id, *blocks);
         }
-      });
+      }));
 }
 
 // A callback may cancel other fetches and start new ones.

@@ -10,6 +10,7 @@
 
 #include "port/engine_cache.h"
 #include "port/executor.h"
+#include "port/task/callback_guard.h"
 #include "storage/tables/table_cache.h"
 
 #include <deque>
@@ -57,7 +58,7 @@ class TableFetcher final : public port::EngineCache {
   std::map<BlockId, Load> loads_;
   Source disk_;
   Source store_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  port::CallbackGuard guard_;
 };
 
 }  // namespace ostraka::tables

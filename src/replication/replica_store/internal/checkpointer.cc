@@ -52,10 +52,9 @@ Checkpointer::Checkpointer(Context& context, const SnapshotSender& sender, base:
         end_limited(base::fail(
             base::ErrorCode::deadline_exceeded,
             "the disk is slow; the log holds the data that the checkpoint would have saved"));
-      })),
-      alive_(std::make_shared<bool>(true)) {}
+      })) {}
 
-Checkpointer::~Checkpointer() { *alive_ = false; }
+Checkpointer::~Checkpointer() = default;
 
 void Checkpointer::add(model::ShardId shard, model::LogIndex flushed) {
   shards_.erase(shard);
@@ -287,12 +286,10 @@ void Checkpointer::on_written_out() {
     writing_out_.begin();  // reopened meanwhile, so the earlier writes are lost
     return;
   }
-  engine.flush([this, alive = alive_](base::Status status) {
-    if (*alive) {
-      context_.stop_reactors();
-      on_flushed(std::move(status));
-    }
-  });
+  engine.flush(guard_.wrap([this](base::Status status) {
+    context_.stop_reactors();
+    on_flushed(std::move(status));
+  }));
 }
 
 void Checkpointer::on_flushed(base::Status status) {

@@ -12,6 +12,7 @@
 #include "base/time.h"
 #include "model/ids.h"
 #include "port/executor.h"
+#include "port/task/callback_guard.h"
 #include "replication/replica/proposals/write_throttle.h"
 #include "replication/replica/replica.h"
 #include "replication/replica_store/internal/context.h"
@@ -151,7 +152,7 @@ class Checkpointer {
   std::unique_ptr<port::Timer> limit_;  // its deadline
   DiskUse disk_use_;
   replica::WriteThrottle throttle_;
-  std::shared_ptr<bool> alive_;
+  port::CallbackGuard guard_;
 };
 
 }  // namespace ostraka::store

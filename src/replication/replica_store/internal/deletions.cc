@@ -19,11 +19,9 @@ constexpr base::Duration kDeleteRetry = base::Duration::seconds(1);
 }  // namespace
 
 Deletions::Deletions(Context& context)
-    : context_(context),
-      timer_(context.environment().executor.make_timer([this] { work(); })),
-      alive_(std::make_shared<bool>(true)) {}
+    : context_(context), timer_(context.environment().executor.make_timer([this] { work(); })) {}
 
-Deletions::~Deletions() { *alive_ = false; }
+Deletions::~Deletions() = default;
 
 void Deletions::begin(model::ShardId shard, bool leaves_tombstone) {
   if (running_.contains(shard)) {
@@ -61,12 +59,8 @@ void Deletions::erase_state(Running& running) {
     return;
   }
   running.erasing = true;
-  context_.checkpoints().flush(
-      [this, shard = running.shard, alive = alive_](const base::Status& flushed) {
-        if (*alive) {
-          on_erased(shard, flushed);
-        }
-      });
+  context_.checkpoints().flush(guard_.wrap(
+      [this, shard = running.shard](const base::Status& flushed) { on_erased(shard, flushed); }));
 }
 
 // The record that another shard has taken over the keys may still be in that shard's buffered
@@ -123,11 +117,7 @@ void Deletions::end(model::ShardId shard) {
   }
   context_.environment().log.remove_listener(shard);
   // Deferred, because this runs in a callback of the object being erased.
-  context_.environment().executor.post([this, shard, alive = alive_] {
-    if (*alive) {
-      running_.erase(shard);
-    }
-  });
+  context_.environment().executor.post(guard_.wrap([this, shard] { running_.erase(shard); }));
 }
 
 }  // namespace ostraka::store

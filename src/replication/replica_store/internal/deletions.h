@@ -13,6 +13,7 @@
 #include "model/ids.h"
 #include "port/executor.h"
 #include "port/log_store.h"
+#include "port/task/callback_guard.h"
 #include "replication/replica/replica.h"
 #include "replication/replica_store/internal/context.h"
 #include "storage/kv/state_machine.h"
@@ -60,7 +61,7 @@ class Deletions {
   Context& context_;
   std::map<model::ShardId, std::unique_ptr<Running>> running_;
   std::unique_ptr<port::Timer> timer_;
-  std::shared_ptr<bool> alive_;
+  port::CallbackGuard guard_;
 };
 
 }  // namespace ostraka::store

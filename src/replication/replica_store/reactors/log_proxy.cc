@@ -25,14 +25,11 @@ void LogProxy::append(model::ShardId shard, std::uint64_t cookie, port::LogWrite
 void LogProxy::read(model::ShardId shard, model::LogIndex first, model::LogIndex end,
                     std::size_t max_bytes, OnRead on_read) {
   using Entries = base::Result<std::vector<port::LogEntry>>;
-  OnRead send_back = [this, alive = std::weak_ptr(alive_),
-                      done = std::move(on_read)](Entries entries) mutable {
-    if (!alive.expired()) {
-      link_.to_replicas.send([done = std::move(done), entries = std::move(entries)]() mutable {
-        done(std::move(entries));
-      });
-    }
-  };
+  OnRead send_back = guard_.wrap([this, done = std::move(on_read)](Entries entries) mutable {
+    link_.to_replicas.send([done = std::move(done), entries = std::move(entries)]() mutable {
+      done(std::move(entries));
+    });
+  });
   link_.to_store.send([=, this, done = std::move(send_back)]() mutable {
     log_.read(shard, first, end, max_bytes, std::move(done));
   });

@@ -6,11 +6,11 @@
 #pragma once
 
 #include "port/log_store.h"
+#include "port/task/callback_guard.h"
 #include "replication/replica_store/reactors/reactor_link.h"
 
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <vector>
 
 namespace ostraka::store {
@@ -46,7 +46,7 @@ class LogProxy final : public port::LogStore {
 
   ReactorLink& link_;
   port::LogStore& log_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // the log outlives the store
+  port::CallbackGuard guard_;  // the log outlives the store
 };
 
 }  // namespace ostraka::store

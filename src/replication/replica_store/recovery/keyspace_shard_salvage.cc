@@ -218,17 +218,14 @@ void KeyspaceShardSalvage::carry_out(OnDone on_done) {
     on_done(std::move(status));
     return;
   }
-  engine_.flush([this, alive = std::weak_ptr<bool>(alive_), is_complete = status.has_value(),
-                 done = std::move(on_done)](const base::Status& flushed) mutable {
-    if (alive.expired()) {
-      return;
-    }
+  engine_.flush(guard_.wrap([this, is_complete = status.has_value(),
+                             done = std::move(on_done)](const base::Status& flushed) mutable {
     if (is_complete || !flushed.has_value()) {
       done(flushed);
     } else {
       carry_out(std::move(done));
     }
-  });
+  }));
 }
 
 }  // namespace ostraka::store

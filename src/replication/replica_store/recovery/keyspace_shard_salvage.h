@@ -16,12 +16,12 @@
 #include "model/ids.h"
 #include "port/engine.h"
 #include "port/log_store.h"
+#include "port/task/callback_guard.h"
 #include "replication/replica_store/recovery/salvage.h"
 #include "storage/kv/state_machine.h"
 
 #include <functional>
 #include <map>
-#include <memory>
 #include <optional>
 #include <vector>
 
@@ -73,7 +73,7 @@ class KeyspaceShardSalvage {
   tables::TableFetcher* tables_;
   std::map<model::ShardId, ShardReplica> replicas_;
   SalvageGaps gaps_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  port::CallbackGuard guard_;
 };
 
 }  // namespace ostraka::store

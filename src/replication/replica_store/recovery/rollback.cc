@@ -35,7 +35,7 @@ Rollback::Rollback(Context& context, Delete delete_now)
       delete_now_(std::move(delete_now)),
       timer_(context.environment().executor.make_timer([this] { look(); })) {}
 
-Rollback::~Rollback() { *alive_ = false; }
+Rollback::~Rollback() = default;
 
 void Rollback::note_split(model::ShardId parent, model::ShardId child, model::LogIndex index) {
   note_change({.shard = parent, .other = child, .index = index, .is_split = true});
@@ -224,11 +224,9 @@ void Rollback::finish_deletions() {
     return;
   }
   next_checkpoint_ = base::Instant::never();
-  context_.checkpoints().flush([this, alive = alive_](const base::Status&) {
-    if (*alive) {
-      next_checkpoint_ = context_.environment().executor.now() + kCheckpointRetry;
-    }
-  });
+  context_.checkpoints().flush(guard_.wrap([this](const base::Status&) {
+    next_checkpoint_ = context_.environment().executor.now() + kCheckpointRetry;
+  }));
 }
 
 }  // namespace ostraka::store

@@ -11,6 +11,7 @@
 #include "base/time.h"
 #include "model/ids.h"
 #include "port/executor.h"
+#include "port/task/callback_guard.h"
 #include "replication/replica_store/internal/context.h"
 #include "storage/kv/state_machine.h"
 
@@ -85,7 +86,7 @@ class Rollback {
   std::map<model::ShardId, bool> deferred_;  // deletions, with `leaves_tombstone`
   base::Instant next_checkpoint_;            // for those deletions; never() while one is running
   std::unique_ptr<port::Timer> timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  port::CallbackGuard guard_;
 };
 
 }  // namespace ostraka::store

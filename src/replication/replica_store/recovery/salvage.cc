@@ -187,17 +187,13 @@ void Salvage::proceed() {
 }
 
 void Salvage::flush(std::move_only_function<void()> then) {
-  engine_.flush([this, alive = std::weak_ptr<bool>(alive_),
-                 next = std::move(then)](const base::Status& flushed) mutable {
-    if (alive.expired()) {
-      return;
-    }
+  engine_.flush(guard_.wrap([this, next = std::move(then)](const base::Status& flushed) mutable {
     if (flushed.has_value()) {
       next();
     } else {
       std::exchange(on_done_, {})(flushed);
     }
-  });
+  }));
 }
 
 }  // namespace ostraka::store

@@ -15,6 +15,7 @@
 #include "model/membership.h"
 #include "port/engine.h"
 #include "port/log_store.h"
+#include "port/task/callback_guard.h"
 #include "storage/kv/state_machine.h"
 
 #include <cstdint>
@@ -85,7 +86,7 @@ class Salvage {
   std::optional<model::Member> survivor_;  // until its configuration entry is added
   LastCommand last_command_;
   OnDone on_done_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  port::CallbackGuard guard_;
 };
 
 }  // namespace ostraka::store

@@ -35,10 +35,9 @@ UnsafeRecoveries::UnsafeRecoveries(Context& context, OnChildCreated on_child_cre
     : context_(context),
       on_child_created_(std::move(on_child_created)),
       on_finished_(std::move(on_finished)),
-      timer_(context.environment().executor.make_timer([this] { work(); })),
-      alive_(std::make_shared<bool>(true)) {}
+      timer_(context.environment().executor.make_timer([this] { work(); })) {}
 
-UnsafeRecoveries::~UnsafeRecoveries() { *alive_ = false; }
+UnsafeRecoveries::~UnsafeRecoveries() = default;
 
 void UnsafeRecoveries::examine(model::ShardId shard, OnExamined on_examined) {
   replica::Replica* replica = context_.find(shard);
@@ -146,13 +145,11 @@ void UnsafeRecoveries::read(Running& running) {
     arm({});
     return;
   }
-  context_.environment().log.read(running.shard, running.next, running.last.next(), kReadBytes,
-                                  [this, alive = alive_, shard = running.shard](
-                                      base::Result<std::vector<port::LogEntry>> found) {
-                                    if (*alive) {
-                                      on_read(shard, std::move(found));
-                                    }
-                                  });
+  context_.environment().log.read(
+      running.shard, running.next, running.last.next(), kReadBytes,
+      guard_.wrap([this, shard = running.shard](base::Result<std::vector<port::LogEntry>> found) {
+        on_read(shard, std::move(found));
+      }));
 }
 
 void UnsafeRecoveries::on_read(model::ShardId shard,
@@ -260,12 +257,8 @@ void UnsafeRecoveries::hand_over(Running& running) {
     return;
   }
   running.flushing = true;
-  context_.checkpoints().flush(
-      [this, alive = alive_, shard = running.shard](const base::Status& flushed) {
-        if (*alive) {
-          on_flushed(shard, flushed);
-        }
-      });
+  context_.checkpoints().flush(guard_.wrap(
+      [this, shard = running.shard](const base::Status& flushed) { on_flushed(shard, flushed); }));
 }
 
 // Engine errors are transient and are retried. A replica that cannot be read stays closed.

@@ -19,6 +19,7 @@
 #include "model/membership.h"
 #include "port/executor.h"
 #include "port/log_store.h"
+#include "port/task/callback_guard.h"
 #include "replication/replica/replica.h"
 #include "replication/replica_store/internal/context.h"
 #include "replication/replica_store/recovery/log_tail_replay.h"
@@ -94,7 +95,7 @@ class UnsafeRecoveries {
   OnFinished on_finished_;
   std::map<model::ShardId, std::unique_ptr<Running>> running_;
   std::unique_ptr<port::Timer> timer_;
-  std::shared_ptr<bool> alive_;
+  port::CallbackGuard guard_;
 };
 
 }  // namespace ostraka::store

@@ -92,7 +92,7 @@ bool can_replay_from(const replica::Replica& replica, const protocol::SnapshotMe
 EngineReplacement::EngineReplacement(Context& context, std::move_only_function<void()> on_replaced)
     : context_(context), on_replaced_(std::move(on_replaced)) {}
 
-EngineReplacement::~EngineReplacement() { *alive_ = false; }
+EngineReplacement::~EngineReplacement() = default;
 
 void EngineReplacement::add(model::ShardId shard, Snapshot snapshot) {
   OSTRAKA_ASSERT(!is_running_, "the snapshots of a running attempt stay as they are");
@@ -231,11 +231,10 @@ void EngineReplacement::attempt() {
       [&engine = environment.engine, work = *planned, folder = export_folder(context_)] {
         work->run(engine, folder);
       },
-      [this, work = *planned, alive = alive_] {
+      [work = *planned,
+       then = guard_.wrap([this, work = *planned] { on_exported(work); })]() mutable {
         work->snapshot.reset();
-        if (*alive) {
-          on_exported(work);
-        }
+        then();
       });
 }
 
@@ -283,15 +282,13 @@ void EngineReplacement::on_exported(const std::shared_ptr<Export>& exported) {
   }
   context_.environment().engine.replace_all(
       std::move(ranges), std::move(tables),
-      [this, exported, alive = alive_](const base::Status& status) {
-        if (*alive) {
-          context_.stop_reactors();
-          end_attempt(status);
-        }
-        if (*alive && status.has_value()) {
+      guard_.wrap([this, exported](const base::Status& status) {
+        context_.stop_reactors();
+        end_attempt(status);
+        if (status.has_value()) {
           on_replaced(*exported);
         }
-      });
+      }));
 }
 
 void EngineReplacement::end_attempt(const base::Status& status) {

@@ -10,6 +10,7 @@
 #include "base/result.h"
 #include "model/directory.h"
 #include "model/ids.h"
+#include "port/task/callback_guard.h"
 #include "protocol/core/message.h"
 #include "replication/replica_store/internal/context.h"
 #include "replication/replica_store/repair/absorber_search.h"
@@ -73,7 +74,7 @@ class EngineReplacement {
   bool are_external_rows_unreadable_ = false;
   AbsorberSearch absorbers_;
   bool is_running_ = false;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  port::CallbackGuard guard_;
 };
 
 }  // namespace ostraka::store

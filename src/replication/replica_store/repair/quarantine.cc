@@ -278,11 +278,9 @@ void Quarantine::save(model::ShardId shard, Case& open) {
   open.saving = true;
   environment.executor.run_blocking(
       context_.options().blocking_lane, [work] { work->status = work->run(); },
-      [this, shard, work, alive = std::weak_ptr<bool>(alive_)] {
+      [work, then = guard_.wrap([this, shard, work] { on_saved(shard, work->status); })]() mutable {
         work->snapshot.reset();
-        if (!alive.expired()) {
-          on_saved(shard, work->status);
-        }
+        then();
       });
 }
 
@@ -327,12 +325,10 @@ void Quarantine::count_folders() {
           *count = names->size();
         }
       },
-      [this, count, alive = std::weak_ptr<bool>(alive_)] {
-        if (!alive.expired()) {
-          counting_ = false;
-          folders_ = *count;
-        }
-      });
+      guard_.wrap([this, count] {
+        counting_ = false;
+        folders_ = *count;
+      }));
 }
 
 }  // namespace ostraka::store

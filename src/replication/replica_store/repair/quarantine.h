@@ -9,6 +9,7 @@
 #include "base/result.h"
 #include "model/ids.h"
 #include "port/executor.h"
+#include "port/task/callback_guard.h"
 #include "replication/replica_store/integrity_status.h"
 #include "replication/replica_store/internal/context.h"
 
@@ -71,7 +72,7 @@ class Quarantine {
   std::uint64_t rebuilt_ = 0;
   bool counting_ = false;
   std::unique_ptr<port::Timer> timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  port::CallbackGuard guard_;
 };
 
 }  // namespace ostraka::store

@@ -13,11 +13,9 @@ constexpr std::uint64_t kBusyLogBytes = std::uint64_t{1} << 20;
 }  // namespace
 
 Scrubber::Scrubber(Context& context)
-    : context_(context),
-      timer_(context.environment().executor.make_timer([this] { tick(); })),
-      alive_(std::make_shared<bool>(true)) {}
+    : context_(context), timer_(context.environment().executor.make_timer([this] { tick(); })) {}
 
-Scrubber::~Scrubber() { *alive_ = false; }
+Scrubber::~Scrubber() = default;
 
 void Scrubber::start() {
   if (context_.options().scrub_bytes_per_second > 0) {
@@ -72,12 +70,12 @@ bool Scrubber::read_log() {
       next_entry_ = first;
       context_.environment().log.read(
           shard, first, now.durable_index.next(), context_.options().scrub_bytes_per_second,
-          [this, alive = alive_](const base::Result<std::vector<port::LogEntry>>& read) {
-            if (*alive && timer_ != nullptr) {
+          guard_.wrap([this](const base::Result<std::vector<port::LogEntry>>& read) {
+            if (timer_ != nullptr) {
               context_.stop_reactors();
               on_log_read(read);
             }
-          });
+          }));
       return true;
     }
     logs_.pop_back();
@@ -117,11 +115,11 @@ void Scrubber::read_engine() {
        bytes = context_.options().scrub_bytes_per_second] {
         job->read = engine.verify(job->from, bytes);
       },
-      [this, job, alive = alive_] {
-        if (*alive && timer_ != nullptr) {
+      guard_.wrap([this, job] {
+        if (timer_ != nullptr) {
           on_engine_read(job->read);
         }
-      });
+      }));
 }
 
 void Scrubber::on_engine_read(const base::Result<port::VerifyProgress>& read) {

@@ -9,6 +9,7 @@
 #include "port/engine.h"
 #include "port/executor.h"
 #include "port/log_store.h"
+#include "port/task/callback_guard.h"
 #include "replication/replica_store/internal/context.h"
 
 #include <cstdint>
@@ -49,7 +50,7 @@ class Scrubber {
   base::Instant pass_began_;
   std::uint64_t log_bytes_ = 0;  // log bytes written, as of the last step
   std::unique_ptr<port::Timer> timer_;
-  std::shared_ptr<bool> alive_;
+  port::CallbackGuard guard_;
 };
 
 }  // namespace ostraka::store

@@ -47,10 +47,9 @@ struct SnapshotReceiver::Incoming {
 
 SnapshotReceiver::SnapshotReceiver(Context& context)
     : context_(context),
-      again_(context.environment().executor.make_timer([this] { try_again(); })),
-      alive_(std::make_shared<bool>(true)) {}
+      again_(context.environment().executor.make_timer([this] { try_again(); })) {}
 
-SnapshotReceiver::~SnapshotReceiver() { *alive_ = false; }
+SnapshotReceiver::~SnapshotReceiver() = default;
 
 void SnapshotReceiver::on_chunk(model::NodeId from, model::ShardId shard,
                                 const SnapshotChunk& chunk) {
@@ -201,13 +200,15 @@ void SnapshotReceiver::ingest(Incoming& incoming) {
       [work] {
         work->note(work->engine.ingest_replacing(work->ranges, work->tables, *work->extra));
       },
-      [this, shard = incoming.shard, work, purpose = incoming.purpose, alive = alive_] {
-        work->extra.reset();
-        if (*alive && purpose == Purpose::install) {
+      [work, then = guard_.wrap([this, shard = incoming.shard, purpose = incoming.purpose] {
+        if (purpose == Purpose::install) {
           on_ingested(shard);
-        } else if (*alive) {
+        } else {
           on_replaced(shard);
         }
+      })]() mutable {
+        work->extra.reset();
+        then();
       });
 }
 
@@ -349,12 +350,8 @@ void SnapshotReceiver::write_chunk(Incoming& incoming, const SnapshotChunk& chun
       [work, file = incoming.file, offset = incoming.offset, bytes = std::string(chunk.bytes)] {
         work->write(file, offset, bytes);
       },
-      [this, alive = alive_, shard = incoming.shard, transfer = incoming.transfer,
-       sequence = chunk.sequence] {
-        if (*alive) {
-          on_written(shard, transfer, sequence);
-        }
-      });
+      guard_.wrap([this, shard = incoming.shard, transfer = incoming.transfer,
+                   sequence = chunk.sequence] { on_written(shard, transfer, sequence); }));
   incoming.offset += chunk.bytes.size();
   if (incoming.offset == tables[incoming.file].bytes) {
     ++incoming.file;
@@ -371,11 +368,9 @@ void SnapshotReceiver::end(Incoming& incoming, const SnapshotChunk& chunk) {
   const std::shared_ptr<StagedSnapshot> work = incoming.work;
   context_.environment().executor.run_blocking(
       context_.options().blocking_lane, [work] { work->seal(); },
-      [this, alive = alive_, shard = incoming.shard, transfer = incoming.transfer] {
-        if (*alive) {
-          on_sealed(shard, transfer);
-        }
-      });
+      guard_.wrap([this, shard = incoming.shard, transfer = incoming.transfer] {
+        on_sealed(shard, transfer);
+      }));
 }
 
 // Usually a checkpoint is all that is missing, and that is cheaper than another transfer.
@@ -386,11 +381,8 @@ void SnapshotReceiver::on_sealed(model::ShardId shard, std::uint64_t transfer) {
     on_staged(shard, transfer);
     return;
   }
-  context_.checkpoints().flush([this, alive = alive_, shard, transfer](const base::Status&) {
-    if (*alive) {
-      on_staged(shard, transfer);
-    }
-  });
+  context_.checkpoints().flush(
+      guard_.wrap([this, shard, transfer](const base::Status&) { on_staged(shard, transfer); }));
 }
 
 void SnapshotReceiver::on_written(model::ShardId shard, std::uint64_t transfer,

@@ -18,6 +18,7 @@
 
 #include "model/ids.h"
 #include "port/executor.h"
+#include "port/task/callback_guard.h"
 #include "protocol/core/message.h"
 #include "replication/replica_store/internal/context.h"
 #include "replication/replica_store/snapshot/snapshot_frame.h"
@@ -87,7 +88,7 @@ class SnapshotReceiver {
   std::uint64_t last_folder_ = 0;
   std::uint64_t installed_ = 0;
   std::unique_ptr<port::Timer> again_;
-  std::shared_ptr<bool> alive_;
+  port::CallbackGuard guard_;
 };
 
 }  // namespace ostraka::store

@@ -110,11 +110,9 @@ struct SnapshotSender::Transfer {
 SnapshotSender::SnapshotSender(Context& context)
     : context_(context),
       last_id_(context.options().seed),
-      timer_(context.environment().executor.make_timer([this] { on_timer(); })),
-      alive_(std::make_shared<bool>(true)) {}
+      timer_(context.environment().executor.make_timer([this] { on_timer(); })) {}
 
 SnapshotSender::~SnapshotSender() {
-  *alive_ = false;
   for (const auto& [id, transfer] : active_) {
     transfer->export_rate_limit->hurry();
   }
@@ -148,11 +146,7 @@ void SnapshotSender::want(const Wanted& wanted) {
   }
   wanted_.push_back(wanted);
   // Deferred, because this is called from within a protocol step.
-  context_.environment().executor.post([this, alive = alive_] {
-    if (*alive) {
-      start_next();
-    }
-  });
+  context_.environment().executor.post(guard_.wrap([this] { start_next(); }));
 }
 
 void SnapshotSender::on_reply(model::NodeId from, const SnapshotReply& reply) {
@@ -281,11 +275,11 @@ void SnapshotSender::begin_export(Transfer& transfer) {
   context_.environment().executor.run_blocking(
       transfer.is_rate_limited ? options.export_lane : options.blocking_lane,
       [work, pace = transfer.export_rate_limit] { work->export_tables(*pace); },
-      [this, id = transfer.id, alive = alive_, work] {
+      [work, then = guard_.wrap([this, id = transfer.id, work] {
+        active_.contains(id) ? on_exported(id) : remove_files(work);
+      })]() mutable {
         work->snapshot.reset();
-        if (*alive) {
-          active_.contains(id) ? on_exported(id) : remove_files(work);
-        }
+        then();
       });
 }
 
@@ -353,11 +347,7 @@ void SnapshotSender::read_chunk(Transfer& transfer) {
   const std::size_t bytes = context_.options().snapshot_chunk_bytes;
   context_.environment().executor.run_blocking(
       context_.options().blocking_lane, [work, bytes] { work->read(bytes); },
-      [this, id = transfer.id, alive = alive_] {
-        if (*alive) {
-          on_chunk_read(id);
-        }
-      });
+      guard_.wrap([this, id = transfer.id] { on_chunk_read(id); }));
 }
 
 void SnapshotSender::on_chunk_read(std::uint64_t id) {

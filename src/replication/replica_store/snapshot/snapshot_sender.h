@@ -14,6 +14,7 @@
 #include "model/ids.h"
 #include "port/engine.h"
 #include "port/executor.h"
+#include "port/task/callback_guard.h"
 #include "protocol/core/effects.h"
 #include "replication/replica_store/internal/context.h"
 #include "replication/replica_store/snapshot/catch_up_tracker.h"
@@ -76,7 +77,7 @@ class SnapshotSender {
   std::uint64_t sent_ = 0;
   base::Instant booked_until_;  // reserved by the chunks of rate-limited transfers
   std::unique_ptr<port::Timer> timer_;
-  std::shared_ptr<bool> alive_;
+  port::CallbackGuard guard_;
 };
 
 }  // namespace ostraka::store

@@ -170,18 +170,15 @@ void LocalStore::checkpoint() {
     return;
   }
   is_checkpointing_ = true;
-  environment_.host.checkpoint([this, alive = std::weak_ptr<bool>(alive_), up_to = *covered,
-                                epoch = environment_.engine.epoch()](const base::Status& flushed) {
-    if (alive.expired()) {
-      return;
-    }
-    is_checkpointing_ = false;
-    if (flushed.has_value() && epoch == environment_.engine.epoch() &&
-        !environment_.host.is_damaged()) {
-      journal_.drop_up_to(up_to);
-      checkpoint_at_ = environment_.executor.now();
-    }
-  });
+  environment_.host.checkpoint(guard_.wrap(
+      [this, up_to = *covered, epoch = environment_.engine.epoch()](const base::Status& flushed) {
+        is_checkpointing_ = false;
+        if (flushed.has_value() && epoch == environment_.engine.epoch() &&
+            !environment_.host.is_damaged()) {
+          journal_.drop_up_to(up_to);
+          checkpoint_at_ = environment_.executor.now();
+        }
+      }));
 }
 
 }  // namespace ostraka::leaderless

@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/time.h"
+#include "port/task/callback_guard.h"
 #include "routing/leaderless/environment.h"
 #include "routing/leaderless/record.h"
 #include "routing/leaderless/storage/journal.h"
@@ -19,7 +20,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <span>
 #include <string>
 #include <utility>
@@ -107,7 +107,7 @@ class LocalStore {
   base::Instant checkpoint_at_;  // the time from which the checkpoint age counts
   bool is_checkpointing_ = false;
   bool is_stalled_ = false;  // the engine was stalled at the last tick
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  port::CallbackGuard guard_;
 };
 
 }  // namespace ostraka::leaderless

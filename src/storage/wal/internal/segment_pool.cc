@@ -81,10 +81,7 @@ SegmentPool::SegmentPool(port::FileSystem& files, port::Executor& executor, Sett
       rest_(executor.make_timer([this] { on_idle_period(); })),
       backoff_(settings_.retry_min) {}
 
-SegmentPool::~SegmentPool() {
-  *alive_ = false;
-  hurry();
-}
+SegmentPool::~SegmentPool() { hurry(); }
 
 base::Status SegmentPool::adopt(const std::string& path, std::uint64_t bytes) {
   if (bytes != settings_.segment_bytes || spares_.size() >= settings_.spares) {
@@ -179,11 +176,7 @@ void SegmentPool::remove(std::shared_ptr<SegmentFile> file) {
         // If this fails, the next start removes the file.
         static_cast<void>(files.remove(file->path));
       },
-      [this, alive = alive_] {
-        if (*alive) {
-          top_up();
-        }
-      });
+      guard_.wrap([this] { top_up(); }));
 }
 
 void SegmentPool::top_up() {
@@ -215,11 +208,7 @@ void SegmentPool::start_job(std::uint64_t bytes) {
       [job, &files = files_, folder = settings_.folder, format = settings_.format] {
         job->result = make_file(files, folder, format, job->order);
       },
-      [this, job, alive = alive_] {
-        if (*alive) {
-          finish_job(*job);
-        }
-      });
+      guard_.wrap([this, job] { finish_job(*job); }));
 }
 
 void SegmentPool::finish_job(Job& job) {

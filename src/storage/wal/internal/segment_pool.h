@@ -8,6 +8,7 @@
 #include "base/result.h"
 #include "port/executor.h"
 #include "port/file_system.h"
+#include "port/task/callback_guard.h"
 #include "storage/wal/internal/segment.h"
 
 #include <cstdint>
@@ -79,7 +80,7 @@ class SegmentPool {
   std::unique_ptr<port::Timer> retry_;
   std::unique_ptr<port::Timer> rest_;
   base::Duration backoff_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  port::CallbackGuard guard_;
   std::uint64_t next_number_ = 1;
   std::uint64_t wanted_bytes_ = 0;  // take() asked for this and is waiting
   std::uint32_t taken_ = 0;         // in this period

@@ -59,11 +59,9 @@ void StreamReader::start_read(WaitingRead read) {
     });
   }
   if (wanted.empty()) {
-    executor_.post([alive = alive_, on_read = std::move(read.on_read)]() mutable {
-      if (*alive) {
-        on_read(base::fail(base::ErrorCode::not_found, "log entries"));
-      }
-    });
+    executor_.post(guard_.wrap([on_read = std::move(read.on_read)]() mutable {
+      on_read(base::fail(base::ErrorCode::not_found, "log entries"));
+    }));
     return;
   }
   run_read(std::move(wanted), std::move(read.on_read));
@@ -86,13 +84,11 @@ void StreamReader::run_read(
       [job, &files = files_, identity = options_.identity] {
         job->result = read_entries(files, identity, job->wanted);
       },
-      [job, alive = alive_, then = std::move(then)]() mutable {
+      [job, then = guard_.wrap(std::move(then))]() mutable {
         for (const EntryToRead& entry : job->wanted) {
           --entry.file->readers;
         }
-        if (*alive) {
-          then(std::move(job->result));
-        }
+        then(std::move(job->result));
       });
 }
 

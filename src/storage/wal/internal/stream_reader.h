@@ -9,6 +9,7 @@
 #include "port/executor.h"
 #include "port/file_system.h"
 #include "port/log_store.h"
+#include "port/task/callback_guard.h"
 #include "storage/wal/internal/entry_reader.h"
 #include "storage/wal/internal/segment.h"
 #include "storage/wal/internal/stream_shard.h"
@@ -29,7 +30,7 @@ class StreamReader {
   StreamReader(port::FileSystem& files, port::Executor& executor, const Options& options,
                const std::deque<Segment>& segments)
       : files_(files), executor_(executor), options_(options), segments_(segments) {}
-  ~StreamReader() { *alive_ = false; }
+  ~StreamReader() = default;
   StreamReader(const StreamReader&) = delete;
   StreamReader& operator=(const StreamReader&) = delete;
 
@@ -60,7 +61,7 @@ class StreamReader {
   const Options& options_;
   const std::deque<Segment>& segments_;
   std::vector<WaitingRead> waiting_reads_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  port::CallbackGuard guard_;
 };
 
 }  // namespace ostraka::wal
