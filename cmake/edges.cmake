@@ -142,7 +142,7 @@ ostraka_edges(node/server 5b cluster/admin cluster/web_console base model port p
               cluster node platform/http2 platform/relay storage/tables)
 ostraka_edges(cli/bench 5b base model port codec platform/net platform/tls)
 ostraka_edges(cli/terminal 5b)
-ostraka_edges(cli/client 5b base cluster cli/terminal platform/net platform/tls)
+ostraka_edges(cli/client 5b base codec cluster cli/terminal platform/net platform/tls)
 ostraka_edges(cli/chunk_store 5b base port cli/client)
 ostraka_edges(cli/migrate 5b base cli/client codec cli/terminal codec/rdb codec/etcd)
 ostraka_edges(lab/protocols 5b base model protocol/core protocol/clock protocol/ring protocol/swim

@@ -17,7 +17,7 @@ ostraka_module(
     redis_client.h
     redis_server.h
     socket.h
-  DEPS base cluster cli/terminal platform/net platform/tls
+  DEPS base codec cluster cli/terminal platform/net platform/tls
   TESTS
     endpoint_list_test.cc
   EXTERNAL fmt::fmt)
