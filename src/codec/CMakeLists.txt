@@ -27,6 +27,7 @@ ostraka_module(
     peer/pubsub.cc
     resp/resp_number.cc
     resp/resp_parser.cc
+    resp/resp_reply.cc
     resp/resp_writer.cc
     command/result_value.cc
     scan/scan_page.cc
@@ -84,6 +85,7 @@ ostraka_module(
     types/hyperloglog.h
     resp/resp_number.h
     resp/resp_parser.h
+    resp/resp_reply.h
     resp/resp_writer.h
     command/result_value.h
     types/score.h
@@ -118,6 +120,7 @@ ostraka_module(
     cluster/position_test.cc
     peer/pubsub_test.cc
     resp/resp_parser_test.cc
+    resp/resp_reply_test.cc
     resp/resp_writer_test.cc
     scan/scan_token_test.cc
     time_text_test.cc
@@ -130,6 +133,7 @@ ostraka_module(
     http/http_fuzz.cc
     peer/peer_frame_fuzz.cc
     resp/resp_parser_fuzz.cc
+    resp/resp_reply_fuzz.cc
     scan/scan_fuzz.cc
     standby/link_reply_fuzz.cc
     time_text_fuzz.cc)

@@ -1,10 +1,13 @@
 #include "sim/client.h"
 
+#include "base/assert.h"
+#include "codec/resp/resp_reply.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <iterator>
+#include <optional>
 #include <utility>
 
 namespace ostraka::sim {
@@ -34,51 +37,37 @@ std::string summary_of(const std::vector<std::string>& command) {
 
 // Classifies an error reply as definite or indefinite; see docs/redis/README.md.
 Outcome outcome_of(base::ByteView error) {
-  return error.starts_with("-UNKNOWN") ? Outcome::unknown : Outcome::failed;
+  return error.starts_with("UNKNOWN") ? Outcome::unknown : Outcome::failed;
 }
 
-// Returns the length of the first reply in `bytes`, or 0 if that reply is incomplete.
-std::size_t parse_reply(base::ByteView bytes, Reply& reply) {
-  const std::size_t line = bytes.find("\r\n");
-  if (line == base::ByteView::npos) {
-    return 0;
+// Consumes the first reply of `in`, if it is complete.
+std::optional<Reply> take_reply(base::ByteView& in) {
+  base::ByteView rest = in;
+  codec::RespToken token;
+  const codec::RespParse parsed = codec::take_resp_token(rest, token);
+  if (parsed == codec::RespParse::incomplete) {
+    return std::nullopt;
   }
-  std::size_t length = line + 2;
-  reply = Reply{Outcome::ok, bytes[0], std::string(bytes.substr(1, line - 1))};
-  if (bytes[0] == '-') {
-    reply.outcome = outcome_of(bytes);
-  }
-  if (bytes[0] != '$' && bytes[0] != '*') {
-    return length;
-  }
-  std::int64_t count = 0;
-  std::from_chars(bytes.data() + 1, bytes.data() + line, count);
-  reply.text.clear();
-  if (count < 0) {
-    reply.type = '_';
-  } else if (bytes[0] == '$') {
-    length += static_cast<std::size_t>(count) + 2;
-    if (bytes.size() < length) {
-      return 0;
+  OSTRAKA_ASSERT(parsed == codec::RespParse::complete, "a node sends valid RESP");
+  const bool is_array = token.type == codec::RespType::array;
+  Reply reply{
+      .outcome = token.type == codec::RespType::error ? outcome_of(token.text) : Outcome::ok,
+      .type = token.is_null() ? '_' : std::to_underlying(token.type),
+      .text = std::string(token.is_null() || is_array ? "" : token.text)};
+  for (std::int64_t i = 0; is_array && i < token.number; ++i) {
+    std::optional<Reply> item = take_reply(rest);
+    if (!item.has_value()) {
+      return std::nullopt;
     }
-    reply.text = std::string(bytes.substr(line + 2, static_cast<std::size_t>(count)));
-  } else {
-    for (; count > 0; --count) {
-      Reply item;
-      const std::size_t more = parse_reply(bytes.substr(length), item);
-      if (more == 0) {
-        return 0;
-      }
-      length += more;
-      if (item.type == '*') {
-        std::ranges::copy(item.items, std::back_inserter(reply.items));
-      } else {
-        reply.items.push_back(item.text);
-      }
-      reply.parts.push_back(std::move(item));
+    if (item->type == '*') {
+      std::ranges::copy(item->items, std::back_inserter(reply.items));
+    } else {
+      reply.items.push_back(item->text);
     }
+    reply.parts.push_back(*std::move(item));
   }
-  return length;
+  in = rest;
+  return reply;
 }
 
 }  // namespace
@@ -169,18 +158,19 @@ void Client::send_unsent() {
 // A node that has just started may not know the database yet. No command was sent, so the client
 // can try another node.
 std::size_t Client::on_selected(base::ByteView bytes) {
-  const std::size_t line = bytes.find("\r\n");
-  if (line == base::ByteView::npos) {
+  base::ByteView rest = bytes;
+  const std::optional<Reply> reply = take_reply(rest);
+  if (!reply.has_value()) {
     return 0;
   }
   selecting_ = false;
-  if (bytes.starts_with("+OK")) {
+  if (reply->outcome == Outcome::ok) {
     send_unsent();
   } else {
     stream_.reset();
     retry_->arm(executor_.now() + Duration::milliseconds(20));
   }
-  return line + 2;
+  return bytes.size() - rest.size();
 }
 
 void Client::reconnect() {
@@ -195,23 +185,21 @@ std::size_t Client::on_bytes(base::ByteView bytes) {
   }
   std::string received = std::exchange(incomplete_, {});
   received.append(bytes);
-  std::size_t used = 0;
-  while (used < received.size() && !waiting_.empty()) {
-    Reply reply;
-    const std::size_t length = parse_reply(base::ByteView(received).substr(used), reply);
-    if (length == 0) {
+  base::ByteView rest = received;
+  while (!waiting_.empty()) {
+    const std::optional<Reply> reply = take_reply(rest);
+    if (!reply.has_value()) {
       break;
     }
-    used += length;
     Waiting done = std::move(waiting_.front());
     waiting_.pop_front();
     deadline_->arm(waiting_.empty() ? base::Instant::never() : waiting_.front().deadline);
-    done.on_reply(reply);
+    done.on_reply(*reply);
     if (stopped_ || stream_ == nullptr) {
       return bytes.size();
     }
   }
-  incomplete_ = std::move(received.erase(0, used));
+  incomplete_ = std::move(received.erase(0, received.size() - rest.size()));
   return bytes.size();
 }
 

@@ -1,35 +1,25 @@
 #include "cli/client/redis_client.h"
 
-#include <fmt/format.h>
-
-#include <charconv>
+#include "codec/resp/resp_writer.h"
 
 namespace ostraka::client {
 
 namespace {
+
+using codec::RespType;
 
 constexpr int kDepthMax = 8;
 constexpr std::int64_t kItemsMax = 1 << 20;
 
 base::Error malformed() { return {base::ErrorCode::malformed, "malformed reply from the server"}; }
 
-base::Result<std::int64_t> parse_integer(std::string_view text) {
-  std::int64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc{} || end != text.data() + text.size()) {
-    return std::unexpected(malformed());
-  }
-  return value;
-}
-
 }  // namespace
 
 void append_request(std::string& out, std::span<const std::string_view> words) {
-  out += fmt::format("*{}\r\n", words.size());
+  codec::RespWriter request(out, codec::RespProtocol::resp2);
+  request.array(words.size());
   for (const std::string_view word : words) {
-    out += fmt::format("${}\r\n", word.size());
-    out += word;
-    out += "\r\n";
+    request.bulk(word);
   }
 }
 
@@ -83,14 +73,12 @@ base::Result<Reply> RedisClient::receive() {
 
 base::Result<Reply> RedisClient::receive_in_parts(const OnPart& on_part) {
   const std::size_t start = at_;
-  OSTRAKA_ASSIGN(const std::string head, line());
-  OSTRAKA_ASSIGN(const std::int64_t length,
-                 head.starts_with('$') ? parse_integer(std::string_view(head).substr(1)) : -1);
-  if (length < 0) {
+  OSTRAKA_ASSIGN(const codec::RespToken header, read_token(codec::take_resp_header));
+  if (header.type != RespType::bulk || header.is_null()) {
     at_ = start;
     return parse(0);
   }
-  const auto total = static_cast<std::uint64_t>(length);
+  const auto total = static_cast<std::uint64_t>(header.number);
   OSTRAKA_TRY(on_part(total, {}));
   for (std::uint64_t left = total; left > 0;) {
     if (at_ == in_.size()) {
@@ -99,83 +87,67 @@ base::Result<Reply> RedisClient::receive_in_parts(const OnPart& on_part) {
       OSTRAKA_TRY(socket_.read_some(in_));
       continue;
     }
-    const std::string_view part = std::string_view(in_).substr(at_, left);
+    const std::string_view part = unread().substr(0, left);
     OSTRAKA_TRY(on_part(total, part));
     at_ += part.size();
     left -= part.size();
   }
-  OSTRAKA_ASSIGN(const std::string end, line());
-  if (!end.empty()) {
+  constexpr std::string_view kEnd = "\r\n";
+  while (unread().size() < kEnd.size()) {
+    OSTRAKA_TRY(socket_.read_some(in_));
+  }
+  if (!unread().starts_with(kEnd)) {
     return std::unexpected(malformed());
   }
+  at_ += kEnd.size();
   Reply reply;
   reply.kind = Reply::Kind::text;
   return reply;
 }
 
-base::Result<std::string> RedisClient::line() {
-  for (std::size_t searched = at_;;) {
-    const std::size_t end = in_.find("\r\n", searched);
-    if (end != std::string::npos) {
-      std::string out = in_.substr(at_, end - at_);
-      at_ = end + 2;
-      return out;
+base::Result<codec::RespToken> RedisClient::read_token(decltype(&codec::take_resp_token) take) {
+  for (codec::RespToken token;;) {
+    std::string_view rest = unread();
+    const codec::RespParse parsed = take(rest, token, {});
+    if (parsed == codec::RespParse::complete) {
+      at_ = in_.size() - rest.size();
+      return token;
     }
-    searched = in_.size() > at_ ? in_.size() - 1 : at_;
+    if (parsed != codec::RespParse::incomplete) {
+      return std::unexpected(malformed());
+    }
     OSTRAKA_TRY(socket_.read_some(in_));
   }
 }
 
 base::Result<Reply> RedisClient::parse(int depth) {
-  OSTRAKA_ASSIGN(const std::string head, line());
-  if (head.empty() || depth > kDepthMax) {
+  OSTRAKA_ASSIGN(const codec::RespToken token, read_token(codec::take_resp_token));
+  if (depth > kDepthMax) {
     return std::unexpected(malformed());
   }
-  const std::string_view rest = std::string_view(head).substr(1);
   Reply reply;
-  switch (head.front()) {
-    case '+':
-      reply.kind = Reply::Kind::text;
-      reply.text = rest;
-      return reply;
-    case '-':
-      reply.kind = Reply::Kind::error;
-      reply.text = rest;
-      return reply;
-    case ':': {
-      reply.kind = Reply::Kind::integer;
-      OSTRAKA_ASSIGN(reply.integer, parse_integer(rest));
-      return reply;
-    }
-    case '$': {
-      OSTRAKA_ASSIGN(const std::int64_t length, parse_integer(rest));
-      if (length < 0) {
-        return reply;
-      }
-      const std::size_t size = static_cast<std::size_t>(length);
-      while (in_.size() < at_ + size + 2) {
-        OSTRAKA_TRY(socket_.read_some(in_));
-      }
-      reply.kind = Reply::Kind::text;
-      reply.text = in_.substr(at_, size);
-      at_ += size + 2;
-      return reply;
-    }
-    case '*': {
-      OSTRAKA_ASSIGN(const std::int64_t count, parse_integer(rest));
-      if (count > kItemsMax) {
-        return std::unexpected(malformed());
-      }
-      reply.kind = count < 0 ? Reply::Kind::nil : Reply::Kind::array;
-      for (std::int64_t i = 0; i < count; ++i) {
-        OSTRAKA_ASSIGN(Reply item, parse(depth + 1));
-        reply.items.push_back(std::move(item));
-      }
-      return reply;
-    }
-    default:
-      return std::unexpected(malformed());
+  if (token.is_null()) {
+    return reply;
   }
+  if (token.type == RespType::status || token.type == RespType::bulk) {
+    reply.kind = Reply::Kind::text;
+    reply.text = token.text;
+  } else if (token.type == RespType::error) {
+    reply.kind = Reply::Kind::error;
+    reply.text = token.text;
+  } else if (token.type == RespType::integer) {
+    reply.kind = Reply::Kind::integer;
+    reply.integer = token.number;
+  } else if (token.type == RespType::array && token.number <= kItemsMax) {
+    reply.kind = Reply::Kind::array;
+    for (std::int64_t i = 0; i < token.number; ++i) {
+      OSTRAKA_ASSIGN(Reply item, parse(depth + 1));
+      reply.items.push_back(std::move(item));
+    }
+  } else {
+    return std::unexpected(malformed());
+  }
+  return reply;
 }
 
 }  // namespace ostraka::client

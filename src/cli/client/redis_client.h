@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "cli/client/socket.h"
+#include "codec/resp/resp_reply.h"
 
 #include <cstdint>
 #include <functional>
@@ -57,8 +58,10 @@ class RedisClient {
   [[nodiscard]] base::Result<Reply> receive_in_parts(const OnPart& on_part);
 
  private:
-  [[nodiscard]] base::Result<std::string> line();
+  // Reads from the socket until `take` has a token. Its text is valid until the next read.
+  [[nodiscard]] base::Result<codec::RespToken> read_token(decltype(&codec::take_resp_token) take);
   [[nodiscard]] base::Result<Reply> parse(int depth);
+  [[nodiscard]] std::string_view unread() const { return std::string_view(in_).substr(at_); }
 
   Socket socket_;
   std::string in_;

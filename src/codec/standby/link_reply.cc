@@ -1,6 +1,7 @@
 #include "codec/standby/link_reply.h"
 
 #include "codec/resp/resp_number.h"
+#include "codec/resp/resp_reply.h"
 
 #include <algorithm>
 #include <array>
@@ -12,7 +13,6 @@ namespace {
 
 using base::ErrorCode;
 
-constexpr base::ByteView kLinkLineEnd = "\r\n";
 constexpr std::size_t kLinkLineBytesMax = 2 * kLinkErrorContextBytesMax;
 
 // By the beginning of the text. All of these refuse a request before it runs.
@@ -32,6 +32,13 @@ std::string link_context_of(base::ByteView text) {
   std::ranges::replace_if(
       context, [](char c) { return static_cast<unsigned char>(c) < ' ' || c == '\x7f'; }, ' ');
   return context;
+}
+
+// Another protocol may never send the line end for which the parser waits.
+bool may_begin_link_reply(base::ByteView bytes) {
+  const std::size_t end = bytes.find('\n');
+  return bytes.empty() || (base::ByteView("+-$").contains(bytes.front()) &&
+                           (end == base::ByteView::npos || bytes.substr(0, end).ends_with('\r')));
 }
 
 std::unexpected<base::Error> not_a_link_reply() {
@@ -66,58 +73,31 @@ base::Error link_error_of(base::ByteView text) {
 }
 
 base::Result<std::optional<LinkReply>> LinkReplyReader::read(base::ByteView bytes) {
-  return missing_ == 0 ? read_line(bytes) : read_bulk(bytes);
-}
-
-base::Result<std::optional<LinkReply>> LinkReplyReader::read_line(base::ByteView bytes) {
-  const std::size_t end = bytes.find('\n');
-  const base::ByteView piece = end == base::ByteView::npos ? bytes : bytes.substr(0, end + 1);
-  if (received_.size() + piece.size() > kLinkLineBytesMax) {
-    return not_a_link_reply();
-  }
-  received_.append(piece);
-  // Another protocol may never send a line end.
-  if (!received_.empty() && !base::ByteView("+-$").contains(received_.front())) {
-    return not_a_link_reply();
-  }
-  if (end == base::ByteView::npos) {
-    return std::nullopt;
-  }
-  const std::string line = std::exchange(received_, {});
-  const base::ByteView rest = bytes.substr(piece.size());
-  if (!line.ends_with(kLinkLineEnd) || (line.front() != '$' && !rest.empty())) {
-    return not_a_link_reply();
-  }
-  std::string text = line.substr(1, line.size() - 1 - kLinkLineEnd.size());
-  if (line.front() != '$') {
-    return LinkReply{.kind = line.front() == '+' ? LinkReply::Kind::status : LinkReply::Kind::error,
-                     .bytes = std::move(text)};
-  }
-  const std::optional<std::uint64_t> length = parse_resp_unsigned(text);
-  if (!length.has_value()) {
-    return not_a_link_reply();
-  }
-  if (*length > bulk_bytes_max_) {
-    return base::fail(ErrorCode::too_large, "a reply of " + text + " bytes");
-  }
-  missing_ = *length + kLinkLineEnd.size();
-  return read_bulk(rest);
-}
-
-base::Result<std::optional<LinkReply>> LinkReplyReader::read_bulk(base::ByteView bytes) {
-  if (bytes.size() > missing_) {
-    return not_a_link_reply();
-  }
   received_.append(bytes);
-  missing_ -= bytes.size();
-  if (missing_ > 0) {
-    return std::nullopt;
-  }
-  if (!received_.ends_with(kLinkLineEnd)) {
+  if (!may_begin_link_reply(received_)) {
     return not_a_link_reply();
   }
-  received_.resize(received_.size() - kLinkLineEnd.size());
-  return LinkReply{.kind = LinkReply::Kind::bulk, .bytes = std::exchange(received_, {})};
+  base::ByteView rest = received_;
+  RespToken token;
+  const RespParse parsed = take_resp_token(
+      rest, token, {.line_bytes_max = kLinkLineBytesMax, .length_max = bulk_bytes_max_});
+  if (parsed == RespParse::incomplete) {
+    return std::nullopt;
+  }
+  if (parsed == RespParse::too_large) {
+    return base::fail(ErrorCode::too_large,
+                      "a reply of " + std::to_string(token.number) + " bytes");
+  }
+  if (parsed == RespParse::malformed || token.is_null() || !rest.empty()) {
+    return not_a_link_reply();
+  }
+  // In place, because a copy would double the memory of a large reply.
+  received_.erase(0, static_cast<std::size_t>(token.text.data() - received_.data()));
+  received_.resize(token.text.size());
+  return LinkReply{.kind = token.type == RespType::bulk    ? LinkReply::Kind::bulk
+                           : token.type == RespType::error ? LinkReply::Kind::error
+                                                           : LinkReply::Kind::status,
+                   .bytes = std::exchange(received_, {})};
 }
 
 }  // namespace ostraka::codec

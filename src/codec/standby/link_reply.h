@@ -43,12 +43,8 @@ class LinkReplyReader {
   [[nodiscard]] base::Result<std::optional<LinkReply>> read(base::ByteView bytes);
 
  private:
-  [[nodiscard]] base::Result<std::optional<LinkReply>> read_line(base::ByteView bytes);
-  [[nodiscard]] base::Result<std::optional<LinkReply>> read_bulk(base::ByteView bytes);
-
   std::size_t bulk_bytes_max_;
-  std::string received_;     // the first line, and then the bulk string
-  std::size_t missing_ = 0;  // of the bulk string and its line end; 0 in the first line
+  std::string received_;
 };
 
 }  // namespace ostraka::codec

@@ -2,6 +2,7 @@
 #include "cli/bench/stats/read_staleness.h"
 #include "cli/bench/wire/codec.h"
 #include "cli/bench/workload/command_pattern.h"
+#include "codec/resp/resp_reply.h"
 
 #include <algorithm>
 #include <charconv>
@@ -10,6 +11,9 @@
 
 namespace ostraka::bench::internal {
 namespace {
+
+using codec::RespToken;
+using codec::RespType;
 
 constexpr std::size_t kLineMax = 64U << 10;
 constexpr std::int64_t kBulkMax = 512LL << 20;    // proto-max-bulk-len
@@ -85,51 +89,18 @@ class RedisCodec final : public Codec {
   }
 
   std::size_t parse(base::ByteView in, std::vector<Answer>& answers, std::string& out) override {
-    std::size_t used = 0;
-    while (used < in.size()) {
-      const base::ByteView rest = in.substr(used);
-      const std::size_t line = rest.substr(0, kLineMax).find("\r\n");
-      if (line == base::ByteView::npos) {
-        return rest.size() < kLineMax ? used : SIZE_MAX;
-      }
-      if (line == 0) {
-        return SIZE_MAX;
-      }
-      std::size_t length = line + 2;
-      std::int64_t count = 0;
-      if (rest[0] == '$' || rest[0] == '*') {
-        const auto number = std::from_chars(rest.data() + 1, rest.data() + line, count);
-        if (number.ec != std::errc() || number.ptr != rest.data() + line || count > kBulkMax) {
-          return SIZE_MAX;
-        }
-      }
-      if (rest[0] == '$' && count >= 0) {
-        length += static_cast<std::size_t>(count) + 2;
-      }
-      if (rest.size() < length) {
+    base::ByteView rest = in;
+    for (RespToken token; !rest.empty();) {
+      const codec::RespParse parsed =
+          codec::take_resp_token(rest, token, {.line_bytes_max = kLineMax, .length_max = kBulkMax});
+      if (parsed == codec::RespParse::incomplete) {
         break;
       }
-      const bool is_element = elements_left_ > 0;
-      const base::ByteView content = rest[0] == '$' && count >= 0
-                                         ? rest.substr(line + 2, static_cast<std::size_t>(count))
-                                         : rest.substr(1, line - 1);
-      if (is_element && rest[0] != '*' && !keep_element(content)) {
+      if (parsed != codec::RespParse::complete || !take_token(token, answers, out)) {
         return SIZE_MAX;
       }
-      elements_left_ -= is_element ? 1 : 0;
-      elements_left_ += rest[0] == '*' ? std::max<std::int64_t>(count, 0) : 0;
-      const std::size_t answered = answers.size();
-      if (elements_left_ > kBulkMax ||
-          (elements_left_ == 0 && !take(is_element ? "*" : rest.substr(0, line), answers, out))) {
-        return SIZE_MAX;
-      }
-      if (returns_values_ && rest[0] == '$' && count > 0 && answers.size() > answered) {
-        answers.back().text =
-            rest.substr(line + 2, std::min(static_cast<std::size_t>(count), kStampBytes));
-      }
-      used += length;
     }
-    return used;
+    return in.size() - rest.size();
   }
 
  private:
@@ -198,12 +169,36 @@ class RedisCodec final : public Codec {
     if_refused_.push_back(std::move(if_refused));
   }
 
+  // Returns false if the stream is broken.
+  bool take_token(const RespToken& token, std::vector<Answer>& answers, std::string& out) {
+    const bool is_element = elements_left_ > 0;
+    const bool is_array = token.type == RespType::array;
+    if (is_element && !is_array && !keep_element(token.text)) {
+      return false;
+    }
+    elements_left_ -= is_element ? 1 : 0;
+    elements_left_ += is_array ? std::max<std::int64_t>(token.number, 0) : 0;
+    if (elements_left_ > 0) {
+      return elements_left_ <= kBulkMax;
+    }
+    static constexpr RespToken kNonEmptyArray{.type = RespType::array, .number = 1};
+    const std::size_t answered = answers.size();
+    if (!take_reply(is_element ? kNonEmptyArray : token, answers, out)) {
+      return false;
+    }
+    if (returns_values_ && token.type == RespType::bulk && token.number > 0 &&
+        answers.size() > answered) {
+      answers.back().text = token.text.substr(0, kStampBytes);
+    }
+    return true;
+  }
+
   // Returns false for an unexpected reply or a rejected handshake.
-  bool take(base::ByteView line, std::vector<Answer>& answers, std::string& out) {
+  bool take_reply(const RespToken& reply, std::vector<Answer>& answers, std::string& out) {
     if (!if_refused_.empty()) {
-      if (line[0] == '-') {
+      if (reply.type == RespType::error) {
         refusal_ = std::move(if_refused_.front());
-        refusal_->context += ": " + std::string(line.substr(1));
+        refusal_->context += ": " + std::string(reply.text);
         return false;
       }
       if_refused_.pop_front();
@@ -216,10 +211,10 @@ class RedisCodec final : public Codec {
     expected_.pop_front();
     Answer answer{.slot = expected.slot, .elements = std::exchange(page_, {})};
     page_bytes_ = 0;
-    if (line[0] == '-') {
-      answer.kind = line.starts_with("-BUSY") ? AnswerKind::busy : AnswerKind::error;
-      answer.text = std::string(line);
-    } else if (line == "$-1" || line == "_" || line == "*0" || line == "*-1") {
+    if (reply.type == RespType::error) {
+      answer.kind = reply.text.starts_with("BUSY") ? AnswerKind::busy : AnswerKind::error;
+      answer.text = std::string("-").append(reply.text);
+    } else if (reply.is_null() || (reply.type == RespType::array && reply.number == 0)) {
       answer.kind = AnswerKind::absent;
     }
     deliver(std::move(expected), std::move(answer), answers, out);

@@ -1,5 +1,6 @@
 #include "platform/lua/internal/values.h"
 
+#include "codec/resp/resp_reply.h"
 #include "codec/resp/resp_writer.h"
 
 #include <charconv>
@@ -10,6 +11,8 @@
 
 namespace ostraka::script {
 namespace {
+
+using codec::RespType;
 
 // The maximum nesting of tables in a script's result.
 constexpr int kAnswerDepthMax = 1000;
@@ -24,7 +27,7 @@ void push_text(lua_State* lua, const char* field, base::ByteView text) {
   set_text(lua, field, text);
 }
 
-// Parses a reply that the gateway has written, which is therefore complete and well-formed.
+// Converts a reply that the gateway has written.
 class ReplyReader {
  public:
   ReplyReader(lua_State* lua, base::ByteView reply, port::ReplyForm form)
@@ -32,71 +35,42 @@ class ReplyReader {
 
   void push() {
     luaL_checkstack(lua_, 6, "reached lua stack limit");
-    const char type = rest_.front();
-    rest_.remove_prefix(1);
-    const base::ByteView line = take_line();
-    switch (type) {
-      case '+':
-        return push_text(lua_, "ok", line);
-      case '-':
-        return push_error(lua_, line);
-      case ':':
-        return lua_pushnumber(lua_, static_cast<lua_Number>(number_from(line)));
-      case '$':
-        return push_bulk(number_from(line));
-      case '*':
-        return push_array(number_from(line));
-      case '%':
-        return push_map(number_from(line));
-      case '~':
-        return push_set(number_from(line));
-      case '#':
-        return lua_pushboolean(lua_, line == "t" ? 1 : 0);
-      case ',':
-        return push_double(line);
-      case '(':
-        return push_text(lua_, "big_number", line);
-      case '=':
-        return push_verbatim(number_from(line));
-      default:
+    codec::RespToken token;
+    if (codec::take_resp_token(rest_, token) != codec::RespParse::complete) {
+      luaL_error(lua_, "malformed reply of a command");
+    }
+    switch (token.type) {
+      case RespType::status:
+        return push_text(lua_, "ok", token.text);
+      case RespType::error:
+        return push_error(lua_, token.text);
+      case RespType::integer:
+        return lua_pushnumber(lua_, static_cast<lua_Number>(token.number));
+      case RespType::bulk:
+        return token.is_null() ? lua_pushboolean(lua_, 0)
+                               : lua_pushlstring(lua_, token.text.data(), token.text.size());
+      case RespType::array:
+        return token.is_null() ? lua_pushboolean(lua_, 0) : push_array(token.number);
+      case RespType::map:
+        return push_map(token.number);
+      case RespType::set:
+        return push_set(token.number);
+      case RespType::boolean:
+        return lua_pushboolean(lua_, token.text == "t" ? 1 : 0);
+      case RespType::number:
+        return push_double(token.text);
+      case RespType::big_number:
+        return push_text(lua_, "big_number", token.text);
+      case RespType::verbatim:
+        return push_verbatim(token.text);
+      case RespType::null:
+      case RespType::push:
         return lua_pushnil(lua_);
     }
   }
 
  private:
-  base::ByteView take_line() {
-    const std::size_t end = rest_.find('\r');
-    const base::ByteView line = rest_.substr(0, end);
-    rest_.remove_prefix(end + 2);
-    return line;
-  }
-
-  base::ByteView take_bytes(std::int64_t size) {
-    const base::ByteView bytes = rest_.substr(0, static_cast<std::size_t>(size));
-    rest_.remove_prefix(bytes.size() + 2);
-    return bytes;
-  }
-
-  static std::int64_t number_from(base::ByteView line) {
-    std::int64_t number = 0;
-    std::from_chars(line.data(), line.data() + line.size(), number);
-    return number;
-  }
-
-  void push_bulk(std::int64_t size) {
-    if (size < 0) {
-      lua_pushboolean(lua_, 0);
-      return;
-    }
-    const base::ByteView bytes = take_bytes(size);
-    lua_pushlstring(lua_, bytes.data(), bytes.size());
-  }
-
   void push_array(std::int64_t count) {
-    if (count < 0) {
-      lua_pushboolean(lua_, 0);
-      return;
-    }
     // The length of a table with holes depends on how it was built, so build it as Redis does.
     lua_createtable(lua_, may_have_holes_ ? 0 : static_cast<int>(count), 0);
     for (std::int64_t i = 1; i <= count; ++i) {
@@ -135,8 +109,8 @@ class ReplyReader {
     lua_setfield(lua_, -2, "double");
   }
 
-  void push_verbatim(std::int64_t size) {
-    const base::ByteView bytes = take_bytes(size);  // starts with "txt:"
+  // `bytes` starts with "txt:".
+  void push_verbatim(base::ByteView bytes) {
     lua_createtable(lua_, 0, 1);
     push_text(lua_, "format", bytes.substr(0, 3));
     set_text(lua_, "string", bytes.substr(4));
