@@ -23,8 +23,7 @@ base::Error error_in(const std::string& reply) {
       at != std::string::npos) {
     return {base::ErrorCode::clocks_differ, reply.substr(at)};
   }
-  if (client::is_retryable(reply) || reply.starts_with("TOOSTALE") ||
-      reply.starts_with("ERR DB index")) {
+  if (client::is_retryable(reply) || reply.starts_with("ERR DB index")) {
     return {base::ErrorCode::busy, reply};
   }
   if (reply.starts_with(fmt::format("ERR {}", text_of(base::ErrorCode::past_is_gone)))) {
@@ -99,7 +98,7 @@ base::Result<client::Reply> BackupClient::call(const std::vector<std::string>& w
 base::Status BackupClient::wait(std::chrono::steady_clock::time_point since,
                                 const std::string& problem) {
   if (std::chrono::steady_clock::now() - since >= options_.wait_timeout) {
-    if (problem.starts_with("STOREDOWN")) {
+    if (problem.starts_with(redis_prefix_of(base::ErrorCode::store_unavailable))) {
       return base::fail(base::ErrorCode::store_unavailable, problem);
     }
     return base::fail(base::ErrorCode::connection_refused,
@@ -241,7 +240,8 @@ base::Result<std::string> BackupClient::gather(const backup::Part& part,
     return std::move(reply->text);
   }
   // The node itself was reachable throughout, and its error names the members that were not.
-  const std::string lead = fmt::format("NOQUORUM {}: ", text_of(base::ErrorCode::no_quorum));
+  const std::string lead = fmt::format("{} {}: ", redis_prefix_of(base::ErrorCode::no_quorum),
+                                       text_of(base::ErrorCode::no_quorum));
   const std::string& problem = reply.error().context;
   if (const std::size_t at = problem.find(lead); at != std::string::npos) {
     return base::fail(

@@ -20,4 +20,5 @@ ostraka_module(
   DEPS base codec cluster cli/terminal platform/net platform/tls
   TESTS
     endpoint_list_test.cc
+    redis_server_test.cc
   EXTERNAL fmt::fmt)

@@ -3,7 +3,6 @@
 #include "cluster/membership/members.h"
 
 #include <algorithm>
-#include <array>
 #include <charconv>
 #include <chrono>
 #include <string_view>
@@ -85,11 +84,9 @@ bool is_unknown_command(std::string_view error) {
 }
 
 bool is_retryable(std::string_view error) {
-  constexpr std::array<std::string_view, 9> kPassing = {"BUSY ",       "NOLEADER", "NOQUORUM",
-                                                        "UNKNOWN",     "LOADING",  "TRYAGAIN",
-                                                        "CLUSTERDOWN", "DISKFULL", "STOREDOWN"};
-  return std::ranges::any_of(kPassing,
-                             [error](std::string_view each) { return error.starts_with(each); });
+  const std::string_view prefix = error.substr(0, error.find(' '));
+  // CLUSTERDOWN belongs to the Redis Cluster protocol, and has no error code.
+  return base::is_retryable_redis_prefix(prefix) || prefix == "CLUSTERDOWN";
 }
 
 base::Result<Reply> request_page(

@@ -15,17 +15,29 @@ using base::ErrorCode;
 
 constexpr std::size_t kLinkLineBytesMax = 2 * kLinkErrorContextBytesMax;
 
-// By the beginning of the text. All of these refuse a request before it runs.
-constexpr std::array<std::pair<base::ByteView, ErrorCode>, 8> kLinkRefusals{{
+// Replies that Redis defines and the error table lacks, by the beginning of their text. All of
+// these refuse a request before it runs.
+constexpr std::array<std::pair<base::ByteView, ErrorCode>, 6> kLinkRefusals{{
     {"NOAUTH", ErrorCode::unauthenticated},
     {"WRONGPASS", ErrorCode::unauthenticated},
     {"ERR Protocol error: unauthenticated", ErrorCode::unauthenticated},
     {"NOPERM", ErrorCode::permission_denied},
-    {"TRYAGAIN", ErrorCode::busy},
-    {"NOLEADER", ErrorCode::no_leader},
     {"ERR max number of clients", ErrorCode::busy},
     {"ERR Protocol error: invalid bulk length", ErrorCode::too_large},
 }};
+
+ErrorCode code_of_link_refusal(base::ByteView text) {
+  if (text.starts_with(base::redis_prefix_of(ErrorCode::no_leader))) {
+    return ErrorCode::no_leader;
+  }
+  // A node that is starting or was removed uses the same prefix.
+  if (text.starts_with(base::redis_prefix_of(ErrorCode::shutting_down))) {
+    return ErrorCode::busy;
+  }
+  const auto* const refusal = std::ranges::find_if(
+      kLinkRefusals, [text](const auto& each) { return text.starts_with(each.first); });
+  return refusal == kLinkRefusals.end() ? ErrorCode::unknown_outcome : refusal->second;
+}
 
 std::string link_context_of(base::ByteView text) {
   std::string context(text.substr(0, kLinkErrorContextBytesMax));
@@ -66,10 +78,7 @@ base::Error link_error_of(base::ByteView text) {
   if (text.starts_with("ERR unknown command")) {  // the text goes on to quote the request
     return {ErrorCode::unsupported, "the server cannot replicate to another cluster: upgrade it"};
   }
-  const auto* const refusal = std::ranges::find_if(
-      kLinkRefusals, [text](const auto& each) { return text.starts_with(each.first); });
-  return {refusal == kLinkRefusals.end() ? ErrorCode::unknown_outcome : refusal->second,
-          link_context_of(text)};
+  return {code_of_link_refusal(text), link_context_of(text)};
 }
 
 base::Result<std::optional<LinkReply>> LinkReplyReader::read(base::ByteView bytes) {
