@@ -17,6 +17,8 @@ ostraka_module(
     cluster/migration_fence.cc
     leaderless/backup_rows.cc
     http/http.cc
+    http/request_writer.cc
+    http/response_parser.cc
     log/log_record.cc
     command/cache_text.cc
     command/operation.cc
@@ -70,6 +72,8 @@ ostraka_module(
     cluster/migration_fence.h
     leaderless/backup_rows.h
     http/http.h
+    http/request_writer.h
+    http/response_parser.h
     log/log_record.h
     command/directory_flags.h
     command/etcd_flags.h
@@ -115,6 +119,8 @@ ostraka_module(
     log/configuration_test.cc
     cluster/directory_test.cc
     http/http_test.cc
+    http/request_writer_test.cc
+    http/response_parser_test.cc
     log/log_record_test.cc
     peer/peer_frame_test.cc
     cluster/position_test.cc
@@ -131,6 +137,7 @@ ostraka_module(
     command/command_fuzz.cc
     cluster/directory_fuzz.cc
     http/http_fuzz.cc
+    http/response_parser_fuzz.cc
     peer/peer_frame_fuzz.cc
     resp/resp_parser_fuzz.cc
     resp/resp_reply_fuzz.cc

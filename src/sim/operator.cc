@@ -1,7 +1,10 @@
 #include "sim/operator.h"
 
+#include "base/assert.h"
+#include "codec/http/response_parser.h"
+
 #include <algorithm>
-#include <charconv>
+#include <cstdint>
 #include <utility>
 
 namespace ostraka::sim {
@@ -19,17 +22,12 @@ constexpr int kNotNow = 503;
 struct Operator::Call final : port::StreamHandler {
   std::size_t on_bytes(base::ByteView bytes) override {
     received.append(bytes);
-    const std::size_t head = received.find("\r\n\r\n");
-    const std::size_t length = received.find("Content-Length: ");
-    if (head == std::string::npos || length == std::string::npos) {
-      return bytes.size();
-    }
-    std::size_t size = 0;
-    std::from_chars(received.data() + length + 16, received.data() + received.size(), size);
-    if (received.size() >= head + 4 + size) {
-      Answer answer{.status = 0, .body = received.substr(head + 4, size)};
-      std::from_chars(received.data() + 9, received.data() + 12, answer.status);
-      end(answer);
+    base::ByteView rest = received;
+    auto reply = parser.next(rest);
+    OSTRAKA_ASSERT(reply.has_value(), "a node sends valid HTTP");
+    received.erase(0, received.size() - rest.size());
+    if (reply->has_value()) {
+      end({.status = (*reply)->status, .body = std::move((*reply)->body)});
     }
     return bytes.size();
   }
@@ -42,6 +40,7 @@ struct Operator::Call final : port::StreamHandler {
 
   std::string request;
   std::string received;
+  codec::HttpResponseParser parser{{.limits = {.body_bytes_max = SIZE_MAX}}};
   OnAnswer on_answer;
   std::unique_ptr<port::Stream> stream;
   std::unique_ptr<port::Timer> limit;

@@ -1,24 +1,40 @@
 #include "cli/client/http_client.h"
 
 #include "cli/client/socket.h"
+#include "codec/http/request_writer.h"
 
-#include <fmt/format.h>
-
-#include <charconv>
+#include <optional>
+#include <utility>
 
 namespace ostraka::client {
 
 namespace {
 
-constexpr std::string_view kHttp = "HTTP/1.";
-
-// "HTTP/1.1 200 OK" gives 200.
-int status_of(std::string_view head) {
-  int status = 0;
-  if (head.size() > 12 && head.starts_with(kHttp)) {
-    std::from_chars(head.data() + 9, head.data() + 12, status);
+base::Result<HttpAnswer> read_http_answer(Socket& socket, std::size_t body_bytes_max) {
+  // A proxy may add many headers, and may omit the length.
+  codec::HttpResponseParser parser({.limits = {.head_bytes_max = 1U << 20,
+                                               .headers_max = 1000,
+                                               .body_bytes_max = body_bytes_max},
+                                    .allows_body_until_close = true});
+  for (std::string received;;) {
+    if (const base::Status more = socket.read_some(received); !more.has_value()) {
+      if (std::optional<HttpAnswer> answer = parser.finish()) {
+        return *std::move(answer);
+      }
+      return std::unexpected(more.error());
+    }
+    base::ByteView rest = received;
+    base::Result<std::optional<HttpAnswer>> answer = parser.next(rest);
+    if (!answer.has_value()) {
+      const base::ErrorCode code = answer.error().code;
+      return base::fail(
+          code, code == base::ErrorCode::too_large ? "the HTTP response" : "not an HTTP response");
+    }
+    if (answer->has_value()) {
+      return std::move(**answer);
+    }
+    received.erase(0, received.size() - rest.size());
   }
-  return status;
 }
 
 }  // namespace
@@ -26,43 +42,19 @@ int status_of(std::string_view head) {
 base::Result<HttpAnswer> http_call(const std::string& endpoint, const HttpCall& call,
                                    base::Duration limit) {
   OSTRAKA_ASSIGN(Socket socket, Socket::connect(endpoint, limit, call.tls));
-  std::string request = fmt::format("{} {} HTTP/1.{}\r\nHost: {}\r\nConnection: close\r\n",
-                                    call.method, call.path, call.is_http_1_0 ? 0 : 1, endpoint);
-  if (!call.password.empty()) {
-    request += fmt::format("Authorization: Bearer {}\r\n", call.password);
-  } else if (!call.token.empty()) {
-    request += fmt::format("Authorization: {}\r\n", call.token);
-  }
-  if (call.method != "GET") {
-    request +=
-        fmt::format("Content-Type: application/json\r\nContent-Length: {}\r\n", call.body.size());
-  }
-  request += "\r\n" + call.body;
+  const std::string authorization = call.password.empty() ? call.token : "Bearer " + call.password;
+  const std::string request = codec::write_http_request({.method = call.method,
+                                                         .path = call.path,
+                                                         .host = endpoint,
+                                                         .authorization = authorization,
+                                                         .body = call.body,
+                                                         .keep_alive = false});
   // A server that has rejected the client's certificate has left the reason to be read.
   if (base::Status sent = socket.write(request);
       !sent.has_value() && sent.error().code != base::ErrorCode::connection_closed) {
     return std::unexpected(std::move(sent).error());
   }
-  std::string answer;
-  base::Status more;
-  while (more.has_value()) {
-    more = socket.read_some(answer);
-    if (more.has_value() && !answer.starts_with(kHttp.substr(0, answer.size()))) {
-      return base::fail(base::ErrorCode::malformed, "not an HTTP response");
-    }
-    if (answer.size() > call.answer_bytes_max) {
-      return base::fail(base::ErrorCode::too_large, "the HTTP response");
-    }
-  }
-  const std::size_t end = answer.find("\r\n\r\n");
-  const int status = status_of(answer);
-  if (end == std::string::npos || status == 0) {
-    if (end == std::string::npos) {
-      return std::unexpected(std::move(more).error());
-    }
-    return base::fail(base::ErrorCode::malformed, "not an HTTP response");
-  }
-  return HttpAnswer{.status = status, .body = answer.substr(end + 4)};
+  return read_http_answer(socket, call.answer_bytes_max);
 }
 
 }  // namespace ostraka::client

@@ -3,6 +3,7 @@
 
 #include "base/result.h"
 #include "base/time.h"
+#include "codec/http/response_parser.h"
 #include "platform/tls/credentials.h"
 
 #include <cstddef>
@@ -11,10 +12,7 @@
 
 namespace ostraka::client {
 
-struct HttpAnswer {
-  int status = 0;
-  std::string body;
-};
+using HttpAnswer = codec::HttpReply;
 
 struct HttpCall {
   std::string method = "GET";
@@ -23,11 +21,10 @@ struct HttpCall {
   std::string password = {};              // sent as a bearer token when not empty
   const tls::Credentials* tls = nullptr;  // null: plaintext
   std::string token = {};                 // sent as the whole Authorization header when not empty
-  // For servers other than Ostraka: HTTP/1.0 rules out a chunked response, which is not decoded.
-  bool is_http_1_0 = false;
   std::size_t answer_bytes_max = SIZE_MAX;
 };
 
+// If the connection ends early, the body is truncated, so the caller must validate it.
 // Errors: connection_refused, connection_closed, deadline_exceeded, malformed, too_large.
 [[nodiscard]] base::Result<HttpAnswer> http_call(const std::string& endpoint, const HttpCall& call,
                                                  base::Duration limit);

@@ -2,6 +2,7 @@
 
 #include "cli/client/http_client.h"
 #include "cli/client/socket.h"
+#include "codec/http/request_writer.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -84,9 +85,8 @@ class DemoWatch {
   // Returns when the server has created the watch.
   [[nodiscard]] base::Status open(const DemoNode& node) {
     OSTRAKA_ASSIGN(socket_, client::Socket::connect(node.etcd, kEtcdLimit));
-    OSTRAKA_TRY(socket_.write(
-        fmt::format("POST /v3/watch HTTP/1.1\r\nHost: demo\r\nContent-Length: {}\r\n\r\n{}",
-                    kWatchBody.size(), kWatchBody)));
+    OSTRAKA_TRY(socket_.write(codec::write_http_request(
+        {.method = "POST", .path = "/v3/watch", .host = "demo", .body = kWatchBody})));
     while (!received_.contains(R"("created":true)")) {
       OSTRAKA_TRY(socket_.read_some(received_));
     }

@@ -20,7 +20,6 @@ ostraka_module(
     link/resp_link.cc
     lock/etcd_client.cc
     lock/http_client.cc
-    lock/http_response.cc
     lock/lock_lease.cc
     lock/lock_seizure.cc
     lock/lock_store.cc
@@ -133,7 +132,6 @@ ostraka_module(
     link/link_connection.h
     lock/etcd_client.h
     lock/http_client.h
-    lock/http_response.h
     lock/lock_lease.h
     lock/lock_seizure.h
     lock/lock_store.h
@@ -165,7 +163,6 @@ ostraka_module(
     sync/gate_test.cc
     sync/mode_watcher_test.cc
   FUZZ
-    lock/http_response_fuzz.cc
     source/messages_fuzz.cc
     roles/role_formats_fuzz.cc
   TEST_DATA testdata

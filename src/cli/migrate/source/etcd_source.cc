@@ -68,7 +68,6 @@ base::Result<std::string> EtcdSource::post_once(std::string_view path, const std
                                    .body = body,
                                    .tls = server_.tls.get(),
                                    .token = token_,
-                                   .is_http_1_0 = true,
                                    .answer_bytes_max = kEtcdAnswerBytesMax},
                                   kEtcdAnswerMax);
   if (!answer.has_value()) {

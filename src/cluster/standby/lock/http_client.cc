@@ -1,6 +1,7 @@
 #include "cluster/standby/lock/http_client.h"
 
 #include "base/assert.h"
+#include "codec/http/request_writer.h"
 
 #include <algorithm>
 #include <charconv>
@@ -9,6 +10,8 @@
 
 namespace ostraka::standby {
 namespace {
+
+constexpr codec::HttpResponseOptions kLockResponseOptions{.limits = {.body_bytes_max = 256U << 10}};
 
 bool is_host_character(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
@@ -50,7 +53,8 @@ HttpClient::HttpClient(const HttpPorts& ports, std::vector<std::string> urls,
     : ports_(ports),
       urls_(std::move(urls)),
       timeout_(timeout),
-      timer_(ports.executor.make_timer([this] { on_timer(); })) {
+      timer_(ports.executor.make_timer([this] { on_timer(); })),
+      connecting_(ports.executor) {
   OSTRAKA_ASSERT(!urls_.empty(), "there is a server to call");
 }
 
@@ -64,13 +68,11 @@ void HttpClient::post(std::string_view path, std::string_view authorization, std
     conclude(std::unexpected(endpoint.error()));
     return;
   }
-  std::string request = "POST ";
-  request.append(path).append(" HTTP/1.1\r\nHost: ").append(endpoint->address);
-  if (!authorization.empty()) {
-    request.append("\r\nAuthorization: ").append(authorization);
-  }
-  request.append("\r\nContent-Type: application/json\r\nContent-Length: ");
-  request.append(std::to_string(body.size())).append("\r\n\r\n").append(body);
+  std::string request = codec::write_http_request({.method = "POST",
+                                                   .path = path,
+                                                   .host = endpoint->address,
+                                                   .authorization = authorization,
+                                                   .body = body});
   if (is_usable_) {
     stream_->write(request);
   } else {
@@ -86,27 +88,24 @@ void HttpClient::connect(const HttpEndpoint& endpoint, std::string request) {
         base::fail(base::ErrorCode::unsupported, "this node has no TLS settings for the lock"));
     return;
   }
-  connecting_ = std::make_shared<bool>(true);
+  auto on_connected =
+      [this, request = std::move(request)](base::Result<std::unique_ptr<port::Stream>> stream) {
+        if (!stream.has_value()) {
+          conclude(std::unexpected(stream.error()));
+          return;
+        }
+        stream_ = std::move(*stream);
+        is_usable_ = true;
+        parser_.emplace(kLockResponseOptions);
+        stream_->start(*this);
+        stream_->write(request);
+      };
   network->connect(endpoint.address, ports_.executor.now() + timeout_,
-                   [this, attempt = std::weak_ptr<bool>(connecting_), request = std::move(request)](
-                       base::Result<std::unique_ptr<port::Stream>> stream) {
-                     if (attempt.expired()) {
-                       return;
-                     }
-                     if (!stream.has_value()) {
-                       conclude(std::unexpected(stream.error()));
-                       return;
-                     }
-                     stream_ = std::move(*stream);
-                     is_usable_ = true;
-                     parser_.emplace();
-                     stream_->start(*this);
-                     stream_->write(request);
-                   });
+                   connecting_.guard(std::move(on_connected)));
 }
 
 void HttpClient::disconnect() {
-  connecting_.reset();
+  connecting_.cancel();
   is_usable_ = false;
   if (stream_ != nullptr) {
     stream_->abort();  // a queued request must not be sent after its caller has given up

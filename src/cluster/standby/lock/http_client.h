@@ -6,9 +6,10 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "cluster/standby/lock/http_response.h"
+#include "codec/http/response_parser.h"
 #include "port/executor.h"
 #include "port/network.h"
+#include "port/task/task_group.h"
 
 #include <cstddef>
 #include <functional>
@@ -19,6 +20,8 @@
 #include <vector>
 
 namespace ostraka::standby {
+
+using HttpReply = codec::HttpReply;
 
 struct HttpEndpoint {
   std::string address;  // HOST:PORT
@@ -65,11 +68,11 @@ class HttpClient final : private port::StreamHandler {
   std::size_t current_ = 0;
   std::unique_ptr<port::Stream> stream_;
   bool is_usable_ = false;  // `stream_` is open, and its next bytes answer the next request
-  std::optional<HttpResponseParser> parser_;
-  std::shared_ptr<bool> connecting_;  // expires when the attempt is abandoned
+  std::optional<codec::HttpResponseParser> parser_;
   OnReply on_reply_;
   std::optional<base::Result<HttpReply>> outcome_;
   std::unique_ptr<port::Timer> timer_;
+  port::TaskGroup connecting_;  // cancelled when the attempt is abandoned
 };
 
 }  // namespace ostraka::standby

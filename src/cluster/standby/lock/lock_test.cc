@@ -25,29 +25,6 @@ using base::Duration;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
-std::string parsed_response(base::ByteView in) {
-  HttpResponseParser parser;
-  const base::Result<std::optional<HttpReply>> reply = parser.next(in);
-  if (!reply.has_value()) {
-    return std::string(base::name_of(reply.error().code));
-  }
-  return reply->has_value() ? std::to_string((*reply)->status) + " " + (*reply)->body : "more";
-}
-
-TEST(HttpResponseTest, AcceptsOnlyBoundedResponsesWithAKnownEnd) {
-  const std::string ok = "HTTP/1.1 200 OK\r\n";
-  EXPECT_EQ(parsed_response(ok + "content-length: 2\r\n\r\n{}"), "200 {}");
-  EXPECT_EQ(parsed_response("HTTP/1.0 404\r\nContent-Length: 0\r\n\r\n"), "404 ");
-  EXPECT_EQ(parsed_response(ok + "Transfer-Encoding: chunked\r\n\r\n1\r\na\r\n0\r\nT: 1\r\n\r\n"),
-            "200 a");
-  EXPECT_EQ(parsed_response(ok + "Content-Length: 3\r\n\r\n{}"), "more");
-  EXPECT_EQ(parsed_response(ok + "\r\n{}"), "malformed");
-  EXPECT_EQ(parsed_response("HTTP/1.1 20x OK\r\nContent-Length: 0\r\n\r\n"), "malformed");
-  EXPECT_EQ(parsed_response("-ERR"), "malformed");
-  EXPECT_EQ(parsed_response(ok + "Content-Length: 9999999\r\n\r\n"), "too_large");
-  EXPECT_EQ(parsed_response(ok + std::string(kResponseHeadBytesMax, 'x')), "too_large");
-}
-
 TEST(LockUrlTest, NamesOnlyAHostAndAPort) {
   EXPECT_EQ(parse_lock_url("https://[::1]:2379/"), (HttpEndpoint{"[::1]:2379", true}));
   EXPECT_EQ(parse_lock_url("http://c1:9"), (HttpEndpoint{"c1:9", false}));

@@ -1,10 +1,10 @@
-#include "cluster/standby/lock/http_response.h"
+#include "codec/http/response_parser.h"
 
 #include <charconv>
 #include <string_view>
 #include <utility>
 
-namespace ostraka::standby {
+namespace ostraka::codec {
 namespace {
 
 std::unexpected<base::Error> bad_response(base::ErrorCode code) {
@@ -32,12 +32,26 @@ base::Result<bool> HttpResponseParser::take_head(base::ByteView head) {
   as_request.append(head.substr(line.size()));
   base::ByteView rest = as_request;
   OSTRAKA_ASSIGN(const bool is_complete, message_.next(rest));
-  const codec::HttpRequest& fields = message_.request();
-  // A body that ends with the connection cannot be told from a truncated body.
-  if (fields.header("content-length").empty() && fields.header("transfer-encoding").empty()) {
+  const HttpRequest& fields = message_.request();
+  if (!fields.header("content-length").empty() || !fields.header("transfer-encoding").empty()) {
+    return is_complete;
+  }
+  if (!options_.allows_body_until_close) {
     return base::fail(base::ErrorCode::malformed);
   }
-  return is_complete;
+  body_until_close_.emplace();
+  return false;
+}
+
+base::Result<bool> HttpResponseParser::take_body(base::ByteView& in) {
+  if (!body_until_close_.has_value()) {
+    return message_.next(in);
+  }
+  if (in.size() > options_.limits.body_bytes_max - body_until_close_->size()) {
+    return base::fail(base::ErrorCode::too_large);
+  }
+  body_until_close_->append(std::exchange(in, {}));
+  return false;
 }
 
 base::Result<std::optional<HttpReply>> HttpResponseParser::next(base::ByteView& in) {
@@ -47,9 +61,9 @@ base::Result<std::optional<HttpReply>> HttpResponseParser::next(base::ByteView& 
     if (!in.starts_with(kStart.substr(0, in.size()))) {
       return bad_response(base::ErrorCode::malformed);
     }
-    const std::size_t end = in.substr(0, kResponseHeadBytesMax).find("\r\n\r\n");
+    const std::size_t end = in.substr(0, options_.limits.head_bytes_max).find("\r\n\r\n");
     if (end == std::string_view::npos) {
-      if (in.size() >= kResponseHeadBytesMax) {
+      if (in.size() >= options_.limits.head_bytes_max) {
         return bad_response(base::ErrorCode::too_large);
       }
       return std::nullopt;
@@ -58,7 +72,7 @@ base::Result<std::optional<HttpReply>> HttpResponseParser::next(base::ByteView& 
     in.remove_prefix(end + 4);
   }
   if (is_complete.has_value() && !*is_complete) {
-    is_complete = message_.next(in);
+    is_complete = take_body(in);
   }
   if (!is_complete.has_value()) {
     return bad_response(is_complete.error().code);
@@ -71,4 +85,13 @@ base::Result<std::optional<HttpReply>> HttpResponseParser::next(base::ByteView& 
                    .keeps_alive = message_.request().keep_alive};
 }
 
-}  // namespace ostraka::standby
+std::optional<HttpReply> HttpResponseParser::finish() {
+  if (status_ == 0) {
+    return std::nullopt;
+  }
+  return HttpReply{.status = std::exchange(status_, 0),
+                   .body = std::exchange(body_until_close_, std::nullopt)
+                               .value_or(std::string(message_.request().body))};
+}
+
+}  // namespace ostraka::codec
