@@ -119,7 +119,7 @@ ostraka_edges(cluster/admin 5a base cluster codec gateway/http gateway/memory ga
               routing/leaderless model replication/peer cluster/placement port replication/replica
               routing/router replication/replica_store routing/changes cluster/standby
               cluster/multi_leader gateway/auth codec/etcd storage/tables)
-ostraka_edges(cluster/web_console 5a base model port codec codec/etcd gateway/http gateway/resp
+ostraka_edges(cluster/web_console 5a base model port codec gateway/http gateway/resp
               cluster cluster/admin)
 ostraka_edges(node 5a cluster/web_console base model protocol/core protocol/quorum port
               protocol/engines codec cluster/placement storage/wal replication/peer

@@ -14,6 +14,10 @@ ostraka_module(
     result.cc
     digest/sha1.cc
     digest/sha256.cc
+    text/base64.cc
+    text/hex.cc
+    text/json_string.cc
+    text/utf8.cc
     text_encoding.cc
   HEADERS
     assert.h
@@ -35,6 +39,10 @@ ostraka_module(
     digest/sha1.h
     digest/sha256.h
     strong_id.h
+    text/base64.h
+    text/hex.h
+    text/json_string.h
+    text/utf8.h
     text_encoding.h
     time.h
   EXTERNAL xxhash::xxhash
@@ -53,4 +61,5 @@ ostraka_module(
     testing/seeds_test.h
     digest/sha1_test.cc
     digest/sha256_test.cc
+    text/text_test.cc
     text_encoding_test.cc)

@@ -1,10 +1,10 @@
 #include "cli/admin/admin_client.h"
 
 #include "base/error_table.h"
+#include "base/text/base64.h"
 #include "cli/commands.h"
 #include "cli/flags/password_flags.h"
 #include "cli/terminal/printable.h"
-#include "codec/etcd/base64.h"
 
 #include <fmt/format.h>
 
@@ -201,7 +201,7 @@ base::Result<client::HttpAnswer> http_call_as(const std::string& user, const std
   client::HttpCall as_user = call;
   as_user.password.clear();
   as_user.token = "Basic ";
-  etcd::append_base64(user + ":" + as_node.password, as_user.token);
+  base::append_base64(user + ":" + as_node.password, as_user.token);
   OSTRAKA_ASSIGN(client::HttpAnswer answer, client::http_call(address, as_user, limit));
   const bool lacks_any_role = answer.status == 403 && answer.body.contains("has no role");
   if (answer.status != 401 && !lacks_any_role) {

@@ -1,6 +1,8 @@
 #include "cli/scan/json_lines.h"
 
-#include "codec/etcd/base64.h"
+#include "base/text/base64.h"
+#include "base/text/json_string.h"
+#include "base/text/utf8.h"
 
 #include <fmt/format.h>
 
@@ -15,52 +17,9 @@ namespace {
 
 using client::Reply;
 
-// The length of the UTF-8 sequence of several bytes that begins `text`; 0 if there is none. JSON
-// parsers reject overlong forms, surrogates and code points above U+10FFFF (RFC 3629, section 4).
-std::size_t multibyte_length(std::string_view text) {
-  const auto lead = static_cast<std::uint8_t>(text.front());
-  const std::size_t length = lead < 0xe0 ? 2 : (lead < 0xf0 ? 3 : 4);
-  if (lead < 0xc2 || lead > 0xf4 || text.size() < length) {
-    return 0;
-  }
-  std::uint32_t point = lead & (0x7fU >> length);
-  for (const char each : text.substr(1, length - 1)) {
-    if ((static_cast<std::uint8_t>(each) & 0xc0U) != 0x80) {
-      return 0;
-    }
-    point = (point << 6U) | (static_cast<std::uint8_t>(each) & 0x3fU);
-  }
-  const bool is_overlong = (length == 3 && point < 0x800) || (length == 4 && point < 0x1'0000);
-  const bool is_surrogate = point >= 0xd800 && point <= 0xdfff;
-  return is_overlong || is_surrogate || point > 0x10'ffff ? 0 : length;
-}
-
 // Whether all strings in the reply are UTF-8.
 bool is_all_utf8(const Reply& reply) {
-  for (std::string_view rest = reply.text; !rest.empty();) {
-    const std::size_t length =
-        static_cast<std::uint8_t>(rest.front()) < 0x80 ? 1 : multibyte_length(rest);
-    if (length == 0) {
-      return false;
-    }
-    rest.remove_prefix(length);
-  }
-  return std::ranges::all_of(reply.items, is_all_utf8);
-}
-
-void append_json_text(std::string_view text, std::string& out) {
-  out += '"';
-  for (const char each : text) {
-    if (static_cast<std::uint8_t>(each) < 0x20) {
-      fmt::format_to(std::back_inserter(out), "\\u{:04x}", static_cast<unsigned>(each));
-      continue;
-    }
-    if (each == '"' || each == '\\') {
-      out += '\\';
-    }
-    out += each;
-  }
-  out += '"';
+  return base::is_utf8(reply.text) && std::ranges::all_of(reply.items, is_all_utf8);
 }
 
 // Writes stored bytes, all as text or all as base64.
@@ -75,10 +34,10 @@ class JsonValueWriter {
     } else if (reply.kind != Reply::Kind::text) {
       out_ += reply.kind == Reply::Kind::integer ? std::to_string(reply.integer) : "null";
     } else if (is_text_) {
-      append_json_text(reply.text, out_);
+      base::append_json_string(reply.text, out_);
     } else {
       out_ += '"';
-      etcd::append_base64(reply.text, out_);
+      base::append_base64(reply.text, out_);
       out_ += '"';
     }
   }
@@ -86,7 +45,7 @@ class JsonValueWriter {
   // JSON has no number for an infinite score.
   void score(const Reply& reply) {
     if (reply.text.ends_with("inf")) {
-      append_json_text(reply.text, out_);
+      base::append_json_string(reply.text, out_);
     } else {
       out_ += reply.text;
     }
@@ -94,7 +53,7 @@ class JsonValueWriter {
 
   void stream_entry(const Reply& entry) {
     out_ += R"({"id":)";
-    append_json_text(entry.items[0].text, out_);
+    base::append_json_string(entry.items[0].text, out_);
     out_ += R"(,"fields":)";
     any(entry.items[1]);
     out_ += '}';
@@ -163,7 +122,7 @@ base::Result<bool> append_json_line(const Reply& entry, std::string& out,
   out += R"({"key":)";
   JsonValueWriter(out, is_key_text).any(key);
   out += is_key_text ? R"(,"type":)" : R"(,"key_encoding":"base64","type":)";
-  append_json_text(type, out);
+  base::append_json_string(type, out);
   const bool is_text = is_all_utf8(value) && is_all_utf8(attributes);
   JsonValueWriter writer(out, is_text);
   out += R"(,"expires_at_ms":)";
@@ -176,7 +135,7 @@ base::Result<bool> append_json_line(const Reply& entry, std::string& out,
   for (std::size_t i = 0; i < attributes.items.size(); i += 2) {
     const std::string& name = attributes.items[i].text;
     out += ',';
-    append_json_text(name, out);
+    base::append_json_string(name, out);
     out += ':';
     name == "field_expires_at_ms" ? writer.object(attributes.items[i + 1], &JsonValueWriter::any)
                                   : writer.any(attributes.items[i + 1]);

@@ -1,8 +1,8 @@
 #include "cluster/admin/http_access.h"
 
 #include "base/digest/sha256.h"
+#include "base/text/base64.h"
 #include "cluster/json_text.h"
-#include "codec/etcd/base64.h"
 #include "gateway/auth/permissions.h"
 
 #include <fmt/format.h>
@@ -34,7 +34,7 @@ std::optional<HttpCredentials> credentials_of(const Request& request) {
                            std::string(header.substr(kBearer.size()))};
   }
   const std::optional<std::string> pair =
-      header.starts_with(kBasic) ? etcd::decode_base64(header.substr(kBasic.size())) : std::nullopt;
+      header.starts_with(kBasic) ? base::decode_base64(header.substr(kBasic.size())) : std::nullopt;
   if (!pair.has_value() || !pair->contains(':')) {
     return std::nullopt;
   }

@@ -50,7 +50,7 @@ ostraka_module(
     origin_policy.h
     pages.h
     redis_bridge.h
-  DEPS base model port codec codec/etcd gateway/http gateway/resp cluster cluster/admin
+  DEPS base model port codec gateway/http gateway/resp cluster cluster/admin
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TESTS
     requests_test.cc

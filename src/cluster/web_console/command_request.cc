@@ -1,6 +1,6 @@
 #include "cluster/web_console/command_request.h"
 
-#include "codec/etcd/base64.h"
+#include "base/text/base64.h"
 #include "codec/resp/resp_parser.h"
 #include "codec/resp/resp_writer.h"
 #include "gateway/resp/command_table.h"
@@ -102,7 +102,7 @@ RedisLogin login_of(const codec::HttpRequest& request) {
   if (!resp::equals_ignoring_case(header.substr(0, space), "basic")) {
     return {.password = std::string(value), .is_given = true};
   }
-  const std::string pair = etcd::decode_base64(value).value_or("");
+  const std::string pair = base::decode_base64(value).value_or("");
   const std::size_t colon = std::min(pair.find(':'), pair.size());
   return {.user = pair.substr(0, colon),
           .password = pair.substr(std::min(colon + 1, pair.size())),

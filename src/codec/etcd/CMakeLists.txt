@@ -3,7 +3,6 @@ ostraka_module(
   LAYER 1b
   SOURCES
     auth_messages.cc
-    base64.cc
     cluster_messages.cc
     command.cc
     credentials.cc
@@ -16,7 +15,6 @@ ostraka_module(
     reply_head.cc
   HEADERS
     auth_messages.h
-    base64.h
     cluster_messages.h
     command.h
     credentials.h

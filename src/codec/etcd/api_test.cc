@@ -1,7 +1,6 @@
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
 #include "codec/etcd/auth_messages.h"
-#include "codec/etcd/base64.h"
 #include "codec/etcd/cluster_messages.h"
 #include "codec/etcd/command.h"
 #include "codec/etcd/json.h"
@@ -187,20 +186,6 @@ TEST(Json, RejectsAFieldThatIsGivenTwice) {
 
 TEST(Json, EscapesText) {
   EXPECT_EQ(to_json(Member{.name = "\"\n\xff"}), "{\"name\":\"\\\"\\n\xef\xbf\xbd\"}");
-}
-
-TEST(Base64, MatchesTheVectorsOfTheRfc) {
-  const std::string_view texts[] = {"", "Zg==", "Zm8=", "Zm9v", "Zm9vYg==", "Zm9vYmE=", "Zm9vYmFy"};
-  for (std::size_t size = 0; size < std::size(texts); ++size) {
-    std::string text;
-    append_base64(std::string("foobar", size), text);
-    EXPECT_EQ(text, texts[size]);
-    EXPECT_EQ(decode_base64(text), std::string("foobar", size));
-  }
-  EXPECT_EQ(decode_base64("Zm9v\nYg\n"), "foob");
-  for (const char* text : {"Z", "Zg=", "Zm8==", "Zm9v=", "Zg==Zg==", "Z!=="}) {
-    EXPECT_EQ(decode_base64(text), std::nullopt) << text;
-  }
 }
 
 TEST(Command, HasFixedBytes) {

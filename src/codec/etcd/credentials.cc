@@ -2,10 +2,10 @@
 
 #include "base/assert.h"
 #include "base/digest/sha256.h"
+#include "base/text/hex.h"
 #include "codec/etcd/schema.h"
 
 #include <optional>
-#include <string_view>
 
 namespace ostraka::etcd {
 namespace {
@@ -15,7 +15,6 @@ constexpr std::uint8_t kTokenVersion = 1;
 constexpr std::size_t kExpiryBytes = sizeof(std::int64_t);
 constexpr std::size_t kProofBytes = kExpiryBytes + sizeof(base::Digest256);
 constexpr std::size_t kTokenBytesMax = 2 * (kAuthNameBytesMax + kProofBytes + 16);
-constexpr std::string_view kTokenDigits = "0123456789abcdef";
 
 // The part of a token before its signature.
 std::string claims_of(base::ByteView user, std::uint64_t login_revision, base::ByteView expiry) {
@@ -29,19 +28,7 @@ std::string claims_of(base::ByteView user, std::uint64_t login_revision, base::B
 }
 
 std::optional<std::string> bytes_of_token(base::ByteView token) {
-  if (token.size() % 2 != 0 || token.size() > kTokenBytesMax) {
-    return std::nullopt;
-  }
-  std::string bytes;
-  for (std::size_t i = 0; i < token.size(); i += 2) {
-    const std::size_t high = kTokenDigits.find(token[i]);
-    const std::size_t low = kTokenDigits.find(token[i + 1]);
-    if (high == std::string_view::npos || low == std::string_view::npos) {
-      return std::nullopt;
-    }
-    bytes.push_back(static_cast<char>((high << 4U) | low));
-  }
-  return bytes;
+  return token.size() > kTokenBytesMax ? std::nullopt : base::decode_hex(token);
 }
 
 }  // namespace
@@ -89,13 +76,7 @@ std::string make_token(base::ByteView user, std::uint64_t login_revision, base::
   std::string bytes = claims_of(user, login_revision, expiry_bytes);
   const base::Digest256 signature = base::hmac_sha256(credentials.token_key, {bytes});
   bytes += base::as_bytes(signature);
-  std::string token;
-  for (const char each : bytes) {
-    const auto byte = static_cast<std::uint8_t>(each);
-    token.push_back(kTokenDigits[byte >> 4U]);
-    token.push_back(kTokenDigits[byte & 15U]);
-  }
-  return token;
+  return base::to_hex(bytes);
 }
 
 Caller caller_of_token(base::ByteView token, base::WallTime now) {

@@ -1,7 +1,7 @@
 #include "codec/etcd/json.h"
 
 #include "base/assert.h"
-#include "codec/etcd/base64.h"
+#include "base/text/base64.h"
 #include "codec/etcd/field_access.h"
 #include "codec/etcd/schema.h"
 
@@ -42,7 +42,7 @@ void append_json_value(const Field& field, const void* value, std::string& out) 
     append_json(*field.schema, value, out);
   } else if (field.type == FieldType::bytes) {
     out += '"';
-    append_base64(string_at(value), out);
+    base::append_base64(string_at(value), out);
     out += '"';
   } else {
     // Protobuf may have delivered a text that is not UTF-8.
@@ -135,7 +135,7 @@ class JsonReader final : public nlohmann::json_sax<nlohmann::json> {
       return set_string(std::move(value));
     }
     if (expects(FieldType::bytes)) {
-      std::optional<std::string> bytes = decode_base64(value);
+      std::optional<std::string> bytes = base::decode_base64(value);
       return bytes.has_value() ? set_string(*std::move(bytes)) : bad();
     }
     if (expects(FieldType::enumeration)) {

@@ -2,6 +2,7 @@
 // cleanly, and whatever decodes must survive a round trip.
 #include "base/assert.h"
 #include "base/hash.h"
+#include "base/text/hex.h"
 #include "codec/scan/scan_page.h"
 #include "codec/scan/scan_token.h"
 
@@ -16,13 +17,7 @@ using namespace ostraka;
 // Adds a valid checksum, so that the fuzzer reaches the fields behind it.
 std::string with_checksum(std::string fields, std::uint64_t seed) {
   base::Writer(fields).u32(static_cast<std::uint32_t>(base::hash64(fields, seed)));
-  constexpr base::ByteView kDigits = "0123456789abcdef";
-  std::string text;
-  for (const char each : fields) {
-    text.push_back(kDigits[static_cast<std::uint8_t>(each) / 16]);
-    text.push_back(kDigits[static_cast<std::uint8_t>(each) % 16]);
-  }
-  return text;
+  return base::to_hex(fields);
 }
 
 void check_token(base::ByteView text) {

@@ -1,6 +1,7 @@
 #include "codec/scan/scan_token.h"
 
 #include "base/hash.h"
+#include "base/text/hex.h"
 #include "model/shard.h"
 
 namespace ostraka::codec {
@@ -20,29 +21,12 @@ std::uint32_t scan_checksum(base::ByteView fields, std::uint64_t seed) {
 
 std::string to_checked_text(std::string fields, std::uint64_t seed) {
   base::Writer(fields).u32(scan_checksum(fields, seed));
-  std::string text;
-  for (const char each : fields) {
-    text.push_back(kScanHexDigits[static_cast<std::uint8_t>(each) >> 4U]);
-    text.push_back(kScanHexDigits[static_cast<std::uint8_t>(each) & 0xfU]);
-  }
-  return text;
+  return base::to_hex(fields);
 }
 
 // The bytes include the checksum.
 std::optional<std::string> from_scan_hex(base::ByteView text) {
-  if (text.size() % 2 != 0 || text.size() < 2 * kScanChecksumBytes) {
-    return std::nullopt;
-  }
-  std::string fields;
-  for (std::size_t i = 0; i < text.size(); i += 2) {
-    const std::size_t high = kScanHexDigits.find(text[i]);
-    const std::size_t low = kScanHexDigits.find(text[i + 1]);
-    if (high == std::string_view::npos || low == std::string_view::npos) {
-      return std::nullopt;
-    }
-    fields.push_back(static_cast<char>((high << 4U) | low));
-  }
-  return fields;
+  return text.size() < 2 * kScanChecksumBytes ? std::nullopt : base::decode_hex(text);
 }
 
 std::optional<std::string> from_checked_text(base::ByteView text, std::uint64_t seed) {

@@ -1,6 +1,7 @@
 #include "gateway/auth/users.h"
 
 #include "base/digest/sha256.h"
+#include "base/text/hex.h"
 #include "gateway/auth/database_rules.h"
 #include "gateway/auth/permissions.h"
 
@@ -280,7 +281,7 @@ std::vector<base::ByteView> permission_rules(base::ByteView text) {
 
 std::string password_hash(base::ByteView password) {
   const base::Digest256 digest = base::sha256(password);
-  return fmt::format("{:02x}", fmt::join(digest, ""));
+  return base::to_hex(base::as_bytes(digest));
 }
 
 std::string apply_rule(const CommandCatalog& catalog, User& user, base::ByteView rule) {

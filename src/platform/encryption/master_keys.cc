@@ -1,6 +1,7 @@
 #include "platform/encryption/master_keys.h"
 
 #include "base/bytes.h"
+#include "base/text/hex.h"
 #include "base/text_encoding.h"
 #include "platform/encryption/internal/ciphers.h"
 
@@ -89,9 +90,7 @@ std::string format_master_keys(const MasterKeys& masters) {
       "# Ostraka master keys. The first key is current. Without them the data cannot be read.\n";
   for (const Key& key : masters.keys) {
     text += fmt::format("# ID {}\n", id_text(id_of(key)));
-    for (const char byte : key) {
-      text += fmt::format("{:02x}", static_cast<unsigned char>(byte));
-    }
+    text += base::to_hex({key.data(), key.size()});
     text += '\n';
   }
   return text;

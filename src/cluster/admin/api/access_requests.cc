@@ -1,5 +1,6 @@
 #include "cluster/admin/api/access_requests.h"
 
+#include "base/text/utf8.h"
 #include "cluster/json_text.h"
 #include "cluster/membership/member_certificates.h"
 #include "codec/cluster/access.h"
@@ -74,11 +75,6 @@ Json view_of_revocations(const cluster::Certificates& revoked) {
   return list;
 }
 
-// An export is JSON, which could not carry other bytes.
-bool is_utf8_text(const std::string& text) {
-  return Json::parse(cluster::to_text(Json(text)), nullptr, /*allow_exceptions=*/false) == text;
-}
-
 }  // namespace
 
 struct AccessRequests::Change {
@@ -139,7 +135,8 @@ base::Result<AccessRequests::Change> AccessRequests::with_users_changed(
                       "replicated users need cluster version 5: upgrade every node, and see "
                       "--raise-version-after");
   }
-  if (!is_utf8_text(body)) {
+  // An export is JSON, which could not carry other bytes.
+  if (!base::is_utf8(body)) {
     return base::fail(base::ErrorCode::invalid_argument, "names and rules of users must be UTF-8");
   }
   OSTRAKA_ASSIGN(codec::Access access, codec::access_of(directory));

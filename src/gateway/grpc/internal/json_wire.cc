@@ -1,5 +1,7 @@
 #include "gateway/grpc/internal/json_wire.h"
 
+#include "base/text/json_string.h"
+
 #include <algorithm>
 #include <array>
 #include <utility>
@@ -14,19 +16,9 @@ constexpr std::array<int, 17> kHttpStatuses = {200, 499, 500, 400, 504, 404, 409
 // A message may quote arbitrary bytes of the request. Escaping all but printable ASCII keeps the
 // body valid JSON.
 std::string json_string_of(std::string_view text) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string out = "\"";
-  for (const char letter : text) {
-    const auto byte = static_cast<unsigned char>(letter);
-    if (letter == '"' || letter == '\\') {
-      out += {'\\', letter};
-    } else if (byte < ' ' || byte > '~') {
-      out += {'\\', 'u', '0', '0', kDigits[byte >> 4U], kDigits[byte & 0xfU]};
-    } else {
-      out += letter;
-    }
-  }
-  return out + '"';
+  std::string out;
+  base::append_json_string(text, out, base::JsonEscape::all_but_printable_ascii);
+  return out;
 }
 
 }  // namespace

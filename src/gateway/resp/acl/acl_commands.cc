@@ -1,4 +1,5 @@
 // The ACL command: shows this node's users and the log of denials.
+#include "base/text/hex.h"
 #include "codec/resp/resp_number.h"
 #include "gateway/auth/database_rules.h"
 #include "gateway/resp/acl/authentication.h"
@@ -122,11 +123,7 @@ void answer_acl_genpass(LocalContext& context, Arguments args, RespWriter& reply
   }
   const auto digits = static_cast<std::size_t>((*bits + 3) / 4);
   const std::string secret = context.server.options.generate_secret((digits + 1) / 2);
-  std::string text;
-  for (const char byte : secret) {
-    text += fmt::format("{:02x}", static_cast<unsigned char>(byte));
-  }
-  reply.bulk(std::string_view(text).substr(0, digits));
+  reply.bulk(base::to_hex(secret).substr(0, digits));
 }
 
 void answer_acl_getuser(LocalContext& context, Arguments args, RespWriter& reply) {

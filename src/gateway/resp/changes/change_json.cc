@@ -1,7 +1,8 @@
 #include "gateway/resp/changes/change_json.h"
 
+#include "base/text/base64.h"
+#include "base/text/utf8.h"
 #include "codec/command/result_value.h"
-#include "codec/etcd/base64.h"
 #include "codec/resp/resp_number.h"
 #include "gateway/resp/changes/change_entry.h"
 
@@ -16,18 +17,6 @@ namespace {
 
 constexpr std::array<std::string_view, 7> kChangeNumberFields{
     "offset", "index", "expires_at_ms", "old_expires_at_ms", "from_slot", "to_slot", "database"};
-
-// The library drops or replaces what is not UTF-8, so the results differ exactly for such text.
-bool is_json_text(const std::string& bytes) {
-  using Json = nlohmann::ordered_json;
-  if (std::ranges::all_of(bytes,
-                          [](char each) { return static_cast<unsigned char>(each) < 128; })) {
-    return true;
-  }
-  const Json text(bytes);
-  return text.dump(-1, ' ', false, Json::error_handler_t::ignore) ==
-         text.dump(-1, ' ', false, Json::error_handler_t::replace);
-}
 
 }  // namespace
 
@@ -44,11 +33,11 @@ void add_change_field(const std::string& name, const std::string& value,
     change[name] = *number;
   } else if (is_change_flag(name)) {
     change[name] = true;
-  } else if (is_json_text(value)) {
+  } else if (base::is_utf8(value)) {
     change[name] = value;
   } else {
     std::string encoded;
-    etcd::append_base64(value, encoded);
+    base::append_base64(value, encoded);
     change[name] = std::move(encoded);
     change[name + "_encoding"] = "base64";
   }

@@ -1,56 +1,20 @@
 #include "gateway/resp/consistency/session_token.h"
 
 #include "base/hash.h"
+#include "base/text/base64.h"
 
 #include <optional>
-#include <string_view>
 
 namespace ostraka::gateway::resp {
 namespace {
 
 constexpr std::uint8_t kTokenFormat = 1;
 constexpr std::size_t kTokenChecksumBytes = 4;
-// Base64 for URLs (RFC 4648, section 5), without padding.
-constexpr std::string_view kTokenDigits =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-constexpr unsigned kTokenDigitBits = 6;
-constexpr unsigned kTokenByteBits = 8;
-
-std::string token_text(base::ByteView bytes) {
-  std::string text;
-  std::uint32_t bits = 0;
-  unsigned count = 0;
-  for (const char byte : bytes) {
-    bits = bits << kTokenByteBits | static_cast<unsigned char>(byte);
-    for (count += kTokenByteBits; count >= kTokenDigitBits;) {
-      count -= kTokenDigitBits;
-      text.push_back(kTokenDigits[(bits >> count) % kTokenDigits.size()]);
-    }
-  }
-  if (count > 0) {
-    text.push_back(kTokenDigits[(bits << (kTokenDigitBits - count)) % kTokenDigits.size()]);
-  }
-  return text;
-}
 
 std::optional<std::string> token_bytes(base::ByteView text) {
-  std::string bytes;
-  std::uint32_t bits = 0;
-  unsigned count = 0;
-  for (const char digit : text) {
-    const std::size_t value = kTokenDigits.find(digit);
-    if (value == std::string_view::npos) {
-      return std::nullopt;
-    }
-    bits = bits << kTokenDigitBits | static_cast<std::uint32_t>(value);
-    count += kTokenDigitBits;
-    if (count >= kTokenByteBits) {
-      count -= kTokenByteBits;
-      bytes.push_back(static_cast<char>(bits >> count));
-    }
-  }
+  const std::string bytes = base::decode_base64(text).value_or("");
   // Rejects non-canonical text: the checksum does not cover the trailing padding bits.
-  return token_text(bytes) == text ? std::optional(bytes) : std::nullopt;
+  return base::to_base64_url(bytes) == text ? std::optional(bytes) : std::nullopt;
 }
 
 std::uint32_t token_checksum(base::ByteView bytes) {
@@ -71,7 +35,7 @@ std::string encode_token(const SessionToken& token) {
   out.varint(token.last_read.term.value());
   out.varint(token.last_read.index.value());
   out.u32(token_checksum(bytes));
-  return token_text(bytes);
+  return base::to_base64_url(bytes);
 }
 
 base::Result<SessionToken> decode_token(base::ByteView text) {

@@ -1,6 +1,8 @@
 #include "platform/object_store/s3/signature.h"
 
 #include "base/assert.h"
+#include "base/text/base64.h"
+#include "base/text/hex.h"
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
@@ -24,14 +26,6 @@ std::string percent_encoded(std::string_view text, std::string_view kept) {
     } else {
       out += fmt::format("%{:02X}", static_cast<unsigned char>(c));
     }
-  }
-  return out;
-}
-
-std::string hex_of(base::ByteView bytes) {
-  std::string out;
-  for (const char c : bytes) {
-    out += fmt::format("{:02x}", static_cast<unsigned char>(c));
   }
   return out;
 }
@@ -63,7 +57,7 @@ std::string sha256_hex(base::ByteView bytes) {
   unsigned size = 0;
   EVP_Digest(bytes.data(), bytes.size(), digest.data(), &size, EVP_sha256(), nullptr);
   OSTRAKA_ASSERT(size > 0, "OpenSSL has SHA-256");
-  return hex_of(std::string(digest.begin(), digest.begin() + size));
+  return base::to_hex(std::string(digest.begin(), digest.begin() + size));
 }
 
 std::string md5_base64(base::ByteView bytes) {
@@ -72,9 +66,9 @@ std::string md5_base64(base::ByteView bytes) {
   if (EVP_Digest(bytes.data(), bytes.size(), digest.data(), &size, EVP_md5(), nullptr) != 1) {
     return {};
   }
-  Digest text{};
-  const int length = EVP_EncodeBlock(text.data(), digest.data(), static_cast<int>(size));
-  return {text.begin(), text.begin() + length};
+  std::string text;
+  base::append_base64(std::string(digest.begin(), digest.begin() + size), text);
+  return text;
 }
 
 void sign(HttpRequest& request, const S3Credentials& credentials, const std::string& region,
@@ -106,7 +100,7 @@ void sign(HttpRequest& request, const S3Credentials& credentials, const std::str
   }
   request.headers["authorization"] =
       fmt::format("AWS4-HMAC-SHA256 Credential={}/{}, SignedHeaders={}, Signature={}",
-                  credentials.access_key, scope, names, hex_of(key));
+                  credentials.access_key, scope, names, base::to_hex(key));
 }
 
 }  // namespace ostraka::object_store

@@ -1,5 +1,7 @@
 #include "platform/tls/internal/certificate.h"
 
+#include "base/text/hex.h"
+
 #include <arpa/inet.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
@@ -71,17 +73,11 @@ std::string common_name_of(const X509& certificate) {
 std::string fingerprint_of(const X509* certificate) {
   std::array<unsigned char, EVP_MAX_MD_SIZE> digest = {};
   unsigned length = 0;
-  std::string text;
   if (certificate == nullptr ||
       X509_digest(certificate, EVP_sha256(), digest.data(), &length) != 1) {
-    return text;
+    return {};
   }
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  for (unsigned i = 0; i < length; ++i) {
-    text.push_back(kDigits[digest[i] >> 4U]);
-    text.push_back(kDigits[digest[i] & 0xfU]);
-  }
-  return text;
+  return base::to_hex(std::string(digest.begin(), digest.begin() + length));
 }
 
 base::WallTime time_of(const ASN1_TIME& time) {

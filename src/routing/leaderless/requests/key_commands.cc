@@ -2,11 +2,10 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "base/text/hex.h"
 #include "codec/leaderless/siblings.h"
 #include "codec/resp/resp_number.h"
 #include "codec/types/collection.h"
-
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <charconv>
@@ -59,11 +58,7 @@ std::string context_of(const codec::Operation& operation, const Record& record) 
   read.clear();
   std::string bytes = encode(read);
   base::Writer(bytes).u32(check_of_context(operation, bytes));
-  std::string text;
-  for (const char byte : bytes) {
-    text += fmt::format("{:02x}", static_cast<unsigned char>(byte));
-  }
-  return text;
+  return base::to_hex(bytes);
 }
 
 std::optional<Record> read_context(const codec::Operation& operation) {

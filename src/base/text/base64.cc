@@ -1,9 +1,10 @@
-#include "codec/etcd/base64.h"
+#include "base/text/base64.h"
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 
-namespace ostraka::etcd {
+namespace ostraka::base {
 namespace {
 
 constexpr std::string_view kBase64Digits =
@@ -23,7 +24,7 @@ constexpr std::array<std::uint8_t, 256> kDigitValues = [] {
 
 }  // namespace
 
-void append_base64(base::ByteView bytes, std::string& out) {
+void append_base64(ByteView bytes, std::string& out) {
   std::size_t at = out.size();
   out.append((bytes.size() + 2) / 3 * 4, '=');
   std::uint32_t bits = 0;
@@ -38,6 +39,15 @@ void append_base64(base::ByteView bytes, std::string& out) {
   if (count > 0) {
     out[at] = kBase64Digits[(bits << (6 - count)) % 64];
   }
+}
+
+std::string to_base64_url(ByteView bytes) {
+  std::string text;
+  append_base64(bytes, text);
+  std::ranges::replace(text, '+', '-');
+  std::ranges::replace(text, '/', '_');
+  std::erase(text, '=');
+  return text;
 }
 
 std::optional<std::string> decode_base64(std::string_view text) {
@@ -68,4 +78,4 @@ std::optional<std::string> decode_base64(std::string_view text) {
   return bytes;
 }
 
-}  // namespace ostraka::etcd
+}  // namespace ostraka::base

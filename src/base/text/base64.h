@@ -1,4 +1,4 @@
-// Base64 (RFC 4648), in which JSON carries bytes. Threads: pure functions.
+// Base64 (RFC 4648). Threads: pure functions.
 #pragma once
 
 #include "base/bytes.h"
@@ -7,12 +7,14 @@
 #include <string>
 #include <string_view>
 
-namespace ostraka::etcd {
+namespace ostraka::base {
 
 // Writes the standard alphabet, with padding.
-void append_base64(base::ByteView bytes, std::string& out);
+void append_base64(ByteView bytes, std::string& out);
+// Writes the URL alphabet (section 5), without padding.
+[[nodiscard]] std::string to_base64_url(ByteView bytes);
 // Accepts the standard and the URL alphabet, with or without padding, and ignores line breaks.
 // Empty if the text is not base64.
 [[nodiscard]] std::optional<std::string> decode_base64(std::string_view text);
 
-}  // namespace ostraka::etcd
+}  // namespace ostraka::base
