@@ -5,6 +5,7 @@ ostraka_module(
     config_file.cc
     discovery_settings.cc
     etcd_settings.cc
+    flag_table.cc
     flags.cc
     security/data_directory.cc
     json_log.cc
@@ -29,6 +30,7 @@ ostraka_module(
     standby_settings.cc
     tls_settings.cc
   HEADERS
+    flag_table.h
     flags.h
     json_log.h
     recover.h

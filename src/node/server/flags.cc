@@ -1,5 +1,6 @@
 #include "node/server/flags.h"
 
+#include "node/server/flag_table.h"
 #include "node/server/security/exposure.h"
 #include "protocol/engines/engines.h"
 
@@ -9,6 +10,7 @@
 #include <array>
 #include <charconv>
 #include <string_view>
+#include <variant>
 
 namespace ostraka::server {
 
@@ -335,96 +337,20 @@ std::vector<Listening> listening(const Settings& settings) {
   return all;
 }
 
-namespace {
-
-template <typename Value>
-void take(std::optional<Value>& to, const std::optional<Value>& from) {
-  if (from.has_value()) {
-    to = from;
-  }
-}
-
-// The flags of shared storage and of backups.
-void merge_store_flags(const Flags& given, Flags& out) {
-  take(out.store_cache_mb, given.store_cache_mb);
-  take(out.store_memory_mb, given.store_memory_mb);
-  take(out.store_backlog_mb, given.store_backlog_mb);
-  take(out.store_flush_after, given.store_flush_after);
-  take(out.store_collect_every, given.store_collect_every);
-  take(out.backup_dir, given.backup_dir);
-  take(out.backup_every, given.backup_every);
-  take(out.backup_full_every, given.backup_full_every);
-  take(out.backup_keep, given.backup_keep);
-  take(out.backup_continuous, given.backup_continuous);
-  take(out.backup_rate_mb, given.backup_rate_mb);
-  take(out.backup_user, given.backup_user);
-  take(out.backup_password_file, given.backup_password_file);
-}
-
-}  // namespace
-
 Flags merge(const Flags& given, const Flags& otherwise) {
   Flags out = otherwise;
-  take(out.name, given.name);
-  take(out.data_dir, given.data_dir);
-  take(out.peer, given.peer);
-  take(out.advertise, given.advertise);
-  take(out.cluster, given.cluster);
-  take(out.engine, given.engine);
-  take(out.join, given.join);
-  take(out.discover, given.discover);
-  take(out.redis, given.redis);
-  take(out.http, given.http);
-  take(out.redis_tls, given.redis_tls);
-  take(out.http_tls, given.http_tls);
-  take(out.tls_cert_file, given.tls_cert_file);
-  take(out.tls_key_file, given.tls_key_file);
-  take(out.tls_ca_cert_file, given.tls_ca_cert_file);
-  take(out.tls_auth_clients, given.tls_auth_clients);
-  take(out.peer_tls, given.peer_tls);
-  take(out.redis_cluster_tls, given.redis_cluster_tls);
-  take(out.reactors, given.reactors);
+  const auto take = [&](auto member) {
+    if ((given.*member).has_value()) {
+      out.*member = given.*member;
+    }
+  };
+  for (const FlagRow& row : flag_rows()) {
+    std::visit(take, row.member);
+  }
   if (given.requirepass.has_value() || given.requirepass_file.has_value()) {
     out.requirepass = given.requirepass;
     out.requirepass_file = given.requirepass_file;
   }
-  take(out.aclfile, given.aclfile);
-  take(out.audit_dir, given.audit_dir);
-  take(out.audit_mb, given.audit_mb);
-  take(out.peer_secret, given.peer_secret);
-  take(out.encryption_key_file, given.encryption_key_file);
-  take(out.insecure, given.insecure);
-  take(out.log_level, given.log_level);
-  take(out.log_io, given.log_io);
-  take(out.log_format, given.log_format);
-  take(out.sentinel_name, given.sentinel_name);
-  take(out.sentinel_announce, given.sentinel_announce);
-  take(out.lease, given.lease);
-  take(out.cache_mb, given.cache_mb);
-  take(out.client_memory_mb, given.client_memory_mb);
-  take(out.scrub_mb, given.scrub_mb);
-  take(out.verify_hours, given.verify_hours);
-  take(out.copy_mb, given.copy_mb);
-  take(out.raise_version_after, given.raise_version_after);
-  take(out.label, given.label);
-  take(out.clock_offset_ms, given.clock_offset_ms);
-  take(out.dead_after, given.dead_after);
-  merge_store_flags(given, out);
-  take(out.redis_cluster, given.redis_cluster);
-  take(out.advertise_redis_cluster, given.advertise_redis_cluster);
-  take(out.etcd, given.etcd);
-  take(out.advertise_etcd, given.advertise_etcd);
-  take(out.etcd_tls, given.etcd_tls);
-  take(out.etcd_progress_interval, given.etcd_progress_interval);
-  take(out.etcd_max_request_bytes, given.etcd_max_request_bytes);
-  take(out.etcd_max_txn_ops, given.etcd_max_txn_ops);
-  take(out.etcd_client_names, given.etcd_client_names);
-  take(out.standby_user, given.standby_user);
-  take(out.standby_password_file, given.standby_password_file);
-  take(out.standby_ca_cert_file, given.standby_ca_cert_file);
-  take(out.lock_user, given.lock_user);
-  take(out.lock_password_file, given.lock_password_file);
-  take(out.lock_ca_cert_file, given.lock_ca_cert_file);
   return out;
 }
 

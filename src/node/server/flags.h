@@ -19,7 +19,7 @@
 
 namespace ostraka::server {
 
-// The raw values; absent: not given.
+// The raw values; absent: not given. Each member has a row in flag_table.cc.
 struct Flags {
   std::optional<std::string> name = {};
   std::optional<std::string> data_dir = {};
@@ -62,16 +62,7 @@ struct Flags {
   std::optional<std::string> raise_version_after = {};  // minutes, or never
   std::optional<std::string> label = {};                // LABEL=VALUE,…
   std::optional<std::int64_t> clock_offset_ms = {};
-  std::optional<std::string> dead_after = {};     // seconds, or as 30s, 5m
-  std::optional<std::string> redis_cluster = {};  // NAME=HOST:PORT,…
-  std::optional<std::string> advertise_redis_cluster = {};
-  std::optional<std::string> etcd = {};            // [NAME=]HOST:PORT,…
-  std::optional<std::string> advertise_etcd = {};  // [NAME=]URL,…
-  std::optional<std::string> etcd_tls = {};
-  std::optional<std::string> etcd_progress_interval = {};  // as 5s, 10m
-  std::optional<std::int64_t> etcd_max_request_bytes = {};
-  std::optional<std::int64_t> etcd_max_txn_ops = {};
-  std::optional<std::string> etcd_client_names = {};
+  std::optional<std::string> dead_after = {};  // seconds, or as 30s, 5m
   std::optional<std::string> backup_dir = {};
   std::optional<std::string> backup_every = {};
   std::optional<std::string> backup_full_every = {};
@@ -85,6 +76,15 @@ struct Flags {
   std::optional<std::int64_t> store_backlog_mb = {};
   std::optional<std::string> store_flush_after = {};
   std::optional<std::string> store_collect_every = {};
+  std::optional<std::string> redis_cluster = {};  // NAME=HOST:PORT,…
+  std::optional<std::string> advertise_redis_cluster = {};
+  std::optional<std::string> etcd = {};            // [NAME=]HOST:PORT,…
+  std::optional<std::string> advertise_etcd = {};  // [NAME=]URL,…
+  std::optional<std::string> etcd_tls = {};
+  std::optional<std::string> etcd_progress_interval = {};  // as 5s, 10m
+  std::optional<std::int64_t> etcd_max_request_bytes = {};
+  std::optional<std::int64_t> etcd_max_txn_ops = {};
+  std::optional<std::string> etcd_client_names = {};
   std::optional<std::string> standby_user = {};
   std::optional<std::string> standby_password_file = {};
   std::optional<std::string> standby_ca_cert_file = {};

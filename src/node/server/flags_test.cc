@@ -1,7 +1,11 @@
 // Tests the parsing and validation of server flags and configuration files.
 #include "node/server/flags.h"
 
+#include "node/server/flag_table.h"
+
 #include <gtest/gtest.h>
+
+#include <algorithm>
 
 namespace ostraka::server {
 namespace {
@@ -12,6 +16,19 @@ std::string refusal(const Flags& flags) {
 }
 
 constexpr const char* kThree = "n3=127.0.0.1:7003,n1=127.0.0.1:7001,n2=127.0.0.1:7002";
+
+TEST(Flags, EveryMemberHasOneRow) {
+  const auto padded_size = [](auto member) {
+    return std::max(sizeof(Flags().*member), alignof(Flags));
+  };
+  std::size_t bytes = 0;
+  for (const FlagRow& row : flag_rows()) {
+    EXPECT_EQ(std::ranges::count(flag_rows(), row.member, &FlagRow::member), 1) << row.name;
+    EXPECT_FALSE(help_of(row).empty()) << row.name;
+    bytes += std::visit(padded_size, row.member);
+  }
+  EXPECT_GE(bytes, sizeof(Flags));
+}
 
 TEST(Flags, NoFlagsGiveOneNodeOnLoopback) {
   const base::Result<Settings> settled = resolve_flags({});
