@@ -2,6 +2,7 @@
 
 #include "gateway/grpc/internal/byte_queue.h"
 #include "gateway/grpc/internal/grpc_wire.h"
+#include "port/task/task_group.h"
 
 #include <array>
 #include <limits>
@@ -124,6 +125,7 @@ class Client::Impl final : public port::StreamHandler,
   CallId last_refused_id_ = 0;
   bool is_flush_scheduled_ = false;
   bool is_abandoned_ = false;
+  port::TaskGroup tasks_{executor_};
 };
 
 ClientCall* Client::Impl::active(CallId id) {
@@ -161,11 +163,10 @@ Client::CallId Client::Impl::open(std::string_view path, ClientCall call,
   call.deadline = options.deadline;
   calls_.emplace(id, std::move(call));
   if (!stream.has_value()) {
-    executor_.post([weak = weak_from_this(), id, reason = stream.error().context] {
-      if (const auto self = weak.lock()) {
-        self->end(id, {Code::unavailable, reason});
-        self->calls_.erase(id);
-      }
+    tasks_.post([this, id, reason = stream.error().context] {
+      const auto self = shared_from_this();
+      end(id, {Code::unavailable, reason});
+      calls_.erase(id);
     });
     return id;
   }
@@ -311,11 +312,7 @@ void Client::Impl::expire_calls() {
 
 void Client::Impl::schedule_flush() {
   if (!is_closed() && !std::exchange(is_flush_scheduled_, true)) {
-    executor_.post_end_of_turn([weak = weak_from_this()] {
-      if (const auto self = weak.lock()) {
-        self->flush();
-      }
-    });
+    executor_.post_end_of_turn(tasks_.guard([this] { shared_from_this()->flush(); }));
   }
 }
 

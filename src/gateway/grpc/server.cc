@@ -64,8 +64,8 @@ class Server::Impl {
       sweep_timer_->arm(context_.executor.now() + kSweepInterval);
     }
     const std::uint64_t id = ++last_id_;
-    const auto connection = std::make_shared<Connection>(context_, id, std::move(stream));
-    connections_.emplace(id, connection);
+    std::unique_ptr<Connection>& connection = connections_[id];
+    connection = std::make_unique<Connection>(context_, id, std::move(stream));
     context_.stats.connections = connections_.size();
     connection->start();
   }
@@ -127,8 +127,8 @@ class Server::Impl {
   std::unique_ptr<port::Timer> sweep_timer_;  // armed while there are connections
   std::unique_ptr<port::Timer> destroy_timer_;
   std::vector<std::unique_ptr<port::Listener>> listeners_;
-  std::map<std::uint64_t, std::shared_ptr<Connection>> connections_;
-  std::vector<std::shared_ptr<Connection>> closed_;
+  std::map<std::uint64_t, std::unique_ptr<Connection>> connections_;
+  std::vector<std::unique_ptr<Connection>> closed_;
   std::uint64_t last_id_ = 0;
   bool is_stopping_ = false;
 };

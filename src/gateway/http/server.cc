@@ -22,29 +22,29 @@ void append_own_metrics(const ServerStats& stats, base::MetricsText& out) {
 
 }  // namespace
 
+Responder::Responder(Send send, const port::Stream& stream)
+    : send_(std::move(send)),
+      peer_address_(stream.peer_address()),
+      is_encrypted_(stream.certified_names() != nullptr) {}
+
+Responder::Responder(Responder&& other) noexcept
+    : send_(std::exchange(other.send_, nullptr)),
+      observer_(std::exchange(other.observer_, nullptr)),
+      peer_address_(std::move(other.peer_address_)),
+      is_encrypted_(other.is_encrypted_) {}
+
 Responder::~Responder() { respond({.status = 500, .body = "no answer\n"}); }
 
-std::string Responder::peer_address() const {
-  const auto connection = connection_.lock();
-  return connection == nullptr ? std::string() : connection->peer_address();
-}
-
-bool Responder::is_encrypted() const {
-  const auto connection = connection_.lock();
-  return connection != nullptr && connection->is_encrypted();
-}
-
 void Responder::observe(std::move_only_function<void(int status)> observer) {
-  observer_ = std::make_unique<std::move_only_function<void(int)>>(std::move(observer));
+  observer_ = std::move(observer);
 }
 
 void Responder::respond(const Response& response) {
-  if (const auto observer = std::move(observer_); observer != nullptr) {
-    (*observer)(response.status);
+  if (observer_ != nullptr) {
+    std::exchange(observer_, nullptr)(response.status);
   }
-  if (const auto connection = connection_.lock()) {
-    connection_.reset();
-    connection->respond(response);
+  if (send_ != nullptr) {
+    std::exchange(send_, nullptr)(response);
   }
 }
 
@@ -81,8 +81,9 @@ std::string Server::address() const {
 void Server::stop() {
   listeners_.clear();
   sweep_->disarm();
-  for (const auto& [id, connection] : connections_) {
+  for (auto& [id, connection] : connections_) {
     connection->finish();
+    stopped_.push_back(std::move(connection));
   }
   connections_.clear();
   stats_.connections = 0;
@@ -98,8 +99,8 @@ void Server::accept(std::unique_ptr<port::Stream> stream) {
     remove(oldest->first);
   }
   const std::uint64_t id = next_id_++;
-  auto connection = std::make_shared<Connection>(*this, id, std::move(stream));
-  connections_.emplace(id, connection);
+  std::unique_ptr<Connection>& connection = connections_[id];
+  connection = std::make_unique<Connection>(*this, id, std::move(stream));
   stats_.connections = connections_.size();
   connection->start();
 }
@@ -147,13 +148,13 @@ void Server::dispatch(const Request& request, Responder responder) {
 
 void Server::sweep() {
   sweep_->arm(executor_.now() + kSweepInterval);
-  std::vector<std::shared_ptr<Connection>> all;
+  std::vector<Connection*> all;
   all.reserve(connections_.size());
   for (const auto& [id, connection] : connections_) {
-    all.push_back(connection);
+    all.push_back(connection.get());
   }
   const base::Instant now = executor_.now();
-  for (const auto& connection : all) {
+  for (Connection* const connection : all) {
     static_cast<void>(connection->check_time(now));
   }
 }

@@ -36,24 +36,28 @@ class Connection;
 // Sends the response to one request. If destroyed without responding, it sends 500.
 class Responder {
  public:
-  explicit Responder(std::weak_ptr<Connection> connection) : connection_(std::move(connection)) {}
-  Responder(Responder&&) = default;
+  using Send = std::move_only_function<void(const Response&)>;
+
+  Responder(Send send, const port::Stream& stream);
+  Responder(Responder&& other) noexcept;
   Responder& operator=(Responder&&) = delete;
   Responder(const Responder&) = delete;
   Responder& operator=(const Responder&) = delete;
   ~Responder();
   // Call at most once. Does nothing if the client has disconnected.
   void respond(const Response& response);
-  // HOST:PORT of the client; empty if it has disconnected.
-  [[nodiscard]] std::string peer_address() const;
-  // Whether the client uses TLS; false if it has disconnected.
-  [[nodiscard]] bool is_encrypted() const;
+  // HOST:PORT of the client.
+  [[nodiscard]] const std::string& peer_address() const { return peer_address_; }
+  // Whether the client uses TLS.
+  [[nodiscard]] bool is_encrypted() const { return is_encrypted_; }
   // Calls `observer` once with the response's status, even if the client has disconnected.
   void observe(std::move_only_function<void(int status)> observer);
 
  private:
-  std::weak_ptr<Connection> connection_;                          // owned by the server
-  std::unique_ptr<std::move_only_function<void(int)>> observer_;  // null after a move
+  Send send_;                                    // null after the response or a move
+  std::move_only_function<void(int)> observer_;  // likewise
+  std::string peer_address_;
+  bool is_encrypted_;
 };
 
 using Handler = std::move_only_function<void(const Request&, Responder)>;
@@ -122,7 +126,8 @@ class Server {
   std::map<std::string, std::map<std::string, Handler>> routes_;  // path, method
   Filter filter_;
   std::vector<std::unique_ptr<port::Listener>> listeners_;
-  std::map<std::uint64_t, std::shared_ptr<Connection>> connections_;
+  std::map<std::uint64_t, std::unique_ptr<Connection>> connections_;
+  std::vector<std::unique_ptr<Connection>> stopped_;  // kept, because a handler may call stop()
   std::uint64_t next_id_ = 1;
   std::unique_ptr<port::Timer> sweep_;
   ServerStats stats_;

@@ -101,11 +101,7 @@ std::size_t Connection::room() const {
 
 void Connection::schedule_flush() {
   if (is_open() && !std::exchange(is_flush_scheduled_, true)) {
-    context_.executor.post_end_of_turn([weak = weak_from_this()] {
-      if (const auto self = weak.lock()) {
-        self->flush();
-      }
-    });
+    context_.executor.post_end_of_turn(tasks_.guard([this] { flush(); }));
   }
 }
 

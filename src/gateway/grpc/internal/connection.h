@@ -8,6 +8,7 @@
 #include "gateway/grpc/internal/transport.h"
 #include "gateway/memory/client_memory.h"
 #include "port/network.h"
+#include "port/task/task_group.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -17,9 +18,7 @@
 
 namespace ostraka::gateway::grpc {
 
-class Connection final : public port::StreamHandler,
-                         public MemoryConsumer,
-                         public std::enable_shared_from_this<Connection> {
+class Connection final : public port::StreamHandler, public MemoryConsumer {
  public:
   Connection(Context& context, std::uint64_t id, std::unique_ptr<port::Stream> stream);
   ~Connection() override;
@@ -76,7 +75,8 @@ class Connection final : public port::StreamHandler,
   base::Instant queued_at_;  // when the socket's queue last stopped being empty
   bool is_flush_scheduled_ = false;
   bool is_retired_ = false;
-  std::unique_ptr<Transport> transport_;  // null until the first bytes; destroyed first
+  std::unique_ptr<Transport> transport_;  // null until the first bytes; uses the members above
+  port::TaskGroup tasks_{context_.executor};
 };
 
 }  // namespace ostraka::gateway::grpc

@@ -3,6 +3,7 @@
 #include "gateway/grpc/internal/connection.h"
 #include "gateway/grpc/internal/json_wire.h"
 #include "gateway/grpc/internal/server_call.h"
+#include "port/task/task_group.h"
 
 #include <algorithm>
 #include <string>
@@ -14,29 +15,36 @@ namespace {
 // A request for a page. Its responder may outlive it.
 class PageRequest final : public ExchangeHandler {
  public:
-  explicit PageRequest(Exchange& exchange) : exchange_(std::make_shared<Exchange*>(&exchange)) {}
+  explicit PageRequest(Exchange& exchange)
+      : exchange_(exchange), tasks_(exchange.connection().context().executor) {}
 
-  [[nodiscard]] PageResponder responder() const { return Responder(exchange_); }
+  [[nodiscard]] PageResponder responder() {
+    return Responder(tasks_.guard([this](const codec::HttpResponse& response) {
+      if (exchange_.connection().is_open()) {
+        exchange_.respond(response);
+      }
+    }));
+  }
 
  private:
   class Responder {
    public:
-    explicit Responder(std::weak_ptr<Exchange*> exchange) : exchange_(std::move(exchange)) {}
-    Responder(Responder&&) = default;
+    explicit Responder(PageResponder send) : send_(std::move(send)) {}
+    Responder(Responder&& other) noexcept : send_(std::exchange(other.send_, nullptr)) {}
     ~Responder() { (*this)({.status = 500, .body = "no answer\n"}); }
 
     void operator()(const codec::HttpResponse& response) {
-      const std::shared_ptr<Exchange*> exchange = std::exchange(exchange_, {}).lock();
-      if (exchange != nullptr && (*exchange)->connection().is_open()) {
-        (*exchange)->respond(response);
+      if (send_ != nullptr) {
+        std::exchange(send_, nullptr)(response);
       }
     }
 
    private:
-    std::weak_ptr<Exchange*> exchange_;
+    PageResponder send_;
   };
 
-  std::shared_ptr<Exchange*> exchange_;
+  Exchange& exchange_;
+  port::TaskGroup tasks_;
 };
 
 // "application/grpc-web" is another protocol.

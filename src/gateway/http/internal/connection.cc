@@ -19,7 +19,8 @@ Connection::Connection(Server& server, std::uint64_t id, std::unique_ptr<port::S
       id_(id),
       stream_(std::move(stream)),
       parser_(server.options_.limits),
-      last_active_(server.executor_.now()) {
+      last_active_(server.executor_.now()),
+      tasks_(server.executor_) {
   if (server.options_.memory != nullptr) {
     share_.emplace(*server.options_.memory, *this);
   }
@@ -48,7 +49,6 @@ void Connection::evict_for_memory() {
 }
 
 std::size_t Connection::on_bytes(base::ByteView bytes) {
-  const std::shared_ptr<Connection> alive = shared_from_this();
   base::ByteView in = bytes;
   last_active_ = server_.executor_.now();
   if (request_began_ == base::Instant::never()) {
@@ -87,7 +87,8 @@ void Connection::take_request() {
   keep_alive_ = request.keep_alive;
   head_only_ = request.method == "HEAD";
   request_began_ = base::Instant::never();
-  server_.dispatch(request, Responder(weak_from_this()));
+  auto send = tasks_.guard([this](const Response& response) { respond(response); });
+  server_.dispatch(request, Responder(std::move(send), *stream_));
 }
 
 void Connection::respond(const Response& response) {

@@ -1,13 +1,13 @@
 // One client connection of the HTTP server.
 //
-// The server owns it; a pending Responder holds a weak reference. finish() releases the stream at
-// once.
+// The server owns it, and a pending Responder may outlive it. finish() releases the stream at once.
 #pragma once
 
 #include "base/time.h"
 #include "codec/http/http.h"
 #include "gateway/http/server.h"
 #include "port/network.h"
+#include "port/task/task_group.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -17,9 +17,7 @@
 
 namespace ostraka::gateway::http {
 
-class Connection final : public port::StreamHandler,
-                         public MemoryConsumer,
-                         public std::enable_shared_from_this<Connection> {
+class Connection final : public port::StreamHandler, public MemoryConsumer {
  public:
   Connection(Server& server, std::uint64_t id, std::unique_ptr<port::Stream> stream);
   void start() { stream_->start(*this); }
@@ -30,12 +28,6 @@ class Connection final : public port::StreamHandler,
   // False from the start of a request's handler until its response.
   [[nodiscard]] bool is_idle() const { return !handling_; }
   [[nodiscard]] base::Instant last_active() const { return last_active_; }
-  [[nodiscard]] bool is_encrypted() const {
-    return stream_ != nullptr && stream_->certified_names() != nullptr;
-  }
-  [[nodiscard]] std::string peer_address() const {
-    return stream_ == nullptr ? std::string() : stream_->peer_address();
-  }
 
   std::size_t on_bytes(base::ByteView bytes) override;
   void on_drained() override;
@@ -62,6 +54,7 @@ class Connection final : public port::StreamHandler,
   bool head_only_ = false;
   bool backed_up_ = false;  // responses are not being read, so no request is parsed
   bool in_parse_ = false;   // on_bytes is on the stack and will continue parsing
+  port::TaskGroup tasks_;
 };
 
 }  // namespace ostraka::gateway::http
