@@ -1,6 +1,5 @@
 #include "sim/client.h"
 
-#include "base/assert.h"
 #include "codec/resp/resp_reply.h"
 
 #include <fmt/format.h>
@@ -40,15 +39,14 @@ Outcome outcome_of(base::ByteView error) {
   return error.starts_with("UNKNOWN") ? Outcome::unknown : Outcome::failed;
 }
 
-// Consumes the first reply of `in`, if it is complete.
+// Consumes the first reply of `in`, if it is complete. A reply that the network has made
+// malformed never completes, so its command times out.
 std::optional<Reply> take_reply(base::ByteView& in) {
   base::ByteView rest = in;
   codec::RespToken token;
-  const codec::RespParse parsed = codec::take_resp_token(rest, token);
-  if (parsed == codec::RespParse::incomplete) {
+  if (codec::take_resp_token(rest, token) != codec::RespParse::complete) {
     return std::nullopt;
   }
-  OSTRAKA_ASSERT(parsed == codec::RespParse::complete, "a node sends valid RESP");
   const bool is_array = token.type == codec::RespType::array;
   Reply reply{
       .outcome = token.type == codec::RespType::error ? outcome_of(token.text) : Outcome::ok,

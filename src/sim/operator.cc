@@ -1,6 +1,5 @@
 #include "sim/operator.h"
 
-#include "base/assert.h"
 #include "codec/http/response_parser.h"
 
 #include <algorithm>
@@ -21,12 +20,16 @@ constexpr int kNotNow = 503;
 
 struct Operator::Call final : port::StreamHandler {
   std::size_t on_bytes(base::ByteView bytes) override {
+    if (!on_answer) {
+      return bytes.size();
+    }
     received.append(bytes);
     base::ByteView rest = received;
     auto reply = parser.next(rest);
-    OSTRAKA_ASSERT(reply.has_value(), "a node sends valid HTTP");
     received.erase(0, received.size() - rest.size());
-    if (reply->has_value()) {
+    if (!reply.has_value()) {
+      end({});
+    } else if (reply->has_value()) {
       end({.status = (*reply)->status, .body = std::move((*reply)->body)});
     }
     return bytes.size();
