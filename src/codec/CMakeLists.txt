@@ -17,6 +17,8 @@ ostraka_module(
     cluster/migration_fence.cc
     leaderless/backup_rows.cc
     http/http.cc
+    http/request_writer.cc
+    http/response_parser.cc
     log/log_record.cc
     command/cache_text.cc
     command/operation.cc
@@ -27,6 +29,7 @@ ostraka_module(
     peer/pubsub.cc
     resp/resp_number.cc
     resp/resp_parser.cc
+    resp/resp_reply.cc
     resp/resp_writer.cc
     command/result_value.cc
     scan/scan_page.cc
@@ -69,6 +72,8 @@ ostraka_module(
     cluster/migration_fence.h
     leaderless/backup_rows.h
     http/http.h
+    http/request_writer.h
+    http/response_parser.h
     log/log_record.h
     command/directory_flags.h
     command/etcd_flags.h
@@ -84,6 +89,7 @@ ostraka_module(
     types/hyperloglog.h
     resp/resp_number.h
     resp/resp_parser.h
+    resp/resp_reply.h
     resp/resp_writer.h
     command/result_value.h
     types/score.h
@@ -113,11 +119,14 @@ ostraka_module(
     log/configuration_test.cc
     cluster/directory_test.cc
     http/http_test.cc
+    http/request_writer_test.cc
+    http/response_parser_test.cc
     log/log_record_test.cc
     peer/peer_frame_test.cc
     cluster/position_test.cc
     peer/pubsub_test.cc
     resp/resp_parser_test.cc
+    resp/resp_reply_test.cc
     resp/resp_writer_test.cc
     scan/scan_token_test.cc
     time_text_test.cc
@@ -128,8 +137,10 @@ ostraka_module(
     command/command_fuzz.cc
     cluster/directory_fuzz.cc
     http/http_fuzz.cc
+    http/response_parser_fuzz.cc
     peer/peer_frame_fuzz.cc
     resp/resp_parser_fuzz.cc
+    resp/resp_reply_fuzz.cc
     scan/scan_fuzz.cc
     standby/link_reply_fuzz.cc
     time_text_fuzz.cc)
