@@ -92,161 +92,123 @@ class Pages {
 
 }  // namespace
 
-class DirectoryAccess::Reading final : public router::Call {
+// Destroys itself at the end of its callback.
+class DirectoryAccess::PendingCall final : public router::Call {
  public:
-  Reading(DirectoryAccess& owner, OnRead on_read) : owner_(owner), on_read_(std::move(on_read)) {
-    read_only = true;
-    deadline = owner.executor_.now() + kLimit;
-  }
+  using Results = port::Completion<base::Result<std::string>>;
 
-  void submit() {
-    command = base::Buffer::take(page_command(pages_.next()));
-    owner_.session_->submit(*this);
-  }
+  PendingCall(DirectoryAccess& owner, const Results& results)
+      : owner_(owner), done_(results.callback()) {}
 
   void complete(const base::Result<base::ByteView>& results) override {
-    const base::Result<bool> more =
-        results.has_value() ? pages_.add(*results) : std::unexpected(results.error());
-    if (!more.has_value()) {
-      finish(std::unexpected(more.error()));
-    } else if (!*more) {
-      finish(pages_.take());
-    } else if (owner_.executor_.now() >= deadline) {
-      finish(base::fail(base::ErrorCode::deadline_exceeded, "the directory changes all the time"));
-    } else {
-      owner_.executor_.post([this, alive = std::weak_ptr<bool>(owner_.alive_)] {
-        if (!alive.expired()) {
-          submit();
-        }
-      });
-    }
-  }
-
- private:
-  void finish(base::Result<ReadDirectory> result) {
-    const std::unique_ptr<router::Call> self = owner_.release(*this);
-    on_read_(std::move(result));
-  }
-
-  DirectoryAccess& owner_;
-  OnRead on_read_;
-  Pages pages_;
-};
-
-// A linearizable read of the directory's version.
-class DirectoryAccess::Asking final : public router::Call {
- public:
-  Asking(DirectoryAccess& owner, OnRead on_read) : owner_(owner), on_read_(std::move(on_read)) {
-    read_only = true;
-    deadline = owner.executor_.now() + kLimit;
-    command = base::Buffer::take(version_command());
-  }
-
-  void complete(const base::Result<base::ByteView>& results) override {
-    const std::unique_ptr<router::Call> self = owner_.release(*this);
-    codec::ResultValue version;
-    if (!results.has_value()) {
-      on_read_(std::unexpected(results.error()));
-      return;
-    }
-    if (!codec::ResultReader(*results).next(version).value_or(false)) {
-      on_read_(std::unexpected(unexpected_answer()));
-      return;
-    }
-    // In a separate turn, because the local replica may be in the middle of an operation.
-    owner_.executor_.post([&owner = owner_, alive = std::weak_ptr<bool>(owner_.alive_),
-                           wanted = static_cast<std::uint64_t>(version.integer),
-                           done = std::move(on_read_)]() mutable {
-      if (!alive.expired()) {
-        owner.read_from(wanted, std::move(done));
-      }
-    });
+    const auto at = std::ranges::find(owner_.calls_, this, &std::unique_ptr<router::Call>::get);
+    OSTRAKA_ASSERT(at != owner_.calls_.end(), "a call ends once");
+    const std::unique_ptr<router::Call> self = std::move(*at);
+    owner_.calls_.erase(at);
+    done_(results);
   }
 
  private:
   DirectoryAccess& owner_;
-  OnRead on_read_;
-};
-
-class DirectoryAccess::Writing final : public router::Call {
- public:
-  Writing(DirectoryAccess& owner, OnDone on_done) : owner_(owner), on_done_(std::move(on_done)) {
-    deadline = owner.executor_.now() + kLimit;
-  }
-
-  void complete(const base::Result<base::ByteView>& results) override {
-    const std::unique_ptr<router::Call> self = owner_.release(*this);
-    codec::ResultValue first;
-    if (!results.has_value()) {
-      on_done_(std::unexpected(results.error()));
-    } else if (!codec::ResultReader(*results).next(first).value_or(false)) {
-      on_done_(std::unexpected(unexpected_answer()));
-    } else if (first.kind == codec::ValueKind::aborted) {
-      on_done_(base::fail(base::ErrorCode::stale_epoch, "the directory has changed meanwhile"));
-    } else {
-      on_done_({});
-    }
-  }
-
- private:
-  DirectoryAccess& owner_;
-  OnDone on_done_;
+  Results::Callback done_;
 };
 
 DirectoryAccess::DirectoryAccess(port::Executor& executor, router::Router& router,
                                  store::Store& store, LocalDirectory& local)
     : executor_(executor), store_(store), local_(local), session_(router.open_session()) {}
 
-DirectoryAccess::~DirectoryAccess() {
-  alive_.reset();
-  session_.reset();
+// The calls in flight end with `cancelled`.
+DirectoryAccess::~DirectoryAccess() { session_.reset(); }
+
+void DirectoryAccess::read(OnRead on_read) { tasks_.spawn(read(), std::move(on_read)); }
+
+void DirectoryAccess::change(const ReadDirectory& now, const DirectoryChange& change,
+                             OnDone on_done) {
+  tasks_.spawn(this->change(now, change), std::move(on_done));
 }
 
-std::unique_ptr<router::Call> DirectoryAccess::release(const router::Call& call) {
-  const auto at = std::ranges::find(calls_, &call, &std::unique_ptr<router::Call>::get);
-  OSTRAKA_ASSERT(at != calls_.end(), "a call ends once");
-  std::unique_ptr<router::Call> released = std::move(*at);
-  calls_.erase(at);
-  return released;
+port::Task<base::Result<std::string>> DirectoryAccess::submit(std::string command, bool read_only,
+                                                              base::Instant deadline) {
+  const PendingCall::Results results;
+  router::Call& call = *calls_.emplace_back(std::make_unique<PendingCall>(*this, results));
+  call.command = base::Buffer::take(std::move(command));
+  call.read_only = read_only;
+  call.deadline = deadline;
+  session_->submit(call);
+  co_return co_await results;
 }
 
-void DirectoryAccess::read(OnRead on_read) {
-  auto asking = std::make_unique<Asking>(*this, std::move(on_read));
-  Asking& begun = *asking;
-  calls_.push_back(std::move(asking));
-  session_->submit(begun);
-}
-
-void DirectoryAccess::read_from(std::uint64_t version, OnRead on_read) {
+port::Task<base::Result<ReadDirectory>> DirectoryAccess::read() {
+  OSTRAKA_CO_ASSIGN(
+      const std::string results,
+      co_await submit(version_command(), /*read_only=*/true, executor_.now() + kLimit));
+  codec::ResultValue version;
+  if (!codec::ResultReader(results).next(version).value_or(false)) {
+    co_return std::unexpected(unexpected_answer());
+  }
+  co_await port::yield();  // the local replica may be in the middle of an operation
+  const auto wanted = static_cast<std::uint64_t>(version.integer);
   replica::Replica* meta_shard = store_.find(model::kMetaShard);
-  if (meta_shard != nullptr && local_directory_version(*meta_shard) >= version) {
+  if (meta_shard != nullptr && local_directory_version(*meta_shard) >= wanted) {
     if (const std::shared_ptr<const ReadDirectory> here = local_.read(); here != nullptr) {
-      on_read(*here);
-      return;
+      co_return *here;
     }
   }
   // The local replica lags, so read from the leader. Waiting could take long: a node with a full
   // disk needs the directory to free space.
-  read_pages(std::move(on_read));
+  co_return co_await read_pages();
 }
 
-void DirectoryAccess::read_pages(OnRead on_read) {
-  auto reading = std::make_unique<Reading>(*this, std::move(on_read));
-  Reading& begun = *reading;
-  calls_.push_back(std::move(reading));
-  begun.submit();
+port::Task<base::Result<ReadDirectory>> DirectoryAccess::read_pages() {
+  const base::Instant deadline = executor_.now() + kLimit;
+  Pages pages;
+  while (true) {
+    OSTRAKA_CO_ASSIGN(const std::string results,
+                      co_await submit(page_command(pages.next()), /*read_only=*/true, deadline));
+    OSTRAKA_CO_ASSIGN(const bool has_more, pages.add(results));
+    if (!has_more) {
+      co_return pages.take();
+    }
+    if (executor_.now() >= deadline) {
+      co_return base::fail(base::ErrorCode::deadline_exceeded,
+                           "the directory changes all the time");
+    }
+    co_await port::yield();
+  }
 }
 
-void DirectoryAccess::change(const ReadDirectory& now, const DirectoryChange& change,
-                             OnDone on_done) {
+port::Task<base::Status> DirectoryAccess::change(ReadDirectory now, DirectoryChange change) {
   const replica::Replica* meta_shard = store_.find(model::kMetaShard);
-  auto writing = std::make_unique<Writing>(*this, std::move(on_done));
-  writing->command = base::Buffer::take(change_command(
+  std::string command = change_command(
       now, change,
-      meta_shard == nullptr ? model::kClusterVersionFirst : meta_shard->cluster_version()));
-  Writing& begun = *writing;
-  calls_.push_back(std::move(writing));
-  session_->submit(begun);
+      meta_shard == nullptr ? model::kClusterVersionFirst : meta_shard->cluster_version());
+  now = {};  // it can be large, and changes pile up while the meta shard has no quorum
+  OSTRAKA_CO_ASSIGN(
+      const std::string results,
+      co_await submit(std::move(command), /*read_only=*/false, executor_.now() + kLimit));
+  codec::ResultValue first;
+  if (!codec::ResultReader(results).next(first).value_or(false)) {
+    co_return std::unexpected(unexpected_answer());
+  }
+  if (first.kind == codec::ValueKind::aborted) {
+    co_return base::fail(base::ErrorCode::stale_epoch, "the directory has changed meanwhile");
+  }
+  co_return {};
+}
+
+port::Task<base::Status> DirectoryAccess::update(Edit edit, unsigned attempts_max) {
+  for (unsigned attempts = 1;; ++attempts) {
+    OSTRAKA_CO_ASSIGN(ReadDirectory now, co_await read());
+    OSTRAKA_CO_ASSIGN(DirectoryChange edited, edit(now));
+    if (edited.empty()) {
+      co_return {};
+    }
+    base::Status status = co_await change(std::move(now), std::move(edited));
+    if (status.has_value() || status.error().code != base::ErrorCode::stale_epoch ||
+        attempts >= attempts_max) {
+      co_return status;
+    }
+  }
 }
 
 std::string change_command(const ReadDirectory& now, const DirectoryChange& change,
@@ -283,30 +245,6 @@ std::string change_command(const ReadDirectory& now, const DirectoryChange& chan
     }
   }
   return command.take();
-}
-
-port::Task<base::Result<ReadDirectory>> DirectoryAccess::read() {
-  co_return co_await port::completion<base::Result<ReadDirectory>>([&](auto done) { read(done); });
-}
-
-port::Task<base::Status> DirectoryAccess::change(ReadDirectory now, DirectoryChange change) {
-  co_return co_await port::completion<base::Status>(
-      [&](auto done) { this->change(now, change, done); });
-}
-
-port::Task<base::Status> DirectoryAccess::update(Edit edit, unsigned attempts_max) {
-  for (unsigned attempts = 1;; ++attempts) {
-    OSTRAKA_CO_ASSIGN(ReadDirectory now, co_await read());
-    OSTRAKA_CO_ASSIGN(DirectoryChange edited, edit(now));
-    if (edited.empty()) {
-      co_return {};
-    }
-    base::Status status = co_await change(std::move(now), std::move(edited));
-    if (status.has_value() || status.error().code != base::ErrorCode::stale_epoch ||
-        attempts >= attempts_max) {
-      co_return status;
-    }
-  }
 }
 
 std::optional<ReadDirectory> local_directory(replica::Replica& meta_shard) {

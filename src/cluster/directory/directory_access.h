@@ -6,7 +6,7 @@
 // was read, so a paused controller does no harm when it resumes. Calls keep their order, so a
 // read sees an earlier change that is still in flight. Every call ends within the deadline for
 // client commands.
-// Threads: one reactor.
+// Threads: one reactor. The object must outlive the tasks that it returns.
 #pragma once
 
 #include "base/result.h"
@@ -16,6 +16,7 @@
 #include "model/directory.h"
 #include "port/executor.h"
 #include "port/task/task.h"
+#include "port/task/task_group.h"
 #include "replication/replica/replica.h"
 #include "replication/replica_store/store.h"
 #include "routing/router/router.h"
@@ -115,23 +116,19 @@ class DirectoryAccess {
   port::Task<base::Status> update(Edit edit, unsigned attempts_max = 20);
 
  private:
-  class Asking;
-  class Reading;
-  class Writing;
+  class PendingCall;
 
-  // Removes a finished call from calls_. The call destroys itself at the end of its last callback.
-  [[nodiscard]] std::unique_ptr<router::Call> release(const router::Call& call);
-
-  // Reads the directory at `version` or later.
-  void read_from(std::uint64_t version, OnRead on_read);
-  void read_pages(OnRead on_read);
+  // The call stays in the session if the task is cancelled, so that later calls still follow it.
+  port::Task<base::Result<std::string>> submit(std::string command, bool read_only,
+                                               base::Instant deadline);
+  port::Task<base::Result<ReadDirectory>> read_pages();
 
   port::Executor& executor_;
   store::Store& store_;
   LocalDirectory& local_;
   std::vector<std::unique_ptr<router::Call>> calls_;  // outlive the session
   std::unique_ptr<router::Session> session_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  port::TaskGroup tasks_{executor_};  // of the callback forms
 };
 
 // The command that DirectoryAccess::change() sends to a meta shard at this cluster version.

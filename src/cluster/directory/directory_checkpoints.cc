@@ -16,7 +16,7 @@ DirectoryCheckpoints::DirectoryCheckpoints(port::Executor& executor, store::Stor
 
 void DirectoryCheckpoints::stop() {
   timer_->disarm();
-  alive_.reset();
+  is_stopped_ = true;
 }
 
 void DirectoryCheckpoints::on_directory(const ReadDirectory& applied) {
@@ -74,7 +74,7 @@ base::Instant DirectoryCheckpoints::note(const ReadDirectory& read) {
 }
 
 void DirectoryCheckpoints::save_by(base::Instant deadline) {
-  if (deadline < due_ && alive_ != nullptr) {
+  if (deadline < due_ && !is_stopped_) {
     due_ = deadline;
     timer_->arm(due_);
   }
@@ -82,11 +82,11 @@ void DirectoryCheckpoints::save_by(base::Instant deadline) {
 
 void DirectoryCheckpoints::save() {
   due_ = base::Instant::never();
-  store_.checkpoint([this, alive = std::weak_ptr<bool>(alive_)](const base::Status& saved) {
-    if (!alive.expired() && !saved.has_value()) {
+  store_.checkpoint(tasks_.guard([this](const base::Status& saved) {
+    if (!saved.has_value()) {
       save_by(executor_.now() + kRoutesTogether);
     }
-  });
+  }));
 }
 
 }  // namespace ostraka::cluster

@@ -10,6 +10,7 @@
 #include "cluster/directory/directory_access.h"
 #include "model/directory.h"
 #include "port/executor.h"
+#include "port/task/task_group.h"
 #include "replication/replica_store/store.h"
 
 #include <cstdint>
@@ -48,7 +49,8 @@ class DirectoryCheckpoints {
   std::vector<Route> routes_;  // sorted
   base::Instant due_ = base::Instant::never();
   std::unique_ptr<port::Timer> timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  bool is_stopped_ = false;
+  port::TaskGroup tasks_{executor_};
 };
 
 }  // namespace ostraka::cluster
