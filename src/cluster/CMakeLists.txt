@@ -61,7 +61,6 @@ ostraka_module(
     membership/voter_controller.cc
     membership/voter_plan.cc
     membership/wildcard_address.cc
-    migration/migration_calls.cc
     migration/migration_manager.cc
     migration/migration_run.cc
     rate_limited_log.cc

@@ -25,16 +25,12 @@ void MigrationManager::tick(bool leads) {
     if (record == nullptr || record->progress.empty()) {
       continue;
     }
-    Move& move = moves_[record->id];
-    if (move.run != nullptr && move.run->has_ended()) {
-      move.failures =
-          move.run->has_copied() ? 0 : std::min(move.failures + 1, kRunPauseDoublingsMax);
-      move.next_at = now + kRunPause * (std::int64_t{1} << move.failures);
-      move.run.reset();
-    }
-    if (move.run == nullptr && now >= move.next_at) {
-      move.run = std::make_shared<MigrationRun>(parts_, *record);
-      move.run->start();
+    Move& move = moves_.try_emplace(record->id, parts_.executor).first->second;
+    if (move.run.empty() && now >= move.next_at) {
+      move.run.spawn(run_migration(parts_, *record), [this, &move](bool has_copied) {
+        move.failures = has_copied ? 0 : std::min(move.failures + 1, kRunPauseDoublingsMax);
+        move.next_at = parts_.executor.now() + kRunPause * (std::int64_t{1} << move.failures);
+      });
     }
   }
 }

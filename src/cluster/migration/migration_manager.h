@@ -1,4 +1,4 @@
-// Online resharding: on the leader of the meta shard, starts a MigrationRun for each of databases 0
+// Online resharding: on the leader of the meta shard, runs the migration of each of databases 0
 // to 15 that the directory shows as migrating into its own shards or back (docs/design/0020).
 //
 // It keeps no state that the next leader needs.
@@ -10,15 +10,15 @@
 #include "cluster/migration/migration_run.h"
 #include "cluster/placement/placement.h"
 #include "model/directory.h"
+#include "port/task/task_group.h"
 
 #include <map>
-#include <memory>
 
 namespace ostraka::cluster {
 
 class MigrationManager {
  public:
-  explicit MigrationManager(const MigrationRun::Parts& parts) : parts_(parts) {}
+  explicit MigrationManager(const MigrationParts& parts) : parts_(parts) {}
 
   // Called frequently. Uses the router's map, which may be stale; a run reads the directory itself.
   void tick(bool leads);
@@ -26,12 +26,14 @@ class MigrationManager {
 
  private:
   struct Move {
-    std::shared_ptr<MigrationRun> run;  // null between runs
-    base::Instant next_at = {};
+    explicit Move(port::Executor& executor) : run(executor) {}
+
+    base::Instant next_at;
     unsigned failures = 0;  // consecutive
+    port::TaskGroup run;    // empty between runs
   };
 
-  MigrationRun::Parts parts_;
+  MigrationParts parts_;
   std::map<model::KeyspaceId, Move> moves_;
 };
 
