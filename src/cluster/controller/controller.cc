@@ -47,7 +47,7 @@ void Controller::begin(AdminService& admin) {
 
 void Controller::stop() {
   timer_->disarm();
-  alive_.reset();
+  tasks_.cancel();
 }
 
 bool Controller::leads() const {
@@ -75,24 +75,24 @@ void Controller::tick() {
   liveness_.observe();
   std::erase_if(changing_, [now](const auto& each) { return each.second <= now; });
   replica::Replica& meta_shard = *parts_.store.find(model::kMetaShard);
-  if (working_ || local_directory_version(meta_shard) == 0) {
+  if (is_reading_ || local_directory_version(meta_shard) == 0) {
     return;
   }
   if (known_.has_value() && known_->version == local_directory_version(meta_shard)) {
     work(*known_);
     return;
   }
-  working_ = true;
-  parts_.directory.read(
-      [this, alive = std::weak_ptr<bool>(alive_)](base::Result<ReadDirectory> read) {
-        if (!alive.expired()) {
-          working_ = false;
-          if (read.has_value() && leads()) {
-            known_ = *std::move(read);
-            work(*known_);
-          }
-        }
-      });
+  tasks_.spawn(read_and_work());
+}
+
+port::Task<> Controller::read_and_work() {
+  is_reading_ = true;
+  base::Result<ReadDirectory> read = co_await parts_.directory.read();
+  is_reading_ = false;
+  if (read.has_value() && leads()) {
+    known_ = *std::move(read);
+    work(*known_);
+  }
 }
 
 void Controller::work(const ReadDirectory& now) {
@@ -100,8 +100,9 @@ void Controller::work(const ReadDirectory& now) {
   placement::ClusterInfo cluster_info = cluster_info_of(now.directory);
   parts_.orders.follow(now.directory, cluster_info, change);
   if (!change.empty()) {
-    // Nothing else happens in this round: the next round plans from the corrected directory.
-    parts_.directory.change(now, change, [](const base::Status&) {});  // retried next round
+    // Nothing else happens in this round: the next round plans from the corrected directory, or
+    // repeats the change.
+    tasks_.spawn(parts_.directory.change(now, std::move(change)), [](const base::Status&) {});
     return;
   }
   placement::Limits limits;
@@ -243,7 +244,7 @@ void Controller::carry_out(const ReadDirectory& now, const std::vector<placement
   DirectoryChange change;
   Splits splits;
   const base::Instant limit = parts_.executor.now() + kStepLimit;
-  std::vector<std::pair<ShardStep, std::string>> after;
+  StepsWithReasons after;
   for (const placement::Step& step : steps) {
     ShardStep order{.shard = step.shard, .configuration = step.configuration.value(), .nodes = {}};
     switch (step.kind) {
@@ -287,27 +288,25 @@ void Controller::carry_out(const ReadDirectory& now, const std::vector<placement
   }
   ReadDirectory next = now;
   expect(next.directory, splits, change);
-  if (change.empty()) {
-    return;
+  if (!change.empty()) {
+    tasks_.spawn(commit_and_send(std::move(next), std::move(change), std::move(after)));
   }
-  // A node must learn of its new replica before the group sends it anything.
-  auto on_changed = [this, alive = std::weak_ptr<bool>(alive_),
-                     orders = std::move(after)](const base::Status& status) {
-    if (alive.expired()) {
-      return;
+}
+
+// A node must learn of its new replica before the group sends it anything.
+port::Task<> Controller::commit_and_send(ReadDirectory now, DirectoryChange change,
+                                         StepsWithReasons steps) {
+  const base::Status status = co_await parts_.directory.change(std::move(now), std::move(change));
+  for (const auto& [step, reason] : steps) {
+    if (status.has_value()) {
+      send(step, reason);
+    } else {
+      changing_.erase(step.shard);
     }
-    for (const auto& [order, reason] : orders) {
-      if (status.has_value()) {
-        send(order, reason);
-      } else {
-        changing_.erase(order.shard);
-      }
-    }
-    if (expecting_) {
-      timer_->arm(parts_.executor.now());  // to request the splits
-    }
-  };
-  parts_.directory.change(next, change, std::move(on_changed));
+  }
+  if (expecting_) {
+    hurry();  // to request the splits
+  }
 }
 
 // The directory lists the child first, so that a node does not mistake its new replica for a
@@ -324,8 +323,8 @@ void Controller::expect(model::Directory& directory, const Splits& splits,
 
 void Controller::send(const ShardStep& step, const std::string& reason) {
   parts_.log.write(LogLevel::info, reason);
-  ask(step, [this, alive = std::weak_ptr<bool>(alive_), reason](const base::Status& done) {
-    if (!done.has_value() && !alive.expired()) {
+  ask(step, [this, reason](const base::Status& done) {
+    if (!done.has_value()) {
       parts_.log.write(LogLevel::debug, reason + ": not done: " + done.error().to_string());
     }
   });
@@ -340,14 +339,13 @@ void Controller::ask(ShardStep step, std::move_only_function<void(base::Status)>
     step.controller = meta_shard_term(parts_.store);
   }
   changing_[step.shard] = parts_.executor.now() + kStepLimit;
+  auto on_reply = [this, shard = step.shard,
+                   ended = std::move(on_done)](const base::Result<std::string>& done) mutable {
+    changing_.erase(shard);
+    ended(done.has_value() ? base::Status() : std::unexpected(done.error()));
+  };
   admin_->request_step(parts_.reports.leader_of(step.shard), step,
-                       [this, alive = std::weak_ptr<bool>(alive_), shard = step.shard,
-                        ended = std::move(on_done)](const base::Result<std::string>& done) mutable {
-                         if (!alive.expired()) {
-                           changing_.erase(shard);
-                         }
-                         ended(done.has_value() ? base::Status() : std::unexpected(done.error()));
-                       });
+                       tasks_.guard(std::move(on_reply)));
 }
 
 base::Result<std::vector<std::vector<model::ReplicaNode>>> Controller::choose_initial_members(

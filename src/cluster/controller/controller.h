@@ -53,6 +53,8 @@
 #include "cluster/reports/shard_reports.h"
 #include "model/directory.h"
 #include "port/executor.h"
+#include "port/task/task.h"
+#include "port/task/task_group.h"
 #include "replication/peer/transport.h"
 #include "replication/replica_store/store.h"
 
@@ -111,9 +113,11 @@ class Controller {
 
  private:
   using Splits = std::vector<std::pair<model::ShardId, std::string>>;
+  using StepsWithReasons = std::vector<std::pair<ShardStep, std::string>>;
 
   [[nodiscard]] bool leads() const;
   void tick();
+  port::Task<> read_and_work();
   void work(const ReadDirectory& now);
   // The change that brings the directory in line with what the shard leaders report.
   [[nodiscard]] DirectoryChange corrections(const ReadDirectory& now);
@@ -127,6 +131,7 @@ class Controller {
   // The leader's recent report; null if there is none.
   [[nodiscard]] const ShardReport* report_of(model::ShardId shard) const;
   void carry_out(const ReadDirectory& now, const std::vector<placement::Step>& steps);
+  port::Task<> commit_and_send(ReadDirectory now, DirectoryChange change, StepsWithReasons steps);
   void send(const ShardStep& step, const std::string& reason);
   [[nodiscard]] placement::ShardInfo cluster_info_of(const model::ShardRecord& record) const;
   [[nodiscard]] model::ReplicaNode replica_node_of(model::NodeId node) const;
@@ -134,7 +139,7 @@ class Controller {
   Parts parts_;
   AdminService* admin_ = nullptr;
   std::unique_ptr<port::Timer> timer_;
-  bool working_ = false;
+  bool is_reading_ = false;
   std::optional<ReadDirectory> known_;  // the last directory read
   NodeLiveness liveness_{
       {parts_.executor, parts_.store, parts_.transport, parts_.nodes, parts_.self}};
@@ -150,7 +155,7 @@ class Controller {
   bool balancing_ = false;  // from the last plan
   bool recovering_ = false;
   bool expecting_ = false;  // the directory lists expected children of splits
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  port::TaskGroup tasks_{parts_.executor};
 };
 
 }  // namespace ostraka::cluster

@@ -5,6 +5,7 @@
 #include "cluster/json_text.h"
 #include "cluster/placement/placement.h"
 #include "cluster/rpc/admin_service.h"
+#include "port/task/wait.h"
 
 #include <fmt/format.h>
 
@@ -26,7 +27,7 @@ constexpr base::Duration kBackoffMax = base::Duration::seconds(30);
 MergeController::MergeController(const Parts& parts) : parts_(parts) {}
 
 void MergeController::stop() {
-  alive_.reset();
+  tasks_.cancel();
   forget();
 }
 
@@ -143,39 +144,26 @@ void MergeController::merge(model::ShardId left, model::ShardId right) {
   parts_.log.write(LogLevel::info, fmt::format("shard {}: will be merged into shard {}",
                                                right.value(), left.value()));
   merging_[right] = left;
-  ShardStep step{.kind = ShardStepKind::merge, .shard = right, .nodes = {}};
-  step.merge = {
-      .step = codec::MergeStep::freeze, .other = left, .epoch = heard->second.report.epoch};
-  admin_->request_step(parts_.reports.leader_of(right), step,
-                       [this, alive = std::weak_ptr<bool>(alive_), left,
-                        right](const base::Result<std::string>& order) {
-                         if (alive.expired()) {
-                           return;
-                         }
-                         if (order.has_value()) {
-                           on_frozen(left, right, *order);
-                         } else {
-                           end(left, right, std::unexpected(order.error()));
-                         }
-                       });
+  tasks_.spawn(freeze_and_absorb(left, right, heard->second.report.epoch),
+               [this, left, right](const base::Status& status) { end(left, right, status); });
 }
 
-// `order` is the absorb step, which the right shard's leader has built for the left shard.
-void MergeController::on_frozen(model::ShardId left, model::ShardId right,
-                                const std::string& order) {
-  const base::Result<ShardStep> step = decode_shard_step(order);
-  if (!step.has_value()) {
-    end(left, right, std::unexpected(step.error()));
-    return;
-  }
-  admin_->request_step(parts_.reports.leader_of(left), *step,
-                       [this, alive = std::weak_ptr<bool>(alive_), left,
-                        right](const base::Result<std::string>& done) {
-                         if (!alive.expired()) {
-                           end(left, right,
-                               done.has_value() ? base::Status() : std::unexpected(done.error()));
-                         }
-                       });
+port::Task<base::Status> MergeController::freeze_and_absorb(model::ShardId left,
+                                                            model::ShardId right,
+                                                            model::Epoch left_epoch) {
+  ShardStep freeze{.kind = ShardStepKind::merge, .shard = right, .nodes = {}};
+  freeze.merge = {.step = codec::MergeStep::freeze, .other = left, .epoch = left_epoch};
+  // The right shard's leader builds the absorb step for the left shard.
+  OSTRAKA_CO_ASSIGN(const std::string reply, co_await ask_leader(right, freeze));
+  OSTRAKA_CO_ASSIGN(const ShardStep absorb, decode_shard_step(reply));
+  OSTRAKA_CO_TRY(co_await ask_leader(left, absorb));
+  co_return {};
+}
+
+port::Task<base::Result<std::string>> MergeController::ask_leader(model::ShardId shard,
+                                                                  ShardStep step) {
+  co_return co_await port::completion<base::Result<std::string>>(
+      [&](auto done) { admin_->request_step(parts_.reports.leader_of(shard), step, done); });
 }
 
 void MergeController::end(model::ShardId left, model::ShardId right, const base::Status& status) {

@@ -24,15 +24,17 @@
 
 #include "base/result.h"
 #include "base/time.h"
+#include "cluster/agent/shard_steps.h"
 #include "cluster/directory/directory_access.h"
 #include "cluster/log.h"
 #include "cluster/placement/cluster_info.h"
 #include "cluster/reports/shard_reports.h"
 #include "model/directory.h"
 #include "port/executor.h"
+#include "port/task/task.h"
+#include "port/task/task_group.h"
 
 #include <map>
-#include <memory>
 #include <set>
 #include <string>
 #include <vector>
@@ -75,7 +77,9 @@ class MergeController {
                                         const model::ShardRecord& right,
                                         const model::Directory& directory) const;
   [[nodiscard]] bool is_merging(model::ShardId shard) const;
-  void on_frozen(model::ShardId left, model::ShardId right, const std::string& order);
+  port::Task<base::Status> freeze_and_absorb(model::ShardId left, model::ShardId right,
+                                             model::Epoch left_epoch);
+  port::Task<base::Result<std::string>> ask_leader(model::ShardId shard, ShardStep step);
   void end(model::ShardId left, model::ShardId right, const base::Status& status);
 
   Parts parts_;
@@ -90,7 +94,7 @@ class MergeController {
   };
   std::map<model::ShardId, Backoff> backoffs_;
   std::map<model::ShardId, base::Instant> merged_;  // since when each record has been removable
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  port::TaskGroup tasks_{parts_.executor};
 };
 
 }  // namespace ostraka::cluster

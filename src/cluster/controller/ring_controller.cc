@@ -120,36 +120,31 @@ std::vector<model::KeyspaceRecord> RingController::next_steps(
 }
 
 void RingController::tick(const model::Directory& directory) {
-  if (rings_.empty() || is_working_ || parts_.executor.now() < check_at_) {
+  if (rings_.empty() || !tasks_.empty() || parts_.executor.now() < check_at_) {
     return;
   }
   check_at_ = parts_.executor.now() + kRingCheckInterval;
   if (next_steps(directory).empty()) {
     return;
   }
-  is_working_ = true;
-  parts_.directory.read([this, alive = std::weak_ptr<bool>(alive_)](
-                            const base::Result<ReadDirectory>& now) {
-    if (alive.expired()) {
-      return;
-    }
-    is_working_ = false;
-    if (!now.has_value() || !parts_.store.find(model::kMetaShard)->leads()) {
-      return;
-    }
-    DirectoryChange change;
-    for (const model::KeyspaceRecord& keyspace : next_steps(now->directory)) {
-      const Layout layout = leaderless::decode_layout(keyspace.ring).value_or(Layout());
-      parts_.log.write(LogLevel::info,
-                       fmt::format("keyspace {}: its ring {} {} nodes", keyspace.name,
-                                   layout.is_changing() ? "will have" : "has",
-                                   layout.nodes(layout.next).size()));
-      change.put(keyspace);
-    }
-    if (!change.empty()) {
-      parts_.directory.change(*now, change, [](const base::Status&) {});  // retried on a later tick
-    }
-  });
+  const auto edit = [this](const ReadDirectory& now) { return change_rings(now.directory); };
+  // After an error, a later tick tries again.
+  tasks_.spawn(parts_.directory.update(edit, /*attempts_max=*/1), [](const base::Status&) {});
+}
+
+DirectoryChange RingController::change_rings(const model::Directory& directory) const {
+  if (!parts_.store.find(model::kMetaShard)->leads()) {
+    return {};
+  }
+  DirectoryChange change;
+  for (const model::KeyspaceRecord& keyspace : next_steps(directory)) {
+    const Layout layout = leaderless::decode_layout(keyspace.ring).value_or(Layout());
+    parts_.log.write(LogLevel::info, fmt::format("keyspace {}: its ring {} {} nodes", keyspace.name,
+                                                 layout.is_changing() ? "will have" : "has",
+                                                 layout.nodes(layout.next).size()));
+    change.put(keyspace);
+  }
+  return change;
 }
 
 base::Result<std::size_t> RingController::init_keyspace(model::KeyspaceRecord& keyspace,

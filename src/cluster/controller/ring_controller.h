@@ -16,6 +16,7 @@
 #include "cluster/log.h"
 #include "model/directory.h"
 #include "port/executor.h"
+#include "port/task/task_group.h"
 #include "replication/replica_store/store.h"
 #include "routing/leaderless/membership/layout.h"
 #include "routing/leaderless/service.h"
@@ -23,7 +24,6 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include <cstddef>
-#include <memory>
 #include <string>
 #include <vector>
 
@@ -71,14 +71,14 @@ class RingController {
   // The keyspaces whose ring must change, with the change applied.
   [[nodiscard]] std::vector<model::KeyspaceRecord> next_steps(
       const model::Directory& directory) const;
+  [[nodiscard]] DirectoryChange change_rings(const model::Directory& directory) const;
   [[nodiscard]] bool may_hold(const leaderless::Candidate& member,
                               const leaderless::Definition& keyspace) const;
 
   Parts parts_;
   std::vector<leaderless::Definition> rings_;  // from the local directory
   base::Instant check_at_;
-  bool is_working_ = false;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  port::TaskGroup tasks_{parts_.executor};
 };
 
 }  // namespace ostraka::cluster

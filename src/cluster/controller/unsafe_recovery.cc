@@ -7,10 +7,13 @@
 #include "model/cluster_version.h"
 #include "model/primary_config.h"
 #include "model/replication_descriptor.h"
+#include "port/task/combine.h"
+#include "port/task/wait.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <utility>
 
@@ -66,102 +69,73 @@ struct ShardRecovery::Search {
   std::map<model::NodeId, base::Duration> silence;
   std::vector<std::uint64_t> skip_unreadable;
   Json stalled = Json::array();  // recoveries that wait for a table
-  std::size_t waiting = 0;
   bool named = false;
   bool recovers = false;
   bool force = false;
-  OnReply on_reply;
 };
 
 void ShardRecovery::handle(const std::string& body, ReadDirectory now,
                            const placement::ClusterInfo& cluster_info, const Silence& silence,
                            OnReply on_reply) {
+  base::Result<Search> search = parse_request(body, std::move(now), cluster_info, silence);
+  if (search.has_value()) {
+    tasks_.spawn(list_or_recover(*std::move(search)), std::move(on_reply));
+  } else {
+    on_reply(std::unexpected(search.error()));
+  }
+}
+
+base::Result<ShardRecovery::Search> ShardRecovery::parse_request(
+    const std::string& body, ReadDirectory now, const placement::ClusterInfo& cluster_info,
+    const Silence& silence) const {
   const Json json = Json::parse(body, nullptr, /*allow_exceptions=*/false);
   if (!json.is_object()) {
-    on_reply(base::fail(base::ErrorCode::invalid_argument, "the body must be a JSON object"));
-    return;
+    return base::fail(base::ErrorCode::invalid_argument, "the body must be a JSON object");
   }
   if (parts_.store.find(model::kMetaShard)->cluster_version() < model::kClusterVersionRecovery) {
-    on_reply(base::fail(base::ErrorCode::unsupported,
-                        "shard recovery needs cluster version 3: upgrade every node, and see "
-                        "--raise-version-after"));
-    return;
+    return base::fail(base::ErrorCode::unsupported,
+                      "shard recovery needs cluster version 3: upgrade every node, and see "
+                      "--raise-version-after");
   }
   const std::vector<std::uint64_t> named = number_list_field(json, "shards");
-  auto search = std::make_shared<Search>();
-  search->skip_unreadable = number_list_field(json, "skip_unreadable");
-  search->named = !named.empty();
-  search->recovers = bool_field_or_false(json, "recover");
-  search->force = bool_field_or_false(json, "force");
+  Search search;
+  search.skip_unreadable = number_list_field(json, "skip_unreadable");
+  search.named = !named.empty();
+  search.recovers = bool_field_or_false(json, "recover");
+  search.force = bool_field_or_false(json, "force");
   for (const std::uint64_t id : named) {
     const auto at = std::ranges::find(cluster_info.shards, model::ShardId(id), &ShardInfo::id);
     if (at == cluster_info.shards.end()) {
-      on_reply(base::fail(base::ErrorCode::not_found, fmt::format("there is no shard {}", id)));
-      return;
+      return base::fail(base::ErrorCode::not_found, fmt::format("there is no shard {}", id));
     }
     if (!at->leader.is_none()) {
-      on_reply(base::fail(base::ErrorCode::invalid_argument,
-                          fmt::format("shard {} has a leader and needs no recovery", id)));
-      return;
+      return base::fail(base::ErrorCode::invalid_argument,
+                        fmt::format("shard {} has a leader and needs no recovery", id));
     }
   }
   for (const model::ShardRecord& shard : now.directory.shards) {
     const auto at = std::ranges::find(cluster_info.shards, shard.id, &ShardInfo::id);
     const bool is_meant =
         named.empty() || std::ranges::find(named, shard.id.value()) != named.end();
-    if (is_meant && search->shards.size() < kShardsMax && !is_recovered(now.directory, shard.id) &&
+    if (is_meant && search.shards.size() < kShardsMax && !is_recovered(now.directory, shard.id) &&
         at != cluster_info.shards.end() && at->leader.is_none()) {
-      search->shards.push_back(shard);
+      search.shards.push_back(shard);
     }
   }
   for (const NodeInfo& node : cluster_info.nodes) {
-    search->silence[node.id] = silence(node.id);
+    search.silence[node.id] = silence(node.id);
     if (node.alive) {
-      search->nodes.push_back(node.id);
+      search.nodes.push_back(node.id);
     }
   }
-  search->now = std::move(now);
-  search->on_reply = std::move(on_reply);
-  ask(search);
+  search.now = std::move(now);
+  return search;
 }
 
-void ShardRecovery::ask(const std::shared_ptr<Search>& search) {
-  Json shards = Json::array();
-  for (const model::ShardRecord& shard : search->shards) {
-    shards.push_back(shard.id.value());
+port::Task<base::Result<std::string>> ShardRecovery::list_or_recover(Search search) {
+  if (!search.shards.empty() || !search.now.directory.recoveries.empty()) {
+    co_await find_replicas(&search);
   }
-  if (shards.empty() && search->now.directory.recoveries.empty()) {
-    finish(*search);
-    return;
-  }
-  const std::string question =
-      to_text(Json{{"shards", std::move(shards)}, {"skip_unreadable", search->skip_unreadable}});
-  search->waiting = search->nodes.size();
-  for (const model::NodeId node : search->nodes) {
-    auto take = [this, alive = std::weak_ptr<bool>(alive_), search,
-                 node](const base::Result<std::string>& answer) {
-      if (alive.expired()) {
-        return;
-      }
-      if (answer.has_value()) {
-        add_stalled(*answer, admin_->name_of(node), search->stalled);
-        for (auto& [shard, copy] : read_replicas(node, *answer)) {
-          search->found[shard].push_back(std::move(copy));
-        }
-      }
-      if (--search->waiting == 0) {
-        finish(*search);
-      }
-    };
-    if (node == parts_.self) {
-      parts_.replicas.answer(question, std::move(take));
-    } else {
-      admin_->query_replicas(node, question, std::move(take));
-    }
-  }
-}
-
-void ShardRecovery::finish(Search& search) {
   std::vector<LostShard> all;
   for (const model::ShardRecord& shard : search.shards) {
     if (search.found[shard.id].empty() &&
@@ -174,35 +148,62 @@ void ShardRecovery::finish(Search& search) {
     if (lost.has_value()) {
       all.push_back(*std::move(lost));
     } else if (search.named) {
-      search.on_reply(base::fail(
+      co_return base::fail(
           base::ErrorCode::invalid_argument,
           fmt::format(
               "{} of shard {} is available: the shard will get a leader without recovery",
               shard.primary_config ? "a replica with every write" : "a majority of the replicas",
-              shard.id.value())));
-      return;
+              shard.id.value()));
     }
   }
   if (search.recovers) {
-    recover(search, all);
-    return;
+    co_return co_await recover(std::move(search), std::move(all));
   }
+  co_return describe(search, all);
+}
+
+port::Task<> ShardRecovery::find_replicas(Search* search) {
+  Json shards = Json::array();
+  for (const model::ShardRecord& shard : search->shards) {
+    shards.push_back(shard.id.value());
+  }
+  const std::string question =
+      to_text(Json{{"shards", std::move(shards)}, {"skip_unreadable", search->skip_unreadable}});
+  std::vector<port::Task<base::Result<std::string>>> calls;
+  calls.reserve(search->nodes.size());
+  for (const model::NodeId node : search->nodes) {
+    calls.push_back(ask(node, question));
+  }
+  const auto answers = co_await port::all(std::move(calls));
+  for (std::size_t i = 0; i < answers.size(); ++i) {
+    if (answers[i].has_value()) {
+      add_stalled(*answers[i], admin_->name_of(search->nodes[i]), search->stalled);
+      for (auto& [shard, copy] : read_replicas(search->nodes[i], *answers[i])) {
+        search->found[shard].push_back(std::move(copy));
+      }
+    }
+  }
+}
+
+std::string ShardRecovery::describe(const Search& search,
+                                    const std::vector<LostShard>& lost) const {
   const auto name_of = [this](model::NodeId node) {
     const std::string name = admin_->name_of(node);  // empty for a node that was removed
     return name.empty() ? fmt::format("node {}", node.value()) : name;
   };
   Json list = Json::array();
-  for (const LostShard& lost : all) {
-    list.push_back(view_of(lost, search.now.directory, search.silence, name_of));
+  for (const LostShard& each : lost) {
+    list.push_back(view_of(each, search.now.directory, search.silence, name_of));
   }
   Json answer{{"lost", std::move(list)}};
   if (!search.stalled.empty()) {
-    answer["waiting"] = std::move(search.stalled);
+    answer["waiting"] = search.stalled;
   }
-  search.on_reply(to_text(answer));
+  return to_text(answer);
 }
 
-void ShardRecovery::recover(Search& search, const std::vector<LostShard>& lost) {
+port::Task<base::Result<std::string>> ShardRecovery::recover(Search search,
+                                                             std::vector<LostShard> lost) {
   const base::Duration recent = std::min(kRecentlySeen, parts_.dead_after);
   DirectoryChange change;
   Json begun = Json::array();
@@ -210,13 +211,12 @@ void ShardRecovery::recover(Search& search, const std::vector<LostShard>& lost) 
     for (const model::NodeId node : each.missing) {
       const auto silence = search.silence.find(node);
       if (!search.force && silence != search.silence.end() && silence->second < recent) {
-        search.on_reply(base::fail(
+        co_return base::fail(
             base::ErrorCode::invalid_argument,
             fmt::format("'{}' was last seen {} s ago, or this controller started that recently: "
                         "wait until it has been silent for {} s, or use --force",
                         admin_->name_of(node), silence->second.as_milliseconds() / 1000,
-                        recent.as_milliseconds() / 1000)));
-        return;
+                        recent.as_milliseconds() / 1000));
       }
     }
     if (each.replicas.empty()) {
@@ -243,16 +243,10 @@ void ShardRecovery::recover(Search& search, const std::vector<LostShard>& lost) 
                      {"successor", record.successor.value()},
                      {"node", member->name}});
   }
-  if (change.empty()) {
-    search.on_reply(to_text(Json{{"recovering", std::move(begun)}}));
-    return;
+  if (!change.empty()) {
+    OSTRAKA_CO_TRY(co_await parts_.directory.change(std::move(search.now), std::move(change)));
   }
-  parts_.directory.change(search.now, change,
-                          [text = to_text(Json{{"recovering", std::move(begun)}}),
-                           done = std::move(search.on_reply)](base::Status status) mutable {
-                            done(status.has_value() ? base::Result<std::string>(std::move(text))
-                                                    : std::unexpected(std::move(status).error()));
-                          });
+  co_return to_text(Json{{"recovering", std::move(begun)}});
 }
 
 bool ShardRecovery::proceed(const model::Directory& directory, DirectoryChange& change) {
@@ -274,26 +268,32 @@ bool ShardRecovery::proceed(const model::Directory& directory, DirectoryChange& 
       change.remove(record.id);
       continue;
     }
-    if (!asked_.try_emplace(record.successor, now + kAskAgain).second) {
-      continue;
-    }
-    const std::string order =
-        to_text(Json{{"shard", record.id.shard.value()}, {"successor", record.successor.value()}});
-    auto done = [this, alive = std::weak_ptr<bool>(alive_),
-                 successor = record.successor](const base::Result<std::string>& answered) {
-      if (!alive.expired() && !answered.has_value()) {
-        asked_[successor] = parts_.executor.now() + base::Duration::seconds(1);
-      } else if (!alive.expired() && model::descriptor_of(successor).has_external_configuration) {
-        created_.insert(successor);
-      }
-    };
-    if (record.survivor.node == parts_.self) {
-      parts_.replicas.answer(order, std::move(done));
-    } else {
-      admin_->query_replicas(record.survivor.node, order, std::move(done));
+    if (asked_.try_emplace(record.successor, now + kAskAgain).second) {
+      tasks_.spawn(create_successor(record));
     }
   }
   return !directory.recoveries.empty();
+}
+
+port::Task<> ShardRecovery::create_successor(model::RecoveryRecord record) {
+  const std::string order =
+      to_text(Json{{"shard", record.id.shard.value()}, {"successor", record.successor.value()}});
+  const base::Result<std::string> answer = co_await ask(record.survivor.node, order);
+  if (!answer.has_value()) {
+    asked_[record.successor] = parts_.executor.now() + base::Duration::seconds(1);
+  } else if (model::descriptor_of(record.successor).has_external_configuration) {
+    created_.insert(record.successor);
+  }
+}
+
+port::Task<base::Result<std::string>> ShardRecovery::ask(model::NodeId node, std::string request) {
+  const port::Completion<base::Result<std::string>> answer;
+  if (node == parts_.self) {
+    parts_.replicas.answer(request, answer.callback());
+  } else {
+    admin_->query_replicas(node, std::move(request), answer.callback());
+  }
+  co_return co_await answer;
 }
 
 }  // namespace ostraka::cluster

@@ -24,13 +24,14 @@
 #include "cluster/reports/shard_reports.h"
 #include "model/directory.h"
 #include "port/executor.h"
+#include "port/task/task.h"
+#include "port/task/task_group.h"
 #include "replication/replica_store/store.h"
 
 #include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <memory>
 #include <set>
 #include <string>
 #include <vector>
@@ -64,7 +65,7 @@ class ShardRecovery {
   explicit ShardRecovery(const Parts& parts) : parts_(parts) {}
 
   void begin(AdminService& admin) { admin_ = &admin; }
-  void stop() { alive_.reset(); }
+  void stop() { tasks_.cancel(); }
   void forget() {
     asked_.clear();
     created_.clear();
@@ -83,15 +84,22 @@ class ShardRecovery {
  private:
   struct Search;
 
-  void ask(const std::shared_ptr<Search>& search);
-  void finish(Search& search);
-  void recover(Search& search, const std::vector<LostShard>& lost);
+  [[nodiscard]] base::Result<Search> parse_request(const std::string& body, ReadDirectory now,
+                                                   const placement::ClusterInfo& cluster_info,
+                                                   const Silence& silence) const;
+  port::Task<base::Result<std::string>> list_or_recover(Search search);
+  port::Task<> find_replicas(Search* search);
+  [[nodiscard]] std::string describe(const Search& search,
+                                     const std::vector<LostShard>& lost) const;
+  port::Task<base::Result<std::string>> recover(Search search, std::vector<LostShard> lost);
+  port::Task<> create_successor(model::RecoveryRecord record);
+  port::Task<base::Result<std::string>> ask(model::NodeId node, std::string request);
 
   Parts parts_;
   AdminService* admin_ = nullptr;
   std::map<model::ShardId, base::Instant> asked_;  // successors requested, and when to ask again
   std::set<model::ShardId> created_;               // primary-backup successors that are durable
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  port::TaskGroup tasks_{parts_.executor};
 };
 
 }  // namespace ostraka::cluster
