@@ -3,8 +3,13 @@
 #include "base/assert.h"
 #include "cluster/json_text.h"
 #include "cluster/membership/members.h"
+#include "model/membership.h"
+#include "port/task/combine.h"
+#include "port/task/wait.h"
 
 #include <algorithm>
+#include <string>
+#include <tuple>
 #include <utility>
 
 namespace ostraka::cluster {
@@ -15,135 +20,114 @@ constexpr base::Duration kLongestCheckPoll = base::Duration::milliseconds(500);
 // Time for the leader to accept the entry, and for a replica to apply it or to answer again.
 constexpr base::Duration kCheckTimeout = base::Duration::seconds(10);
 
+// Returns the shard's members at the time of the proposal.
+port::Task<base::Result<model::Configuration>> propose_check(CheckRequest request) {
+  const base::Instant deadline = request.executor.now() + kCheckTimeout;
+  for (base::Duration pause = kFirstCheckPoll;; pause = std::min(pause * 2, kLongestCheckPoll)) {
+    replica::Replica* const replica = request.store.find(request.shard);
+    if (replica == nullptr) {
+      co_return base::fail(base::ErrorCode::not_found, "the replica has left this node");
+    }
+    const base::Status proposed = replica->request_checksums(request.check);
+    if (proposed.has_value()) {
+      co_return replica->protocol().configuration();
+    }
+    // A leader that was quiesced, or is under load, accepts the entry shortly afterwards. Other
+    // retryable errors, such as not_leader, do not pass on this node.
+    const base::ErrorCode code = proposed.error().code;
+    const bool is_transient = code == base::ErrorCode::no_leader || code == base::ErrorCode::busy;
+    if (!is_transient || request.executor.now() >= deadline) {
+      co_return std::unexpected(proposed.error());
+    }
+    co_await port::delay(pause);
+  }
+}
+
+port::Task<base::Result<std::string>> ask_replica(AdminService* admin, model::NodeId node,
+                                                  std::string body) {
+  co_return co_await port::completion<base::Result<std::string>>(
+      [&](auto done) { admin->request_check(node, AdminOp::checksum, std::move(body), done); });
+}
+
+port::Task<CheckedReplica> poll_checksum(CheckRequest request, model::NodeId node) {
+  const std::string name = request.admin.name_of(node);
+  CheckedReplica replica{.node = node,
+                         .name = name.empty() ? "node " + std::to_string(node.value()) : name};
+  const std::string body = to_text(nlohmann::ordered_json{{"shard", request.shard.value()},
+                                                          {"check", request.check},
+                                                          {"requested", request.requested}});
+  base::Instant deadline = request.executor.now() + kCheckTimeout;
+  base::Instant poll_at = request.executor.now() + kFirstCheckPoll;
+  base::Duration pause = kFirstCheckPoll;
+  while (!replica.checksum.has_value()) {
+    co_await port::delay_until(poll_at);
+    poll_at = request.executor.now() + pause;
+    pause = std::min(pause * 2, kLongestCheckPoll);
+    const base::Result<std::string> answer = co_await ask_replica(&request.admin, node, body);
+    const base::Result<std::optional<ReplicaChecksum>> checksum =
+        answer.has_value() ? decode_checksum(*answer) : std::unexpected(answer.error());
+    if (checksum.has_value()) {
+      replica.checksum = *checksum;  // none while the replica computes it
+      deadline = request.executor.now() + kCheckTimeout;
+      continue;
+    }
+    // A lagging replica may still apply the entry. Waiting for a node that is down would add the
+    // full timeout to the check of every shard.
+    const bool lags = checksum.error().code == base::ErrorCode::not_found;
+    replica.problem = lags ? checksum.error().context : checksum.error().to_string();
+    if (!lags || request.executor.now() >= deadline) {
+      break;
+    }
+  }
+  co_return replica;
+}
+
+port::Task<> announce_verdict(CheckRequest request, const CheckResult* result) {
+  const CheckVerdict& verdict = result->verdict;
+  OSTRAKA_ASSERT(verdict.replicas.size() == result->replicas.size(), "each replica has a verdict");
+  const port::RetryPolicy policy{.on = port::RetryOn::any_error,
+                                 .pause = kFirstCheckPoll,
+                                 .pause_max = kLongestCheckPoll,
+                                 .deadline = request.executor.now() + kCheckTimeout};
+  std::vector<port::Task<base::Result<std::string>>> calls;
+  for (std::size_t i = 0; i < result->replicas.size(); ++i) {
+    if (verdict.replicas[i] == ReplicaVerdict::unchecked) {
+      continue;
+    }
+    const nlohmann::ordered_json body{{"shard", request.shard.value()},
+                                      {"check", request.check},
+                                      {"verdict", verdict_name(verdict.replicas[i])},
+                                      {"index", verdict.index.value()},
+                                      {"text", verdict.text}};
+    calls.push_back(port::retry(policy, [&request, node = result->replicas[i].node, body] {
+      return ask_replica(&request.admin, node, to_text(body));
+    }));
+  }
+  std::ignore = co_await port::all(std::move(calls));
+}
+
 }  // namespace
 
-CheckRun::CheckRun(const Parts& parts, port::Closure on_done)
-    : parts_(parts),
-      on_done_(std::move(on_done)),
-      phase_since_(parts.executor.now()),
-      pause_(kFirstCheckPoll),
-      timer_(parts.executor.make_timer([this] { tick(); })) {
-  timer_->arm(phase_since_);
-}
-
-void CheckRun::tick() {
-  OSTRAKA_ASSERT(!done(), "a finished check has no timer");
-  timer_->arm(parts_.executor.now() + pause_);
-  pause_ = std::min(pause_ * 2, kLongestCheckPoll);
-  if (phase_ == Phase::proposing) {
-    propose();
-  } else if (!all_finished()) {
-    for (std::size_t i = 0; i < replicas_.size(); ++i) {
-      ask(i);
-    }
-  } else if (phase_ == Phase::collecting) {
-    verdict_ = compare_checksums(members_, replicas_);
-    enter(Phase::announcing);
-  } else {
-    enter(Phase::done);
+port::Task<CheckResult> run_check(CheckRequest request) {
+  co_await port::yield();
+  CheckResult result;
+  const base::Result<model::Configuration> members = co_await propose_check(request);
+  if (!members.has_value()) {
+    result.verdict.text = "the check could not start: " + members.error().to_string();
+    co_return result;
   }
-}
-
-void CheckRun::propose() {
-  replica::Replica* const replica = parts_.store.find(parts_.shard);
-  const base::Status proposed =
-      replica == nullptr ? base::fail(base::ErrorCode::not_found, "the replica has left this node")
-                         : replica->request_checksums(parts_.check);
-  if (proposed.has_value()) {
-    members_ = replica->protocol().configuration();
-    for (const model::Member& member : all_members(members_)) {
-      const std::string name = parts_.admin.name_of(member.id);
-      replicas_.push_back(
-          {.node = member.id,
-           .name = name.empty() ? "node " + std::to_string(member.id.value()) : name});
-    }
-    enter(Phase::collecting);
-    return;
+  std::vector<port::Task<CheckedReplica>> polls;
+  for (const model::Member& member : all_members(*members)) {
+    polls.push_back(poll_checksum(request, member.id));
   }
-  // A leader that was quiesced, or is under load, accepts the entry shortly afterwards.
-  const base::ErrorCode code = proposed.error().code;
-  const bool is_transient = code == base::ErrorCode::no_leader || code == base::ErrorCode::busy;
-  if (!is_transient || parts_.executor.now() - phase_since_ >= kCheckTimeout) {
-    verdict_.text = "the check could not start: " + proposed.error().to_string();
-    enter(Phase::done);
+  result.replicas = co_await port::all(std::move(polls));
+  result.verdict = compare_checksums(*members, result.replicas);
+  // An incomplete check is no reason to clear an earlier mismatch.
+  if (result.verdict.outcome != CheckOutcome::incomplete) {
+    co_await port::yield();  // the verdict may quarantine the local replica
+    co_await announce_verdict(request, &result);
   }
-}
-
-void CheckRun::enter(Phase phase) {
-  phase_ = phase;
-  phase_since_ = parts_.executor.now();
-  pause_ = kFirstCheckPoll;
-  if (phase == Phase::done) {
-    timer_->disarm();
-    on_done_();
-    return;
-  }
-  exchanges_.assign(replicas_.size(), Exchange{.heard = phase_since_});
-  for (std::size_t i = 0; phase == Phase::announcing && i < replicas_.size(); ++i) {
-    // An incomplete check is no reason to clear an earlier mismatch.
-    exchanges_[i].finished = verdict_.outcome == CheckOutcome::incomplete ||
-                             verdict_.replicas[i] == ReplicaVerdict::unchecked;
-  }
-  timer_->arm(phase == Phase::collecting ? phase_since_ + pause_ : phase_since_);
-}
-
-bool CheckRun::all_finished() const { return std::ranges::all_of(exchanges_, &Exchange::finished); }
-
-std::string CheckRun::request_for(std::size_t replica) const {
-  nlohmann::ordered_json request{{"shard", parts_.shard.value()}, {"check", parts_.check}};
-  if (phase_ == Phase::collecting) {
-    request["requested"] = parts_.requested;
-  } else {
-    request["verdict"] = verdict_name(verdict_.replicas[replica]);
-    request["index"] = verdict_.index.value();
-    request["text"] = verdict_.text;
-  }
-  return to_text(request);
-}
-
-void CheckRun::ask(std::size_t replica) {
-  Exchange& exchange = exchanges_[replica];
-  if (exchange.finished || std::exchange(exchange.in_flight, true)) {
-    return;
-  }
-  parts_.admin.request_check(replicas_[replica].node, AdminOp::checksum, request_for(replica),
-                             [this, replica, alive = std::weak_ptr<bool>(alive_)](
-                                 const base::Result<std::string>& answer) {
-                               if (!alive.expired()) {
-                                 on_answer(replica, answer);
-                               }
-                             });
-}
-
-void CheckRun::on_answer(std::size_t replica, const base::Result<std::string>& answer) {
-  Exchange& exchange = exchanges_[replica];
-  OSTRAKA_ASSERT(exchange.in_flight && !exchange.finished, "a phase outlasts its requests");
-  exchange.in_flight = false;
-  const base::Instant now = parts_.executor.now();
-  base::Status status = answer.has_value() ? base::Status() : std::unexpected(answer.error());
-  if (status.has_value() && phase_ == Phase::collecting) {
-    status = take_checksum(replica, *answer);
-  }
-  if (status.has_value()) {
-    exchange.heard = now;
-    exchange.finished = phase_ == Phase::announcing || replicas_[replica].checksum.has_value();
-  } else {
-    // A lagging replica may still apply the entry, and a verdict is worth resending. Waiting for a
-    // node that is down would add the full timeout to the check of every shard.
-    const base::Error& error = status.error();
-    const bool may_pass = phase_ == Phase::announcing || error.code == base::ErrorCode::not_found;
-    exchange.finished = !may_pass || now - exchange.heard >= kCheckTimeout;
-    replicas_[replica].problem =
-        error.code == base::ErrorCode::not_found ? error.context : error.to_string();
-  }
-  if (all_finished()) {
-    timer_->arm(now);
-  }
-}
-
-base::Status CheckRun::take_checksum(std::size_t replica, const std::string& answer) {
-  OSTRAKA_ASSIGN(replicas_[replica].checksum, decode_checksum(answer));
-  return {};
+  co_return result;
 }
 
 }  // namespace ostraka::cluster

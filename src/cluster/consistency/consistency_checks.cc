@@ -16,6 +16,7 @@ namespace {
 
 constexpr std::size_t kRequestedChecksMax = 4;
 constexpr std::size_t kRetainedChecksMax = 256;
+static_assert(kRetainedChecksMax > kRequestedChecksMax + 1, "a running check is never evicted");
 constexpr base::Duration kFinishedCheckRetention = base::Duration::seconds(60);
 // A node that has just started is busy catching up.
 constexpr base::Duration kFirstCheckAfter = base::Duration::seconds(600);
@@ -67,6 +68,7 @@ ConsistencyChecks::ConsistencyChecks(const Parts& parts)
 void ConsistencyChecks::stop() {
   stopped_ = true;
   timer_->disarm();
+  tasks_.cancel();
   runs_.clear();
   parts_.checksums.drop_all();
 }
@@ -131,28 +133,28 @@ base::Result<std::string> ConsistencyChecks::coordinate(const std::string& body)
     check = start(shard, /*requested=*/true);
   }
   const auto found = runs_.find(check);
-  if (found == runs_.end() || found->second->shard() != shard) {
+  if (found == runs_.end() || found->second.shard != shard) {
     return base::fail(base::ErrorCode::not_found,
                       "the check ended long ago or its node was restarted; start a new one");
   }
-  return report_of(check, *found->second);
+  return report_of(check, found->second);
 }
 
 std::string ConsistencyChecks::report_of(std::uint64_t check, const CheckRun& run) const {
-  nlohmann::ordered_json report{{"shard", run.shard().value()},
+  nlohmann::ordered_json report{{"shard", run.shard.value()},
                                 {"check", check},
                                 {"coordinator", parts_.self.value()},
                                 {"result", "running"}};
   if (!run.done()) {
     return to_text(report);
   }
-  const CheckVerdict& verdict = run.verdict();
+  const CheckVerdict& verdict = run.result.verdict;
   report["result"] = outcome_name(verdict.outcome);
   report["index"] = verdict.index.value();
   report["detail"] = verdict.text;
   report["replicas"] = nlohmann::ordered_json::array();
-  for (std::size_t i = 0; i < run.replicas().size(); ++i) {
-    const CheckedReplica& replica = run.replicas()[i];
+  for (std::size_t i = 0; i < run.result.replicas.size(); ++i) {
+    const CheckedReplica& replica = run.result.replicas[i];
     nlohmann::ordered_json row{{"node", replica.name},
                                {"verdict", verdict_name(verdict.replicas[i])}};
     if (replica.checksum.has_value()) {
@@ -215,50 +217,52 @@ base::Status ConsistencyChecks::take_verdict(model::ShardId shard, const std::st
 
 std::size_t ConsistencyChecks::running(bool requested) const {
   return static_cast<std::size_t>(std::ranges::count_if(runs_, [requested](const auto& each) {
-    return !each.second->done() && each.second->requested() == requested;
+    return !each.second.done() && each.second.requested == requested;
   }));
 }
 
 std::uint64_t ConsistencyChecks::start(model::ShardId shard, bool requested) {
   if (runs_.size() >= kRetainedChecksMax) {
-    runs_.erase(std::ranges::min_element(runs_, {}, [](const auto& each) {
-      return each.second->done() ? each.second->done_at() : base::Instant::never();
-    }));
+    runs_.erase(
+        std::ranges::min_element(runs_, {}, [](const auto& each) { return each.second.done_at; }));
   }
   std::uint64_t check = 0;
   while (check == 0 || runs_.contains(check)) {
     check = hash_number(++started_, parts_.seed + parts_.self.value()) & kCheckIdMask;
   }
-  runs_.emplace(check, std::make_unique<CheckRun>(CheckRun::Parts{.executor = parts_.executor,
-                                                                  .store = parts_.store,
-                                                                  .admin = parts_.admin,
-                                                                  .shard = shard,
-                                                                  .check = check,
-                                                                  .requested = requested},
-                                                  [this, check] { on_done(*runs_.at(check)); }));
+  runs_[check] = {.shard = shard, .requested = requested};
+  tasks_.spawn(run_check({.executor = parts_.executor,
+                          .store = parts_.store,
+                          .admin = parts_.admin,
+                          .shard = shard,
+                          .check = check,
+                          .requested = requested}),
+               [this, check](CheckResult result) { on_done(runs_.at(check), std::move(result)); });
   return check;
 }
 
-void ConsistencyChecks::on_done(const CheckRun& run) {
-  const CheckVerdict& verdict = run.verdict();
+void ConsistencyChecks::on_done(CheckRun& run, CheckResult result) {
+  run.done_at = parts_.executor.now();
+  run.result = std::move(result);
+  const CheckVerdict& verdict = run.result.verdict;
   ++outcomes_.at(static_cast<std::size_t>(verdict.outcome));
   const LogLevel level = verdict.outcome == CheckOutcome::mismatch     ? LogLevel::error
                          : verdict.outcome == CheckOutcome::incomplete ? LogLevel::info
                                                                        : LogLevel::debug;
   const std::string line =
-      fmt::format("shard {}: consistency check at log index {}: {}{}{}", run.shard().value(),
+      fmt::format("shard {}: consistency check at log index {}: {}{}{}", run.shard.value(),
                   verdict.index.value(), outcome_name(verdict.outcome),
                   verdict.text.empty() ? "" : ": ", verdict.text);
   parts_.log.write(level, line);
-  parts_.on_checked(run.shard(), verdict.outcome, line);
+  parts_.on_checked(run.shard, verdict.outcome, line);
   timer_->arm(parts_.executor.now());
 }
 
 void ConsistencyChecks::tick() {
   const base::Instant now = parts_.executor.now();
   std::erase_if(runs_, [now](const auto& each) {
-    const CheckRun& run = *each.second;
-    return run.done() && (!run.requested() || now - run.done_at() >= kFinishedCheckRetention);
+    const CheckRun& run = each.second;
+    return run.done() && (!run.requested || now - run.done_at >= kFinishedCheckRetention);
   });
   forget_closed_shards();
   if (now >= next_check_) {

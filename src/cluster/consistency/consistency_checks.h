@@ -16,6 +16,7 @@
 #include "cluster/rpc/admin_service.h"
 #include "model/ids.h"
 #include "port/executor.h"
+#include "port/task/task_group.h"
 #include "replication/replica_store/store.h"
 
 #include <array>
@@ -54,20 +55,29 @@ class ConsistencyChecks {
   void append_metrics(base::MetricsText& out) const;
 
  private:
+  struct CheckRun {
+    [[nodiscard]] bool done() const { return done_at != base::Instant::never(); }
+
+    model::ShardId shard;
+    bool requested = false;  // by an operator
+    base::Instant done_at = base::Instant::never();
+    CheckResult result = {};
+  };
+
   [[nodiscard]] base::Result<std::string> coordinate(const std::string& body);
   [[nodiscard]] base::Result<std::string> answer_coordinator(const std::string& body);
   [[nodiscard]] base::Status take_verdict(model::ShardId shard, const std::string& verdict,
                                           model::LogIndex index, const std::string& text);
   [[nodiscard]] std::string report_of(std::uint64_t check, const CheckRun& run) const;
   std::uint64_t start(model::ShardId shard, bool requested);
-  void on_done(const CheckRun& run);
+  void on_done(CheckRun& run, CheckResult result);
   void tick();
   void find_due_shards();
   void forget_closed_shards();
   [[nodiscard]] std::size_t running(bool requested) const;
 
   Parts parts_;
-  std::map<std::uint64_t, std::unique_ptr<CheckRun>> runs_;
+  std::map<std::uint64_t, CheckRun> runs_;  // an element stays at least until it is done
   std::uint64_t started_ = 0;
   std::set<model::ShardId> due_;  // waiting for their background check
   model::ShardId last_started_;
@@ -77,6 +87,7 @@ class ConsistencyChecks {
   std::array<std::uint64_t, 3> outcomes_ = {};      // by CheckOutcome
   bool stopped_ = false;
   std::unique_ptr<port::Timer> timer_;
+  port::TaskGroup tasks_{parts_.executor};
 };
 
 }  // namespace ostraka::cluster
