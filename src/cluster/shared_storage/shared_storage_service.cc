@@ -23,7 +23,7 @@ void SharedStorageService::attach(AdminService& admin) {
 void SharedStorageService::tick() {
   checks_.tick();
   const model::Directory& directory = parts_.router.map().directory();
-  if (directory.stores.by_name.empty() || parts_.alive == nullptr) {
+  if (directory.stores.by_name.empty() || is_stopped_) {
     return;
   }
   update_routes(directory);
@@ -40,8 +40,13 @@ void SharedStorageService::tick() {
 }
 
 void SharedStorageService::stop() {
-  parts_.alive.reset();
+  is_stopped_ = true;
+  responder_.stop();
+  checks_.stop();
+  collector_.stop();
+  history_.stop();
   uploader_.stop();
+  monitor_.stop();
   parts_.tables->abort();
 }
 
@@ -53,7 +58,7 @@ void SharedStorageService::update_routes(const model::Directory& directory) {
     if (const auto old = routed_stores_.by_name.find(name);
         old != routed_stores_.by_name.end() &&
         (old->second.url != store.url || old->second.folder != store.folder)) {
-      uploader_.stop();  // its jobs would go on writing to the old location
+      uploader_.abandon_jobs();  // its jobs would go on writing to the old location
       collector_.forget();
       collector_.hurry();
     }

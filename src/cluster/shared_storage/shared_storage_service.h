@@ -56,6 +56,7 @@ class SharedStorageService {
   // What the routes of the table cache were computed from.
   model::StoresRecord routed_stores_;
   model::KeyspaceId routed_next_keyspace_;
+  bool is_stopped_ = false;
 };
 
 }  // namespace ostraka::cluster

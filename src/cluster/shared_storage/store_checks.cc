@@ -1,6 +1,5 @@
 #include "cluster/shared_storage/store_checks.h"
 
-#include "cluster/rpc/admin_service.h"
 #include "cluster/shared_storage/store_definition.h"
 #include "cluster/shared_storage/store_history.h"
 #include "cluster/shared_storage/store_monitor.h"
@@ -8,6 +7,7 @@
 #include "codec/types/collection.h"
 #include "model/replication_descriptor.h"
 #include "platform/object_store/probe.h"
+#include "routing/router/shard_client.h"
 
 #include <fmt/format.h>
 
@@ -48,22 +48,15 @@ void StoreChecks::run(const StoreCheck& check, OnDone on_done) {
     on_done(still_checking());
     return;
   }
-  Running& running =
-      is_new ? running_.emplace_back(check, StoreFindings{check.location.folder}) : *known;
+  Running& running = is_new ? running_.emplace_back(check) : *known;
   running.on_done = std::move(on_done);
   running.deadline = parts_.executor.now() + kStoreRequestLimit;
-  if (running.findings.folder.empty()) {
-    running.findings.folder = store_folder_name(parts_.prng.next());
-  }
   if (running.result.has_value()) {
     finish(running, *running.result);
-  } else if (is_new && check.folder_with_tables.empty()) {
-    probe(running);
   } else if (is_new) {
-    ask_members(running,
-                {.kind = TableRequest::Kind::find_tables,
-                 .location = {.url = check.location.url, .folder = check.folder_with_tables}},
-                &StoreChecks::probe);
+    tasks_.spawn(examine(check), [this, &running](base::Result<StoreFindings> result) {
+      finish(running, std::move(result));
+    });
   }
 }
 
@@ -83,68 +76,76 @@ void StoreChecks::tick() {
   }
 }
 
-// A member that is down checks the store before its first upload. A member that does not finish its
-// search for tables has not found them.
-void StoreChecks::ask_members(Running& running, const TableRequest& request, Step next) {
-  struct Answers {
-    std::size_t awaited = 0;
-    base::Status status = {};
-  };
-  const std::vector<model::Member> members = parts_.store.members();
-  const auto answers = std::make_shared<Answers>(members.size());
-  const bool finds_tables = request.kind == TableRequest::Kind::find_tables;
-  for (const model::Member& member : members) {
-    const auto on_answer = [this, &running, next, answers, finds_tables,
-                            name = member.name](const base::Result<std::string>& answer) {
-      if (answer == kEncryptedNode) {
-        running.findings.encrypted_member = name;
-      } else if (!answer.has_value() &&
-                 (answer.error().code == base::ErrorCode::store_unavailable ||
-                  (finds_tables && answer.error().code != base::ErrorCode::connection_refused))) {
-        answers->status = base::fail(
-            answer.error().code,
-            fmt::format("on {}: {}{}", name,
-                        answer.error().context.empty() ? answer.error().to_string()
-                                                       : answer.error().context,
-                        finds_tables
-                            ? "; copy the cluster's whole folder to the new URL, or see --force"
-                            : ""));
-      }
-      if (--answers->awaited == 0) {
-        answers->status.has_value() ? (this->*next)(running) : finish(running, answers->status);
-      }
-    };
-    parts_.admin->request_check(member.id, AdminOp::tables, encode(request),
-                                parts_.guarded(on_answer));
+port::Task<base::Result<StoreFindings>> StoreChecks::examine(StoreCheck check) {
+  model::ObjectStoreRecord store{.url = check.location.url, .folder = check.location.folder};
+  if (store.folder.empty()) {
+    store.folder = store_folder_name(parts_.prng.next());
   }
+  StoreFindings findings{.folder = store.folder};
+  if (!check.folder_with_tables.empty()) {
+    const TableRequest find{.kind = TableRequest::Kind::find_tables,
+                            .location = {.url = store.url, .folder = check.folder_with_tables}};
+    OSTRAKA_CO_TRY(co_await ask_members(find, &findings));
+  }
+
+  const std::string token = fmt::format("{}check-{:016x}", store.folder, parts_.prng.next());
+  const auto probe = [url = store.url, token](tables::TableCache& cache) {
+    return probe_and_leave_token(cache, url, token);
+  };
+  OSTRAKA_CO_TRY(co_await parts_.run_blocking(tables::kAddStoreLane, probe));
+  findings.is_own_keyspace = co_await is_own_keyspace(store.url, token);
+
+  const auto mark = [store, token, check](tables::TableCache& cache) -> base::Status {
+    OSTRAKA_TRY(cache.store(store.url).remove(token));
+    OSTRAKA_TRY(write_marker(cache, store));
+    return check.takes_over ? forget_histories(cache, store) : base::Status();
+  };
+  OSTRAKA_CO_TRY(co_await parts_.run_blocking(tables::kAddStoreLane, mark));
+  const TableRequest read{.kind = TableRequest::Kind::read_marker,
+                          .location = {.url = store.url, .folder = store.folder}};
+  OSTRAKA_CO_TRY(co_await ask_members(read, &findings));
+  co_return findings;
 }
 
-void StoreChecks::probe(Running& running) {
-  const std::string token =
-      fmt::format("{}check-{:016x}", running.findings.folder, parts_.prng.next());
-  parts_.run_blocking(
-      tables::kAddStoreLane,
-      [url = running.check.location.url, token](tables::TableCache& cache) {
-        return probe_and_leave_token(cache, url, token);
-      },
-      [this, &running, token](const base::Status& passed) {
-        passed.has_value() ? find_keyspace(running, token) : finish(running, passed);
-      });
+// A member that is down checks the store before its first upload. A member that does not finish its
+// search for tables has not found them.
+port::Task<base::Status> StoreChecks::ask_members(TableRequest request, StoreFindings* findings) {
+  const std::vector<model::Member> members = parts_.store.members();
+  std::vector<model::NodeId> nodes(members.size());
+  std::ranges::transform(members, nodes.begin(), &model::Member::id);
+  const auto answers = co_await ask_about_tables(*parts_.admin, nodes, request);
+  const bool finds_tables = request.kind == TableRequest::Kind::find_tables;
+  base::Status status;
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    const base::Result<std::string>& answer = answers[i];
+    if (answer == kEncryptedNode) {
+      findings->encrypted_member = members[i].name;
+    } else if (!answer.has_value() &&
+               (answer.error().code == base::ErrorCode::store_unavailable ||
+                (finds_tables && answer.error().code != base::ErrorCode::connection_refused))) {
+      status = base::fail(
+          answer.error().code,
+          fmt::format(
+              "on {}: {}{}", members[i].name,
+              answer.error().context.empty() ? answer.error().to_string() : answer.error().context,
+              finds_tables ? "; copy the cluster's whole folder to the new URL, or see --force"
+                           : ""));
+    }
+  }
+  co_return status;
 }
 
 // Addresses cannot tell whether a chunk store is in this cluster, because of DNS and proxies. It is
 // if the token object has arrived in the local index (docs/formats/chunk_store.md).
-void StoreChecks::find_keyspace(Running& running, const std::string& token) {
-  const std::optional<ChunkStorePath> path = chunk_store_path(running.check.location.url);
+port::Task<std::optional<bool>> StoreChecks::is_own_keyspace(std::string url, std::string token) {
+  const std::optional<ChunkStorePath> path = chunk_store_path(url);
   const auto database = path.has_value() ? parts_.router.database(path->database) : std::nullopt;
   const model::KeyspaceRecord* const keyspace =
       database.has_value() ? parts_.router.map().keyspace(database->keyspace) : nullptr;
   if (!database.has_value() ||
       (keyspace != nullptr && (keyspace->api != model::KeyspaceApi::redis ||
                                !model::descriptor_of(keyspace->replication).has_shards))) {
-    running.findings.is_own_keyspace = false;
-    mark(running, token);
-    return;
+    co_return false;
   }
   std::string bounds;
   codec::append_item(bounds, path->prefix + token + '\t');
@@ -156,43 +157,22 @@ void StoreChecks::find_keyspace(Running& running, const std::string& token) {
              .number2 = -1,
              .key = "{objects}:index",
              .value = bounds});
-  client_.ask(std::move(count), parts_.executor.now() + kStoreRequestLimit,
-              parts_.guarded([this, &running, token](const base::Result<std::string>& results) {
-                if (codec::ResultValue found; results.has_value() &&
-                                              codec::ResultReader(*results).take(found) &&
-                                              found.kind == codec::ValueKind::integer) {
-                  running.findings.is_own_keyspace = found.integer > 0;
-                }
-                mark(running, token);
-              }));
-}
-
-void StoreChecks::mark(Running& running, const std::string& token) {
-  const model::ObjectStoreRecord store{.url = running.check.location.url,
-                                       .folder = running.findings.folder};
-  parts_.run_blocking(
-      tables::kAddStoreLane,
-      [store, token,
-       takes_over = running.check.takes_over](tables::TableCache& cache) -> base::Status {
-        OSTRAKA_TRY(cache.store(store.url).remove(token));
-        OSTRAKA_TRY(write_marker(cache, store));
-        return takes_over ? forget_histories(cache, store) : base::Status();
-      },
-      [this, &running, store](const base::Status& written) {
-        written.has_value()
-            ? ask_members(running, {.location = {.url = store.url, .folder = store.folder}},
-                          &StoreChecks::succeed)
-            : finish(running, written);
-      });
-}
-
-void StoreChecks::finish(Running& running, const base::Status& status) {
-  base::Result<StoreFindings> result = running.findings;
-  if (!status.has_value()) {
-    result = base::fail(base::ErrorCode::invalid_argument,
-                        "the store does not work: " + status.error().context);
+  const router::ShardClient shards(parts_.router);
+  const base::Result<std::string> results =
+      co_await shards.call(std::move(count), parts_.executor.now() + kStoreRequestLimit);
+  if (codec::ResultValue found; results.has_value() && codec::ResultReader(*results).take(found) &&
+                                found.kind == codec::ValueKind::integer) {
+    co_return found.integer > 0;
   }
-  running.result = status;
+  co_return std::nullopt;
+}
+
+void StoreChecks::finish(Running& running, base::Result<StoreFindings> result) {
+  running.result = result;
+  if (!result.has_value()) {
+    result = base::fail(base::ErrorCode::invalid_argument,
+                        "the store does not work: " + result.error().context);
+  }
   running.deadline = parts_.executor.now() + kStoreResultKept;
   if (running.on_done != nullptr) {
     std::exchange(running.on_done, nullptr)(std::move(result));  // may destroy `running`

@@ -10,11 +10,11 @@
 #include "base/time.h"
 #include "cluster/shared_storage/parts.h"
 #include "cluster/shared_storage/table_requests.h"
-#include "routing/router/callback_client.h"
+#include "port/task/task.h"
+#include "port/task/task_group.h"
 
 #include <functional>
 #include <list>
-#include <memory>
 #include <optional>
 #include <string>
 
@@ -45,27 +45,24 @@ class StoreChecks {
   // The next run() checks the store again.
   void forget(const StoreCheck& check);
   void tick();
+  void stop() { tasks_.cancel(); }
 
  private:
   struct Running {
     StoreCheck check;
-    StoreFindings findings;
     base::Instant deadline = {};  // of the request, and then of the result
     OnDone on_done = {};
-    std::optional<base::Status> result = {};
+    std::optional<base::Result<StoreFindings>> result = {};
   };
-  using Step = void (StoreChecks::*)(Running&);
 
-  void ask_members(Running& running, const TableRequest& request, Step next);
-  void probe(Running& running);
-  void find_keyspace(Running& running, const std::string& token);
-  void mark(Running& running, const std::string& token);
-  void succeed(Running& running) { finish(running, {}); }
-  void finish(Running& running, const base::Status& status);
+  port::Task<base::Result<StoreFindings>> examine(StoreCheck check);
+  port::Task<base::Status> ask_members(TableRequest request, StoreFindings* findings);
+  port::Task<std::optional<bool>> is_own_keyspace(std::string url, std::string token);
+  void finish(Running& running, base::Result<StoreFindings> result);
 
   SharedStorageParts& parts_;
-  router::CallbackClient client_{parts_.executor, parts_.router};
   std::list<Running> running_;  // an element stays at least until it has a result
+  port::TaskGroup tasks_{parts_.executor};
 };
 
 }  // namespace ostraka::cluster

@@ -1,5 +1,6 @@
 #include "cluster/shared_storage/store_history.h"
 
+#include "base/assert.h"
 #include "cluster/shared_storage/store_definition.h"
 #include "cluster/shared_storage/store_monitor.h"
 #include "codec/cluster/store_state.h"
@@ -8,7 +9,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <memory>
 #include <utility>
 
 namespace ostraka::cluster {
@@ -53,12 +53,9 @@ base::Status remove_points(tables::TableCache& cache, const model::ObjectStoreRe
   return {};
 }
 
-base::Result<model::ObjectStoreRecord*> find_same_store(base::Result<ReadDirectory>& now,
+base::Result<model::ObjectStoreRecord*> find_same_store(ReadDirectory& now,
                                                         const model::ObjectStoreRecord& known) {
-  if (!now.has_value()) {
-    return std::unexpected(now.error());
-  }
-  for (auto& [name, store] : now->directory.stores.by_name) {
+  for (auto& [name, store] : now.directory.stores.by_name) {
     if (store.url == known.url && store.folder == known.folder) {
       return &store;
     }
@@ -68,22 +65,17 @@ base::Result<model::ObjectStoreRecord*> find_same_store(base::Result<ReadDirecto
 
 }  // namespace
 
-void change_store(const SharedStorageParts& parts, const model::ObjectStoreRecord& known,
-                  std::function<void(model::ObjectStoreRecord&)> edit, OnStoreDone on_done) {
-  parts.directory.read(
-      parts.guarded([&parts, known, apply = std::move(edit),
-                     done = std::move(on_done)](base::Result<ReadDirectory> now) mutable {
-        const auto store = find_same_store(now, known);
-        if (!store.has_value()) {
-          done(std::unexpected(store.error()));
-          return;
-        }
-        apply(**store);
-        DirectoryChange change;
-        change.put(now->directory.stores);
-        change.set_frees_space();  // the cluster's own chunk store may have filled the disks
-        parts.directory.change(*now, change, parts.guarded(std::move(done)));
-      }));
+port::Task<base::Status> change_store(DirectoryAccess* directory, model::ObjectStoreRecord known,
+                                      std::function<void(model::ObjectStoreRecord&)> edit) {
+  const auto change_of = [&](ReadDirectory& now) -> base::Result<DirectoryChange> {
+    OSTRAKA_ASSIGN(model::ObjectStoreRecord* const store, find_same_store(now, known));
+    edit(*store);
+    DirectoryChange change;
+    change.put(now.directory.stores);
+    change.set_frees_space();  // the cluster's own chunk store may have filled the disks
+    return change;
+  };
+  co_return co_await directory->update(change_of, /*attempts_max=*/1);
 }
 
 base::Status forget_histories(tables::TableCache& cache, const model::ObjectStoreRecord& store) {
@@ -92,7 +84,7 @@ base::Status forget_histories(tables::TableCache& cache, const model::ObjectStor
 }
 
 void StoreHistory::tick(const model::Directory& directory) {
-  if (parts_.fork.value_or(0) == 0 || forking_ > 0 || parts_.executor.now() < fork_at_ ||
+  if (parts_.fork.value_or(0) == 0 || !forking_.empty() || parts_.executor.now() < fork_at_ ||
       !parts_.may_record_state()) {
     return;
   }
@@ -103,21 +95,18 @@ void StoreHistory::tick(const model::Directory& directory) {
     if (own == store || own_chunk_database(directory, store).has_value()) {
       continue;
     }
-    ++forking_;
-    parts_.run_blocking(
-        tables::kCollectorLane,
-        [own](tables::TableCache& cache) { return write_marker(cache, own); },
-        [this, store](const base::Status& written) {
-          if (!written.has_value()) {
-            --forking_;
-            return;
-          }
-          change_store(
-              parts_, store,
-              [this](model::ObjectStoreRecord& now) { now = store_of_fork(now, *parts_.fork); },
-              [this](const base::Status&) { --forking_; });
-        });
+    // After an error, a later tick tries again.
+    forking_.spawn(move_to_own_folder(store), [](const base::Status&) {});
   }
+}
+
+port::Task<base::Status> StoreHistory::move_to_own_folder(model::ObjectStoreRecord store) {
+  const model::ObjectStoreRecord own = store_of_fork(store, *parts_.fork);
+  const auto mark = [own](tables::TableCache& cache) { return write_marker(cache, own); };
+  OSTRAKA_CO_TRY(co_await parts_.run_blocking(tables::kCollectorLane, mark));
+  co_return co_await change_store(&parts_.directory, store, [this](model::ObjectStoreRecord& now) {
+    now = store_of_fork(now, *parts_.fork);
+  });
 }
 
 bool StoreHistory::has_diverged(const model::ObjectStoreRecord& store) const {
@@ -126,53 +115,35 @@ bool StoreHistory::has_diverged(const model::ObjectStoreRecord& store) const {
 }
 
 // The listing comes first, so the directory has every listed point of this history.
-void StoreHistory::check(const model::ObjectStoreRecord& store, OnStoreDone on_done) {
-  parts_.run_blocking(
-      tables::kCollectorLane,
-      [store](tables::TableCache& cache) { return list_points(cache, store); },
-      [this, store, done = std::move(on_done)](base::Result<Points> listed) mutable {
-        if (!listed.has_value()) {
-          done(std::unexpected(listed.error()));
-          return;
-        }
-        parts_.directory.read(
-            parts_.guarded([this, store, points = *std::move(listed),
-                            ended = std::move(done)](base::Result<ReadDirectory> now) mutable {
-              const auto current = find_same_store(now, store);
-              current.has_value() ? compare(**current, std::move(points), std::move(ended))
-                                  : ended(std::unexpected(current.error()));
-            }));
-      });
-}
-
-void StoreHistory::compare(const model::ObjectStoreRecord& store, Points points,
-                           OnStoreDone on_done) {
-  const model::Lineage lineage = codec::state_of(store).lineage;
-  Known& known = by_folder_[store.folder];
+port::Task<base::Status> StoreHistory::check(model::ObjectStoreRecord store) {
+  const auto list = [store](tables::TableCache& cache) { return list_points(cache, store); };
+  OSTRAKA_CO_ASSIGN(Points points, co_await parts_.run_blocking(tables::kCollectorLane, list));
+  OSTRAKA_CO_ASSIGN(ReadDirectory now, co_await parts_.directory.read());
+  OSTRAKA_CO_ASSIGN(const model::ObjectStoreRecord* const current, find_same_store(now, store));
+  const model::Lineage lineage = codec::state_of(*current).lineage;
   // A forgotten point counts as foreign, because this history's old points are removed at once.
-  known.has_diverged = std::erase_if(points, [&lineage](const model::LineagePoint& point) {
-                         return lineage.ancestry_of(point) != model::Ancestry::contained;
-                       }) > 0;
-  auto report = [has_diverged = known.has_diverged,
-                 done = std::move(on_done)](base::Status published) mutable {
-    done(has_diverged ? base::fail(base::ErrorCode::history_diverged,
-                                   "a copy of the cluster has used the folder")
-                      : std::move(published));
-  };
+  const std::size_t foreign = std::erase_if(points, [&lineage](const model::LineagePoint& point) {
+    return lineage.ancestry_of(point) != model::Ancestry::contained;
+  });
+  Known& known = by_folder_[store.folder];
+  known.has_diverged = foreign > 0;
   const bool is_current = lineage.present().timeline == known.timeline &&
                           points == Points{lineage.present()} &&
                           (!known.has_changed || parts_.executor.now() < known.advance_at);
-  if (is_current || !parts_.may_record_state()) {
-    report({});
-  } else {
-    publish(store, std::move(points), std::move(report));
+  base::Status published;
+  if (!is_current && parts_.may_record_state()) {
+    published = co_await publish(*current, std::move(points));
   }
+  if (foreign > 0) {
+    co_return base::fail(base::ErrorCode::history_diverged,
+                         "a copy of the cluster has used the folder");
+  }
+  co_return published;
 }
 
-void StoreHistory::publish(const model::ObjectStoreRecord& store, Points replaced,
-                           OnStoreDone on_done) {
-  const auto point = std::make_shared<model::LineagePoint>();
-  const auto advance = [this, point](model::ObjectStoreRecord& now) {
+port::Task<base::Status> StoreHistory::publish(model::ObjectStoreRecord store, Points replaced) {
+  model::LineagePoint point;
+  const auto advance = [this, &point](model::ObjectStoreRecord& now) {
     Known& known = by_folder_[now.folder];
     codec::StoreState state = codec::state_of(now);
     if (known.timeline.is_none() || state.lineage.present().timeline != known.timeline) {
@@ -180,26 +151,18 @@ void StoreHistory::publish(const model::ObjectStoreRecord& store, Points replace
       state.lineage.branch(known.timeline);
     }
     state.lineage.advance(state.lineage.present().position + 1);
-    *point = state.lineage.present();
+    point = state.lineage.present();
     now.state = codec::encode_store_state(state);
     known.advance_at = parts_.executor.now() + kHistoryAdvancePause;
   };
-  change_store(parts_, store, advance,
-               [this, store, point, old = std::move(replaced),
-                done = std::move(on_done)](base::Status committed) mutable {
-                 if (!committed.has_value()) {
-                   done(std::move(committed));
-                   return;
-                 }
-                 by_folder_[store.folder].has_changed = false;
-                 parts_.run_blocking(
-                     tables::kCollectorLane,
-                     [store, point, old](tables::TableCache& cache) -> base::Status {
-                       OSTRAKA_TRY(cache.store(store.url).put(point_key_of(store, *point), "\n"));
-                       return remove_points(cache, store, old);
-                     },
-                     std::move(done));
-               });
+  OSTRAKA_CO_TRY(co_await change_store(&parts_.directory, store, advance));
+  OSTRAKA_ASSERT(!point.timeline.is_none(), "a point is committed before the store shows it");
+  by_folder_[store.folder].has_changed = false;
+  co_return co_await parts_.run_blocking(
+      tables::kCollectorLane, [store, point, replaced](tables::TableCache& cache) -> base::Status {
+        OSTRAKA_TRY(cache.store(store.url).put(point_key_of(store, point), "\n"));
+        return remove_points(cache, store, replaced);
+      });
 }
 
 }  // namespace ostraka::cluster

@@ -12,6 +12,8 @@
 #include "base/time.h"
 #include "cluster/shared_storage/parts.h"
 #include "model/lineage.h"
+#include "port/task/task.h"
+#include "port/task/task_group.h"
 
 #include <functional>
 #include <map>
@@ -20,11 +22,10 @@
 
 namespace ostraka::cluster {
 
-using OnStoreDone = std::move_only_function<void(base::Status)>;
-
 // Commits `edit` of the store's record, unless the store is no longer at the location of `known`.
-void change_store(const SharedStorageParts& parts, const model::ObjectStoreRecord& known,
-                  std::function<void(model::ObjectStoreRecord&)> edit, OnStoreDone on_done);
+// It makes one attempt.
+port::Task<base::Status> change_store(DirectoryAccess* directory, model::ObjectStoreRecord known,
+                                      std::function<void(model::ObjectStoreRecord&)> edit);
 // Blocking. Removes the points of all histories; those that still run write theirs again.
 [[nodiscard]] base::Status forget_histories(tables::TableCache& cache,
                                             const model::ObjectStoreRecord& store);
@@ -35,9 +36,10 @@ class StoreHistory {
 
   // In a forked cluster, gives each store a folder of its own.
   void tick(const model::Directory& directory);
+  void stop() { forking_.cancel(); }
   // Succeeds if the folder shows no other history, and leaves this cluster's point there in either
   // case. Errors: history_diverged; those of the store and the directory.
-  void check(const model::ObjectStoreRecord& store, OnStoreDone on_done);
+  port::Task<base::Status> check(model::ObjectStoreRecord store);
   // The folder's tables have changed, so an older copy of the cluster must find a newer point.
   void note_change(const model::ObjectStoreRecord& store) {
     by_folder_[store.folder].has_changed = true;
@@ -55,13 +57,13 @@ class StoreHistory {
     bool has_diverged = false;
   };
 
-  void compare(const model::ObjectStoreRecord& store, Points points, OnStoreDone on_done);
-  void publish(const model::ObjectStoreRecord& store, Points replaced, OnStoreDone on_done);
+  port::Task<base::Status> move_to_own_folder(model::ObjectStoreRecord store);
+  port::Task<base::Status> publish(model::ObjectStoreRecord store, Points replaced);
 
   SharedStorageParts& parts_;
   std::map<std::string, Known> by_folder_;
   base::Instant fork_at_;
-  std::size_t forking_ = 0;  // stores whose new folder is being prepared
+  port::TaskGroup forking_{parts_.executor};  // prepares the new folders
 };
 
 }  // namespace ostraka::cluster

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -79,61 +80,64 @@ void StoreMonitor::follow(const std::string& name, const model::ObjectStoreRecor
   }
 }
 
-// A read that fails is remembered as an outage until a probe succeeds. The probe uses the
-// collector's lane, so that a URL which is gone for good does not delay that of the present URL.
-void StoreMonitor::probe_earlier_urls(const model::ObjectStoreRecord& store) {
-  base::Instant& again_at = by_folder_[store.folder].earlier_urls_again_at;
-  if (parts_.executor.now() < again_at) {
-    return;
-  }
-  std::vector<codec::StoreState::Source> failing = codec::state_of(store).sources;
-  std::erase_if(failing, [this](const codec::StoreState::Source& source) {
-    const tables::StoreClient& client = parts_.tables->store(source.url);
-    return !client.needs_probe() && !client.status().read_error.has_value();
-  });
-  if (failing.empty()) {
-    return;
-  }
-  again_at = base::Instant::never();
-  parts_.run_blocking(
-      tables::kCollectorLane,
-      [sources = std::move(failing)](tables::TableCache& tables) {
-        for (const codec::StoreState::Source& source : sources) {
-          static_cast<void>(read_marker(tables, {.url = source.url, .folder = source.folder}));
-        }
-        return base::Status();
-      },
-      [this, folder = store.folder](const base::Status&) {
-        by_folder_[folder].earlier_urls_again_at = parts_.executor.now() + kStoreCheckPause;
-      });
-}
-
 void StoreMonitor::tick(const model::StoresRecord& stores) {
   for (const auto& [name, store] : stores.by_name) {
     follow(name, store);
-    probe_earlier_urls(store);
+    if (Sources failing = earlier_urls_to_probe(store); !failing.empty()) {
+      tasks_.spawn(probe_earlier_urls(store.folder, std::move(failing)));
+    }
     if (is_checking_ || parts_.executor.now() < by_folder_[store.folder].again_at ||
         (has_read_marker(store) && !error_of(store).has_value() &&
          !parts_.tables->store(store.url).needs_probe())) {
       continue;
     }
-    is_checking_ = true;
-    parts_.run_blocking(
-        tables::kProbeLane,
-        [store, may_write = !by_folder_[store.folder].ban.has_value()](tables::TableCache& tables) {
-          return probe_store(tables, store, may_write);
-        },
-        [this, name, store](base::Status marker) {
-          is_checking_ = false;
-          if (!marker.has_value()) {
-            parts_.log.write(LogLevel::warning,
-                             fmt::format("store '{}' fails: {}", name, marker.error().context));
-          }
-          if (Checked& checked = by_folder_[store.folder]; checked.record.url == store.url) {
-            checked.marker = std::move(marker);
-            checked.again_at = parts_.executor.now() + kStoreCheckPause;
-          }
-        });
+    tasks_.spawn(probe(name, store));
+  }
+}
+
+// A read that fails is remembered as an outage until a probe succeeds.
+StoreMonitor::Sources StoreMonitor::earlier_urls_to_probe(
+    const model::ObjectStoreRecord& store) const {
+  if (parts_.executor.now() < by_folder_.at(store.folder).earlier_urls_again_at) {
+    return {};
+  }
+  Sources failing = codec::state_of(store).sources;
+  std::erase_if(failing, [this](const codec::StoreState::Source& source) {
+    const tables::StoreClient& client = parts_.tables->store(source.url);
+    return !client.needs_probe() && !client.status().read_error.has_value();
+  });
+  return failing;
+}
+
+// Uses the collector's lane, so that a URL which is gone for good does not delay the probe of the
+// present URL.
+port::Task<> StoreMonitor::probe_earlier_urls(std::string folder, Sources sources) {
+  by_folder_[folder].earlier_urls_again_at = base::Instant::never();
+  std::ignore =
+      co_await parts_.run_blocking(tables::kCollectorLane, [sources](tables::TableCache& tables) {
+        for (const codec::StoreState::Source& source : sources) {
+          std::ignore = read_marker(tables, {.url = source.url, .folder = source.folder});
+        }
+        return base::Status();
+      });
+  by_folder_[folder].earlier_urls_again_at = parts_.executor.now() + kStoreCheckPause;
+}
+
+port::Task<> StoreMonitor::probe(std::string name, model::ObjectStoreRecord store) {
+  is_checking_ = true;
+  const bool may_write = !by_folder_[store.folder].ban.has_value();
+  base::Status marker = co_await parts_.run_blocking(
+      tables::kProbeLane, [store, may_write](tables::TableCache& tables) {
+        return probe_store(tables, store, may_write);
+      });
+  is_checking_ = false;
+  if (!marker.has_value()) {
+    parts_.log.write(LogLevel::warning,
+                     fmt::format("store '{}' fails: {}", name, marker.error().context));
+  }
+  if (Checked& checked = by_folder_[store.folder]; checked.record.url == store.url) {
+    checked.marker = std::move(marker);
+    checked.again_at = parts_.executor.now() + kStoreCheckPause;
   }
 }
 

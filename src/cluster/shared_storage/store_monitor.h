@@ -10,11 +10,15 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "cluster/shared_storage/parts.h"
+#include "codec/cluster/store_state.h"
 #include "model/object_stores.h"
+#include "port/task/task.h"
+#include "port/task/task_group.h"
 
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace ostraka::cluster {
 
@@ -32,11 +36,13 @@ class StoreMonitor {
   explicit StoreMonitor(const SharedStorageParts& parts) : parts_(parts) {}
 
   void tick(const model::StoresRecord& stores);
+  void stop() { tasks_.cancel(); }
   [[nodiscard]] bool has_read_marker(const model::ObjectStoreRecord& store) const;
   // Why this node cannot use the store now; none if it can, or has not tried yet.
   [[nodiscard]] std::optional<base::Error> error_of(const model::ObjectStoreRecord& store) const;
 
  private:
+  using Sources = std::vector<codec::StoreState::Source>;
   struct Checked {
     std::optional<base::Status> marker;
     base::Instant again_at;
@@ -46,11 +52,14 @@ class StoreMonitor {
   };
 
   void follow(const std::string& name, const model::ObjectStoreRecord& store);
-  void probe_earlier_urls(const model::ObjectStoreRecord& store);
+  [[nodiscard]] Sources earlier_urls_to_probe(const model::ObjectStoreRecord& store) const;
+  port::Task<> probe_earlier_urls(std::string folder, Sources sources);
+  port::Task<> probe(std::string name, model::ObjectStoreRecord store);
 
   const SharedStorageParts& parts_;
   std::map<std::string, Checked> by_folder_;
   bool is_checking_ = false;
+  port::TaskGroup tasks_{parts_.executor};
 };
 
 }  // namespace ostraka::cluster

@@ -14,6 +14,8 @@
 #include "cluster/shared_storage/parts.h"
 #include "cluster/shared_storage/store_history.h"
 #include "cluster/shared_storage/table_objects.h"
+#include "port/task/task.h"
+#include "port/task/task_group.h"
 #include "storage/tables/garbage.h"
 
 #include <cstdint>
@@ -32,6 +34,7 @@ class TableCollector {
 
   // Call only while this node leads the meta shard.
   void tick(const model::Directory& directory);
+  void stop() { tasks_.cancel(); }
   // The next tick starts a round.
   void hurry() { round_at_ = {}; }
   // Another leader counts the time of unused tables from now on, or a store has moved.
@@ -57,31 +60,25 @@ class TableCollector {
   };
 
   void forget_sources(const model::ObjectStoreRecord& store);
-  void begin_keyspace();
-  void claim();
-  void copy_missing();
-  void list_tables_of_target();
-  void ask_replicas(const model::Directory& directory);
-  void on_answer(model::NodeId node, const base::Result<std::string>& answer);
-  void delete_unused();
-  void forget_dropped();
-  void skip(const std::string& reason);
-  void finish_keyspace();
+  port::Task<> run_round(std::vector<Target> targets);
+  // In these, the context of an error says why the keyspace is skipped.
+  port::Task<base::Status> collect(Target target);
+  port::Task<base::Status> claim(model::ObjectStoreRecord store);
+  port::Task<base::Result<Tables>> list(Target target);
+  port::Task<base::Result<Tables>> ask_replicas(Target target, Tables* unused);
+  port::Task<base::Status> copy_missing(Target target, Tables needed);
+  port::Task<base::Status> delete_unused(Target target, Tables unused);
 
   SharedStorageParts& parts_;
   StoreHistory& history_;
   base::Instant round_at_;
-  std::vector<Target> targets_;  // the last is in progress
-  Tables unused_;
-  Tables needed_;
-  std::vector<model::ShardRecord> shards_;
-  std::size_t awaited_answers_ = 0;
-  std::string objection_;  // why this keyspace must be skipped
+  bool is_in_round_ = false;
   std::map<model::KeyspaceId, Rounds> rounds_;
   std::string token_;                               // identifies this process in the stores
   std::map<std::string, base::Instant> resume_at_;  // by folder, once it has been claimed
   std::uint64_t deleted_tables_ = 0;
   std::uint64_t skipped_rounds_ = 0;
+  port::TaskGroup tasks_{parts_.executor};
 };
 
 }  // namespace ostraka::cluster

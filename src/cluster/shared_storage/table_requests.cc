@@ -2,10 +2,13 @@
 
 #include "base/hash.h"
 #include "base/planted_bug.h"
+#include "cluster/rpc/admin_service.h"
 #include "cluster/shared_storage/store_definition.h"
 #include "cluster/shared_storage/store_monitor.h"
 #include "cluster/shared_storage/table_objects.h"
 #include "model/shard_id_ranges.h"
+#include "port/task/combine.h"
+#include "port/task/wait.h"
 #include "replication/replica_store/recovery/keyspace_shard_salvage.h"
 #include "storage/kv/shared_storage.h"
 
@@ -16,6 +19,12 @@
 
 namespace ostraka::cluster {
 namespace {
+
+port::Task<base::Result<std::string>> send_table_request(AdminService* admin, model::NodeId node,
+                                                         std::string body) {
+  co_return co_await port::completion<base::Result<std::string>>(
+      [&](auto done) { admin->request_check(node, AdminOp::tables, std::move(body), done); });
+}
 
 void add_own_tables(model::ShardId shard, const tables::Manifest& manifest, tables::TableUse& use) {
   for (const tables::Run& run : manifest.runs) {
@@ -46,26 +55,26 @@ void TableResponder::answer(base::ByteView encoded, OnReply on_reply) {
       .location = {.url = std::string(in.bytes()), .folder = std::string(in.bytes())},
       .keyspace = model::KeyspaceId(in.u32())};
   if (in.finished() && kind == std::to_underlying(TableRequest::Kind::list_use)) {
-    list_use(request, std::move(on_reply));
+    tasks_.spawn(list_use(request), std::move(on_reply));
   } else if (in.finished() && kind == std::to_underlying(TableRequest::Kind::read_marker)) {
-    parts_.run_blocking(
-        tables::kAddStoreLane,
-        [location = request.location](tables::TableCache& cache) {
-          return read_marker(cache, {.url = location.url, .folder = location.folder});
-        },
-        [this, done = std::move(on_reply)](const base::Status& read) mutable {
-          done(read.has_value()
-                   ? base::Result<std::string>(parts_.is_encrypted ? kEncryptedNode : "")
-                   : std::unexpected(read.error()));
-        });
+    tasks_.spawn(check_marker(request.location), std::move(on_reply));
   } else if (in.finished() && kind == std::to_underlying(TableRequest::Kind::find_tables)) {
-    find_tables(request.location, std::move(on_reply));
+    tasks_.spawn(find_tables(request.location), std::move(on_reply));
   } else {
     on_reply(base::fail(base::ErrorCode::malformed, "request about tables"));
   }
 }
 
-void TableResponder::find_tables(const tables::Location& store, OnReply on_reply) const {
+port::Task<base::Result<std::string>> TableResponder::check_marker(tables::Location store) const {
+  const auto read = [store](tables::TableCache& cache) {
+    return read_marker(cache, {.url = store.url, .folder = store.folder});
+  };
+  OSTRAKA_CO_TRY(co_await parts_.run_blocking(tables::kAddStoreLane, read));
+  co_return std::string(parts_.is_encrypted ? kEncryptedNode : "");
+}
+
+port::Task<base::Result<std::string>> TableResponder::find_tables(
+    const tables::Location& store) const {
   const model::ObjectStoreRecord moved{.url = store.url, .folder = store.folder};
   const model::Directory& directory = parts_.router.map().directory();
   std::vector<tables::Location> folders;
@@ -75,7 +84,7 @@ void TableResponder::find_tables(const tables::Location& store, OnReply on_reply
       folders.push_back(location_of(moved, keyspace.id));
     }
   }
-  parts_.run_blocking(
+  return parts_.run_blocking(
       tables::kAddStoreLane,
       [moved, folders](tables::TableCache& cache) -> base::Result<std::string> {
         OSTRAKA_TRY(read_marker(cache, moved));
@@ -91,8 +100,7 @@ void TableResponder::find_tables(const tables::Location& store, OnReply on_reply
           }
         }
         return {};
-      },
-      std::move(on_reply));
+      });
 }
 
 base::Result<tables::TableUse> TableResponder::use_of(const TableRequest& request) const {
@@ -131,24 +139,26 @@ base::Result<tables::TableUse> TableResponder::use_of(const TableRequest& reques
 }
 
 // After a crash, a replica replays its log on the manifest of its last checkpoint.
-void TableResponder::list_use(const TableRequest& request, OnReply on_reply) {
-  const base::Result<tables::TableUse> use = use_of(request);
-  if (!use.has_value()) {
-    on_reply(std::unexpected(use.error()));
-    return;
+port::Task<base::Result<std::string>> TableResponder::list_use(TableRequest request) {
+  OSTRAKA_CO_ASSIGN(const tables::TableUse use, use_of(request));
+  std::string answer = tables::encode(use);
+  if (const std::uint64_t hash = base::hash64(answer); checkpointed_[request.keyspace] != hash) {
+    const base::Status durable = co_await port::completion<base::Status>(
+        [this](auto done) { parts_.store.checkpoint(done); });
+    checkpointed_[request.keyspace] = durable.has_value() ? hash : 0;
+    OSTRAKA_CO_TRY(durable);
   }
-  std::string answer = tables::encode(*use);
-  if (checkpointed_[request.keyspace] == base::hash64(answer)) {
-    on_reply(std::move(answer));
-    return;
+  co_return answer;
+}
+
+port::Task<std::vector<base::Result<std::string>>> ask_about_tables(
+    AdminService& admin, const std::vector<model::NodeId>& nodes, const TableRequest& request) {
+  std::vector<port::Task<base::Result<std::string>>> calls;
+  calls.reserve(nodes.size());
+  for (const model::NodeId node : nodes) {
+    calls.push_back(send_table_request(&admin, node, encode(request)));
   }
-  parts_.store.checkpoint(
-      parts_.guarded([this, keyspace = request.keyspace, text = std::move(answer),
-                      done = std::move(on_reply)](const base::Status& durable) mutable {
-        checkpointed_[keyspace] = durable.has_value() ? base::hash64(text) : 0;
-        done(durable.has_value() ? base::Result<std::string>(std::move(text))
-                                 : std::unexpected(durable.error()));
-      }));
+  return port::all(std::move(calls));
 }
 
 }  // namespace ostraka::cluster

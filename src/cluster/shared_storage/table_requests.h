@@ -6,12 +6,15 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "cluster/shared_storage/parts.h"
+#include "port/task/task.h"
+#include "port/task/task_group.h"
 #include "storage/tables/garbage.h"
 
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <string>
+#include <vector>
 
 namespace ostraka::cluster {
 
@@ -29,20 +32,27 @@ struct TableRequest {
 };
 [[nodiscard]] std::string encode(const TableRequest& request);
 
+// Asks the nodes concurrently, and returns their answers in the same order.
+port::Task<std::vector<base::Result<std::string>>> ask_about_tables(
+    AdminService& admin, const std::vector<model::NodeId>& nodes, const TableRequest& request);
+
 class TableResponder {
  public:
   using OnReply = std::move_only_function<void(base::Result<std::string>)>;
 
   explicit TableResponder(const SharedStorageParts& parts) : parts_(parts) {}
   void answer(base::ByteView encoded, OnReply on_reply);
+  void stop() { tasks_.cancel(); }
 
  private:
   [[nodiscard]] base::Result<tables::TableUse> use_of(const TableRequest& request) const;
-  void find_tables(const tables::Location& store, OnReply on_reply) const;
-  void list_use(const TableRequest& request, OnReply on_reply);
+  port::Task<base::Result<std::string>> check_marker(tables::Location store) const;
+  port::Task<base::Result<std::string>> find_tables(const tables::Location& store) const;
+  port::Task<base::Result<std::string>> list_use(TableRequest request);
 
   const SharedStorageParts& parts_;
   std::map<model::KeyspaceId, std::uint64_t> checkpointed_;  // the hash of the last answer
+  port::TaskGroup tasks_{parts_.executor};
 };
 
 }  // namespace ostraka::cluster

@@ -13,7 +13,7 @@
 namespace ostraka::cluster {
 namespace {
 
-constexpr base::Duration kSurveyInterval = base::Duration::milliseconds(200);
+constexpr base::Duration kSharedReplicaPoll = base::Duration::milliseconds(200);
 // An entry that has not been applied by then is probably lost.
 constexpr base::Duration kManifestStepLimit = base::Duration::seconds(10);
 constexpr base::Duration kStuckLimit = base::Duration::seconds(3);
@@ -48,12 +48,12 @@ void TableUploader::tick() {
         shared->storage.expect_job(0);
       }
       slots_[slot].reset();
-      survey_at_ = {};
+      poll_at_ = {};
     }
   }
-  if (parts_.executor.now() >= survey_at_) {
-    survey_at_ = parts_.executor.now() + kSurveyInterval;
-    survey();
+  if (parts_.executor.now() >= poll_at_) {
+    poll_at_ = parts_.executor.now() + kSharedReplicaPoll;
+    poll_replicas();
   }
 }
 
@@ -87,7 +87,7 @@ std::uint64_t TableUploader::write_rate_of(const SharedReplica& shared) const {
       std::ceil(share * static_cast<double>(use.pace.bytes_per_second())));
 }
 
-void TableUploader::survey() {
+void TableUploader::poll_replicas() {
   std::vector<SharedReplica> replicas;
   for (const model::ShardId shard : parts_.store.shards()) {
     if (const std::optional<SharedReplica> shared = find(shard)) {
@@ -127,8 +127,8 @@ void TableUploader::survey() {
 // that proposed an entry had its blocks, even if the store has lost them, so that node must lead
 // and send snapshots.
 void TableUploader::help_if_stuck(const SharedReplica& shared) {
-  if (shared.replica.lacks_table()) {
-    index_old_cache();
+  if (shared.replica.lacks_table() && !std::exchange(has_indexed_old_cache_, true)) {
+    tasks_.spawn(index_old_cache());
   }
   if (!shared.replica.lacks_table() || shared.replica.leader().is_none() ||
       (!shared.replica.leads() && monitor_.error_of(shared.store).has_value())) {
@@ -143,19 +143,14 @@ void TableUploader::help_if_stuck(const SharedReplica& shared) {
   }
 }
 
-void TableUploader::index_old_cache() {
-  if (std::exchange(has_indexed_old_cache_, true)) {
-    return;
-  }
-  parts_.run_blocking(
+port::Task<> TableUploader::index_old_cache() {
+  const std::size_t blocks = co_await parts_.run_blocking(
       tables::kOldCacheLane,
-      [](tables::TableCache& cache) { return cache.disk().index_old_segments(); },
-      [this](std::size_t blocks) {
-        parts_.log.write(LogLevel::warning,
-                         fmt::format("a committed write needs a table that cannot be read; trying "
-                                     "the {} blocks that were cached before this node started",
-                                     blocks));
-      });
+      [](tables::TableCache& cache) { return cache.disk().index_old_segments(); });
+  parts_.log.write(LogLevel::warning,
+                   fmt::format("a committed write needs a table that cannot be read; trying "
+                               "the {} blocks that were cached before this node started",
+                               blocks));
 }
 
 // The leader does not know which voter can apply the entry.
@@ -246,8 +241,8 @@ bool TableUploader::advance(unsigned slot) {
     (running.work == Work::flush ? flushes_ : compactions_) += running.is_proposed ? 1 : 0;
     if (planted(base::PlantedBug::tables_commit_before_upload) && running.is_proposed) {
       parts_.executor.run_blocking(
-          tables::kFirstJobLane + slot,
-          [writer = running.job->writer()] { writer->upload_postponed(); }, [] {});
+          tables::kFirstJobLane + slot, [writer = running.writer] { writer->upload_postponed(); },
+          [] {});
     }
     return false;
   }
@@ -265,16 +260,15 @@ bool TableUploader::start_job(unsigned slot, kv::BegunJob begun) {
   running.commit = std::move(begun.commit);
   running.commit.manifest.sequence = manifest.sequence;
   running.deadline = base::Instant::never();
-  tables::JobContext context{
-      .executor = parts_.executor,
-      .lane = tables::kFirstJobLane + slot,
-      .local = parts_.engine,
-      .tables = parts_.tables,
-      .location = running.location,
-      .random = parts_.prng.next(),
-      .on_done = [this, slot](auto result) { on_uploaded(slot, std::move(result)); }};
+  tables::JobContext context{.lane = tables::kFirstJobLane + slot,
+                             .local = parts_.engine,
+                             .tables = parts_.tables,
+                             .location = running.location,
+                             .random = parts_.prng.next()};
+  const auto on_done = [this, slot](auto result) { on_uploaded(slot, std::move(result)); };
+  running.job = std::make_unique<port::TaskGroup>(parts_.executor);
   if (running.work == Work::flush) {
-    running.job = tables::start_flush(std::move(context), std::move(begun.start));
+    running.job->spawn(tables::flush(std::move(context), std::move(begun.start)), on_done);
     return true;
   }
   const bool continues =
@@ -282,7 +276,8 @@ bool TableUploader::start_job(unsigned slot, kv::BegunJob begun) {
   led.rest =
       continues ? led.rest : tables::plan_compaction(manifest, parts_.tables->options().runs_max);
   if (led.rest.has_value()) {
-    running.job = tables::start_compaction(std::move(context), std::move(begun.start), *led.rest);
+    running.job->spawn(tables::compact(std::move(context), std::move(begun.start), *led.rest),
+                       on_done);
   }
   return led.rest.has_value();
 }
@@ -313,6 +308,7 @@ void TableUploader::on_uploaded(unsigned slot, base::Result<tables::JobResult> r
     led->second.rest = std::move(result->rest);
   }
   running.commit.manifest = std::move(result->manifest);
+  running.writer = std::move(result->writer);
   running.is_uploaded = true;
   running.deadline = now + kManifestStepLimit;
 }

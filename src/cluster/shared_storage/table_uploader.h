@@ -11,6 +11,8 @@
 #include "cluster/shared_storage/parts.h"
 #include "cluster/shared_storage/store_monitor.h"
 #include "cluster/shared_storage/write_pace.h"
+#include "port/task/task.h"
+#include "port/task/task_group.h"
 #include "storage/kv/manifest_step.h"
 #include "storage/kv/shared_storage.h"
 #include "storage/tables/write/job.h"
@@ -30,7 +32,11 @@ class TableUploader {
       : parts_(parts), monitor_(monitor) {}
 
   void tick();
-  void stop() { slots_ = {}; }
+  void abandon_jobs() { slots_ = {}; }
+  void stop() {
+    abandon_jobs();
+    tasks_.cancel();
+  }
 
   // Of this node's replicas, as of the last tick.
   struct KeyspaceUse {
@@ -61,10 +67,11 @@ class TableUploader {
     Work work = Work::flush;
     tables::Location location;
     base::Instant deadline;  // for the entry that it waits for
-    std::unique_ptr<tables::Job> job = {};
     kv::CommitJob commit = {};
     bool is_uploaded = false;
     bool is_proposed = false;
+    std::shared_ptr<tables::RunWriter> writer = {};  // only for tables:commit_before_upload
+    std::unique_ptr<port::TaskGroup> job = {};       // null until its first entry is applied
   };
   struct SharedReplica {
     model::ShardId shard;
@@ -75,10 +82,10 @@ class TableUploader {
   };
 
   [[nodiscard]] std::optional<SharedReplica> find(model::ShardId shard) const;
-  void survey();
+  void poll_replicas();
   void update_use(const std::vector<SharedReplica>& replicas);
   void help_if_stuck(const SharedReplica& shared);
-  void index_old_cache();
+  port::Task<> index_old_cache();
   void hand_over(replica::Replica& leader);
   [[nodiscard]] std::uint64_t write_rate_of(const SharedReplica& shared) const;
   [[nodiscard]] std::optional<base::Error> backlog_error_of(const SharedReplica& shared) const;
@@ -95,10 +102,11 @@ class TableUploader {
   std::map<model::ShardId, LedShard> led_;
   std::map<model::ShardId, base::Instant> stuck_since_;
   std::array<std::optional<Running>, tables::kJobLanes> slots_;
-  base::Instant survey_at_;
+  base::Instant poll_at_;
   bool has_indexed_old_cache_ = false;
   std::uint64_t flushes_ = 0;
   std::uint64_t compactions_ = 0;
+  port::TaskGroup tasks_{parts_.executor};
 };
 
 }  // namespace ostraka::cluster

@@ -7,6 +7,7 @@
 #include "platform/sim_ports/sim_executor.h"
 #include "platform/sim_ports/sim_object_store.h"
 #include "port/cold_read.h"
+#include "port/task/task_group.h"
 #include "storage/tables/garbage.h"
 #include "storage/tables/write/job.h"
 
@@ -61,20 +62,19 @@ class SharedShard {
   // A flush without a plan. Commits the result, and drops the local rows.
   base::Result<JobResult> run_job(const std::optional<CompactionPlan>& plan = {}) {
     base::Result<JobResult> result = base::fail(base::ErrorCode::busy, "not called back");
-    JobContext context{.executor = executor_,
-                       .local = *local_,
+    JobContext context{.local = *local_,
                        .tables = cache,
                        .location = {.url = "sim://store", .folder = "f/"},
-                       .random = prng_.next(),
-                       .on_done = [&result](auto done) { result = std::move(done); }};
+                       .random = prng_.next()};
     JobStart start{.shard = model::ShardId(2),
                    .manifest = engine.manifest(),
                    .local_rows = local_->snapshot(),
                    .version = version_,
                    .ranges = {key_range_of({.family = Family::data, .lower = {}, .upper = {}})}};
-    const auto job = plan.has_value()
-                         ? start_compaction(std::move(context), std::move(start), *plan)
-                         : start_flush(std::move(context), std::move(start));
+    port::TaskGroup job(executor_);
+    job.spawn(plan.has_value() ? tables::compact(std::move(context), std::move(start), *plan)
+                               : tables::flush(std::move(context), std::move(start)),
+              [&result](auto done) { result = std::move(done); });
     drain();
     OSTRAKA_TRY(result);
     write([&](port::WriteBatch& batch) { engine.set_record(batch, {result->manifest}); });

@@ -6,6 +6,7 @@
 #include "platform/sim_ports/sim_executor.h"
 #include "platform/sim_ports/sim_object_store.h"
 #include "port/cold_read.h"
+#include "port/task/task_group.h"
 #include "storage/kv/change_log/change_log_world_test.h"
 #include "storage/kv/change_log/random_shard_write_test.h"
 #include "storage/kv/test_world.h"
@@ -58,18 +59,16 @@ class UncachedReplica {
   // Uploads the tables of the job that has begun, and returns its commit.
   CommitJob run_job(bool compacts) {
     BegunJob begun = machine.shared_storage()->take_job().value();
-    tables::JobContext context{.executor = executor_,
-                               .local = *engine_,
-                               .tables = tables_,
-                               .location = {.url = "sim://store", .folder = "f/"},
-                               .on_done = [&begun](base::Result<tables::JobResult> result) {
-                                 begun.commit.manifest = result.value().manifest;
-                               }};
+    tables::JobContext context{
+        .local = *engine_, .tables = tables_, .location = {.url = "sim://store", .folder = "f/"}};
     const std::size_t runs = begun.start.manifest->runs.size();
-    const auto job = compacts && runs > 0
-                         ? tables::start_compaction(std::move(context), std::move(begun.start),
-                                                    {.merged_runs = runs})
-                         : tables::start_flush(std::move(context), std::move(begun.start));
+    port::TaskGroup job(executor_);
+    job.spawn(compacts && runs > 0 ? tables::compact(std::move(context), std::move(begun.start),
+                                                     {.merged_runs = runs})
+                                   : tables::flush(std::move(context), std::move(begun.start)),
+              [&begun](base::Result<tables::JobResult> result) {
+                begun.commit.manifest = result.value().manifest;
+              });
     drain();
     return begun.commit;
   }

@@ -1,6 +1,7 @@
 // Merges runs from a key on, until a step's worth of tables is written. The output replaces that
 // key range in the oldest merged run, and the range is cut out of the newer ones.
 #include "base/assert.h"
+#include "port/task/wait.h"
 #include "storage/tables/read/cursor.h"
 #include "storage/tables/read/run_cursor.h"
 #include "storage/tables/write/job.h"
@@ -24,11 +25,11 @@ std::vector<KeyRange> ranges_from(std::vector<KeyRange> ranges, const std::strin
 class RunMerge {
  public:
   RunMerge(const JobContext& context, const JobStart& start, CompactionPlan plan)
-      : writer(std::make_shared<RunWriter>(context.tables, context.location,
-                                           TableId{.shard = start.shard,
-                                                   .sequence = start.manifest->sequence,
-                                                   .random = context.random},
-                                           ranges_from(start.ranges, plan.from))),
+      : writer_(std::make_shared<RunWriter>(context.tables, context.location,
+                                            TableId{.shard = start.shard,
+                                                    .sequence = start.manifest->sequence,
+                                                    .random = context.random},
+                                            ranges_from(start.ranges, plan.from))),
         tables_(context.tables),
         manifest_(start.manifest),
         plan_(std::move(plan)),
@@ -40,14 +41,14 @@ class RunMerge {
     if (!std::exchange(has_started_, true)) {
       OSTRAKA_TRY(rows_.seek(range_.lower));
     }
-    const std::uint64_t uploaded = writer->uploaded_bytes();
-    while (rows_.row().has_value() && writer->uploaded_bytes() == uploaded) {
+    const std::uint64_t uploaded = writer_->uploaded_bytes();
+    while (rows_.row().has_value() && writer_->uploaded_bytes() == uploaded) {
       const Row& row = *rows_.row();
       if (merged_bytes_ >= tables_->options().compaction_step_bytes) {
         return finish(std::string(shortest_separator(last_key_, row.key)));
       }
       if (!row.is_tombstone || plan_.older_runs > 0) {
-        OSTRAKA_TRY(writer->add(row));
+        OSTRAKA_TRY(writer_->add(row));
       }
       merged_bytes_ += row.key.size() + row.value.size();
       last_key_ = row.key;
@@ -55,8 +56,6 @@ class RunMerge {
     }
     return rows_.row().has_value() ? std::optional<JobResult>() : finish(range_.upper);
   }
-
-  const std::shared_ptr<RunWriter> writer;
 
  private:
   [[nodiscard]] std::size_t end_run() const { return manifest_->runs.size() - plan_.older_runs; }
@@ -75,8 +74,8 @@ class RunMerge {
   }
 
   base::Result<std::optional<JobResult>> finish(const std::string& end) {
-    OSTRAKA_ASSIGN(const Run written, writer->finish(end));
-    JobResult result{.manifest = *manifest_};
+    OSTRAKA_ASSIGN(const Run written, writer_->finish(end));
+    JobResult result{.manifest = *manifest_, .writer = writer_};
     for (std::size_t i = first_run(); i < end_run(); ++i) {
       remove_range(result.manifest.runs[i], {.lower = range_.lower, .upper = end});
     }
@@ -90,6 +89,7 @@ class RunMerge {
     return result;
   }
 
+  const std::shared_ptr<RunWriter> writer_;
   const std::shared_ptr<TableCache> tables_;
   const std::shared_ptr<const Manifest> manifest_;
   const CompactionPlan plan_;
@@ -100,45 +100,18 @@ class RunMerge {
   std::string last_key_;
 };
 
-class Compaction final : public Job {
- public:
-  Compaction(JobContext context, const JobStart& start, CompactionPlan plan)
-      : context_(std::move(context)),
-        merge_(std::make_shared<RunMerge>(context_, start, std::move(plan))) {
-    write_table();
-  }
-
-  [[nodiscard]] std::shared_ptr<RunWriter> writer() const override { return merge_->writer; }
-
- private:
-  void write_table() {
-    const auto outcome = std::make_shared<base::Result<std::optional<JobResult>>>();
-    context_.executor.run_blocking(
-        context_.lane, [merge = merge_, outcome] { *outcome = merge->write_table(); },
-        [this, alive = std::weak_ptr(alive_), outcome] {
-          if (alive.expired()) {
-            return;
-          }
-          if (!outcome->has_value()) {
-            std::exchange(context_.on_done, nullptr)(std::unexpected(outcome->error()));
-          } else if (std::optional<JobResult>& result = **outcome; result.has_value()) {
-            std::exchange(context_.on_done, nullptr)(*std::move(result));
-          } else {
-            write_table();
-          }
-        });
-  }
-
-  JobContext context_;
-  const std::shared_ptr<RunMerge> merge_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
-};
-
 }  // namespace
 
-std::unique_ptr<Job> start_compaction(JobContext context, JobStart start, CompactionPlan plan) {
+port::Task<base::Result<JobResult>> compact(JobContext context, JobStart start,
+                                            CompactionPlan plan) {
   start.local_rows.reset();
-  return std::make_unique<Compaction>(std::move(context), start, std::move(plan));
+  const auto merge = std::make_shared<RunMerge>(context, start, std::move(plan));
+  const auto write_table = [merge] { return merge->write_table(); };
+  std::optional<JobResult> result;
+  while (!result.has_value()) {
+    OSTRAKA_CO_ASSIGN(result, co_await port::run_blocking(context.lane, write_table));
+  }
+  co_return *std::move(result);
 }
 
 }  // namespace ostraka::tables
