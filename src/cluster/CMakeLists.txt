@@ -8,7 +8,6 @@ ostraka_module(
     agent/lost_files.cc
     agent/lost_write_report.cc
     agent/merge_steps.cc
-    agent/retention_reconciler.cc
     agent/primary_config_sync.cc
     agent/replica_adoption.cc
     agent/recovery_responder.cc
@@ -17,12 +16,13 @@ ostraka_module(
     agent/replica_shard.cc
     agent/shard_agent.cc
     agent/shard_steps.cc
-    agent/shard_version_upgrader.cc
+    agent/shard_reconciler.cc
+    agent/shard_settings.cc
     agent/timeout_sync.cc
     agent/shard_map_builder.cc
     caches/cache_limits.cc
-    caches/cache_reconciler.cc
     caches/cache_rules.cc
+    caches/cache_shares.cc
     consistency/check_run.cc
     consistency/check_verdict.cc
     consistency/consistency_checks.cc
@@ -92,7 +92,6 @@ ostraka_module(
     agent/leaderless_host.h
     agent/lost_files.h
     agent/merge_steps.h
-    agent/retention_reconciler.h
     agent/primary_config_sync.h
     agent/replica_adoption.h
     agent/recovery_responder.h
@@ -101,13 +100,14 @@ ostraka_module(
     agent/replica_shard.h
     agent/shard_agent.h
     agent/shard_steps.h
-    agent/shard_version_upgrader.h
+    agent/shard_reconciler.h
+    agent/shard_settings.h
     agent/timeout_sync.h
     agent/shard_map_builder.h
     agent/step_observer.h
     caches/cache_limits.h
-    caches/cache_reconciler.h
     caches/cache_rules.h
+    caches/cache_shares.h
     consistency/check_run.h
     consistency/check_types.h
     consistency/check_verdict.h

@@ -10,7 +10,7 @@ ostraka_module(
     etcd/etcd_front_end.cc
     etcd/etcd_metrics.cc
     etcd/keyspace_host.cc
-    etcd/settings_reconciler.cc
+    etcd/compaction_setting.cc
     etcd/shared_listener.cc
     peers/address_change.cc
     redis/pubsub_frames.cc
@@ -60,7 +60,7 @@ ostraka_module(
     etcd/etcd_front_end.h
     etcd/etcd_metrics.h
     etcd/keyspace_host.h
-    etcd/settings_reconciler.h
+    etcd/compaction_setting.h
     etcd/shared_listener.h
     front_end.h
     peers/address_change.h

@@ -1,5 +1,6 @@
 #include "cluster/agent/shard_agent.h"
 
+#include "cluster/agent/shard_settings.h"
 #include "cluster/json_text.h"
 #include "cluster/membership/fork_file.h"
 #include "cluster/rpc/admin_service.h"
@@ -64,8 +65,10 @@ ShardAgent::ShardAgent(const Parts& parts, Listener& listener)
       diverged_({parts.executor, parts.store, parts.wal, parts.files, directory_, log_,
                  parts.self.node, reports_},
                 [this] { followed_ = 0; }),
-      versions_(parts.store),
-      retention_({parts.executor, parts.store, router_, directory_}),
+      versions_({parts.executor, parts.store, router_, directory_},
+                cluster_version_setting(parts.store)),
+      retention_({parts.executor, parts.store, router_, directory_},
+                 retention_setting(parts.store)),
       recovery_responder_(parts.store, parts.self.node),
       frozen_(
           {.executor = parts.executor,

@@ -13,9 +13,8 @@
 #include "cluster/agent/replica_adoption.h"
 #include "cluster/agent/replica_manager.h"
 #include "cluster/agent/replica_shard.h"
-#include "cluster/agent/retention_reconciler.h"
 #include "cluster/agent/shard_map_builder.h"
-#include "cluster/agent/shard_version_upgrader.h"
+#include "cluster/agent/shard_reconciler.h"
 #include "cluster/agent/timeout_sync.h"
 #include "cluster/directory/directory_access.h"
 #include "cluster/directory/directory_checkpoints.h"
@@ -175,8 +174,8 @@ class ShardAgent {
   ReplicaAdoption adoption_;
   PrimaryConfigSync primary_configs_;
   DivergedReplicas diverged_;
-  ShardVersionUpgrader versions_;
-  RetentionReconciler retention_;
+  ShardReconciler versions_;
+  ShardReconciler retention_;
   RecoveryResponder recovery_responder_;
   FrozenShards frozen_;
   std::unique_ptr<SharedStorageService> shared_storage_;

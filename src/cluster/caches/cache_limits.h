@@ -2,7 +2,7 @@
 //
 // A change is first stored in the directory, and then written to every shard of the database. It
 // succeeds only when all shards have it, so nothing is evicted under the old limit afterwards. If
-// the node fails in between, the CacheReconcilers complete the change.
+// the node fails in between, the shards' leaders complete the change (cache_shares.h).
 //
 // Design: docs/design/0052. Threads: the node's reactor. Destruction runs no callbacks.
 #pragma once

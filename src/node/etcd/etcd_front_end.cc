@@ -1,6 +1,7 @@
 #include "node/etcd/etcd_front_end.h"
 
 #include "base/assert.h"
+#include "node/etcd/compaction_setting.h"
 #include "node/etcd/etcd_audit.h"
 #include "node/etcd/etcd_metrics.h"
 
@@ -16,7 +17,11 @@ EtcdFrontEnd::EtcdFrontEnd(NodeContext& node, std::function<std::string()> metri
       response_budget_(node.options.redis.memory_bytes_max / 2) {}
 
 void EtcdFrontEnd::attach_to_cluster() {
-  settings_ = std::make_unique<EtcdSettingsReconciler>(node_);
+  const Components& parts = node_.parts;
+  settings_ = std::make_unique<cluster::ShardReconciler>(
+      cluster::ShardReconciler::Parts{node_.environment.executor, *parts.store, *parts.router(),
+                                      parts.agent->directory()},
+      etcd_compaction_setting(*parts.router()));
 }
 
 gateway::etcd_api::ServerOptions EtcdFrontEnd::server_options(const std::string& keyspace) {
@@ -81,7 +86,8 @@ void EtcdFrontEnd::follow_soon() {
 
 void EtcdFrontEnd::tick() {
   if (node_.serving && !node_.removed) {
-    settings_->check();
+    settings_->on_directory(node_.parts.router()->map().directory());
+    settings_->tick();
   }
 }
 

@@ -6,8 +6,8 @@
 #pragma once
 
 #include "base/budget.h"
+#include "cluster/agent/shard_reconciler.h"
 #include "node/etcd/etcd_endpoint.h"
-#include "node/etcd/settings_reconciler.h"
 #include "node/front_end.h"
 #include "node/lifecycle/node_context.h"
 #include "port/executor.h"
@@ -56,7 +56,7 @@ class EtcdFrontEnd final : public FrontEnd {
   NodeContext& node_;
   std::function<std::string()> metrics_text_;
   base::Budget response_budget_;
-  std::unique_ptr<EtcdSettingsReconciler> settings_;
+  std::unique_ptr<cluster::ShardReconciler> settings_;
   std::list<EtcdEndpoint> endpoints_;
   std::unique_ptr<port::Timer> follow_timer_;  // null without endpoints
   std::size_t draining_ = 0;

@@ -6,7 +6,7 @@
 
 #include "cluster/admin/status/node_status.h"
 #include "cluster/caches/cache_limits.h"
-#include "cluster/caches/cache_reconciler.h"
+#include "cluster/caches/cache_shares.h"
 #include "gateway/resp/cache_control.h"
 
 #include <cstdint>
@@ -19,11 +19,17 @@ namespace ostraka::node {
 class NodeCaches final : public gateway::resp::CacheControl {
  public:
   explicit NodeCaches(const cluster::CacheLimits::Parts& parts)
-      : limits_(parts), reconciler_(parts) {}
+      : parts_(parts),
+        limits_(parts),
+        shares_({parts.executor, parts.store, parts.router, parts.directory},
+                cluster::cache_share_setting(parts.store)) {}
 
-  void tick() { reconciler_.tick(); }
+  void tick() {
+    shares_.on_directory(parts_.router.map().directory());
+    shares_.tick();
+  }
   void add_facts(admin::NodeFacts& facts) const {
-    for (const auto& [database, usage] : reconciler_.led_usage()) {
+    for (const auto& [database, usage] : cluster::led_cache_usage(parts_.store, parts_.router)) {
       facts.caches[database] = {.limit_bytes = usage.limit_bytes,
                                 .used_bytes = usage.used_bytes,
                                 .evicted_keys = usage.evicted_keys,
@@ -50,8 +56,9 @@ class NodeCaches final : public gateway::resp::CacheControl {
   }
 
  private:
+  cluster::CacheLimits::Parts parts_;
   cluster::CacheLimits limits_;
-  cluster::CacheReconciler reconciler_;
+  cluster::ShardReconciler shares_;
 };
 
 }  // namespace ostraka::node

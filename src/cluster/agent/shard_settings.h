@@ -1,0 +1,21 @@
+// The settings that every shard has, for a ShardReconciler. Threads: the node's reactor.
+#pragma once
+
+#include "cluster/agent/shard_reconciler.h"
+#include "replication/replica_store/store.h"
+
+#include <memory>
+
+namespace ostraka::cluster {
+
+// The meta shard's cluster version. Each shard has its own log, where entries of a new version may
+// appear only after the entry that raises the version.
+[[nodiscard]] std::unique_ptr<ShardSetting> cluster_version_setting(store::Store& store);
+
+// Each keyspace's retention of old versions and of changes.
+//
+// While one of the databases 0 to 15 has a keyspace, the meta shard gets that keyspace's change
+// retention too. The stream then continues if the database is in the meta shard, or returns there.
+[[nodiscard]] std::unique_ptr<ShardSetting> retention_setting(store::Store& store);
+
+}  // namespace ostraka::cluster
