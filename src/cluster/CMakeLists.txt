@@ -2,7 +2,6 @@ ostraka_module(
   NAME cluster
   LAYER 5a
   SOURCES
-    agent/apply_confirmations.cc
     agent/diverged_replicas.cc
     agent/frozen_shards.cc
     agent/lost_files.cc
@@ -86,7 +85,6 @@ ostraka_module(
     shared_storage/table_uploader.cc
     rpc/log_progress.cc
   HEADERS
-    agent/apply_confirmations.h
     agent/diverged_replicas.h
     agent/frozen_shards.h
     agent/leaderless_host.h
@@ -175,6 +173,7 @@ ostraka_module(
     shared_storage/table_uploader.h
     shared_storage/write_pace.h
     rpc/log_progress.h
+    rpc/shutdown_signal.h
   INTERNAL_HEADERS
     agent/lost_write_report.h
     directory/reported_bounds.h

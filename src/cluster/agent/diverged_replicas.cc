@@ -3,10 +3,12 @@
 #include "cluster/agent/lost_files.h"
 #include "cluster/agent/lost_write_report.h"
 #include "cluster/directory/primary_backup_shards.h"
+#include "port/task/wait.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 namespace ostraka::cluster {
@@ -17,28 +19,11 @@ constexpr base::Duration kDivergedRetryDelay = base::Duration::seconds(1);
 
 }  // namespace
 
-struct DivergedReplicas::Work {
-  model::ShardId shard;
-  model::LostWrites lost;
-  model::LogIndex next;  // the next entry to read
-  model::LogIndex end;
-  std::uint64_t bytes = 0;  // file size so far
-};
-
 DivergedReplicas::DivergedReplicas(const Parts& parts, std::function<void()> on_deleted)
     : parts_(parts), on_deleted_(std::move(on_deleted)) {}
 
-template <typename Then>
-auto DivergedReplicas::while_working(Then then) {
-  return [work = std::weak_ptr<Work>(work_), call = std::move(then)](auto&&... result) mutable {
-    if (!work.expired()) {
-      call(std::forward<decltype(result)>(result)...);
-    }
-  };
-}
-
 void DivergedReplicas::check_shards(const std::vector<model::ShardId>& shards) {
-  if (work_ != nullptr || shards.empty() || parts_.executor.now() < retry_at_) {
+  if (!replacing_.empty() || shards.empty() || parts_.executor.now() < retry_at_) {
     return;
   }
   for (const model::ShardId shard : shards) {
@@ -52,12 +37,9 @@ void DivergedReplicas::check_shards(const std::vector<model::ShardId>& shards) {
     }
     // Entries received in a snapshot are not in this log. The node that acknowledged them has them.
     const model::LogIndex from = std::max(status.diverged_after->next(), status.first_index);
-    work_ = std::make_shared<Work>(
-        Work{.shard = shard,
-             .lost = {parts_.self, copy->protocol().term_at(status.durable_index), from, 0},
-             .next = from,
-             .end = status.durable_index.next()});
-    read_on();
+    const model::LostWrites lost{parts_.self, copy->protocol().term_at(status.durable_index), from,
+                                 0};
+    replacing_.spawn(replace(shard, lost, status.durable_index.next()));
     return;
   }
 }
@@ -68,103 +50,89 @@ bool DivergedReplicas::has_other_primary(model::ShardId shard) const {
   return heard != nullptr && heard->leader != parts_.self;
 }
 
-void DivergedReplicas::read_on() {
-  if (work_->next >= work_->end) {
-    report();
-    return;
+port::Task<> DivergedReplicas::replace(model::ShardId shard, model::LostWrites lost,
+                                       model::LogIndex end) {
+  base::Status saved = co_await save_writes(shard, &lost, end);
+  if (saved.has_value() && lost.count != 0) {
+    saved = co_await record_loss(shard, lost);
   }
-  parts_.wal.read(work_->shard, work_->next, work_->end, kLostWritesChunkBytes,
-                  while_working([this](const base::Result<std::vector<port::LogEntry>>& entries) {
-                    if (!entries.has_value() || entries->empty()) {
-                      give_up(entries.has_value() ? base::Error{base::ErrorCode::not_found, {}}
-                                                  : entries.error());
-                      return;
-                    }
-                    std::string lines;
-                    for (const port::LogEntry& entry : *entries) {
-                      work_->lost.count += append_lost_writes(entry, lines);
-                    }
-                    work_->next = entries->back().meta.index.next();
-                    write(std::move(lines));
-                  }));
+  if (saved.has_value()) {
+    delete_replica(shard, lost);
+    co_return;
+  }
+  parts_.log.write(
+      LogLevel::warning,
+      fmt::format(
+          "shard {}: writes lost in a failover cannot be saved yet, so the local replica waits: {}",
+          shard.value(), saved.error().to_string()));
+  retry_at_ = parts_.executor.now() + kDivergedRetryDelay;
 }
 
-void DivergedReplicas::write(std::string lines) {
-  if (lines.empty()) {
-    read_on();
-    return;
-  }
-  const auto status = std::make_shared<base::Status>();
-  const std::uint64_t offset = std::exchange(work_->bytes, work_->bytes + lines.size());
-  parts_.executor.run_blocking(
-      store::Options().blocking_lane,
-      [&files = parts_.files, path = file_of(work_->shard, work_->lost), offset,
-       text = std::move(lines), status] { *status = write_lost_chunk(files, path, offset, text); },
-      while_working([this, status] {
-        if (status->has_value()) {
-          read_on();
-        } else {
-          give_up(status->error());
-        }
-      }));
-}
-
-void DivergedReplicas::report() {
-  if (work_->lost.count == 0) {
-    finish();
-    return;
-  }
-  parts_.directory.read(while_working([this](const base::Result<ReadDirectory>& now) {
-    if (!now.has_value()) {
-      give_up(now.error());
-      return;
+port::Task<base::Status> DivergedReplicas::save_writes(model::ShardId shard,
+                                                       model::LostWrites* lost,
+                                                       model::LogIndex end) {
+  using Entries = std::vector<port::LogEntry>;
+  std::uint64_t file_bytes = 0;
+  for (model::LogIndex next = lost->from; next < end;) {
+    const port::Completion<base::Result<Entries>> read;
+    parts_.wal.read(shard, next, end, kLostWritesChunkBytes, read.callback());
+    OSTRAKA_CO_ASSIGN(const Entries entries, co_await read);
+    if (entries.empty()) {
+      co_return base::fail(base::ErrorCode::not_found);
     }
-    const std::vector<model::ShardRecord>& shards = now->directory.shards;
-    const auto record = std::ranges::find(shards, work_->shard, &model::ShardRecord::id);
-    const model::LostWrites& lost = work_->lost;
+    std::string lines;
+    for (const port::LogEntry& entry : entries) {
+      lost->count += append_lost_writes(entry, lines);
+    }
+    next = entries.back().meta.index.next();
+    if (lines.empty()) {
+      continue;
+    }
+    const std::uint64_t offset = std::exchange(file_bytes, file_bytes + lines.size());
+    auto write = [&files = parts_.files, path = file_of(shard, *lost), offset,
+                  text = std::move(lines)] { return write_lost_chunk(files, path, offset, text); };
+    OSTRAKA_CO_TRY(co_await port::run_blocking(store::Options().blocking_lane, std::move(write)));
+  }
+  co_return {};
+}
+
+port::Task<base::Status> DivergedReplicas::record_loss(model::ShardId shard,
+                                                       model::LostWrites lost) {
+  while (true) {
+    OSTRAKA_CO_ASSIGN(ReadDirectory now, co_await parts_.directory.read());
+    const std::vector<model::ShardRecord>& shards = now.directory.shards;
+    const auto record = std::ranges::find(shards, shard, &model::ShardRecord::id);
     if (record == shards.end() ||
         (record->lost.epoch == lost.epoch && record->lost.count >= lost.count)) {
-      finish();
-      return;
+      co_return {};
     }
     model::ShardRecord next = *record;
     next.lost = lost;
     DirectoryChange change;
     change.put(next);
     // The result is ignored: the next directory read shows whether the change was committed.
-    parts_.directory.change(*now, change, while_working([this](const base::Status&) { report(); }));
-  }));
+    static_cast<void>(co_await parts_.directory.change(std::move(now), std::move(change)));
+  }
 }
 
-void DivergedReplicas::finish() {
-  const Work work = *std::exchange(work_, nullptr);
-  const replica::Replica* copy = parts_.store.find(work.shard);
+void DivergedReplicas::delete_replica(model::ShardId shard, const model::LostWrites& lost) {
+  const replica::Replica* copy = parts_.store.find(shard);
   if (copy == nullptr || !copy->protocol().status().diverged_after.has_value()) {
     return;  // the replica has moved away
   }
-  if (!has_other_primary(work.shard)) {
+  if (!has_other_primary(shard)) {
     return;
   }
-  lost_writes_ += work.lost.count;
+  lost_writes_ += lost.count;
   const std::string loss =
-      work.lost.count == 0
+      lost.count == 0
           ? std::string("the local replica is ahead of its primary's log")
           : fmt::format("a failover lost {} writes from entry {} on, which are saved in {}",
-                        work.lost.count, work.lost.from.value(), file_of(work.shard, work.lost));
+                        lost.count, lost.from.value(), file_of(shard, lost));
   parts_.log.write(LogLevel::warning,
-                   fmt::format("shard {}: {}; the replica is replaced", work.shard.value(), loss));
-  parts_.store.delete_keyspace_shard(work.shard);
+                   fmt::format("shard {}: {}; the replica is replaced", shard.value(), loss));
+  parts_.store.delete_keyspace_shard(shard);
   on_deleted_();
-}
-
-void DivergedReplicas::give_up(const base::Error& error) {
-  parts_.log.write(
-      LogLevel::warning,
-      fmt::format(
-          "shard {}: writes lost in a failover cannot be saved yet, so the local replica waits: {}",
-          work_->shard.value(), error.to_string()));
-  work_.reset();
-  retry_at_ = parts_.executor.now() + kDivergedRetryDelay;
 }
 
 }  // namespace ostraka::cluster

@@ -17,12 +17,11 @@
 #include "port/executor.h"
 #include "port/file_system.h"
 #include "port/log_store.h"
+#include "port/task/task_group.h"
 #include "replication/replica_store/store.h"
 
 #include <cstdint>
 #include <functional>
-#include <memory>
-#include <string>
 #include <vector>
 
 namespace ostraka::cluster {
@@ -45,26 +44,23 @@ class DivergedReplicas {
   void check_shards(const std::vector<model::ShardId>& shards);
   // Counted since the process started.
   [[nodiscard]] std::uint64_t lost_writes() const { return lost_writes_; }
-  void stop() { work_.reset(); }
+  void stop() { replacing_.cancel(); }
 
  private:
-  struct Work;
-  // Wraps a callback so that it is skipped if the current work has ended.
-  template <typename Then>
-  [[nodiscard]] auto while_working(Then then);
-
   [[nodiscard]] bool has_other_primary(model::ShardId shard) const;
-  void read_on();
-  void write(std::string lines);
-  void report();
-  void finish();
-  void give_up(const base::Error& error);
+  // The lost writes are in the log entries from `lost.from` to before `end`.
+  port::Task<> replace(model::ShardId shard, model::LostWrites lost, model::LogIndex end);
+  // Also counts the writes in `lost`.
+  port::Task<base::Status> save_writes(model::ShardId shard, model::LostWrites* lost,
+                                       model::LogIndex end);
+  port::Task<base::Status> record_loss(model::ShardId shard, model::LostWrites lost);
+  void delete_replica(model::ShardId shard, const model::LostWrites& lost);
 
   Parts parts_;
   std::function<void()> on_deleted_;
-  std::shared_ptr<Work> work_;  // callbacks hold it weakly
   base::Instant retry_at_;
   std::uint64_t lost_writes_ = 0;
+  port::TaskGroup replacing_{parts_.executor};
 };
 
 }  // namespace ostraka::cluster

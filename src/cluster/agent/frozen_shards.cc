@@ -39,7 +39,7 @@ void FrozenShards::begin(AdminService& admin) {
 
 void FrozenShards::stop() {
   timer_->disarm();
-  alive_.reset();
+  tasks_.cancel();
 }
 
 void FrozenShards::tick() {
@@ -78,12 +78,11 @@ void FrozenShards::ask(model::ShardId shard, const model::ShardFreeze& freeze,
                  .position = bounds.lower};
   step.merge = {.step = codec::MergeStep::renounce, .other = shard, .epoch = freeze.left_epoch};
   admin_->request_step(leader, step,
-                       [this, alive = std::weak_ptr<bool>(alive_), shard,
-                        freeze](const base::Result<std::string>& answer) {
-                         if (!alive.expired() && answer.has_value() && *answer == kRenounced) {
+                       tasks_.guard([this, shard, freeze](const base::Result<std::string>& answer) {
+                         if (answer.has_value() && *answer == kRenounced) {
                            thaw(shard, freeze);
                          }
-                       });
+                       }));
 }
 
 void FrozenShards::thaw(model::ShardId shard, const model::ShardFreeze& freeze) {

@@ -11,6 +11,7 @@
 #include "cluster/reports/shard_reports.h"
 #include "model/directory.h"
 #include "port/executor.h"
+#include "port/task/task_group.h"
 #include "replication/replica_store/store.h"
 
 #include <functional>
@@ -45,7 +46,7 @@ class FrozenShards {
   AdminService* admin_ = nullptr;
   std::map<model::ShardId, base::Instant> since_;  // when each shard led here was first seen frozen
   std::unique_ptr<port::Timer> timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  port::TaskGroup tasks_{parts_.executor};
 };
 
 }  // namespace ostraka::cluster

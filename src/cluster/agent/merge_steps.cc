@@ -2,9 +2,12 @@
 
 #include "cluster/membership/members.h"
 #include "cluster/reports/shard_report.h"
+#include "port/task/wait.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
+#include <vector>
 
 namespace ostraka::cluster {
 namespace {
@@ -14,7 +17,14 @@ constexpr base::Duration kLook = base::Duration::milliseconds(1);
 // Normal replication lag under load, in entries.
 constexpr std::uint64_t kLagMax = 2'000;
 
-using Answer = std::optional<base::Result<std::string>>;
+using Answer = std::optional<base::Result<std::string>>;  // none: still pending
+
+struct MergeRequest {
+  ShardStep step;
+  bool proposed = false;
+  // The proposed entry is at or before this index, or will never be in the log.
+  model::LogIndex decided_at = {};
+};
 
 Answer refuse(base::ErrorCode code, std::string text) {
   return base::Result<std::string>(base::fail(code, std::move(text)));
@@ -45,94 +55,36 @@ bool all_have(const replica::Replica& replica, model::LogIndex index) {
       });
 }
 
-}  // namespace
-
-MergeSteps::MergeSteps(port::Executor& executor, store::Store& store)
-    : executor_(executor), store_(store), timer_(executor.make_timer([this] { tick(); })) {}
-
-void MergeSteps::carry_out(const ShardStep& step, OnReply on_reply) {
-  waiting_.push_back({.step = step,
-                      .deadline = executor_.now() + kLimit,
-                      .decided_at = {},
-                      .on_reply = std::move(on_reply)});
-  timer_->arm(executor_.now());
-}
-
-void MergeSteps::tick() {
-  const base::Instant now = executor_.now();
-  std::vector<std::pair<OnReply, base::Result<std::string>>> ended;
-  for (std::size_t i = 0; i < waiting_.size();) {
-    Answer answer = advance(waiting_[i]);
-    if (!answer.has_value() && now >= waiting_[i].deadline) {
-      answer = refuse(base::ErrorCode::deadline_exceeded,
-                      "the shard's log did not reach the required index");
-    }
-    if (answer.has_value()) {
-      ended.emplace_back(std::move(waiting_[i].on_reply), *std::move(answer));
-      waiting_.erase(waiting_.begin() + static_cast<std::ptrdiff_t>(i));
-    } else {
-      ++i;
-    }
-  }
-  if (!waiting_.empty()) {
-    timer_->arm(now + kLook);
-  }
-  for (auto& [on_reply, answer] : ended) {
-    on_reply(std::move(answer));
-  }
-}
-
-MergeSteps::Answer MergeSteps::advance(Waiting& waiting) {
-  replica::Replica* replica = store_.find(waiting.step.shard);
-  if (replica == nullptr || !replica->leads() || !replica->state_machine().bounds().has_value()) {
-    return refuse(base::ErrorCode::not_leader, {});
-  }
-  // Each shard raises its cluster version through its own log, after the meta shard.
-  if (replica->cluster_version() < store_.find(model::kMetaShard)->cluster_version() ||
-      replica->cluster_version() < model::kClusterVersionMerges) {
-    return refuse(base::ErrorCode::unsupported, "the shard is not at the cluster's version yet");
-  }
-  switch (waiting.step.merge->step) {
-    case codec::MergeStep::freeze:
-      return freeze(waiting, *replica);
-    case codec::MergeStep::absorb:
-      return absorb(waiting, *replica);
-    case codec::MergeStep::renounce:
-      return renounce(waiting, *replica);
-    case codec::MergeStep::thaw:
-      break;
-  }
-  return refuse(base::ErrorCode::invalid_argument, "not a merge step that can be requested");
-}
-
-base::Result<bool> MergeSteps::is_decided(Waiting& waiting, replica::Replica& replica,
-                                          const codec::ShardMerge& entry) {
-  if (!waiting.proposed) {
+// Proposes the entry once, and returns true when its outcome is known. Loss of leadership ends the
+// request.
+base::Result<bool> is_decided(MergeRequest& request, replica::Replica& replica,
+                              const codec::ShardMerge& entry) {
+  if (!request.proposed) {
     OSTRAKA_TRY(replica.merge(entry));
-    waiting.proposed = true;
+    request.proposed = true;
     return false;
   }
-  if (waiting.decided_at.is_none()) {  // the turn that proposed the entry has ended
-    waiting.decided_at = replica.protocol().status().last_index;
+  if (request.decided_at.is_none()) {  // the turn that proposed the entry has ended
+    request.decided_at = replica.protocol().status().last_index;
   }
-  return replica.applied() >= waiting.decided_at;
+  return replica.applied() >= request.decided_at;
 }
 
 // A frozen shard serves no client, so it is frozen only if it can be absorbed immediately.
-MergeSteps::Answer MergeSteps::freeze(Waiting& waiting, replica::Replica& replica) {
-  const codec::ShardMerge& order = *waiting.step.merge;
+Answer freeze(MergeRequest& request, replica::Replica& replica) {
+  const codec::ShardMerge& order = *request.step.merge;
   kv::StateMachine& state = replica.state_machine();
   const auto members = stable_members(replica);
   const std::optional<model::ShardFreeze>& freeze = state.freeze();
   if (!freeze.has_value()) {
     const model::LogIndex last = replica.protocol().status().last_index;
-    if (!waiting.proposed &&
+    if (!request.proposed &&
         (!members.has_value() || state.bounds()->lower.empty() ||
          !all_have(replica, model::LogIndex(last.value() - std::min(last.value(), kLagMax))))) {
       return refuse(base::ErrorCode::busy,
                     "a replica of the right shard lags, or its membership is changing");
     }
-    const base::Result<bool> decided = is_decided(waiting, replica, order);
+    const base::Result<bool> decided = is_decided(request, replica, order);
     return decided.has_value() ? Answer() : refuse(decided.error().code, decided.error().context);
   }
   if (freeze->absorbed || freeze->left != order.other || freeze->left_epoch != order.epoch ||
@@ -144,7 +96,7 @@ MergeSteps::Answer MergeSteps::freeze(Waiting& waiting, replica::Replica& replic
   }
   ShardStep next{.kind = ShardStepKind::merge, .shard = freeze->left, .nodes = *members};
   next.merge = {.step = codec::MergeStep::absorb,
-                .other = waiting.step.shard,
+                .other = request.step.shard,
                 .epoch = freeze->left_epoch,
                 .frozen_at = freeze->at,
                 .bounds = *state.bounds(),
@@ -153,22 +105,22 @@ MergeSteps::Answer MergeSteps::freeze(Waiting& waiting, replica::Replica& replic
   return base::Result<std::string>(encode(next));
 }
 
-MergeSteps::Answer MergeSteps::absorb(Waiting& waiting, replica::Replica& replica) {
-  codec::ShardMerge order = *waiting.step.merge;
+Answer absorb(MergeRequest& request, replica::Replica& replica) {
+  codec::ShardMerge order = *request.step.merge;
   const kv::StateMachine& state = replica.state_machine();
   if (state.bounds()->holds(order.bounds.lower)) {
     return base::Result<std::string>(kAbsorbed);
   }
-  if (!waiting.proposed) {
+  if (!request.proposed) {
     // Every node with a replica of the left shard needs a replica of the right shard.
     const auto members = stable_members(replica);
-    if (!members.has_value() || *members != waiting.step.nodes) {
+    if (!members.has_value() || *members != request.step.nodes) {
       return refuse(base::ErrorCode::stale_epoch,
                     "the replicas of the two shards are not on the same nodes");
     }
     order.configuration = state.configuration_index();
   }
-  const base::Result<bool> decided = is_decided(waiting, replica, order);
+  const base::Result<bool> decided = is_decided(request, replica, order);
   if (!decided.has_value()) {
     return refuse(decided.error().code, decided.error().context);
   }
@@ -181,8 +133,8 @@ MergeSteps::Answer MergeSteps::absorb(Waiting& waiting, replica::Replica& replic
 // planned one: it is then a later state of the left shard, or has absorbed the left shard. A shard
 // with an older epoch may have ended there too, but knows nothing of this merge. A stale leader may
 // answer, because applied state is committed.
-MergeSteps::Answer MergeSteps::renounce(Waiting& waiting, replica::Replica& replica) {
-  const ShardStep& step = waiting.step;
+Answer renounce(MergeRequest& request, replica::Replica& replica) {
+  const ShardStep& step = request.step;
   const kv::StateMachine& state = replica.state_machine();
   const model::ShardBounds& own = *state.bounds();
   if (own.holds(step.position)) {
@@ -204,14 +156,50 @@ MergeSteps::Answer MergeSteps::renounce(Waiting& waiting, replica::Replica& repl
   if (freeze.has_value()) {
     return refuse(base::ErrorCode::busy, "the left shard is being merged itself");
   }
-  const base::Result<bool> decided = is_decided(waiting, replica, *step.merge);
+  const base::Result<bool> decided = is_decided(request, replica, *step.merge);
   return decided.has_value() ? Answer() : refuse(decided.error().code, decided.error().context);
 }
 
-void MergeSteps::stop() {
-  timer_->disarm();
-  for (Waiting& waiting : std::exchange(waiting_, {})) {
-    waiting.on_reply(base::fail(base::ErrorCode::shutting_down));
+Answer advance_merge(MergeRequest& request, store::Store& store) {
+  replica::Replica* replica = store.find(request.step.shard);
+  if (replica == nullptr || !replica->leads() || !replica->state_machine().bounds().has_value()) {
+    return refuse(base::ErrorCode::not_leader, {});
+  }
+  // Each shard raises its cluster version through its own log, after the meta shard.
+  if (replica->cluster_version() < store.find(model::kMetaShard)->cluster_version() ||
+      replica->cluster_version() < model::kClusterVersionMerges) {
+    return refuse(base::ErrorCode::unsupported, "the shard is not at the cluster's version yet");
+  }
+  switch (request.step.merge->step) {
+    case codec::MergeStep::freeze:
+      return freeze(request, *replica);
+    case codec::MergeStep::absorb:
+      return absorb(request, *replica);
+    case codec::MergeStep::renounce:
+      return renounce(request, *replica);
+    case codec::MergeStep::thaw:
+      break;
+  }
+  return refuse(base::ErrorCode::invalid_argument, "not a merge step that can be requested");
+}
+
+}  // namespace
+
+port::Task<base::Result<std::string>> run_merge_step(store::Store* store, ShutdownSignal* shutdown,
+                                                     ShardStep step) {
+  port::Executor& executor = co_await port::ThisExecutor();
+  const base::Instant deadline = executor.now() + kLimit;
+  MergeRequest request{.step = std::move(step)};
+  OSTRAKA_CO_TRY(co_await shutdown->delay(base::Duration()));  // a replica may be on the stack
+  while (true) {
+    if (Answer answer = advance_merge(request, *store); answer.has_value()) {
+      co_return *std::move(answer);
+    }
+    if (executor.now() >= deadline) {
+      co_return base::fail(base::ErrorCode::deadline_exceeded,
+                           "the shard's log did not reach the required index");
+    }
+    OSTRAKA_CO_TRY(co_await shutdown->delay(kLook));
   }
 }
 

@@ -1,6 +1,7 @@
 #include "cluster/agent/primary_config_sync.h"
 
 #include "cluster/controller/unsafe_recovery.h"
+#include "port/task/wait.h"
 #include "replication/replica_store/recovery/keyspace_shard_salvage.h"
 
 #include <fmt/format.h>
@@ -18,12 +19,9 @@ constexpr base::Duration kConfigRequestAgeMax = base::Duration::milliseconds(300
 
 }  // namespace
 
-PrimaryConfigSync::PrimaryConfigSync(const Parts& parts)
-    : parts_(parts), timer_(parts.executor.make_timer([this] { proceed(); })) {}
-
 void PrimaryConfigSync::stop() {
-  timer_->disarm();
-  alive_.reset();
+  is_stopped_ = true;
+  tasks_.cancel();
 }
 
 void PrimaryConfigSync::on_directory(const model::Directory& directory) {
@@ -73,39 +71,36 @@ void PrimaryConfigSync::on_wanted(model::ShardId shard,
                                   std::shared_ptr<const model::PrimaryConfig> primary_config) {
   config_requests_[shard] = {.primary_config = std::move(primary_config),
                              .at = parts_.executor.now()};
-  if (!is_asking_ && alive_ != nullptr) {
-    timer_->arm(parts_.executor.now());
+  if (tasks_.empty() && !is_stopped_) {
+    tasks_.spawn(serve_requests());
   }
 }
 
-void PrimaryConfigSync::proceed() {
-  notify_replicas();
-  if (is_asking_ || config_requests_.empty()) {
-    return;
+port::Task<> PrimaryConfigSync::serve_requests() {
+  while (true) {
+    // Replicas are notified in a separate turn, because the meta shard may be applying an entry.
+    co_await port::delay(base::Duration());
+    notify_replicas();
+    if (config_requests_.empty()) {
+      co_return;
+    }
+    co_await record_batch();
   }
-  is_asking_ = true;
-  parts_.directory.read(
-      [this, alive = std::weak_ptr<bool>(alive_)](const base::Result<ReadDirectory>& now) {
-        if (alive.expired()) {
-          return;
-        }
-        if (now.has_value()) {
-          record(*now);
-        } else {
-          config_requests_.clear();
-          end_round();
-        }
-      });
 }
 
-void PrimaryConfigSync::record(const ReadDirectory& now) {
-  on_directory(now.directory);
+port::Task<> PrimaryConfigSync::record_batch() {
+  base::Result<ReadDirectory> now = co_await parts_.directory.read();
+  if (!now.has_value()) {
+    config_requests_.clear();
+    co_return;
+  }
+  on_directory(now->directory);
   const std::map<model::ShardId, ConfigRequest> wishes = std::exchange(config_requests_, {});
   std::map<model::ShardId, ConfigRequest> due;
   DirectoryChange change;
-  for (const model::ShardRecord& shard : now.directory.shards) {
+  for (const model::ShardRecord& shard : now->directory.shards) {
     const auto wish = wishes.find(shard.id);
-    if (wish != wishes.end() && shard.primary_config && !is_recovered(now.directory, shard.id) &&
+    if (wish != wishes.end() && shard.primary_config && !is_recovered(now->directory, shard.id) &&
         wish->second.primary_config->serial == shard.primary_config->serial + 1 &&
         parts_.executor.now() - wish->second.at <= kConfigRequestAgeMax) {
       model::ShardRecord next = shard;
@@ -115,32 +110,17 @@ void PrimaryConfigSync::record(const ReadDirectory& now) {
     }
   }
   if (due.empty()) {
-    end_round();
-    return;
+    co_return;
   }
-  parts_.directory.change(now, change,
-                          [this, alive = std::weak_ptr<bool>(alive_),
-                           asked = std::move(due)](const base::Status& status) mutable {
-                            if (alive.expired()) {
-                              return;
-                            }
-                            if (status.has_value()) {
-                              for (const auto& [shard, wish] : asked) {
-                                learn(shard, wish.primary_config);
-                                log_config(shard, *wish.primary_config);
-                              }
-                            } else if (status.error().code == base::ErrorCode::stale_epoch) {
-                              // An unrelated record has changed: retry.
-                              config_requests_.merge(asked);
-                            }
-                            end_round();
-                          });
-}
-
-// Replicas are notified in a separate turn, because the meta shard may be applying an entry.
-void PrimaryConfigSync::end_round() {
-  is_asking_ = false;
-  timer_->arm(parts_.executor.now());
+  const base::Status status = co_await parts_.directory.change(*std::move(now), std::move(change));
+  if (status.has_value()) {
+    for (const auto& [shard, wish] : due) {
+      learn(shard, wish.primary_config);
+      log_config(shard, *wish.primary_config);
+    }
+  } else if (status.error().code == base::ErrorCode::stale_epoch) {
+    config_requests_.merge(due);  // an unrelated record has changed: retry
+  }
 }
 
 void PrimaryConfigSync::log_config(model::ShardId shard,

@@ -13,6 +13,7 @@
 #include "cluster/log.h"
 #include "model/directory.h"
 #include "port/executor.h"
+#include "port/task/task_group.h"
 #include "replication/replica/listener.h"
 #include "replication/replica_store/store.h"
 
@@ -32,7 +33,7 @@ class PrimaryConfigSync final : public replica::PrimaryConfigAuthority {
     model::NodeId self;
   };
 
-  explicit PrimaryConfigSync(const Parts& parts);
+  explicit PrimaryConfigSync(const Parts& parts) : parts_(parts) {}
 
   // The directory may be stale.
   void on_directory(const model::Directory& directory);
@@ -53,18 +54,16 @@ class PrimaryConfigSync final : public replica::PrimaryConfigAuthority {
     base::Instant at;
   };
 
-  void proceed();
-  void record(const ReadDirectory& now);
+  port::Task<> serve_requests();
+  port::Task<> record_batch();
   void learn(model::ShardId shard, const Shared& primary_config);
   void log_config(model::ShardId shard, const model::PrimaryConfig& recorded) const;
-  void end_round();
 
   Parts parts_;
   std::map<model::ShardId, Shared> known_;  // the newest configuration of each shard
   std::map<model::ShardId, ConfigRequest> config_requests_;
-  std::unique_ptr<port::Timer> timer_;
-  bool is_asking_ = false;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  bool is_stopped_ = false;
+  port::TaskGroup tasks_{parts_.executor};
 };
 
 }  // namespace ostraka::cluster

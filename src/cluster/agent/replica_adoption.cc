@@ -185,30 +185,26 @@ void ReplicaAdoption::follow(const ReadDirectory& now) {
   }
   replica::Replica& meta_shard = *parts_.store.find(model::kMetaShard);
   // A lagging meta shard replica may miss members, and would mistake a live shard for a lost one.
-  if (salvaged.empty() || is_writing_ || local_directory_version(meta_shard) < now.version ||
+  if (salvaged.empty() || !writing_.empty() || local_directory_version(meta_shard) < now.version ||
       !is_current_member(parts_.self, parts_.store.members()) ||
       meta_shard.cluster_version() < model::kClusterVersionRecovery) {
     return;
   }
   ReadDirectory next = now;
-  const DirectoryChange change =
+  DirectoryChange change =
       adopt_replicas(next.directory, salvaged, parts_.self, parts_.store.members());
   if (change.empty()) {
     return;
   }
-  is_writing_ = true;
   const std::size_t count = next.directory.recoveries.size() - now.directory.recoveries.size();
-  parts_.directory.change(
-      next, change, [this, alive = std::weak_ptr<bool>(alive_), count](const base::Status& done) {
-        if (alive.expired()) {
-          return;
-        }
-        is_writing_ = false;
-        if (done.has_value() && count != 0) {
-          parts_.log.write(LogLevel::info,
-                           fmt::format("shards recovered from the replicas here: {}", count));
-        }
-      });
+  writing_.spawn(parts_.directory.change(std::move(next), std::move(change)),
+                 [this, count](const base::Status& done) {
+                   if (done.has_value() && count != 0) {
+                     parts_.log.write(
+                         LogLevel::info,
+                         fmt::format("shards recovered from the replicas here: {}", count));
+                   }
+                 });
 }
 
 }  // namespace ostraka::cluster

@@ -14,9 +14,9 @@
 #include "cluster/log.h"
 #include "model/directory.h"
 #include "model/membership.h"
+#include "port/task/task_group.h"
 #include "replication/replica_store/store.h"
 
-#include <memory>
 #include <vector>
 
 namespace ostraka::cluster {
@@ -38,6 +38,7 @@ struct SalvagedReplica {
 class ReplicaAdoption {
  public:
   struct Parts {
+    port::Executor& executor;
     store::Store& store;
     DirectoryAccess& directory;
     Log& log;
@@ -51,8 +52,7 @@ class ReplicaAdoption {
 
  private:
   Parts parts_;
-  bool is_writing_ = false;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  port::TaskGroup writing_{parts_.executor};
 };
 
 }  // namespace ostraka::cluster

@@ -60,7 +60,7 @@ ShardAgent::ShardAgent(const Parts& parts, Listener& listener)
            .self = parts.self,
            .state = parts.state,
            .is_witness = [this] { return model::is_witness(parts_.labels); }}),
-      adoption_({parts.store, directory_, log_, parts.self}),
+      adoption_({parts.executor, parts.store, directory_, log_, parts.self}),
       primary_configs_({parts.executor, parts.store, directory_, log_, parts.self.node}),
       diverged_({parts.executor, parts.store, parts.wal, parts.files, directory_, log_,
                  parts.self.node, reports_},
@@ -90,7 +90,7 @@ ShardAgent::ShardAgent(const Parts& parts, Listener& listener)
   router_.set_leaderless(leaderless_);
 }
 
-ShardAgent::~ShardAgent() { alive_.reset(); }
+ShardAgent::~ShardAgent() = default;
 
 void ShardAgent::attach(AdminService& admin) {
   admin.set_replica_query_handler([this](const std::string& body, AdminService::OnReply on_reply) {
@@ -219,7 +219,7 @@ void ShardAgent::tick() {
                       (!is_followed_recent_ && !meta_shard->leader().is_none()) ||
                       (followed_ == 0 && !parts_.store.stored_keyspace_shards().empty());
   if (is_due && !reading_ && parts_.executor.now() >= read_again_at_) {
-    follow();
+    tasks_.spawn(follow());
   }
 }
 
@@ -249,16 +249,12 @@ void ShardAgent::announce_self(const model::Directory& directory, model::Cluster
     change["etcd"] = etcd_urls_;
   }
   admin_->execute({.op = AdminOp::keyspaces, .name = to_text(change), .address = "node/change"},
-                  [this, labels, pause,
-                   alive = std::weak_ptr<bool>(alive_)](const base::Result<std::string>& done) {
-                    if (alive.expired()) {
-                      return;
-                    }
+                  tasks_.guard([this, labels, pause](const base::Result<std::string>& done) {
                     announce_again_at_ = parts_.executor.now() + pause;
                     if (labels && done.has_value()) {
                       parts_.labels.clear();
                     }
-                  });
+                  }));
 }
 
 // `reported`: keys whose shard has changed according to a report.
@@ -329,33 +325,30 @@ bool ShardAgent::concerns_this_node(const ShardChanges& changes) const {
   });
 }
 
-void ShardAgent::follow() {
+port::Task<> ShardAgent::follow() {
   reading_ = true;
   read_again_at_ = parts_.executor.now() + kReadAgain;
-  directory_.read([this, alive = std::weak_ptr<bool>(alive_)](base::Result<ReadDirectory> read) {
-    if (alive.expired()) {
-      return;
-    }
-    reading_ = false;
-    if (read.has_value()) {
-      is_followed_recent_ = true;
-      are_leaderless_keys_replicated_ =
-          std::ranges::none_of(read->directory.keyspaces, [](const model::KeyspaceRecord& each) {
-            return each.replication.kind == model::ReplicationKind::leaderless && each.replicas < 2;
-          });
-      const bool is_new = std::exchange(followed_, read->version) != read->version;
-      timeouts_.follow(read->directory.settings.timeouts);
-      adoption_.follow(*read);
-      primary_configs_.on_directory(read->directory);
-      replicas_.follow(std::move(read->directory));
-      primary_configs_.notify_replicas();
-      // This restarts the report cycle. Doing so twice a second while a replica is kept would stop
-      // a cycle over many shards from ever finishing.
-      if (is_new) {
-        reports_.on_change();
-      }
-    }
-  });
+  base::Result<ReadDirectory> read = co_await directory_.read();
+  reading_ = false;
+  if (!read.has_value()) {
+    co_return;
+  }
+  is_followed_recent_ = true;
+  are_leaderless_keys_replicated_ =
+      std::ranges::none_of(read->directory.keyspaces, [](const model::KeyspaceRecord& each) {
+        return each.replication.kind == model::ReplicationKind::leaderless && each.replicas < 2;
+      });
+  const bool is_new = std::exchange(followed_, read->version) != read->version;
+  timeouts_.follow(read->directory.settings.timeouts);
+  adoption_.follow(*read);
+  primary_configs_.on_directory(read->directory);
+  replicas_.follow(std::move(read->directory));
+  primary_configs_.notify_replicas();
+  // This restarts the report cycle. Doing so twice a second while a replica is kept would stop
+  // a cycle over many shards from ever finishing.
+  if (is_new) {
+    reports_.on_change();
+  }
 }
 
 }  // namespace ostraka::cluster

@@ -25,6 +25,7 @@
 #include "cluster/reports/shard_reports.h"
 #include "cluster/rpc/admin_service.h"
 #include "model/cluster_version.h"
+#include "port/task/task_group.h"
 #include "routing/leaderless/service.h"
 #include "routing/router/cluster_router.h"
 
@@ -151,7 +152,7 @@ class ShardAgent {
   [[nodiscard]] bool concerns_this_node(const ShardChanges& changes) const;
   void on_leader(model::ShardId shard);
   void announce_self(const model::Directory& directory, model::ClusterVersion version);
-  void follow();
+  port::Task<> follow();
 
   Parts parts_;
   Listener& listener_;
@@ -191,7 +192,7 @@ class ShardAgent {
   AdminService* admin_ = nullptr;
   base::Instant announce_again_at_;  // never() while an announcement is in flight
   base::Instant read_again_at_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  port::TaskGroup tasks_{parts_.executor};
 };
 
 }  // namespace ostraka::cluster

@@ -1,7 +1,9 @@
 #include "cluster/agent/timeout_sync.h"
 
+#include "base/assert.h"
 #include "base/bytes.h"
 #include "base/hash.h"
+#include "port/task/wait.h"
 
 #include <fmt/format.h>
 
@@ -66,7 +68,7 @@ TimeoutSync::TimeoutSync(const Parts& parts)
 
 void TimeoutSync::stop() {
   timer_->disarm();
-  alive_.reset();
+  tasks_.cancel();
 }
 
 void TimeoutSync::follow(const model::Timeouts& wanted) {
@@ -94,33 +96,28 @@ void TimeoutSync::proceed() {
   if (wanted_.lease_ms < stored_.lease_ms && now < old_promises_end_) {
     timer_->arm(old_promises_end_);
   } else {
-    write();
+    tasks_.spawn(write(wanted_));
   }
 }
 
-void TimeoutSync::write() {
+port::Task<> TimeoutSync::write(model::Timeouts timeouts) {
+  OSTRAKA_ASSERT(timeouts.lease_ms >= in_force_.lease_ms, "the file covers the lease in force");
   is_writing_ = true;
-  const auto status = std::make_shared<base::Status>();
-  parts_.executor.run_blocking(
-      store::Options().blocking_lane,
-      [&files = parts_.files, contents = encode_timeouts(wanted_), status] {
-        *status = port::replace_file(files, kTimeoutsFile, contents);
-      },
-      [this, alive = std::weak_ptr<bool>(alive_), written = wanted_, status] {
-        if (alive.expired()) {
-          return;
-        }
-        is_writing_ = false;
-        is_stored_ = status->has_value();
-        if (is_stored_ || written.lease_ms < stored_.lease_ms) {
-          stored_ = written;  // a failed write may have replaced the file too
-        }
-        if (!is_stored_) {
-          parts_.log.write(LogLevel::warning, "the cluster's timeouts cannot be stored yet: " +
-                                                  status->error().to_string());
-        }
-        timer_->arm(parts_.executor.now() + (is_stored_ ? base::Duration() : kWriteRetry));
-      });
+  const base::Status status =
+      co_await port::run_blocking(store::Options().blocking_lane,
+                                  [&files = parts_.files, contents = encode_timeouts(timeouts)] {
+                                    return port::replace_file(files, kTimeoutsFile, contents);
+                                  });
+  is_writing_ = false;
+  is_stored_ = status.has_value();
+  if (is_stored_ || timeouts.lease_ms < stored_.lease_ms) {
+    stored_ = timeouts;  // a failed write may have replaced the file too
+  }
+  if (!is_stored_) {
+    parts_.log.write(LogLevel::warning,
+                     "the cluster's timeouts cannot be stored yet: " + status.error().to_string());
+  }
+  timer_->arm(parts_.executor.now() + (is_stored_ ? base::Duration() : kWriteRetry));
 }
 
 }  // namespace ostraka::cluster

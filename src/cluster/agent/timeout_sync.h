@@ -12,6 +12,7 @@
 #include "model/timeouts.h"
 #include "port/executor.h"
 #include "port/file_system.h"
+#include "port/task/task_group.h"
 #include "replication/replica_store/store.h"
 
 #include <memory>
@@ -38,7 +39,7 @@ class TimeoutSync {
 
  private:
   void proceed();
-  void write();
+  port::Task<> write(model::Timeouts timeouts);
 
   Parts parts_;
   model::Timeouts wanted_;
@@ -48,7 +49,7 @@ class TimeoutSync {
   bool is_writing_ = false;
   base::Instant old_promises_end_;
   std::unique_ptr<port::Timer> timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  port::TaskGroup tasks_{parts_.executor};
 };
 
 }  // namespace ostraka::cluster

@@ -1,12 +1,17 @@
 #include "cluster/caches/cache_limits.h"
 
+#include "base/assert.h"
 #include "cluster/shared_storage/store_definition.h"
 #include "model/cache_lookup.h"
 #include "model/shard.h"
+#include "port/task/combine.h"
+#include "routing/router/shard_client.h"
 
 #include <algorithm>
+#include <limits>
 #include <optional>
 #include <utility>
+#include <vector>
 
 namespace ostraka::cluster {
 namespace {
@@ -14,33 +19,142 @@ namespace {
 constexpr base::Duration kCacheChangeLimit = base::Duration::seconds(4);
 constexpr base::Duration kCacheUsageLimit = base::Duration::seconds(1);
 constexpr base::Duration kAskCacheShardAgain = base::Duration::milliseconds(20);
+constexpr std::size_t kShareWritesMax = 64;
 
-}  // namespace
+using CacheStatuses = std::vector<codec::CacheShardStatus>;
 
-struct CacheLimits::Request {
+// What the shards must have after a change.
+struct CachePlan {
   struct Target {
     model::KeyspaceId keyspace;
     CacheLayout layout = {};
   };
 
-  model::KeyspaceId keyspace;
-  base::Instant deadline;
-  OnUsage done;
-  CacheChange change = {};
-  model::CacheRecord record = {};    // what the shards must have; version 0: only ask them
-  std::vector<Target> targets = {};  // those that remain; the last is being visited
-  std::string position = {};         // of the next shard
-  CacheUsage usage = {};
+  model::CacheRecord record = {};
+  std::vector<Target> targets = {};  // empty: the database never had a limit, and gets none
+  DirectoryChange directory_change = {};
 };
 
-CacheLimits::CacheLimits(const Parts& parts)
-    : parts_(parts),
-      caller_(parts.executor, parts.router),
-      timer_(parts.executor.make_timer([this] {
-        for (const Shared& request : std::exchange(pausing_, {})) {
-          ask_shard(request);
+base::Result<CachePlan> plan_cache_change(const CacheLimits::Parts& parts,
+                                          const model::Directory& directory,
+                                          model::KeyspaceId database, const CacheChange& change) {
+  const std::optional<model::CacheId> id = model::cache_id_of(directory, database);
+  if (!id.has_value()) {
+    return base::fail(base::ErrorCode::not_found, "the keyspace no longer exists");
+  }
+  const model::CacheRecord old = model::cache_record_of(directory, *id);
+  CachePlan plan;
+  if (old.version == 0 && change.keeps_defaults()) {
+    return plan;
+  }
+  const model::KeyspaceRecord* const keyspace = model::keyspace_of(directory, *id);
+  plan.record = {.id = *id, .version = old.version, .limit = change.applied_to(old.limit)};
+  if (plan.record.limit.policy != model::EvictionPolicy::noeviction) {
+    OSTRAKA_TRY(check_holds_no_store(
+        directory, keyspace != nullptr ? keyspace->database : id->keyspace.value() - 1,
+        DatabaseChange::eviction));
+  }
+  if (keyspace != nullptr) {
+    plan.targets.push_back({keyspace->id, cache_layout_of(directory, *keyspace)});
+  }
+  if (!model::is_partitioned(id->keyspace)) {  // the database may return to the meta shard
+    plan.targets.push_back({.keyspace = id->keyspace});
+  }
+  if (plan.record == old) {
+    return plan;  // an earlier attempt may not have reached all shards
+  }
+  const replica::Replica* const meta_shard = parts.store.find(model::kMetaShard);
+  OSTRAKA_TRY(check_cache_change(
+      keyspace, meta_shard == nullptr ? model::ClusterVersion() : meta_shard->cluster_version()));
+  // The time keeps versions rising even if an unsafe recovery has lost the latest record.
+  const std::int64_t now_ms = parts.router.log_time_now().as_milliseconds();
+  plan.record.version =
+      std::max(old.version + 1, static_cast<std::uint64_t>(std::max<std::int64_t>(now_ms, 0)));
+  plan.directory_change.put(plan.record);
+  plan.directory_change.set_frees_space();
+  return plan;
+}
+
+// Repeats until all shards have answered. It does not use the shard map, whose stale entries would
+// count a merged shard twice.
+port::Task<CacheStatuses> collect_cache_statuses(router::Router* router,
+                                                 model::KeyspaceId keyspace) {
+  CacheStatuses statuses;
+  const router::Broadcast request{
+      .keyspaces = {keyspace},
+      .encode =
+          [](model::KeyspaceId id, base::ByteView position) {
+            return codec::Operation{
+                .code = codec::OpCode::cache_status, .keyspace = id, .key = position};
+          },
+      .read = [&statuses](model::KeyspaceId,
+                          base::ByteView results) -> base::Result<router::ShardReply> {
+        const std::optional<codec::CacheShardStatus> status = codec::read_cache_status(results);
+        if (!status.has_value()) {
+          return base::fail(base::ErrorCode::malformed);
         }
-      })) {}
+        statuses.push_back(*status);
+        return router::ShardReply{.upper = status->upper};
+      },
+      .call_timeout = kCacheChangeLimit};
+  const port::RetryPolicy policy{.on = port::RetryOn::any_error, .pause = kAskCacheShardAgain};
+  const base::Status collected = co_await port::retry(policy, [&] {
+    statuses.clear();
+    return router::ShardClient(*router).call_all(request);
+  });
+  OSTRAKA_ASSERT(collected.has_value(), "every error is retried");
+  co_return statuses;
+}
+
+// A shard ignores a share for other bounds than its own, so only its status proves that it has the
+// record. Returns false at the deadline.
+port::Task<bool> write_cache_shares(router::Router* router, model::CacheRecord record,
+                                    CachePlan::Target target, base::Instant deadline) {
+  port::Executor& executor = co_await port::ThisExecutor();
+  while (true) {
+    const std::optional<CacheStatuses> shards =
+        co_await port::until(deadline, collect_cache_statuses(router, target.keyspace));
+    if (!shards.has_value()) {
+      co_return false;
+    }
+    std::vector<port::Task<router::ShardClient::Results>> writes;
+    for (const codec::CacheShardStatus& shard : *shards) {
+      if (shard.version < record.version) {
+        const auto step = limit_step_for(record, target.layout, target.keyspace, shard);
+        writes.push_back(router::ShardClient(*router).call(step.encode(), deadline));
+      }
+    }
+    if (writes.empty()) {
+      co_return true;
+    }
+    const auto written =
+        co_await port::until(deadline, port::all(std::move(writes), kShareWritesMax));
+    if (!written.has_value() || executor.now() >= deadline) {
+      co_return false;
+    }
+    if (!std::ranges::all_of(*written, [](const auto& each) { return each.has_value(); })) {
+      co_await port::delay(kAskCacheShardAgain);
+    }
+  }
+}
+
+port::Task<base::Result<CacheUsage>> sum_cache_usage(router::Router* router,
+                                                     model::KeyspaceId keyspace,
+                                                     base::Instant deadline) {
+  const std::optional<CacheStatuses> shards =
+      co_await port::until(deadline, collect_cache_statuses(router, keyspace));
+  if (!shards.has_value()) {
+    co_return base::fail(base::ErrorCode::deadline_exceeded,
+                         "a shard of the database did not answer");
+  }
+  CacheUsage usage;
+  for (const codec::CacheShardStatus& shard : *shards) {
+    usage.add(shard);
+  }
+  co_return usage;
+}
+
+}  // namespace
 
 model::CacheLimit CacheLimits::limit_of(model::KeyspaceId keyspace) const {
   const model::Directory& directory = parts_.router.map().directory();
@@ -59,150 +173,37 @@ bool CacheLimits::has_limits() const {
 }
 
 void CacheLimits::usage(model::KeyspaceId keyspace, OnUsage on_usage) {
-  ask_shard(std::make_shared<Request>(Request{.keyspace = keyspace,
-                                              .deadline = parts_.executor.now() + kCacheUsageLimit,
-                                              .done = std::move(on_usage),
-                                              .targets = {{.keyspace = keyspace}}}));
+  tasks_.spawn(sum_cache_usage(&parts_.router, keyspace, parts_.executor.now() + kCacheUsageLimit),
+               std::move(on_usage));
 }
 
 void CacheLimits::change(model::KeyspaceId keyspace, const CacheChange& change, OnDone on_done) {
-  auto done = [on_done = std::move(on_done)](base::Result<CacheUsage> result) mutable {
-    on_done(result.has_value() ? base::Status() : std::unexpected(std::move(result).error()));
-  };
-  read_directory(
-      std::make_shared<Request>(Request{.keyspace = keyspace,
-                                        .deadline = parts_.executor.now() + kCacheChangeLimit,
-                                        .done = std::move(done),
-                                        .change = change}));
+  tasks_.spawn(apply_change(keyspace, change), std::move(on_done));
 }
 
-void CacheLimits::read_directory(const Shared& request) {
-  parts_.directory.read([this, alive = std::weak_ptr<bool>(alive_),
-                         request](base::Result<ReadDirectory> now) {
-    if (alive.expired()) {
-      return;
+port::Task<base::Status> CacheLimits::apply_change(model::KeyspaceId keyspace, CacheChange change) {
+  const base::Instant deadline = parts_.executor.now() + kCacheChangeLimit;
+  std::optional<CachePlan> plan;
+  const auto edit = [&](const ReadDirectory& now) -> base::Result<DirectoryChange> {
+    if (plan.has_value() && parts_.executor.now() >= deadline) {  // time bounds the conflicts
+      return base::fail(base::ErrorCode::stale_epoch, "the directory has changed meanwhile");
     }
-    now.has_value() ? store(request, *now) : request->done(std::unexpected(std::move(now).error()));
-  });
-}
-
-void CacheLimits::store(const Shared& request, const ReadDirectory& now) {
-  const std::optional<model::CacheId> id = model::cache_id_of(now.directory, request->keyspace);
-  if (!id.has_value()) {
-    request->done(base::fail(base::ErrorCode::not_found, "the keyspace no longer exists"));
-    return;
+    OSTRAKA_ASSIGN(plan, plan_cache_change(parts_, now.directory, keyspace, change));
+    return plan->directory_change;
+  };
+  OSTRAKA_CO_TRY(co_await parts_.directory.update(edit, std::numeric_limits<unsigned>::max()));
+  if (plan->targets.empty()) {
+    co_return {};
   }
-  const model::CacheRecord old = model::cache_record_of(now.directory, *id);
-  if (old.version == 0 && request->change.keeps_defaults()) {
-    request->done(CacheUsage());
-    return;
+  written_[plan->record.id] = plan->record;
+  for (const CachePlan::Target& target : plan->targets) {
+    if (!co_await write_cache_shares(&parts_.router, plan->record, target, deadline)) {
+      co_return base::fail(base::ErrorCode::deadline_exceeded,
+                           "the size limit is stored, and takes effect in each shard as "
+                           "soon as that shard has a leader");
+    }
   }
-  const model::KeyspaceRecord* const keyspace = model::keyspace_of(now.directory, *id);
-  request->record = {
-      .id = *id, .version = old.version, .limit = request->change.applied_to(old.limit)};
-  if (const auto unused = check_holds_no_store(
-          now.directory, keyspace != nullptr ? keyspace->database : id->keyspace.value() - 1,
-          DatabaseChange::eviction);
-      !unused.has_value() && request->record.limit.policy != model::EvictionPolicy::noeviction) {
-    request->done(std::unexpected(unused.error()));
-    return;
-  }
-  request->targets.clear();
-  if (!model::is_partitioned(id->keyspace)) {  // the database may return to the meta shard
-    request->targets.push_back({.keyspace = id->keyspace});
-  }
-  if (keyspace != nullptr) {
-    request->targets.push_back({keyspace->id, cache_layout_of(now.directory, *keyspace)});
-  }
-  if (request->record == old) {  // an earlier attempt may not have reached all shards
-    written_[*id] = old;
-    ask_shard(request);
-    return;
-  }
-  const replica::Replica* const meta_shard = parts_.store.find(model::kMetaShard);
-  if (const base::Status allowed =
-          check_cache_change(keyspace, meta_shard == nullptr ? model::ClusterVersion()
-                                                             : meta_shard->cluster_version());
-      !allowed.has_value()) {
-    request->done(std::unexpected(allowed.error()));
-    return;
-  }
-  // The time keeps versions rising even if an unsafe recovery has lost the latest record.
-  const std::int64_t now_ms = parts_.router.log_time_now().as_milliseconds();
-  request->record.version =
-      std::max(old.version + 1, static_cast<std::uint64_t>(std::max<std::int64_t>(now_ms, 0)));
-  DirectoryChange change;
-  change.put(request->record);
-  change.set_frees_space();
-  parts_.directory.change(
-      now, change, [this, alive = std::weak_ptr<bool>(alive_), request](base::Status stored) {
-        if (alive.expired()) {
-          return;
-        }
-        if (stored.has_value()) {
-          written_[request->record.id] = request->record;
-          ask_shard(request);
-        } else if (stored.error().code == base::ErrorCode::stale_epoch &&
-                   parts_.executor.now() < request->deadline) {
-          read_directory(request);
-        } else {
-          request->done(std::unexpected(std::move(stored).error()));
-        }
-      });
-}
-
-void CacheLimits::ask_shard(const Shared& request) {
-  if (request->targets.empty()) {
-    request->done(request->usage);
-    return;
-  }
-  if (parts_.executor.now() >= request->deadline) {
-    request->done(base::fail(base::ErrorCode::deadline_exceeded,
-                             request->record.version == 0
-                                 ? "a shard of the database did not answer"
-                                 : "the size limit is stored, and takes effect in each shard as "
-                                   "soon as that shard has a leader"));
-    return;
-  }
-  codec::CommandBuilder command;
-  command.add({.code = codec::OpCode::cache_status,
-               .keyspace = request->targets.back().keyspace,
-               .key = request->position});
-  caller_.ask(
-      std::move(command), request->deadline,
-      [this, request](const base::Result<std::string>& results) { on_status(request, results); });
-}
-
-void CacheLimits::on_status(const Shared& request, const base::Result<std::string>& results) {
-  const std::optional<codec::CacheShardStatus> shard =
-      results.has_value() ? codec::read_cache_status(*results) : std::nullopt;
-  if (!shard.has_value()) {  // the router may not know a new keyspace yet
-    pause(request);
-    return;
-  }
-  if (shard->version < request->record.version) {
-    const Request::Target& target = request->targets.back();
-    codec::CommandBuilder command;
-    command.add(limit_step_for(request->record, target.layout, target.keyspace, *shard).encode());
-    caller_.ask(std::move(command), request->deadline,
-                [this, request](const base::Result<std::string>& written) {
-                  written.has_value() ? ask_shard(request) : pause(request);
-                });
-    return;
-  }
-  request->usage.add(*shard);
-  request->position = shard->upper;
-  if (request->position.empty()) {
-    request->targets.pop_back();
-  }
-  ask_shard(request);
-}
-
-void CacheLimits::pause(const Shared& request) {
-  pausing_.push_back(request);
-  if (pausing_.size() == 1) {
-    timer_->arm(parts_.executor.now() + kAskCacheShardAgain);
-  }
+  co_return {};
 }
 
 }  // namespace ostraka::cluster

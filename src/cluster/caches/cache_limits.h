@@ -12,16 +12,13 @@
 #include "cluster/directory/directory_access.h"
 #include "model/cache_limit.h"
 #include "port/executor.h"
+#include "port/task/task_group.h"
 #include "replication/replica_store/store.h"
-#include "routing/router/callback_client.h"
 #include "routing/router/cluster_router.h"
 
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <memory>
-#include <string>
-#include <vector>
 
 namespace ostraka::cluster {
 
@@ -54,7 +51,7 @@ class CacheLimits {
   using OnDone = std::move_only_function<void(base::Status)>;
   using OnUsage = std::move_only_function<void(base::Result<CacheUsage>)>;
 
-  explicit CacheLimits(const Parts& parts);
+  explicit CacheLimits(const Parts& parts) : parts_(parts) {}
 
   // From the local directory and this object's own changes.
   [[nodiscard]] model::CacheLimit limit_of(model::KeyspaceId keyspace) const;
@@ -66,21 +63,11 @@ class CacheLimits {
   void usage(model::KeyspaceId keyspace, OnUsage on_usage);
 
  private:
-  struct Request;
-  using Shared = std::shared_ptr<Request>;
-
-  void read_directory(const Shared& request);
-  void store(const Shared& request, const ReadDirectory& now);
-  void ask_shard(const Shared& request);
-  void on_status(const Shared& request, const base::Result<std::string>& results);
-  void pause(const Shared& request);
+  port::Task<base::Status> apply_change(model::KeyspaceId keyspace, CacheChange change);
 
   Parts parts_;
-  router::CallbackClient caller_;
   std::map<model::CacheId, model::CacheRecord> written_;  // the local directory may lack them
-  std::vector<Shared> pausing_;
-  std::unique_ptr<port::Timer> timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  port::TaskGroup tasks_{parts_.executor};
 };
 
 }  // namespace ostraka::cluster

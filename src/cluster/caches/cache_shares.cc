@@ -101,7 +101,11 @@ std::map<std::uint32_t, CacheUsage> led_cache_usage(store::Store& store,
                                                     router::ClusterRouter& router) {
   std::map<std::uint32_t, CacheUsage> usage;
   for (const auto& [shard, database] : limited_shards(store, router.map().directory())) {
-    const kv::StateMachine& state = store.find(shard)->state_machine();
+    replica::Replica* const leader = store.find(shard);
+    if (leader == nullptr) {
+      continue;
+    }
+    const kv::StateMachine& state = leader->state_machine();
     const auto serving = router.database(database.number);
     if (!can_have_share(shard, state) || !serving.has_value() ||
         serving->keyspace != database.keyspace) {

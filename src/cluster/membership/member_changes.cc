@@ -1,7 +1,10 @@
 #include "cluster/membership/member_changes.h"
 
+#include "base/assert.h"
 #include "cluster/directory/directory_access.h"
 #include "cluster/membership/members.h"
+#include "port/task/combine.h"
+#include "port/task/wait.h"
 #include "protocol/core/membership.h"
 #include "replication/replica/membership_target.h"
 
@@ -9,6 +12,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 namespace ostraka::cluster {
 namespace {
@@ -57,6 +61,45 @@ base::Status check_applied(replica::Replica& leader, model::LogIndex committed) 
     return base::fail(base::ErrorCode::busy, "the leader cannot read the directory");
   }
   return {};
+}
+
+base::Result<replica::Target> with_new_learner(const model::Configuration& members,
+                                               model::NodeId id, const AdminRequest& request) {
+  if (id.value() > kNodeIdMax) {
+    return base::fail(base::ErrorCode::too_large, "node identifiers are used up");
+  }
+  return replica::with_learner(members, {.id = id,
+                                         .incarnation = request.incarnation,
+                                         .name = request.name,
+                                         .peer_address = request.address});
+}
+
+base::Result<replica::Target> target_of_addition(const model::Configuration& now,
+                                                 const AdminRequest& request) {
+  if (!is_valid_name(request.name) || !is_valid_address(request.address)) {
+    return base::fail(base::ErrorCode::invalid_argument, "a member needs a name and HOST:PORT");
+  }
+  const model::Member* known = find_name(now, request.name);
+  if (known == nullptr) {
+    return with_new_learner(now, replica::next_node_id(now), request);
+  }
+  const bool same = known->incarnation.is_none() ? known->peer_address == request.address
+                                                 : known->incarnation == request.incarnation;
+  if (request.op != AdminOp::join || !same) {
+    return base::fail(
+        base::ErrorCode::already_exists,
+        "a member is named '" + request.name + "' already: remove it first, or take another name");
+  }
+  model::Member announced = *known;
+  announced.incarnation = request.incarnation;
+  return with_member(now, announced);
+}
+
+void propose_members(replica::Replica& leader, replica::Target target,
+                     std::move_only_function<void(base::Status)> on_done) {
+  const bool joint =
+      protocol::difference(leader.protocol().configuration().voters, target->voters) > 1;
+  leader.change_membership(std::move(target), joint, std::move(on_done));
 }
 
 }  // namespace
@@ -125,64 +168,63 @@ bool is_membership_changing(replica::Replica& replica) {
 
 struct MemberChanges::Pending {
   AdminRequest request;
-  OnReply on_reply;
   model::LogIndex upto;  // the commit index when the request arrived
   base::Instant deadline;
-  std::set<model::NodeId> silent;
-  std::size_t waiting = 0;
+  std::set<model::NodeId> silent = {};
   bool has_applied = false;  // the new voter or leader has confirmed `upto`
-  bool is_pinned = false;
 };
 
-MemberChanges::MemberChanges(Parts parts, Ask ask, ApplyConfirmations::Send confirm)
-    : parts_(parts),
-      ask_(std::move(ask)),
-      confirm_(std::move(confirm)),
-      recheck_timer_(parts.executor.make_timer([this] {
-        for (const std::shared_ptr<Pending>& each : std::exchange(delayed_, {})) {
-          ask_all(each);
-        }
-      })) {}
-
-void MemberChanges::stop() {
-  recheck_timer_->disarm();
-  for (const std::shared_ptr<Pending>& each : std::exchange(delayed_, {})) {
-    each->on_reply(base::fail(base::ErrorCode::shutting_down));
-  }
-}
+MemberChanges::MemberChanges(Parts parts, Probe probe, Confirm confirm)
+    : parts_(parts), probe_(std::move(probe)), confirm_(std::move(confirm)) {}
 
 replica::Replica* MemberChanges::leading() const {
   replica::Replica* replica = parts_.store.find(parts_.shard);
   return replica != nullptr && replica->leads() ? replica : nullptr;
 }
 
-void MemberChanges::carry_out(const AdminRequest& request, OnReply on_reply) {
-  if (request.op == AdminOp::member_add || request.op == AdminOp::join) {
-    add(request, std::move(on_reply));
-    return;
+port::Task<base::Status> MemberChanges::carry_out(AdminRequest request) {
+  OSTRAKA_ASSERT(leading() != nullptr, "only the leader accepts a change");
+  const AdminOp op = request.op;
+  if (op == AdminOp::member_add || op == AdminOp::join) {
+    OSTRAKA_CO_ASSIGN(replica::Target target,
+                      target_of_addition(leading()->protocol().configuration(), request));
+    co_return co_await commit(std::move(target));
   }
+  OSTRAKA_CO_ASSIGN(Pending pending, accept(std::move(request)));
+  OSTRAKA_CO_ASSIGN(model::Member member, co_await wait_until_safe(&pending));
+  if (op == AdminOp::transfer) {
+    co_return co_await transfer(std::move(member));
+  }
+  if (op == AdminOp::member_promote && manages_voters()) {
+    // Before the promotion, so that the controller never sees this voter without its pin.
+    OSTRAKA_CO_TRY(co_await voters_->pin(member.id));
+    OSTRAKA_CO_ASSIGN(member, co_await wait_until_safe(&pending));
+  }
+  OSTRAKA_ASSERT(leading() != nullptr, "nothing runs between the checks and the proposal");
+  OSTRAKA_CO_ASSIGN(replica::Target target, target_of(pending, member));
+  if (*target == leading()->protocol().configuration() && !is_membership_changing(*leading())) {
+    co_return {};
+  }
+  co_return co_await commit(std::move(target));
+}
+
+base::Result<MemberChanges::Pending> MemberChanges::accept(AdminRequest request) const {
   const replica::Replica& replica = *leading();
   const model::Configuration& now = replica.protocol().configuration();
   const model::Member* member = find_name(now, request.name);
   if (member == nullptr) {
-    on_reply(base::fail(base::ErrorCode::not_found, "no member is named '" + request.name + "'"));
-    return;
+    return base::fail(base::ErrorCode::not_found, "no member is named '" + request.name + "'");
   }
-  auto pending = std::make_shared<Pending>();
-  pending->request = request;
-  // A joint configuration may come from the voter controller; judge() waits for it to end.
-  if (request.op != AdminOp::transfer && !(now.is_joint() && manages_voters())) {
-    if (auto target = target_of(*pending, *member); !target.has_value()) {
-      on_reply(std::unexpected(std::move(target).error()));
-      return;
-    }
-  }
-  pending->on_reply = std::move(on_reply);
-  pending->upto = replica.protocol().commit_index();
   // A node that asks for a replacement repeats its request by itself.
   const bool waits = request.op != AdminOp::member_replace;
-  pending->deadline = parts_.executor.now() + (waits ? kTimeout : base::Duration());
-  ask_all(pending);
+  Pending pending{.request = std::move(request),
+                  .upto = replica.protocol().commit_index(),
+                  .deadline = parts_.executor.now() + (waits ? kTimeout : base::Duration())};
+  // A joint configuration may come from the voter controller; wait_until_safe() awaits its end.
+  if (pending.request.op != AdminOp::transfer && !(now.is_joint() && manages_voters())) {
+    OSTRAKA_TRY(target_of(pending, *member));
+  }
+  return pending;
 }
 
 base::Result<replica::Target> MemberChanges::target_of(const Pending& pending,
@@ -198,128 +240,82 @@ base::Result<replica::Target> MemberChanges::target_of(const Pending& pending,
   OSTRAKA_ASSIGN(const replica::Target target, replica::without(now, member.id));
   if (const AdminRequest& request = pending.request; request.op == AdminOp::member_replace) {
     // In the same change, so that the name and its certificate are never without a member.
-    const model::NodeId id = replica::next_node_id(now);
-    if (id.value() > kNodeIdMax) {
-      return base::fail(base::ErrorCode::too_large, "node identifiers are used up");
-    }
-    return replica::with_learner(*target, {.id = id,
-                                           .incarnation = request.incarnation,
-                                           .name = request.name,
-                                           .peer_address = request.address});
+    return with_new_learner(*target, replica::next_node_id(now), request);
   }
   const model::NodeId successor =
       manages_voters() ? voters_->successor_of(member.id, pending.silent) : model::NodeId();
   return successor.is_none() ? target : replica::with_promoted(*target, successor);
 }
 
-void MemberChanges::ask_all(const std::shared_ptr<Pending>& pending) {
-  const replica::Replica* replica = leading();
-  if (replica == nullptr) {
-    pending->on_reply(base::fail(base::ErrorCode::not_leader));
-    return;
-  }
-  const std::vector<model::Member> members = all_members(replica->protocol().configuration());
-  pending->silent.clear();
-  pending->waiting = members.size();
-  for (const model::Member& member : members) {
-    const auto heard = [this, alive = std::weak_ptr<bool>(alive_), pending,
-                        id = member.id](const base::Result<std::string>& answer) {
-      if (!answer.has_value()) {
-        pending->silent.insert(id);
-      }
-      if (--pending->waiting == 0 && !alive.expired()) {
-        confirm_applied(pending);
-      }
-    };
-    if (member.id == parts_.self) {
-      heard(std::string());
-    } else {
-      ask_(member.id, heard);
+port::Task<base::Result<model::Member>> MemberChanges::wait_until_safe(Pending* pending) {
+  while (leading() != nullptr) {
+    pending->silent = co_await find_silent_members();
+    co_await confirm_applied(pending);
+    // Anything may have changed since the members were probed.
+    replica::Replica* replica = leading();
+    if (replica == nullptr) {
+      break;
     }
+    const model::Member* member =
+        find_name(replica->protocol().configuration(), pending->request.name);
+    if (member == nullptr) {
+      co_return base::fail(base::ErrorCode::not_found, "the member was removed meanwhile");
+    }
+    base::Status safe;
+    if (std::string why = obstacle(*pending, *member, *replica); !why.empty()) {
+      safe = std::unexpected(refusal(std::move(why)));
+    } else if (removes_member(pending->request)) {
+      safe = check_applied(*replica, pending->upto);
+    }
+    const bool must_wait =
+        !safe.has_value() || (manages_voters() && is_membership_changing(*replica));
+    if (!must_wait || parts_.executor.now() >= pending->deadline) {
+      OSTRAKA_CO_TRY(std::move(safe));
+      co_return *member;
+    }
+    OSTRAKA_CO_TRY(co_await parts_.shutdown.delay(kAskAgain));
   }
+  co_return base::fail(base::ErrorCode::not_leader);
 }
 
-void MemberChanges::confirm_applied(const std::shared_ptr<Pending>& pending) {
+port::Task<std::set<model::NodeId>> MemberChanges::find_silent_members() {
+  std::vector<model::NodeId> others;
+  std::vector<port::Task<Reply>> probes;
+  for (const model::Member& member : all_members(leading()->protocol().configuration())) {
+    if (member.id != parts_.self) {
+      others.push_back(member.id);
+      probes.push_back(probe_(member.id));
+    }
+  }
+  const std::vector<Reply> replies = co_await port::all(std::move(probes));
+  std::set<model::NodeId> silent;
+  for (std::size_t i = 0; i < others.size(); ++i) {
+    if (!replies[i].has_value()) {
+      silent.insert(others[i]);
+    }
+  }
+  co_return silent;
+}
+
+port::Task<> MemberChanges::confirm_applied(Pending* pending) {
   const replica::Replica* replica = leading();
   const model::Member* member =
       replica == nullptr ? nullptr
                          : find_name(replica->protocol().configuration(), pending->request.name);
   if (member == nullptr || pending->has_applied || pending->silent.contains(member->id)) {
-    judge(pending);
-    return;
+    co_return;
   }
   // Members below cluster version 3 cannot confirm.
   if (removes_member(pending->request) || member->id == parts_.self ||
       replica->cluster_version() < model::kClusterVersionMerges) {
     pending->has_applied = true;
-    judge(pending);
-    return;
+    co_return;
   }
-  confirm_(
-      {.kind = ShardStepKind::confirm_replica,
-       .shard = parts_.shard,
-       .nodes = {{.node = member->id, .incarnation = member->incarnation}},
-       .applied = pending->upto},
-      [this, alive = std::weak_ptr<bool>(alive_), pending](const base::Result<std::string>& reply) {
-        pending->has_applied = reply.has_value();
-        if (!alive.expired()) {
-          judge(pending);
-        }
-      });
-}
-
-// Anything may have changed since the members were probed.
-void MemberChanges::judge(const std::shared_ptr<Pending>& pending) {
-  replica::Replica* replica = leading();
-  if (replica == nullptr) {
-    pending->on_reply(base::fail(base::ErrorCode::not_leader));
-    return;
-  }
-  const model::Configuration& now = replica->protocol().configuration();
-  const model::Member* member = find_name(now, pending->request.name);
-  if (member == nullptr) {
-    pending->on_reply(base::fail(base::ErrorCode::not_found, "the member was removed meanwhile"));
-    return;
-  }
-  std::string why = obstacle(*pending, *member, *replica);
-  const base::Status caught_up =
-      removes_member(pending->request) ? check_applied(*replica, pending->upto) : base::Status();
-  const bool must_wait = !why.empty() || !caught_up.has_value() ||
-                         (manages_voters() && is_membership_changing(*replica));
-  if (must_wait && parts_.executor.now() < pending->deadline) {
-    delayed_.push_back(pending);
-    recheck_timer_->arm(parts_.executor.now() + kAskAgain);
-    return;
-  }
-  if (!why.empty()) {
-    pending->on_reply(std::unexpected(refusal(std::move(why))));
-    return;
-  }
-  if (!caught_up.has_value()) {
-    pending->on_reply(std::unexpected(caught_up.error()));
-  } else if (pending->request.op == AdminOp::transfer) {
-    transfer(*pending, *member);
-  } else if (pending->request.op == AdminOp::member_promote && manages_voters() &&
-             !pending->is_pinned) {
-    pin(pending, member->id);
-  } else {
-    change(*pending, *member);
-  }
-}
-
-// Before the promotion, so that the controller never sees this voter without its pin.
-void MemberChanges::pin(const std::shared_ptr<Pending>& pending, model::NodeId voter) {
-  voters_->pin(voter, [this, alive = std::weak_ptr<bool>(alive_), pending](base::Status pinned) {
-    if (alive.expired()) {
-      return;
-    }
-    if (!pinned.has_value()) {
-      pending->on_reply(std::unexpected(std::move(pinned).error()));
-      return;
-    }
-    pending->is_pinned = true;
-    ask_all(pending);
-  });
+  const ShardStep confirmation{.kind = ShardStepKind::confirm_replica,
+                               .shard = parts_.shard,
+                               .nodes = {{.node = member->id, .incarnation = member->incarnation}},
+                               .applied = pending->upto};
+  pending->has_applied = (co_await confirm_(confirmation)).has_value();
 }
 
 // Empty if nothing blocks the request.
@@ -352,89 +348,26 @@ std::string MemberChanges::obstacle(const Pending& pending, const model::Member&
              : why;
 }
 
-void MemberChanges::change(Pending& pending, const model::Member& member) {
-  const model::Configuration& now = leading()->protocol().configuration();
-  base::Result<replica::Target> target = target_of(pending, member);
-  if (!target.has_value()) {
-    pending.on_reply(std::unexpected(std::move(target).error()));
-    return;
-  }
-  if (**target == now && !is_membership_changing(*leading())) {
-    pending.on_reply(std::string());
-    return;
-  }
-  commit(*target, std::move(pending.on_reply));
-}
-
-void MemberChanges::transfer(Pending& pending, const model::Member& member) {
+port::Task<base::Status> MemberChanges::transfer(model::Member member) {
   const model::Configuration& now = leading()->protocol().configuration();
   if (std::ranges::find(now.voters, member.id, &model::Member::id) == now.voters.end()) {
-    pending.on_reply(std::unexpected(refusal(fmt::format(
-        "'{0}' is a learner: promote it first ('ostraka member promote {0}')", member.name))));
-    return;
+    co_return std::unexpected(refusal(fmt::format(
+        "'{0}' is a learner: promote it first ('ostraka member promote {0}')", member.name)));
   }
   if (member.id == parts_.self) {
-    pending.on_reply(std::string());
-    return;
+    co_return {};
   }
-  leading()->transfer_leadership(
-      member.id, [done = std::move(pending.on_reply)](base::Status status) mutable {
-        done(status.has_value() ? base::Result<std::string>(std::string())
-                                : std::unexpected(std::move(status).error()));
-      });
+  co_return co_await port::completion<base::Status>(
+      [&](auto done) { leading()->transfer_leadership(member.id, done); });
 }
 
-void MemberChanges::add(const AdminRequest& request, OnReply on_reply) {
-  const model::Configuration& now = leading()->protocol().configuration();
-  if (!is_valid_name(request.name) || !is_valid_address(request.address)) {
-    on_reply(base::fail(base::ErrorCode::invalid_argument, "a member needs a name and HOST:PORT"));
-    return;
+port::Task<base::Status> MemberChanges::commit(replica::Target target) {
+  base::Status status = co_await port::completion<base::Status>(
+      [&](auto done) { propose_members(*leading(), std::move(target), done); });
+  if (!status.has_value() && status.error().code == base::ErrorCode::membership_pending) {
+    status.error().context = kOneChangeAtATime;
   }
-  if (const model::Member* known = find_name(now, request.name)) {
-    const bool same = known->incarnation.is_none() ? known->peer_address == request.address
-                                                   : known->incarnation == request.incarnation;
-    if (request.op != AdminOp::join || !same) {
-      on_reply(base::fail(base::ErrorCode::already_exists,
-                          "a member is named '" + request.name +
-                              "' already: remove it first, or take another name"));
-      return;
-    }
-    model::Member announced = *known;
-    announced.incarnation = request.incarnation;
-    commit(with_member(now, announced), std::move(on_reply));
-    return;
-  }
-  const model::NodeId id = replica::next_node_id(now);
-  if (id.value() > kNodeIdMax) {
-    on_reply(base::fail(base::ErrorCode::too_large, "node identifiers are used up"));
-    return;
-  }
-  base::Result<replica::Target> target =
-      replica::with_learner(now, {.id = id,
-                                  .incarnation = request.incarnation,
-                                  .name = request.name,
-                                  .peer_address = request.address});
-  if (!target.has_value()) {
-    on_reply(std::unexpected(std::move(target).error()));
-    return;
-  }
-  commit(*target, std::move(on_reply));
-}
-
-void MemberChanges::commit(std::shared_ptr<const model::Configuration> target, OnReply on_reply) {
-  const bool joint =
-      protocol::difference(leading()->protocol().configuration().voters, target->voters) > 1;
-  leading()->change_membership(std::move(target), joint,
-                               [done = std::move(on_reply)](base::Status status) mutable {
-                                 if (status.has_value()) {
-                                   done(std::string());
-                                   return;
-                                 }
-                                 if (status.error().code == base::ErrorCode::membership_pending) {
-                                   status.error().context = kOneChangeAtATime;
-                                 }
-                                 done(std::unexpected(std::move(status).error()));
-                               });
+  co_return status;
 }
 
 void MemberChanges::announce(model::NodeId node, model::Incarnation incarnation) {
@@ -448,7 +381,7 @@ void MemberChanges::announce(model::NodeId node, model::Incarnation incarnation)
       model::Member announced = member;
       announced.incarnation = incarnation;
       // If another change is pending, this one is rejected and the next call retries.
-      commit(with_member(now, announced), [](const base::Result<std::string>&) {});
+      propose_members(*leading(), with_member(now, announced), [](const base::Status&) {});
       return;
     }
   }

@@ -10,11 +10,13 @@
 #pragma once
 
 #include "base/result.h"
-#include "cluster/agent/apply_confirmations.h"
+#include "cluster/agent/shard_steps.h"
 #include "cluster/rpc/admin_frame.h"
+#include "cluster/rpc/shutdown_signal.h"
 #include "model/ids.h"
 #include "model/membership.h"
 #include "port/executor.h"
+#include "port/task/task.h"
 #include "protocol/core/protocol.h"
 #include "replication/replica_store/store.h"
 
@@ -23,7 +25,6 @@
 #include <memory>
 #include <set>
 #include <string>
-#include <vector>
 
 namespace ostraka::cluster {
 
@@ -57,14 +58,16 @@ class VoterPolicy {
   [[nodiscard]] virtual model::NodeId successor_of(model::NodeId removed,
                                                    const std::set<model::NodeId>& silent) const = 0;
   // Records durably that an operator wants this member to vote.
-  virtual void pin(model::NodeId voter, std::move_only_function<void(base::Status)> on_done) = 0;
+  virtual port::Task<base::Status> pin(model::NodeId voter) = 0;
 };
 
 class MemberChanges {
  public:
-  using OnReply = std::move_only_function<void(base::Result<std::string>)>;
+  using Reply = base::Result<std::string>;
   // Probes whether a node is alive. Every probe ends.
-  using Ask = std::move_only_function<void(model::NodeId, OnReply)>;
+  using Probe = std::move_only_function<port::Task<Reply>(model::NodeId)>;
+  // Sends a confirm_replica step to the node that it names. Every request ends.
+  using Confirm = std::move_only_function<port::Task<Reply>(const ShardStep&)>;
   // Why other shards still need a member; empty if they do not.
   using DependencyCheck =
       std::function<std::string(const model::Member&, const std::set<model::NodeId>& silent)>;
@@ -73,15 +76,16 @@ class MemberChanges {
     store::Store& store;
     model::ShardId shard;
     model::NodeId self;
+    ShutdownSignal& shutdown;
   };
 
-  MemberChanges(Parts parts, Ask ask, ApplyConfirmations::Send confirm);
+  MemberChanges(Parts parts, Probe probe, Confirm confirm);
 
   // Null unless this node leads. The other methods require leadership.
   [[nodiscard]] replica::Replica* leading() const;
   // member_add and join are proposed at once; member_promote, member_remove and transfer after the
-  // affected members have answered a probe. The reply text is empty.
-  void carry_out(const AdminRequest& request, OnReply on_reply);
+  // affected members have answered a probe.
+  port::Task<base::Status> carry_out(AdminRequest request);
   // Records a member's incarnation in the membership if it is missing.
   void announce(model::NodeId node, model::Incarnation incarnation);
   void set_dependency_check(DependencyCheck need) { dependency_check_ = std::move(need); }
@@ -89,34 +93,29 @@ class MemberChanges {
   void set_replacement_check(DependencyCheck need) { replacement_check_ = std::move(need); }
   // Must stay valid while requests are handled.
   void set_voter_policy(VoterPolicy& policy) { voters_ = &policy; }
-  void stop();
 
  private:
   struct Pending;
 
-  void add(const AdminRequest& request, OnReply on_reply);
-  void ask_all(const std::shared_ptr<Pending>& pending);
-  void confirm_applied(const std::shared_ptr<Pending>& pending);
-  void judge(const std::shared_ptr<Pending>& pending);
+  [[nodiscard]] base::Result<Pending> accept(AdminRequest request) const;
+  // Returns the member that the request names. This node then leads until the caller next waits.
+  port::Task<base::Result<model::Member>> wait_until_safe(Pending* pending);
+  port::Task<std::set<model::NodeId>> find_silent_members();
+  port::Task<> confirm_applied(Pending* pending);
   [[nodiscard]] std::string obstacle(const Pending& pending, const model::Member& member,
                                      const replica::Replica& replica) const;
   [[nodiscard]] bool manages_voters() const { return voters_ != nullptr && voters_->is_active(); }
   [[nodiscard]] base::Result<std::shared_ptr<const model::Configuration>> target_of(
       const Pending& pending, const model::Member& member) const;
-  void pin(const std::shared_ptr<Pending>& pending, model::NodeId voter);
-  void change(Pending& pending, const model::Member& member);
-  void transfer(Pending& pending, const model::Member& member);
-  void commit(std::shared_ptr<const model::Configuration> target, OnReply on_reply);
+  port::Task<base::Status> transfer(model::Member member);
+  port::Task<base::Status> commit(std::shared_ptr<const model::Configuration> target);
 
   Parts parts_;
-  Ask ask_;
-  ApplyConfirmations::Send confirm_;
+  Probe probe_;
+  Confirm confirm_;
   DependencyCheck dependency_check_;
   DependencyCheck replacement_check_;
   VoterPolicy* voters_ = nullptr;
-  std::vector<std::shared_ptr<Pending>> delayed_;  // blocked by an obstacle that may be temporary
-  std::unique_ptr<port::Timer> recheck_timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
 }  // namespace ostraka::cluster

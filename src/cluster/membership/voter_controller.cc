@@ -5,6 +5,7 @@
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
 #include "model/cluster_version.h"
+#include "routing/router/shard_client.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -20,6 +21,7 @@ constexpr base::Duration kVoterCheckInterval = base::Duration::seconds(1);
 // their own `member promote` and `member remove` first.
 constexpr base::Duration kSteadyAfter = base::Duration::seconds(15);
 constexpr base::Duration kUnreadyAfter = base::Duration::seconds(2);
+constexpr base::Duration kPinLimit = base::Duration::seconds(5);
 // One key for each member that an operator promoted (docs/formats/directory.md).
 constexpr model::KeyspaceId kPinnedVotersKeyspace{0xffff'0020U};
 
@@ -49,9 +51,7 @@ bool has_caught_up(const model::Member& member, const protocol::ProtocolStatus& 
 }  // namespace
 
 VoterController::VoterController(const Parts& parts)
-    : parts_(parts),
-      calls_(parts_.executor, parts_.router),
-      timer_(parts_.executor.make_timer([this] { tick(); })) {}
+    : parts_(parts), timer_(parts_.executor.make_timer([this] { tick(); })) {}
 
 bool VoterController::is_active() const {
   const replica::Replica* meta_shard = parts_.store.find(model::kMetaShard);
@@ -162,12 +162,11 @@ model::NodeId VoterController::successor_of(model::NodeId removed,
   return successor_of_voter(std::move(members), removed);
 }
 
-void VoterController::pin(model::NodeId voter,
-                          std::move_only_function<void(base::Status)> on_done) {
-  calls_.write(pin_command(codec::OpCode::set, voter),
-               [done = std::move(on_done)](const base::Result<std::string>& written) mutable {
-                 done(written.has_value() ? base::Status() : std::unexpected(written.error()));
-               });
+port::Task<base::Status> VoterController::pin(model::NodeId voter) {
+  const router::ShardClient shards(parts_.router);
+  OSTRAKA_CO_TRY(co_await shards.write(pin_command(codec::OpCode::set, voter),
+                                       parts_.executor.now() + kPinLimit));
+  co_return {};
 }
 
 }  // namespace ostraka::cluster

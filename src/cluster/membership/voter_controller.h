@@ -8,13 +8,11 @@
 #include "cluster/membership/member_changes.h"
 #include "cluster/membership/voter_plan.h"
 #include "cluster/reports/node_liveness.h"
-#include "cluster/router_calls.h"
 #include "model/directory.h"
 #include "port/executor.h"
 #include "replication/replica_store/store.h"
 #include "routing/router/cluster_router.h"
 
-#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -43,7 +41,7 @@ class VoterController final : public VoterPolicy {
   [[nodiscard]] bool is_active() const override;
   [[nodiscard]] model::NodeId successor_of(model::NodeId removed,
                                            const std::set<model::NodeId>& silent) const override;
-  void pin(model::NodeId voter, std::move_only_function<void(base::Status)> on_done) override;
+  port::Task<base::Status> pin(model::NodeId voter) override;
 
  private:
   void tick();
@@ -52,7 +50,6 @@ class VoterController final : public VoterPolicy {
   void propose(replica::Replica& meta_shard, const VoterChange& change);
 
   Parts parts_;
-  RouterCalls calls_;
   // Since when each member has been ready, by node and whether it votes.
   std::map<std::pair<model::NodeId, bool>, base::Instant> ready_since_;
   std::unique_ptr<port::Timer> timer_;

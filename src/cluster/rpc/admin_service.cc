@@ -6,6 +6,7 @@
 #include "cluster/membership/wildcard_address.h"
 #include "cluster/rpc/log_progress.h"
 #include "model/cluster_version.h"
+#include "port/task/wait.h"
 #include "replication/replica/membership_target.h"
 
 #include <nlohmann/json.hpp>
@@ -20,6 +21,13 @@ namespace {
 constexpr std::size_t kWaitingMax = 256;
 const base::Duration kStatusLimit = base::Duration::milliseconds(700);
 const base::Duration kChangeLimit = base::Duration::seconds(10);
+// A replica that needs longer to apply what the leader has applied is too far behind to lead.
+const base::Duration kApplyLagMax = base::Duration::seconds(2);
+const base::Duration kConfirmAgain = base::Duration::milliseconds(50);
+
+JoinReply join_failure(base::ErrorCode code, std::string text) {
+  return {.error = static_cast<std::uint16_t>(code), .text = std::move(text)};
+}
 
 }  // namespace
 
@@ -27,18 +35,9 @@ AdminService::AdminService(Parts parts, LocalStatus local_status)
     : parts_(parts),
       local_status_(std::move(local_status)),
       changes_(
-          {parts.executor, parts.store, parts.shard, parts.self},
-          [this](model::NodeId node, OnReply on_reply) {
-            request_status(node, std::move(on_reply));
-          },
-          [this](const ShardStep& confirmation, OnReply on_reply) {
-            request_confirmation(confirmation, std::move(on_reply));
-          }),
-      merges_(parts.executor, parts.store),
-      confirmations_(parts.executor,
-                     [this](const ShardStep& confirmation, OnReply on_reply) {
-                       request_confirmation(confirmation, std::move(on_reply));
-                     }),
+          {parts.executor, parts.store, parts.shard, parts.self, shutdown_},
+          [this](model::NodeId node) { return call(node, {.op = AdminOp::status}, kStatusLimit); },
+          [this](const ShardStep& confirmation) { return request_confirmation(confirmation); }),
       // A late reply to the previous process must not be taken for the reply to a new request.
       next_id_(static_cast<std::uint64_t>(parts.executor.wall_now().as_milliseconds()) << 20U),
       timer_(parts.executor.make_timer([this] { expire(); })) {}
@@ -134,6 +133,12 @@ void AdminService::send_to(model::NodeId node, AdminRequest request, base::Durat
   arm();
 }
 
+port::Task<AdminService::Reply> AdminService::call(model::NodeId node, AdminRequest request,
+                                                   base::Duration limit) {
+  co_return co_await port::completion<Reply>(
+      [&](auto done) { send_to(node, std::move(request), limit, done); });
+}
+
 bool AdminService::on_frame(model::NodeId from, peer::FrameType type, base::ByteView body) {
   if (type == peer::FrameType::admin_request) {
     on_request(from, body);
@@ -151,11 +156,7 @@ void AdminService::on_request(model::NodeId from, base::ByteView body) {
   if (!request.has_value()) {
     return;  // the sender will time out
   }
-  auto answer = [this, alive = std::weak_ptr<bool>(alive_), from,
-                 id = request->id](base::Result<std::string> result) {
-    if (alive.expired()) {
-      return;
-    }
+  auto answer = [this, from, id = request->id](Reply result) {
     AdminReply reply{.id = id, .error = 0, .text = {}};
     if (result.has_value()) {
       reply.text = std::move(*result);
@@ -166,7 +167,7 @@ void AdminService::on_request(model::NodeId from, base::ByteView body) {
     static_cast<void>(parts_.transport.send_frame(
         from, peer::Channel::control, peer::FrameType::admin_reply, parts_.shard, encode(reply)));
   };
-  run_here(*request, std::move(answer));
+  run_here(*request, tasks_.guard(answer));
 }
 
 void AdminService::on_reply(model::NodeId from, base::ByteView body) {
@@ -195,7 +196,7 @@ void AdminService::run_here(const AdminRequest& request, OnReply on_reply) {
     return;
   }
   if (request.op == AdminOp::shard_step) {
-    step(request, std::move(on_reply));
+    tasks_.spawn(run_step(request.name), std::move(on_reply));
     return;
   }
   if ((request.op == AdminOp::checksum || request.op == AdminOp::verify) && on_check_) {
@@ -219,13 +220,13 @@ void AdminService::run_here(const AdminRequest& request, OnReply on_reply) {
       on_reply(members_json());
       break;
     case AdminOp::transfer:
-      transfer(request, std::move(on_reply));
+      tasks_.spawn(transfer(request), std::move(on_reply));
       break;
     case AdminOp::member_add:
     case AdminOp::join:
     case AdminOp::member_promote:
     case AdminOp::member_remove:
-      change(request, std::move(on_reply));
+      tasks_.spawn(change(request), std::move(on_reply));
       break;
     case AdminOp::keyspaces:
       on_keyspaces_(request.address, request.name, std::move(on_reply));
@@ -244,61 +245,61 @@ void AdminService::run_here(const AdminRequest& request, OnReply on_reply) {
   }
 }
 
-void AdminService::step(const AdminRequest& request, OnReply on_reply) {
-  const base::Result<ShardStep> step = decode_shard_step(request.name);
-  if (!step.has_value()) {
-    on_reply(std::unexpected(step.error()));
-    return;
+port::Task<AdminService::Reply> AdminService::run_step(std::string encoded) {
+  OSTRAKA_CO_ASSIGN(const ShardStep step, decode_shard_step(encoded));
+  if (step.kind == ShardStepKind::merge) {
+    co_return co_await run_merge_step(&parts_.store, &shutdown_, step);
   }
-  if (step->kind == ShardStepKind::merge) {
-    merges_.carry_out(*step, std::move(on_reply));
-    return;
+  OSTRAKA_CO_TRY(co_await wait_until_applied(confirmations_for(parts_.store, step)));
+  OSTRAKA_CO_TRY(co_await port::completion<base::Status>(
+      [&](auto done) { carry_out(parts_.store, step, done); }));
+  co_return std::string();
+}
+
+// The replication engines report only what a replica has stored, so the leader asks the replicas
+// what they have applied. One that lags answers snapshot_required.
+port::Task<base::Status> AdminService::wait_until_applied(std::vector<ShardStep> confirmations) {
+  const base::Instant deadline = parts_.executor.now() + kApplyLagMax;
+  while (!confirmations.empty()) {
+    const Reply reply = co_await request_confirmation(confirmations.back());
+    if (reply.has_value()) {
+      confirmations.pop_back();
+      continue;
+    }
+    if (reply.error().code != base::ErrorCode::snapshot_required) {
+      co_return std::unexpected(reply.error());
+    }
+    if (parts_.executor.now() >= deadline) {
+      co_return base::fail(base::ErrorCode::invalid_argument,
+                           "the target replica has not applied its log yet: try again later");
+    }
+    OSTRAKA_CO_TRY(co_await shutdown_.delay(kConfirmAgain));
   }
-  confirmations_.wait_for(
-      confirmations_for(parts_.store, *step),
-      [this, confirmed_step = *step, done = std::move(on_reply)](base::Status confirmed) mutable {
-        auto reply = [to = std::move(done)](base::Status status) mutable {
-          to(status.has_value() ? base::Result<std::string>(std::string())
-                                : std::unexpected(std::move(status).error()));
-        };
-        if (confirmed.has_value()) {
-          carry_out(parts_.store, confirmed_step, std::move(reply));
-        } else {
-          reply(std::move(confirmed));
-        }
-      });
+  co_return {};
 }
 
-void AdminService::request_confirmation(const ShardStep& confirmation, OnReply on_reply) {
-  send_to(confirmation.nodes.front().node,
-          {.op = AdminOp::shard_step, .name = encode(confirmation)}, kApplyLagMax,
-          std::move(on_reply));
+port::Task<AdminService::Reply> AdminService::request_confirmation(const ShardStep& confirmation) {
+  return call(confirmation.nodes.front().node,
+              {.op = AdminOp::shard_step, .name = encode(confirmation)}, kApplyLagMax);
 }
 
-void AdminService::transfer(const AdminRequest& request, OnReply on_reply) {
-  changes_.carry_out(request, [name = request.name, done = std::move(on_reply)](
-                                  base::Result<std::string> result) mutable {
-    done(result.has_value() ? to_text(nlohmann::ordered_json{{"leader", name}})
-                            : std::move(result));
-  });
+port::Task<AdminService::Reply> AdminService::transfer(AdminRequest request) {
+  OSTRAKA_CO_TRY(co_await changes_.carry_out(request));
+  co_return to_text(nlohmann::ordered_json{{"leader", request.name}});
 }
 
-void AdminService::change(const AdminRequest& request, OnReply on_reply) {
+port::Task<AdminService::Reply> AdminService::change(AdminRequest request) {
   const bool adds = request.op == AdminOp::member_add || request.op == AdminOp::join;
   if (adds && is_valid_address(request.address)) {
     std::vector<model::Member> members = all_members(*configuration());
     members.push_back(
         {.id = {}, .incarnation = {}, .name = request.name, .peer_address = request.address});
     if (std::string why = address_rejection_reason(members); !why.empty()) {
-      on_reply(base::fail(base::ErrorCode::invalid_argument, std::move(why)));
-      return;
+      co_return base::fail(base::ErrorCode::invalid_argument, std::move(why));
     }
   }
-  changes_.carry_out(
-      request, [this, alive = std::weak_ptr<bool>(alive_),
-                done = std::move(on_reply)](base::Result<std::string> result) mutable {
-        done(result.has_value() && !alive.expired() ? members_json() : std::move(result));
-      });
+  OSTRAKA_CO_TRY(co_await changes_.carry_out(std::move(request)));
+  co_return members_json();
 }
 
 void AdminService::on_join(base::ByteView body, const JoinCheck& objection,
@@ -310,13 +311,11 @@ void AdminService::on_join(base::ByteView body, const JoinCheck& objection,
   }
   if (!request.has_value() ||
       (request->op != AdminOp::join && request->op != AdminOp::member_replace)) {
-    answer(encode(JoinReply{.error = static_cast<std::uint16_t>(base::ErrorCode::malformed),
-                            .text = "request to join"}));
+    answer(encode(join_failure(base::ErrorCode::malformed, "request to join")));
     return;
   }
   if (const std::string text = objection(request->name, request->address); !text.empty()) {
-    answer(encode(JoinReply{.error = static_cast<std::uint16_t>(base::ErrorCode::unauthenticated),
-                            .text = text}));
+    answer(encode(join_failure(base::ErrorCode::unauthenticated, text)));
     return;
   }
   if (changes_.leading() == nullptr) {
@@ -332,68 +331,55 @@ void AdminService::on_join(base::ByteView body, const JoinCheck& objection,
                          .engine = parts_.engine.number}));
     return;
   }
-  if (request->op == AdminOp::member_replace) {
-    replace(*std::move(request), std::move(answer));
-  } else {
-    admit(*request, std::move(answer));
-  }
+  tasks_.spawn(request->op == AdminOp::member_replace ? replace(*request) : admit(*request),
+               [done = std::move(answer)](const JoinReply& reply) mutable { done(encode(reply)); });
 }
 
 // After the change the node asks again, as it would after a lost reply, and finds itself admitted.
-void AdminService::replace(AdminRequest request,
-                           std::move_only_function<void(std::string)> answer) {
-  const auto failure = [](base::ErrorCode code, std::string text) {
-    return encode(JoinReply{.error = static_cast<std::uint16_t>(code), .text = std::move(text)});
-  };
+port::Task<JoinReply> AdminService::replace(AdminRequest request) {
   if (request.id != parts_.cluster.value()) {
-    answer(failure(base::ErrorCode::identity_mismatch, "a node of another cluster answered"));
-    return;
+    co_return join_failure(base::ErrorCode::identity_mismatch,
+                           "a node of another cluster answered");
   }
   if (request.incarnation.is_none() || !is_valid_address(request.address)) {
-    answer(failure(base::ErrorCode::malformed, "request to replace a member"));
-    return;
+    co_return join_failure(base::ErrorCode::malformed, "request to replace a member");
   }
   const model::Member* old = find_name(*configuration(), request.name);
   if (old == nullptr || old->incarnation.is_none() || old->incarnation == request.incarnation) {
     request.op = AdminOp::join;
-    admit(request, std::move(answer));
-    return;
+    co_return co_await admit(std::move(request));
   }
   // Not the cluster version itself: that cannot rise until the lost member has been removed.
   if (std::ranges::any_of(parts_.transport.status(), [](const peer::PeerConnectionStatus& peer) {
         return peer.connected && peer.knows < model::kClusterVersionSelfReplacement;
       })) {
-    answer(failure(base::ErrorCode::unsupported,
-                   "a member with this name has another disk, and a node runs an older release: "
-                   "upgrade it, or run 'ostraka member remove " +
-                       request.name + "'"));
-    return;
+    co_return join_failure(
+        base::ErrorCode::unsupported,
+        "a member with this name has another disk, and a node runs an older release: "
+        "upgrade it, or run 'ostraka member remove " +
+            request.name + "'");
   }
-  changes_.carry_out(request, [failure, done = std::move(answer)](
-                                  const base::Result<std::string>& removed) mutable {
-    done(removed.has_value() ? failure(base::ErrorCode::membership_pending,
-                                       "the member with the lost disk has just been replaced")
-                             : failure(removed.error().code, removed.error().context));
-  });
+  const base::Status replaced = co_await changes_.carry_out(std::move(request));
+  if (!replaced.has_value()) {
+    co_return join_failure(replaced.error().code, replaced.error().context);
+  }
+  co_return join_failure(base::ErrorCode::membership_pending,
+                         "the member with the lost disk has just been replaced");
 }
 
-void AdminService::admit(const AdminRequest& request,
-                         std::move_only_function<void(std::string)> answer) {
-  change(request, [this, alive = std::weak_ptr<bool>(alive_), name = request.name,
-                   done = std::move(answer)](base::Result<std::string> result) mutable {
-    JoinReply reply;
-    reply.engine = alive.expired() ? reply.engine : parts_.engine.number;
-    if (!result.has_value()) {
-      reply.error = static_cast<std::uint16_t>(result.error().code);
-      reply.text = result.error().context;
-    } else if (!alive.expired() && configuration() != nullptr) {
-      const model::Member* member = find_name(*configuration(), name);
-      reply.cluster = parts_.cluster;
-      reply.node = member == nullptr ? model::NodeId{} : member->id;
-      reply.members = *configuration();
-    }
-    done(encode(reply));
-  });
+port::Task<JoinReply> AdminService::admit(AdminRequest request) {
+  const Reply added = co_await change(request);
+  JoinReply reply;
+  if (!added.has_value()) {
+    reply = join_failure(added.error().code, added.error().context);
+  } else if (configuration() != nullptr) {
+    const model::Member* member = find_name(*configuration(), request.name);
+    reply.cluster = parts_.cluster;
+    reply.node = member == nullptr ? model::NodeId{} : member->id;
+    reply.members = *configuration();
+  }
+  reply.engine = parts_.engine.number;
+  co_return reply;
 }
 
 JoinReply AdminService::greet(const AdminRequest& request) {
@@ -514,9 +500,7 @@ void AdminService::arm() {
 
 void AdminService::stop() {
   timer_->disarm();
-  changes_.stop();
-  merges_.stop();
-  confirmations_.stop();
+  shutdown_.raise();
   auto waiting = std::exchange(waiting_, {});
   for (auto& [id, each] : waiting) {
     each.on_reply(base::fail(base::ErrorCode::connection_closed, "this node is shutting down"));

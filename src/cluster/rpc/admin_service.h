@@ -8,15 +8,16 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/time.h"
-#include "cluster/agent/apply_confirmations.h"
 #include "cluster/agent/merge_steps.h"
 #include "cluster/agent/shard_steps.h"
 #include "cluster/membership/member_changes.h"
 #include "cluster/membership/origin.h"
 #include "cluster/rpc/admin_frame.h"
+#include "cluster/rpc/shutdown_signal.h"
 #include "model/ids.h"
 #include "model/membership.h"
 #include "port/executor.h"
+#include "port/task/task_group.h"
 #include "protocol/engines/engines.h"
 #include "replication/peer/transport.h"
 #include "replication/replica_store/store.h"
@@ -26,6 +27,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
 namespace ostraka::cluster {
 
@@ -102,6 +104,7 @@ class AdminService {
   [[nodiscard]] std::string name_of(model::NodeId node) const;
 
  private:
+  using Reply = base::Result<std::string>;
   struct Waiting {
     model::NodeId asked;
     base::Instant deadline;
@@ -115,12 +118,14 @@ class AdminService {
   void send_to(model::NodeId node, AdminRequest request, base::Duration limit, OnReply on_reply);
   void on_request(model::NodeId from, base::ByteView body);
   void on_reply(model::NodeId from, base::ByteView body);
-  void transfer(const AdminRequest& request, OnReply on_reply);
-  void change(const AdminRequest& request, OnReply on_reply);
-  void admit(const AdminRequest& request, std::move_only_function<void(std::string)> answer);
-  void replace(AdminRequest request, std::move_only_function<void(std::string)> answer);
-  void step(const AdminRequest& request, OnReply on_reply);
-  void request_confirmation(const ShardStep& confirmation, OnReply on_reply);
+  port::Task<Reply> call(model::NodeId node, AdminRequest request, base::Duration limit);
+  port::Task<Reply> transfer(AdminRequest request);
+  port::Task<Reply> change(AdminRequest request);
+  port::Task<JoinReply> admit(AdminRequest request);
+  port::Task<JoinReply> replace(AdminRequest request);
+  port::Task<Reply> run_step(std::string encoded);
+  port::Task<base::Status> wait_until_applied(std::vector<ShardStep> confirmations);
+  port::Task<Reply> request_confirmation(const ShardStep& confirmation);
   void expire();
   void arm();
   [[nodiscard]] std::string leader_address() const;
@@ -131,13 +136,12 @@ class AdminService {
   std::move_only_function<void(const std::string& body, OnReply)> on_replica_query_;
   std::move_only_function<void(const std::string& body, OnReply)> on_table_request_;
   OnCheck on_check_;
+  ShutdownSignal shutdown_;
   MemberChanges changes_;
-  MergeSteps merges_;
-  ApplyConfirmations confirmations_;
   std::map<std::uint64_t, Waiting> waiting_;
   std::uint64_t next_id_ = 1;
   std::unique_ptr<port::Timer> timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  port::TaskGroup tasks_{parts_.executor};
 };
 
 }  // namespace ostraka::cluster
