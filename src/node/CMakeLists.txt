@@ -72,6 +72,7 @@ ostraka_module(
     redis/tracking_lag_monitor.h
     redis/sharded_key_counts.h
     lifecycle/bootstrap.h
+    peers/peer_call.h
     peers/peer_handshake.h
     redis/meta_shard_dump.h
     lifecycle/cluster_join.h

@@ -34,7 +34,7 @@ cluster::AdminService::OnReply replying(Responder responder) {
 cluster::AdminService::OnReply as_seen_here(const RouteTargets& node,
                                             cluster::AdminService::OnReply reply) {
   return [node, reply = std::move(reply)](base::Result<std::string> result) mutable {
-    if (result.has_value() && !node.alive.expired()) {
+    if (result.has_value()) {
       result = cluster::with_local_view(*std::move(result), node.store, node.leaderless);
     }
     reply(std::move(result));

@@ -43,7 +43,6 @@ struct RouteTargets {
   leaderless::Service& leaderless;
   StatusSource& status;
   HttpAccess access;
-  std::weak_ptr<bool> alive;  // expires when the node is destroyed
 };
 
 void add_routes(gateway::http::Server& server, const RouteTargets& node);

@@ -2,6 +2,7 @@
 
 #include "base/bytes.h"
 #include "base/hash.h"
+#include "port/task/wait.h"
 #include "replication/replica_store/options.h"
 
 #include <utility>
@@ -46,33 +47,27 @@ void AccessFile::store(const codec::Access& access) {
 }
 
 void AccessFile::retry() {
-  if (is_writing_ || !unwritten_.has_value()) {
-    return;
+  if (writing_.empty() && unwritten_.has_value()) {
+    writing_.spawn(write());
   }
-  is_writing_ = true;
-  const auto contents = std::make_shared<const std::string>(*std::exchange(unwritten_, {}));
-  const auto status = std::make_shared<base::Status>();
-  executor_.run_blocking(
-      ::ostraka::store::Options().blocking_lane,
-      [&files = files_, contents, status] {
-        *status = port::replace_file(files, kAccessFile, *contents);
-      },
-      [this, alive = std::weak_ptr<bool>(alive_), contents, status] {
-        if (alive.expired()) {
-          return;
-        }
-        is_writing_ = false;
-        const bool was_failing = std::exchange(is_failing_, !status->has_value());
-        if (!is_failing_) {
-          retry();
-          return;
-        }
-        unwritten_ = unwritten_.value_or(*contents);
-        if (!was_failing) {
-          log_.write(cluster::LogLevel::warning,
-                     "the cluster's users cannot be stored yet: " + status->error().to_string());
-        }
-      });
+}
+
+port::Task<> AccessFile::write() {
+  while (unwritten_.has_value()) {
+    const std::string contents = *std::exchange(unwritten_, {});
+    const base::Status status = co_await port::run_blocking(
+        ::ostraka::store::Options().blocking_lane,
+        [&files = files_, contents] { return port::replace_file(files, kAccessFile, contents); });
+    const bool was_failing = std::exchange(is_failing_, !status.has_value());
+    if (is_failing_) {
+      unwritten_ = unwritten_.value_or(contents);
+      if (!was_failing) {
+        log_.write(cluster::LogLevel::warning,
+                   "the cluster's users cannot be stored yet: " + status.error().to_string());
+      }
+      co_return;
+    }
+  }
 }
 
 }  // namespace ostraka::node

@@ -10,8 +10,8 @@
 #include "codec/cluster/access.h"
 #include "port/executor.h"
 #include "port/file_system.h"
+#include "port/task/task_group.h"
 
-#include <memory>
 #include <optional>
 #include <string>
 
@@ -29,13 +29,14 @@ class AccessFile {
   void retry();
 
  private:
+  port::Task<> write();
+
   port::Executor& executor_;
   port::FileSystem& files_;
   cluster::Log& log_;
   std::optional<std::string> unwritten_;
-  bool is_writing_ = false;
   bool is_failing_ = false;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  port::TaskGroup writing_{executor_};
 };
 
 }  // namespace ostraka::node

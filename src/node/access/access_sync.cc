@@ -5,6 +5,7 @@
 #include "cluster/membership/member_certificates.h"
 #include "cluster/membership/member_changes.h"
 #include "node/lifecycle/standby_parts.h"
+#include "port/task/wait.h"
 
 #include <fmt/format.h>
 
@@ -99,15 +100,13 @@ bool AccessSync::knows_leader() const {
 
 // The replica may be in the middle of a step, so only the flag is set at once.
 void AccessSync::on_leader() {
-  if (is_confirmed_ || alive_ == nullptr) {
+  if (is_confirmed_ || is_stopped_) {
     return;
   }
   set_loading(!node_.options.redis.users->has_file());
-  node_.environment.executor.post([this, alive = std::weak_ptr<bool>(alive_)] {
-    if (!alive.expired()) {
-      update_loading();
-      read_from_leader();
-    }
+  tasks_.post([this] {
+    update_loading();
+    read_from_leader();
   });
 }
 
@@ -120,7 +119,8 @@ void AccessSync::tick() {
 }
 
 void AccessSync::stop() {
-  alive_.reset();
+  is_stopped_ = true;
+  tasks_.cancel();
   waiters_.clear();
 }
 
@@ -137,16 +137,14 @@ void AccessSync::read_from_leader() {
     return;
   }
   is_reading_ = true;
-  node_.parts.agent->directory().read([this, alive = std::weak_ptr<bool>(alive_)](
-                                          const base::Result<cluster::ReadDirectory>& read) {
-    if (alive.expired()) {
-      return;
-    }
-    is_reading_ = false;
-    if (read.has_value()) {
-      confirm(read->directory);
-    }
-  });
+  tasks_.spawn(read_and_confirm(), [this] { is_reading_ = false; });
+}
+
+port::Task<> AccessSync::read_and_confirm() {
+  const base::Result<cluster::ReadDirectory> read = co_await node_.parts.agent->directory().read();
+  if (read.has_value()) {
+    confirm(read->directory);
+  }
 }
 
 void AccessSync::update_loading() {
@@ -163,11 +161,7 @@ void AccessSync::update_loading() {
       front_end->on_users_loaded();
     }
     // In a separate turn, because the caller may be the router.
-    node_.environment.executor.post([this, alive = std::weak_ptr<bool>(alive_)] {
-      if (!alive.expired()) {
-        wake_waiters();
-      }
-    });
+    tasks_.post([this] { wake_waiters(); });
   }
 }
 
@@ -188,34 +182,22 @@ void AccessSync::wake_waiters() {
 }
 
 void AccessSync::change(std::string changes, OnChanged on_changed) {
-  auto on_reply = [this, alive = std::weak_ptr<bool>(alive_),
-                   done = std::move(on_changed)](base::Result<std::string> reply) mutable {
-    if (!reply.has_value()) {
-      done(std::unexpected(std::move(reply).error()));
-      return;
-    }
-    const nlohmann::ordered_json count = cluster::parse_flat(*reply);
-    const auto at = count.find("deleted");
-    const std::size_t deleted =
-        at != count.end() && at->is_number_unsigned() ? at->get<std::size_t>() : 0;
-    if (alive.expired()) {
-      done(deleted);
-      return;
-    }
-    // The client's next command must see the change, and the local replica may lag.
-    node_.parts.agent->directory().read(
-        [this, alive, deleted,
-         then = std::move(done)](const base::Result<cluster::ReadDirectory>& read) mutable {
-          if (!alive.expired() && read.has_value()) {
-            confirm(read->directory);
-          }
-          then(deleted);
-        });
-  };
+  tasks_.spawn(change_users(std::move(changes)), std::move(on_changed));
+}
+
+// Returns the number of deleted users.
+port::Task<base::Result<std::size_t>> AccessSync::change_users(std::string changes) {
+  const port::Completion<base::Result<std::string>> answered;
   node_.parts.admin->execute({.op = cluster::AdminOp::keyspaces,
                               .name = std::move(changes),
                               .address = admin::kChangeUsers},
-                             std::move(on_reply));
+                             answered.callback());
+  OSTRAKA_CO_ASSIGN(const std::string reply, co_await answered);
+  // The client's next command must see the change, and the local replica may lag.
+  co_await read_and_confirm();
+  const nlohmann::ordered_json count = cluster::parse_flat(reply);
+  const auto at = count.find("deleted");
+  co_return at != count.end() && at->is_number_unsigned() ? at->get<std::size_t>() : 0;
 }
 
 std::shared_ptr<const model::Configuration> AccessSync::committed_members() const {
@@ -266,29 +248,19 @@ void AccessSync::record_certificates() {
       !cluster::update_certificates(known, connected, *committed)) {
     return;
   }
+  auto edit = [committed, connected](
+                  const cluster::ReadDirectory& now) -> base::Result<cluster::DirectoryChange> {
+    OSTRAKA_ASSIGN(codec::Access access, codec::access_of(now.directory));
+    cluster::DirectoryChange change;
+    if (cluster::update_certificates(access.certificates, connected, *committed)) {
+      change.put(codec::next_access_record(std::move(access)));
+    }
+    return change;
+  };
   is_recording_ = true;
-  node_.parts.agent->directory().read(
-      [this, alive = std::weak_ptr<bool>(alive_), committed,
-       connected](const base::Result<cluster::ReadDirectory>& read) {
-        if (alive.expired()) {
-          return;
-        }
-        base::Result<codec::Access> access =
-            read.has_value() ? codec::access_of(read->directory) : std::unexpected(read.error());
-        if (!access.has_value() ||
-            !cluster::update_certificates(access->certificates, connected, *committed)) {
-          is_recording_ = false;
-          return;
-        }
-        cluster::DirectoryChange change;
-        change.put(codec::next_access_record(*std::move(access)));
-        // After a failure, the next tick tries again.
-        node_.parts.agent->directory().change(*read, change, [this, alive](const base::Status&) {
-          if (!alive.expired()) {
-            is_recording_ = false;
-          }
-        });
-      });
+  // After a failure, the next tick tries again with the members and connections of that time.
+  tasks_.spawn(node_.parts.agent->directory().update(std::move(edit), /*attempts_max=*/1),
+               [this](const base::Status&) { is_recording_ = false; });
 }
 
 }  // namespace ostraka::node

@@ -20,6 +20,7 @@
 #include "model/directory.h"
 #include "node/access/access_file.h"
 #include "node/lifecycle/node_context.h"
+#include "port/task/task_group.h"
 
 #include <cstddef>
 #include <deque>
@@ -60,6 +61,8 @@ class AccessSync final : public gateway::auth::UserStore {
   // `directory` comes from a linearizable read.
   void confirm(const model::Directory& directory);
   void read_from_leader();
+  port::Task<> read_and_confirm();
+  port::Task<base::Result<std::size_t>> change_users(std::string changes);
   void update_loading();
   void wake_waiters();
   void record_certificates();
@@ -73,11 +76,12 @@ class AccessSync final : public gateway::auth::UserStore {
   model::AccessRecord local_;  // the last record from the local replica
   bool is_file_damaged_ = false;
   bool is_confirmed_ = false;
+  bool is_stopped_ = false;
   bool is_reading_ = false;
   bool is_recording_ = false;
   base::Instant patience_ends_ = base::Instant::never();  // never: the node does not serve yet
   std::deque<Waiter> waiters_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  port::TaskGroup tasks_{node_.environment.executor};
 };
 
 }  // namespace ostraka::node

@@ -2,6 +2,7 @@
 
 #include "cluster/json_text.h"
 #include "codec/time_text.h"
+#include "port/task/wait.h"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -93,51 +94,40 @@ void AuditLog::record(const gateway::auth::AuditEvent& event) {
   }
   buffer_.append(cluster::to_text(line)).push_back('\n');
   ++buffered_events_;
-  if (writes_ == 0) {
-    flush();
+  if (writing_.empty()) {
+    writing_.spawn(flush());
   }
 }
 
 void AuditLog::finish(port::Closure then) {
-  flush();
+  writing_.spawn(flush());
   parts_.executor.run_blocking(kAuditLane, [] {}, std::move(then));
 }
 
-void AuditLog::flush() {
-  if (buffer_.empty()) {
-    return;
+port::Task<> AuditLog::flush() {
+  while (!buffer_.empty()) {
+    const std::uint64_t reported = lost_ - std::exchange(reported_lost_, lost_);
+    if (reported != 0) {
+      nlohmann::ordered_json line = audit_line_of(parts_, "lost");
+      line["count"] = reported;
+      buffer_.append(cluster::to_text(line)).push_back('\n');
+    }
+    const std::uint64_t events = std::exchange(buffered_events_, 0);
+    auto append = [&files = parts_.files, lines = std::exchange(buffer_, {}),
+                   file_bytes_max = parts_.bytes_max / kFiles] {
+      return append_audit_lines(files, lines, file_bytes_max);
+    };
+    const base::Status status = co_await port::run_blocking(kAuditLane, std::move(append));
+    if (!status.has_value()) {
+      lost_ += events;
+      reported_lost_ -= reported;
+    }
+    if (!std::exchange(is_failing_, !status.has_value()) && is_failing_) {
+      parts_.log.write(
+          cluster::LogLevel::error,
+          "the audit log cannot be written, so events are lost: " + status.error().to_string());
+    }
   }
-  const std::uint64_t reported = lost_ - std::exchange(reported_lost_, lost_);
-  if (reported != 0) {
-    nlohmann::ordered_json line = audit_line_of(parts_, "lost");
-    line["count"] = reported;
-    buffer_.append(cluster::to_text(line)).push_back('\n');
-  }
-  ++writes_;
-  const auto status = std::make_shared<base::Status>();
-  parts_.executor.run_blocking(
-      kAuditLane,
-      [&files = parts_.files, lines = std::exchange(buffer_, {}), status,
-       file_bytes_max = parts_.bytes_max / kFiles] {
-        *status = append_audit_lines(files, lines, file_bytes_max);
-      },
-      [this, alive = std::weak_ptr<bool>(alive_), status, reported,
-       events = std::exchange(buffered_events_, 0)] {
-        if (alive.expired()) {
-          return;
-        }
-        --writes_;
-        if (!status->has_value()) {
-          lost_ += events;
-          reported_lost_ -= reported;
-        }
-        if (!std::exchange(is_failing_, !status->has_value()) && is_failing_) {
-          parts_.log.write(cluster::LogLevel::error,
-                           "the audit log cannot be written, so events are lost: " +
-                               status->error().to_string());
-        }
-        flush();
-      });
 }
 
 }  // namespace ostraka::node

@@ -11,10 +11,10 @@
 #include "gateway/auth/audit.h"
 #include "port/executor.h"
 #include "port/file_system.h"
+#include "port/task/task_group.h"
 
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <string>
 
 namespace ostraka::node {
@@ -44,17 +44,16 @@ class AuditLog final : public gateway::auth::Audit {
   [[nodiscard]] std::uint64_t lost() const { return lost_; }
 
  private:
-  void flush();
+  port::Task<> flush();
 
   Parts parts_;
   std::string buffer_;
   std::uint64_t buffered_events_ = 0;
-  int writes_ = 0;  // in progress
   std::uint64_t events_ = 0;
   std::uint64_t lost_ = 0;
   std::uint64_t reported_lost_ = 0;  // by lines that are written or in progress
   bool is_failing_ = false;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  port::TaskGroup writing_{parts_.executor};
 };
 
 }  // namespace ostraka::node

@@ -3,7 +3,9 @@
 #include "cluster/directory/directory_access.h"
 #include "cluster/standby/roles/forked_role.h"
 #include "codec/command/result_value.h"
+#include "routing/router/shard_client.h"
 
+#include <optional>
 #include <string>
 
 namespace ostraka::node {
@@ -128,9 +130,9 @@ void ForkIsolation::remove_links(replica::Replica& meta_shard) {
                .key = kForkKey,
                .value = id});
   is_writing_ = true;
-  client_.emplace(node_.environment.executor, *node_.parts.router());
-  client_->ask(std::move(command), node_.now() + kRemoveLinksLimit,
-               [this](const base::Result<std::string>& /*results*/) { is_writing_ = false; });
+  const router::ShardClient shards(*node_.parts.router());
+  node_.tasks.spawn(shards.call(std::move(command), node_.now() + kRemoveLinksLimit),
+                    [this](const base::Result<std::string>& /*results*/) { is_writing_ = false; });
 }
 
 }  // namespace ostraka::node

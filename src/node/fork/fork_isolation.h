@@ -11,10 +11,8 @@
 #include "cluster/membership/fork_file.h"
 #include "node/lifecycle/node_context.h"
 #include "port/network.h"
-#include "routing/router/callback_client.h"
 
 #include <memory>
-#include <optional>
 #include <utility>
 #include <vector>
 
@@ -32,8 +30,6 @@ class ForkIsolation {
   [[nodiscard]] port::Network* guard(port::Network* network);
   // Called twice a second.
   void tick();
-  // Must precede the destruction of the router.
-  void stop() { client_.reset(); }
 
  private:
   void remove_links(replica::Replica& meta_shard);
@@ -43,7 +39,6 @@ class ForkIsolation {
   bool is_isolated_;
   bool is_writing_ = false;
   std::vector<std::unique_ptr<port::Network>> networks_;
-  std::optional<router::CallbackClient> client_;
 };
 
 }  // namespace ostraka::node

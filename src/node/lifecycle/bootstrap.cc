@@ -1,13 +1,17 @@
 #include "node/lifecycle/bootstrap.h"
 
+#include "base/assert.h"
 #include "cluster/membership/engine_choice.h"
+#include "node/peers/peer_call.h"
 #include "node/peers/peer_handshake.h"
 #include "node/peers/peer_monitor.h"
+#include "port/task/combine.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 namespace ostraka::node {
 
@@ -35,11 +39,7 @@ const model::Member* find(const model::Configuration& members, model::NodeId id)
 
 ClusterBootstrap::ClusterBootstrap(NodeContext& node,
                                    std::move_only_function<base::Status()> on_formed)
-    : node_(node),
-      on_formed_(std::move(on_formed)),
-      pause_(node.environment.executor.make_timer([this] { ask_all(); })),
-      notice_(node.environment.executor.make_timer([this] { log_missing_members(); })),
-      notice_pause_(kNoticePause) {}
+    : node_(node), on_formed_(std::move(on_formed)) {}
 
 bool ClusterBootstrap::is_done(const cluster::Origin& origin) {
   return origin.joined || is_complete(origin.members);
@@ -47,19 +47,21 @@ bool ClusterBootstrap::is_done(const cluster::Origin& origin) {
 
 void ClusterBootstrap::begin() {
   seen_ = node_.origin.members;
-  notice_->arm(node_.now() + kNoticeFirst);
-  ask_all();
+  tasks_.spawn(log_missing_members());
+  tasks_.spawn(run_rounds());
 }
 
-void ClusterBootstrap::stop() {
-  pause_->disarm();
-  notice_->disarm();
+// The node is stopping, or a member's answer has completed the bootstrap.
+bool ClusterBootstrap::has_ended() const {
+  return !node_.serving || node_.failed || node_.replica() != nullptr;
 }
 
-void ClusterBootstrap::log_missing_members() {
-  notice_->arm(node_.now() + notice_pause_);
-  notice_pause_ = std::min(notice_pause_ * 2, kNoticePauseMax);
-  node_.log(LogLevel::warning, describe_wait());
+port::Task<> ClusterBootstrap::log_missing_members() {
+  co_await port::delay(kNoticeFirst);
+  for (auto pause = kNoticePause; !has_ended(); pause = std::min(pause * 2, kNoticePauseMax)) {
+    node_.log(LogLevel::warning, describe_wait());
+    co_await port::delay(pause);
+  }
 }
 
 std::string ClusterBootstrap::describe_wait() const {
@@ -75,71 +77,65 @@ std::string ClusterBootstrap::describe_wait() const {
          (missing.empty() ? "none, another member is completing it" : missing);
 }
 
-// One round: every other member is asked once.
-void ClusterBootstrap::ask_all() {
-  heard_ = node_.origin.members;
-  waiting_ = node_.origin.members.voters.size() - 1;
-  const cluster::AdminRequest request = PeerHandshake::of(node_);
-  for (const model::Member& member : node_.origin.members.voters) {
-    if (member.id == node_.identity.node) {
-      continue;
+port::Task<> ClusterBootstrap::run_rounds() {
+  while (true) {
+    std::vector<port::Task<model::Member>> greetings;
+    for (const model::Member& member : node_.origin.members.voters) {
+      greetings.push_back(greet(member));
     }
-    node_.parts.transport->call_address(
-        member.peer_address, peer::FrameType::join_request, cluster::encode(request),
-        node_.now() + kGreetLimit,
-        [this, alive = node_.alive(), id = member.id](base::Result<base::Buffer> reply) {
-          if (!alive.expired()) {
-            on_greeted(id, std::move(reply));
-          }
-        });
+    seen_.voters = co_await port::all(std::move(greetings));
+    if (has_ended()) {
+      co_return;
+    }
+    if (is_complete(seen_) && seen_.voters.front().id == node_.identity.node) {
+      adopt(seen_);
+      co_return;
+    }
+    co_await port::delay(kRoundPause);
   }
 }
 
-void ClusterBootstrap::on_greeted(model::NodeId member, base::Result<base::Buffer> reply) {
-  --waiting_;
-  if (!node_.serving || node_.failed || node_.replica() != nullptr) {
-    return;  // stopping, or another member's answer completed the bootstrap
+// A decisive answer takes effect at once, because another member may be slow to answer.
+port::Task<model::Member> ClusterBootstrap::greet(model::Member member) {
+  if (member.id == node_.identity.node) {
+    co_return member;
   }
-  const base::Result<cluster::JoinReply> answer = reply.has_value()
-                                                      ? cluster::decode_join_reply(reply->view())
-                                                      : std::unexpected(std::move(reply).error());
+  const base::Result<cluster::JoinReply> answer =
+      co_await call_peer(node_.parts.transport.get(), member.peer_address, PeerHandshake::of(node_),
+                         node_.now() + kGreetLimit);
+  if (answer.has_value() && !has_ended() && on_answer(member.id, *answer)) {
+    if (const model::Member* reported = find(answer->members, member.id)) {
+      member.incarnation = reported->incarnation;
+    }
+  }
+  co_return member;
+}
+
+bool ClusterBootstrap::on_answer(model::NodeId member, const cluster::JoinReply& answer) {
   const wal::Identity& own = node_.identity;
-  if (answer.has_value() && answer->cluster == own.cluster &&
-      answer->engine != node_.engine->number) {
-    on_other_engine(member, *answer);
-    return;
-  }
-  if (answer.has_value() && answer->error != 0) {
-    if (answer->error == static_cast<std::uint16_t>(base::ErrorCode::identity_mismatch)) {
-      refuse_disk(node_, answer->text);
-      return;
-    }
+  if (answer.cluster == own.cluster && answer.engine != node_.engine->number) {
+    on_other_engine(member, answer);
+  } else if (answer.error == static_cast<std::uint16_t>(base::ErrorCode::identity_mismatch)) {
+    refuse_disk(node_, answer.text);
+  } else if (answer.error == static_cast<std::uint16_t>(cluster::kRemoved) ||
+             answer.error == static_cast<std::uint16_t>(base::ErrorCode::not_found)) {
     // The previous release answers `not_found` to a removed member.
-    if (answer->error == static_cast<std::uint16_t>(cluster::kRemoved) ||
-        answer->error == static_cast<std::uint16_t>(base::ErrorCode::not_found)) {
-      refuse_directory_of_removed(node_);
-      return;
+    refuse_directory_of_removed(node_);
+  } else if (answer.error != 0) {
+    node_.log(LogLevel::warning, answer.text);
+  } else if (answer.cluster == own.cluster && answer.node == member) {
+    const model::Member* self = find(answer.members, own.node);
+    if (!is_complete(answer.members) || self == nullptr) {
+      return true;
     }
-    node_.log(LogLevel::warning, answer->text);
-  } else if (answer.has_value() && answer->cluster == own.cluster && answer->node == member) {
-    const model::Member* self = find(answer->members, own.node);
-    const model::Member* other = find(answer->members, member);
-    if (is_complete(answer->members) && self != nullptr) {
-      if (self->incarnation == own.incarnation) {
-        adopt(answer->members);
-      } else {
-        refuse_disk(node_, fmt::format("the cluster was formed with another disk of '{}'",
-                                       node_.origin.name));
-      }
-      return;
-    }
-    for (model::Member& heard : heard_.voters) {
-      if (heard.id == member && other != nullptr) {
-        heard.incarnation = other->incarnation;
-      }
+    if (self->incarnation == own.incarnation) {
+      adopt(answer.members);
+    } else {
+      refuse_disk(node_, fmt::format("the cluster was formed with another disk of '{}'",
+                                     node_.origin.name));
     }
   }
-  end_round();
+  return false;
 }
 
 // On an engine mismatch, an existing cluster wins, or else the lower id. The loser exits, and the
@@ -150,25 +146,12 @@ void ClusterBootstrap::on_other_engine(model::NodeId member, const cluster::Join
     node_.fatal({base::ErrorCode::identity_mismatch,
                  cluster::other_engine(other == nullptr ? "the cluster" : "'" + other->name + "'",
                                        answer.engine, node_.engine->number)});
-    return;
   }
-  end_round();
-}
-
-void ClusterBootstrap::end_round() {
-  if (waiting_ > 0) {
-    return;
-  }
-  if (is_complete(heard_) && heard_.voters.front().id == node_.identity.node) {
-    adopt(heard_);
-    return;
-  }
-  seen_ = heard_;
-  pause_->arm(node_.now() + kRoundPause);
 }
 
 // Makes the configuration durable before anything depends on it. Blocks, like all of startup.
 void ClusterBootstrap::adopt(const model::Configuration& members) {
+  OSTRAKA_ASSERT(is_complete(members), "the first configuration names the disk of every voter");
   node_.origin.members = members;
   base::Status done = cluster::write_origin(node_.environment.files, node_.origin);
   if (done.has_value()) {
@@ -178,7 +161,6 @@ void ClusterBootstrap::adopt(const model::Configuration& members) {
     node_.fatal(done.error());
     return;
   }
-  notice_->disarm();
   node_.log(LogLevel::info, "the cluster is formed");
 }
 

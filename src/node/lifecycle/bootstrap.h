@@ -17,10 +17,9 @@
 #include "cluster/rpc/admin_frame.h"
 #include "model/membership.h"
 #include "node/lifecycle/node_context.h"
+#include "port/task/task_group.h"
 
-#include <cstddef>
 #include <functional>
-#include <memory>
 #include <string>
 
 namespace ostraka::node {
@@ -33,27 +32,25 @@ class ClusterBootstrap {
   // Whether `origin` belongs to a cluster that has completed its bootstrap.
   [[nodiscard]] static bool is_done(const cluster::Origin& origin);
   void begin();
-  void stop();
+  void stop() { tasks_.cancel(); }
   // The members that the bootstrap is waiting for, as text for the operator.
   [[nodiscard]] std::string describe_wait() const;
 
  private:
-  void ask_all();
-  void log_missing_members();
-  void on_greeted(model::NodeId member, base::Result<base::Buffer> reply);
+  [[nodiscard]] bool has_ended() const;
+  port::Task<> log_missing_members();
+  port::Task<> run_rounds();
+  // Returns the member with the incarnation that it reports, if any.
+  port::Task<model::Member> greet(model::Member member);
+  // Acts on an answer that ends the bootstrap. Returns whether the member is fresh too.
+  [[nodiscard]] bool on_answer(model::NodeId member, const cluster::JoinReply& answer);
   void on_other_engine(model::NodeId member, const cluster::JoinReply& answer);
-  void end_round();
   void adopt(const model::Configuration& members);
 
   NodeContext& node_;
   std::move_only_function<base::Status()> on_formed_;
-  std::unique_ptr<port::Timer> pause_;   // between rounds
-  std::unique_ptr<port::Timer> notice_;  // logs the missing members
-  base::Duration notice_pause_;
-  // The incarnations reported in this round, and the number of answers outstanding.
-  model::Configuration heard_;
-  std::size_t waiting_ = 0;
-  model::Configuration seen_;  // heard_ of the last completed round
+  model::Configuration seen_;  // with the incarnations reported in the last completed round
+  port::TaskGroup tasks_{node_.environment.executor};
 };
 
 // Stops the node with a fatal error: the cluster knows its name with a different disk.

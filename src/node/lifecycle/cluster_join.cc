@@ -2,9 +2,13 @@
 
 #include "cluster/membership/engine_choice.h"
 #include "node/fork/fork_directory.h"
+#include "node/peers/peer_call.h"
+#include "port/task/wait.h"
 
 #include <fmt/format.h>
 
+#include <memory>
+#include <string>
 #include <utility>
 
 namespace ostraka::node {
@@ -33,117 +37,89 @@ base::Error with_port_advice(base::Error error) {
   return error;
 }
 
-}  // namespace
-
-ClusterJoin::ClusterJoin(NodeContext& node, std::move_only_function<base::Status()> on_admitted)
-    : node_(node),
-      on_admitted_(std::move(on_admitted)),
-      retry_(node.environment.executor.make_timer([this] { ask(next_); })) {}
-
-void ClusterJoin::begin() {
+std::unique_ptr<peer::Transport> make_join_transport(NodeContext& node) {
   peer::TransportOptions transport;
-  transport.peer_secret = node_.options.peer_secret;
-  transport.version_known = node_.options.version_known;
-  transport.log = [this](std::string_view line) {
-    node_.log(LogLevel::warning, std::string(line));
+  transport.peer_secret = node.options.peer_secret;
+  transport.version_known = node.options.version_known;
+  transport.log = [&node](std::string_view line) {
+    node.log(LogLevel::warning, std::string(line));
   };
-  transport_ = peer::make_transport(node_.environment.executor, node_.environment.to_peers(),
-                                    transport, node_.prng.next());
-  node_.log(LogLevel::info, "asking " + node_.options.join + " to be admitted");
-  tries_left_ = kJoinTries;
-  ask(node_.options.join);
-}
-
-void ClusterJoin::ask(const std::string& address) {
-  const cluster::AdminRequest request{
-      .id = 0,
-      .op = cluster::AdminOp::join,
-      .name = node_.options.name,
-      .address = node_.first_address(),
-      .incarnation = node_.identity.incarnation,
-      .engine = node_.options.engine.empty() ? std::uint8_t{0} : node_.engine->number};
-  transport_->call_address(address, peer::FrameType::join_request, cluster::encode(request),
-                           node_.now() + kJoinLimit,
-                           [this, alive = node_.alive()](base::Result<base::Buffer> reply) {
-                             if (!alive.expired()) {
-                               --tries_left_;
-                               on_reply(std::move(reply));
-                             }
-                           });
-}
-
-void ClusterJoin::on_reply(base::Result<base::Buffer> reply) {
-  base::Result<cluster::JoinReply> answer = reply.has_value()
-                                                ? cluster::decode_join_reply(reply->view())
-                                                : std::unexpected(std::move(reply).error());
-  if (!answer.has_value()) {
-    refused(with_port_advice(std::move(answer).error()), {});
-    return;
-  }
-  if (answer->error != 0) {
-    base::Error error{
-        base::error_code_from(answer->error).value_or(base::ErrorCode::unknown_outcome),
-        answer->text};
-    if (!may_ask_again(error.code)) {
-      error.code = base::ErrorCode::identity_mismatch;  // the cluster rejects this node
-    }
-    refused(std::move(error), answer->redirect);
-    return;
-  }
-  if (base::Status engine = adopt_engine(*answer); !engine.has_value()) {
-    refused(std::move(engine).error(), {});
-    return;
-  }
-  admitted(*answer);
+  return peer::make_transport(node.environment.executor, node.environment.to_peers(), transport,
+                              node.prng.next());
 }
 
 // Uses the cluster's replication engine, unless the operator required a different one.
-base::Status ClusterJoin::adopt_engine(const cluster::JoinReply& answer) {
-  const std::string& asked = node_.options.engine;
+base::Status adopt_engine(NodeContext& node, const cluster::JoinReply& answer) {
+  const std::string& asked = node.options.engine;
   const base::Result<const protocol::Engine*> engine =
       cluster::engine_of_directory(answer.engine, asked);
   if (!engine.has_value()) {
     return base::fail(
         engine.error().code,
         asked.empty() ? engine.error().context
-                      : cluster::other_engine("the cluster", answer.engine, node_.identity.engine));
+                      : cluster::other_engine("the cluster", answer.engine, node.identity.engine));
   }
-  node_.engine = *engine;
-  node_.identity.engine = node_.engine->number;
+  node.engine = *engine;
+  node.identity.engine = node.engine->number;
   return {};
 }
 
-void ClusterJoin::admitted(const cluster::JoinReply& answer) {
-  node_.identity.cluster = answer.cluster;
-  node_.identity.node = answer.node;
-  node_.origin.members = answer.members;
-  node_.origin.joined = true;
-  transport_->stop();
-  const base::Status inherited = inherit_fork(node_.environment.files, answer.text);
-  if (const base::Status opened = inherited.has_value() ? on_admitted_() : inherited;
-      !opened.has_value()) {
-    node_.fatal(opened.error());
+base::Status adopt_identity(NodeContext& node, const base::Result<cluster::JoinReply>& answer) {
+  if (!answer.has_value()) {
+    return std::unexpected(with_port_advice(answer.error()));
   }
+  if (answer->error != 0) {
+    const auto code =
+        base::error_code_from(answer->error).value_or(base::ErrorCode::unknown_outcome);
+    // A final error means that the cluster rejects this node.
+    return base::fail(may_ask_again(code) ? code : base::ErrorCode::identity_mismatch,
+                      answer->text);
+  }
+  OSTRAKA_TRY(adopt_engine(node, *answer));
+  node.identity.cluster = answer->cluster;
+  node.identity.node = answer->node;
+  node.origin.members = answer->members;
+  node.origin.joined = true;
+  return {};
 }
 
-void ClusterJoin::refused(base::Error error, const std::string& redirect) {
-  const std::string& join = node_.options.join;
-  next_ = redirect.empty() ? join : redirect;
-  const bool retryable = may_ask_again(error.code);
-  if (tries_left_ <= 0 || !retryable) {
-    error.context =
-        fmt::format("--join {}: {}{}", join,
-                    retryable ? fmt::format("given up after {} tries: ", kJoinTries) : "",
-                    error.context.empty() ? error.to_string() : error.context);
-    node_.fatal(error);
-    return;
+}  // namespace
+
+port::Task<base::Status> join_cluster(NodeContext* node) {
+  const std::string join = node->options.join;
+  const std::unique_ptr<peer::Transport> transport = make_join_transport(*node);
+  const cluster::AdminRequest request{
+      .op = cluster::AdminOp::join,
+      .name = node->options.name,
+      .address = node->first_address(),
+      .incarnation = node->identity.incarnation,
+      .engine = node->options.engine.empty() ? std::uint8_t{0} : node->engine->number};
+  node->log(LogLevel::info, "asking " + join + " to be admitted");
+  std::string address = join;
+  for (int tries_left = kJoinTries - 1;; --tries_left) {
+    const base::Result<cluster::JoinReply> answer =
+        co_await call_peer(transport.get(), address, request, node->now() + kJoinLimit);
+    co_await port::yield();  // the transport is on the stack, and cannot be destroyed yet
+    const base::Status admitted = adopt_identity(*node, answer);
+    if (admitted.has_value()) {
+      co_return inherit_fork(node->environment.files, answer->text);
+    }
+    const base::Error& error = admitted.error();
+    if (const bool retryable = may_ask_again(error.code); tries_left == 0 || !retryable) {
+      co_return base::fail(
+          error.code,
+          fmt::format("--join {}: {}{}", join,
+                      retryable ? fmt::format("given up after {} tries: ", kJoinTries) : "",
+                      error.context.empty() ? error.to_string() : error.context));
+    }
+    address = answer.has_value() && !answer->redirect.empty() ? answer->redirect : join;
+    if (tries_left % kTriesPerLine == kTriesPerLine - 1) {
+      node->log(LogLevel::warning,
+                fmt::format("--join {}: not admitted yet: {}; asking {} again, {} tries left", join,
+                            error.to_string(), address, tries_left));
+    }
+    co_await port::delay(kHousekeeping);
   }
-  if (tries_left_ % kTriesPerLine == kTriesPerLine - 1) {
-    node_.log(LogLevel::warning, fmt::format("--join {}: not admitted yet: {}; asking {} again, {} "
-                                             "tries left",
-                                             join, error.to_string(), next_, tries_left_));
-  }
-  retry_->arm(node_.now() + kHousekeeping);
 }
 
 }  // namespace ostraka::node

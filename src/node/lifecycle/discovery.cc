@@ -1,10 +1,13 @@
 #include "node/lifecycle/discovery.h"
 
+#include "base/assert.h"
 #include "cluster/membership/engine_choice.h"
 #include "cluster/membership/member_changes.h"
 #include "cluster/membership/seeds.h"
 #include "node/fork/fork_directory.h"
+#include "node/peers/peer_call.h"
 #include "node/recovery/contribution.h"
+#include "port/task/combine.h"
 
 #include <fmt/format.h>
 
@@ -28,10 +31,19 @@ cluster::JoinReply failed_reply(base::ErrorCode code, std::string text) {
   return {.error = static_cast<std::uint16_t>(code), .text = std::move(text)};
 }
 
+bool is_not_leader(const base::Result<cluster::JoinReply>& reply) {
+  return reply.has_value() &&
+         reply->error == static_cast<std::uint16_t>(base::ErrorCode::not_leader);
+}
+
+std::unexpected<base::Error> another_round(std::string reason) {
+  return base::fail(base::ErrorCode::busy, std::move(reason));
+}
+
 }  // namespace
 
-Discovery::Discovery(NodeContext& node, std::move_only_function<base::Status()> on_identity)
-    : node_(node), on_identity_(std::move(on_identity)) {}
+Discovery::Discovery(NodeContext& node, OnDone on_done)
+    : node_(node), on_done_(std::move(on_done)) {}
 
 base::Status Discovery::begin() {
   port::FileSystem& files = node_.environment.files;
@@ -57,14 +69,17 @@ base::Status Discovery::begin() {
             fmt::format("the data directory is empty: asking {} seeds for their "
                         "state, as {} at {}",
                         node_.options.discover.size(), node_.origin.name, node_.first_address()));
-  pause_ = node_.environment.executor.make_timer([this] { ask_seeds(); });
-  pause_->arm(node_.now());
+  is_listening_ = true;
+  tasks_.spawn(run(), [this](const base::Status& status) {
+    stop();  // frees the peer address
+    on_done_(status);
+  });
   return {};
 }
 
 void Discovery::stop() {
-  if (pause_ != nullptr && !std::exchange(is_stopped_, true)) {
-    pause_->disarm();
+  tasks_.cancel();
+  if (std::exchange(is_listening_, false)) {
     transport_->stop();
   }
 }
@@ -116,89 +131,92 @@ cluster::JoinReply Discovery::answer_first_seed(model::Incarnation incarnation) 
   return reply;
 }
 
-void Discovery::call(const std::string& address, const cluster::AdminRequest& request,
-                     OnAnswer on_answer) {
-  const bool is_probe = request.op == cluster::AdminOp::discover;
-  transport_->call_address(address, peer::FrameType::join_request, encode(request),
-                           node_.now() + (is_probe ? kSeedAnswerLimit : kAdmissionLimit),
-                           [this, alive = node_.alive(),
-                            done = std::move(on_answer)](base::Result<base::Buffer> reply) mutable {
-                             if (!alive.expired() && !is_stopped_ && !node_.failed) {
-                               done(reply.has_value() ? cluster::decode_join_reply(reply->view())
-                                                      : std::unexpected(std::move(reply).error()));
-                             }
-                           });
-}
-
-void Discovery::ask_seeds() {
-  const std::vector<cluster::InitialMember>& seeds = node_.options.discover;
-  answers_.assign(seeds.size(), {});
-  waiting_ = seeds.size();
-  for (std::size_t i = 0; i < seeds.size(); ++i) {
-    auto on_answer = [this, i](base::Result<cluster::JoinReply> reply) {
-      answers_[i] = read_seed_answer(node_.options.discover, node_.engine->number,
-                                     node_.options.discover[i], std::move(reply));
-      if (--waiting_ == 0) {
-        end_round();
-      }
-    };
-    if (seeds[i].name == node_.origin.name) {
-      on_answer(own_answer());
-    } else {
-      call(seeds[i].address,
-           {.op = cluster::AdminOp::discover, .name = node_.origin.name, .incarnation = state_.own},
-           on_answer);
+port::Task<base::Status> Discovery::run() {
+  co_await port::delay(base::Duration());  // after Node::start() has returned
+  while (true) {
+    const base::Status status = co_await run_round();
+    if (status.has_value() || status.error().code != base::ErrorCode::busy) {
+      co_return status;
     }
+    if (node_.now() - node_.started_at >= kWarnAfter) {
+      node_.log(LogLevel::warning, status.error().context);
+    }
+    co_await port::delay(kPausePerSeed * std::ssize(node_.options.discover));
   }
 }
 
-void Discovery::end_round() {
-  const std::vector<cluster::InitialMember>& seeds = node_.options.discover;
-  std::vector<const cluster::JoinReply*> members;
+port::Task<base::Status> Discovery::run_round() {
+  const std::vector<cluster::InitialMember> seeds = node_.options.discover;
+  std::vector<port::Task<SeedAnswer>> questions;
+  questions.reserve(seeds.size());
+  for (const cluster::InitialMember& seed : seeds) {
+    questions.push_back(ask_seed(seed));
+  }
+  const std::vector<SeedAnswer> answers = co_await port::all(std::move(questions));
+  if (node_.failed) {  // a promise could not be stored
+    co_return base::fail(base::ErrorCode::cancelled);
+  }
+  std::vector<cluster::JoinReply> members;
   std::string missing;
   for (std::size_t i = 0; i < seeds.size(); ++i) {
-    if (answers_[i].state == SeedAnswer::State::member) {
-      members.push_back(&answers_[i].reply);
-    } else if (answers_[i].state == SeedAnswer::State::unknown) {
+    if (answers[i].state == SeedAnswer::State::member) {
+      members.push_back(answers[i].reply);
+    } else if (answers[i].state == SeedAnswer::State::unknown) {
       missing += fmt::format("{}{} at {} ({})", missing.empty() ? "" : ", ", seeds[i].name,
-                             seeds[i].address, answers_[i].problem);
+                             seeds[i].address, answers[i].problem);
     }
   }
   if (!members.empty()) {
-    enter(members);
-  } else if (!missing.empty()) {
-    wait("a new cluster forms only when all seeds answer that they have no state; waiting for " +
-         missing);
-  } else if (seeds.front().name == node_.origin.name) {
-    form();
-  } else {
-    wait(fmt::format("no seed has state; waiting for {} to form the cluster", seeds.front().name));
+    co_return co_await enter(std::move(members));
   }
+  if (!missing.empty()) {
+    co_return another_round(
+        "a new cluster forms only when all seeds answer that they have no state; waiting for " +
+        missing);
+  }
+  if (seeds.front().name != node_.origin.name) {
+    co_return another_round(
+        fmt::format("no seed has state; waiting for {} to form the cluster", seeds.front().name));
+  }
+  co_return form(answers);
 }
 
-void Discovery::enter(const std::vector<const cluster::JoinReply*>& members) {
-  const cluster::JoinReply& first = *members.front();
-  for (const cluster::JoinReply* member : members) {
-    if (member->cluster != first.cluster) {
-      wait(fmt::format("{} and {} belong to different clusters: stop the nodes of the wrong one",
-                       first.text, member->text));
-      return;
+port::Task<SeedAnswer> Discovery::ask_seed(cluster::InitialMember seed) {
+  base::Result<cluster::JoinReply> reply;
+  if (seed.name == node_.origin.name) {
+    reply = own_answer();
+  } else {
+    const cluster::AdminRequest request{
+        .op = cluster::AdminOp::discover, .name = node_.origin.name, .incarnation = state_.own};
+    reply =
+        co_await call_peer(transport_.get(), seed.address, request, node_.now() + kSeedAnswerLimit);
+  }
+  co_return read_seed_answer(node_.options.discover, node_.engine->number, seed, std::move(reply));
+}
+
+port::Task<base::Status> Discovery::enter(std::vector<cluster::JoinReply> members) {
+  const cluster::JoinReply& first = members.front();
+  for (const cluster::JoinReply& member : members) {
+    if (member.cluster != first.cluster) {
+      co_return another_round(
+          fmt::format("{} and {} belong to different clusters: stop the nodes of the wrong one",
+                      first.text, member.text));
     }
   }
   if (!node_.options.engine.empty() && first.engine != node_.engine->number) {
-    node_.fatal({base::ErrorCode::identity_mismatch,
-                 cluster::other_engine("the cluster", first.engine, node_.engine->number)});
-    return;
+    co_return base::fail(base::ErrorCode::identity_mismatch,
+                         cluster::other_engine("the cluster", first.engine, node_.engine->number));
   }
-  for (const cluster::JoinReply* member : members) {
-    if (may_adopt(*member)) {
-      finish(*member, /*joined=*/false);
-      return;
+  for (const cluster::JoinReply& member : members) {
+    if (may_adopt(member)) {
+      co_return adopt(member, /*joined=*/false);
     }
   }
   // Any one of them may be cut off from the leader.
-  const cluster::JoinReply& asked = *members[node_.prng.next() % members.size()];
-  ask_admission(asked.redirect, asked.cluster, /*may_redirect=*/true);
+  const cluster::JoinReply& asked = members[node_.prng.next() % members.size()];
+  OSTRAKA_CO_ASSIGN(const cluster::JoinReply admission,
+                    co_await ask_admission(asked.redirect, asked.cluster));
+  co_return adopt(admission, /*joined=*/true);
 }
 
 // A founder other than the first seed has kept its own promise, so its word is enough.
@@ -210,33 +228,44 @@ bool Discovery::may_adopt(const cluster::JoinReply& member) const {
           sender->incarnation == state_.promised);
 }
 
-void Discovery::ask_admission(const std::string& address, model::ClusterId cluster,
-                              bool may_redirect) {
+port::Task<base::Result<cluster::JoinReply>> Discovery::ask_admission(std::string address,
+                                                                      model::ClusterId cluster) {
   const cluster::AdminRequest request{.id = cluster.value(),
                                       .op = cluster::AdminOp::member_replace,
                                       .name = node_.origin.name,
                                       .address = node_.first_address(),
                                       .incarnation = state_.own};
-  call(address, request, [this, cluster, may_redirect](base::Result<cluster::JoinReply> reply) {
-    if (!reply.has_value()) {
-      wait("not admitted to the cluster yet: " + reply.error().to_string());
-    } else if (reply->error == 0) {
-      finish(*reply, /*joined=*/true);
-    } else if (reply->error != static_cast<std::uint16_t>(base::ErrorCode::not_leader)) {
-      const auto code = base::error_code_from(reply->error).value_or(base::ErrorCode::unsupported);
-      wait(fmt::format("not admitted to the cluster yet: {}",
-                       reply->text.empty() ? std::string(base::text_of(code)) : reply->text));
-    } else if (may_redirect && !reply->redirect.empty()) {
-      ask_admission(reply->redirect, cluster, /*may_redirect=*/false);
-    } else {
-      wait(
-          "not admitted to the cluster yet: it has no leader; if a majority of its voters have "
-          "lost their disks, see 'ostraka recover --help'");
-    }
-  });
+  const auto ask = [&](const std::string& at) {
+    return call_peer(transport_.get(), at, request, node_.now() + kAdmissionLimit);
+  };
+  base::Result<cluster::JoinReply> reply = co_await ask(address);
+  if (is_not_leader(reply) && !reply->redirect.empty() && !node_.failed) {
+    reply = co_await ask(reply->redirect);
+  }
+  if (node_.failed) {
+    co_return base::fail(base::ErrorCode::cancelled);
+  }
+  if (!reply.has_value()) {
+    co_return another_round("not admitted to the cluster yet: " + reply.error().to_string());
+  }
+  if (is_not_leader(reply)) {
+    co_return another_round(
+        "not admitted to the cluster yet: it has no leader; if a majority of its voters have "
+        "lost their disks, see 'ostraka recover --help'");
+  }
+  if (reply->error != 0) {
+    const auto code = base::error_code_from(reply->error).value_or(base::ErrorCode::unsupported);
+    co_return another_round(
+        fmt::format("not admitted to the cluster yet: {}",
+                    reply->text.empty() ? std::string(base::text_of(code)) : reply->text));
+  }
+  co_return reply;
 }
 
-void Discovery::form() {
+base::Status Discovery::form(const std::vector<SeedAnswer>& answers) {
+  OSTRAKA_ASSERT(std::ranges::count(answers, SeedAnswer::State::empty, &SeedAnswer::state) ==
+                     std::ssize(node_.options.discover),
+                 "a cluster forms only if no seed has state");
   const std::vector<cluster::InitialMember>& seeds = node_.options.discover;
   // Random, so that a cluster that is created again from the same seeds rejects leftover nodes.
   cluster::JoinReply first{.cluster = model::ClusterId(node_.prng.next() | 1U),
@@ -244,24 +273,18 @@ void Discovery::form() {
                            .engine = node_.engine->number};
   for (model::Member& voter : first.members.voters) {
     const auto seed = std::ranges::find(seeds, voter.name, &cluster::InitialMember::name);
-    voter.incarnation = answers_[static_cast<std::size_t>(seed - seeds.begin())].incarnation;
+    voter.incarnation = answers[static_cast<std::size_t>(seed - seeds.begin())].incarnation;
   }
-  finish(first, /*joined=*/false);
+  return adopt(first, /*joined=*/false);
 }
 
-void Discovery::finish(const cluster::JoinReply& membership, bool joined) {
+base::Status Discovery::adopt(const cluster::JoinReply& membership, bool joined) {
   const model::Member* self = cluster::find_name(membership.members, node_.origin.name);
   if (self == nullptr || self->incarnation != state_.own) {
-    wait("not admitted to the cluster yet: its membership changed meanwhile");
-    return;
+    return another_round("not admitted to the cluster yet: its membership changed meanwhile");
   }
-  const base::Result<const protocol::Engine*> engine =
-      cluster::engine_of_directory(membership.engine, node_.options.engine);
-  if (!engine.has_value()) {
-    node_.fatal(engine.error());
-    return;
-  }
-  node_.engine = *engine;
+  OSTRAKA_ASSIGN(node_.engine,
+                 cluster::engine_of_directory(membership.engine, node_.options.engine));
   node_.identity.engine = node_.engine->number;
   node_.identity.cluster = membership.cluster;
   node_.identity.node = self->id;
@@ -273,21 +296,7 @@ void Discovery::finish(const cluster::JoinReply& membership, bool joined) {
   node_.log(LogLevel::info,
             fmt::format("{} cluster {:016x} as node {}", joined ? "joined" : "formed",
                         membership.cluster.value(), self->id.value()));
-  const base::Status inherited =
-      inherit_fork(node_.environment.files, joined ? membership.text : "");
-  stop();  // frees the peer address
-  if (const base::Status opened = inherited.has_value() ? on_identity_() : inherited;
-      !opened.has_value()) {
-    node_.fatal(opened.error());
-  }
-}
-
-void Discovery::wait(const std::string& reason) {
-  if (node_.now() - node_.started_at >= kWarnAfter) {
-    node_.log(LogLevel::warning, reason);
-  }
-  const auto seeds = static_cast<std::int64_t>(node_.options.discover.size());
-  pause_->arm(node_.now() + kPausePerSeed * seeds);
+  return inherit_fork(node_.environment.files, joined ? membership.text : "");
 }
 
 }  // namespace ostraka::node

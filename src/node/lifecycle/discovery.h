@@ -19,9 +19,9 @@
 #include "node/lifecycle/discovery_state.h"
 #include "node/lifecycle/node_context.h"
 #include "node/lifecycle/seed_answers.h"
+#include "port/task/task_group.h"
 #include "replication/peer/transport.h"
 
-#include <cstddef>
 #include <functional>
 #include <memory>
 #include <string>
@@ -31,16 +31,16 @@ namespace ostraka::node {
 
 class Discovery final : private peer::TransportHandler {
  public:
-  // `on_identity` continues startup. The identity, members and engine are then in the context.
-  Discovery(NodeContext& node, std::move_only_function<base::Status()> on_identity);
+  // On success, the identity, members and engine are in the context. An error is fatal.
+  using OnDone = std::move_only_function<void(const base::Status&)>;
+
+  Discovery(NodeContext& node, OnDone on_done);
 
   // Listens on the peer address. Errors: those of the file system and the network.
   [[nodiscard]] base::Status begin();
   void stop();
 
  private:
-  using OnAnswer = std::move_only_function<void(base::Result<cluster::JoinReply>)>;
-
   void on_protocol_message(peer::ReceivedMessage& /*received*/) override {}
   void on_frame(model::NodeId from, peer::FrameType type, model::ShardId call,
                 base::ByteView body) override;
@@ -49,29 +49,27 @@ class Discovery final : private peer::TransportHandler {
 
   [[nodiscard]] cluster::JoinReply own_answer() const;
   [[nodiscard]] cluster::JoinReply answer_first_seed(model::Incarnation incarnation);
-  void call(const std::string& address, const cluster::AdminRequest& request, OnAnswer on_answer);
-  void ask_seeds();
-  void end_round();
-  void enter(const std::vector<const cluster::JoinReply*>& members);
+  port::Task<base::Status> run();
+  // Errors: busy (another round is needed, for the reason in the context); any other is fatal.
+  port::Task<base::Status> run_round();
+  port::Task<SeedAnswer> ask_seed(cluster::InitialMember seed);
+  port::Task<base::Status> enter(std::vector<cluster::JoinReply> members);
   [[nodiscard]] bool may_adopt(const cluster::JoinReply& member) const;
-  void ask_admission(const std::string& address, model::ClusterId cluster, bool may_redirect);
-  void form();
-  void finish(const cluster::JoinReply& membership, bool joined);
-  // Logs the reason and starts another round after a pause.
-  void wait(const std::string& reason);
+  port::Task<base::Result<cluster::JoinReply>> ask_admission(std::string address,
+                                                             model::ClusterId cluster);
+  [[nodiscard]] base::Status form(const std::vector<SeedAnswer>& answers);
+  [[nodiscard]] base::Status adopt(const cluster::JoinReply& membership, bool joined);
 
   NodeContext& node_;
-  std::move_only_function<base::Status()> on_identity_;
+  OnDone on_done_;
   std::unique_ptr<peer::Transport> transport_;
-  std::unique_ptr<port::Timer> pause_;
   DiscoveryState state_;
   bool has_replicas_ = false;  // prepared by `ostraka recover --contribute`
-  bool is_stopped_ = false;
+  bool is_listening_ = false;
   model::Incarnation first_seed_;  // the last one that asked
   base::Instant unsure_until_;     // this node does not claim to have no state before then
   std::string unsure_reason_;
-  std::vector<SeedAnswer> answers_;  // of this round, in the order of the seeds
-  std::size_t waiting_ = 0;
+  port::TaskGroup tasks_{node_.environment.executor};
 };
 
 }  // namespace ostraka::node

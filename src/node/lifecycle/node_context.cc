@@ -3,7 +3,6 @@
 #include "cluster/membership/members.h"
 #include "cluster/membership/wildcard_address.h"
 #include "node/access/access_sync.h"
-#include "node/fork/fork_isolation.h"
 #include "replication/replica/membership_target.h"
 
 #include <algorithm>
@@ -19,9 +18,6 @@ void Components::destroy() {
   }
   if (access != nullptr) {
     access->stop();
-  }
-  if (fork != nullptr) {
-    fork->stop();
   }
   http.reset();
   // A front end may use the memory budget of an earlier front end.
@@ -73,8 +69,8 @@ void NodeContext::retire() {
   }
   log(LogLevel::warning, "this node was removed from the cluster; it no longer serves requests");
   // In a separate turn: the caller may be applying the log, or still opening the front ends.
-  environment.executor.post([this, still = alive()] {
-    if (still.expired() || !has_opened_front_ends) {
+  tasks.post([this] {
+    if (!has_opened_front_ends) {
       return;
     }
     for (const std::unique_ptr<FrontEnd>& front_end : parts.front_ends) {

@@ -1,8 +1,6 @@
 // The state that the phases of a node's life cycle share: its environment, identity and components.
 //
-// Each phase is a separate object: ClusterJoin, ClusterBootstrap, Serving, Reporting, Stopping.
-// Threads: one reactor. Ownership: Node::Impl owns the context and the phases, which all live as
-// long as the node.
+// Threads: one reactor. Ownership: Node::Impl owns the context and the phases.
 #pragma once
 
 #include "base/prng.h"
@@ -20,6 +18,7 @@
 #include "gateway/http/server.h"
 #include "node/front_end.h"
 #include "node/node.h"
+#include "port/task/task_group.h"
 #include "protocol/engines/engines.h"
 #include "replication/peer/transport.h"
 #include "storage/tables/table_fetcher.h"
@@ -84,8 +83,6 @@ struct NodeContext {
   // Writes one line to the operator log. Repeated lines are rate-limited.
   void log(LogLevel level, const std::string& line);
   [[nodiscard]] base::Instant now() const { return environment.executor.now(); }
-  // Expires when the node is destroyed. Guards callbacks that may run later.
-  [[nodiscard]] std::weak_ptr<bool> alive() const { return alive_token; }
   // As Node::change_secrets().
   void change_secrets(std::string password, std::string peer_secret);
   // The meta shard's replica; null while it is not open.
@@ -123,7 +120,8 @@ struct NodeContext {
   bool removed = false;
   bool has_opened_front_ends = false;  // stays true after stop()
   bool serving = false;                // from the opening of the front ends to stop()
-  std::shared_ptr<bool> alive_token = std::make_shared<bool>(true);
+  // For work that ends with the node. It is cancelled before any component or phase is destroyed.
+  port::TaskGroup tasks{environment.executor};
 };
 
 }  // namespace ostraka::node

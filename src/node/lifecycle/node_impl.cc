@@ -13,9 +13,11 @@
 #include "node/client_listeners.h"
 #include "node/etcd/etcd_front_end.h"
 #include "node/fork/fork_isolation.h"
+#include "node/lifecycle/cluster_join.h"
 #include "node/lifecycle/console_host.h"
 #include "node/lifecycle/standby_parts.h"
 #include "node/lifecycle/startup_reserve.h"
+#include "node/lifecycle/stopping.h"
 #include "node/peers/copy_guard.h"
 #include "node/recovery/contribution.h"
 #include "node/redis/redis_front_end.h"
@@ -84,23 +86,27 @@ kv::StateMachineOptions state_of_shards(const Options& options) {
 
 Node::Impl::Impl(Environment environment, Options options, NodeListener& listener)
     : context_(std::move(environment), std::move(options), listener),
-      joining_(context_, [this] { return open_as_new_member(); }),
-      discovery_(context_, [this] { return open_as_new_member(); }),
+      discovery_(context_, [this](const base::Status& admitted) { on_admission(admitted); }),
       bootstrap_(context_, [this] { return open_shard(); }),
       serving_(context_),
       redundancy_(context_),
-      reporting_(context_, bootstrap_, redundancy_),
-      stopping_(context_, [this] {
-        joining_.stop();
-        discovery_.stop();
-        bootstrap_.stop();
-        serving_.stop();
-        redundancy_.stop();
-      }) {}
+      reporting_(context_, bootstrap_, redundancy_) {}
 
 Node::Impl::~Impl() {
-  context_.alive_token.reset();
+  context_.tasks.cancel();
+  bootstrap_.stop();
   context_.parts.destroy();
+}
+
+void Node::Impl::stop(std::move_only_function<void()> on_stopped) {
+  const auto stop_phases = [this] {
+    joining_.cancel();
+    discovery_.stop();
+    bootstrap_.stop();
+    serving_.stop();
+    redundancy_.stop();
+  };
+  context_.tasks.spawn(stop_node(&context_, stop_phases), std::move(on_stopped));
 }
 
 base::Status Node::Impl::start() {
@@ -148,7 +154,7 @@ base::Status Node::Impl::begin_empty_directory() {
   }
   if (!options.join.empty()) {
     OSTRAKA_TRY(write_identity_marker());
-    joining_.begin();
+    joining_.spawn(join_cluster(&context_), std::bind_front(&Impl::on_admission, this));
     return {};
   }
   OSTRAKA_ASSIGN(const bool contributes, context_.environment.files.exists(kContributionMarker));
@@ -211,6 +217,13 @@ base::Status Node::Impl::initialise() {
 base::Status Node::Impl::persist_identity() {
   OSTRAKA_TRY(cluster::write_origin(context_.environment.files, context_.origin));
   return wal::initialise_data_directory(context_.environment.files, context_.identity);
+}
+
+void Node::Impl::on_admission(const base::Status& admitted) {
+  if (const base::Status opened = admitted.has_value() ? open_as_new_member() : admitted;
+      !opened.has_value()) {
+    context_.fatal(opened.error());
+  }
 }
 
 base::Status Node::Impl::open_as_new_member() {
@@ -555,8 +568,7 @@ base::Status Node::Impl::open_front_ends() {
                                   .store = *parts.store,
                                   .leaderless = parts.agent->leaderless(),
                                   .status = reporting_,
-                                  .access = access,
-                                  .alive = context_.alive()});
+                                  .access = access});
   OSTRAKA_TRY(listen_for_clients(environment, *parts.http, options.http_listen,
                                  options.http_tls_listen, context_.http_tls));
   context_.serving = true;

@@ -4,14 +4,13 @@
 
 #include "cluster/admin/http_access.h"
 #include "node/lifecycle/bootstrap.h"
-#include "node/lifecycle/cluster_join.h"
 #include "node/lifecycle/discovery.h"
 #include "node/lifecycle/node_context.h"
 #include "node/lifecycle/redundancy_wait.h"
 #include "node/lifecycle/reporting.h"
 #include "node/lifecycle/serving.h"
-#include "node/lifecycle/stopping.h"
 #include "node/node.h"
+#include "port/task/task_group.h"
 
 #include <functional>
 #include <string>
@@ -29,7 +28,7 @@ class Node::Impl final {
   Impl& operator=(const Impl&) = delete;
 
   [[nodiscard]] base::Status start();
-  void stop(std::move_only_function<void()> on_stopped) { stopping_.begin(std::move(on_stopped)); }
+  void stop(std::move_only_function<void()> on_stopped);
   void change_secrets(std::string password, std::string peer_secret) {
     context_.change_secrets(std::move(password), std::move(peer_secret));
   }
@@ -45,6 +44,7 @@ class Node::Impl final {
   [[nodiscard]] base::Status begin_empty_directory();
   [[nodiscard]] base::Status initialise();
   [[nodiscard]] base::Status persist_identity();
+  void on_admission(const base::Status& admitted);
   [[nodiscard]] base::Status open_as_new_member();
   [[nodiscard]] base::Status write_identity_marker();
   [[nodiscard]] base::Status open();
@@ -64,14 +64,13 @@ class Node::Impl final {
   [[nodiscard]] base::Status open_console(const admin::HttpAccess& access);
 
   NodeContext context_;
-  ClusterJoin joining_;
   Discovery discovery_;
   ClusterBootstrap bootstrap_;
   Serving serving_;
   RedundancyWait redundancy_;
   Reporting reporting_;
-  Stopping stopping_;
   RedisFrontEnd* redis_ = nullptr;  // one of the context's front ends
+  port::TaskGroup joining_{context_.environment.executor};
 };
 
 }  // namespace ostraka::node

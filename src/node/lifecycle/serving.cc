@@ -130,14 +130,11 @@ void Serving::on_frame(model::NodeId from, peer::FrameType type, model::ShardId 
     const auto objection = [&parts, shard](const std::string& name, const std::string& address) {
       return parts.transport->caller_certificate_error(shard, name, address);
     };
-    parts.admin->on_join(body, objection,
-                         [this, alive = node_.alive(), shard](const std::string& answer) {
-                           if (!alive.expired()) {
-                             static_cast<void>(node_.parts.transport->send_frame(
-                                 model::NodeId{}, peer::Channel::control,
-                                 peer::FrameType::join_reply, shard, with_fork(node_, answer)));
-                           }
-                         });
+    parts.admin->on_join(body, objection, [this, shard](const std::string& answer) {
+      static_cast<void>(node_.parts.transport->send_frame(model::NodeId{}, peer::Channel::control,
+                                                          peer::FrameType::join_reply, shard,
+                                                          with_fork(node_, answer)));
+    });
     return;
   }
   if (type == peer::FrameType::shard_report && !from.is_none()) {

@@ -2,9 +2,11 @@
 
 #include "node/access/access_sync.h"
 #include "node/access/audit_log.h"
+#include "port/task/wait.h"
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 namespace ostraka::node {
 namespace {
@@ -12,27 +14,9 @@ namespace {
 // The part of the stop limit that is reserved for the work after the last checkpoint.
 constexpr base::Duration kTeardown = base::Duration::milliseconds(500);
 
-}  // namespace
-
-Stopping::Stopping(NodeContext& node, std::move_only_function<void()> on_closing)
-    : node_(node), on_closing_(std::move(on_closing)) {}
-
-void Stopping::begin(std::move_only_function<void()> on_stopped) {
-  on_stopped_ = std::move(on_stopped);
-  node_.serving = false;
-  deadline_ = node_.now() + node_.options.stop_limit;
-  if (!node_.has_opened_front_ends) {
-    close();
-    return;
-  }
-  node_.parts.agent->hand_over();
-  // Clients are served until another node leads.
-  hand_over();
-}
-
 // The active voter with the longest log; none if this node does not lead.
-model::NodeId Stopping::successor() const {
-  const replica::Replica* replica = node_.replica();
+model::NodeId next_leader(const NodeContext& node) {
+  const replica::Replica* replica = node.replica();
   if (replica == nullptr || !replica->leads()) {
     return {};
   }
@@ -40,7 +24,7 @@ model::NodeId Stopping::successor() const {
   std::pair<bool, model::LogIndex> best_is;  // fit to lead, then log length
   for (const protocol::PeerStatus& peer : replica->status().protocol.peers) {
     const std::pair is{!peer.unfit, peer.match};
-    if (!peer.learner && peer.recently_active && peer.id != node_.identity.node &&
+    if (!peer.learner && peer.recently_active && peer.id != node.identity.node &&
         (best.is_none() || is > best_is)) {
       best = peer.id;
       best_is = is;
@@ -49,74 +33,33 @@ model::NodeId Stopping::successor() const {
   return best;
 }
 
-void Stopping::hand_over() {
-  const model::NodeId best = successor();
+port::Task<> hand_over_leadership(NodeContext* node) {
+  node->parts.agent->hand_over();
+  const model::NodeId best = next_leader(*node);
   if (best.is_none()) {
-    drain();
-    return;
+    co_return;
   }
-  node_.log(LogLevel::info, "handing leadership to " + node_.parts.admin->name_of(best));
-  node_.replica()->transfer_leadership(best, [this,
-                                              alive = node_.alive()](const base::Status& status) {
-    if (alive.expired()) {
-      return;
-    }
-    if (!status.has_value()) {
-      node_.log(LogLevel::warning, "leadership was not handed over: " + status.error().to_string());
-    }
-    node_.environment.executor.post([this, alive] {
-      if (!alive.expired()) {
-        drain();
-      }
-    });
-  });
+  node->log(LogLevel::info, "handing leadership to " + node->parts.admin->name_of(best));
+  const base::Status status = co_await port::completion<base::Status>(
+      [&](auto done) { node->replica()->transfer_leadership(best, done); });
+  if (!status.has_value()) {
+    node->log(LogLevel::warning, "leadership was not handed over: " + status.error().to_string());
+  }
+  co_await port::yield();  // the replica is on the stack
 }
 
 // Accepts no new connections, and answers the requests in flight.
-void Stopping::drain() {
-  const base::Instant limit = node_.now() + node_.options.drain_limit;
-  draining_ = node_.parts.front_ends.size();
-  for (const std::unique_ptr<FrontEnd>& front_end : node_.parts.front_ends) {
-    front_end->drain(std::min(limit, deadline_), [this, alive = node_.alive()] {
-      if (!alive.expired() && --draining_ == 0) {
-        close();
-      }
-    });
+port::Task<> drain_front_ends(NodeContext* node, base::Instant deadline) {
+  std::vector<port::Completion<>> drained;
+  for (const std::unique_ptr<FrontEnd>& front_end : node->parts.front_ends) {
+    front_end->drain(deadline, drained.emplace_back().callback());
+  }
+  for (const port::Completion<>& each : drained) {
+    co_await each;
   }
 }
 
-// The checkpoint only shortens the next start. The log has the same data, so shutdown does not wait
-// for it beyond the time limit.
-void Stopping::close() {
-  on_closing_();
-  if (node_.parts.store == nullptr || node_.failed) {
-    std::exchange(on_stopped_, nullptr)();
-    return;
-  }
-  const auto done = [this, alive = node_.alive()](const base::Status& status) {
-    if (alive.expired()) {
-      return;
-    }
-    if (!status.has_value()) {
-      node_.log(LogLevel::warning, "last checkpoint: " + status.error().to_string());
-    }
-    stop_parts();
-    const auto report = [this, alive] {
-      if (!alive.expired()) {
-        std::exchange(on_stopped_, nullptr)();
-      }
-    };
-    if (node_.parts.audit != nullptr) {
-      node_.parts.audit->finish(report);
-    } else {
-      node_.environment.executor.post(report);
-    }
-  };
-  node_.parts.store->checkpoint_until(deadline_ - kTeardown, done);
-}
-
-void Stopping::stop_parts() {
-  Components& parts = node_.parts;
+void stop_parts(Components& parts) {
   parts.http->stop();
   parts.access->stop();
   parts.standby->stop();
@@ -130,6 +73,35 @@ void Stopping::stop_parts() {
   parts.router()->stop();
   parts.store->stop();
   parts.transport->stop();
+}
+
+}  // namespace
+
+port::Task<> stop_node(NodeContext* node, port::Closure stop_phases) {
+  node->serving = false;
+  const base::Instant deadline = node->now() + node->options.stop_limit;
+  if (node->has_opened_front_ends) {
+    co_await hand_over_leadership(node);  // clients are served until another node leads
+    co_await drain_front_ends(node, std::min(node->now() + node->options.drain_limit, deadline));
+  }
+  stop_phases();
+  if (node->parts.store == nullptr || node->failed) {
+    co_return;
+  }
+  // The checkpoint only shortens the next start. The log has the same data, so shutdown does not
+  // wait for it beyond the time limit.
+  const base::Status status = co_await port::completion<base::Status>(
+      [&](auto done) { node->parts.store->checkpoint_until(deadline - kTeardown, done); });
+  if (!status.has_value()) {
+    node->log(LogLevel::warning, "last checkpoint: " + status.error().to_string());
+  }
+  co_await port::yield();  // the parts cancel their tasks, so none of those may be on the stack
+  stop_parts(node->parts);
+  if (node->parts.audit != nullptr) {
+    co_await port::completion([&](auto done) { node->parts.audit->finish(done); });
+  } else {
+    co_await port::yield();  // runs what the parts have posted
+  }
 }
 
 }  // namespace ostraka::node

@@ -87,17 +87,13 @@ void AddressChange::persist_address(const std::string& own) {
     return;
   }
   writing_ = true;
-  replica->change_membership(std::move(target), /*joint=*/false,
-                             [this, alive = node_.alive(), changes](const base::Status& status) {
-                               if (alive.expired()) {
-                                 return;
-                               }
-                               writing_ =
-                                   false;  // if another change was pending, the next call retries
-                               if (status.has_value()) {
-                                 node_.log(LogLevel::info, changes);
-                               }
-                             });
+  const auto on_changed = [this, changes](const base::Status& status) {
+    writing_ = false;  // if another change was pending, the next call retries
+    if (status.has_value()) {
+      node_.log(LogLevel::info, changes);
+    }
+  };
+  replica->change_membership(std::move(target), /*joint=*/false, node_.tasks.guard(on_changed));
 }
 
 }  // namespace ostraka::node

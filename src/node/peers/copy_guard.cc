@@ -5,12 +5,13 @@
 #include "cluster/membership/members.h"
 #include "node/fork/fork_directory.h"
 #include "node/fork/fork_isolation.h"
+#include "node/peers/peer_call.h"
 #include "node/peers/peer_handshake.h"
+#include "port/task/wait.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <memory>
 #include <utility>
 #include <vector>
 
@@ -53,7 +54,7 @@ base::Status CopyGuard::open() {
 void CopyGuard::begin() {
   if (has_moved()) {
     moves_ = listed_moves();
-    look_for_original();
+    node_.tasks.spawn(look_for_original());
   }
   may_dial_ = !is_looking_;
 }
@@ -65,7 +66,7 @@ void CopyGuard::tick() {
     return;
   }
   if (!has_had_leader_ && has_moved()) {
-    look_for_original();
+    node_.tasks.spawn(look_for_original());
   }
   const std::vector<model::Member>& members = node_.parts.store->members();
   std::erase_if(moves_, [&members](const auto& move) {
@@ -117,26 +118,20 @@ std::string CopyGuard::address_to_dial(model::NodeId member, const std::string& 
   return move == moves_.end() ? known : move->second.listed;
 }
 
-void CopyGuard::look_for_original() {
+port::Task<> CopyGuard::look_for_original() {
   if (node_.parts.fork->is_isolated() || node_.failed || std::exchange(is_looking_, true)) {
-    return;
+    co_return;
   }
   cluster::AdminRequest greeting = PeerHandshake::of(node_);
   greeting.address = node_.advertised_address();
   const std::string recorded = node_.own_entry()->peer_address;
-  node_.parts.transport->call_address(
-      recorded, peer::FrameType::join_request, encode(greeting), node_.now() + kOriginalAnswerLimit,
-      [this, alive = node_.alive(), recorded](const base::Result<base::Buffer>& reply) {
-        if (alive.expired()) {
-          return;
-        }
-        is_looking_ = false;
-        may_dial_ = !node_.failed;
-        const auto answer = cluster::decode_join_reply(reply.has_value() ? reply->view() : "");
-        if (answer.has_value() && answer->error == 0 && answer->node == node_.identity.node) {
-          on_original(recorded);
-        }
-      });
+  const base::Result<cluster::JoinReply> answer = co_await call_peer(
+      node_.parts.transport.get(), recorded, greeting, node_.now() + kOriginalAnswerLimit);
+  is_looking_ = false;
+  may_dial_ = !node_.failed;
+  if (answer.has_value() && answer->error == 0 && answer->node == node_.identity.node) {
+    on_original(recorded);
+  }
 }
 
 void CopyGuard::on_original(const std::string& address) {
@@ -222,29 +217,26 @@ void CopyGuard::advance() {
   }
 }
 
-// After a failure the peers keep hearing the stored position, and the next tick tries again.
 void CopyGuard::store() {
-  if (current_ == stored_ || std::exchange(is_storing_, true)) {
-    return;
+  if (current_ != stored_ && !is_storing_) {
+    node_.tasks.spawn(write(current_));
   }
-  const auto status = std::make_shared<base::Status>();
-  node_.environment.executor.run_blocking(
-      ::ostraka::store::Options().blocking_lane,
-      [&files = node_.environment.files, contents = encode(current_), status] {
-        *status = port::replace_file(files, peer::kLineageFile, contents);
-      },
-      [this, alive = node_.alive(), written = current_, status] {
-        if (alive.expired()) {
-          return;
-        }
-        is_storing_ = false;
-        if (status->has_value()) {
-          stored_ = written;
-        } else {
-          node_.log(LogLevel::warning,
-                    "the lineage cannot be stored yet: " + status->error().to_string());
-        }
-      });
+}
+
+// After a failure the peers keep hearing the stored position, and the next tick tries again.
+port::Task<> CopyGuard::write(peer::DirectoryLineage lineage) {
+  is_storing_ = true;
+  const base::Status status =
+      co_await port::run_blocking(::ostraka::store::Options().blocking_lane,
+                                  [&files = node_.environment.files, contents = encode(lineage)] {
+                                    return port::replace_file(files, peer::kLineageFile, contents);
+                                  });
+  is_storing_ = false;
+  if (status.has_value()) {
+    stored_ = std::move(lineage);
+  } else {
+    node_.log(LogLevel::warning, "the lineage cannot be stored yet: " + status.error().to_string());
+  }
 }
 
 }  // namespace ostraka::node

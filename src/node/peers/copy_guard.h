@@ -14,6 +14,7 @@
 #include "base/time.h"
 #include "cluster/rpc/admin_frame.h"
 #include "node/lifecycle/node_context.h"
+#include "port/task/task.h"
 #include "replication/peer/lineage.h"
 
 #include <cstdint>
@@ -58,10 +59,11 @@ class CopyGuard final : public peer::LineageKeeper {
 
   [[nodiscard]] bool has_moved() const;
   [[nodiscard]] std::map<model::NodeId, Move> listed_moves() const;
-  void look_for_original();
+  port::Task<> look_for_original();
   void on_original(const std::string& address);
   void advance();
   void store();
+  port::Task<> write(peer::DirectoryLineage lineage);
 
   NodeContext& node_;
   peer::DirectoryLineage stored_;

@@ -3,6 +3,7 @@
 #include "cluster/membership/members.h"
 #include "node/lifecycle/bootstrap.h"
 #include "node/peers/copy_guard.h"
+#include "node/peers/peer_call.h"
 
 #include <fmt/format.h>
 
@@ -70,20 +71,16 @@ void PeerHandshake::greet(bool include_all) {
   if (std::string address = address_to_advertise(); !address.empty()) {
     request.address = std::move(address);
   }
-  const std::string greeting = cluster::encode(request);
   for (const model::Member& member : members) {
     const std::string address = node_.parts.copies->address_to_dial(member.id, member.peer_address);
     if (member.id == node_.identity.node || address.empty() ||
         (!include_all && !strangers.contains(member.id))) {
       continue;
     }
-    node_.parts.transport->call_address(
-        address, peer::FrameType::join_request, greeting, node_.now() + kGreetLimit,
-        [this, alive = node_.alive(), name = member.name](const base::Result<base::Buffer>& reply) {
-          if (alive.expired() || !reply.has_value()) {
-            return;
-          }
-          if (const auto answer = cluster::decode_join_reply(reply->view()); answer.has_value()) {
+    node_.tasks.spawn(
+        call_peer(node_.parts.transport.get(), address, request, node_.now() + kGreetLimit),
+        [this, name = member.name](const base::Result<cluster::JoinReply>& answer) {
+          if (answer.has_value()) {
             on_answer(name, *answer);
           }
         });

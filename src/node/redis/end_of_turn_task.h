@@ -5,9 +5,9 @@
 #pragma once
 
 #include "port/executor.h"
+#include "port/task/task_group.h"
 
 #include <functional>
-#include <memory>
 #include <utility>
 
 namespace ostraka::node {
@@ -18,21 +18,20 @@ class EndOfTurnTask {
       : executor_(executor), work_(std::move(work)) {}
 
   void ask() {
-    if (std::exchange(*is_asked_, true)) {
+    if (std::exchange(is_asked_, true)) {
       return;
     }
-    executor_.post_end_of_turn([this, asked = std::weak_ptr<bool>(is_asked_)] {
-      if (const std::shared_ptr<bool> still = asked.lock()) {
-        *still = false;
-        work_();
-      }
-    });
+    executor_.post_end_of_turn(tasks_.guard([this] {
+      is_asked_ = false;
+      work_();
+    }));
   }
 
  private:
   port::Executor& executor_;
   std::function<void()> work_;
-  std::shared_ptr<bool> is_asked_ = std::make_shared<bool>(false);
+  bool is_asked_ = false;
+  port::TaskGroup tasks_{executor_};
 };
 
 }  // namespace ostraka::node

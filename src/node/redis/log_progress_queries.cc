@@ -26,11 +26,8 @@ void LogProgressQueries::ask(model::ShardId shard, OnProgress done) {
 void LogProgressQueries::send(model::ShardId shard, std::vector<OnProgress> askers) {
   const model::ShardRecord* const record = node_.parts.router()->map().shard(shard);
   next_.try_emplace(shard);
-  auto on_reply = [this, alive = node_.alive(), shard,
+  auto on_reply = [this, shard,
                    all = std::move(askers)](const base::Result<std::string>& reply) mutable {
-    if (alive.expired()) {
-      return;
-    }
     std::vector<OnProgress> next = std::move(next_.extract(shard).mapped());
     if (!next.empty()) {
       send(shard, std::move(next));
@@ -44,7 +41,7 @@ void LogProgressQueries::send(model::ShardId shard, std::vector<OnProgress> aske
     on_reply(base::fail(base::ErrorCode::no_leader));
   } else {
     node_.parts.admin->request_log_progress(record->primary_config->primary, shard,
-                                            std::move(on_reply));
+                                            node_.tasks.guard(std::move(on_reply)));
   }
 }
 

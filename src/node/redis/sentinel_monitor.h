@@ -9,12 +9,12 @@
 #include "gateway/resp/pubsub/channels.h"
 #include "gateway/resp/sentinel/sentinel_view.h"
 #include "node/lifecycle/node_context.h"
+#include "port/task/task_group.h"
 
 #include <array>
 #include <cstddef>
 #include <functional>
 #include <map>
-#include <memory>
 #include <set>
 #include <string>
 #include <vector>
@@ -66,7 +66,7 @@ class SentinelMonitor final : public gateway::resp::SentinelView {
   // TLS. A client may have connected to a master that was replaced between two ticks.
   mutable std::array<std::set<std::string>, 2> named_masters_;
   base::Instant disconnect_at_ = base::Instant::never();
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  port::TaskGroup tasks_{node_.environment.executor};
 };
 
 }  // namespace ostraka::node

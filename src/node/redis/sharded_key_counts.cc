@@ -2,9 +2,12 @@
 
 #include "codec/cluster/migration_fence.h"
 #include "codec/txn/transaction.h"
+#include "port/task/wait.h"
+#include "routing/router/shard_client.h"
 
+#include <algorithm>
 #include <array>
-#include <utility>
+#include <string>
 
 namespace ostraka::node {
 namespace {
@@ -13,18 +16,17 @@ constexpr std::int64_t kCountedAtOnce = 2000;
 // The pause after each step, as a multiple of the step's duration.
 constexpr std::int64_t kCountPauseFactor = 20;
 constexpr base::Duration kCountEvery = base::Duration::seconds(1);
+constexpr base::Duration kCountCallLimit = base::Duration::seconds(5);
 
 }  // namespace
 
-ShardedKeyCounts::ShardedKeyCounts(port::Executor& executor, router::Router& router)
-    : executor_(executor),
-      router_(router),
-      timer_(executor.make_timer([this] { ask(); })),
-      calls_(executor, router) {}
+model::KeyspaceId ShardedKeyCounts::keyspace_of(std::uint32_t database) const {
+  return router_.database(database).value_or(router::Database()).keyspace;
+}
 
 void ShardedKeyCounts::fill_in(std::vector<gateway::resp::DatabaseFacts>& databases) {
   for (std::uint32_t number = 0; number < databases.size(); ++number) {
-    if (model::is_partitioned(router_.database(number).value_or(router::Database()).keyspace)) {
+    if (model::is_partitioned(keyspace_of(number))) {
       databases[number] = counted_[number];
       refresh();
     }
@@ -32,60 +34,54 @@ void ShardedKeyCounts::fill_in(std::vector<gateway::resp::DatabaseFacts>& databa
 }
 
 void ShardedKeyCounts::refresh() {
-  if (!is_counting_ && executor_.now() >= next_at_) {
-    is_counting_ = true;
-    database_ = 0;
-    timer_->arm(executor_.now());
+  if (counting_.empty() && executor_.now() >= next_at_) {
+    counting_.spawn(count_all());
   }
 }
 
-void ShardedKeyCounts::ask() {
-  for (; database_ < router::kDefaultDatabases; ++database_) {
-    const codec::Operation count{
-        .code = codec::OpCode::count,
-        .keyspace = router_.database(database_).value_or(router::Database()).keyspace,
-        .flags = codec::kCountExpiries,
-        .number = kCountedAtOnce,
-        .key = position_};
-    if (model::is_partitioned(count.keyspace)) {
-      calls_.read(codec::command_of({&count, 1}),
-                  [this, now = executor_.now()](const auto& answer) { on_counted(now, answer); });
-      next_at_ = executor_.now() + kCountEvery;
-      return;
-    }
-    position_.clear();
-    facts_ = {};
-    remaining_ms_ = 0;
+port::Task<> ShardedKeyCounts::count_all() {
+  co_await port::delay(base::Duration());  // the router may be on the stack
+  for (std::uint32_t database = 0; database < router::kDefaultDatabases; ++database) {
+    co_await count(database);
   }
-  is_counting_ = false;
 }
 
 // A database that does not answer keeps its last count.
-void ShardedKeyCounts::on_counted(base::Instant requested_at,
-                                  const base::Result<std::string>& answer) {
-  codec::ResultReader reader(answer.has_value() ? base::ByteView(*answer) : base::ByteView());
-  std::array<codec::ResultValue, 5> values;
-  bool fits = true;
-  for (codec::ResultValue& value : values) {
-    fits = fits && reader.take(value);
-  }
-  const auto& [head, next, keys, expiring, mean_ms] = values;
-  position_ = fits ? next.bytes : base::ByteView();
-  facts_.keys += static_cast<std::uint64_t>(keys.integer);
-  facts_.expiring += static_cast<std::uint64_t>(expiring.integer);
-  remaining_ms_ += static_cast<double>(expiring.integer) * static_cast<double>(mean_ms.integer);
-  if (position_.empty()) {
-    if (facts_.expiring != 0) {
-      facts_.mean_ttl_ms =
-          static_cast<std::uint64_t>(remaining_ms_ / static_cast<double>(facts_.expiring));
+port::Task<> ShardedKeyCounts::count(std::uint32_t database) {
+  gateway::resp::DatabaseFacts facts;
+  double remaining_ms = 0;
+  std::string position;
+  while (model::is_partitioned(keyspace_of(database))) {
+    const base::Instant asked_at = executor_.now();
+    next_at_ = asked_at + kCountEvery;
+    const codec::Operation step{.code = codec::OpCode::count,
+                                .keyspace = keyspace_of(database),
+                                .flags = codec::kCountExpiries,
+                                .number = kCountedAtOnce,
+                                .key = position};
+    const auto answer = co_await router::ShardClient(router_).read(codec::command_of({&step, 1}),
+                                                                   asked_at + kCountCallLimit);
+    codec::ResultReader reader(answer.has_value() ? base::ByteView(*answer) : base::ByteView());
+    std::array<codec::ResultValue, 5> values;
+    const bool fits = std::ranges::all_of(
+        values, [&reader](codec::ResultValue& value) { return reader.take(value); });
+    const auto& [head, next, keys, expiring, mean_ms] = values;
+    position = fits ? next.bytes : base::ByteView();
+    facts.keys += static_cast<std::uint64_t>(keys.integer);
+    facts.expiring += static_cast<std::uint64_t>(expiring.integer);
+    remaining_ms += static_cast<double>(expiring.integer) * static_cast<double>(mean_ms.integer);
+    if (fits && position.empty()) {
+      if (facts.expiring != 0) {
+        facts.mean_ttl_ms =
+            static_cast<std::uint64_t>(remaining_ms / static_cast<double>(facts.expiring));
+      }
+      counted_[database] = facts;
     }
-    counted_[database_] = fits ? facts_ : counted_[database_];
-    facts_ = {};
-    remaining_ms_ = 0;
-    ++database_;
+    co_await port::delay(std::min((executor_.now() - asked_at) * kCountPauseFactor, kCountEvery));
+    if (position.empty()) {
+      co_return;
+    }
   }
-  const base::Instant now = executor_.now();
-  timer_->arm(now + std::min((now - requested_at) * kCountPauseFactor, kCountEvery));
 }
 
 }  // namespace ostraka::node

@@ -5,22 +5,21 @@
 #pragma once
 
 #include "base/time.h"
-#include "cluster/router_calls.h"
 #include "gateway/resp/server_info.h"
 #include "port/executor.h"
+#include "port/task/task_group.h"
 #include "routing/router/router.h"
 
 #include <cstdint>
 #include <map>
-#include <memory>
-#include <string>
 #include <vector>
 
 namespace ostraka::node {
 
 class ShardedKeyCounts {
  public:
-  ShardedKeyCounts(port::Executor& executor, router::Router& router);
+  ShardedKeyCounts(port::Executor& executor, router::Router& router)
+      : executor_(executor), router_(router) {}
 
   // Replaces the meta shard's counts for these databases.
   void fill_in(std::vector<gateway::resp::DatabaseFacts>& databases);
@@ -28,21 +27,15 @@ class ShardedKeyCounts {
   void refresh();
 
  private:
-  void ask();
-  void on_counted(base::Instant requested_at, const base::Result<std::string>& answer);
+  [[nodiscard]] model::KeyspaceId keyspace_of(std::uint32_t database) const;
+  port::Task<> count_all();
+  port::Task<> count(std::uint32_t database);
 
   port::Executor& executor_;
   router::Router& router_;
   std::map<std::uint32_t, gateway::resp::DatabaseFacts> counted_;
-  bool is_counting_ = false;
   base::Instant next_at_;
-  // The state of the running count.
-  std::uint32_t database_ = 0;
-  std::string position_;
-  gateway::resp::DatabaseFacts facts_;
-  double remaining_ms_ = 0;
-  std::unique_ptr<port::Timer> timer_;
-  cluster::RouterCalls calls_;
+  port::TaskGroup counting_{executor_};
 };
 
 }  // namespace ostraka::node

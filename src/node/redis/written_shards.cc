@@ -5,6 +5,7 @@
 #include "codec/txn/transaction.h"
 #include "codec/types/collection.h"
 #include "model/replication_descriptor.h"
+#include "port/task/combine.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -15,6 +16,7 @@
 #include <span>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace ostraka::node {
 namespace {
@@ -70,11 +72,8 @@ class WrittenShards final : public gateway::resp::WriteTracker {
                       std::move_only_function<void(std::uint32_t)> done) override {
     std::erase_if(primary_backup_,
                   [this](const auto& each) { return map().shard(each.first) == nullptr; });
-    if (timer_ == nullptr) {
-      timer_ = node_.environment.executor.make_timer([this] { poll(); });
-    }
-    wait_ = std::make_shared<Wait>(std::max<std::int64_t>(wanted, 0), deadline, std::move(done));
-    timer_->arm(node_.now());
+    waiting_.cancel();
+    waiting_.spawn(poll_primaries(std::max<std::int64_t>(wanted, 0), deadline), std::move(done));
   }
 
   std::string_view quorum_of_last_chain_write() override {
@@ -106,12 +105,6 @@ class WrittenShards final : public gateway::resp::WriteTracker {
     std::uint32_t replicas = 0;  // known to have all of them
     bool is_complete = false;    // the primary has no other replicas
     bool may_be_lost = false;    // by a failover in mode `performance`
-  };
-  struct Wait {
-    std::int64_t wanted = 0;
-    base::Instant deadline;
-    std::move_only_function<void(std::uint32_t)> done;
-    std::size_t unanswered = 0;
   };
 
   [[nodiscard]] const router::ShardMap& map() const { return node_.parts.router()->map(); }
@@ -229,51 +222,42 @@ class WrittenShards final : public gateway::resp::WriteTracker {
     return model::has_mode(primary_config.rules, model::BackupMode::protection) ? 1 : 0;
   }
 
-  [[nodiscard]] bool is_settled(const Written& written) const {
+  [[nodiscard]] static bool is_settled(const Written& written, std::int64_t wanted) {
     return written.may_be_lost || written.is_complete ||
-           (written.end.has_value() && written.replicas >= wait_->wanted);
+           (written.end.has_value() && written.replicas >= wanted);
   }
 
-  [[nodiscard]] bool is_all_settled() const {
-    return std::ranges::all_of(primary_backup_,
-                               [this](const auto& each) { return is_settled(each.second); });
+  [[nodiscard]] bool is_all_settled(std::int64_t wanted) const {
+    return std::ranges::all_of(
+        primary_backup_, [wanted](const auto& each) { return is_settled(each.second, wanted); });
   }
 
-  void poll() {
-    if (node_.now() >= wait_->deadline || is_all_settled()) {
-      has_reported_loss_ = std::ranges::any_of(
-          primary_backup_, [](const auto& each) { return each.second.may_be_lost; });
-      auto done = std::move(wait_->done);
-      wait_.reset();  // late answers are ignored
-      done(known_replicas());
-      return;
-    }
-    timer_->arm(wait_->deadline);
-    wait_->unanswered = 1;
-    for (const auto& [shard, written] : primary_backup_) {
-      if (is_settled(written)) {
-        continue;
+  port::Task<std::uint32_t> poll_primaries(std::int64_t wanted, base::Instant deadline) {
+    co_await port::delay(base::Duration());  // the client's command is on the stack
+    while (node_.now() < deadline && !is_all_settled(wanted)) {
+      std::vector<port::Task<bool>> polls;
+      for (const auto& [shard, written] : primary_backup_) {
+        if (!is_settled(written, wanted)) {
+          polls.push_back(poll_primary(shard));
+        }
       }
-      ++wait_->unanswered;
-      queries_.ask(shard, [this, wait = std::weak_ptr(wait_),
-                           shard](const std::optional<cluster::LogProgress>& progress) {
-        if (wait.expired()) {
-          return;
-        }
-        if (progress.has_value()) {
-          take(shard, *progress);
-        }
-        on_answered();
-      });
+      co_await port::until(deadline, port::all(std::move(polls)));
+      const base::Duration pause = is_all_settled(wanted) ? base::Duration() : kProgressPoll;
+      co_await port::delay_until(std::min(node_.now() + pause, deadline));
     }
-    on_answered();
+    has_reported_loss_ = std::ranges::any_of(
+        primary_backup_, [](const auto& each) { return each.second.may_be_lost; });
+    co_return known_replicas();
   }
 
-  void on_answered() {
-    if (--wait_->unanswered == 0) {
-      timer_->arm(is_all_settled() ? node_.now()
-                                   : std::min(node_.now() + kProgressPoll, wait_->deadline));
+  // Returns whether the primary answered. The answer counts even if another primary stays silent.
+  port::Task<bool> poll_primary(model::ShardId shard) {
+    const auto progress = co_await port::completion<std::optional<cluster::LogProgress>>(
+        [&](auto done) { queries_.ask(shard, done); });
+    if (progress.has_value()) {
+      take(shard, *progress);
     }
+    co_return progress.has_value();
   }
 
   void take(model::ShardId shard, const cluster::LogProgress& progress) {
@@ -308,8 +292,7 @@ class WrittenShards final : public gateway::resp::WriteTracker {
   std::set<model::KeyspaceId> unsharded_keyspaces_;  // with consensus
   std::map<model::ShardId, Written> primary_backup_;
   std::string position_;
-  std::shared_ptr<Wait> wait_;  // null: no WAIT in progress
-  std::unique_ptr<port::Timer> timer_;
+  port::TaskGroup waiting_{node_.environment.executor};
 };
 
 }  // namespace

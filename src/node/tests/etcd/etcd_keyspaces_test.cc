@@ -7,8 +7,9 @@
 #include "codec/etcd/protobuf.h"
 #include "gateway/grpc/client.h"
 #include "node/tests/fixtures/redis_world_test.h"
+#include "port/task/task_group.h"
 #include "replication/replica_store/options.h"
-#include "routing/router/callback_client.h"
+#include "routing/router/shard_client.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -138,10 +139,11 @@ class EtcdKeyspacesTest : public RedisWorldTest {
     codec::CommandBuilder builder;
     builder.add(operation);
     Machine& machine = *machines_[0];
-    router::CallbackClient client(*machine.executor, *machine.node->router());
+    const router::ShardClient client(*machine.node->router());
+    port::TaskGroup calls(*machine.executor);
     std::optional<base::Result<std::string>> results;
-    client.ask(std::move(builder), machine.executor->now() + Duration::seconds(5),
-               [&results](const base::Result<std::string>& given) { results = given; });
+    calls.spawn(client.call(std::move(builder), machine.executor->now() + Duration::seconds(5)),
+                [&results](const base::Result<std::string>& given) { results = given; });
     EXPECT_TRUE(run_until([&results] { return results.has_value(); }));
     OSTRAKA_TRY(results.value());
     OSTRAKA_ASSIGN(const etcd::Reply reply, etcd::decode_shard_results(**results));

@@ -3,9 +3,10 @@
 #include "codec/cluster/position.h"
 #include "codec/leaderless/backup_rows.h"
 #include "node/tests/fixtures/leaderless_world_test.h"
+#include "port/task/task_group.h"
 #include "routing/leaderless/messages.h"
 #include "routing/leaderless/repair/merkle_tree.h"
-#include "routing/router/callback_client.h"
+#include "routing/router/shard_client.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -30,7 +31,8 @@ class LeaderlessBackup : public LeaderlessWorldTest {
 
   // Reads a page through the first node.
   void gather_page(Gathered& all, std::uint32_t flags = 0) {
-    router::CallbackClient caller(*machines_[0]->executor, *machines_[0]->node->router());
+    const router::ShardClient client(*machines_[0]->node->router());
+    port::TaskGroup calls(*machines_[0]->executor);
     codec::CommandBuilder command;
     command.add({.code = codec::OpCode::mvcc_rows,
                  .keyspace = keyspace_,
@@ -38,8 +40,9 @@ class LeaderlessBackup : public LeaderlessWorldTest {
                  .key = all.position,
                  .key2 = all.cursor});
     base::Result<std::string> answer = std::string();
-    caller.ask(std::move(command), machines_[0]->executor->now() + Duration::seconds(5),
-               [&](const base::Result<std::string>& results) { answer = results; });
+    calls.spawn(
+        client.call(std::move(command), machines_[0]->executor->now() + Duration::seconds(5)),
+        [&](const base::Result<std::string>& results) { answer = results; });
     EXPECT_TRUE(run_until([&] { return !answer.has_value() || !answer->empty(); }));
     all.error = answer.has_value() ? "" : answer.error().context;
     const std::string results = answer.value_or("");

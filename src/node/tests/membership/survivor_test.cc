@@ -6,6 +6,7 @@
 #include "codec/cluster/access.h"
 #include "node/tests/fixtures/recovery_world_test.h"
 #include "node/tests/fixtures/redis_client_test.h"
+#include "port/task/task_group.h"
 #include "protocol/engines/engines.h"
 #include "replication/replica_store/testing/slow_engine_test.h"
 #include "storage/kv/state/stored_keys.h"
@@ -144,7 +145,8 @@ TEST_F(SurvivorTest, KeepsARevocationThatTheLeaderHadNotMarkedYet) {
     cluster::LocalDirectory local(*node.store());
     cluster::DirectoryAccess directory(*machines_[survivor]->executor, *node.router(),
                                        *node.store(), local);
-    directory.change(stored(), change, [](const base::Status& /*done*/) {});
+    port::TaskGroup tasks(*machines_[survivor]->executor);
+    tasks.spawn(directory.change(stored(), change), [](const base::Status& /*done*/) {});
     while (certificates().empty() && scheduler_.step()) {
     }
   }

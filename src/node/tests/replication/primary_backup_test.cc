@@ -1,6 +1,7 @@
 // Tests primary-backup keyspaces on whole nodes: rejected operations, and what operators see.
 #include "node/tests/fixtures/keyspaces_world_test.h"
-#include "routing/router/callback_client.h"
+#include "port/task/task_group.h"
+#include "routing/router/shard_client.h"
 
 #include <gtest/gtest.h>
 
@@ -142,14 +143,15 @@ TEST_F(PrimaryBackupKeyspace, OfAChainIsReadAtItsTail) {
   const std::size_t tail =
       machines_[0]->node->router()->map().shard(shard)->primary_config->tail().value() - 1;
   for (std::size_t index = 0; index < 3; ++index) {
-    router::CallbackClient caller(*machines_[index]->executor, *machines_[index]->node->router());
+    const router::ShardClient client(*machines_[index]->node->router());
+    port::TaskGroup calls(*machines_[index]->executor);
     codec::CommandBuilder get;
     get.add({.code = codec::OpCode::get,
              .keyspace = machines_[index]->node->router()->database(22)->keyspace,
              .key = "k"});
     bool is_answered = false;
-    caller.ask(
-        std::move(get), machines_[index]->executor->now() + Duration::seconds(1),
+    calls.spawn(
+        client.call(std::move(get), machines_[index]->executor->now() + Duration::seconds(1)),
         [&](const base::Result<std::string>& results) { is_answered = results.has_value(); });
     ASSERT_TRUE(run_until([&] { return is_answered; }));
   }

@@ -1,6 +1,7 @@
 // Tests what clients and operators see while database 0 is sharded and unsharded.
 #include "node/tests/fixtures/redis_world_test.h"
-#include "routing/router/callback_client.h"
+#include "port/task/task_group.h"
+#include "routing/router/shard_client.h"
 
 #include <set>
 #include <string>
@@ -157,18 +158,19 @@ TEST_F(Resharding, RequestsInFlightToRetiredShardsAreStillRejected) {
     }
   }
   ASSERT_THAT(order("whole"), HasSubstr(" 200 "));
-  router::CallbackClient caller(*machine.executor, *machine.node->router());
+  const router::ShardClient client(*machine.node->router());
+  port::TaskGroup calls(*machine.executor);
   std::set<base::ErrorCode> errors;
   for (int i = 0; i < 2000 && !errors.contains(base::ErrorCode::not_found); ++i) {
     for (const char* key : {"a", "z"}) {
       codec::CommandBuilder write;
       write.add({.code = codec::OpCode::increment, .keyspace = cut, .number = 1, .key = key});
-      caller.ask(std::move(write), machine.executor->now() + Duration::seconds(5),
-                 [&errors](const base::Result<std::string>& results) {
-                   if (!results.has_value()) {
-                     errors.insert(results.error().code);
-                   }
-                 });
+      calls.spawn(client.call(std::move(write), machine.executor->now() + Duration::seconds(5)),
+                  [&errors](const base::Result<std::string>& results) {
+                    if (!results.has_value()) {
+                      errors.insert(results.error().code);
+                    }
+                  });
     }
     scheduler_.run_until(scheduler_.now() + Duration::milliseconds(20));
   }
