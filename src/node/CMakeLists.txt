@@ -10,7 +10,7 @@ ostraka_module(
     etcd/etcd_front_end.cc
     etcd/etcd_metrics.cc
     etcd/keyspace_host.cc
-    etcd/settings_reconciler.cc
+    etcd/compaction_setting.cc
     etcd/shared_listener.cc
     peers/address_change.cc
     redis/pubsub_frames.cc
@@ -60,7 +60,7 @@ ostraka_module(
     etcd/etcd_front_end.h
     etcd/etcd_metrics.h
     etcd/keyspace_host.h
-    etcd/settings_reconciler.h
+    etcd/compaction_setting.h
     etcd/shared_listener.h
     front_end.h
     peers/address_change.h
@@ -72,6 +72,7 @@ ostraka_module(
     redis/tracking_lag_monitor.h
     redis/sharded_key_counts.h
     lifecycle/bootstrap.h
+    peers/peer_call.h
     peers/peer_handshake.h
     redis/meta_shard_dump.h
     lifecycle/cluster_join.h
