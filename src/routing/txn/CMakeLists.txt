@@ -66,5 +66,6 @@ ostraka_module(
     snapshot/snapshot.h
     snapshot/scan_timestamp.h
     snapshot/snapshot_timestamp.h
+    waits.h
   DEPS base model port codec storage/kv routing/router
   TESTS commit/committed_results_test.cc)

@@ -119,15 +119,15 @@ void CommandRun::run() {
   if (only_shard_.has_value()) {
     run_in_one_shard(*only_shard_);
   } else if (only_flushes(operations_)) {
-    flush_keyspaces(coordinator_, attempt_, operations_,
-                    [self = shared_from_this()](router::Answer answer) {
-                      self->on_attempt_finished(std::move(answer));
-                    });
+    coordinator_.tasks().spawn(flush_keyspaces(&coordinator_, attempt_, operations_),
+                               [self = shared_from_this()](router::Answer answer) {
+                                 self->on_attempt_finished(std::move(answer));
+                               });
   } else if (only_chooses_snapshot_timestamp(operations_)) {
-    choose_snapshot_timestamp(coordinator_, attempt_, operations_,
-                              [self = shared_from_this()](router::Answer answer) {
-                                self->on_attempt_finished(std::move(answer));
-                              });
+    coordinator_.tasks().spawn(choose_snapshot_timestamp(&coordinator_, attempt_, operations_),
+                               [self = shared_from_this()](router::Answer answer) {
+                                 self->on_attempt_finished(std::move(answer));
+                               });
   } else if (!read_only_ && std::ranges::all_of(operations_, router::can_be_committed)) {
     run_distributed_commit();
   } else {

@@ -9,6 +9,7 @@
 #include "codec/txn/mvcc.h"
 #include "codec/txn/steps.h"
 #include "codec/txn/transaction.h"
+#include "port/task/task_group.h"
 #include "routing/router/sharded/async_calls.h"
 #include "routing/router/sharded/sharded_context.h"
 #include "routing/router/transaction_layer.h"
@@ -76,6 +77,8 @@ class Coordinator {
   void forget_now();
   // The deadline for requests that no client waits for.
   [[nodiscard]] base::Instant background_deadline();
+  // Its tasks outlive an abandoned command, so that they release their locks. See waits.h.
+  [[nodiscard]] port::TaskGroup& tasks() { return tasks_; }
 
   router::ShardedContext& context;
   router::ShardAccess& shards;
@@ -99,6 +102,7 @@ class Coordinator {
   std::int64_t last_priority_ = 0;
   codec::Timestamp last_timestamp_ = 0;
   std::vector<codec::TxnMeta> to_forget_;
+  port::TaskGroup tasks_{context.executor};
 };
 
 }  // namespace ostraka::txn

@@ -3,11 +3,10 @@
 #include "base/assert.h"
 #include "base/planted_bug.h"
 #include "codec/txn/steps.h"
-#include "routing/txn/commit/round.h"
+#include "routing/txn/waits.h"
 
-#include <memory>
+#include <deque>
 #include <optional>
-#include <span>
 #include <utility>
 
 namespace ostraka::txn {
@@ -91,24 +90,29 @@ void TxnRecovery::inspect_shards() {
 
 void TxnRecovery::recover_all(kv::UnresolvedTxns unresolved_txns) {
   for (auto& [id, keys] : unresolved_txns.expired_locks) {
-    if (Task task{.transaction = id, .kind = TaskKind::expire_locks};
-        in_progress_.insert(task).second) {
+    if (Action action{.transaction = id, .kind = ActionKind::expire_locks};
+        in_progress_.insert(action).second) {
       coordinator_.resolve(id, std::move(keys), {.only_if_expired = true},
-                           [this, task](bool /*heard*/) { in_progress_.erase(task); });
+                           [this, action](bool /*heard*/) { in_progress_.erase(action); });
     }
   }
-  for (auto& [name, keys] : unresolved_txns.prepared) {
+  for (auto& [encoded, keys] : unresolved_txns.prepared) {
+    const auto name = codec::decode_txn_meta(encoded);
     if (planted(base::PlantedBug::router_cleans_unasked)) {
-      coordinator_.resolve(codec::decode_txn_meta(name).value(), keys, {});
+      coordinator_.resolve(name.value(), keys, {});
     }
-    check_status(name, std::move(keys));
+    if (Action action{.transaction = encoded, .kind = ActionKind::check_status};
+        name.has_value() && in_progress_.insert(action).second) {
+      tasks_.spawn(check_and_resolve(*name, std::move(keys)),
+                   [this, action] { in_progress_.erase(action); });
+    }
   }
   for (auto& [encoded, commit] : unresolved_txns.committed) {
     const auto name = codec::decode_txn_meta(encoded);
-    if (Task task{.transaction = encoded, .kind = TaskKind::finish_commit};
-        name.has_value() && in_progress_.insert(task).second) {
+    if (Action action{.transaction = encoded, .kind = ActionKind::finish_commit};
+        name.has_value() && in_progress_.insert(action).second) {
       coordinator_.finish(*name, std::move(commit.keys), commit.timestamp,
-                          [this, task] { in_progress_.erase(task); });
+                          [this, action] { in_progress_.erase(action); });
     }
   }
   for (const std::string& encoded : unresolved_txns.aborted) {
@@ -118,41 +122,28 @@ void TxnRecovery::recover_all(kv::UnresolvedTxns unresolved_txns) {
   }
 }
 
-void TxnRecovery::check_status(const std::string& encoded_txn_meta,
-                               std::vector<codec::QualifiedKey> keys) {
-  struct Kept {
-    Task task;
-    codec::TxnMeta name;
-    std::vector<codec::QualifiedKey> keys;
-    std::vector<std::string> asked_names = {};
-  };
-  auto name = codec::decode_txn_meta(encoded_txn_meta);
-  Task task{.transaction = encoded_txn_meta, .kind = TaskKind::check_status};
-  if (!name.has_value() || !in_progress_.insert(task).second) {
-    return;
-  }
-  const auto kept = std::make_shared<Kept>(std::move(task), *name, std::move(keys));
-  const std::span<const std::string> record_keys = codec::record_keys_of(kept->name);
-  kept->asked_names.reserve(record_keys.size());  // the operations point into it
+port::Task<> TxnRecovery::check_and_resolve(codec::TxnMeta name,
+                                            std::vector<codec::QualifiedKey> keys) {
   RoundRequest request{.deadline = coordinator_.background_deadline(),
                        .is_background_cleanup = true};
-  for (const std::string& primary_key : record_keys) {
-    name->primary_key.key = primary_key;
+  std::deque<std::string> record_names;  // the operations point into these strings
+  codec::TxnMeta record = name;
+  for (const std::string& primary_key : codec::record_keys_of(name)) {
+    record.primary_key.key = primary_key;
     const codec::CheckStatusStep step{
-        .keyspace = name->primary_key.keyspace,
+        .keyspace = name.primary_key.keyspace,
         .key = primary_key,
-        .name = kept->asked_names.emplace_back(codec::encode_txn_meta(*name))};
+        .name = record_names.emplace_back(codec::encode_txn_meta(record))};
     request.operations.push_back(step.encode());
   }
-  run_round(coordinator_, std::move(request), [this, kept](const RoundOutcome& outcome) {
-    const std::optional<codec::Resolution> ending = reported_resolution(outcome);
-    if (!ending.has_value()) {
-      in_progress_.erase(kept->task);
-      return;
-    }
-    ++coordinator_.context.counters.settled;
-    coordinator_.resolve(kept->name, std::move(kept->keys), *ending,
-                         [this, kept](bool /*heard*/) { in_progress_.erase(kept->task); });
+  const std::optional<codec::Resolution> resolution =
+      reported_resolution(co_await run_round(coordinator_, std::move(request)));
+  if (!resolution.has_value()) {
+    co_return;
+  }
+  ++coordinator_.context.counters.settled;
+  co_await port::completion<bool>([&](auto done) {
+    coordinator_.resolve(name, std::move(keys), *resolution, std::move(done));
   });
 }
 

@@ -31,6 +31,8 @@
 
 #include "codec/txn/transaction.h"
 #include "model/ids.h"
+#include "port/task/task.h"
+#include "port/task/task_group.h"
 #include "routing/txn/coordinator.h"
 #include "storage/kv/unresolved_txns.h"
 
@@ -52,23 +54,24 @@ class TxnRecovery {
   void on_leading(model::ShardId shard);
 
  private:
-  enum class TaskKind : std::uint8_t { expire_locks, check_status, finish_commit };
-  // One transaction can need two tasks at once: this node may lead both the shard with its record
+  enum class ActionKind : std::uint8_t { expire_locks, check_status, finish_commit };
+  // One transaction can need two actions at once: this node may lead both the shard with its record
   // and a shard with its write intents.
-  struct Task {
+  struct Action {
     std::string transaction;  // the identifier for expire_locks, otherwise the encoded name
-    TaskKind kind = TaskKind::expire_locks;
-    friend auto operator<=>(const Task&, const Task&) = default;
+    ActionKind kind = ActionKind::expire_locks;
+    friend auto operator<=>(const Action&, const Action&) = default;
   };
 
   void inspect_shards();
   void recover_all(kv::UnresolvedTxns unresolved_txns);
-  void check_status(const std::string& encoded_txn_meta, std::vector<codec::QualifiedKey> keys);
+  port::Task<> check_and_resolve(codec::TxnMeta name, std::vector<codec::QualifiedKey> keys);
 
   Coordinator& coordinator_;
   std::set<model::ShardId> watched_;
-  std::set<Task> in_progress_;
+  std::set<Action> in_progress_;
   bool is_inspection_scheduled_ = false;
+  port::TaskGroup tasks_{coordinator_.context.executor};
 };
 
 }  // namespace ostraka::txn

@@ -4,6 +4,7 @@
 #include "codec/txn/steps.h"
 #include "routing/txn/commit/committed_results.h"
 #include "routing/txn/locks/shard_lock.h"
+#include "routing/txn/waits.h"
 
 #include <algorithm>
 #include <utility>
@@ -11,92 +12,26 @@
 namespace ostraka::txn {
 namespace {
 
-class KeyspaceFlush : public std::enable_shared_from_this<KeyspaceFlush> {
- public:
-  KeyspaceFlush(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
-                std::vector<codec::Operation> flushes, router::OnAnswer done)
-      : coordinator_(coordinator),
-        attempt_(std::move(attempt)),
-        flushes_(std::move(flushes)),
-        done_(std::move(done)),
-        name_(make_shard_lock_meta(coordinator, *attempt_)) {}
-
-  void start() {
-    ShardLockRequest request{.name = name_, .keyspaces = {}, .deadline = attempt_->deadline};
-    for (const codec::Operation& flush : flushes_) {
-      if (flush.code == codec::OpCode::flush_keyspace && model::is_partitioned(flush.keyspace)) {
-        request.keyspaces.insert(flush.keyspace);
-      }
-    }
-    request.flushed = request.keyspaces;
-    lock_keyspaces(coordinator_, attempt_, std::move(request),
-                   [self = shared_from_this()](base::Result<LockedShards> shard_locks) {
-                     if (shard_locks.has_value()) {
-                       self->shard_locks_ = *std::move(shard_locks);
-                       self->commit();
-                     } else {
-                       self->done_(std::unexpected(shard_locks.error()));
-                     }
-                   });
+// The commit entry also flushes the keyspaces that are in the meta shard.
+codec::CommandBuilder flush_commit_command(const codec::TxnMeta& name, const LockedShards& locked,
+                                           const std::vector<codec::Operation>& flushes) {
+  std::string shards;
+  for (const codec::QualifiedKey& shard : locked.shards) {
+    codec::append_qualified_key(shards, shard.keyspace, shard.key);
   }
-
- private:
-  // The commit entry also flushes the keyspaces that are in the meta shard.
-  void commit() {
-    std::string shards;
-    for (const codec::QualifiedKey& shard : shard_locks_.shards) {
-      codec::append_qualified_key(shards, shard.keyspace, shard.key);
+  const std::string encoded_name = codec::encode_txn_meta(name);
+  codec::CommitStep step{
+      .keyspace = name.primary_key.keyspace, .name = encoded_name, .prepared_keys = shards};
+  locked.timestamps.put_into(step);
+  codec::CommandBuilder command;
+  command.add(step.encode());
+  for (const codec::Operation& flush : flushes) {
+    if (!model::is_partitioned(flush.keyspace)) {
+      command.add(flush);
     }
-    const std::string name = codec::encode_txn_meta(name_);
-    codec::CommitStep step{
-        .keyspace = name_.primary_key.keyspace, .name = name, .prepared_keys = shards};
-    shard_locks_.timestamps.put_into(step);
-    codec::CommandBuilder command;
-    command.add(step.encode());
-    for (const codec::Operation& flush : flushes_) {
-      if (!model::is_partitioned(flush.keyspace)) {
-        command.add(flush);
-      }
-    }
-    coordinator_.async_calls.ask(
-        {.shard = model::kMetaShard,
-         .command = base::Buffer::take(command.take()),
-         .deadline = attempt_->deadline},
-        [self = shared_from_this()](const router::Answer& answer) { self->on_decided(answer); });
   }
-
-  void on_decided(const router::Answer& answer) {
-    if (!answer.has_value()) {
-      base::certainty_of(answer.error().code) == base::Certainty::definite
-          ? abort(answer.error())
-          : done_(base::fail(base::ErrorCode::unknown_outcome, answer.error().context));
-      return;
-    }
-    base::ByteView results = *answer;
-    if (!is_accepted(results)) {
-      abort(codec::mvcc_error_of(*answer).value_or(base::Error{base::ErrorCode::conflict, {}}));
-      return;
-    }
-    ++coordinator_.context.counters.transactions;
-    // Replies only after the unlock; until then the shards would refuse the client's next commands.
-    coordinator_.finish(
-        name_, shard_locks_.shards, take_commit_timestamp(results), [self = shared_from_this()] {
-          self->done_(std::string(self->flushes_.size(), static_cast<char>(codec::ValueKind::ok)));
-        });
-  }
-
-  void abort(const base::Error& error) {
-    coordinator_.resolve(name_, shard_locks_.shards, {});
-    done_(std::unexpected(error));
-  }
-
-  Coordinator& coordinator_;
-  const std::shared_ptr<TxnAttempt> attempt_;
-  const std::vector<codec::Operation> flushes_;
-  router::OnAnswer done_;
-  const codec::TxnMeta name_;
-  LockedShards shard_locks_;
-};
+  return command;
+}
 
 }  // namespace
 
@@ -108,11 +43,43 @@ bool only_flushes(const std::vector<codec::Operation>& operations) {
                      });
 }
 
-void flush_keyspaces(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
-                     std::vector<codec::Operation> flushes, router::OnAnswer done) {
-  std::make_shared<KeyspaceFlush>(coordinator, std::move(attempt), std::move(flushes),
-                                  std::move(done))
-      ->start();
+port::Task<router::Answer> flush_keyspaces(Coordinator* coordinator,
+                                           std::shared_ptr<TxnAttempt> attempt,
+                                           std::vector<codec::Operation> flushes) {
+  const codec::TxnMeta name = make_shard_lock_meta(*coordinator, *attempt);
+  ShardLockRequest request{.name = name, .keyspaces = {}, .deadline = attempt->deadline};
+  for (const codec::Operation& flush : flushes) {
+    if (flush.code == codec::OpCode::flush_keyspace && model::is_partitioned(flush.keyspace)) {
+      request.keyspaces.insert(flush.keyspace);
+    }
+  }
+  request.flushed = request.keyspaces;
+  OSTRAKA_CO_ASSIGN(const LockedShards locked,
+                    co_await lock_keyspaces(coordinator, attempt, std::move(request)));
+
+  const router::Answer decision = co_await write_to_meta_shard(
+      *coordinator, flush_commit_command(name, locked, flushes), attempt->deadline);
+  if (!decision.has_value()) {
+    if (base::certainty_of(decision.error().code) == base::Certainty::indefinite) {
+      // The shards stay locked until recovery finds the outcome.
+      co_return base::fail(base::ErrorCode::unknown_outcome, decision.error().context);
+    }
+    coordinator->resolve(name, locked.shards, {});
+    co_return decision;
+  }
+  base::ByteView results = *decision;
+  if (!is_accepted(results)) {
+    coordinator->resolve(name, locked.shards, {});
+    co_return std::unexpected(
+        codec::mvcc_error_of(*decision).value_or(base::Error{base::ErrorCode::conflict, {}}));
+  }
+  ++coordinator->context.counters.transactions;
+
+  // Replies only after the unlock; until then the shards would refuse the client's next commands.
+  co_await port::completion([&](auto done) {
+    coordinator->finish(name, locked.shards, take_commit_timestamp(results), std::move(done));
+  });
+  co_return std::string(flushes.size(), static_cast<char>(codec::ValueKind::ok));
 }
 
 }  // namespace ostraka::txn

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "codec/command/operation.h"
+#include "port/task/task.h"
 #include "routing/txn/coordinator.h"
 
 #include <memory>
@@ -17,7 +18,8 @@ namespace ostraka::txn {
 [[nodiscard]] bool only_flushes(const std::vector<codec::Operation>& operations);
 
 // Errors: conflict and other definite errors; unknown_outcome.
-void flush_keyspaces(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
-                     std::vector<codec::Operation> flushes, router::OnAnswer done);
+port::Task<router::Answer> flush_keyspaces(Coordinator* coordinator,
+                                           std::shared_ptr<TxnAttempt> attempt,
+                                           std::vector<codec::Operation> flushes);
 
 }  // namespace ostraka::txn

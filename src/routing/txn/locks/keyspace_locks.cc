@@ -10,22 +10,22 @@ void KeyspaceLocks::take(std::set<model::KeyspaceId> keyspaces, std::set<model::
     attempt_->shard_lock_meta = make_shard_lock_meta(coordinator_, *attempt_);
   }
   keyspaces_.insert(keyspaces.begin(), keyspaces.end());
-  lock_keyspaces(coordinator_, attempt_,
-                 {.name = *attempt_->shard_lock_meta,
-                  .keyspaces = std::move(keyspaces),
-                  .flushed = std::move(flushed),
-                  .deadline = attempt_->deadline},
-                 [attempt = attempt_,
-                  then = std::move(done)](const base::Result<LockedShards>& shard_locks) mutable {
-                   if (!shard_locks.has_value()) {
-                     then(std::unexpected(shard_locks.error()));
-                     return;
-                   }
-                   attempt->shard_locks.insert(shard_locks->shards.begin(),
-                                               shard_locks->shards.end());
-                   attempt->shard_lock_timestamps.add(shard_locks->timestamps);
-                   then({});
-                 });
+  ShardLockRequest request{.name = *attempt_->shard_lock_meta,
+                           .keyspaces = std::move(keyspaces),
+                           .flushed = std::move(flushed),
+                           .deadline = attempt_->deadline};
+  coordinator_.tasks().spawn(
+      lock_keyspaces(&coordinator_, attempt_, std::move(request)),
+      [attempt = attempt_,
+       then = std::move(done)](const base::Result<LockedShards>& shard_locks) mutable {
+        if (!shard_locks.has_value()) {
+          then(std::unexpected(shard_locks.error()));
+          return;
+        }
+        attempt->shard_locks.insert(shard_locks->shards.begin(), shard_locks->shards.end());
+        attempt->shard_lock_timestamps.add(shard_locks->timestamps);
+        then({});
+      });
 }
 
 }  // namespace ostraka::txn

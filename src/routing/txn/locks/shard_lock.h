@@ -29,10 +29,10 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "codec/txn/transaction.h"
+#include "port/task/task.h"
 #include "routing/txn/commit/prepare_timestamps.h"
 #include "routing/txn/coordinator.h"
 
-#include <functional>
 #include <memory>
 #include <set>
 #include <vector>
@@ -56,8 +56,8 @@ struct LockedShards {
                                                   const TxnAttempt& attempt);
 
 // All errors are definite, and the shards are unlocked again.
-void lock_keyspaces(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
-                    ShardLockRequest request,
-                    std::move_only_function<void(base::Result<LockedShards>)> done);
+port::Task<base::Result<LockedShards>> lock_keyspaces(Coordinator* coordinator,
+                                                      std::shared_ptr<TxnAttempt> attempt,
+                                                      ShardLockRequest request);
 
 }  // namespace ostraka::txn

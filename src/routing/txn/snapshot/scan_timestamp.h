@@ -16,14 +16,15 @@
 
 #include "base/time.h"
 #include "codec/command/operation.h"
+#include "port/task/task.h"
 #include "routing/txn/coordinator.h"
 
 namespace ostraka::txn {
 
-// `request` is a codec::ChooseTimestampStep, whose views must stay valid until `done` is called.
+// `request` is a codec::ChooseTimestampStep, whose views must stay valid until the task ends.
 // The results are a codec::SnapshotTimestamp and, unless the request only renews the lease, the
 // upper bounds of the shards as one list.
-void choose_scan_timestamp(Coordinator& coordinator, const codec::Operation& request,
-                           base::Instant deadline, router::OnAnswer done);
+port::Task<router::Answer> choose_scan_timestamp(Coordinator* coordinator, codec::Operation request,
+                                                 base::Instant deadline);
 
 }  // namespace ostraka::txn

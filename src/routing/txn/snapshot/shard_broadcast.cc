@@ -1,87 +1,51 @@
 #include "routing/txn/snapshot/shard_broadcast.h"
 
 #include "routing/router/sharded/shard_scan.h"
-#include "routing/txn/commit/round.h"
 #include "routing/txn/commit/two_phase_commit.h"
+#include "routing/txn/waits.h"
 
 #include <algorithm>
 #include <cstddef>
 #include <deque>
-#include <memory>
 #include <string>
 #include <utility>
 
 namespace ostraka::txn {
-namespace {
 
-class ShardBroadcast : public std::enable_shared_from_this<ShardBroadcast> {
- public:
-  ShardBroadcast(Coordinator& coordinator, std::vector<codec::Operation> requests,
-                 base::Instant deadline,
-                 std::move_only_function<void(base::Result<MvccStatuses>)> done)
-      : coordinator_(coordinator),
-        requests_(std::move(requests)),
-        deadline_(deadline),
-        done_(std::move(done)),
-        statuses_(requests_.size()) {
-    for (const codec::Operation& question : requests_) {
-      scans_.emplace_back(coordinator_.context.map(), question.keyspace);
-    }
+port::Task<base::Result<MvccStatuses>> broadcast_to_shards(Coordinator* coordinator,
+                                                           std::vector<codec::Operation> requests,
+                                                           base::Instant deadline) {
+  std::vector<router::ShardScan> scans;  // one per request
+  scans.reserve(requests.size());
+  for (const codec::Operation& request : requests) {
+    scans.emplace_back(coordinator->context.map(), request.keyspace);
   }
-
-  void send() {
-    RoundRequest request{.read_only = requests_.empty() || codec::is_read(requests_.front().code),
-                         .deadline = deadline_};
-    std::vector<std::size_t> asked;
-    for (std::size_t i = 0; i < requests_.size(); ++i) {
-      while (scans_[i].has_next()) {
-        request.operations.emplace_back(requests_[i]).key =
-            positions_.emplace_back(scans_[i].take());
-        asked.push_back(i);
+  MvccStatuses statuses(requests.size());
+  while (std::ranges::any_of(scans, &router::ShardScan::has_next)) {
+    RoundRequest round{.read_only = codec::is_read(requests.front().code), .deadline = deadline};
+    std::deque<std::string> positions;    // the operations point into these strings
+    std::vector<std::size_t> request_of;  // for each operation
+    for (std::size_t i = 0; i < requests.size(); ++i) {
+      while (scans[i].has_next()) {
+        round.operations.emplace_back(requests[i]).key = positions.emplace_back(scans[i].take());
+        request_of.push_back(i);
       }
     }
-    run_round(coordinator_, std::move(request),
-              [self = shared_from_this(), of = std::move(asked)](const RoundOutcome& outcome) {
-                self->take(of, outcome);
-              });
-  }
-
- private:
-  void take(const std::vector<std::size_t>& requests, const RoundOutcome& outcome) {
+    const RoundOutcome outcome = co_await run_round(*coordinator, std::move(round));
     if (!outcome.is_complete()) {
-      done_(std::unexpected(
-          not_committed(outcome.error.value_or(base::Error{base::ErrorCode::conflict, {}}))));
-      return;
+      co_return std::unexpected(
+          not_committed(outcome.error.value_or(base::Error{base::ErrorCode::conflict, {}})));
     }
-    for (std::size_t i = 0; i < requests.size(); ++i) {
+    for (std::size_t i = 0; i < request_of.size(); ++i) {
       std::optional<codec::MvccStatus> status = codec::read_mvcc_status(outcome.answers[i]);
       if (!status.has_value()) {
-        done_(base::fail(base::ErrorCode::malformed, "what a shard says of its past"));
-        return;
+        co_return base::fail(base::ErrorCode::malformed, "what a shard says of its past");
       }
-      scans_[requests[i]].note_end(status->upper);
-      statuses_[requests[i]].push_back(*std::move(status));
+      scans[request_of[i]].note_end(status->upper);
+      statuses[request_of[i]].push_back(*std::move(status));
     }
-    std::ranges::any_of(scans_, &router::ShardScan::has_next) ? send()
-                                                              : done_(std::move(statuses_));
   }
-
-  Coordinator& coordinator_;
-  const std::vector<codec::Operation> requests_;
-  const base::Instant deadline_;
-  std::move_only_function<void(base::Result<MvccStatuses>)> done_;
-  MvccStatuses statuses_;
-  std::vector<router::ShardScan> scans_;  // one per request
-  std::deque<std::string> positions_;     // the operations point into these strings
-};
-
-}  // namespace
-
-void broadcast_to_shards(Coordinator& coordinator, std::vector<codec::Operation> requests,
-                         base::Instant deadline,
-                         std::move_only_function<void(base::Result<MvccStatuses>)> done) {
-  std::make_shared<ShardBroadcast>(coordinator, std::move(requests), deadline, std::move(done))
-      ->send();
+  co_return statuses;
 }
 
 }  // namespace ostraka::txn

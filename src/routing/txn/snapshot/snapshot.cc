@@ -1,10 +1,13 @@
 #include "routing/txn/snapshot/snapshot.h"
 
+#include "base/assert.h"
 #include "codec/command/fence_error.h"
 #include "codec/command/result_value.h"
 #include "codec/txn/read_steps.h"
 #include "codec/txn/steps.h"
 #include "routing/txn/commit/two_phase_commit.h"
+#include "routing/txn/snapshot/shard_broadcast.h"
+#include "routing/txn/waits.h"
 
 #include <algorithm>
 #include <utility>
@@ -33,138 +36,134 @@ void Snapshot::read(RoundRequest request, OnOutcome done) {
     run_round(coordinator_, std::move(request), std::move(done));
     return;
   }
-  request_ = std::move(request);
-  done_ = std::move(done);
-  closings_ = 0;
-  std::vector<codec::Operation> requests;
-  for (const codec::Operation& operation : request_.operations) {
+  coordinator_.tasks().spawn(read_at_timestamp(std::move(request)),
+                             [then = std::move(done)](base::Result<RoundOutcome> result) mutable {
+                               RoundOutcome outcome;
+                               if (result.has_value()) {
+                                 outcome = *std::move(result);
+                               } else {
+                                 outcome.error = result.error();
+                               }
+                               then(std::move(outcome));
+                             });
+}
+
+port::Task<base::Result<RoundOutcome>> Snapshot::read_at_timestamp(RoundRequest request) {
+  std::vector<codec::Operation> status_requests;
+  for (const codec::Operation& operation : request.operations) {
     const model::KeyspaceId keyspace = operation.keyspace;
     if (!has_client_timestamp_ && !has_no_history(operation) &&
         visited_.insert(model::is_partitioned(keyspace) ? keyspace : model::KeyspaceId()).second) {
-      requests.push_back({.code = codec::OpCode::mvcc_status, .keyspace = keyspace});
+      status_requests.push_back({.code = codec::OpCode::mvcc_status, .keyspace = keyspace});
     }
   }
-  requests.empty() ? send() : visit(std::move(requests));
-}
+  if (!status_requests.empty()) {
+    OSTRAKA_CO_TRY(co_await retain_versions(std::move(status_requests), request.deadline));
+    choose_timestamp();
+  }
 
-void Snapshot::visit(std::vector<codec::Operation> requests) {
-  auto then = [self = shared_from_this(), requests](const base::Result<MvccStatuses>& statuses) {
-    statuses.has_value() ? self->on_visited(requests, *statuses) : self->fail(statuses.error());
-  };
-  broadcast_to_shards(coordinator_, std::move(requests), request_.deadline, std::move(then));
-}
-
-// Requests twice the needed retention, so that most later snapshots need no log entry for it.
-void Snapshot::on_visited(const std::vector<codec::Operation>& requests,
-                          const MvccStatuses& statuses) {
-  std::vector<codec::Operation> holds;
-  for (std::size_t i = 0; i < requests.size(); ++i) {
-    bool is_kept = true;
-    for (const codec::MvccStatus& status : statuses[i]) {
-      timestamp_ = is_chosen_ ? timestamp_ : std::max(timestamp_, status.now);
-      is_kept = is_kept && std::max(status.held_ms, status.retention_ms) >= time_max_ms_;
+  const codec::AsOfStep as_of{.keyspace = request.operations.front().keyspace,
+                              .timestamp = timestamp_,
+                              .log_time_ms = log_time_ms_};
+  request.first = as_of.encode();
+  for (unsigned closings = 0;; ++closings) {
+    RoundOutcome outcome = co_await run_round(coordinator_, request);
+    OSTRAKA_ASSERT(timestamp_ == as_of.timestamp, "the timestamp does not change during a read");
+    if (outcome.error.has_value() || !outcome.refusal.has_value() ||
+        codec::is_sole_failure(*outcome.refusal, codec::Failure::locked)) {
+      co_return outcome;
     }
-    if (!is_kept && requests[i].code == codec::OpCode::mvcc_status) {
-      const codec::RetainVersionsStep step{.keyspace = requests[i].keyspace,
-                                           .duration_ms = 2 * time_max_ms_,
-                                           .retain_from = timestamp_};
-      holds.push_back(step.encode());
+    if (!codec::is_sole_failure(*outcome.refusal, codec::Failure::not_closed)) {
+      co_return std::unexpected(error_of(*outcome.refusal));
+    }
+    outcome.answers.clear();  // they may be large, and are read again
+    OSTRAKA_CO_TRY(co_await close(std::move(outcome.refusing), request.deadline));
+    if (closings > 0) {  // the shard map is stale
+      co_await back_off(coordinator_, closings - 1);
     }
   }
-  if (!holds.empty()) {
-    visit(std::move(holds));
+}
+
+// Reads the shards' status, and extends their retention where it is too short. Requests twice the
+// needed retention, so that most later snapshots need no log entry for it.
+port::Task<base::Status> Snapshot::retain_versions(std::vector<codec::Operation> requests,
+                                                   base::Instant deadline) {
+  while (!requests.empty()) {
+    OSTRAKA_CO_ASSIGN(const MvccStatuses statuses,
+                      co_await broadcast_to_shards(&coordinator_, requests, deadline));
+    std::vector<codec::Operation> holds;
+    for (std::size_t i = 0; i < requests.size(); ++i) {
+      bool is_kept = true;
+      for (const codec::MvccStatus& status : statuses[i]) {
+        timestamp_ = is_chosen_ ? timestamp_ : std::max(timestamp_, status.now);
+        is_kept = is_kept && std::max(status.held_ms, status.retention_ms) >= time_max_ms_;
+      }
+      if (!is_kept && requests[i].code == codec::OpCode::mvcc_status) {
+        const codec::RetainVersionsStep step{.keyspace = requests[i].keyspace,
+                                             .duration_ms = 2 * time_max_ms_,
+                                             .retain_from = timestamp_};
+        holds.push_back(step.encode());
+      }
+    }
+    requests = std::move(holds);
+  }
+  co_return {};
+}
+
+// Also uses the node's clock: idle shards may have old timestamps, and keyspaces that are read
+// later would then be equally stale.
+void Snapshot::choose_timestamp() {
+  if (std::exchange(is_chosen_, true)) {
     return;
   }
-  // Also uses the node's clock: idle shards may have old timestamps, and keyspaces that are read
-  // later would then be equally stale.
-  if (!std::exchange(is_chosen_, true)) {
-    log_time_ms_ = coordinator_.log_time_ms();
-    timestamp_ = std::max(timestamp_, log_time_ms_ * codec::kTimestampsPerMs);
-    // Read-your-writes: the client's last commit timestamp may come from another keyspace.
-    const codec::Timestamp committed = coordinator_.last_timestamp();
-    timestamp_ = committed - timestamp_ <= codec::kTimestampSkewMax / 2
-                     ? std::max(timestamp_, committed)
-                     : timestamp_;
-  }
-  send();
-}
-
-void Snapshot::send() {
-  RoundRequest request = request_;
-  const codec::AsOfStep step{.keyspace = request.operations.front().keyspace,
-                             .timestamp = timestamp_,
-                             .log_time_ms = log_time_ms_};
-  request.first = step.encode();
-  run_round(coordinator_, std::move(request), [self = shared_from_this()](RoundOutcome outcome) {
-    self->on_answered(std::move(outcome));
-  });
-}
-
-void Snapshot::on_answered(RoundOutcome outcome) {
-  const base::ByteView refusal = outcome.refusal.has_value() ? *outcome.refusal : base::ByteView();
-  if (outcome.error.has_value() || !outcome.refusal.has_value() ||
-      codec::is_sole_failure(refusal, codec::Failure::locked)) {
-    end(std::move(outcome));
-  } else if (codec::is_sole_failure(refusal, codec::Failure::not_closed)) {
-    close(outcome.refusing);
-  } else if (codec::is_sole_failure(refusal, codec::Failure::past_is_gone) &&
-             !has_client_timestamp_) {
-    fail({base::ErrorCode::conflict, "a database has kept its past only since this one began"});
-  } else if (const auto fenced = codec::fence_error_of(refusal)) {
-    fail({*fenced, {}});
-  } else {
-    fail(codec::mvcc_error_of(refusal).value_or(
-        base::Error{base::ErrorCode::invalid_argument, "a shard cannot do it in a snapshot"}));
-  }
+  log_time_ms_ = coordinator_.log_time_ms();
+  timestamp_ = std::max(timestamp_, log_time_ms_ * codec::kTimestampsPerMs);
+  // Read-your-writes: the client's last commit timestamp may come from another keyspace.
+  const codec::Timestamp committed = coordinator_.last_timestamp();
+  timestamp_ = committed - timestamp_ <= codec::kTimestampSkewMax / 2
+                   ? std::max(timestamp_, committed)
+                   : timestamp_;
 }
 
 // Closes the timestamp through the shards' logs, so no present or future leader writes at it.
-void Snapshot::close(const std::vector<model::ShardId>& shards) {
-  if (const auto reason = coordinator_.async_calls.abort_reason(request_.deadline)) {
-    fail(*reason);
-    return;
+port::Task<base::Status> Snapshot::close(std::vector<model::ShardId> shards,
+                                         base::Instant deadline) {
+  if (const auto reason = coordinator_.async_calls.abort_reason(deadline)) {
+    co_return std::unexpected(*reason);
   }
-  const auto positions = std::make_shared<std::vector<codec::QualifiedKey>>();
+  std::vector<codec::QualifiedKey> positions;
   for (const model::ShardId id : shards) {
     if (id == model::kMetaShard) {
-      positions->push_back({.keyspace = model::KeyspaceId(1), .key = {}});
+      positions.push_back({.keyspace = model::KeyspaceId(1), .key = {}});
     } else if (const model::ShardRecord* const shard = coordinator_.context.map().shard(id)) {
-      positions->push_back({.keyspace = shard->bounds.keyspace, .key = shard->bounds.lower});
+      positions.push_back({.keyspace = shard->bounds.keyspace, .key = shard->bounds.lower});
     }
   }
-  RoundRequest request{.deadline = request_.deadline};
-  for (const codec::QualifiedKey& position : *positions) {
+  RoundRequest request{.deadline = deadline};
+  for (const codec::QualifiedKey& position : positions) {
     const codec::RetainVersionsStep step{
         .keyspace = position.keyspace, .position = position.key, .close_timestamp = timestamp_};
     request.operations.push_back(step.encode());
   }
-  run_round(coordinator_, std::move(request),
-            [self = shared_from_this(), positions](RoundOutcome outcome) {
-              for (const std::string& answer : outcome.answers) {
-                outcome.error =
-                    outcome.error.has_value() ? outcome.error : codec::mvcc_error_of(answer);
-              }
-              if (outcome.error.has_value()) {
-                self->fail(not_committed(*outcome.error));
-              } else if (self->closings_++ == 0) {
-                self->send();
-              } else {  // the shard map is stale
-                self->coordinator_.async_calls.after(
-                    router::AsyncCalls::backoff_after_moves(self->closings_ - 2),
-                    [self] { self->send(); });
-              }
-            });
+  RoundOutcome outcome = co_await run_round(coordinator_, std::move(request));
+  for (const std::string& answer : outcome.answers) {
+    outcome.error = outcome.error.has_value() ? outcome.error : codec::mvcc_error_of(answer);
+  }
+  if (outcome.error.has_value()) {
+    co_return std::unexpected(not_committed(*outcome.error));
+  }
+  co_return {};
 }
 
-void Snapshot::end(RoundOutcome outcome) {
-  OnOutcome done = std::exchange(done_, nullptr);
-  done(std::move(outcome));
-}
-
-void Snapshot::fail(const base::Error& error) {
-  RoundOutcome outcome;
-  outcome.error = error;
-  end(std::move(outcome));
+base::Error Snapshot::error_of(base::ByteView refusal) const {
+  if (codec::is_sole_failure(refusal, codec::Failure::past_is_gone) && !has_client_timestamp_) {
+    return {base::ErrorCode::conflict, "a database has kept its past only since this one began"};
+  }
+  if (const auto fenced = codec::fence_error_of(refusal)) {
+    return {*fenced, {}};
+  }
+  return codec::mvcc_error_of(refusal).value_or(
+      base::Error{base::ErrorCode::invalid_argument, "a shard cannot do it in a snapshot"});
 }
 
 }  // namespace ostraka::txn

@@ -14,25 +14,24 @@
 // - The old versions are gone: past_is_gone for a client's timestamp, otherwise conflict.
 // - The timestamp is too far ahead of a shard's clock: clocks_differ.
 //
-// Design: docs/design/0018. One round at a time. Threads: one reactor. Owned by a shared_ptr.
+// Design: docs/design/0018. One round at a time. Threads: one reactor.
 #pragma once
 
 #include "base/time.h"
 #include "codec/txn/mvcc.h"
+#include "port/task/task.h"
 #include "routing/txn/commit/round.h"
 #include "routing/txn/coordinator.h"
-#include "routing/txn/snapshot/shard_broadcast.h"
 
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <optional>
 #include <set>
 #include <vector>
 
 namespace ostraka::txn {
 
-class Snapshot : public std::enable_shared_from_this<Snapshot> {
+class Snapshot {
  public:
   using OnOutcome = std::move_only_function<void(RoundOutcome)>;
 
@@ -40,17 +39,17 @@ class Snapshot : public std::enable_shared_from_this<Snapshot> {
   Snapshot(Coordinator& coordinator, std::optional<base::WallTime> at, base::Duration time_max);
 
   // Like run_round(). A refusal is a lock conflict. Additional errors: past_is_gone, clocks_differ.
+  // `done` keeps the snapshot alive.
   void read(RoundRequest request, OnOutcome done);
   [[nodiscard]] bool has_client_timestamp() const { return has_client_timestamp_; }
 
  private:
-  void visit(std::vector<codec::Operation> requests);
-  void on_visited(const std::vector<codec::Operation>& requests, const MvccStatuses& statuses);
-  void send();
-  void on_answered(RoundOutcome outcome);
-  void close(const std::vector<model::ShardId>& shards);
-  void end(RoundOutcome outcome);
-  void fail(const base::Error& error);
+  port::Task<base::Result<RoundOutcome>> read_at_timestamp(RoundRequest request);
+  port::Task<base::Status> retain_versions(std::vector<codec::Operation> requests,
+                                           base::Instant deadline);
+  void choose_timestamp();
+  port::Task<base::Status> close(std::vector<model::ShardId> shards, base::Instant deadline);
+  [[nodiscard]] base::Error error_of(base::ByteView refusal) const;
 
   Coordinator& coordinator_;
   const bool has_client_timestamp_;
@@ -59,10 +58,6 @@ class Snapshot : public std::enable_shared_from_this<Snapshot> {
   std::int64_t log_time_ms_ = 0;  // the time at which expiry is evaluated
   bool is_chosen_ = false;
   std::set<model::KeyspaceId> visited_;  // the null identifier means the meta shard
-  // State of the round in flight.
-  RoundRequest request_;
-  OnOutcome done_;
-  unsigned closings_ = 0;
 };
 
 }  // namespace ostraka::txn

@@ -1,14 +1,15 @@
 #include "routing/txn/snapshot/snapshot_timestamp.h"
 
+#include "base/assert.h"
 #include "codec/scan/scan_page.h"
 #include "codec/txn/mvcc.h"
 #include "codec/txn/read_steps.h"
 #include "codec/txn/steps.h"
-#include "routing/txn/commit/round.h"
 #include "routing/txn/commit/two_phase_commit.h"
 #include "routing/txn/locks/shard_lock.h"
 #include "routing/txn/snapshot/scan_timestamp.h"
 #include "routing/txn/snapshot/shard_broadcast.h"
+#include "routing/txn/waits.h"
 
 #include <algorithm>
 #include <limits>
@@ -32,187 +33,109 @@ base::Duration shard_lock_time(base::Duration round, std::int64_t shards) {
          (kShardLockTimePerShard * shards);
 }
 
-class SnapshotTimestampRun : public std::enable_shared_from_this<SnapshotTimestampRun> {
- public:
-  SnapshotTimestampRun(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
-                       std::vector<codec::Operation> operations, router::OnAnswer done)
-      : coordinator_(coordinator),
-        attempt_(std::move(attempt)),
-        operations_(std::move(operations)),
-        done_(std::move(done)),
-        name_(make_shard_lock_meta(coordinator, *attempt_)),
-        encoded_txn_meta_(codec::encode_txn_meta(name_)) {}
-
-  void start() {
-    std::vector<codec::Operation> holds;
-    holds.reserve(operations_.size());
-    for (const codec::Operation& each : operations_) {
-      holds.push_back(codec::ChooseTimestampStep::decode(each).retention().encode());
-    }
-    broadcast_to_shards(coordinator_, std::move(holds), attempt_->deadline,
-                        [self = shared_from_this()](const base::Result<MvccStatuses>& statuses) {
-                          statuses.has_value() ? self->on_held(*statuses)
-                                               : self->done_(std::unexpected(statuses.error()));
-                        });
+std::string describe_shard_of(const router::ShardMap& map, model::KeyspaceId keyspace) {
+  if (!model::is_partitioned(keyspace)) {
+    return "the home shard";
   }
+  const model::KeyspaceRecord* const record = map.keyspace(keyspace);
+  return record == nullptr ? "a shard" : "a shard of keyspace '" + record->name + "'";
+}
 
- private:
+// A shard whose clock is pushed forward stays at that timestamp until its log time catches up.
+// Its history could not distinguish the writes of that period by time.
+base::Result<codec::Timestamp> latest_allowed_timestamp(
+    const router::ShardMap& map, const std::vector<codec::Operation>& operations,
+    const MvccStatuses& statuses) {
   struct Clock {
     codec::Timestamp now = 0;
     model::KeyspaceId keyspace = {};
   };
-  static constexpr codec::Timestamp kNoBound = std::numeric_limits<codec::Timestamp>::max() / 2;
-
-  void on_held(const MvccStatuses& statuses) {
-    ShardLockRequest request{.name = name_, .keyspaces = {}, .deadline = {}};
-    std::int64_t shards = 0;
-    for (std::size_t i = 0; i < operations_.size(); ++i) {
-      since_.push_back(std::ranges::max(statuses[i], {}, &codec::MvccStatus::since).since);
-      shards += static_cast<std::int64_t>(statuses[i].size());
-      if (model::is_partitioned(operations_[i].keyspace)) {
-        request.keyspaces.insert(operations_[i].keyspace);
-      }
-    }
-    if (codec::ChooseTimestampStep::decode(operations_.front()).only_renews) {
-      answer();
-      return;
-    }
-    if (const base::Status clocks = check_clocks(statuses); !clocks.has_value()) {
-      done_(std::unexpected(clocks.error()));
-      return;
-    }
-    const base::Instant now = coordinator_.context.executor.now();
-    unlock_at_ = std::min(attempt_->deadline, now + shard_lock_time(now - started_at_, shards));
-    request.deadline = unlock_at_;
-    lock_keyspaces(coordinator_, attempt_, std::move(request),
-                   [self = shared_from_this()](base::Result<LockedShards> shard_locks) {
-                     if (shard_locks.has_value()) {
-                       self->on_shards_locked(*std::move(shard_locks));
-                     } else {
-                       self->give_up(shard_locks.error());
-                     }
-                   });
+  constexpr codec::Timestamp kNoBound = std::numeric_limits<codec::Timestamp>::max() / 2;
+  if (codec::ChooseTimestampStep::decode(operations.front()).ignores_clock_skew) {
+    return kNoBound;
   }
-
-  // A shard whose clock is pushed forward stays at that timestamp until its log time catches up.
-  // Its history could not distinguish the writes of that period by time.
-  base::Status check_clocks(const MvccStatuses& statuses) {
-    if (codec::ChooseTimestampStep::decode(operations_.front()).ignores_clock_skew) {
-      return {};
+  Clock latest{.now = 0};
+  Clock earliest{.now = kNoBound};  // among the shards that retain history
+  for (std::size_t i = 0; i < operations.size(); ++i) {
+    for (const codec::MvccStatus& status : statuses[i]) {
+      const Clock clock{.now = status.now, .keyspace = operations[i].keyspace};
+      latest = clock.now > latest.now ? clock : latest;
+      earliest = status.retention_ms != 0 && clock.now < earliest.now ? clock : earliest;
     }
-    Clock latest{.now = 0};
-    Clock earliest{.now = kNoBound};  // among the shards that retain history
-    for (std::size_t i = 0; i < operations_.size(); ++i) {
-      for (const codec::MvccStatus& status : statuses[i]) {
-        const Clock clock{.now = status.now, .keyspace = operations_[i].keyspace};
-        latest = clock.now > latest.now ? clock : latest;
-        earliest = status.retention_ms != 0 && clock.now < earliest.now ? clock : earliest;
-      }
-    }
-    timestamp_max_ = earliest.now + codec::kTimestampSkewMax;
-    if (latest.now <= timestamp_max_) {
-      return {};
-    }
-    const std::int64_t seconds = (latest.now - earliest.now) / codec::kTimestampsPerMs / 1000;
-    return base::fail(base::ErrorCode::clocks_differ,
-                      shard_of(latest.keyspace) + " is " + std::to_string(seconds) +
-                          " s ahead of " + shard_of(earliest.keyspace) + ", which keeps history");
   }
-
-  [[nodiscard]] std::string shard_of(model::KeyspaceId keyspace) const {
-    if (!model::is_partitioned(keyspace)) {
-      return "the home shard";
-    }
-    const model::KeyspaceRecord* const record = coordinator_.context.map().keyspace(keyspace);
-    return record == nullptr ? "a shard" : "a shard of keyspace '" + record->name + "'";
+  const codec::Timestamp timestamp_max = earliest.now + codec::kTimestampSkewMax;
+  if (latest.now <= timestamp_max) {
+    return timestamp_max;
   }
+  const std::int64_t seconds = (latest.now - earliest.now) / codec::kTimestampsPerMs / 1000;
+  return base::fail(base::ErrorCode::clocks_differ,
+                    describe_shard_of(map, latest.keyspace) + " is " + std::to_string(seconds) +
+                        " s ahead of " + describe_shard_of(map, earliest.keyspace) +
+                        ", which keeps history");
+}
 
-  void on_shards_locked(LockedShards shard_locks) {
-    shards_ = std::move(shard_locks.shards);
-    timestamp_ = shard_locks.timestamps.latest;
-    if (timestamp_ > timestamp_max_) {  // a clock just jumped; the retry reports which
-      coordinator_.resolve(name_, shards_, {});
-      done_(base::fail(base::ErrorCode::conflict));
-      return;
-    }
-    const auto meta_shard =
-        std::ranges::find_if_not(operations_, model::is_partitioned, &codec::Operation::keyspace);
-    if (meta_shard == operations_.end()) {
-      unlock_shards();
-      return;
-    }
-    auto step = codec::ChooseTimestampStep::decode(*meta_shard);
-    step.at_least = timestamp_;
-    const codec::Operation choose = step.encode();
-    coordinator_.async_calls.ask({.shard = model::kMetaShard,
-                                  .command = base::Buffer::take(codec::command_of({&choose, 1})),
-                                  .deadline = unlock_at_},
-                                 [self = shared_from_this()](const router::Answer& answer) {
-                                   self->on_meta_shard_timestamp(answer);
-                                 });
+// A failure caused by the short lock deadline becomes `conflict`, so that the caller retries.
+std::unexpected<base::Error> locking_failure(Coordinator& coordinator, const ShardLockRequest& lock,
+                                             const base::Error& error) {
+  const bool is_late = coordinator.context.executor.now() >= lock.deadline;
+  return is_late ? base::fail(base::ErrorCode::conflict) : std::unexpected(not_committed(error));
+}
+
+// Returns the timestamp that the meta shard has closed, or the candidate if it does not take part.
+port::Task<base::Result<codec::Timestamp>> close_in_meta_shard(
+    Coordinator* coordinator, std::vector<codec::Operation> operations, codec::Timestamp candidate,
+    base::Instant deadline) {
+  const auto unsharded =
+      std::ranges::find_if_not(operations, model::is_partitioned, &codec::Operation::keyspace);
+  if (unsharded == operations.end()) {
+    co_return candidate;
   }
-
-  void on_meta_shard_timestamp(const router::Answer& answer) {
-    const auto fixed = codec::read_snapshot_timestamp(router::view_of(answer).value_or(""));
-    if (!fixed.has_value()) {
-      coordinator_.resolve(name_, shards_, {});
-      give_up(answer.has_value() ? base::Error{base::ErrorCode::conflict, {}} : answer.error());
-      return;
-    }
-    timestamp_ = fixed->timestamp;
-    unlock_shards();
+  auto step = codec::ChooseTimestampStep::decode(*unsharded);
+  step.at_least = candidate;
+  codec::CommandBuilder command;
+  command.add(step.encode());
+  OSTRAKA_CO_ASSIGN(const std::string results,
+                    co_await write_to_meta_shard(*coordinator, std::move(command), deadline));
+  const auto closed = codec::read_snapshot_timestamp(results);
+  if (!closed.has_value()) {
+    co_return base::fail(base::ErrorCode::conflict);
   }
+  co_return closed->timestamp;
+}
 
-  // Fails if a lock has expired: that shard may have written at the timestamp after other shards
-  // wrote above it.
-  void unlock_shards() {
-    RoundRequest request{.deadline = coordinator_.background_deadline(),
-                         .is_background_cleanup = true};
-    for (const codec::QualifiedKey& shard : shards_) {
-      const codec::UnlockShardStep step{.keyspace = shard.keyspace,
-                                        .position = shard.key,
-                                        .name = encoded_txn_meta_,
-                                        .resolution = {.timestamp = timestamp_}};
-      request.operations.push_back(step.encode());
-    }
-    run_round(coordinator_, std::move(request),
-              [self = shared_from_this()](const RoundOutcome& outcome) {
-                const bool was_locked =
-                    std::ranges::all_of(outcome.answers, [](const std::string& answer) {
-                      return answer.starts_with(static_cast<char>(codec::ValueKind::ok));
-                    });
-                was_locked ? self->answer() : self->done_(base::fail(base::ErrorCode::conflict));
-              });
+// Fails if a lock has expired: that shard may have written at the timestamp after other shards
+// wrote above it.
+port::Task<base::Status> close_and_unlock(Coordinator* coordinator, codec::TxnMeta name,
+                                          std::vector<codec::QualifiedKey> shards,
+                                          codec::Timestamp timestamp) {
+  const std::string encoded_name = codec::encode_txn_meta(name);
+  RoundRequest request{.deadline = coordinator->background_deadline(),
+                       .is_background_cleanup = true};
+  for (const codec::QualifiedKey& shard : shards) {
+    const codec::UnlockShardStep step{.keyspace = shard.keyspace,
+                                      .position = shard.key,
+                                      .name = encoded_name,
+                                      .resolution = {.timestamp = timestamp}};
+    request.operations.push_back(step.encode());
   }
+  const RoundOutcome outcome = co_await run_round(*coordinator, std::move(request));
+  OSTRAKA_ASSERT(outcome.answers.size() == shards.size(), "the lock of every shard is checked");
+  const bool was_locked = std::ranges::all_of(outcome.answers, [](const std::string& answer) {
+    return answer.starts_with(static_cast<char>(codec::ValueKind::ok));
+  });
+  co_return was_locked ? base::Status() : base::fail(base::ErrorCode::conflict);
+}
 
-  // A failure caused by the short lock deadline becomes `conflict`, so that the caller retries.
-  void give_up(const base::Error& error) {
-    const bool is_late = coordinator_.context.executor.now() >= unlock_at_;
-    done_(is_late ? base::fail(base::ErrorCode::conflict) : std::unexpected(not_committed(error)));
+std::string snapshot_timestamp_results(codec::Timestamp timestamp, const MvccStatuses& statuses) {
+  std::string results;
+  codec::ResultWriter out(results);
+  for (const std::vector<codec::MvccStatus>& shards : statuses) {
+    OSTRAKA_ASSERT(!shards.empty(), "every keyspace has a shard");
+    const codec::Timestamp since = std::ranges::max(shards, {}, &codec::MvccStatus::since).since;
+    codec::write_snapshot_timestamp({.timestamp = timestamp, .since = since}, out);
   }
-
-  void answer() {
-    std::string results;
-    codec::ResultWriter out(results);
-    for (const codec::Timestamp since : since_) {
-      codec::write_snapshot_timestamp({.timestamp = timestamp_, .since = since}, out);
-    }
-    done_(std::move(results));
-  }
-
-  Coordinator& coordinator_;
-  const std::shared_ptr<TxnAttempt> attempt_;
-  const std::vector<codec::Operation> operations_;
-  router::OnAnswer done_;
-  const codec::TxnMeta name_;
-  const std::string encoded_txn_meta_;
-  const base::Instant started_at_ = coordinator_.context.executor.now();
-  std::vector<codec::Timestamp> since_;      // one per operation
-  std::vector<codec::QualifiedKey> shards_;  // the locked shards
-  base::Instant unlock_at_;
-  codec::Timestamp timestamp_ = 0;
-  codec::Timestamp timestamp_max_ = kNoBound;
-};
+  return results;
+}
 
 }  // namespace
 
@@ -222,15 +145,57 @@ bool only_chooses_snapshot_timestamp(const std::vector<codec::Operation>& operat
   });
 }
 
-void choose_snapshot_timestamp(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
-                               std::vector<codec::Operation> operations, router::OnAnswer done) {
+port::Task<router::Answer> choose_snapshot_timestamp(Coordinator* coordinator,
+                                                     std::shared_ptr<TxnAttempt> attempt,
+                                                     std::vector<codec::Operation> operations) {
   if (operations.size() == 1 && codec::is_for_parallel_scan(operations.front())) {
-    choose_scan_timestamp(coordinator, operations.front(), attempt->deadline, std::move(done));
-    return;
+    co_return co_await choose_scan_timestamp(coordinator, operations.front(), attempt->deadline);
   }
-  std::make_shared<SnapshotTimestampRun>(coordinator, std::move(attempt), std::move(operations),
-                                         std::move(done))
-      ->start();
+  ShardLockRequest lock{
+      .name = make_shard_lock_meta(*coordinator, *attempt), .keyspaces = {}, .deadline = {}};
+  const base::Instant started_at = coordinator->context.executor.now();
+
+  std::vector<codec::Operation> retain;
+  retain.reserve(operations.size());
+  for (const codec::Operation& each : operations) {
+    retain.push_back(codec::ChooseTimestampStep::decode(each).retention().encode());
+  }
+  OSTRAKA_CO_ASSIGN(
+      const MvccStatuses statuses,
+      co_await broadcast_to_shards(coordinator, std::move(retain), attempt->deadline));
+  if (codec::ChooseTimestampStep::decode(operations.front()).only_renews) {
+    co_return snapshot_timestamp_results(0, statuses);
+  }
+  OSTRAKA_CO_ASSIGN(const codec::Timestamp timestamp_max,
+                    latest_allowed_timestamp(coordinator->context.map(), operations, statuses));
+
+  std::int64_t shards = 0;
+  for (std::size_t i = 0; i < operations.size(); ++i) {
+    shards += std::ssize(statuses[i]);
+    if (model::is_partitioned(operations[i].keyspace)) {
+      lock.keyspaces.insert(operations[i].keyspace);
+    }
+  }
+  const base::Instant now = coordinator->context.executor.now();
+  lock.deadline = std::min(attempt->deadline, now + shard_lock_time(now - started_at, shards));
+  const base::Result<LockedShards> locked = co_await lock_keyspaces(coordinator, attempt, lock);
+  if (!locked.has_value()) {
+    co_return locking_failure(*coordinator, lock, locked.error());
+  }
+  const codec::Timestamp candidate = locked->timestamps.latest;
+  if (candidate > timestamp_max) {  // a clock just jumped; the retry reports which
+    coordinator->resolve(lock.name, locked->shards, {});
+    co_return base::fail(base::ErrorCode::conflict);
+  }
+
+  const base::Result<codec::Timestamp> timestamp =
+      co_await close_in_meta_shard(coordinator, operations, candidate, lock.deadline);
+  if (!timestamp.has_value()) {
+    coordinator->resolve(lock.name, locked->shards, {});
+    co_return locking_failure(*coordinator, lock, timestamp.error());
+  }
+  OSTRAKA_CO_TRY(co_await close_and_unlock(coordinator, lock.name, locked->shards, *timestamp));
+  co_return snapshot_timestamp_results(*timestamp, statuses);
 }
 
 }  // namespace ostraka::txn

@@ -2,8 +2,7 @@
 //
 // 1. Every shard starts to retain old versions (RetainVersionsStep).
 // 2. All shards of the sharded keyspaces are locked (routing/txn/locks/shard_lock.h). The candidate
-// is the
-//    latest of their clocks.
+//    is the latest of their clocks.
 // 3. If the meta shard takes part, it closes the later of the candidate and its own clock, and that
 //    becomes the timestamp.
 // 4. Each locked shard closes the timestamp in the entry that unlocks it (UnlockShardStep).
@@ -21,12 +20,13 @@
 // - The timestamp would be far ahead of a shard with a retention policy: clocks_differ, unless the
 //   request has codec::kRetainAnySkew.
 // - The coordinator fails: recovery (routing/txn/recovery.h) ends the locks, and the retention
-// expires.
+//   expires.
 //
 // Design: docs/design/0018. Threads: one reactor.
 #pragma once
 
 #include "codec/command/operation.h"
+#include "port/task/task.h"
 #include "routing/txn/coordinator.h"
 
 #include <memory>
@@ -38,7 +38,8 @@ namespace ostraka::txn {
 
 // All errors are definite, and a retry may succeed after `conflict`. clocks_differ: the timestamp
 // would be far ahead of a shard that retains history, and kRetainAnySkew is not set.
-void choose_snapshot_timestamp(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
-                               std::vector<codec::Operation> operations, router::OnAnswer done);
+port::Task<router::Answer> choose_snapshot_timestamp(Coordinator* coordinator,
+                                                     std::shared_ptr<TxnAttempt> attempt,
+                                                     std::vector<codec::Operation> operations);
 
 }  // namespace ostraka::txn
