@@ -2,55 +2,67 @@
 
 #include "base/assert.h"
 #include "codec/changes/shard_lineage.h"
+#include "port/task/wait.h"
 #include "routing/changes/internal/requests.h"
 
+#include <string>
 #include <utility>
 
 namespace ostraka::changes {
+namespace {
+
+port::Task<base::Status> find_in_lineages(Requests* requests, LineageCheck::Cursor cursor) {
+  OSTRAKA_ASSERT(!cursor.keyspaces.empty(), "a cursor is refused only after shards were asked");
+  for (const model::KeyspaceId keyspace : cursor.keyspaces) {
+    std::string position;
+    do {
+      const codec::ReadLineageStep step{.keyspace = keyspace, .position = position};
+      const port::Completion<base::Result<std::string>> reply;
+      requests->send(step.encode(), reply.callback());
+      OSTRAKA_CO_ASSIGN(const std::string results, co_await reply);
+      const std::optional<codec::LineageReply> shard = codec::read_lineage_reply(results);
+      if (!shard.has_value() || (!shard->upper.empty() && shard->upper <= position)) {
+        co_return base::fail(base::ErrorCode::malformed, "the lineage of a shard");
+      }
+      // The start of the log is the only cursor that no clock has shown.
+      if (cursor.timestamp == shard->complete_after ||
+          codec::ancestry_at(shard->lineage, cursor.timestamp) != model::Ancestry::diverged) {
+        co_return {};
+      }
+      position = shard->upper;
+    } while (!position.empty());
+  }
+  co_return base::fail(base::ErrorCode::history_diverged);
+}
+
+port::Task<base::Status> find_all_in_lineages(Requests* requests,
+                                              std::vector<LineageCheck::Cursor> cursors) {
+  for (; !cursors.empty(); cursors.pop_back()) {
+    OSTRAKA_CO_TRY(co_await find_in_lineages(requests, cursors.back()));
+  }
+  co_return {};
+}
+
+}  // namespace
 
 LineageCheck::LineageCheck(port::Executor& executor, Shards& shards, std::vector<Cursor> cursors,
                            port::Closure on_verdict)
-    : requests_(std::make_unique<Requests>(executor, shards)),
-      cursors_(std::move(cursors)),
-      on_verdict_(std::move(on_verdict)) {
-  OSTRAKA_ASSERT(!cursors_.empty(), "there is something to check");
-  ask();
+    : requests_(std::make_unique<Requests>(executor, shards)), tasks_(executor) {
+  OSTRAKA_ASSERT(!cursors.empty(), "there is something to check");
+  tasks_.spawn(find_all_in_lineages(requests_.get(), std::move(cursors)),
+               [this, then = std::move(on_verdict)](const base::Status& verdict) mutable {
+                 verdict_ = verdict;
+                 then();
+               });
 }
 
 LineageCheck::~LineageCheck() = default;
 
 std::optional<Holdup> LineageCheck::holdup() const { return requests_->holdup(); }
 
-void LineageCheck::ask() {
-  const codec::ReadLineageStep step{.keyspace = cursors_.back().keyspaces.at(keyspace_),
-                                    .position = position_};
-  requests_->send(step.encode(), [this](const base::Result<std::string>& results) {
-    verdict_ =
-        results.has_value() ? judge(*results) : base::Status(std::unexpected(results.error()));
-    verdict_.has_value() ? std::exchange(on_verdict_, nullptr)() : ask();
-  });
-}
-
-std::optional<base::Status> LineageCheck::judge(base::ByteView results) {
-  const std::optional<codec::LineageReply> shard = codec::read_lineage_reply(results);
-  if (!shard.has_value() || (!shard->upper.empty() && shard->upper <= position_)) {
-    return base::fail(base::ErrorCode::malformed, "the lineage of a shard");
-  }
-  const Cursor& cursor = cursors_.back();
-  // The start of the log is the only cursor that no clock has shown.
-  if (cursor.timestamp == shard->complete_after ||
-      codec::ancestry_at(shard->lineage, cursor.timestamp) != model::Ancestry::diverged) {
-    cursors_.pop_back();
-    keyspace_ = 0;
-    position_.clear();
-    return cursors_.empty() ? std::optional(base::Status()) : std::nullopt;
-  }
-  position_ = shard->upper;
-  keyspace_ += position_.empty() ? 1U : 0U;
-  if (keyspace_ == cursor.keyspaces.size()) {
-    return base::fail(base::ErrorCode::history_diverged);
-  }
-  return std::nullopt;
+port::Task<base::Status> check_lineage(Shards* shards, LineageCheck::Cursor cursor) {
+  Requests requests(co_await port::ThisExecutor(), *shards);
+  co_return co_await find_in_lineages(&requests, std::move(cursor));
 }
 
 }  // namespace ostraka::changes

@@ -11,13 +11,13 @@
 #include "codec/txn/mvcc.h"
 #include "model/ids.h"
 #include "port/executor.h"
+#include "port/task/task.h"
+#include "port/task/task_group.h"
 #include "routing/changes/shards.h"
 #include "routing/changes/stream_status.h"
 
-#include <cstddef>
 #include <memory>
 #include <optional>
-#include <string>
 #include <vector>
 
 namespace ostraka::changes {
@@ -44,16 +44,12 @@ class LineageCheck {
   [[nodiscard]] std::optional<Holdup> holdup() const;
 
  private:
-  void ask();
-  // Returns nothing if another shard must be asked.
-  [[nodiscard]] std::optional<base::Status> judge(base::ByteView results);
-
   const std::unique_ptr<Requests> requests_;
-  std::vector<Cursor> cursors_;  // the last is being checked
-  std::size_t keyspace_ = 0;     // among its keyspaces
-  std::string position_;
-  port::Closure on_verdict_;
   std::optional<base::Status> verdict_;
+  port::TaskGroup tasks_;
 };
+
+// The verdict for one cursor, for a caller that does not report which shard it waits for.
+port::Task<base::Status> check_lineage(Shards* shards, LineageCheck::Cursor cursor);
 
 }  // namespace ostraka::changes

@@ -1,6 +1,7 @@
 #include "routing/changes/reader.h"
 
 #include "base/assert.h"
+#include "port/task/wait.h"
 #include "routing/changes/internal/row_merge.h"
 #include "routing/changes/internal/tracker.h"
 #include "routing/changes/lineage_check.h"
@@ -16,23 +17,23 @@ std::size_t payload_bytes(const codec::Change& change) {
          change.old_value.value_or("").size() + change.new_value.value_or("").size();
 }
 
-// A client may have built the first or last ID of a millisecond from a time that the clock of an
-// idle shard has not reached. An entry then extends the shard's present timeline to that time.
-void extend_timeline_for(ChangeId id, const Tracker& tracker, port::Closure then) {
+port::Task<base::Status> check_resumed_id(Shards* shards, model::KeyspaceId keyspace, ChangeId id) {
+  // A client may have built the first or last ID of a millisecond from a time that the clock of an
+  // idle shard has not reached. An entry then extends the shard's present timeline to that time.
   const codec::StreamId parts = to_stream_id(id);
   const auto ms = static_cast<std::int64_t>(parts.ms);
-  if (parts.number != 1 && id != ChangeId::end_of(codec::last_timestamp_of(ms))) {
-    then();
-    return;
+  if (parts.number == 1 || id == ChangeId::end_of(codec::last_timestamp_of(ms))) {
+    const codec::Timestamp now = codec::last_timestamp_of(shards->log_time().as_milliseconds());
+    const codec::CloseTimestampStep step{.keyspace = keyspace,
+                                         .timestamp = std::min(id.timestamp, now)};
+    codec::CommandBuilder close;
+    close.add(step.encode());
+    // After a failure, the ID may still lie in a timeline.
+    static_cast<void>(co_await port::completion<base::Result<std::string>>(
+        [&](auto done) { shards->ask(std::move(close), std::move(done)); }));
   }
-  const codec::Timestamp now =
-      codec::last_timestamp_of(tracker.shards().log_time().as_milliseconds());
-  const codec::CloseTimestampStep step{.keyspace = tracker.keyspace(),
-                                       .timestamp = std::min(id.timestamp, now)};
-  codec::CommandBuilder close;
-  close.add(step.encode());
-  tracker.shards().ask(std::move(close), [next = std::move(then)](
-                                             const base::Result<std::string>&) mutable { next(); });
+  const LineageCheck::Cursor cursor{id.timestamp, {keyspace}};
+  co_return co_await check_lineage(shards, cursor);
 }
 
 }  // namespace
@@ -41,18 +42,17 @@ Reader::Reader(std::shared_ptr<Tracker> tracker, Start start, std::size_t budget
     : tracker_(std::move(tracker)),
       start_(start),
       budget_bytes_(budget_bytes),
-      listener_(std::make_shared<Tracker::Listener>([this] { wake(); })) {
+      listener_(std::make_shared<Tracker::Listener>([this] { wake(); })),
+      tasks_(tracker_->executor()) {
   tracker_->subscribe(listener_);
   if (start.kind == Start::Kind::now) {
     catch_up();
   } else if (start.kind == Start::Kind::resume) {
-    extend_timeline_for(start.id, *tracker_, [this, alive = std::weak_ptr(listener_)] {
-      if (!alive.expired()) {
-        const LineageCheck::Cursor cursor{start_.id.timestamp, {tracker_->keyspace()}};
-        check_ = std::make_unique<LineageCheck>(tracker_->executor(), tracker_->shards(),
-                                                std::vector{cursor}, [this] { wake(); });
-      }
-    });
+    tasks_.spawn(check_resumed_id(&tracker_->shards(), tracker_->keyspace(), start.id),
+                 [this](const base::Status& verdict) {
+                   lineage_verdict_ = verdict;
+                   wake();
+                 });
   }
 }
 
@@ -80,8 +80,7 @@ void Reader::wake() {
 
 bool Reader::find_start() {
   if (!tracker_->view().has_value() || (start_.kind == Start::Kind::now && !barrier_->is_reached) ||
-      (start_.kind == Start::Kind::resume &&
-       (check_ == nullptr || !check_->verdict().has_value()))) {
+      (start_.kind == Start::Kind::resume && !lineage_verdict_.has_value())) {
     return false;
   }
   switch (start_.kind) {
@@ -107,10 +106,10 @@ base::Result<Progress> Reader::take(Batch& batch, const Limits& limits) {
       step = std::unexpected(*tracker_->error());
     } else if (!position_.has_value() && !find_start()) {
       return Progress::loading;
-    } else if (check_ != nullptr && !check_->verdict()->has_value()) {
+    } else if (lineage_verdict_.has_value() && !lineage_verdict_->has_value()) {
       // An earlier start of the log need not lie in a timeline.
       step = start_.id < oldest_cursor() ? base::fail(base::ErrorCode::cursor_too_old)
-                                         : std::unexpected(check_->verdict()->error());
+                                         : std::unexpected(lineage_verdict_->error());
     } else if (batch.events.size() >= limits.changes) {
       return Progress::full;
     } else if (*position_ >= limits.last) {

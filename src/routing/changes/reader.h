@@ -21,6 +21,7 @@
 #include "codec/changes/change.h"
 #include "model/ids.h"
 #include "port/executor.h"
+#include "port/task/task_group.h"
 #include "routing/changes/change_id.h"
 #include "routing/changes/stream_status.h"
 
@@ -34,7 +35,6 @@
 
 namespace ostraka::changes {
 
-class LineageCheck;
 class RowMerge;  // internal/row_merge.h
 class Tracker;   // internal/tracker.h
 struct Barrier;
@@ -139,7 +139,8 @@ class Reader {
   std::uint32_t row_left_ = 0;
   ChangeId numbered_;  // the row's timestamp, and how many of its changes have been passed
 
-  std::unique_ptr<LineageCheck> check_;  // of the start
+  std::optional<base::Status> lineage_verdict_;  // of a resumed start, once it is checked
+  port::TaskGroup tasks_;
 };
 
 }  // namespace ostraka::changes

@@ -103,7 +103,8 @@ model::ShardId RoutedShards::shard_at(model::KeyspaceId keyspace, base::ByteView
 }
 
 void RoutedShards::ask(codec::CommandBuilder request, OnResults done) {
-  client_.ask(std::move(request), executor_.now() + kRequestDeadline, std::move(done));
+  calls_.spawn(client_.call(std::move(request), executor_.now() + kRequestDeadline),
+               std::move(done));
 }
 
 }  // namespace ostraka::changes

@@ -5,9 +5,10 @@
 
 #include "model/cluster_version.h"
 #include "port/executor.h"
+#include "port/task/task_group.h"
 #include "routing/changes/shards.h"
-#include "routing/router/callback_client.h"
 #include "routing/router/cluster_router.h"
+#include "routing/router/shard_client.h"
 
 #include <functional>
 #include <set>
@@ -24,7 +25,7 @@ class RoutedShards final : public Shards {
       : executor_(executor),
         router_(router),
         cluster_version_(std::move(cluster_version)),
-        client_(executor, gate == nullptr ? router : *gate) {}
+        client_(gate == nullptr ? router : *gate) {}
 
   [[nodiscard]] base::Result<Keyspace> named(std::string_view name) override;
   [[nodiscard]] base::Result<Keyspace> keyspace(model::KeyspaceId id) override;
@@ -41,11 +42,12 @@ class RoutedShards final : public Shards {
   port::Executor& executor_;
   router::ClusterRouter& router_;
   std::function<model::ClusterVersion()> cluster_version_;
-  router::CallbackClient client_;
+  const router::ShardClient client_;
   codec::LogRowKind wanted_rows_ = codec::LogRowKind::changes;
   // The sharded keyspaces that were seen serving one of databases 0 to 15. The directory forgets
   // such a keyspace when its database is resharded, just as it forgets a dropped keyspace.
   std::set<model::KeyspaceId> of_default_databases_;
+  port::TaskGroup calls_{executor_};
 };
 
 }  // namespace ostraka::changes

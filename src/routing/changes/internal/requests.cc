@@ -1,6 +1,7 @@
 #include "routing/changes/internal/requests.h"
 
 #include "codec/changes/change_log.h"
+#include "port/task/wait.h"
 
 #include <algorithm>
 #include <utility>
@@ -12,14 +13,9 @@ constexpr base::Duration kRepeatPauseMin = base::Duration::milliseconds(20);
 constexpr base::Duration kRepeatPauseMax = base::Duration::milliseconds(250);
 constexpr base::Duration kOverdueAfter = base::Duration::milliseconds(250);
 
-// An unknown outcome and an expired session are final for most writes, but not for idempotent ones.
-bool may_pass(base::ErrorCode code) {
-  // The cluster may have been replaced, which a consumer must not take for a quiet stream.
-  if (code == base::ErrorCode::loading || code == base::ErrorCode::lock_not_held) {
-    return false;
-  }
-  return base::is_retryable(code) || code == base::ErrorCode::unknown_outcome ||
-         code == base::ErrorCode::session_expired;
+// The cluster may have been replaced, which a consumer must not take for a quiet stream.
+bool is_cluster_closed(base::ErrorCode code) {
+  return code == base::ErrorCode::loading || code == base::ErrorCode::lock_not_held;
 }
 
 // The first operation of a command can fail while the others succeed.
@@ -30,65 +26,49 @@ std::optional<base::Error> error_of_first(base::ByteView results) {
 
 }  // namespace
 
-Requests::Requests(port::Executor& executor, Shards& shards)
-    : executor_(executor), shards_(shards), timer_(executor.make_timer([this] {
-        for (const std::uint64_t number : std::exchange(to_repeat_, {})) {
-          ask(number);
-        }
-      })) {}
-
 void Requests::send(std::span<const codec::Operation> operations, Shards::OnResults done) {
-  Pending pending{.request = {},
+  Pending pending{.command = {},
                   .keyspace = operations.front().keyspace,
                   .position = std::string(operations.front().key),
-                  .sent_at = executor_.now(),
-                  .done = std::move(done)};
+                  .sent_at = executor_.now()};
   for (const codec::Operation& operation : operations) {
-    pending.request.add(operation);
+    pending.command.add(operation);
   }
-  pending_.emplace(++sent_, std::move(pending));
-  ask(sent_);
+  tasks_.spawn(repeat_until_answered(std::move(pending)), std::move(done));
 }
 
-void Requests::ask(std::uint64_t number) {
-  shards_.ask(pending_.at(number).request,
-              [alive = std::weak_ptr(alive_), number](const base::Result<std::string>& results) {
-                if (const std::shared_ptr<Requests*> self = alive.lock()) {
-                  (*self)->on_results(number, results);
-                }
-              });
-}
-
-void Requests::on_results(std::uint64_t number, const base::Result<std::string>& results) {
-  Pending& pending = pending_.at(number);
-  std::optional<base::Error> error =
-      results.has_value() ? error_of_first(*results) : results.error();
-  if (error.has_value()) {
+port::Task<base::Result<std::string>> Requests::repeat_until_answered(Pending request) {
+  const auto pending =
+      pending_.insert(pending_.end(), std::move(request));  // only this task erases it
+  for (;;) {
+    base::Result<std::string> results = co_await port::completion<base::Result<std::string>>(
+        [&](auto done) { shards_.ask(pending->command, std::move(done)); });
+    std::optional<base::Error> error =
+        results.has_value() ? error_of_first(*results) : results.error();
+    if (!error.has_value()) {
+      pending_.erase(pending);
+      co_return results;
+    }
     // The shards of a resharded database would refuse the request forever.
-    if (const base::Result<Keyspace> keyspace = shards_.keyspace(pending.keyspace);
+    if (const base::Result<Keyspace> keyspace = shards_.keyspace(pending->keyspace);
         !keyspace.has_value()) {
       error = keyspace.error();
     }
-  }
-  if (error.has_value() && may_pass(error->code)) {
-    pending.last_error = std::move(error);
-    if (to_repeat_.empty()) {
-      const base::Instant now = executor_.now();
-      timer_->arm(now + std::clamp((now - pending.sent_at) / 4, kRepeatPauseMin, kRepeatPauseMax));
+    if (!base::is_retryable_if_idempotent(error->code) || is_cluster_closed(error->code)) {
+      pending_.erase(pending);
+      co_return std::unexpected(*error);
     }
-    to_repeat_.push_back(number);
-    return;
+    pending->last_error = std::move(error);
+    const base::Duration waited = executor_.now() - pending->sent_at;
+    co_await port::delay(std::clamp(waited / 4, kRepeatPauseMin, kRepeatPauseMax));
   }
-  Shards::OnResults done = std::move(pending.done);
-  pending_.erase(number);
-  error.has_value() ? done(std::unexpected(*error)) : done(results);
 }
 
 std::optional<Holdup> Requests::holdup() const {
-  if (pending_.empty() || executor_.now() - pending_.begin()->second.sent_at < kOverdueAfter) {
+  if (pending_.empty() || executor_.now() - pending_.front().sent_at < kOverdueAfter) {
     return std::nullopt;
   }
-  const Pending& oldest = pending_.begin()->second;
+  const Pending& oldest = pending_.front();
   return Holdup{.shard = shards_.shard_at(oldest.keyspace, oldest.position),
                 .reason = oldest.last_error.has_value()
                               ? "does not answer (" + oldest.last_error->to_string() + ")"

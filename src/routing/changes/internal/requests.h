@@ -8,27 +8,23 @@
 #include "base/time.h"
 #include "codec/command/operation.h"
 #include "port/executor.h"
+#include "port/task/task.h"
+#include "port/task/task_group.h"
 #include "routing/changes/shards.h"
 #include "routing/changes/stream_status.h"
 
 #include <cstddef>
-#include <cstdint>
-#include <map>
-#include <memory>
+#include <list>
 #include <optional>
 #include <span>
 #include <string>
 #include <utility>
-#include <vector>
 
 namespace ostraka::changes {
 
 class Requests {
  public:
-  Requests(port::Executor& executor, Shards& shards);
-  Requests(const Requests&) = delete;
-  Requests& operator=(const Requests&) = delete;
-  ~Requests() = default;
+  Requests(port::Executor& executor, Shards& shards) : executor_(executor), shards_(shards) {}
 
   // `done` is called in a later turn. Errors: cursor_too_old, not_found (the keyspace or its stream
   // is gone), and those that indicate damage or a bug.
@@ -43,24 +39,19 @@ class Requests {
 
  private:
   struct Pending {
-    codec::CommandBuilder request;
+    codec::CommandBuilder command;
     model::KeyspaceId keyspace;
     std::string position;
     base::Instant sent_at;
-    Shards::OnResults done;
     std::optional<base::Error> last_error = {};
   };
 
-  void ask(std::uint64_t number);
-  void on_results(std::uint64_t number, const base::Result<std::string>& results);
+  port::Task<base::Result<std::string>> repeat_until_answered(Pending request);
 
   port::Executor& executor_;
   Shards& shards_;
-  std::map<std::uint64_t, Pending> pending_;  // in the order of send()
-  std::uint64_t sent_ = 0;
-  std::vector<std::uint64_t> to_repeat_;
-  std::unique_ptr<port::Timer> timer_;
-  std::shared_ptr<Requests*> alive_ = std::make_shared<Requests*>(this);
+  std::list<Pending> pending_;  // in the order of send()
+  port::TaskGroup tasks_{executor_};
 };
 
 }  // namespace ostraka::changes
