@@ -1,5 +1,9 @@
 #include "cluster/multi_leader/cell_feed.h"
 
+#include "base/assert.h"
+#include "port/task/wait.h"
+#include "routing/changes/lineage_check.h"
+
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -17,10 +21,8 @@ constexpr base::Duration kPageRetry = base::Duration::milliseconds(50);
 CellFeed::CellFeed(Parts parts, Position start)
     : parts_(std::move(parts)),
       local_(parts_.host.executor, parts_.host.router, parts_.keyspace),
-      retry_(parts_.host.executor.make_timer(
-          [this] { position_.is_before_copy() ? survey(/*must_copy=*/true) : read_page(); })),
       position_(std::move(start)) {
-  survey(/*must_copy=*/false);
+  start_step(resume_or_begin_copy());
 }
 
 bool CellFeed::is_full() const { return ready_.size() >= kReplyBytes; }
@@ -37,99 +39,95 @@ void CellFeed::advance_to(Timestamp timestamp) {
   }
 }
 
-void CellFeed::fail(base::Error error) {
-  error_ = std::move(error);
-  parts_.on_progress();
-}
-
-void CellFeed::survey(bool must_copy) {
-  is_waiting_ = true;
-  local_.survey([this, must_copy](const base::Result<codec::CellPage>& status) {
-    if (!status.has_value()) {
-      fail(status.error());
-    } else if (must_copy || status->intact_since != position_.intact_since) {
-      begin(*status, /*must_copy=*/true);
-    } else {
-      check_lineage(*status);
-    }
-  });
-}
-
-// A copy cannot repair a rollback. The site has continued its counters from older totals, which
-// would replace the newer totals, and it has keys whose tombstones the others have collected.
-void CellFeed::check_lineage(const codec::CellPage& status) {
-  const changes::LineageCheck::Cursor cursor{position_.row.timestamp, {local_.id()}};
-  check_ = std::make_unique<changes::LineageCheck>(
-      parts_.host.executor, parts_.shards, std::vector{cursor}, [this, status] {
-        if (check_->verdict()->has_value()) {
-          begin(status, position_.row < codec::ChangeRowId::end_of(status.complete_after));
-          return;
-        }
-        // An unsafe recovery since the first survey also loses writes, but begins new tallies.
-        local_.survey([this](const base::Result<codec::CellPage>& now) {
-          if (now.has_value() && now->intact_since != position_.intact_since) {
-            begin(*now, /*must_copy=*/true);
-          } else {
-            fail(now.has_value() ? check_->verdict()->error() : now.error());
-          }
-        });
-      });
-}
-
-// A copy takes its timestamp from a shard's clock. Every clock may have skipped the start of the
-// log, so check_lineage() would take a neighbour that resumes there as proof of a rollback.
-void CellFeed::begin(const codec::CellPage& status, bool must_copy) {
-  is_waiting_ = must_copy && status.now < status.complete_after;
-  if (is_waiting_) {
-    position_ = {.is_copying = true};  // a neighbour that resumes here starts a new copy
-    close_and_retry(status.complete_after);
-  } else if (must_copy) {
-    const Timestamp start = status.resolved >= status.complete_after ? status.resolved : status.now;
-    position_ = {.intact_since = status.intact_since,
-                 .is_copying = true,
-                 .row = codec::ChangeRowId::end_of(start)};
-  }
-  parts_.on_progress();
-}
-
 void CellFeed::fill() {
   if (is_waiting_ || is_full() || error_.has_value()) {
     return;
   }
-  position_.is_copying ? read_page() : read_log();
+  position_.is_copying ? start_step(copy_page()) : read_log();
 }
 
-void CellFeed::read_page() {
+void CellFeed::start_step(port::Task<base::Status> step) {
+  OSTRAKA_ASSERT(!is_waiting_ && reader_ == nullptr, "only one step or reader moves the position");
   is_waiting_ = true;
-  local_.scan({.position = position_.next_key, .mode = codec::ScanCellsStep::Mode::copy},
-              [this](base::Result<codec::CellPage> page) {
-                page.has_value() ? on_page(*std::move(page)) : fail(page.error());
-              });
-}
-
-void CellFeed::on_page(codec::CellPage page) {
-  const Timestamp log_start = position_.row.timestamp;
-  if (page.resolved >= log_start) {
-    ready_.append(page.cells);
-    position_.is_copying = !page.next.empty();
-    position_.next_key = std::move(page.next);
+  tasks_.spawn(std::move(step), [this](const base::Status& status) {
     is_waiting_ = false;
+    if (!status.has_value()) {
+      error_ = status.error();
+    }
     parts_.on_progress();
-    return;
-  }
-  // The shard could still write a change that is neither in this page nor in the rest of the log.
-  close_and_retry(log_start);
+  });
 }
 
-void CellFeed::close_and_retry(Timestamp log_start) {
+port::Task<base::Status> CellFeed::resume_or_begin_copy() {
+  OSTRAKA_CO_ASSIGN(const codec::CellPage status, co_await local_.read_status());
+  if (status.intact_since != position_.intact_since) {
+    co_return co_await begin_copy(status);
+  }
+  const changes::LineageCheck::Cursor cursor{position_.row.timestamp, {local_.id()}};
+  const base::Status lineage = co_await changes::check_lineage(&parts_.shards, cursor);
+  if (!lineage.has_value()) {
+    // An unsafe recovery since the first status also loses writes, but begins new tallies.
+    OSTRAKA_CO_ASSIGN(const codec::CellPage later, co_await local_.read_status());
+    if (later.intact_since != position_.intact_since) {
+      co_return co_await begin_copy(later);
+    }
+    // A copy cannot repair a rollback. The site has continued its counters from older totals, which
+    // would replace the newer totals, and it has keys whose tombstones the others have collected.
+    co_return lineage;
+  }
+  if (position_.row < codec::ChangeRowId::end_of(status.complete_after)) {
+    co_return co_await begin_copy(status);
+  }
+  co_return {};
+}
+
+port::Task<base::Status> CellFeed::begin_copy() {
+  OSTRAKA_CO_ASSIGN(const codec::CellPage status, co_await local_.read_status());
+  co_return co_await begin_copy(status);
+}
+
+// A copy takes its timestamp from a shard's clock. Every clock may have skipped the start of the
+// log, so check_lineage() would take a neighbour that resumes there as proof of a rollback.
+port::Task<base::Status> CellFeed::begin_copy(codec::CellPage status) {
+  while (status.now < status.complete_after) {
+    position_ = {.is_copying = true};  // a neighbour that resumes here starts a new copy
+    parts_.on_progress();
+    co_await close_and_pause(status.complete_after);
+    OSTRAKA_CO_ASSIGN(status, co_await local_.read_status());
+  }
+  const Timestamp start = status.resolved >= status.complete_after ? status.resolved : status.now;
+  OSTRAKA_ASSERT(start >= status.complete_after, "the log has every change after the copy's start");
+  position_ = {.intact_since = status.intact_since,
+               .is_copying = true,
+               .row = codec::ChangeRowId::end_of(start)};
+  co_return {};
+}
+
+port::Task<base::Status> CellFeed::copy_page() {
+  const codec::ScanCellsStep step{.mode = codec::ScanCellsStep::Mode::copy};
+  const Timestamp log_start = position_.row.timestamp;
+  OSTRAKA_CO_ASSIGN(codec::CellPage page, co_await local_.scan(position_.next_key, step));
+  // The shard could still write a change that is neither in this page nor in the rest of the log.
+  while (page.resolved < log_start) {
+    co_await close_and_pause(log_start);
+    OSTRAKA_CO_ASSIGN(page, co_await local_.scan(position_.next_key, step));
+  }
+  ready_.append(page.cells);
+  position_.is_copying = !page.next.empty();
+  position_.next_key = std::move(page.next);
+  co_return {};
+}
+
+port::Task<> CellFeed::close_and_pause(Timestamp log_start) {
   // After an unsafe recovery the log starts in the future, and closing that timestamp would move
   // the shard's clock ahead.
   if (log_start <= local_.log_time()) {
     codec::CommandBuilder close;
     close.add(codec::CloseTimestampStep{local_.id(), position_.next_key, log_start}.encode());
-    local_.ask(std::move(close), [](const base::Result<std::string>& /*the retry shows it*/) {});
+    tasks_.spawn(local_.call(std::move(close)),
+                 [](const base::Result<std::string>& /*the retry shows it*/) {});
   }
-  retry_->arm(parts_.host.executor.now() + kPageRetry);
+  co_await port::delay(kPageRetry);
 }
 
 base::Status CellFeed::add_row(base::ByteView cells) {
@@ -158,7 +156,7 @@ void CellFeed::read_log() {
     if (!row.has_value() && row.error().code == base::ErrorCode::cursor_too_old) {
       reader_.reset();
       partial_.clear();
-      survey(/*must_copy=*/true);
+      start_step(begin_copy());
       return;
     }
     const base::Status added = !row.has_value()   ? std::unexpected(row.error())

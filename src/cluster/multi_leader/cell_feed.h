@@ -9,8 +9,8 @@
 #include "cluster/multi_leader/host.h"
 #include "cluster/multi_leader/local_keyspace.h"
 #include "cluster/multi_leader/progress.h"
-#include "port/executor.h"
-#include "routing/changes/lineage_check.h"
+#include "port/task/task.h"
+#include "port/task/task_group.h"
 #include "routing/changes/merged_reader.h"
 #include "routing/changes/shards.h"
 
@@ -52,26 +52,25 @@ class CellFeed {
   void advance_to(Timestamp timestamp);
 
  private:
-  void survey(bool must_copy);
-  void check_lineage(const codec::CellPage& status);
-  void begin(const codec::CellPage& status, bool must_copy);
-  void read_page();
-  void on_page(codec::CellPage page);
-  void close_and_retry(Timestamp log_start);
+  // fill() does nothing until the step has ended. Its error becomes the feed's.
+  void start_step(port::Task<base::Status> step);
+  port::Task<base::Status> resume_or_begin_copy();
+  port::Task<base::Status> begin_copy();
+  port::Task<base::Status> begin_copy(codec::CellPage status);
+  port::Task<base::Status> copy_page();
+  port::Task<> close_and_pause(Timestamp log_start);
   void read_log();
   [[nodiscard]] base::Status add_row(base::ByteView cells);
-  void fail(base::Error error);
 
   const Parts parts_;
   LocalKeyspace local_;
-  const std::unique_ptr<port::Timer> retry_;
-  std::unique_ptr<changes::LineageCheck> check_;
   std::unique_ptr<changes::MergedReader> reader_;
   Position position_;
   std::string ready_;
   std::string partial_;      // of an unfinished timestamp
-  bool is_waiting_ = false;  // for the shards or for `retry_`
+  bool is_waiting_ = false;  // for a step
   std::optional<base::Error> error_;
+  port::TaskGroup tasks_{parts_.host.executor};
 };
 
 }  // namespace ostraka::multi_leader

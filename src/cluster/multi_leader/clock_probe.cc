@@ -1,5 +1,6 @@
 #include "cluster/multi_leader/clock_probe.h"
 
+#include "port/task/wait.h"
 #include "storage/crdt/expiry.h"
 
 #include <algorithm>
@@ -28,12 +29,9 @@ std::optional<Timestamp> decode_clock_reply(base::ByteView bytes) {
 }
 
 ClockProbe::ClockProbe(const Host& host, std::string neighbour, std::vector<std::string> addresses)
-    : host_(host),
-      neighbour_(std::move(neighbour)),
-      link_(host.make_link()),
-      timer_(host.executor.make_timer([this] { ask(); })) {
+    : host_(host), neighbour_(std::move(neighbour)), link_(host.make_link()) {
   link_->set_addresses(std::move(addresses));
-  timer_->arm(host.executor.now());
+  tasks_.spawn(run());
 }
 
 void ClockProbe::note_timestamps(Timestamp local, Timestamp neighbour) {
@@ -41,15 +39,16 @@ void ClockProbe::note_timestamps(Timestamp local, Timestamp neighbour) {
   neighbour_latest_ = neighbour;
 }
 
-void ClockProbe::ask() {
-  const base::Instant asked_at = host_.executor.now();
-  link_->call(std::string(kClockRequest), asked_at + kClockProbeLimit,
-              [this, asked_at](const base::Result<std::string>& bytes) {
-                const base::Instant now = host_.executor.now();
-                compare(bytes.has_value() ? decode_clock_reply(*bytes) : std::nullopt,
-                        now - asked_at);
-                timer_->arm(now + kClockProbeInterval);
-              });
+port::Task<> ClockProbe::run() {
+  for (;;) {
+    const base::Instant asked_at = host_.executor.now();
+    const port::Completion<base::Result<std::string>> reply;
+    link_->call(std::string(kClockRequest), asked_at + kClockProbeLimit, reply.callback());
+    const base::Result<std::string> bytes = co_await reply;
+    compare(bytes.has_value() ? decode_clock_reply(*bytes) : std::nullopt,
+            host_.executor.now() - asked_at);
+    co_await port::delay(kClockProbeInterval);
+  }
 }
 
 void ClockProbe::compare(std::optional<Timestamp> reply, base::Duration round_trip) {

@@ -9,6 +9,8 @@
 #include "base/result.h"
 #include "cluster/multi_leader/host.h"
 #include "cluster/multi_leader/progress.h"
+#include "port/task/task.h"
+#include "port/task/task_group.h"
 
 #include <cstdint>
 #include <memory>
@@ -34,17 +36,17 @@ class ClockProbe {
   [[nodiscard]] std::optional<std::int64_t> offset_ms() const { return offset_ms_; }
 
  private:
-  void ask();
+  port::Task<> run();
   void compare(std::optional<Timestamp> reply, base::Duration round_trip);
 
   const Host& host_;
   const std::string neighbour_;
   const std::unique_ptr<standby::Link> link_;
-  const std::unique_ptr<port::Timer> timer_;
   Timestamp local_latest_ = 0;
   Timestamp neighbour_latest_ = 0;
   std::optional<std::int64_t> offset_ms_;
   bool has_warned_ = false;
+  port::TaskGroup tasks_{host_.executor};
 };
 
 }  // namespace ostraka::multi_leader

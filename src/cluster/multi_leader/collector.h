@@ -9,12 +9,12 @@
 #include "cluster/multi_leader/host.h"
 #include "cluster/multi_leader/local_keyspace.h"
 #include "cluster/multi_leader/progress.h"
+#include "port/task/task.h"
+#include "port/task/task_group.h"
 
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <optional>
-#include <string>
 
 namespace ostraka::multi_leader {
 
@@ -35,23 +35,19 @@ class Collector {
   [[nodiscard]] const std::optional<Sweep>& last_sweep() const { return last_; }
 
  private:
-  void begin();
-  void scan(const std::string& position);
-  void collect(const codec::CellPage& page);
-  void trim_logs();
-  void rest();
+  port::Task<> run();
+  port::Task<base::Status> collect(Sweep* sweep);
+  void trim_logs(const Sweep& sweep);
 
   port::Executor& executor_;
   const router::ClusterRouter& router_;
   LocalKeyspace local_;
   const HorizonOf horizon_of_;
-  const std::unique_ptr<port::Timer> timer_;
-  base::Instant began_;
-  Sweep current_;
   std::optional<Sweep> last_;
   base::Instant next_trim_at_;
   Timestamp trimmed_until_ = 0;
   Timestamp next_trim_until_ = 0;
+  port::TaskGroup tasks_{executor_};
 };
 
 }  // namespace ostraka::multi_leader

@@ -1,5 +1,7 @@
 #include "cluster/multi_leader/local_keyspace.h"
 
+#include "routing/router/shard_client.h"
+
 #include <algorithm>
 #include <limits>
 #include <optional>
@@ -11,72 +13,69 @@ namespace {
 // Long enough for the largest batch of cells, which would otherwise be repeated forever.
 constexpr base::Duration kLocalCommandLimit = base::Duration::seconds(10);
 
+base::Status check_accepted(base::ByteView results) {
+  if (const std::optional<codec::ResultValue> failure = codec::sole_failure(results)) {
+    return base::fail(base::ErrorCode::unsupported, "a shard has refused the command (failure " +
+                                                        std::to_string(failure->integer) + ")");
+  }
+  return {};
+}
+
+base::Result<codec::CellPage> cell_page_of(base::ByteView results) {
+  if (std::optional<codec::CellPage> page = codec::read_cell_page(results)) {
+    return *std::move(page);
+  }
+  return base::fail(base::ErrorCode::malformed, "a shard's page of cells");
+}
+
 }  // namespace
 
 codec::Timestamp LocalKeyspace::log_time() const {
   return router_.log_time_now().as_milliseconds() * codec::kTimestampsPerMs;
 }
 
-void LocalKeyspace::ask(codec::CommandBuilder command,
-                        router::CallbackClient::OnResults on_results) {
-  client_.ask(std::move(command), executor_.now() + kLocalCommandLimit,
-              [alive = std::weak_ptr(alive_),
-               then = std::move(on_results)](const base::Result<std::string>& results) mutable {
-                if (alive.expired()) {
-                  return;
-                }
-                const std::optional<codec::ResultValue> failure =
-                    results.has_value() ? codec::sole_failure(*results) : std::nullopt;
-                if (failure.has_value()) {
-                  then(base::fail(base::ErrorCode::unsupported,
-                                  "a shard has refused the command (failure " +
-                                      std::to_string(failure->integer) + ")"));
-                } else {
-                  then(results);
-                }
-              });
+port::Task<base::Result<std::string>> LocalKeyspace::call(codec::CommandBuilder command) const {
+  const base::Instant deadline = executor_.now() + kLocalCommandLimit;
+  OSTRAKA_CO_ASSIGN(std::string results,
+                    co_await router::ShardClient(router_).call(std::move(command), deadline));
+  OSTRAKA_CO_TRY(check_accepted(results));
+  co_return results;
 }
 
-void LocalKeyspace::scan(codec::ScanCellsStep step, OnPage on_page) {
+port::Task<base::Result<codec::CellPage>> LocalKeyspace::scan(std::string position,
+                                                              codec::ScanCellsStep step) const {
   step.keyspace = id_;
+  step.position = position;
   codec::CommandBuilder command;
   command.add(step.encode());
-  ask(std::move(command),
-      [then = std::move(on_page)](const base::Result<std::string>& results) mutable {
-        if (!results.has_value()) {
-          then(std::unexpected(results.error()));
-        } else if (std::optional<codec::CellPage> page = codec::read_cell_page(*results)) {
-          then(*std::move(page));
-        } else {
-          then(base::fail(base::ErrorCode::malformed, "a shard's page of cells"));
-        }
-      });
+  OSTRAKA_CO_ASSIGN(const std::string results, co_await call(std::move(command)));
+  co_return cell_page_of(results);
 }
 
-void LocalKeyspace::survey(OnPage on_status) {
-  survey_from({.resolved = std::numeric_limits<codec::Timestamp>::max()}, std::move(on_status));
-}
-
-void LocalKeyspace::survey_from(codec::CellPage sum, OnPage on_status) {
-  const std::string position = sum.next;
-  scan({.position = position}, [this, sum = std::move(sum), then = std::move(on_status)](
-                                   base::Result<codec::CellPage> page) mutable {
-    if (!page.has_value()) {
-      then(std::move(page));
-      return;
-    }
-    sum.next = std::move(page->next);
-    sum.now = std::max(sum.now, page->now);
-    sum.resolved = std::min(sum.resolved, page->resolved);
-    sum.complete_after = std::max(sum.complete_after, page->complete_after);
-    sum.latest_change = std::max(sum.latest_change, page->latest_change);
-    sum.intact_since = std::max(sum.intact_since, page->intact_since);
-    if (sum.next.empty()) {
-      then(std::move(sum));
-    } else {
-      survey_from(std::move(sum), std::move(then));
-    }
-  });
+port::Task<base::Result<codec::CellPage>> LocalKeyspace::read_status() const {
+  codec::CellPage sum{.resolved = std::numeric_limits<codec::Timestamp>::max()};
+  const auto status_step = [](model::KeyspaceId keyspace, base::ByteView position) {
+    return codec::ScanCellsStep{.keyspace = keyspace, .position = position}.encode();
+  };
+  const auto add_to_sum = [&sum](model::KeyspaceId /*keyspace*/,
+                                 base::ByteView results) -> base::Result<router::ShardReply> {
+    OSTRAKA_TRY(check_accepted(results));
+    OSTRAKA_ASSIGN(const codec::CellPage page, cell_page_of(results));
+    sum.now = std::max(sum.now, page.now);
+    sum.resolved = std::min(sum.resolved, page.resolved);
+    sum.complete_after = std::max(sum.complete_after, page.complete_after);
+    sum.latest_change = std::max(sum.latest_change, page.latest_change);
+    sum.intact_since = std::max(sum.intact_since, page.intact_since);
+    return router::ShardReply{.upper = page.next};
+  };
+  const router::Broadcast request{.keyspaces = {id_},
+                                  .encode = status_step,
+                                  .read = add_to_sum,
+                                  .call_timeout = kLocalCommandLimit,
+                                  .retries_errors = false};
+  // A client with a shard map would skip a dropped keyspace, and leave the sum incomplete.
+  OSTRAKA_CO_TRY(co_await router::ShardClient(router_).call_all(request));
+  co_return sum;
 }
 
 }  // namespace ostraka::multi_leader

@@ -1,9 +1,13 @@
 #include "cluster/multi_leader/puller.h"
 
+#include "base/assert.h"
 #include "cluster/standby/versioned_key.h"
+#include "port/task/wait.h"
 #include "storage/crdt/cell.h"
 
 #include <algorithm>
+#include <map>
+#include <memory>
 #include <span>
 #include <utility>
 
@@ -69,6 +73,33 @@ void add_merges(const std::vector<PullReply>& replies, model::KeyspaceId keyspac
   }
 }
 
+struct Puller::Session {
+  struct Received {
+    PullReply reply;
+    base::Instant at;
+  };
+
+  base::Status receive(base::ByteView bytes, base::Instant now) {
+    OSTRAKA_ASSIGN(PullReply reply, decode_pull_reply(bytes));
+    const std::uint64_t sequence = reply.sequence;
+    if (sequence < next_sequence || sequence - next_sequence >= kPullWindow ||
+        !received.emplace(sequence, Received{std::move(reply), now}).second) {
+      return base::fail(ErrorCode::conflict, "the site has lost the session");
+    }
+    arrived.notify_all();
+    return {};
+  }
+  [[nodiscard]] bool has_next() const { return received.contains(next_sequence); }
+
+  std::int64_t record_version = 0;
+  std::map<std::uint64_t, Received> received;
+  std::uint64_t next_sequence = 0;
+  port::Condition arrived;
+  // Not valid here yet. It is not replaced, because under load the latest is always ahead.
+  std::optional<Knowledge> pending;
+  std::unique_ptr<standby::Link> link;
+};
+
 Puller::Puller(const Host& host, const model::KeyspaceRecord& keyspace, std::string neighbour,
                std::vector<std::string> addresses)
     : host_(host),
@@ -76,9 +107,8 @@ Puller::Puller(const Host& host, const model::KeyspaceRecord& keyspace, std::str
       addresses_(std::move(addresses)),
       local_(host.executor, host.router, keyspace.id),
       request_{.keyspace = keyspace.name, .sites = keyspace.sites, .source = neighbour_},
-      retry_(host.executor.make_timer([this] { load(); })),
       retry_after_(kPullRetryFirst) {
-  retry_->arm(host.executor.now());
+  restart(Duration());
 }
 
 LinkStatus Puller::status() const {
@@ -94,22 +124,18 @@ LinkStatus Puller::status() const {
 }
 
 void Puller::check_intact(Timestamp intact_since) {
-  if (link_ != nullptr && intact_since != progress_.local_intact_since) {
-    end_session();
-    load();
+  if (is_in_session_ && intact_since != progress_.local_intact_since) {
+    restart(Duration());
   }
 }
 
-void Puller::end_session() {
-  local_.cancel();
-  link_.reset();
-  received_.clear();
-  pending_.reset();
-  is_committing_ = false;
+void Puller::restart(Duration pause) {
+  tasks_.cancel();
+  is_in_session_ = false;
+  tasks_.spawn(run_session(pause), [this](const base::Status& end) { restart_after(end.error()); });
 }
 
 void Puller::restart_after(const base::Error& error) {
-  end_session();
   if (!addresses_.empty()) {
     std::ranges::rotate(addresses_, addresses_.begin() + 1);
   }
@@ -118,116 +144,96 @@ void Puller::restart_after(const base::Error& error) {
     host_.warn("keyspace " + request_.keyspace + " cannot follow site " + neighbour_ + ": " +
                error_);
   }
-  retry_->arm(host_.executor.now() + retry_after_);
+  restart(retry_after_);
   retry_after_ = std::min(retry_after_ * 2, kPullRetryMax);
 }
 
-void Puller::load() {
-  const auto on_record = [this](const base::Result<std::string>& results) {
-    const base::Result<standby::VersionedValue> record = standby::versioned_value_of(results);
-    const base::Result<LinkProgress> progress =
-        record.has_value() ? decode_link_progress(record->value) : std::unexpected(record.error());
-    if (!progress.has_value()) {
-      restart_after(progress.error());
-      return;
+port::Task<base::Status> Puller::run_session(Duration pause) {
+  co_await port::delay(pause);
+  Session session;
+  OSTRAKA_CO_ASSIGN(session.record_version, co_await load_progress());
+  request_.session = std::max(request_.session + 1, static_cast<std::uint64_t>(local_.log_time()));
+  request_.start = progress_.position;
+  session.link = host_.make_link();
+  session.link->set_addresses(addresses_);
+  is_in_session_ = true;
+  for (std::size_t i = 0; i < kPullWindow; ++i) {
+    pull(session);
+  }
+  for (;;) {
+    while (!session.has_next()) {
+      co_await session.arrived.wait();
     }
-    const std::uint64_t conflicts = std::max(progress_.conflicts, progress->conflicts);
-    version_ = record->version;
-    saved_ = progress_ = *progress;
-    progress_.conflicts = conflicts;
-    local_.survey([this](const base::Result<codec::CellPage>& status) {
-      status.has_value() ? open_session(*status) : restart_after(status.error());
-    });
-  };
-  local_.ask(standby::versioned_read(progress_key(local_.id(), neighbour_)), on_record);
+    OSTRAKA_CO_TRY(co_await merge_batch(&session));
+  }
 }
 
-void Puller::open_session(const codec::CellPage& local) {
+port::Task<base::Result<std::int64_t>> Puller::load_progress() {
+  const base::Result<std::string> results =
+      co_await local_.call(standby::versioned_read(progress_key(local_.id(), neighbour_)));
+  OSTRAKA_CO_ASSIGN(const standby::VersionedValue record, standby::versioned_value_of(results));
+  OSTRAKA_CO_ASSIGN(saved_, decode_link_progress(record.value));
+  const std::uint64_t conflicts = std::max(progress_.conflicts, saved_.conflicts);
+  progress_ = saved_;
+  progress_.conflicts = conflicts;
+
+  OSTRAKA_CO_ASSIGN(const codec::CellPage local, co_await local_.read_status());
   if (progress_.local_intact_since != local.intact_since) {
     progress_ = {.local_intact_since = local.intact_since, .conflicts = progress_.conflicts};
   }
   // The record does not have the timestamp of its own commit.
   progress_.merged_at = std::max(progress_.merged_at, local.now);
-  request_.session = std::max(request_.session + 1, static_cast<std::uint64_t>(local_.log_time()));
-  request_.start = progress_.position;
-  next_sequence_ = 0;
-  link_ = host_.make_link();
-  link_->set_addresses(addresses_);
-  for (std::size_t i = 0; i < kPullWindow; ++i) {
-    pull();
-  }
+  co_return record.version;
 }
 
-void Puller::pull() {
-  link_->call(encode(request_), host_.executor.now() + kPullLimit,
-              [this](const base::Result<std::string>& bytes) { on_reply(bytes); });
+// A failure ends the session at once, even during a commit.
+void Puller::pull(Session& session) {
+  const auto on_reply = [this, &session](const base::Result<std::string>& bytes) {
+    const base::Status received = bytes.has_value() ? session.receive(*bytes, host_.executor.now())
+                                                    : std::unexpected(bytes.error());
+    if (!received.has_value()) {
+      restart_after(received.error());
+    }
+  };
+  session.link->call(encode(request_), host_.executor.now() + kPullLimit, on_reply);
 }
 
-void Puller::on_reply(const base::Result<std::string>& bytes) {
-  base::Result<PullReply> reply =
-      bytes.has_value() ? decode_pull_reply(*bytes) : std::unexpected(bytes.error());
-  if (!reply.has_value()) {
-    restart_after(reply.error());
-    return;
-  }
-  const std::uint64_t sequence = reply->sequence;
-  if (sequence < next_sequence_ || sequence - next_sequence_ >= kPullWindow ||
-      !received_.emplace(sequence, Received{*std::move(reply), host_.executor.now()}).second) {
-    restart_after({ErrorCode::conflict, "the site has lost the session"});
-    return;
-  }
-  merge_next();
-}
-
-void Puller::merge_next() {
+port::Task<base::Status> Puller::merge_batch(Session* session) {
   std::vector<PullReply> batch;
   std::size_t bytes = 0;
   LinkProgress record = progress_;
   std::optional<base::Instant> complete_as_of;
-  for (; !is_committing_ && bytes < kMergeBatchBytes && received_.contains(next_sequence_);
-       pull()) {
-    auto [reply, at] = std::move(received_.extract(next_sequence_++).mapped());
+  while (bytes < kMergeBatchBytes && session->has_next()) {
+    auto [reply, at] = std::move(session->received.extract(session->next_sequence++).mapped());
     if (reply.after != std::exchange(record.position, reply.until)) {
-      restart_after({ErrorCode::conflict, "the site has lost the session"});
-      return;
+      co_return base::fail(ErrorCode::conflict, "the site has lost the session");
     }
-    pending_ = pending_.value_or(reply.knowledge);
+    session->pending = session->pending.value_or(reply.knowledge);
     complete_as_of = reply.behind_ms.transform(
         [at](std::int64_t ms) { return at - Duration::milliseconds(ms); });
     bytes += reply.cells.size();
     batch.push_back(std::move(reply));
+    pull(*session);
   }
-  if (batch.empty()) {
-    return;
+  if (bytes != 0 || record != saved_) {
+    codec::CommandBuilder command = standby::compare_and_set(
+        progress_key(local_.id(), neighbour_), session->record_version, encode(record));
+    add_merges(batch, local_.id(), neighbour_, host_.cluster_version(), command);
+    batch.clear();  // the command has a copy of the cells
+    OSTRAKA_CO_ASSIGN(const std::string results, co_await local_.call(std::move(command)));
+    OSTRAKA_CO_TRY(note_commit(*session, record, results));
   }
-  if (bytes == 0 && record == saved_) {
-    note_merged(complete_as_of);
-    return;
-  }
-  codec::CommandBuilder command =
-      standby::compare_and_set(progress_key(local_.id(), neighbour_), version_, encode(record));
-  add_merges(batch, local_.id(), neighbour_, host_.cluster_version(), command);
-  is_committing_ = true;
-  local_.ask(
-      std::move(command), [this, record, complete_as_of](const base::Result<std::string>& results) {
-        const base::Status noted =
-            results.has_value() ? note_commit(record, *results) : std::unexpected(results.error());
-        if (!noted.has_value()) {
-          restart_after(noted.error());
-          return;
-        }
-        is_committing_ = false;
-        note_merged(complete_as_of);
-        merge_next();
-      });
+  note_merged(*session, complete_as_of);
+  co_return {};
 }
 
-base::Status Puller::note_commit(const LinkProgress& record, base::ByteView results) {
+base::Status Puller::note_commit(Session& session, const LinkProgress& record,
+                                 base::ByteView results) {
   const std::optional<std::int64_t> version = standby::version_after_set(results);
   if (!version.has_value()) {
     return base::fail(ErrorCode::conflict, "another node has advanced the link");
   }
-  version_ = *version;
+  session.record_version = *version;
   saved_ = progress_ = record;
   codec::ResultReader reader(results);
   for (codec::ResultValue value; reader.take(value);) {
@@ -241,15 +247,16 @@ base::Status Puller::note_commit(const LinkProgress& record, base::ByteView resu
   return {};
 }
 
-void Puller::note_merged(std::optional<base::Instant> complete_as_of) {
+void Puller::note_merged(Session& session, std::optional<base::Instant> complete_as_of) {
+  OSTRAKA_ASSERT(progress_.position == saved_.position, "only stored cells are acknowledged");
   const Timestamp until = progress_.position.complete_until();
   progress_.merged_until = std::max(progress_.merged_until, until);
-  if (pending_.has_value() && until != 0 && pending_->valid_from <= until) {
+  if (session.pending.has_value() && until != 0 && session.pending->valid_from <= until) {
     // A new session of the source has not read its knowledge yet.
-    if (!pending_->acknowledged.empty()) {
-      progress_.heard = std::move(pending_->acknowledged);
+    if (!session.pending->acknowledged.empty()) {
+      progress_.heard = std::move(session.pending->acknowledged);
     }
-    pending_.reset();
+    session.pending.reset();
   }
   complete_as_of_ = complete_as_of.has_value() ? complete_as_of : complete_as_of_;
   state_ = until == 0 ? State::copying : State::following;

@@ -13,10 +13,10 @@
 #include "cluster/multi_leader/messages.h"
 #include "cluster/multi_leader/status.h"
 #include "model/directory.h"
+#include "port/task/task.h"
+#include "port/task/task_group.h"
 
 #include <cstdint>
-#include <map>
-#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -40,43 +40,37 @@ class Puller {
   void check_intact(Timestamp intact_since);
 
  private:
-  struct Received {
-    PullReply reply;
-    base::Instant at;
-  };
+  struct Session;
 
-  void load();
-  void open_session(const codec::CellPage& local);
-  void pull();
-  void on_reply(const base::Result<std::string>& bytes);
-  void merge_next();
-  [[nodiscard]] base::Status note_commit(const LinkProgress& record, base::ByteView results);
-  void note_merged(std::optional<base::Instant> complete_as_of);
+  // Cancels the current session. Its commit may still take effect, and then the next session reads
+  // that record or fails its own compare-and-set.
+  void restart(base::Duration pause);
   void restart_after(const base::Error& error);
-  void end_session();
+  // Ends only with an error.
+  port::Task<base::Status> run_session(base::Duration pause);
+  // Returns the version of the record.
+  port::Task<base::Result<std::int64_t>> load_progress();
+  void pull(Session& session);
+  port::Task<base::Status> merge_batch(Session* session);
+  [[nodiscard]] base::Status note_commit(Session& session, const LinkProgress& record,
+                                         base::ByteView results);
+  void note_merged(Session& session, std::optional<base::Instant> complete_as_of);
 
   const Host& host_;
   const std::string neighbour_;
   std::vector<std::string> addresses_;  // the first is in use
   LocalKeyspace local_;
   PullRequest request_;
-  const std::unique_ptr<port::Timer> retry_;
   base::Duration retry_after_;
+  bool is_in_session_ = false;
 
-  std::unique_ptr<standby::Link> link_;  // null between sessions
-  std::map<std::uint64_t, Received> received_;
-  std::uint64_t next_sequence_ = 0;
-  bool is_committing_ = false;
-
-  std::int64_t version_ = 0;  // of the record
   LinkProgress saved_;
   LinkProgress progress_;  // the next commit stores it
-  // Not valid here yet. It is not replaced, because under load the latest is always ahead.
-  std::optional<Knowledge> pending_;
 
   LinkStatus::State state_ = LinkStatus::State::connecting;
   std::string error_;
   std::optional<base::Instant> complete_as_of_;
+  port::TaskGroup tasks_{host_.executor};
 };
 
 }  // namespace ostraka::multi_leader

@@ -4,6 +4,7 @@
 #include "cluster/multi_leader/collector.h"
 #include "cluster/multi_leader/puller.h"
 #include "cluster/multi_leader/source.h"
+#include "routing/router/shard_client.h"
 
 #include <utility>
 
@@ -83,10 +84,7 @@ class Service::Replicator {
   Collector collector_;
 };
 
-Service::Service(Host host)
-    : host_(std::move(host)),
-      source_(std::make_unique<Source>(host_)),
-      client_(host_.executor, host_.router) {}
+Service::Service(Host host) : host_(std::move(host)), source_(std::make_unique<Source>(host_)) {}
 
 Service::~Service() = default;
 
@@ -103,9 +101,10 @@ void Service::on_cluster_changed() {
   std::erase_if(replicators_, [&](const auto& each) {
     if (map.keyspace(each.first) == nullptr) {
       // A failure only leaves unused rows, because keyspace IDs are never reused.
-      client_.ask(each.second->removal_of_progress(each.first),
-                  host_.executor.now() + base::Duration::seconds(5),
-                  [](const base::Result<std::string>& /*results*/) {});
+      const router::ShardClient client(host_.router);
+      tasks_.spawn(client.call(each.second->removal_of_progress(each.first),
+                               host_.executor.now() + base::Duration::seconds(5)),
+                   [](const base::Result<std::string>& /*results*/) {});
     }
     return !each.second->matches(map.keyspace(each.first), directory.settings);
   });

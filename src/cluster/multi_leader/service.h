@@ -9,7 +9,7 @@
 #include "base/result.h"
 #include "cluster/multi_leader/host.h"
 #include "cluster/multi_leader/status.h"
-#include "routing/router/callback_client.h"
+#include "port/task/task_group.h"
 
 #include <functional>
 #include <map>
@@ -44,9 +44,9 @@ class Service {
 
   const Host host_;
   const std::unique_ptr<Source> source_;
-  router::CallbackClient client_;
   std::map<model::KeyspaceId, std::unique_ptr<Replicator>> replicators_;
   bool is_stopped_ = false;
+  port::TaskGroup tasks_{host_.executor};
 };
 
 }  // namespace ostraka::multi_leader

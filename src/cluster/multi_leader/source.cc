@@ -1,5 +1,6 @@
 #include "cluster/multi_leader/source.h"
 
+#include "base/assert.h"
 #include "base/planted_bug.h"
 #include "cluster/multi_leader/cell_feed.h"
 #include "cluster/multi_leader/messages.h"
@@ -128,7 +129,7 @@ class Source::Session {
     }
     const base::Instant now = host_.executor.now();
     if (now >= next_knowledge_at_ && !waiting_.empty()) {
-      read_knowledge();
+      tasks_.spawn(read_knowledge());
     }
     for (feed_.fill(); !feed_.error().has_value(); feed_.fill()) {
       if (waiting_.empty() || !has_looked_for_refusal_) {
@@ -145,6 +146,8 @@ class Source::Session {
   }
 
   void send(base::Instant now) {
+    OSTRAKA_ASSERT(has_looked_for_refusal_ && source_.refusal_of(local_.id()) == nullptr,
+                   "a site that was rolled back sends no cells");
     const std::optional<base::Instant> complete_as_of = feed_.complete_as_of();
     const PullReply reply{.sequence = sequence_++,
                           .after = std::exchange(sent_until_, feed_.position()),
@@ -180,36 +183,35 @@ class Source::Session {
   }
 
   // After the first success, a failure only delays the collection of tombstones.
-  void read_knowledge() {
+  port::Task<> read_knowledge() {
     next_knowledge_at_ = base::Instant::never();
     codec::CommandBuilder command;
     command.add(site_record_read(rollback_key(local_.id())));
     for (const std::string& neighbour : sites_.neighbours()) {
       command.add(site_record_read(progress_key(local_.id(), neighbour)));
     }
-    local_.ask(std::move(command), [this](const base::Result<std::string>& results) {
-      next_knowledge_at_ = host_.executor.now() + kKnowledgeInterval;
-      codec::ResultReader records(results.has_value() ? *results : base::ByteView());
-      codec::ResultValue record;
+    const base::Result<std::string> results = co_await local_.call(std::move(command));
+    next_knowledge_at_ = host_.executor.now() + kKnowledgeInterval;
+    codec::ResultReader records(results.has_value() ? *results : base::ByteView());
+    codec::ResultValue record;
+    if (!records.take(record)) {
+      if (!has_looked_for_refusal_) {
+        timer_->arm(next_knowledge_at_);
+      }
+      co_return;
+    }
+    source_.note_stored_refusal(local_.id(), record.bytes);
+    if (!std::exchange(has_looked_for_refusal_, true)) {
+      run_soon();
+    }
+    LinksProgress links;
+    for (const std::string& neighbour : sites_.neighbours()) {
       if (!records.take(record)) {
-        if (!has_looked_for_refusal_) {
-          timer_->arm(next_knowledge_at_);
-        }
-        return;
+        co_return;
       }
-      source_.note_stored_refusal(local_.id(), record.bytes);
-      if (!std::exchange(has_looked_for_refusal_, true)) {
-        run_soon();
-      }
-      LinksProgress links;
-      for (const std::string& neighbour : sites_.neighbours()) {
-        if (!records.take(record)) {
-          return;
-        }
-        links[neighbour] = decode_link_progress(record.bytes).value_or(LinkProgress());
-      }
-      knowledge_ = knowledge_of(sites_.local.name, links);
-    });
+      links[neighbour] = decode_link_progress(record.bytes).value_or(LinkProgress());
+    }
+    knowledge_ = knowledge_of(sites_.local.name, links);
   }
 
   Source& source_;
@@ -227,12 +229,11 @@ class Source::Session {
   base::Instant asked_at_ = host_.executor.now();
   base::Instant sent_at_ = asked_at_ - kReplyInterval;
   base::Instant next_knowledge_at_ = asked_at_;
+  port::TaskGroup tasks_{host_.executor};
 };
 
 Source::Source(const Host& host)
-    : host_(host),
-      shards_(host.executor, host.router, host.cluster_version),
-      client_(host.executor, host.router) {
+    : host_(host), shards_(host.executor, host.router, host.cluster_version) {
   shards_.set_wanted_rows(codec::LogRowKind::cells);
 }
 
@@ -288,10 +289,10 @@ void Source::store_refusal(model::KeyspaceId keyspace) {
                .keyspace = model::kStandbyKeyspace,
                .key = rollback_key(keyspace),
                .value = record});
-  client_.ask(std::move(command), host_.executor.now() + kRefusalAccessLimit,
-              [&refusal](const base::Result<std::string>& results) {
-                refusal.is_stored = results.has_value() && !codec::sole_failure(*results);
-              });
+  tasks_.spawn(client_.call(std::move(command), host_.executor.now() + kRefusalAccessLimit),
+               [&refusal](const base::Result<std::string>& results) {
+                 refusal.is_stored = results.has_value() && !codec::sole_failure(*results);
+               });
 }
 
 // A record of an unknown format refuses too.
@@ -307,13 +308,13 @@ void Source::note_stored_refusal(model::KeyspaceId keyspace, base::ByteView reco
 void Source::load_refusal(model::KeyspaceId keyspace) {
   codec::CommandBuilder command;
   command.add(site_record_read(rollback_key(keyspace)));
-  client_.ask(std::move(command), host_.executor.now() + kRefusalAccessLimit,
-              [this, keyspace](const base::Result<std::string>& results) {
-                codec::ResultValue record;
-                if (results.has_value() && codec::ResultReader(*results).take(record)) {
-                  note_stored_refusal(keyspace, record.bytes);
-                }
-              });
+  tasks_.spawn(client_.call(std::move(command), host_.executor.now() + kRefusalAccessLimit),
+               [this, keyspace](const base::Result<std::string>& results) {
+                 codec::ResultValue record;
+                 if (results.has_value() && codec::ResultReader(*results).take(record)) {
+                   note_stored_refusal(keyspace, record.bytes);
+                 }
+               });
 }
 
 const base::Error* Source::refusal_of(model::KeyspaceId keyspace) const {

@@ -6,8 +6,9 @@
 
 #include "base/result.h"
 #include "cluster/multi_leader/host.h"
+#include "port/task/task_group.h"
 #include "routing/changes/routed_shards.h"
-#include "routing/router/callback_client.h"
+#include "routing/router/shard_client.h"
 
 #include <functional>
 #include <map>
@@ -55,7 +56,8 @@ class Source {
   // By keyspace and requesting site.
   std::map<std::pair<std::string, std::string>, std::unique_ptr<Session>> sessions_;
   std::map<model::KeyspaceId, Refusal> refusals_;
-  router::CallbackClient client_;
+  const router::ShardClient client_{host_.router};
+  port::TaskGroup tasks_{host_.executor};
 };
 
 }  // namespace ostraka::multi_leader
