@@ -5,11 +5,12 @@ ostraka_module(
     auth/auth_service.cc
     auth/caller.cc
     auth/password_hasher.cc
+    call/command_task.cc
     call/keyspace_client.cc
     call/open_calls.cc
     call/replica_catch_up.cc
     call/service.cc
-    call/status_call.cc
+    call/task_call.cc
     call/unary_call.cc
     cluster/cluster_service.cc
     health/health_pages.cc
@@ -49,12 +50,13 @@ ostraka_module(
   INTERNAL_HEADERS
     auth/auth_service.h
     auth/password_hasher.h
+    call/command_task.h
     call/context.h
     call/open_calls.h
     call/replica_catch_up.h
     call/response_limit.h
     call/service.h
-    call/status_call.h
+    call/task_call.h
     call/unary_call.h
     cluster/cluster_service.h
     health/health_pages.h

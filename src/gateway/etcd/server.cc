@@ -18,9 +18,9 @@ Server::Server(port::Executor& executor, port::Http2& http2, router::Router& rou
                const ServerOptions& options)
     : executor_(executor),
       services_(std::make_unique<Services>(executor, router, host, options.services)),
-      catch_up_(std::make_unique<ReplicaCatchUp>(executor, services_->context().client)),
       transport_(executor, http2, options.transport),
       drain_timer_(executor.make_timer([this] { check_drained(); })) {
+  catch_up_.spawn(await_replica_catch_up(&services_->context().client));
   for (const grpc::Method& method : services_->methods()) {
     transport_.add(method);
   }
@@ -39,7 +39,7 @@ void Server::drain(base::Instant deadline, port::Closure on_drained) {
   OSTRAKA_ASSERT(on_drained_ == nullptr, "already draining");
   drain_deadline_ = deadline;
   on_drained_ = std::move(on_drained);
-  catch_up_.reset();
+  catch_up_.cancel();
   services_->drain();
   transport_.drain(std::string(etcd::text_of(etcd::Error::stopped)));
   drain_timer_->arm(executor_.now());

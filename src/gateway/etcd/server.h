@@ -13,6 +13,7 @@
 #include "port/executor.h"
 #include "port/http2.h"
 #include "port/network.h"
+#include "port/task/task_group.h"
 #include "routing/router/router.h"
 
 #include <memory>
@@ -20,7 +21,6 @@
 
 namespace ostraka::gateway::etcd_api {
 
-class ReplicaCatchUp;
 class Services;
 
 struct ServerOptions {
@@ -57,11 +57,11 @@ class Server {
 
   port::Executor& executor_;
   std::unique_ptr<Services> services_;
-  std::unique_ptr<ReplicaCatchUp> catch_up_;
   grpc::Server transport_;  // after the services, because its handlers use them
   base::Instant drain_deadline_;
   port::Closure on_drained_;
   std::unique_ptr<port::Timer> drain_timer_;
+  port::TaskGroup catch_up_{executor_};
 };
 
 }  // namespace ostraka::gateway::etcd_api

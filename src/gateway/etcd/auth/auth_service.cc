@@ -4,10 +4,12 @@
 #include "base/digest/sha256.h"
 #include "codec/etcd/auth_messages.h"
 #include "codec/etcd/credentials.h"
-#include "gateway/etcd/auth/caller.h"
 #include "gateway/etcd/auth/password_hasher.h"
+#include "gateway/etcd/call/task_call.h"
 #include "gateway/etcd/call/unary_call.h"
+#include "port/task/wait.h"
 
+#include <functional>
 #include <string>
 #include <utility>
 
@@ -22,176 +24,114 @@ constexpr base::Duration kTokenLifetime = base::Duration::seconds(3600);
 
 static_assert(etcd::kHashBytes == port::kPasswordHashBytes);
 
-// A call that hashes a password.
-class PasswordCall : public UnaryCall {
- public:
-  PasswordCall(Context& context, grpc::Call& call, PasswordHasher* hasher)
-      : UnaryCall(context, call), hasher_(*hasher) {}
-
- protected:
-  // Calls on_hash(), or fails the call.
-  void hash(base::ByteView password, const etcd::Credentials& credentials) {
-    if (password.size() > kPasswordBytesMax) {
-      fail({.code = grpc::Code::invalid_argument,
-            .message =
-                "ostraka: a password has at most " + std::to_string(kPasswordBytesMax) + " bytes"});
-      return;
-    }
-    hashing_ = hasher_.hash(password, credentials.salt, credentials.cost,
-                            [this](const base::Result<std::string>& result) {
-                              if (result.has_value()) {
-                                on_hash(*result);
-                              } else {
-                                fail_internally(result.error());
-                              }
-                            });
-    if (hashing_ == nullptr) {
-      fail(etcd::Error::too_many_requests);
-    }
+template <typename T>
+CallResult<T> or_internal_error(base::Result<T> result) {
+  if (!result.has_value()) {
+    return std::unexpected(grpc::Status{.code = grpc::Code::internal,
+                                        .message = "ostraka: " + result.error().to_string()});
   }
+  return *std::move(result);
+}
 
-  virtual void on_hash(const std::string& result) = 0;
-
-  void fail_internally(const base::Error& error) {
-    fail({.code = grpc::Code::internal, .message = "ostraka: " + error.to_string()});
+// With the salt and the cost of `credentials`.
+port::Task<CallResult<std::string>> hash_password(PasswordHasher* hasher, std::string password,
+                                                  etcd::Credentials credentials) {
+  if (password.size() > kPasswordBytesMax) {
+    co_return std::unexpected(grpc::Status{
+        .code = grpc::Code::invalid_argument,
+        .message =
+            "ostraka: a password has at most " + std::to_string(kPasswordBytesMax) + " bytes"});
   }
-
- private:
-  PasswordHasher& hasher_;
-  Pending hashing_;
-};
+  const port::Completion<base::Result<std::string>> hashed;
+  const Pending queued =
+      hasher->hash(password, credentials.salt, credentials.cost, hashed.callback());
+  if (queued == nullptr) {
+    co_return std::unexpected(status_of(etcd::Error::too_many_requests));
+  }
+  co_return or_internal_error(co_await hashed);
+}
 
 // Writes nothing to the log. If the password changes meanwhile, the token is invalid from the
 // start.
-class AuthenticateCall final : public PasswordCall {
- public:
-  using PasswordCall::PasswordCall;
+ResponseTask serve_authenticate(PasswordHasher* hasher, TaskCall* call) {
+  OSTRAKA_CO_ASSIGN(const auto request, call->parse_request<etcd::AuthenticateRequest>());
+  // The caller is ignored: a client that logs in again still sends its expired token.
+  const etcd::Caller node{.is_internal = true};
+  const CommandOutcome lookup = co_await execute_command(
+      &call->context().client, CommandKind::auth_credentials, node, request.name, ReadMode::leader);
+  OSTRAKA_CO_ASSIGN(const auto record, lookup.unpack<etcd::LoginRecord>());
 
- private:
-  // A client that logs in again still sends its expired token.
-  [[nodiscard]] bool needs_caller() const override { return false; }
-
-  void run(base::ByteView message) override {
-    if (!parse(message, request_)) {
-      return;
-    }
-    lookup_ = context().client.send(
-        {.kind = CommandKind::auth_credentials,
-         .caller = {.is_internal = true},
-         .request = request_.name},
-        [this](const Outcome& outcome) { on_record(outcome); }, ReadMode::leader);
+  // An unknown user costs a hash too, so that the response time does not reveal who exists.
+  etcd::Credentials credentials{.cost = kHashCost};
+  if (!record.credentials.empty()) {
+    call->call().set_target(request.name);  // an unknown name may be a misplaced password
+    OSTRAKA_CO_ASSIGN(credentials, or_internal_error(etcd::decode_credentials(record.credentials)));
   }
-
-  void on_record(const Outcome& outcome) {
-    if (!unpack(outcome, record_)) {
-      return;
-    }
-    if (!record_.credentials.empty()) {  // an unknown name may be a misplaced password
-      call().set_target(request_.name);
-    }
-    // An unknown user costs a hash too, so that the response time does not reveal who exists.
-    base::Result<etcd::Credentials> stored = record_.credentials.empty()
-                                                 ? etcd::Credentials{.cost = kHashCost}
-                                                 : etcd::decode_credentials(record_.credentials);
-    if (!stored.has_value()) {
-      fail_internally(stored.error());
-      return;
-    }
-    credentials_ = *std::move(stored);
-    hash(request_.password, credentials_);
+  OSTRAKA_CO_ASSIGN(const std::string hash,
+                    co_await hash_password(hasher, request.password, credentials));
+  if (record.credentials.empty() || !base::equal_in_constant_time(hash, credentials.hash)) {
+    co_return std::unexpected(status_of(etcd::Error::auth_failed));
   }
+  const auto expiry = base::WallTime::from_milliseconds(
+      call->context().executor.wall_now().as_milliseconds() + kTokenLifetime.as_milliseconds());
+  co_return call->encode_response(etcd::AuthenticateResponse{
+      .header = record.header,
+      .token = etcd::make_token(request.name, record.auth_revision, expiry, credentials)});
+}
 
-  void on_hash(const std::string& result) override {
-    if (record_.credentials.empty() || !base::equal_in_constant_time(result, credentials_.hash)) {
-      fail(etcd::Error::auth_failed);
-      return;
-    }
-    const auto expiry = base::WallTime::from_milliseconds(
-        context().executor.wall_now().as_milliseconds() + kTokenLifetime.as_milliseconds());
-    etcd::AuthenticateResponse response{
-        .header = record_.header,
-        .token = etcd::make_token(request_.name, record_.auth_revision, expiry, credentials_)};
-    respond(response);
+CallResult<void> check_not_hashed(const std::string& password, const std::string& hashed_password) {
+  if (password.empty() && !hashed_password.empty()) {
+    return std::unexpected(
+        grpc::Status{.code = grpc::Code::invalid_argument,
+                     .message = "ostraka: hashedPassword is not supported; send the password"});
   }
+  return {};
+}
 
-  etcd::AuthenticateRequest request_;
-  etcd::LoginRecord record_;
-  etcd::Credentials credentials_;
-  Pending lookup_;
-};
+// Returns encoded credentials with a new salt.
+port::Task<CallResult<std::string>> new_credentials(PasswordHasher* hasher, TaskCall* call,
+                                                    std::string password) {
+  constexpr std::size_t kRandomBytes = etcd::kSaltBytes + etcd::kTokenKeyBytes;
+  OSTRAKA_CO_ASSIGN(const std::string random,
+                    or_internal_error(call->context().options.secrets->random_bytes(kRandomBytes)));
+  etcd::Credentials credentials{.cost = kHashCost,
+                                .salt = random.substr(0, etcd::kSaltBytes),
+                                .token_key = random.substr(etcd::kSaltBytes)};
+  OSTRAKA_CO_ASSIGN(credentials.hash,
+                    co_await hash_password(hasher, std::move(password), credentials));
+  co_return etcd::encode_credentials(credentials);
+}
 
-// UserAdd and UserChangePassword. Their commands carry new credentials instead of the password.
-class SetPasswordCall final : public PasswordCall {
- public:
-  SetPasswordCall(Context& context, grpc::Call& call, PasswordHasher* hasher, CommandKind kind)
-      : PasswordCall(context, call, hasher), kind_(kind) {}
-
- private:
-  void run(base::ByteView message) override {
-    if (!read_request(message)) {
-      return;
-    }
-    call().set_target(request_.name);
-    const bool is_addition = kind_ == CommandKind::user_add;
-    const bool wants_none = is_addition && request_.options && request_.options->no_password;
-    if (!wants_none && request_.password.empty() && !request_.hashed_password.empty()) {
-      fail({.code = grpc::Code::invalid_argument,
-            .message = "ostraka: hashedPassword is not supported; send the password"});
-    } else if (wants_none || (request_.password.empty() && !is_addition)) {
-      submit({});  // as in etcd, the user cannot log in with a password
-    } else {
-      hash_with_new_salt();
-    }
+// This and the next function build a new message, so that the password cannot be part of the
+// command. As in etcd, a user without credentials cannot log in with a password.
+ResponseTask serve_user_add(PasswordHasher* hasher, TaskCall* call) {
+  OSTRAKA_CO_ASSIGN(auto request, call->parse_request<etcd::AuthUserAddRequest>());
+  call->call().set_target(request.name);
+  etcd::AuthUserAddRequest command{.name = std::move(request.name), .options = request.options};
+  if (!request.options || !request.options->no_password) {
+    OSTRAKA_CO_TRY(check_not_hashed(request.password, request.hashed_password));
+    OSTRAKA_CO_ASSIGN(command.hashed_password,
+                      co_await new_credentials(hasher, call, request.password));
   }
+  OSTRAKA_CO_ASSIGN(const auto response, co_await call->execute<etcd::AuthUserAddResponse>(
+                                             CommandKind::user_add, etcd::encode(command)));
+  co_return call->encode_response(response);
+}
 
-  bool read_request(base::ByteView message) {
-    if (kind_ == CommandKind::user_add) {
-      return parse(message, request_);
-    }
-    etcd::AuthUserChangePasswordRequest change;
-    const bool is_valid = parse(message, change);
-    request_ = {.name = std::move(change.name),
-                .password = std::move(change.password),
-                .hashed_password = std::move(change.hashed_password)};
-    return is_valid;
+ResponseTask serve_user_change_password(PasswordHasher* hasher, TaskCall* call) {
+  OSTRAKA_CO_ASSIGN(auto request, call->parse_request<etcd::AuthUserChangePasswordRequest>());
+  call->call().set_target(request.name);
+  OSTRAKA_CO_TRY(check_not_hashed(request.password, request.hashed_password));
+  etcd::AuthUserChangePasswordRequest command{.name = std::move(request.name)};
+  if (!request.password.empty()) {
+    OSTRAKA_CO_ASSIGN(command.hashed_password,
+                      co_await new_credentials(hasher, call, request.password));
   }
-
-  void hash_with_new_salt() {
-    const base::Result<std::string> random =
-        context().options.secrets->random_bytes(etcd::kSaltBytes + etcd::kTokenKeyBytes);
-    if (!random.has_value()) {
-      fail_internally(random.error());
-      return;
-    }
-    credentials_ = {.cost = kHashCost,
-                    .salt = random->substr(0, etcd::kSaltBytes),
-                    .token_key = random->substr(etcd::kSaltBytes)};
-    hash(request_.password, credentials_);
-  }
-
-  void on_hash(const std::string& result) override {
-    credentials_.hash = result;
-    submit(etcd::encode_credentials(credentials_));
-  }
-
-  // Builds a new message, so that the password cannot be part of it.
-  void submit(const std::string& credentials) {
-    if (kind_ == CommandKind::user_add) {
-      forward<etcd::AuthUserAddResponse>(
-          kind_,
-          etcd::encode(etcd::AuthUserAddRequest{
-              .name = request_.name, .options = request_.options, .hashed_password = credentials}));
-    } else {
-      forward<etcd::AuthUserChangePasswordResponse>(
-          kind_, etcd::encode(etcd::AuthUserChangePasswordRequest{.name = request_.name,
-                                                                  .hashed_password = credentials}));
-    }
-  }
-
-  CommandKind kind_;
-  etcd::AuthUserAddRequest request_;
-  etcd::Credentials credentials_;
-};
+  OSTRAKA_CO_ASSIGN(const auto response,
+                    co_await call->execute<etcd::AuthUserChangePasswordResponse>(
+                        CommandKind::user_change_password, etcd::encode(command)));
+  co_return call->encode_response(response);
+}
 
 class AuthService final : public Service {
  public:
@@ -201,7 +141,7 @@ class AuthService final : public Service {
   void add_methods(Methods& methods) override {
     methods.push_back(method<etcd::AuthenticateRequest, etcd::AuthenticateResponse>(
         "/etcdserverpb.Auth/Authenticate", "/v3/auth/authenticate",
-        start<AuthenticateCall>(context_, &hasher_)));
+        start<TaskCall>(context_, std::bind_front(serve_authenticate, &hasher_))));
     add<etcd::AuthEnableRequest, etcd::AuthEnableResponse>(
         methods, "/etcdserverpb.Auth/AuthEnable", "/v3/auth/enable", CommandKind::auth_enable);
     add<etcd::AuthDisableRequest, etcd::AuthDisableResponse>(
@@ -222,11 +162,11 @@ class AuthService final : public Service {
   void add_user_methods(Methods& methods) {
     methods.push_back(method<etcd::AuthUserAddRequest, etcd::AuthUserAddResponse>(
         "/etcdserverpb.Auth/UserAdd", "/v3/auth/user/add",
-        start<SetPasswordCall>(context_, &hasher_, CommandKind::user_add)));
+        start<TaskCall>(context_, std::bind_front(serve_user_add, &hasher_))));
     methods.push_back(
         method<etcd::AuthUserChangePasswordRequest, etcd::AuthUserChangePasswordResponse>(
             "/etcdserverpb.Auth/UserChangePassword", "/v3/auth/user/changepw",
-            start<SetPasswordCall>(context_, &hasher_, CommandKind::user_change_password)));
+            start<TaskCall>(context_, std::bind_front(serve_user_change_password, &hasher_))));
     add<etcd::AuthUserGetRequest, etcd::AuthUserGetResponse>(
         methods, "/etcdserverpb.Auth/UserGet", "/v3/auth/user/get", CommandKind::user_get);
     add<etcd::AuthUserListRequest, etcd::AuthUserListResponse>(

@@ -9,9 +9,12 @@
 #include "gateway/etcd/call/pending.h"
 #include "port/executor.h"
 #include "port/secrets.h"
+#include "port/task/task.h"
+#include "port/task/task_group.h"
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <string>
@@ -25,7 +28,8 @@ class PasswordHasher {
  public:
   using OnHash = std::move_only_function<void(const base::Result<std::string>&)>;
 
-  PasswordHasher(port::Executor& executor, const port::Secrets& secrets);
+  PasswordHasher(port::Executor& executor, const port::Secrets& secrets)
+      : secrets_(secrets), worker_(executor) {}
 
   // Null if the queue is full. Otherwise calls `on_hash` later, unless the handle is destroyed
   // first. Handles may outlive the hasher. Requires a password of at most kPasswordBytesMax.
@@ -33,8 +37,14 @@ class PasswordHasher {
                              OnHash on_hash);
 
  private:
-  class Queue;
-  std::shared_ptr<Queue> queue_;
+  struct Request;
+  class Handle;
+
+  port::Task<> hash_waiting();
+
+  const port::Secrets& secrets_;
+  std::deque<std::shared_ptr<Request>> waiting_;
+  port::TaskGroup worker_;  // at most one task
 };
 
 }  // namespace ostraka::gateway::etcd_api

@@ -85,6 +85,11 @@ grpc::Status status_of(const base::Error& error, bool is_write) {
           .message = "ostraka: " + error.to_string()};
 }
 
+grpc::Status status_of_malformed_reply() {
+  return {.code = grpc::Code::internal,
+          .message = "ostraka: cannot decode the store's reply; the request may have taken effect"};
+}
+
 // A router session keeps its calls in order. All writes therefore share one session, and each read
 // borrows a session that has no other call.
 class KeyspaceClient::Impl : public std::enable_shared_from_this<Impl> {

@@ -26,6 +26,7 @@ namespace ostraka::gateway::etcd_api {
 [[nodiscard]] grpc::Status status_of(etcd::Error error);
 // The status for a failure of the router.
 [[nodiscard]] grpc::Status status_of(const base::Error& error, bool is_write);
+[[nodiscard]] grpc::Status status_of_malformed_reply();
 
 struct Outcome {
   grpc::Status status = {};               // what to tell the client
@@ -64,7 +65,7 @@ class KeyspaceClient {
   [[nodiscard]] std::size_t in_flight() const;
   // The highest revision in any outcome so far. A client of this node may have seen it.
   [[nodiscard]] std::int64_t highest_revision() const;
-  // True at first. See ReplicaCatchUp.
+  // True at first. See replica_catch_up.h.
   void set_replica_caught_up(bool is_caught_up) { is_replica_caught_up_ = is_caught_up; }
 
  private:

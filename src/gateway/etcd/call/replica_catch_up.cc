@@ -1,37 +1,39 @@
 #include "gateway/etcd/call/replica_catch_up.h"
 
+#include "codec/etcd/internal_messages.h"
+#include "gateway/etcd/call/command_task.h"
+#include "port/task/wait.h"
+
 namespace ostraka::gateway::etcd_api {
 namespace {
 
 constexpr base::Duration kRetryInterval = base::Duration::milliseconds(100);
 
+port::Task<etcd::StoreStatus> await_store_status(KeyspaceClient* client, ReadMode mode) {
+  const etcd::Caller node{.is_internal = true};
+  for (;;) {
+    const CommandOutcome outcome =
+        co_await execute_command(client, etcd::CommandKind::status, node, {}, mode);
+    if (const auto status = outcome.unpack<etcd::StoreStatus>(); status.has_value()) {
+      co_return *status;
+    }
+    co_await port::delay(kRetryInterval);
+  }
+}
+
 }  // namespace
 
-ReplicaCatchUp::ReplicaCatchUp(port::Executor& executor, KeyspaceClient& client)
-    : executor_(executor), client_(client), retry_(executor.make_timer([this] { read_status(); })) {
-  client_.set_replica_caught_up(false);
-  retry_->arm(executor_.now());
-}
-
-void ReplicaCatchUp::read_status() {
-  read_ = client_.send(
-      {.kind = etcd::CommandKind::status, .caller = {.is_internal = true}},
-      [this](const Outcome& outcome) { on_status(outcome); },
-      target_.has_value() ? ReadMode::local : ReadMode::leader);
-}
-
-void ReplicaCatchUp::on_status(const Outcome& outcome) {
-  const base::Result<etcd::StoreStatus> status = etcd::decode<etcd::StoreStatus>(outcome.body);
-  const bool is_read = outcome.ok() && status.has_value();
-  if (is_read && !target_.has_value()) {
-    target_ = *status;
-    read_status();
-  } else if (is_read && status->header.revision >= target_->header.revision &&
-             status->compact_revision >= target_->compact_revision) {
-    client_.set_replica_caught_up(true);
-  } else {
-    retry_->arm(executor_.now() + kRetryInterval);
+port::Task<> await_replica_catch_up(KeyspaceClient* client) {
+  client->set_replica_caught_up(false);
+  co_await port::yield();  // the caller may be a callback of a shard
+  const etcd::StoreStatus target = co_await await_store_status(client, ReadMode::leader);
+  etcd::StoreStatus local = co_await await_store_status(client, ReadMode::local);
+  while (local.header.revision < target.header.revision ||
+         local.compact_revision < target.compact_revision) {
+    co_await port::delay(kRetryInterval);
+    local = co_await await_store_status(client, ReadMode::local);
   }
+  client->set_replica_caught_up(true);
 }
 
 }  // namespace ostraka::gateway::etcd_api

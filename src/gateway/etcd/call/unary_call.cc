@@ -10,9 +10,7 @@ void UnaryCall::on_message(base::ByteView message) {
     fail(etcd::Error::request_too_large);
     return;
   }
-  if (needs_caller()) {
-    caller_ = caller_of(call_, context_.executor.wall_now());
-  }
+  caller_ = caller_of(call_, context_.executor.wall_now());
   run(message);
 }
 
@@ -31,9 +29,6 @@ void UnaryCall::fail(const grpc::Status& status) { call_.finish(status); }
 
 void UnaryCall::fail_malformed_request() { fail(etcd::Error::malformed); }
 
-void UnaryCall::fail_malformed_reply() {
-  fail({.code = grpc::Code::internal,
-        .message = "ostraka: cannot decode the store's reply; the request may have taken effect"});
-}
+void UnaryCall::fail_malformed_reply() { fail(status_of_malformed_reply()); }
 
 }  // namespace ostraka::gateway::etcd_api

@@ -27,8 +27,6 @@ class UnaryCall : public grpc::CallHandler {
  protected:
   // Must lead to respond() or fail(). The view is valid only until it returns.
   virtual void run(base::ByteView message) = 0;
-  // If false, the call's credentials are ignored, even invalid ones, and caller() is anonymous.
-  [[nodiscard]] virtual bool needs_caller() const { return true; }
 
   // Fails the call and returns false if the client's message is malformed.
   template <typename Message>

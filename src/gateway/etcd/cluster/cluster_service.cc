@@ -1,36 +1,27 @@
 #include "gateway/etcd/cluster/cluster_service.h"
 
 #include "codec/etcd/cluster_messages.h"
-#include "gateway/etcd/call/status_call.h"
+#include "gateway/etcd/call/task_call.h"
 
 #include <utility>
 
 namespace ostraka::gateway::etcd_api {
 namespace {
 
-class MemberListCall final : public StatusCall {
- public:
-  using StatusCall::StatusCall;
-
- private:
-  void run(base::ByteView message) override {
-    if (etcd::MemberListRequest request; parse(message, request)) {
-      read_status(etcd::CommandKind::check_user,
-                  request.linearizable ? ReadMode::leader : ReadMode::replica);
-    }
+ResponseTask serve_member_list(TaskCall* call) {
+  OSTRAKA_CO_ASSIGN(const auto request, call->parse_request<etcd::MemberListRequest>());
+  const ReadMode mode = request.linearizable ? ReadMode::leader : ReadMode::replica;
+  OSTRAKA_CO_ASSIGN(const auto status,
+                    co_await call->read_status(etcd::CommandKind::check_user, mode));
+  etcd::MemberListResponse response{.header = status.header};
+  for (MemberView& member : call->context().host.members()) {
+    response.members.push_back({.id = member.id,
+                                .name = std::move(member.name),
+                                .peer_urls = std::move(member.peer_urls),
+                                .client_urls = std::move(member.client_urls)});
   }
-
-  void on_status(const etcd::StoreStatus& status) override {
-    etcd::MemberListResponse response{.header = status.header};
-    for (MemberView& member : context().host.members()) {
-      response.members.push_back({.id = member.id,
-                                  .name = std::move(member.name),
-                                  .peer_urls = std::move(member.peer_urls),
-                                  .client_urls = std::move(member.client_urls)});
-    }
-    respond(response);
-  }
-};
+  co_return call->encode_response(std::move(response));
+}
 
 class ClusterService final : public Service {
  public:
@@ -39,7 +30,7 @@ class ClusterService final : public Service {
   void add_methods(Methods& methods) override {
     methods.push_back(method<etcd::MemberListRequest, etcd::MemberListResponse>(
         "/etcdserverpb.Cluster/MemberList", "/v3/cluster/member/list",
-        start<MemberListCall>(context_)));
+        start<TaskCall>(context_, &serve_member_list)));
     methods.push_back(method<etcd::MemberAddRequest, etcd::MemberAddResponse>(
         "/etcdserverpb.Cluster/MemberAdd", "/v3/cluster/member/add",
         unimplemented("to add a member, start it with `ostraka server --join`")));

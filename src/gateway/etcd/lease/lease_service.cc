@@ -3,11 +3,13 @@
 #include "base/budget.h"
 #include "codec/etcd/internal_messages.h"
 #include "gateway/etcd/call/response_limit.h"
+#include "gateway/etcd/call/task_call.h"
 #include "gateway/etcd/call/unary_call.h"
 #include "gateway/etcd/lease/keep_alive_stream.h"
 #include "gateway/etcd/lease/lease_id.h"
 
 #include <cstdint>
+#include <utility>
 
 namespace ostraka::gateway::etcd_api {
 namespace {
@@ -30,40 +32,25 @@ class GrantCall final : public UnaryCall {
 };
 
 // Lists every lease that exists throughout the call.
-class LeasesCall final : public UnaryCall {
- public:
-  using UnaryCall::UnaryCall;
-
- private:
-  void run(base::ByteView /*message*/) override { list_from(0); }
-
-  void list_from(std::int64_t first_id) {
-    send(etcd::CommandKind::lease_step, etcd::encode(etcd::LeaseStepRequest{.first_id = first_id}),
-         [this](const Outcome& outcome) { on_step(outcome); });
-  }
-
-  void on_step(const Outcome& outcome) {
-    etcd::LeaseStepResponse step;
-    if (!unpack(outcome, step)) {
-      return;
-    }
+ResponseTask serve_lease_list(TaskCall* call) {
+  etcd::LeaseLeasesResponse response;
+  base::BudgetShare memory(call->context().options.response_budget);
+  etcd::LeaseStepRequest next{.first_id = 0};
+  do {
+    OSTRAKA_CO_ASSIGN(const auto step, co_await call->execute<etcd::LeaseStepResponse>(
+                                           etcd::CommandKind::lease_step, etcd::encode(next)));
     for (const etcd::LeaseRecord& lease : step.leases) {
-      response_.leases.push_back({.id = lease.id});
+      response.leases.push_back({.id = lease.id});
     }
-    const std::size_t bytes = response_.leases.size() * sizeof(etcd::LeaseStatus);
-    if (const std::optional<grpc::Status> refusal = hold_response(context(), memory_, bytes)) {
-      fail(*refusal);
-    } else if (step.next_id != 0) {
-      list_from(step.next_id);
-    } else {
-      response_.header = step.header;
-      respond(response_);
+    const std::size_t bytes = response.leases.size() * sizeof(etcd::LeaseStatus);
+    if (const std::optional<grpc::Status> refusal = hold_response(call->context(), memory, bytes)) {
+      co_return std::unexpected(*refusal);
     }
-  }
-
-  etcd::LeaseLeasesResponse response_;
-  base::BudgetShare memory_{context().options.response_budget};
-};
+    response.header = step.header;
+    next.first_id = step.next_id;
+  } while (next.first_id != 0);
+  co_return call->encode_response(std::move(response));
+}
 
 class LeaseService final : public Service {
  public:
@@ -91,7 +78,8 @@ class LeaseService final : public Service {
     methods.back().json_paths.emplace_back("/v3/kv/lease/timetolive");
 
     methods.push_back(method<etcd::LeaseLeasesRequest, etcd::LeaseLeasesResponse>(
-        "/etcdserverpb.Lease/LeaseLeases", "/v3/lease/leases", start<LeasesCall>(context_)));
+        "/etcdserverpb.Lease/LeaseLeases", "/v3/lease/leases",
+        start<TaskCall>(context_, &serve_lease_list)));
     methods.back().json_paths.emplace_back("/v3/kv/lease/leases");
   }
 

@@ -5,9 +5,10 @@
 #include "gateway/etcd/lease/lease_id.h"
 #include "gateway/etcd/lock/queue_keys.h"
 #include "gateway/etcd/watch/watch_hub.h"
+#include "port/task/wait.h"
 
-#include <optional>
 #include <utility>
+#include <vector>
 
 namespace ostraka::gateway::etcd_api {
 namespace {
@@ -16,257 +17,187 @@ constexpr std::int64_t kImplicitLeaseSeconds = 60;
 constexpr base::Duration kRetryInterval = base::Duration::milliseconds(500);
 // Bounds the contenders that outlive their calls during an outage.
 constexpr int kRemovalAttemptsMax = 20;
+constexpr const char* kLockKeyIsGone = "mutex: session is expired";
 
 bool is_temporary(const grpc::Status& status) {
   return status.code == grpc::Code::unavailable ||
          status.message == etcd::text_of(etcd::Error::too_many_requests);
 }
 
-}  // namespace
+struct QueueEntry {
+  std::string key;
+  std::int64_t create_revision = 0;
+  std::int64_t mod_revision = 0;  // of this contender's put
+};
 
-// A method that ends with leave() or report() may have destroyed the contender.
-class Contenders::Contender {
- public:
-  Contender(Contenders& owner, std::uint64_t id, Bid bid, OnDecided on_decided)
-      : owner_(owner),
-        context_(owner.context_),
-        id_(id),
-        bid_(std::move(bid)),
-        on_decided_(std::move(on_decided)) {
-    if (bid_.lease == 0) {
-      grant_lease();
-    } else {
-      put_key();
-    }
+// Takes the bid's value.
+port::Task<CallResult<QueueEntry>> join_queue(Context* context, Bid* bid) {
+  const etcd::PutRequest request{.key = queue_key(bid->name, bid->lease),
+                                 .value = std::move(bid->value),
+                                 .lease = bid->lease,
+                                 .prev_kv = true};
+  const CommandOutcome outcome = co_await execute_command(&context->client, etcd::CommandKind::put,
+                                                          bid->caller, etcd::encode(request));
+  const CallResult<etcd::PutResponse> put = outcome.unpack<etcd::PutResponse>();
+  if (!put.has_value()) {
+    co_return std::unexpected(outcome.ok() ? status_of(etcd::Error::timeout) : outcome.status);
   }
+  const std::int64_t revision = put->header.revision;
+  co_return QueueEntry{
+      .key = request.key,
+      .create_revision = put->prev_kv.has_value() ? put->prev_kv->create_revision : revision,
+      .mod_revision = revision};
+}
 
-  void withdraw() {
-    on_decided_ = nullptr;
-    // Before that, the callback of the command in flight sees the withdrawal.
-    if (state_ == State::waiting) {
-      remove_key();
-    }
-  }
-
- private:
-  enum class State : std::uint8_t { joining, waiting, removing };
-
-  void send(etcd::CommandKind kind, const etcd::Caller& caller, const std::string& request,
-            void (Contender::*on_outcome)(const Outcome&)) {
-    command_ = context_.client.send(
-        {.kind = kind, .caller = caller, .request = request},
-        [this, on_outcome](const Outcome& outcome) { (this->*on_outcome)(outcome); });
-  }
-
-  void grant_lease() {
-    bid_.lease = new_lease_id(context_.host);
-    send(etcd::CommandKind::lease_grant, bid_.caller,
-         etcd::encode(etcd::LeaseGrantRequest{.ttl = kImplicitLeaseSeconds, .id = bid_.lease}),
-         &Contender::on_granted);
-  }
-
-  void on_granted(const Outcome& outcome) {
-    if (outcome.ok() && on_decided_ != nullptr) {
-      put_key();
-    } else {
-      report(std::unexpected(outcome.status));
-    }
-  }
-
-  void put_key() {
-    key_ = queue_key(bid_.name, bid_.lease);
-    const etcd::PutRequest put{
-        .key = key_, .value = std::move(bid_.value), .lease = bid_.lease, .prev_kv = true};
-    send(etcd::CommandKind::put, bid_.caller, etcd::encode(put), &Contender::on_put);
-  }
-
-  void on_put(const Outcome& outcome) {
-    const base::Result<etcd::PutResponse> put = etcd::decode<etcd::PutResponse>(outcome.body);
-    if (!outcome.ok() || !put.has_value()) {
-      report(std::unexpected(outcome.ok() ? status_of(etcd::Error::timeout) : outcome.status));
-      return;
-    }
-    state_ = State::waiting;
-    mod_revision_ = put->header.revision;
-    create_revision_ = put->prev_kv.has_value() ? put->prev_kv->create_revision : mod_revision_;
-    if (on_decided_ == nullptr) {
-      remove_key();
-    } else {
-      read_queue();
-    }
-  }
-
-  // Reads the contender's own key and its predecessor.
-  void read_queue() {
-    stop_waiting();
-    etcd::RangeRequest range = queue_range(bid_.name, etcd::SortOrder::descend, /*limit=*/2);
-    range.keys_only = true;
-    range.max_create_revision = create_revision_;
-    reader_.emplace(context_, bid_.caller, std::move(range), /*counts=*/nullptr,
-                    [this](const RangeResult& result) { on_queue(result); });
-  }
-
-  void on_queue(const RangeResult& result) {
-    const std::vector<etcd::KeyValue>& keys = result.response.kvs;
-    if (is_temporary(result.status)) {
-      retry_later(&Contender::check_permission);
-    } else if (result.status.code != grpc::Code::ok) {
-      fail(result.status);
-    } else if (keys.empty() || keys[0].key != key_ || keys[0].create_revision != create_revision_) {
-      report(std::unexpected(
-          grpc::Status{.code = grpc::Code::unknown, .message = "mutex: session is expired"}));
-    } else if (keys.size() == 1) {
-      report(Ownership{.header = result.response.header,
-                       .key = key_,
-                       .create_revision = create_revision_,
-                       .lease = bid_.lease});
-    } else {
-      predecessor_deleted_ = await_deletion(keys[1].key, result.response.header.revision);
-      own_key_deleted_ = await_deletion(key_, result.response.header.revision);
-    }
-  }
-
-  std::unique_ptr<ChangeWait> await_deletion(const std::string& key, std::int64_t after) {
-    OSTRAKA_ASSERT(context_.watches != nullptr, "the Watch service is registered");
-    return context_.watches->wait_for(
-        {.key = key, .start_revision = after + 1, .only_deletes = true},
-        [this] { check_permission(); });
-  }
-
+// Reads the contender's own key and its predecessor.
+port::Task<RangeResult> read_queue(Context* context, const Bid* bid, const QueueEntry* entry,
+                                   bool checks_write_permission) {
   // Reading the queue checks only the permission to read. The store checks both branches of a Txn,
   // and without compares it never runs the failure branch.
-  void check_permission() {
-    if (bid_.caller.user.empty()) {
-      read_queue();
-      return;
-    }
-    stop_waiting();
+  if (checks_write_permission && !bid->caller.user.empty()) {
     etcd::TxnRequest txn;
-    txn.failure.push_back({.request = etcd::DeleteRangeRequest{.key = key_}});
-    send(etcd::CommandKind::txn, bid_.caller, etcd::encode(txn), &Contender::on_permission);
-  }
-
-  void on_permission(const Outcome& outcome) {
-    if (outcome.ok()) {
-      read_queue();
-    } else if (is_temporary(outcome.status)) {
-      retry_later(&Contender::check_permission);
-    } else {
-      fail(outcome.status);
+    txn.failure.push_back({.request = etcd::DeleteRangeRequest{.key = entry->key}});
+    const CommandOutcome checked = co_await execute_command(
+        &context->client, etcd::CommandKind::txn, bid->caller, etcd::encode(txn));
+    if (!checked.ok()) {
+      co_return RangeResult{.status = checked.status};
     }
   }
+  etcd::RangeRequest range = queue_range(bid->name, etcd::SortOrder::descend, /*limit=*/2);
+  range.keys_only = true;
+  range.max_create_revision = entry->create_revision;
+  const port::Completion<RangeResult> read;
+  RangeReader reader(*context, bid->caller, std::move(range), /*counts=*/nullptr, read.callback());
+  co_return co_await read;
+}
 
-  void stop_waiting() {
-    reader_.reset();
-    predecessor_deleted_.reset();
-    own_key_deleted_.reset();
-    if (timer_ != nullptr) {
-      timer_->disarm();
+port::Task<CallResult<Ownership>> wait_until_oldest(Context* context, const Bid* bid,
+                                                    const QueueEntry* entry) {
+  OSTRAKA_ASSERT(context->watches != nullptr, "the Watch service is registered");
+  for (bool has_waited = false;; has_waited = true) {
+    const RangeResult queue =
+        co_await read_queue(context, bid, entry, /*checks_write_permission=*/has_waited);
+    if (is_temporary(queue.status)) {
+      co_await port::delay(kRetryInterval);
+      continue;
     }
-  }
-
-  void retry_later(void (Contender::*step)()) {
-    retried_step_ = step;
-    if (timer_ == nullptr) {
-      timer_ = context_.executor.make_timer([this] { (this->*retried_step_)(); });
+    if (queue.status.code != grpc::Code::ok) {
+      co_return std::unexpected(queue.status);
     }
-    timer_->arm(context_.executor.now() + kRetryInterval);
-  }
-
-  void fail(const grpc::Status& status) {
-    OnDecided on_decided = std::exchange(on_decided_, nullptr);
-    remove_key();
-    on_decided(std::unexpected(status));
-  }
-
-  [[nodiscard]] etcd::TxnRequest removal() const {
-    etcd::RequestOp deletion{.request = etcd::DeleteRangeRequest{.key = key_}};
-    if (create_revision_ != mod_revision_) {
-      // The call that created the key may hold the lock, unless the queue has an older key.
-      const etcd::RangeRequest queue = queue_range(bid_.name, etcd::SortOrder::none, /*limit=*/0);
-      const etcd::Compare is_oldest{.result = etcd::CompareResult::greater,
-                                    .target = etcd::CompareTarget::create,
-                                    .key = queue.key,
-                                    .create_revision = create_revision_ - 1,
-                                    .range_end = queue.range_end};
-      deletion = {.request = etcd::TxnRequest{
-                      .compare = {is_oldest}, .success = {}, .failure = {deletion}}};
+    const std::vector<etcd::KeyValue>& keys = queue.response.kvs;
+    if (keys.empty() || keys[0].key != entry->key ||
+        keys[0].create_revision != entry->create_revision) {
+      co_return std::unexpected(
+          grpc::Status{.code = grpc::Code::unknown, .message = kLockKeyIsGone});
     }
-    return {.compare = {{.target = etcd::CompareTarget::mod,
-                         .key = key_,
-                         .mod_revision = mod_revision_}},
-            .success = {deletion},
-            .failure = {}};
-  }
-
-  // As the node itself, because the caller's token may have expired during the wait.
-  void remove_key() {
-    stop_waiting();
-    state_ = State::removing;
-    ++removal_attempts_;
-    send(etcd::CommandKind::txn, {.is_internal = true}, etcd::encode(removal()),
-         &Contender::on_removed);
-  }
-
-  void on_removed(const Outcome& outcome) {
-    if (is_temporary(outcome.status) && removal_attempts_ < kRemovalAttemptsMax) {
-      retry_later(&Contender::remove_key);
-    } else {
-      leave();
+    if (keys.size() == 1) {
+      co_return Ownership{.header = queue.response.header,
+                          .key = entry->key,
+                          .create_revision = entry->create_revision,
+                          .lease = bid->lease};
     }
+    const port::Completion<> deleted;
+    const auto watch_deletion = [&](const std::string& key) {
+      return context->watches->wait_for(
+          {.key = key, .start_revision = queue.response.header.revision + 1, .only_deletes = true},
+          deleted.callback());
+    };
+    const std::unique_ptr<ChangeWait> of_predecessor = watch_deletion(keys[1].key);
+    const std::unique_ptr<ChangeWait> of_own_key = watch_deletion(entry->key);
+    co_await deleted;
   }
+}
 
-  void report(std::expected<Ownership, grpc::Status> decision) {
-    OnDecided on_decided = std::exchange(on_decided_, nullptr);
-    leave();
-    if (on_decided != nullptr) {
-      on_decided(std::move(decision));
+etcd::TxnRequest removal_of(const std::string& name, const QueueEntry& entry) {
+  etcd::RequestOp deletion{.request = etcd::DeleteRangeRequest{.key = entry.key}};
+  if (entry.create_revision != entry.mod_revision) {
+    // The call that created the key may hold the lock, unless the queue has an older key.
+    const etcd::RangeRequest queue = queue_range(name, etcd::SortOrder::none, /*limit=*/0);
+    const etcd::Compare is_oldest{.result = etcd::CompareResult::greater,
+                                  .target = etcd::CompareTarget::create,
+                                  .key = queue.key,
+                                  .create_revision = entry.create_revision - 1,
+                                  .range_end = queue.range_end};
+    deletion = {.request =
+                    etcd::TxnRequest{.compare = {is_oldest}, .success = {}, .failure = {deletion}}};
+  }
+  return {.compare = {{.target = etcd::CompareTarget::mod,
+                       .key = entry.key,
+                       .mod_revision = entry.mod_revision}},
+          .success = {deletion},
+          .failure = {}};
+}
+
+// As the node itself, because the caller's token may have expired during the wait.
+port::Task<> leave_queue(Context* context, etcd::TxnRequest removal) {
+  const etcd::Caller node{.is_internal = true};
+  for (int attempts = 1;; ++attempts) {
+    const CommandOutcome outcome = co_await execute_command(
+        &context->client, etcd::CommandKind::txn, node, etcd::encode(removal));
+    if (!is_temporary(outcome.status) || attempts >= kRemovalAttemptsMax) {
+      co_return;
     }
+    co_await port::delay(kRetryInterval);
   }
+}
 
-  void leave() { owner_.contenders_.erase(std::uint64_t{id_}); }
+}  // namespace
 
-  Contenders& owner_;
-  Context& context_;
-  std::uint64_t id_;
-  Bid bid_;
-  OnDecided on_decided_;  // null once the bid is withdrawn or has failed
-  State state_ = State::joining;
-  std::string key_;
-  std::int64_t create_revision_ = 0;
-  std::int64_t mod_revision_ = 0;  // of this contender's put
-  int removal_attempts_ = 0;
-  Pending command_;
-  std::optional<RangeReader> reader_;
-  std::unique_ptr<ChangeWait> predecessor_deleted_;
-  std::unique_ptr<ChangeWait> own_key_deleted_;
-  void (Contender::*retried_step_)() = nullptr;
-  std::unique_ptr<port::Timer> timer_;
+struct Contenders::Contender {
+  OnDecided on_decided;  // null once the bid is withdrawn or decided
+  // The end of the wait or the withdrawal, whichever comes first.
+  port::Completion<CallResult<Ownership>> decision;
 };
 
 class Contenders::Handle final : public PendingOperation {
  public:
-  Handle(Contenders& owner, std::uint64_t id) : owner_(owner), id_(id) {}
+  explicit Handle(std::shared_ptr<Contender> contender) : contender_(std::move(contender)) {}
+  // A waiting task sends its removal from here, so that draining sees the command in flight.
   ~Handle() override {
-    if (const auto found = owner_.contenders_.find(id_); found != owner_.contenders_.end()) {
-      found->second->withdraw();
-    }
+    contender_->on_decided = nullptr;
+    contender_->decision.callback()(std::unexpected(grpc::Status{.code = grpc::Code::cancelled}));
   }
 
  private:
-  Contenders& owner_;
-  std::uint64_t id_;
+  std::shared_ptr<Contender> contender_;
 };
 
-Contenders::Contenders(Context& context) : context_(context) {}
-
-Contenders::~Contenders() = default;
-
 Pending Contenders::contend(Bid bid, OnDecided on_decided) {
-  const std::uint64_t id = ++last_id_;
-  contenders_.emplace(
-      id, std::make_unique<Contender>(*this, id, std::move(bid), std::move(on_decided)));
-  return std::make_unique<Handle>(*this, id);
+  const auto contender = std::make_shared<Contender>();
+  contender->on_decided = std::move(on_decided);
+  tasks_.spawn(acquire(std::move(bid), contender), [contender](CallResult<Ownership> decision) {
+    if (OnDecided report = std::exchange(contender->on_decided, nullptr)) {
+      report(std::move(decision));
+    }
+  });
+  return std::make_unique<Handle>(contender);
+}
+
+// A withdrawal cancels only the wait. The put is awaited, because the removal needs its revision.
+port::Task<CallResult<Ownership>> Contenders::acquire(Bid bid,
+                                                      std::shared_ptr<Contender> contender) {
+  if (bid.lease == 0) {
+    bid.lease = new_lease_id(context_.host);
+    const etcd::LeaseGrantRequest grant{.ttl = kImplicitLeaseSeconds, .id = bid.lease};
+    const CommandOutcome granted = co_await execute_command(
+        &context_.client, etcd::CommandKind::lease_grant, bid.caller, etcd::encode(grant));
+    if (!granted.ok() || contender->on_decided == nullptr) {
+      co_return std::unexpected(granted.status);
+    }
+  }
+  OSTRAKA_CO_ASSIGN(const QueueEntry entry, co_await join_queue(&context_, &bid));
+
+  port::TaskGroup wait(context_.executor);
+  if (contender->on_decided != nullptr) {
+    wait.spawn(wait_until_oldest(&context_, &bid, &entry), contender->decision.callback());
+  }
+  CallResult<Ownership> decision = co_await contender->decision;
+  OSTRAKA_ASSERT(!decision.has_value() || contender->on_decided != nullptr,
+                 "a withdrawn bid does not keep the lock");
+  if (!decision.has_value() && decision.error().message != kLockKeyIsGone) {
+    tasks_.spawn(leave_queue(&context_, removal_of(bid.name, entry)));
+  }
+  co_return decision;
 }
 
 }  // namespace ostraka::gateway::etcd_api

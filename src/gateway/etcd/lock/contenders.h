@@ -24,14 +24,14 @@
 
 #include "codec/etcd/command.h"
 #include "codec/etcd/messages.h"
+#include "gateway/etcd/call/command_task.h"
 #include "gateway/etcd/call/context.h"
 #include "gateway/etcd/call/pending.h"
-#include "gateway/grpc/call.h"
+#include "port/task/task.h"
+#include "port/task/task_group.h"
 
 #include <cstdint>
-#include <expected>
 #include <functional>
-#include <map>
 #include <memory>
 #include <string>
 
@@ -53,24 +53,22 @@ struct Ownership {
 
 class Contenders {
  public:
-  using OnDecided = std::move_only_function<void(std::expected<Ownership, grpc::Status>)>;
+  using OnDecided = std::move_only_function<void(CallResult<Ownership>)>;
 
-  explicit Contenders(Context& context);
-  Contenders(const Contenders&) = delete;
-  Contenders& operator=(const Contenders&) = delete;
-  ~Contenders();
+  explicit Contenders(Context& context) : context_(context) {}
 
   // Calls `on_decided` once, in a later turn. Destroying the handle before that withdraws the bid.
   [[nodiscard]] Pending contend(Bid bid, OnDecided on_decided);
 
  private:
-  class Contender;
+  struct Contender;
   class Handle;
 
+  port::Task<CallResult<Ownership>> acquire(Bid bid, std::shared_ptr<Contender> contender);
+
   Context& context_;
-  std::uint64_t last_id_ = 0;
-  // A contender outlives its call until its key is removed.
-  std::map<std::uint64_t, std::unique_ptr<Contender>> contenders_;
+  // A contender's tasks outlive its call until its key is removed.
+  port::TaskGroup tasks_{context_.executor};
 };
 
 }  // namespace ostraka::gateway::etcd_api

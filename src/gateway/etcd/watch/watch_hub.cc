@@ -3,6 +3,7 @@
 #include "gateway/etcd/auth/caller.h"
 #include "gateway/etcd/watch/dispatcher.h"
 #include "gateway/etcd/watch/watch_stream.h"
+#include "port/task/task_group.h"
 
 #include <optional>
 #include <utility>
@@ -13,7 +14,7 @@ namespace {
 class DispatchedWait final : public ChangeWait, private watch::Subscriber {
  public:
   DispatchedWait(watch::Dispatcher& dispatcher, AwaitedChange change, port::Closure done)
-      : dispatcher_(&dispatcher), done_(std::make_shared<port::Closure>(std::move(done))) {
+      : dispatcher_(&dispatcher), done_(std::move(done)), tasks_(dispatcher.executor()) {
     watcher_.filter.puts = !change.only_deletes;
     watcher_.next = change.start_revision;
     dispatcher.subscribe(*this);
@@ -43,11 +44,9 @@ class DispatchedWait final : public ChangeWait, private watch::Subscriber {
     if (std::exchange(is_woken_, true)) {
       return;
     }
-    dispatcher_->executor().post([this, weak = std::weak_ptr(done_)] {
-      if (const std::shared_ptr<port::Closure> done = weak.lock()) {
-        close();
-        (*done)();
-      }
+    tasks_.post([this] {
+      close();
+      std::exchange(done_, nullptr)();  // it may destroy this object
     });
   }
 
@@ -59,9 +58,10 @@ class DispatchedWait final : public ChangeWait, private watch::Subscriber {
   }
 
   watch::Dispatcher* dispatcher_;  // null after close()
-  std::shared_ptr<port::Closure> done_;
+  port::Closure done_;
   watch::Watcher watcher_;
   bool is_woken_ = false;
+  port::TaskGroup tasks_;
 };
 
 }  // namespace
