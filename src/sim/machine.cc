@@ -7,6 +7,8 @@
 #include "platform/relay/network.h"
 #include "platform/sim_ports/sim_reactor_group.h"
 #include "platform/sim_ports/sim_secrets.h"
+#include "port/task/task_group.h"
+#include "routing/router/shard_client.h"
 #include "sim/faults/corrupting_engine.h"
 
 #include <utility>
@@ -95,7 +97,7 @@ struct Machine::Process final : node::NodeListener {
   std::unique_ptr<port::Interpreter> interpreter = script::make_lua_interpreter();
   http2::Library http2;
   std::unique_ptr<node::Node> node;
-  std::unique_ptr<router::CallbackClient> caller;
+  port::TaskGroup calls{executor};
 };
 
 Machine::Machine(sim_ports::SimScheduler& scheduler, sim_ports::SimFabric& fabric, std::string name,
@@ -189,10 +191,10 @@ void Machine::spoil() {
   rot_->found = is_running();
 }
 
-void Machine::ask(codec::CommandBuilder command, router::CallbackClient::OnResults on_results) {
+void Machine::ask(codec::CommandBuilder command, OnResults on_results) {
   const auto answer = [&scheduler = scheduler_,
-                       waiting = std::make_shared<router::CallbackClient::OnResults>(std::move(
-                           on_results))](base::Instant at, base::Result<std::string> results) {
+                       waiting = std::make_shared<OnResults>(std::move(on_results))](
+                          base::Instant at, base::Result<std::string> results) {
     scheduler.schedule(at, sim_ports::OwnerId{}, [waiting, kept = std::move(results)] {
       if (*waiting) {
         std::exchange(*waiting, nullptr)(kept);
@@ -206,11 +208,8 @@ void Machine::ask(codec::CommandBuilder command, router::CallbackClient::OnResul
   answer(scheduler_.now() + kAskLimit + base::Duration::seconds(1),
          base::fail(base::ErrorCode::unknown_outcome));
   process_->executor.post([this, answer, asked = std::move(command)]() mutable {
-    if (process_->caller == nullptr) {
-      process_->caller =
-          std::make_unique<router::CallbackClient>(process_->executor, *node()->router());
-    }
-    process_->caller->ask(std::move(asked), local_now() + kAskLimit,
+    const router::ShardClient client(*node()->router());
+    process_->calls.spawn(client.call(std::move(asked), local_now() + kAskLimit),
                           [this, answer](const base::Result<std::string>& results) {
                             answer(scheduler_.now(), results);
                           });

@@ -2,11 +2,11 @@
 #pragma once
 
 #include "base/prng.h"
+#include "codec/command/operation.h"
 #include "node/node.h"
 #include "platform/sim_ports/sim_disk.h"
 #include "platform/sim_ports/sim_executor.h"
 #include "platform/sim_ports/sim_network.h"
-#include "routing/router/callback_client.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -32,6 +32,8 @@ using OnStateHash =
 
 class Machine {
  public:
+  using OnResults = std::move_only_function<void(const base::Result<std::string>&)>;
+
   Machine(sim_ports::SimScheduler& scheduler, sim_ports::SimFabric& fabric, std::string name,
           std::uint64_t seed, std::uint32_t reactors = 1);
   ~Machine();
@@ -60,7 +62,7 @@ class Machine {
 
   // Submits an internal command directly to the node's router. The callback runs in a world event,
   // with an error if the process is down or dies.
-  void ask(codec::CommandBuilder command, router::CallbackClient::OnResults on_results);
+  void ask(codec::CommandBuilder command, OnResults on_results);
 
   [[nodiscard]] bool is_running() const { return process_ != nullptr; }
   [[nodiscard]] node::Node* node();

@@ -100,8 +100,7 @@ class RecoveryLesson {
                               &model::Member::id) > 0;
   }
 
-  void ask(const Design& design, codec::Operation operation,
-           router::CallbackClient::OnResults on_results) {
+  void ask(const Design& design, codec::Operation operation, Machine::OnResults on_results) {
     operation.keyspace =
         world_.shard_inspector().keyspace(design.database).value_or(operation.keyspace);
     codec::CommandBuilder command;

@@ -348,8 +348,7 @@ std::string CrossShardWorkload::serializable_for(const std::vector<Command>& com
   return locks ? "LOCKING" : "SERIALIZABLE";
 }
 
-void CrossShardWorkload::ask_router(codec::CommandBuilder command,
-                                    router::CallbackClient::OnResults then) {
+void CrossShardWorkload::ask_router(codec::CommandBuilder command, Machine::OnResults then) {
   ++open_;
   const std::vector<std::string> names = world_.present();
   world_.machine(names[prng_.below(names.size())])

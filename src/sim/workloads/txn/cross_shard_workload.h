@@ -89,7 +89,7 @@ class CrossShardWorkload : public ClientWorkload {
   void next(std::size_t at);
 
   // Submits a command to any node's router, bypassing the gateway.
-  void ask_router(codec::CommandBuilder command, router::CallbackClient::OnResults then);
+  void ask_router(codec::CommandBuilder command, Machine::OnResults then);
   // The key's keyspace, for ask_router().
   [[nodiscard]] model::KeyspaceId keyspace_of(const Key& key) const;
   // True time, unaffected by clock faults.
