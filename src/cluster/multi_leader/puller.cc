@@ -86,7 +86,6 @@ struct Puller::Session {
         !received.emplace(sequence, Received{std::move(reply), now}).second) {
       return base::fail(ErrorCode::conflict, "the site has lost the session");
     }
-    arrived.notify_all();
     return {};
   }
   [[nodiscard]] bool has_next() const { return received.contains(next_sequence); }
@@ -94,7 +93,7 @@ struct Puller::Session {
   std::int64_t record_version = 0;
   std::map<std::uint64_t, Received> received;
   std::uint64_t next_sequence = 0;
-  port::Condition arrived;
+  port::Closure on_received;  // null during a commit
   // Not valid here yet. It is not replaced, because under load the latest is always ahead.
   std::optional<Knowledge> pending;
   std::unique_ptr<standby::Link> link;
@@ -162,7 +161,7 @@ port::Task<base::Status> Puller::run_session(Duration pause) {
   }
   for (;;) {
     while (!session.has_next()) {
-      co_await session.arrived.wait();
+      co_await port::completion([&](auto done) { session.on_received = std::move(done); });
     }
     OSTRAKA_CO_TRY(co_await merge_batch(&session));
   }
@@ -186,13 +185,15 @@ port::Task<base::Result<std::int64_t>> Puller::load_progress() {
   co_return record.version;
 }
 
-// A failure ends the session at once, even during a commit.
+// A failure ends the session at once, even during a commit. The link allows its destruction here.
 void Puller::pull(Session& session) {
   const auto on_reply = [this, &session](const base::Result<std::string>& bytes) {
     const base::Status received = bytes.has_value() ? session.receive(*bytes, host_.executor.now())
                                                     : std::unexpected(bytes.error());
     if (!received.has_value()) {
       restart_after(received.error());
+    } else if (session.on_received != nullptr) {
+      std::exchange(session.on_received, nullptr)();
     }
   };
   session.link->call(encode(request_), host_.executor.now() + kPullLimit, on_reply);
@@ -220,7 +221,9 @@ port::Task<base::Status> Puller::merge_batch(Session* session) {
         progress_key(local_.id(), neighbour_), session->record_version, encode(record));
     add_merges(batch, local_.id(), neighbour_, host_.cluster_version(), command);
     batch.clear();  // the command has a copy of the cells
-    OSTRAKA_CO_ASSIGN(const std::string results, co_await local_.call(std::move(command)));
+    const port::Completion<base::Result<std::string>> committed;
+    commits_.spawn(local_.call(std::move(command)), committed.callback());
+    OSTRAKA_CO_ASSIGN(const std::string results, co_await committed);
     OSTRAKA_CO_TRY(note_commit(*session, record, results));
   }
   note_merged(*session, complete_as_of);

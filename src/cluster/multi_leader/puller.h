@@ -70,6 +70,8 @@ class Puller {
   LinkStatus::State state_ = LinkStatus::State::connecting;
   std::string error_;
   std::optional<base::Instant> complete_as_of_;
+  // A commit outlives its session, so that a link that keeps failing still makes progress.
+  port::TaskGroup commits_{host_.executor};
   port::TaskGroup tasks_{host_.executor};
 };
 
