@@ -32,7 +32,7 @@ struct Keyspace {
 
 class Shards {
  public:
-  using OnResults = std::move_only_function<void(const base::Result<std::string>&)>;
+  using OnResults = std::move_only_function<void(base::Result<std::string>)>;
 
   Shards() = default;
   Shards(const Shards&) = delete;
