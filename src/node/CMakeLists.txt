@@ -99,6 +99,7 @@ ostraka_module(
     redis/redis_front_end.h
     redis/redis_server_info.h
   TESTS
+    tests/message_samples_test.cc
     tests/membership/addresses_test.cc
     tests/membership/copies_test.cc
     tests/membership/fork_test.cc
@@ -224,5 +225,5 @@ ostraka_module(
        cluster cluster/admin codec/etcd gateway/grpc gateway/etcd routing/changes cluster/standby
        cluster/multi_leader gateway/auth storage/tables
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
-  TEST_DEPS platform/sim_ports platform/engine_memory platform/lua platform/http2
+  TEST_DEPS storage/backup platform/sim_ports platform/engine_memory platform/lua platform/http2
   FUZZ node_input_fuzz.cc lifecycle/discovery_fuzz.cc)
