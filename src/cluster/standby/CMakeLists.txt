@@ -49,6 +49,7 @@ ostraka_module(
     roles/transitions.cc
     roles/waiters.cc
     service.cc
+    shards/close_timestamp.cc
     shards/fence_round.cc
     shards/shard_round.cc
     source/confirm_job.cc
@@ -81,6 +82,7 @@ ostraka_module(
     follow/drop_keyspaces.h
     follow/follower.h
     follow/follower_status.h
+    link/call.h
     link/link.h
     link/resp_link.h
     operations.h
@@ -93,6 +95,7 @@ ostraka_module(
     roles/host.h
     roles/role_state.h
     service.h
+    shards/close_timestamp.h
     shards/fence_round.h
     shards/shard_round.h
     source/confirmation.h

@@ -2,6 +2,7 @@
 
 #include "cluster/standby/versioned_key.h"
 #include "codec/command/result_value.h"
+#include "port/task/wait.h"
 
 #include <fmt/format.h>
 
@@ -37,6 +38,15 @@ ProgressStore::ProgressStore(port::Executor& executor, router::Router& router)
     : executor_(executor),
       client_(executor, router),
       timer_(executor.make_timer([this] { send_next(); })) {}
+
+port::Task<base::Status> ProgressStore::open() {
+  co_return co_await port::completion<base::Status>([&](auto done) { open(done); });
+}
+
+port::Task<base::Status> ProgressStore::write(Update update, std::string command) {
+  co_return co_await port::completion<base::Status>(
+      [&](auto done) { write(std::move(update), std::move(command), done); });
+}
 
 void ProgressStore::open(OnDone done) { read_record(std::move(done), kOpenAttempts); }
 

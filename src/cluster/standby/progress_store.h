@@ -11,6 +11,7 @@
 #include "cluster/standby/progress.h"
 #include "codec/command/operation.h"
 #include "port/executor.h"
+#include "port/task/task.h"
 #include "routing/router/callback_client.h"
 #include "routing/router/router.h"
 
@@ -33,6 +34,7 @@ class ProgressStore {
   ProgressStore(port::Executor& executor, router::Router& router);
 
   // Call once, before anything else.
+  port::Task<base::Status> open();
   void open(OnDone done);
   // As of the last successful write.
   [[nodiscard]] const Progress& progress() const { return progress_; }
@@ -45,6 +47,7 @@ class ProgressStore {
   // (cluster::change_command). Errors: stale_epoch (a check of `command` failed); history_diverged
   // (a shard refused its changes); too_large; those of the router. Unless failure() is set, the
   // caller may try again.
+  port::Task<base::Status> write(Update update, std::string command = {});
   void write(Update update, std::string command, OnDone done);
 
  private:

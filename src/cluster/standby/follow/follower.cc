@@ -10,6 +10,7 @@
 #include "cluster/standby/follow/puller.h"
 #include "cluster/standby/follow/staging.h"
 #include "cluster/standby/parts.h"
+#include "port/task/wait.h"
 
 #include <fmt/format.h>
 
@@ -566,5 +567,14 @@ void Follower::await(codec::Timestamp timestamp, OnDone done) {
 }
 
 void Follower::stop(OnDone done) { impl_->stop(std::move(done)); }
+
+port::Task<base::Status> Follower::reach(codec::Timestamp timestamp) {
+  co_return co_await port::completion<base::Status>(
+      [&](auto done) { impl_->await(timestamp, done); });
+}
+
+port::Task<base::Status> Follower::stop() {
+  co_return co_await port::completion<base::Status>([&](auto done) { impl_->stop(done); });
+}
 
 }  // namespace ostraka::standby

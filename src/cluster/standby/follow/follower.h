@@ -28,6 +28,7 @@
 #include "model/cluster_version.h"
 #include "model/directory.h"
 #include "port/executor.h"
+#include "port/task/task.h"
 #include "routing/router/cluster_router.h"
 
 #include <cstddef>
@@ -69,12 +70,14 @@ class Follower {
   // Calls back when all parts are visible at `timestamp` or later, according to a list of keyspaces
   // that the primary has read after this call. It has no deadline, and replaces an earlier call.
   // Errors: cursor_too_old or corruption (the follower has stopped).
+  port::Task<base::Status> reach(codec::Timestamp timestamp);
   void await(codec::Timestamp timestamp, OnDone done);
   // Ends following, and needs no primary. A completely staged timestamp is applied first. When it
   // has succeeded, the follower writes nothing more, and the progress record has the final position
   // and the mapping of the parts. The fences may be in any closed mode. It cancels await(), and
   // works without start(). To follow again, make a new follower. Errors: those of the progress
   // store, instead of `on_failed`.
+  port::Task<base::Status> stop();
   void stop(OnDone done);
 
  private:

@@ -3,6 +3,7 @@
 #include "cluster/standby/parts.h"
 #include "codec/changes/change_log.h"
 #include "codec/standby/export_changes.h"
+#include "port/task/wait.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -250,6 +251,16 @@ bool LostWritesSaver::check(const base::Status& status) {
     done_(std::unexpected(status.error()));
   }
   return status.has_value();
+}
+
+port::Task<base::Result<LostWrites>> save_lost_writes(const Host* host, model::Directory directory,
+                                                      RoleRecord record, std::string* blocker) {
+  blocker->clear();
+  const port::Completion<base::Result<LostWrites>> saved;
+  LostWritesSaver saver(*host, directory, record, saved.callback());
+  base::Result<LostWrites> lost = co_await saved;
+  co_await port::yield();
+  co_return lost;
 }
 
 }  // namespace ostraka::standby

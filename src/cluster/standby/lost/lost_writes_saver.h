@@ -14,6 +14,7 @@
 #include "cluster/standby/shards/shard_round.h"
 #include "codec/txn/mvcc.h"
 #include "model/directory.h"
+#include "port/task/task.h"
 #include "routing/changes/merged_reader.h"
 #include "routing/changes/routed_shards.h"
 #include "routing/router/callback_client.h"
@@ -31,6 +32,10 @@ namespace ostraka::standby {
 [[nodiscard]] inline bool is_available(const LostWrites& lost, const Host& host) {
   return lost.file.empty() || host.is_member(lost.node);
 }
+
+// While the task runs, `blocker` says what it is waiting for.
+port::Task<base::Result<LostWrites>> save_lost_writes(const Host* host, model::Directory directory,
+                                                      RoleRecord record, std::string* blocker);
 
 class LostWritesSaver {
  public:

@@ -16,6 +16,7 @@
 #include "codec/txn/mvcc.h"
 #include "model/ids.h"
 #include "port/executor.h"
+#include "port/task/task.h"
 #include "routing/router/cluster_router.h"
 
 #include <cstdint>
@@ -44,6 +45,12 @@ struct FenceOutcome {
   std::set<model::KeyspaceId> lost_writes =
       {};  // the parts with StandbyFenceReport::has_lost_writes
 };
+
+// While the round runs, `blocker` says what it is waiting for; it may be null. Errors: those of
+// ProgressStore::write(); malformed.
+port::Task<base::Result<FenceOutcome>> run_fence_round(router::ClusterRouter* router,
+                                                       ProgressStore* store, FenceOrder order,
+                                                       std::string* blocker = nullptr);
 
 class FenceRound {
  public:
