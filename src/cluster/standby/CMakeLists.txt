@@ -34,20 +34,17 @@ ostraka_module(
     roles/agent.cc
     roles/control.cc
     roles/control_messages.cc
-    roles/demoting_duty.cc
-    roles/fenced_duty.cc
     roles/follow_order.cc
     roles/inventory.cc
     roles/orders.cc
     roles/peer_call.cc
     roles/peer_requests.cc
-    roles/primary_duty.cc
+    roles/primary_role.cc
     roles/promotion.cc
     roles/role_state.cc
-    roles/standby_duty.cc
+    roles/run.cc
     roles/switchover.cc
     roles/transitions.cc
-    roles/waiters.cc
     service.cc
     shards/close_timestamp.cc
     shards/fence_round.cc
@@ -62,20 +59,20 @@ ostraka_module(
     source/source.cc
     source/unsharded_settings.cc
     sync/catch_up.cc
-    sync/failover_duty.cc
+    sync/failover.cc
     sync/footprint.cc
     sync/gate.cc
     sync/gated_calls.cc
     sync/mode.cc
     sync/mode_agent.cc
     sync/mode_change.cc
+    sync/mode_controller.cc
     sync/mode_file.cc
     sync/mode_record.cc
     sync/mode_watcher.cc
-    sync/primary_duty.cc
     sync/reply_holder.cc
     sync/sync_service.cc
-    sync/write_survey.cc
+    sync/timestamp_query.cc
     versioned_key.cc
     roles/forked_role.cc
   HEADERS
@@ -123,16 +120,15 @@ ostraka_module(
     metrics.h
     roles/agent.h
     roles/control.h
-    roles/duty.h
     roles/inventory.h
-    roles/local_follower.h
     roles/orders.h
     roles/peer_call.h
     roles/peer_requests.h
+    roles/primary_role.h
     roles/promotion.h
+    roles/run.h
     roles/switchover.h
     roles/transitions.h
-    roles/waiters.h
     link/link_connection.h
     lock/etcd_client.h
     lock/http_client.h
@@ -146,18 +142,19 @@ ostraka_module(
     source/source_job.h
     source/unsharded_settings.h
     sync/catch_up.h
+    sync/failover.h
     sync/footprint.h
     sync/gate.h
     sync/gated_calls.h
     sync/mode_agent.h
     sync/mode_change.h
-    sync/mode_duty.h
+    sync/mode_controller.h
     sync/mode_file.h
     sync/mode_record.h
     sync/mode_watcher.h
     sync/reply_holder.h
     sync/sync_host.h
-    sync/write_survey.h
+    sync/timestamp_query.h
   TESTS
     follow/batches_test.cc
     link/resp_link_test.cc

@@ -8,7 +8,10 @@
 #include "cluster/standby/roles/peer_requests.h"
 #include "cluster/standby/source/source.h"
 #include "cluster/standby/sync/sync_service.h"
+#include "port/task/task_group.h"
+#include "port/task/wait.h"
 
+#include <list>
 #include <utility>
 
 namespace ostraka::standby {
@@ -17,6 +20,7 @@ namespace {
 // A forwarded administrative request has ten seconds.
 constexpr base::Duration kServiceRequestLimit = base::Duration::seconds(9);
 constexpr base::Duration kInventoryLimit = base::Duration::seconds(1);
+constexpr std::size_t kServiceRequestsMax = 512;
 
 }  // namespace
 
@@ -41,18 +45,32 @@ struct Service::Impl {
               .has_applied_admission = parts.has_applied_admission,
               .promote = [this](PairId pair) { fail_over(pair); }}) {}
 
-  // Calls `start` with an answer that is given once and in time, unless the request is refused.
-  template <typename Value, typename Start>
-  void serve(Callback<Value> done, Start start) {
+  template <typename Value>
+  void serve(port::Task<base::Result<Value>> request, Callback<Value> done) {
     if (is_stopped) {
       done(base::fail(base::ErrorCode::shutting_down));
-    } else if (control.waiters.is_full()) {
+    } else if (unanswered.size() >= kServiceRequestsMax) {
       done(base::fail(base::ErrorCode::busy, "too many requests about standby replication"));
     } else {
-      start(control.waiters.within(kServiceRequestLimit, std::move(done),
-                                   {base::ErrorCode::unknown_outcome,
-                                    "the request has not finished: see 'ostraka standby status'"}));
+      tasks.spawn(answer_in_time(std::move(request)), std::move(done));
     }
+  }
+
+  // A late request is not cancelled: a promotion that has taken the lock, for example, must go on.
+  template <typename Value>
+  port::Task<base::Result<Value>> answer_in_time(port::Task<base::Result<Value>> request) {
+    const port::Completion<base::Result<Value>> answer;
+    const auto give_up = [done = answer.callback()] {
+      done(base::fail(base::ErrorCode::unknown_outcome,
+                      "the request has not finished: see 'ostraka standby status'"));
+    };
+    const std::unique_ptr<port::Timer> timer = host.executor.make_timer(give_up);
+    timer->arm(host.executor.now() + kServiceRequestLimit);
+    const auto place = unanswered.emplace(unanswered.end(), give_up);
+    tasks.spawn(std::move(request), answer.callback());
+    base::Result<Value> result = co_await answer;
+    unanswered.erase(place);
+    co_return result;
   }
 
   void add_sync_status(Status& status) const {
@@ -63,13 +81,32 @@ struct Service::Impl {
     }
   }
 
-  Callback<Status> with_sync_status(Callback<Status> done) {
-    return [this, done = std::move(done)](base::Result<Status> status) mutable {
-      if (status.has_value()) {
-        add_sync_status(*status);
-      }
-      done(std::move(status));
-    };
+  port::Task<base::Result<Status>> with_sync_status(
+      port::Task<base::Result<Status>> request) const {
+    OSTRAKA_CO_ASSIGN(Status status, co_await std::move(request));
+    add_sync_status(status);
+    co_return status;
+  }
+
+  void serve_status(port::Task<base::Result<Status>> request, Callback<Status> done) {
+    serve(with_sync_status(std::move(request)), std::move(done));
+  }
+
+  port::Task<base::Result<std::string>> answer_control(ControlRequest request) {
+    OSTRAKA_CO_ASSIGN(const ControlReply reply, co_await answer_peer(&control, std::move(request)));
+    co_return encode(reply);
+  }
+
+  port::Task<base::Result<Status>> follow(FollowOrder order) {
+    auto found = co_await port::completion<std::vector<std::string>>(parts.find_addresses);
+    found.resize(std::min(found.size(), kPeerAddressesMax));
+    co_return co_await order_follow(&control, std::move(order), std::move(found), prng.next() | 1U);
+  }
+
+  port::Task<base::Result<Status>> exclude(std::string keyspace, bool is_excluded) {
+    OSTRAKA_CO_TRY(co_await control.agent.change(
+        [&](Draft& draft) { return set_excluded(draft, keyspace, is_excluded); }));
+    co_return co_await control.current_status();
   }
 
   [[nodiscard]] bool keeps_inventory() const {
@@ -78,58 +115,50 @@ struct Service::Impl {
            host.cluster_version() >= model::kClusterVersionCompleteStandby;
   }
 
-  void refresh_inventory(const std::function<void(bool)>& then) {
+  // Returns whether the stored inventory is current. Errors: shutting_down.
+  port::Task<base::Result<bool>> refresh_inventory() {
     const Pairing pairing = control.agent.record().pairing;
-    control.call(
-        pairing.peer_addresses, {.kind = ControlKind::inventory, .pair = pairing.pair},
-        kInventoryLimit,
-        [this, pair = pairing.pair, then](const base::Result<ControlReply>& reply) {
-          std::optional<Inventory> inventory = inventory_in(reply);
-          if (!inventory.has_value() || inventory == control.agent.record().state.inventory) {
-            then(inventory.has_value());
-            return;
-          }
-          control.agent.change(
-              store_inventory(pair, *std::move(inventory)),
-              [then](const base::Result<RoleRecord>& stored) { then(stored.has_value()); });
-        });
+    const ControlRequest request{.kind = ControlKind::inventory, .pair = pairing.pair};
+    std::optional<Inventory> inventory =
+        inventory_in(co_await control.call(pairing.peer_addresses, request, kInventoryLimit));
+    if (!inventory.has_value() || inventory == control.agent.record().state.inventory) {
+      co_return inventory.has_value();
+    }
+    const base::Result<RoleRecord> stored =
+        co_await control.agent.change(store_inventory(pairing.pair, *std::move(inventory)));
+    if (is_stopped) {
+      co_return base::fail(base::ErrorCode::shutting_down);
+    }
+    co_return stored.has_value();
   }
 
-  void set_mode(ModeOrder order, const Answer<Status>& answer) {
-    if (is_stopped) {
-      return;  // stop() has answered
-    }
-    const Inventory inventory = control.agent.record().state.inventory.value_or(Inventory());
-    if (const base::Status complete = check_none_excluded(inventory.excluded, "synchronous mode");
-        order.is_synchronous && !complete.has_value()) {
-      answer(std::unexpected(complete.error()));
-      return;
-    }
-    sync.set_mode(std::move(order), [this, answer](const base::Status& set) {
-      if (set.has_value()) {
-        control.current_status(answer);
-      } else {
-        answer(std::unexpected(set.error()));
+  port::Task<base::Result<Status>> set_mode(ModeOrder order) {
+    if (order.is_synchronous) {
+      if (keeps_inventory()) {
+        OSTRAKA_CO_TRY(co_await refresh_inventory());
       }
-    });
+      const Inventory inventory = control.agent.record().state.inventory.value_or(Inventory());
+      OSTRAKA_CO_TRY(check_none_excluded(inventory.excluded, "synchronous mode"));
+    }
+    OSTRAKA_CO_TRY(co_await sync.set_mode(std::move(order)));
+    co_return co_await control.current_status();
   }
 
   void fail_over(PairId pair) {
     if (std::exchange(is_failing_over, true)) {
       return;
     }
-    control.agent.change(
-        [pair](Draft& draft) -> base::Status {
-          OSTRAKA_TRY(check_pair(draft.record, pair));
-          return begin_promotion(draft, /*is_forced=*/false);
-        },
-        [this](const base::Result<RoleRecord>& record) {
-          is_failing_over = false;
-          if (!record.has_value()) {
-            host.log.write(cluster::LogLevel::warning,
-                           "the failover cannot start: " + reason_of(record.error()));
-          }
-        });
+    const auto begin = [pair](Draft& draft) -> base::Status {
+      OSTRAKA_TRY(check_pair(draft.record, pair));
+      return begin_promotion(draft, /*is_forced=*/false);
+    };
+    tasks.spawn(control.agent.change(begin), [this](const base::Result<RoleRecord>& record) {
+      is_failing_over = false;
+      if (!record.has_value()) {
+        host.log.write(cluster::LogLevel::warning,
+                       "the failover cannot start: " + reason_of(record.error()));
+      }
+    });
   }
 
   Parts parts;
@@ -140,7 +169,8 @@ struct Service::Impl {
   SyncService sync;
   bool is_failing_over = false;
   bool is_stopped = false;
-  std::shared_ptr<bool> alive = std::make_shared<bool>(true);
+  std::list<std::function<void()>> unanswered;  // each answers its request, and removes itself
+  port::TaskGroup tasks{host.executor};
 };
 
 Service::Service(Parts parts) : impl_(std::make_unique<Impl>(std::move(parts))) {}
@@ -163,8 +193,11 @@ void Service::on_cluster_changed() {
 void Service::stop() {
   impl_->is_stopped = true;
   impl_->control.agent.stop();
-  impl_->control.waiters.stop();
   impl_->sync.stop();
+  for (const std::function<void()>& give_up : std::list(impl_->unanswered)) {
+    give_up();
+  }
+  impl_->tasks.cancel();
 }
 
 void Service::answer(std::string request, Callback<std::string> on_reply) {
@@ -186,68 +219,32 @@ void Service::answer_control(const std::string& request, Callback<std::string> o
     on_reply(std::unexpected(decoded.error()));
     return;
   }
-  impl_->serve(std::move(on_reply), [&](const Answer<std::string>& answer) {
-    answer_peer(impl_->control, *decoded, [answer](const base::Result<ControlReply>& reply) {
-      answer(reply.has_value() ? base::Result<std::string>(encode(*reply))
-                               : std::unexpected(reply.error()));
-    });
-  });
+  impl_->serve(impl_->answer_control(*decoded), std::move(on_reply));
 }
 
 void Service::status(Callback<Status> on_status) {
-  impl_->serve(impl_->with_sync_status(std::move(on_status)),
-               [this](const Answer<Status>& answer) { impl_->control.current_status(answer); });
+  impl_->serve_status(impl_->control.current_status(), std::move(on_status));
 }
 
 void Service::follow(FollowOrder order, Callback<Status> on_accepted) {
-  impl_->serve(impl_->with_sync_status(std::move(on_accepted)), [&](const Answer<Status>& answer) {
-    impl_->parts.find_addresses([&impl = *impl_, alive = std::weak_ptr<bool>(impl_->alive),
-                                 order = std::move(order), answer](std::vector<std::string> found) {
-      if (!alive.expired()) {
-        found.resize(std::min(found.size(), kPeerAddressesMax));
-        order_follow(impl.control, order, std::move(found), impl.prng.next() | 1U, answer);
-      }
-    });
-  });
+  impl_->serve_status(impl_->follow(std::move(order)), std::move(on_accepted));
 }
 
 void Service::switchover(Callback<SwitchoverResult> on_done) {
-  impl_->serve(std::move(on_done), [this](const Answer<SwitchoverResult>& answer) {
-    order_switchover(impl_->control, answer);
-  });
+  impl_->serve(order_switchover(&impl_->control), std::move(on_done));
 }
 
 void Service::promote(bool is_forced, Callback<Status> on_done) {
-  const auto revoke = [&impl = *impl_](port::Closure then) {
-    impl.sync.revoke_primary(impl.control.agent.record().pairing,
-                             [&impl, then = std::move(then)](const base::Status& revoked) mutable {
-                               if (!revoked.has_value()) {
-                                 impl.host.log.write(cluster::LogLevel::warning,
-                                                     "promoting without the failover lock: " +
-                                                         revoked.error().to_string());
-                               }
-                               then();
-                             });
-  };
-  impl_->serve(impl_->with_sync_status(std::move(on_done)), [&](const Answer<Status>& answer) {
-    order_promotion(impl_->control, is_forced, revoke, answer);
-  });
+  impl_->serve_status(order_promotion(&impl_->control, &impl_->sync, is_forced),
+                      std::move(on_done));
 }
 
 void Service::end_pairing(bool is_forced, Callback<Status> on_done) {
-  impl_->serve(impl_->with_sync_status(std::move(on_done)), [&](const Answer<Status>& answer) {
-    order_detach(impl_->control, is_forced, answer);
-  });
+  impl_->serve_status(order_detach(&impl_->control, is_forced), std::move(on_done));
 }
 
 void Service::set_mode(ModeOrder order, Callback<Status> on_done) {
-  impl_->serve(impl_->with_sync_status(std::move(on_done)), [&](const Answer<Status>& answer) {
-    if (order.is_synchronous && impl_->keeps_inventory()) {
-      impl_->refresh_inventory([this, order, answer](bool) { impl_->set_mode(order, answer); });
-    } else {
-      impl_->set_mode(std::move(order), answer);
-    }
-  });
+  impl_->serve_status(impl_->set_mode(std::move(order)), std::move(on_done));
 }
 
 void Service::exclude(std::string keyspace, bool is_excluded, Callback<Status> on_done) {
@@ -257,13 +254,7 @@ void Service::exclude(std::string keyspace, bool is_excluded, Callback<Status> o
                        "--raise-version-after"));
     return;
   }
-  impl_->serve(impl_->with_sync_status(std::move(on_done)), [&](const Answer<Status>& answer) {
-    impl_->control.change(
-        [name = std::move(keyspace), is_excluded](Draft& draft) {
-          return set_excluded(draft, name, is_excluded);
-        },
-        answer, [this, answer](const RoleRecord&) { impl_->control.current_status(answer); });
-  });
+  impl_->serve_status(impl_->exclude(std::move(keyspace), is_excluded), std::move(on_done));
 }
 
 void Service::refresh_inventory(Callback<bool> on_done) {
@@ -271,12 +262,7 @@ void Service::refresh_inventory(Callback<bool> on_done) {
     on_done(false);
     return;
   }
-  impl_->serve(std::move(on_done), [this](const Answer<bool>& answer) {
-    impl_->refresh_inventory([this, answer](bool is_fresh) {
-      answer(impl_->is_stopped ? base::fail(base::ErrorCode::shutting_down)
-                               : base::Result<bool>(is_fresh));
-    });
-  });
+  impl_->serve(impl_->refresh_inventory(), std::move(on_done));
 }
 
 RoleRecord Service::record() const { return impl_->control.agent.record(); }

@@ -3,9 +3,11 @@
 #include "codec/etcd/auth_messages.h"
 #include "codec/etcd/json.h"
 #include "codec/etcd/schema.h"
+#include "port/task/wait.h"
 
 #include <algorithm>
 #include <optional>
+#include <string_view>
 #include <utility>
 
 namespace ostraka::standby {
@@ -30,89 +32,69 @@ std::unexpected<base::Error> etcd_refusal(base::ErrorCode code, std::string_view
   return base::fail(code, "the lock's server answered " + quoted);
 }
 
-template <typename Message>
-base::Result<Message> message_in(const base::Result<std::string>& body) {
-  OSTRAKA_TRY(body);
-  return etcd::from_json<Message>(*body);
-}
-
-template <typename Message>
-EtcdClient::Callback<std::string> decoding_json(EtcdClient::Callback<Message> done) {
-  return [done = std::move(done)](const base::Result<std::string>& body) mutable {
-    done(message_in<Message>(body));
-  };
-}
-
 }  // namespace
 
-void EtcdClient::txn(const etcd::TxnRequest& request, Callback<etcd::TxnResponse> done) {
-  call("/v3/kv/txn", etcd::to_json(request), decoding_json(std::move(done)));
+port::Task<base::Result<etcd::TxnResponse>> EtcdClient::txn(etcd::TxnRequest request) {
+  OSTRAKA_CO_ASSIGN(const std::string body, co_await call("/v3/kv/txn", etcd::to_json(request)));
+  co_return etcd::from_json<etcd::TxnResponse>(body);
 }
 
-void EtcdClient::grant_lease(std::int64_t ttl_seconds, Callback<etcd::LeaseGrantResponse> done) {
-  call("/v3/lease/grant", etcd::to_json(etcd::LeaseGrantRequest{.ttl = ttl_seconds}),
-       decoding_json(std::move(done)));
+port::Task<base::Result<etcd::LeaseGrantResponse>> EtcdClient::grant_lease(
+    std::int64_t ttl_seconds) {
+  const etcd::LeaseGrantRequest request{.ttl = ttl_seconds};
+  OSTRAKA_CO_ASSIGN(const std::string body,
+                    co_await call("/v3/lease/grant", etcd::to_json(request)));
+  co_return etcd::from_json<etcd::LeaseGrantResponse>(body);
 }
 
-void EtcdClient::renew_lease(std::int64_t id, Callback<etcd::LeaseKeepAliveResponse> done) {
-  call("/v3/lease/keepalive", etcd::to_json(etcd::LeaseKeepAliveRequest{.id = id}),
-       [this, done = std::move(done)](const base::Result<std::string>& body) mutable {
-         const base::Result<StreamedRenewal> renewal = message_in<StreamedRenewal>(body);
-         if (!renewal.has_value()) {
-           done(std::unexpected(renewal.error()));
-         } else if (!renewal->result.has_value()) {  // a stream reports its error with status 200
-           token_.clear();
-           done(etcd_refusal(base::ErrorCode::no_leader, *body));
-         } else {
-           done(*renewal->result);
-         }
-       });
-}
-
-void EtcdClient::revoke_lease(std::int64_t id, Callback<etcd::LeaseRevokeResponse> done) {
-  call("/v3/lease/revoke", etcd::to_json(etcd::LeaseRevokeRequest{.id = id}),
-       decoding_json(std::move(done)));
-}
-
-void EtcdClient::call(std::string_view path, std::string body, Callback<std::string> done) {
-  if (options_.lock_user.empty() || !token_.empty()) {
-    post(path, body, std::move(done));
-    return;
+port::Task<base::Result<etcd::LeaseKeepAliveResponse>> EtcdClient::renew_lease(std::int64_t id) {
+  const etcd::LeaseKeepAliveRequest request{.id = id};
+  OSTRAKA_CO_ASSIGN(const std::string body,
+                    co_await call("/v3/lease/keepalive", etcd::to_json(request)));
+  OSTRAKA_CO_ASSIGN(const StreamedRenewal renewal, etcd::from_json<StreamedRenewal>(body));
+  if (!renewal.result.has_value()) {  // a stream reports its error with status 200
+    token_.clear();
+    co_return etcd_refusal(base::ErrorCode::no_leader, body);
   }
-  const etcd::AuthenticateRequest login{.name = options_.lock_user,
-                                        .password = options_.lock_password};
-  post("/v3/auth/authenticate", etcd::to_json(login),
-       decoding_json<etcd::AuthenticateResponse>(
-           [this, path, body = std::move(body),
-            done = std::move(done)](base::Result<etcd::AuthenticateResponse> session) mutable {
-             if (!session.has_value()) {
-               done(std::unexpected(session.error()));
-             } else if (!std::ranges::all_of(session->token, is_printable_ascii)) {
-               done(base::fail(base::ErrorCode::malformed, "the token of the lock's server"));
-             } else {
-               token_ = std::move(session->token);
-               post(path, body, std::move(done));
-             }
-           }));
+  co_return *renewal.result;
 }
 
-void EtcdClient::post(std::string_view path, std::string_view body, Callback<std::string> done) {
-  http_.post(path, token_, body,
-             [this, done = std::move(done)](base::Result<HttpReply> reply) mutable {
-               if (!reply.has_value()) {
-                 done(std::unexpected(reply.error()));
-               } else if (reply->status == 200) {
-                 done(std::move(reply->body));
-               } else if (reply->status >= 500) {
-                 done(etcd_refusal(base::ErrorCode::no_leader, reply->body));
-               } else {
-                 token_.clear();  // etcd reports an outdated token with several statuses
-                 done(etcd_refusal(reply->status == 401   ? base::ErrorCode::unauthenticated
-                                   : reply->status == 403 ? base::ErrorCode::permission_denied
-                                                          : base::ErrorCode::invalid_argument,
-                                   reply->body));
-               }
-             });
+port::Task<base::Result<etcd::LeaseRevokeResponse>> EtcdClient::revoke_lease(std::int64_t id) {
+  const etcd::LeaseRevokeRequest request{.id = id};
+  OSTRAKA_CO_ASSIGN(const std::string body,
+                    co_await call("/v3/lease/revoke", etcd::to_json(request)));
+  co_return etcd::from_json<etcd::LeaseRevokeResponse>(body);
+}
+
+port::Task<base::Result<std::string>> EtcdClient::call(const char* path, std::string body) {
+  if (!options_.lock_user.empty() && token_.empty()) {
+    const etcd::AuthenticateRequest login{.name = options_.lock_user,
+                                          .password = options_.lock_password};
+    OSTRAKA_CO_ASSIGN(const std::string reply,
+                      co_await post("/v3/auth/authenticate", etcd::to_json(login)));
+    OSTRAKA_CO_ASSIGN(auto session, etcd::from_json<etcd::AuthenticateResponse>(reply));
+    if (!std::ranges::all_of(session.token, is_printable_ascii)) {
+      co_return base::fail(base::ErrorCode::malformed, "the token of the lock's server");
+    }
+    token_ = std::move(session.token);
+  }
+  co_return co_await post(path, std::move(body));
+}
+
+port::Task<base::Result<std::string>> EtcdClient::post(const char* path, std::string body) {
+  const auto send = [&](auto done) { http_.post(path, token_, body, done); };
+  OSTRAKA_CO_ASSIGN(auto reply, co_await port::completion<base::Result<HttpReply>>(send));
+  if (reply.status == 200) {
+    co_return std::move(reply.body);
+  }
+  if (reply.status >= 500) {
+    co_return etcd_refusal(base::ErrorCode::no_leader, reply.body);
+  }
+  token_.clear();  // etcd reports an outdated token with several statuses
+  co_return etcd_refusal(reply.status == 401   ? base::ErrorCode::unauthenticated
+                         : reply.status == 403 ? base::ErrorCode::permission_denied
+                                               : base::ErrorCode::invalid_argument,
+                         reply.body);
 }
 
 }  // namespace ostraka::standby

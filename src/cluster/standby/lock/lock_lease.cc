@@ -1,5 +1,6 @@
 #include "cluster/standby/lock/lock_lease.h"
 
+#include "base/assert.h"
 #include "base/planted_bug.h"
 
 #include <utility>
@@ -14,13 +15,13 @@ LockLease::LockLease(const HttpPorts& ports, const Options& options, const Pairi
       node_name_(std::move(node_name)) {}
 
 bool LockLease::is_held() const {
-  if (!renewed_at_.has_value()) {
+  if (!lease_.has_value()) {
     return false;
   }
   const base::Duration time = hold_time_of(ttl());
   const Moment moment = now();
-  return (moment.monotonic - renewed_at_->monotonic < time &&
-          moment.wall.as_milliseconds() - renewed_at_->wall.as_milliseconds() <
+  return (moment.monotonic - lease_->renewed_at.monotonic < time &&
+          moment.wall.as_milliseconds() - lease_->renewed_at.wall.as_milliseconds() <
               time.as_milliseconds()) ||
          planted(base::PlantedBug::standby_serves_without_lock);
 }
@@ -35,90 +36,54 @@ base::Status LockLease::check_state(const LockView& view) const {
   return {};
 }
 
-void LockLease::renew(OnDone done) {
-  done_ = std::move(done);
+port::Task<base::Status> LockLease::renew() {
   if (!lease_.has_value()) {
-    acquire();
-    return;
+    co_return co_await acquire();
   }
-  store_.client().renew_lease(
-      *lease_, [this, lease = *lease_,
-                sent = now()](const base::Result<etcd::LeaseKeepAliveResponse>& renewed) {
-        if (!renewed.has_value()) {
-          finish(std::unexpected(renewed.error()));
-        } else if (renewed->ttl < ttl().as_milliseconds() / 1000) {
-          lease_.reset();
-          renewed_at_.reset();
-          acquire();
-        } else {
-          verify(lease, sent);
-        }
-      });
+  const std::int64_t id = lease_->id;
+  const Moment sent = now();
+  OSTRAKA_CO_ASSIGN(const auto renewed, co_await store_.client().renew_lease(id));
+  if (renewed.ttl < ttl().as_milliseconds() / 1000) {
+    lease_.reset();
+    co_return co_await acquire();
+  }
+
+  // A lease outlives the deletion of its key, and a manual promotion takes the lock while it is
+  // held.
+  OSTRAKA_CO_ASSIGN(const LockView view, co_await store_.read(id));
+  base::Status held = check_state(view);
+  if (held.has_value() && view.holders == 0) {
+    held = base::fail(base::ErrorCode::stale_epoch, "this node's key in the lock was deleted");
+  }
+  if (held.has_value()) {
+    lease_->renewed_at = sent;
+  } else {
+    lease_.reset();
+    // The revocation tells a waiting promotion that this node has stopped. If it fails, the lease
+    // expires.
+    (void)co_await store_.client().revoke_lease(id);
+  }
+  co_return held;
 }
 
-void LockLease::acquire() {
-  store_.read(std::nullopt, [this](const base::Result<LockView>& view) {
-    if (base::Status allowed =
-            view.has_value() ? check_state(*view) : std::unexpected(view.error());
-        !allowed.has_value()) {
-      finish(std::move(allowed));
-      return;
-    }
-    const std::int64_t seconds = ttl().as_milliseconds() / 1000;
-    store_.client().grant_lease(
-        seconds, [this, view = *view, seconds,
-                  sent = now()](const base::Result<etcd::LeaseGrantResponse>& granted) {
-          if (!granted.has_value()) {
-            finish(std::unexpected(granted.error()));
-          } else if (granted->id == 0 || granted->ttl < seconds) {
-            finish(base::fail(base::ErrorCode::malformed, "the lock's server granted no lease"));
-          } else {
-            add_holder(view, granted->id, sent);
-          }
-        });
-  });
-}
+port::Task<base::Status> LockLease::acquire() {
+  OSTRAKA_ASSERT(!lease_.has_value(), "a node holds the lock through one lease");
+  OSTRAKA_CO_ASSIGN(const LockView view, co_await store_.read(std::nullopt));
+  OSTRAKA_CO_TRY(check_state(view));
 
-void LockLease::add_holder(const LockView& view, std::int64_t lease, Moment sent) {
-  store_.add_holder(view, lease, node_name_, [this, lease, sent](const base::Result<bool>& added) {
-    if (!added.has_value()) {
-      finish(std::unexpected(added.error()));
-    } else if (!*added) {
-      finish(base::fail(base::ErrorCode::stale_epoch, "the state of the lock has just changed"));
-    } else {
-      lease_ = lease;
-      renewed_at_ = sent;
-      finish({});
-    }
-  });
-}
+  const std::int64_t seconds = ttl().as_milliseconds() / 1000;
+  const Moment sent = now();
+  OSTRAKA_CO_ASSIGN(const auto granted, co_await store_.client().grant_lease(seconds));
+  if (granted.id == 0 || granted.ttl < seconds) {
+    co_return base::fail(base::ErrorCode::malformed, "the lock's server granted no lease");
+  }
 
-// A lease outlives the deletion of its key, and a manual promotion takes the lock while it is held.
-void LockLease::verify(std::int64_t lease, Moment sent) {
-  store_.read(lease, [this, lease, sent](const base::Result<LockView>& view) {
-    if (!view.has_value()) {
-      finish(std::unexpected(view.error()));
-    } else if (const base::Status allowed = check_state(*view); !allowed.has_value()) {
-      give_up(lease, allowed.error());
-    } else if (view->holders == 0) {
-      give_up(lease, {base::ErrorCode::stale_epoch, "this node's key in the lock was deleted"});
-    } else {
-      renewed_at_ = sent;
-      finish({});
-    }
-  });
+  OSTRAKA_CO_ASSIGN(const bool is_added, co_await store_.add_holder(view, granted.id, node_name_));
+  if (!is_added) {
+    co_return base::fail(base::ErrorCode::stale_epoch, "the state of the lock has just changed");
+  }
+  lease_ = Lease{.id = granted.id, .renewed_at = sent};
+  co_return {};
 }
-
-// The revocation tells a waiting promotion that this node has stopped.
-void LockLease::give_up(std::int64_t lease, base::Error reason) {
-  lease_.reset();
-  renewed_at_.reset();
-  store_.client().revoke_lease(
-      lease, [this, reason = std::move(reason)](const base::Result<etcd::LeaseRevokeResponse>&) {
-        finish(std::unexpected(reason));
-      });
-}
-
-void LockLease::finish(base::Status status) { std::exchange(done_, nullptr)(std::move(status)); }
 
 }  // namespace ostraka::standby

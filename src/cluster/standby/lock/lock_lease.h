@@ -7,16 +7,16 @@
 // before the lease does. It is never stored, so a restarted node starts without it. It is measured
 // on the monotonic clock and on the wall clock, because the former may stall during a suspension.
 //
-// Threads: one reactor. Destruction runs no callbacks, and leaves the lease to expire.
+// Threads: one reactor. Destruction leaves the lease to expire.
 #pragma once
 
 #include "base/result.h"
 #include "base/time.h"
 #include "cluster/standby/lock/lock_store.h"
 #include "cluster/standby/pairing.h"
+#include "port/task/task.h"
 
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <string>
 
@@ -32,40 +32,36 @@ namespace ostraka::standby {
 
 class LockLease {
  public:
-  // Errors: those of LockStore; stale_epoch (the state does not name this term);
-  // identity_mismatch (the standby has taken over).
-  using OnDone = std::move_only_function<void(base::Status)>;
-
   LockLease(const HttpPorts& ports, const Options& options, const Pairing& pairing,
             std::string node_name);
 
   [[nodiscard]] bool serves(const Pairing& pairing) const { return store_.serves(pairing); }
   [[nodiscard]] base::Duration ttl() const { return store_.ttl(); }
   [[nodiscard]] bool is_held() const;
-  // Acquires or renews the lock, and calls back in a later turn. One call at a time.
-  void renew(OnDone done);
+  // Acquires or renews the lock. One call at a time.
+  // Errors: those of LockStore; stale_epoch (the state does not name this term);
+  // identity_mismatch (the standby has taken over).
+  port::Task<base::Status> renew();
 
  private:
   struct Moment {
     base::Instant monotonic;
     base::WallTime wall;
   };
+  struct Lease {
+    std::int64_t id = 0;
+    Moment renewed_at;
+  };
 
   [[nodiscard]] Moment now() const { return {executor_.now(), executor_.wall_now()}; }
   [[nodiscard]] base::Status check_state(const LockView& view) const;
-  void acquire();
-  void add_holder(const LockView& view, std::int64_t lease, Moment sent);
-  void verify(std::int64_t lease, Moment sent);
-  void give_up(std::int64_t lease, base::Error reason);
-  void finish(base::Status status);
+  port::Task<base::Status> acquire();
 
   port::Executor& executor_;
   LockStore store_;
   const std::uint64_t term_;
   const std::string node_name_;
-  std::optional<std::int64_t> lease_;  // its key has been written
-  std::optional<Moment> renewed_at_;
-  OnDone done_;
+  std::optional<Lease> lease_;  // its key has been written
 };
 
 }  // namespace ostraka::standby

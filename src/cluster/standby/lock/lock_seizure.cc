@@ -1,50 +1,47 @@
 #include "cluster/standby/lock/lock_seizure.h"
 
+#include "port/task/combine.h"
+
 #include <algorithm>
-#include <utility>
+#include <optional>
 
 namespace ostraka::standby {
+namespace {
 
-LockSeizure::LockSeizure(const HttpPorts& ports, const Options& options, const Pairing& pairing,
-                         OnDone done)
-    : executor_(ports.executor),
-      store_(ports, options, pairing),
-      taken_(LockState::of(pairing, LockPhase::taken)),
-      done_(std::move(done)),
-      pause_timer_(executor_.make_timer([this] { read(); })),
-      deadline_timer_(executor_.make_timer(
-          [this] { std::exchange(done_, nullptr)(std::unexpected(obstacle_)); })) {
-  deadline_timer_->arm(executor_.now() + kLockSeizureTime);
-  read();
-}
+constexpr base::Duration kLockSeizureTime = base::Duration::seconds(3);
+constexpr base::Duration kLockSeizurePause = base::Duration::milliseconds(100);
 
-void LockSeizure::read() {
-  store_.read(std::nullopt, [this](const base::Result<LockView>& view) {
-    view.has_value() ? on_view(*view) : repeat(view.error());
-  });
-}
-
-void LockSeizure::on_view(const LockView& view) {
-  if (view.state.has_value() && view.state->supersedes(taken_.term)) {
-    if (view.holders == 0) {
-      std::exchange(done_, nullptr)({});
-    } else {
-      repeat({base::ErrorCode::busy, "a node of the primary holds the lock until its lease ends"});
+port::Task<base::Status> try_to_seize(LockStore* store, const Pairing* pairing) {
+  while (true) {
+    OSTRAKA_CO_ASSIGN(const LockView view, co_await store->read(std::nullopt));
+    LockState taken = LockState::of(*pairing, LockPhase::taken);
+    if (view.state.has_value() && view.state->supersedes(taken.term)) {
+      if (view.holders == 0) {
+        co_return {};
+      }
+      co_return base::fail(base::ErrorCode::busy,
+                           "a node of the primary holds the lock until its lease ends");
     }
-    return;
+    if (view.state.has_value() && view.state->term == taken.term) {
+      // The standby may have missed a change.
+      taken.epoch = std::max(taken.epoch, view.state->epoch);
+    }
+    OSTRAKA_CO_TRY(co_await store->advance(view, taken));
   }
-  LockState taken = taken_;
-  if (view.state.has_value() && view.state->term == taken.term) {
-    taken.epoch = std::max(taken.epoch, view.state->epoch);  // the standby may have missed a change
-  }
-  store_.advance(view, taken, [this](const base::Result<bool>& written) {
-    written.has_value() ? read() : repeat(written.error());
-  });
 }
 
-void LockSeizure::repeat(base::Error obstacle) {
-  obstacle_ = std::move(obstacle);
-  pause_timer_->arm(executor_.now() + base::Duration::milliseconds(100));
+}  // namespace
+
+port::Task<base::Status> seize_lock(HttpPorts ports, const Options* options, Pairing pairing) {
+  LockStore store(ports, *options, pairing);
+  base::Error last_error{base::ErrorCode::deadline_exceeded, "the lock's server"};
+  const port::RetryPolicy policy{.on = port::RetryOn::any_error,
+                                 .pause = kLockSeizurePause,
+                                 .on_retry = [&](const base::Error& error) { last_error = error; }};
+  const std::optional<base::Status> seized =
+      co_await port::until(ports.executor.now() + kLockSeizureTime,
+                           port::retry(policy, [&] { return try_to_seize(&store, &pairing); }));
+  co_return seized.value_or(std::unexpected(last_error));
 }
 
 }  // namespace ostraka::standby

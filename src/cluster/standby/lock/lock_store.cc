@@ -24,9 +24,7 @@ std::uint64_t number_after(std::string_view text, std::string_view label) {
   return number;
 }
 
-base::Result<LockView> lock_view_of(const base::Result<etcd::TxnResponse>& result) {
-  OSTRAKA_TRY(result);
-  const etcd::TxnResponse& response = *result;
+base::Result<LockView> lock_view_of(const etcd::TxnResponse& response) {
   const auto range_at = [&response](std::size_t index) {
     return index < response.responses.size()
                ? std::get_if<etcd::RangeResponse>(&response.responses[index].response)
@@ -78,7 +76,7 @@ base::Duration LockStore::ttl() const {
   return base::Duration::seconds(static_cast<std::int64_t>(lock_.ttl_seconds));
 }
 
-void LockStore::read(std::optional<std::int64_t> lease, Callback<LockView> done) {
+port::Task<base::Result<LockView>> LockStore::read(std::optional<std::int64_t> lease) {
   etcd::RangeRequest holders{.key = holders_begin_, .count_only = true};
   if (lease.has_value()) {
     holders.key += std::to_string(*lease);
@@ -88,10 +86,8 @@ void LockStore::read(std::optional<std::int64_t> lease, Callback<LockView> done)
   etcd::TxnRequest request;
   request.success.push_back({etcd::RangeRequest{.key = state_key_}});
   request.success.push_back({std::move(holders)});
-  client_.txn(request,
-              [done = std::move(done)](const base::Result<etcd::TxnResponse>& response) mutable {
-                done(lock_view_of(response));
-              });
+  OSTRAKA_CO_ASSIGN(const etcd::TxnResponse response, co_await client_.txn(std::move(request)));
+  co_return lock_view_of(response);
 }
 
 etcd::TxnRequest LockStore::put_if_unchanged(const LockView& seen, etcd::PutRequest put) const {
@@ -102,22 +98,21 @@ etcd::TxnRequest LockStore::put_if_unchanged(const LockView& seen, etcd::PutRequ
   return request;
 }
 
-void LockStore::advance(const LockView& seen, const LockState& state, Callback<bool> done) {
+port::Task<base::Result<bool>> LockStore::advance(const LockView& seen, const LockState& state) {
   OSTRAKA_ASSERT(seen.state < state, "the state of the lock only advances");
-  run(put_if_unchanged(seen, {.key = state_key_, .value = to_text(state)}), std::move(done));
+  return run(put_if_unchanged(seen, {.key = state_key_, .value = to_text(state)}));
 }
 
 // The key is named after the lease. Otherwise a late request could attach it to an older lease,
 // which ends sooner than its holder expects.
-void LockStore::add_holder(const LockView& seen, std::int64_t lease, std::string name,
-                           Callback<bool> done) {
-  run(put_if_unchanged(seen, {.key = holders_begin_ + std::to_string(lease),
-                              .value = std::move(name),
-                              .lease = lease}),
-      std::move(done));
+port::Task<base::Result<bool>> LockStore::add_holder(const LockView& seen, std::int64_t lease,
+                                                     std::string name) {
+  return run(put_if_unchanged(
+      seen,
+      {.key = holders_begin_ + std::to_string(lease), .value = std::move(name), .lease = lease}));
 }
 
-void LockStore::take_if_free(const LockView& seen, Callback<bool> done) {
+port::Task<base::Result<bool>> LockStore::take_if_free(const LockView& seen) {
   OSTRAKA_ASSERT(seen.state.has_value(), "only a lock that exists is taken");
   LockState taken = *seen.state;
   taken.phase = LockPhase::taken;
@@ -126,15 +121,12 @@ void LockStore::take_if_free(const LockView& seen, Callback<bool> done) {
                              .key = holders_begin_,
                              .create_revision = 0,
                              .range_end = holders_end_});
-  run(request, std::move(done));
+  return run(std::move(request));
 }
 
-void LockStore::run(const etcd::TxnRequest& request, Callback<bool> done) {
-  client_.txn(request,
-              [done = std::move(done)](const base::Result<etcd::TxnResponse>& response) mutable {
-                done(response.has_value() ? base::Result<bool>(response->succeeded)
-                                          : std::unexpected(response.error()));
-              });
+port::Task<base::Result<bool>> LockStore::run(etcd::TxnRequest request) {
+  OSTRAKA_CO_ASSIGN(const etcd::TxnResponse response, co_await client_.txn(std::move(request)));
+  co_return response.succeeded;
 }
 
 }  // namespace ostraka::standby

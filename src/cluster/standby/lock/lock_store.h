@@ -4,12 +4,14 @@
 // state, says which term may hold the lock and whether the standby may take it. The state only
 // advances, by compare-and-set, so a late request of a deposed leader has no effect.
 //
-// Format: docs/formats/standby.md. One call at a time. Errors and threads: as EtcdClient.
+// Format: docs/formats/standby.md. One call at a time. Errors, cancellation and threads: as
+// EtcdClient.
 #pragma once
 
 #include "base/result.h"
 #include "cluster/standby/lock/etcd_client.h"
 #include "cluster/standby/pairing.h"
+#include "port/task/task.h"
 
 #include <compare>
 #include <cstdint>
@@ -55,9 +57,6 @@ struct LockView {
 
 class LockStore {
  public:
-  template <typename Value>
-  using Callback = EtcdClient::Callback<Value>;
-
   // The pairing must have a lock.
   LockStore(const HttpPorts& ports, const Options& options, const Pairing& pairing);
 
@@ -69,16 +68,17 @@ class LockStore {
   [[nodiscard]] EtcdClient& client() { return client_; }
 
   // A linearizable read. With a lease, it counts only the holder that has this lease.
-  void read(std::optional<std::int64_t> lease, Callback<LockView> done);
+  port::Task<base::Result<LockView>> read(std::optional<std::int64_t> lease);
   // These three give false if the state has changed since `seen`.
-  void advance(const LockView& seen, const LockState& state, Callback<bool> done);
-  void add_holder(const LockView& seen, std::int64_t lease, std::string name, Callback<bool> done);
+  port::Task<base::Result<bool>> advance(const LockView& seen, const LockState& state);
+  port::Task<base::Result<bool>> add_holder(const LockView& seen, std::int64_t lease,
+                                            std::string name);
   // Also gives false if the lock has a holder. `seen` must have a state.
-  void take_if_free(const LockView& seen, Callback<bool> done);
+  port::Task<base::Result<bool>> take_if_free(const LockView& seen);
 
  private:
   [[nodiscard]] etcd::TxnRequest put_if_unchanged(const LockView& seen, etcd::PutRequest put) const;
-  void run(const etcd::TxnRequest& request, Callback<bool> done);
+  port::Task<base::Result<bool>> run(etcd::TxnRequest request);
 
   const PairId pair_;
   const FailoverLock lock_;

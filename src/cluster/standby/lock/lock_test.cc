@@ -2,11 +2,13 @@
 // etcd's gateway gives them.
 #include "base/plant_bug.h"
 #include "cluster/standby/lock/lock_lease.h"
+#include "cluster/standby/lock/lock_seizure.h"
 #include "codec/etcd/json.h"
 #include "codec/http/http.h"
 #include "platform/sim_ports/sim_executor.h"
 #include "platform/sim_ports/sim_network.h"
 #include "platform/sim_ports/sim_scheduler.h"
+#include "port/task/task_group.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -132,9 +134,16 @@ class LockLeaseTest : public ::testing::Test {
   static constexpr const char* kRenewed = "{\"result\":{\"ID\":\"77\", \"TTL\":\"10\"}}\n";
 
   void run_until(std::int64_t ms) { scheduler_.run_until(began_ + Duration::milliseconds(ms)); }
-  std::string renew() {
+  std::string renew() { return outcome_of(lease_.renew()); }
+  std::string seize() {
+    return outcome_of(seize_lock(
+        {executor_, network_, nullptr}, &options_,
+        {.pair = {.id = 7, .term = 1}, .lock = {.urls = {"http://c1:9"}, .ttl_seconds = 10}}));
+  }
+  std::string outcome_of(port::Task<base::Status> task) {
     std::optional<std::string> outcome;
-    lease_.renew([&outcome](const base::Status& status) {
+    port::TaskGroup tasks(executor_);
+    tasks.spawn(std::move(task), [&outcome](const base::Status& status) {
       outcome = status.has_value() ? "held" : status.error().to_string();
     });
     while (!outcome.has_value()) {
@@ -223,6 +232,18 @@ TEST_F(LockLeaseTest, TurnsToTheNextServerAfterSilenceOrAServerError) {
   EXPECT_THAT(renew(), HasSubstr(R"({"message":"etcdserver: no leader"})"));
   c1_.answer_acquisition();
   EXPECT_EQ(renew(), "held");
+}
+
+TEST_F(LockLeaseTest, ASeizureWaitsForTheHoldersForThreeSeconds) {
+  c1_.answer_read(LockPhase::armed, 1);
+  c1_.answer(R"({"succeeded":true})");
+  for (int reads = 0; reads < 20; ++reads) {  // the next is in flight at the deadline
+    c1_.answer_read(LockPhase::taken, 1);
+  }
+  EXPECT_THAT(seize(), HasSubstr("until its lease ends"));
+  EXPECT_LT(scheduler_.now() - began_, Duration::milliseconds(3100));
+  c1_.answer_read(LockPhase::taken, 0);
+  EXPECT_EQ(seize(), "held");
 }
 
 TEST_F(LockLeaseTest, LogsInAgainWhenItsTokenIsRejected) {

@@ -1,14 +1,19 @@
 #include "cluster/standby/roles/agent.h"
 
+#include "base/assert.h"
 #include "cluster/standby/follow/drop_keyspaces.h"
 #include "cluster/standby/parts.h"
 #include "cluster/standby/roles/inventory.h"
+#include "cluster/standby/roles/primary_role.h"
 #include "cluster/standby/roles/promotion.h"
+#include "cluster/standby/roles/switchover.h"
+#include "port/task/wait.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 namespace ostraka::standby {
 namespace {
@@ -32,20 +37,40 @@ bool is_same_standing(const RoleRecord& a, const RoleRecord& b) {
   return a.role == b.role && a.pairing.pair == b.pairing.pair;
 }
 
-std::unique_ptr<Duty> make_role_duty(Run& run, const model::Directory& directory) {
+// `directory` is the one that Run::record was read from.
+void start_role(Run& run, const model::Directory& directory) {
   switch (run.record.role) {
     case model::ClusterRole::primary:
+      start_primary_role(run, directory);
       break;
     case model::ClusterRole::standby:
-      return make_standby_duty(run);
+      run.make_follower();
+      run.follower->start(run.on_failure);
+      run.tasks.spawn(run_switchovers(&run));
+      break;
     case model::ClusterRole::demoting:
-      return make_demoting_duty(run, directory);
+      run.tasks.spawn(run_demotion(&run, parts_of(directory)));
+      break;
     case model::ClusterRole::promoting:
-      return make_promoting_duty(run);
+      run.tasks.spawn(run_promotion(&run));
+      break;
     case model::ClusterRole::fenced:
-      return make_fenced_duty(run, directory);
+      run.tasks.spawn(run_fenced_role(&run, directory));
+      break;
   }
-  return make_primary_role_duty(run, directory);
+  if (run.record.must_fence_old_primary()) {
+    run.tasks.spawn(fence_old_primary(&run));
+  }
+}
+
+std::string role_change_command(const cluster::ReadDirectory& now, const Draft& draft,
+                                model::ClusterVersion version) {
+  cluster::DirectoryChange change;
+  change.put(encode(draft.record));
+  change.set_frees_space();  // a full disk must not prevent a detach, a promotion or fencing
+  return draft.dropped.empty()
+             ? cluster::change_command(now, change, version)
+             : drop_keyspaces_command(now, draft.dropped, std::move(change), draft.cleanup);
 }
 
 }  // namespace
@@ -66,28 +91,33 @@ void Agent::on_cluster_changed() {
 void Agent::stop() {
   is_stopped_ = true;
   timer_->disarm();
-  if (is_changing_) {
-    finish_first(base::fail(base::ErrorCode::unknown_outcome, "the node is shutting down"));
+  if (!changing_.empty()) {
+    changing_.cancel();
+    finish_first(
+        Outcome{base::fail(base::ErrorCode::unknown_outcome, "the node is shutting down")});
   }
   end_run();
   refuse_changes(base::Instant::never(), {base::ErrorCode::shutting_down, {}});
 }
 
-void Agent::change(Decide decide, Callback<RoleRecord> done) {
+port::Task<base::Result<RoleRecord>> Agent::change(Decide decide) {
   if (is_stopped_) {
-    done(base::fail(base::ErrorCode::shutting_down));
-  } else if (host_.cluster_version() < model::kClusterVersionStandby) {
-    done(base::fail(base::ErrorCode::unsupported,
-                    "standby replication needs cluster version 5: upgrade every node, and see "
-                    "--raise-version-after"));
-  } else if (changes_.size() >= kQueuedChangesMax) {
-    done(base::fail(base::ErrorCode::busy, "too many role changes are waiting"));
-  } else {
-    changes_.push_back({.decide = std::move(decide),
-                        .done = std::move(done),
-                        .deadline = host_.executor.now() + kQueuedChangeLimit});
-    wake();
+    co_return base::fail(base::ErrorCode::shutting_down);
   }
+  if (host_.cluster_version() < model::kClusterVersionStandby) {
+    co_return base::fail(base::ErrorCode::unsupported,
+                         "standby replication needs cluster version 5: upgrade every node, and see "
+                         "--raise-version-after");
+  }
+  if (changes_.size() >= kQueuedChangesMax) {
+    co_return base::fail(base::ErrorCode::busy, "too many role changes are waiting");
+  }
+  const port::Completion<base::Result<RoleRecord>> committed;
+  changes_.push_back({.decide = std::move(decide),
+                      .done = committed.callback(),
+                      .deadline = host_.executor.now() + kQueuedChangeLimit});
+  wake();
+  co_return co_await committed;
 }
 
 bool Agent::is_starting() const { return must_end_run_ || (run() == nullptr && has_work()); }
@@ -105,9 +135,7 @@ Status Agent::describe(const model::Directory& directory) const {
     status.lost_writes_node = member == members.end() ? "" : member->name;
   }
   if (run() != nullptr && is_same_standing(run_->record, status.record)) {
-    for (const std::unique_ptr<Duty>& duty : duties_) {
-      duty->describe(status);
-    }
+    run_->describe(status);
   }
   if (host_.executor.now() < error_until_) {
     note_error(error_, status);
@@ -130,7 +158,7 @@ bool Agent::is_run_outdated() const {
 }
 
 void Agent::proceed() {
-  if (is_stopped_ || is_changing_) {
+  if (is_stopped_ || !changing_.empty()) {
     return;
   }
   if (run_ != nullptr && is_run_outdated()) {
@@ -146,78 +174,51 @@ void Agent::proceed() {
   if (run_ == nullptr && has_work()) {
     if (now < next_run_at_) {
       timer_->arm(next_run_at_);
-    } else {
-      start_run();
-    }
-    return;
-  }
-  for (const std::unique_ptr<Duty>& duty : duties_) {
-    duty->on_cluster_changed();
-  }
-  if (run() != nullptr && !must_end_run_ && !changes_.empty()) {
-    is_changing_ = true;
-    read_directory(&Agent::decide_first);
-  }
-}
-
-void Agent::start_run() {
-  const auto commit = [this](Decide decide, port::Closure then) {
-    auto done = [this, then = std::move(then)](const base::Result<RoleRecord>& result) mutable {
-      if (!result.has_value()) {
-        fail_run(result.error());
-      } else if (then && !must_end_run_) {
-        then();
-      }
-    };
-    changes_.push_back({.decide = std::move(decide),
-                        .done = std::move(done),
-                        .deadline = base::Instant::never(),
-                        .is_of_run = true});
-    wake();
-  };
-  run_ = std::make_shared<Run>(host_, switchover_, commit, std::bind_front(&Agent::fail_run, this));
-  run_->store.open([this](const base::Status& opened) {
-    if (opened.has_value()) {
-      read_directory(&Agent::start_duties);
-    } else {
-      fail_run(opened.error());
-    }
-  });
-}
-
-void Agent::read_directory(void (Agent::*then)(const cluster::ReadDirectory&)) {
-  host_.directory.read([this, run = std::weak_ptr<Run>(run_),
-                        then](const base::Result<cluster::ReadDirectory>& now) {
-    if (run.expired()) {
       return;
     }
-    if (now.has_value()) {
-      (this->*then)(*now);
-      return;
+    run_ = std::make_unique<Run>(host_, switchover_, std::bind_front(&Agent::commit_for_run, this),
+                                 std::bind_front(&Agent::fail_run, this));
+    run_->tasks.spawn(start_run(), [this](const base::Status& started) {
+      started.has_value() ? wake() : fail_run(started.error());
+    });
+  } else if (has_started_role_) {
+    run_->changed.notify_all();
+    if (!must_end_run_ && !changes_.empty()) {
+      changing_.spawn(commit_first(), std::bind_front(&Agent::finish_first, this));
     }
-    fail_run(now.error());
-    is_changing_ = false;  // nothing was written, so the change waits for the next run
-  });
+  }
 }
 
-void Agent::start_duties(const cluster::ReadDirectory& now) {
-  base::Result<RoleRecord> record = decode_role_record(now.directory.standby);
-  if (!record.has_value()) {
-    fail_run(record.error());
-    return;
-  }
+port::Task<base::Status> Agent::start_run() {
+  OSTRAKA_CO_TRY(co_await run_->store.open());
+  OSTRAKA_CO_ASSIGN(const cluster::ReadDirectory now, co_await host_.directory.read());
+  OSTRAKA_CO_ASSIGN(run_->record, decode_role_record(now.directory.standby));
   host_.refresh_routes();
-  run_->record = *std::move(record);
   // An older release has accepted such pairs.
   if (const base::Status usable = check_stores_are_external(now.directory, "this cluster");
       run_->record.is_paired() && !usable.has_value()) {
     host_.log.write(cluster::LogLevel::warning, usable.error().context);
   }
-  duties_.push_back(make_role_duty(*run_, now.directory));
-  if (run_->record.must_fence_old_primary()) {
-    duties_.push_back(make_fencing_duty(*run_));
-  }
+  start_role(*run_, now.directory);
+  has_started_role_ = true;
+  co_return {};
+}
+
+port::Task<> Agent::commit_for_run(Decide decide) {
+  const port::Completion<> continues;
+  auto done = [this, resume = continues.callback()](const base::Result<RoleRecord>& result) {
+    if (!result.has_value()) {
+      fail_run(result.error());
+    } else if (!must_end_run_) {
+      resume();
+    }
+  };
+  changes_.push_back({.decide = std::move(decide),
+                      .done = std::move(done),
+                      .deadline = base::Instant::never(),
+                      .is_of_run = true});
   wake();
+  co_await continues;
 }
 
 void Agent::fail_run(const base::Error& error) {
@@ -231,7 +232,8 @@ void Agent::fail_run(const base::Error& error) {
 }
 
 void Agent::end_run() {
-  duties_.clear();
+  OSTRAKA_ASSERT(changing_.empty(), "a run outlasts the change that it is writing");
+  has_started_role_ = false;
   run_.reset();
   must_end_run_ = false;
   std::erase_if(changes_, [](const Change& change) { return change.is_of_run; });
@@ -251,92 +253,69 @@ void Agent::refuse_changes(base::Instant up_to, const base::Error& error) {
   }
 }
 
-void Agent::decide_first(const cluster::ReadDirectory& now) {
-  const base::Result<RoleRecord> before = decode_role_record(now.directory.standby);
+port::Task<std::optional<Agent::Outcome>> Agent::commit_first() {
+  const base::Result<cluster::ReadDirectory> now = co_await host_.directory.read();
+  if (!now.has_value()) {
+    fail_run(now.error());
+    co_return std::nullopt;
+  }
+  const base::Result<RoleRecord> before = decode_role_record(now->directory.standby);
   if (!before.has_value()) {
-    finish_first(before);
-    return;
+    co_return Outcome{before};
   }
   if (!is_same_standing(*before, run_->record)) {
     must_end_run_ = true;  // another leader has had runs, so the progress record is outdated too
-    is_changing_ = false;
-    wake();
-    return;
+    co_return std::nullopt;
   }
-  Draft draft{.directory = now.directory, .progress = run_->store.progress(), .record = *before};
-  if (base::Status allowed = changes_.front().decide(draft); !allowed.has_value()) {
-    finish_first(std::unexpected(std::move(allowed).error()));
-    return;
+
+  Draft draft{.directory = now->directory, .progress = run_->store.progress(), .record = *before};
+  if (const base::Status allowed = changes_.front().decide(draft); !allowed.has_value()) {
+    co_return Outcome{std::unexpected(allowed.error())};
   }
-  const bool restarts = draft.restarts || !is_same_standing(draft.record, *before);
+
   const bool edits_directory = draft.record != *before || !draft.dropped.empty();
-  if (!edits_directory && !draft.update) {
-    on_written({}, draft.record, restarts);
+  if (edits_directory || draft.update) {
+    std::string command =
+        edits_directory ? role_change_command(*now, draft, host_.cluster_version()) : "";
+    if (!draft.update) {
+      draft.update = [](Progress& /*unchanged*/) {};
+    }
+    const base::Status written =
+        co_await run_->store.write(std::move(draft.update), std::move(command));
+    if (!written.has_value()) {
+      if (written.error().code == base::ErrorCode::stale_epoch &&
+          !run_->store.failure().has_value()) {
+        co_return std::nullopt;  // the directory has changed, so decide again
+      }
+      fail_run(written.error());
+      co_return Outcome{std::unexpected(written.error())};
+    }
+  }
+
+  const RoleRecord& record = draft.record;
+  if (record.role != run_->record.role) {
+    host_.log.write(cluster::LogLevel::info,
+                    fmt::format("this cluster's role is now {}, in term {}", name_of(record.role),
+                                record.pairing.pair.term));
+  }
+  run_->record = record;
+  host_.refresh_routes();
+  co_return Outcome{.record = record,
+                    .ends_run = draft.restarts || !is_same_standing(record, *before)};
+}
+
+void Agent::finish_first(std::optional<Outcome> outcome) {
+  wake();
+  if (!outcome.has_value()) {
     return;
   }
-  std::string command;
-  if (edits_directory) {
-    cluster::DirectoryChange change;
-    change.put(encode(draft.record));
-    change.set_frees_space();  // a full disk must not prevent a detach, a promotion or fencing
-    command = draft.dropped.empty()
-                  ? cluster::change_command(now, change, host_.cluster_version())
-                  : drop_keyspaces_command(now, draft.dropped, std::move(change), draft.cleanup);
-  }
-  run_->store.write(
-      [update = std::move(draft.update)](Progress& progress) {
-        if (update) {
-          update(progress);
-        }
-      },
-      std::move(command),
-      [this, record = std::move(draft.record), restarts](const base::Status& status) {
-        on_written(status, record, restarts);
-      });
-}
-
-void Agent::on_written(const base::Status& status, const RoleRecord& record, bool restarts) {
-  if (status.has_value()) {
-    if (record.role != run_->record.role) {
-      host_.log.write(cluster::LogLevel::info,
-                      fmt::format("this cluster's role is now {}, in term {}", name_of(record.role),
-                                  record.pairing.pair.term));
-    }
-    run_->record = record;
-    host_.refresh_routes();
-    if (restarts) {
-      finish_first_and_run(record);
-    } else {
-      finish_first(record);
-    }
-  } else if (status.error().code == base::ErrorCode::stale_epoch &&
-             !run_->store.failure().has_value()) {
-    is_changing_ = false;  // the directory has changed, so decide again
-    wake();
-  } else {
-    fail_run(status.error());
-    finish_first(std::unexpected(status.error()));
-  }
-}
-
-// The run ends at once, or a write that a duty has queued would follow the change of role.
-void Agent::finish_first_and_run(RoleRecord record) {
   Change first = std::move(changes_.front());
   changes_.pop_front();
-  is_changing_ = false;
-  end_run();
-  wake();
-  if (!first.is_of_run) {
-    first.done(std::move(record));
+  // The run ends at once, or a write that it has queued would follow the change of role.
+  if (outcome->ends_run) {
+    end_run();
   }
-}
-
-void Agent::finish_first(base::Result<RoleRecord> result) {
-  Change first = std::move(changes_.front());
-  changes_.pop_front();
-  is_changing_ = false;
-  wake();
-  first.done(std::move(result));
+  first.done(std::move(outcome->record));
 }
 
 }  // namespace ostraka::standby

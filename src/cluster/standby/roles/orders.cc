@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <memory>
 #include <utility>
 
 namespace ostraka::standby {
@@ -72,76 +71,6 @@ base::Error switchover_failure(Agent& agent, PairId pair) {
                           : "The primary may refuse writes until this cluster reaches it")};
 }
 
-void await_switchover(Control& control, PairId pair, std::vector<std::string> unfollowed,
-                      const Answer<SwitchoverResult>& answer) {
-  Agent& agent = control.agent;
-  const auto has_switched = [&agent, pair] {
-    const RoleRecord record = agent.record();
-    return accepts_writes(record) && record.pairing.pair == PairId{pair.id, pair.term + 1};
-  };
-  const auto has_ended = [&agent, has_switched] {
-    const RoleRecord record = agent.record();
-    return has_switched() || (record.role == model::ClusterRole::standby &&
-                              record.state.step == SwitchoverStep::none);
-  };
-  auto then = [&control, &agent, pair, has_switched, unfollowed = std::move(unfollowed), answer] {
-    if (!has_switched()) {
-      answer(std::unexpected(switchover_failure(agent, pair)));
-      return;
-    }
-    const Duration pause = control.host.executor.now() - agent.switchover().paused_at;
-    const SwitchoverResult result{
-        .term = pair.term + 1, .pause_ms = pause.as_milliseconds(), .unfollowed = unfollowed};
-    // The old primary is usually a standby by the time that the operator looks at it.
-    control.waiters.until([&agent] { return !agent.record().state.takeover.has_value(); },
-                          kHandoverLimit, [result, answer] { answer(result); });
-  };
-  control.waiters.until(has_ended, kAttemptLimit + kAfterAttemptLimit, std::move(then));
-}
-
-void start_switchover(Control& control, const Answer<SwitchoverResult>& answer) {
-  Status status = control.agent.describe();
-  if (base::Status ready = check_ready_for_switchover(status); !ready.has_value()) {
-    answer(std::unexpected(std::move(ready).error()));
-    return;
-  }
-  control.change(
-      begin_switchover, answer,
-      [&control, unfollowed = std::move(status.unfollowed), answer](const RoleRecord& record) {
-        control.agent.switchover() = {.attempt = record.state.attempt,
-                                      .deadline = control.host.executor.now() + kAttemptLimit,
-                                      .paused_at = base::Instant::never()};
-        await_switchover(control, record.pairing.pair, unfollowed, answer);
-      });
-}
-
-// `awaits_fence`: the old primary has just answered, so it should be fenced in a moment.
-void promote_now(Control& control, bool is_forced, bool awaits_fence,
-                 const Answer<Status>& answer) {
-  Agent& agent = control.agent;
-  const auto has_ended = [&agent, awaits_fence] {
-    const RoleRecord record = agent.record();
-    return record.role != model::ClusterRole::promoting &&
-           !(awaits_fence && record.must_fence_old_primary());
-  };
-  const auto report = [&agent, answer] {
-    Status status = agent.describe();
-    if (status.record.role == model::ClusterRole::standby) {
-      answer(base::fail(base::ErrorCode::invalid_argument,
-                        "the copy is damaged, see 'ostraka standby status'. Pass --force to "
-                        "promote it anyway"));
-    } else if (!accepts_writes(status.record)) {
-      answer(unfinished("the promotion", status));
-    } else {
-      answer(std::move(status));
-    }
-  };
-  control.change([is_forced](Draft& draft) { return begin_promotion(draft, is_forced); }, answer,
-                 [&control, has_ended, report](const RoleRecord&) {
-                   control.waiters.until(has_ended, kRoleChangeLimit, report);
-                 });
-}
-
 // An answer shows that the primary is running, even if it refuses this cluster's login.
 base::Status check_primary_is_gone(const base::Result<ControlReply>& greeting) {
   if (greeting.has_value()) {
@@ -158,37 +87,49 @@ base::Status check_primary_is_gone(const base::Result<ControlReply>& greeting) {
   return {};
 }
 
-void probe_and_promote(Control& control, const RoleRecord& record, bool is_forced,
-                       const RevokePrimary& revoke, const Answer<Status>& answer) {
-  control.call(record.pairing.peer_addresses,
-               {.kind = ControlKind::hello, .pair = record.pairing.pair}, kPrimaryProbeLimit,
-               [&control, is_forced, revoke, answer](const base::Result<ControlReply>& greeting) {
-                 const base::Status gone = check_primary_is_gone(greeting);
-                 if (!gone.has_value() && !is_forced) {
-                   answer(std::unexpected(gone.error()));
-                   return;
-                 }
-                 revoke([&control, is_forced, is_reachable = greeting.has_value(), answer] {
-                   promote_now(control, is_forced, is_reachable, answer);
-                 });
-               });
-}
-
 }  // namespace
 
-void order_switchover(Control& control, const Answer<SwitchoverResult>& answer) {
-  const auto is_settled = [&agent = control.agent] {
+port::Task<base::Result<SwitchoverResult>> order_switchover(Control* control) {
+  Agent& agent = control->agent;
+  port::Executor& executor = control->host.executor;
+  co_await control->wait_for(kCatchUpLimit, [&] {
     const Status status = agent.describe();
     return status.is_ready_for_switchover || status.is_stopped ||
            status.record.role != model::ClusterRole::standby;
+  });
+  const Status before = agent.describe();
+  OSTRAKA_CO_TRY(check_ready_for_switchover(before));
+
+  // The run cancels an attempt that nobody has ordered, so nothing may wait between these two.
+  OSTRAKA_CO_ASSIGN(const RoleRecord begun, co_await agent.change(begin_switchover));
+  agent.switchover() = {.attempt = begun.state.attempt,
+                        .deadline = executor.now() + kAttemptLimit,
+                        .paused_at = base::Instant::never()};
+
+  const PairId pair = begun.pairing.pair;
+  const auto has_switched = [pair](const RoleRecord& record) {
+    return accepts_writes(record) && record.pairing.pair == PairId{pair.id, pair.term + 1};
   };
-  // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks): the closure owns its std::function
-  control.waiters.until(is_settled, kCatchUpLimit,
-                        [&control, answer] { start_switchover(control, answer); });
+  co_await control->wait_for(kAttemptLimit + kAfterAttemptLimit, [&] {
+    const RoleRecord record = agent.record();
+    return has_switched(record) || (record.role == model::ClusterRole::standby &&
+                                    record.state.step == SwitchoverStep::none);
+  });
+  if (!has_switched(agent.record())) {
+    co_return std::unexpected(switchover_failure(agent, pair));
+  }
+  const Duration pause = executor.now() - agent.switchover().paused_at;
+
+  // The old primary is usually a standby by the time that the operator looks at it.
+  co_await control->wait_for(kHandoverLimit,
+                             [&] { return !agent.record().state.takeover.has_value(); });
+  co_return SwitchoverResult{
+      .term = pair.term + 1, .pause_ms = pause.as_milliseconds(), .unfollowed = before.unfollowed};
 }
 
-void order_promotion(Control& control, bool is_forced, const RevokePrimary& revoke,
-                     const Answer<Status>& answer) {
+port::Task<base::Result<Status>> order_promotion(Control* control, SyncService* sync,
+                                                 bool is_forced) {
+  Agent& agent = control->agent;
   // A dry run comes first, so that a refused promotion does not take the primary's lock.
   const auto check = [is_forced](Draft& draft) -> base::Status {
     if (draft.record.role != model::ClusterRole::promoting) {
@@ -197,30 +138,54 @@ void order_promotion(Control& control, bool is_forced, const RevokePrimary& revo
     Draft trial = draft;
     return begin_promotion(trial, is_forced);
   };
-  control.change(check, answer, [&control, is_forced, revoke, answer](const RoleRecord& record) {
-    if (record.role == model::ClusterRole::promoting) {
-      promote_now(control, is_forced, /*awaits_fence=*/false, answer);
-    } else {
-      probe_and_promote(control, record, is_forced, revoke, answer);
+  OSTRAKA_CO_ASSIGN(const RoleRecord before, co_await agent.change(check));
+
+  bool is_primary_reachable = false;
+  if (before.role != model::ClusterRole::promoting) {
+    const base::Result<ControlReply> greeting = co_await control->call(
+        before.pairing.peer_addresses, {.kind = ControlKind::hello, .pair = before.pairing.pair},
+        kPrimaryProbeLimit);
+    is_primary_reachable = greeting.has_value();
+    if (!is_forced) {
+      OSTRAKA_CO_TRY(check_primary_is_gone(greeting));
     }
+    const base::Status revoked = co_await sync->revoke_primary(agent.record().pairing);
+    if (!revoked.has_value()) {
+      control->host.log.write(cluster::LogLevel::warning, "promoting without the failover lock: " +
+                                                              revoked.error().to_string());
+    }
+  }
+
+  OSTRAKA_CO_TRY(co_await agent.change(
+      [is_forced](Draft& draft) { return begin_promotion(draft, is_forced); }));
+  // An old primary that has just answered should be fenced in a moment.
+  co_await control->wait_for(kRoleChangeLimit, [&] {
+    const RoleRecord record = agent.record();
+    return record.role != model::ClusterRole::promoting &&
+           !(is_primary_reachable && record.must_fence_old_primary());
   });
+
+  Status status = agent.describe();
+  if (status.record.role == model::ClusterRole::standby) {
+    co_return base::fail(base::ErrorCode::invalid_argument,
+                         "the copy is damaged, see 'ostraka standby status'. Pass --force to "
+                         "promote it anyway");
+  }
+  if (!accepts_writes(status.record)) {
+    co_return unfinished("the promotion", status);
+  }
+  co_return status;
 }
 
-void order_detach(Control& control, bool is_forced, const Answer<Status>& answer) {
-  Agent& agent = control.agent;
-  const auto report = [&agent, answer] {
-    Status status = agent.describe();
-    if (status.record.state.is_opening) {
-      answer(unfinished("the pairing has ended, but opening the shards", status));
-    } else {
-      answer(std::move(status));
-    }
-  };
-  control.change([is_forced](Draft& draft) { return detach(draft, is_forced); }, answer,
-                 [&control, &agent, report](const RoleRecord&) {
-                   control.waiters.until([&agent] { return !agent.record().state.is_opening; },
-                                         kRoleChangeLimit, report);
-                 });
+port::Task<base::Result<Status>> order_detach(Control* control, bool is_forced) {
+  Agent& agent = control->agent;
+  OSTRAKA_CO_TRY(
+      co_await agent.change([is_forced](Draft& draft) { return detach(draft, is_forced); }));
+  if (!co_await control->wait_for(kRoleChangeLimit,
+                                  [&] { return !agent.record().state.is_opening; })) {
+    co_return unfinished("the pairing has ended, but opening the shards", agent.describe());
+  }
+  co_return agent.describe();
 }
 
 }  // namespace ostraka::standby

@@ -1,9 +1,13 @@
 #include "cluster/standby/roles/peer_call.h"
 
+#include "port/task/task_group.h"
+#include "port/task/wait.h"
+
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <deque>
 #include <utility>
 
 namespace ostraka::standby {
@@ -18,6 +22,11 @@ bool is_refusal(const base::Error& error) {
          base::certainty_of(error.code) == base::Certainty::definite;
 }
 
+base::Error at_peer_address(const std::string& address, const base::Error& error) {
+  const std::string reason = is_refusal(error) ? reason_of(error) : error.to_string();
+  return error.context.contains(address) ? error : base::Error{error.code, address + ": " + reason};
+}
+
 }  // namespace
 
 std::string reason_of(const base::Error& error) {
@@ -25,116 +34,93 @@ std::string reason_of(const base::Error& error) {
 }
 
 PeerCall::PeerCall(const Host& host, std::vector<std::string> addresses)
-    : host_(host),
-      addresses_(std::move(addresses)),
-      links_(addresses_.size()),
-      is_awaited_(addresses_.size()),
-      timer_(host.executor.make_timer([this] { on_timer(); })) {}
+    : host_(host), addresses_(std::move(addresses)), links_(addresses_.size()) {}
 
-void PeerCall::send(const ControlRequest& request, base::Duration limit, OnReply on_reply) {
-  request_ = encode(request);
-  on_reply_ = std::move(on_reply);
-  repeats_ = false;
-  limit_ = limit;
-  begin_attempt();
+port::Task<base::Result<ControlReply>> PeerCall::send(const ControlRequest& request,
+                                                      base::Duration limit) {
+  return attempt(encode(request), limit, /*ends_at_refusal=*/true);
 }
 
-void PeerCall::repeat(const ControlRequest& request, OnReply on_reply) {
-  send(request, kRepeatedCallLimit, std::move(on_reply));
-  repeats_ = true;
+port::Task<base::Result<ControlReply>> PeerCall::repeat(ControlRequest request) {
+  while (true) {
+    base::Result<ControlReply> reply =
+        co_await attempt(encode(request), kRepeatedCallLimit, /*ends_at_refusal=*/false);
+    if (reply.has_value() || mismatches_ == addresses_.size()) {
+      co_return reply;
+    }
+    co_await port::delay(kRepeatedCallPause);
+  }
 }
 
 std::string PeerCall::error_text() const { return error_.has_value() ? reason_of(*error_) : ""; }
 
-void PeerCall::begin_attempt() {
-  is_pausing_ = false;
-  asked_ = failed_ = mismatches_ = 0;
-  deadline_ = host_.executor.now() + limit_;
-  ask_next();
-}
-
-void PeerCall::ask_next() {
+port::Task<base::Result<ControlReply>> PeerCall::attempt(std::string request, base::Duration limit,
+                                                         bool ends_at_refusal) {
+  const base::Instant deadline = host_.executor.now() + limit;
   const std::size_t count = addresses_.size();
-  if (asked_ < count) {
-    const std::size_t index = (first_ + asked_++) % count;
-    if (links_[index] == nullptr) {
-      links_[index] = host_.make_link();
-      links_[index]->set_addresses({addresses_[index]});
-    }
-    is_awaited_[index] = true;
-    links_[index]->call(request_, deadline_, std::bind_front(&PeerCall::on_answer, this, index));
-  }
   // However many addresses there are, each is asked in the first half of the time.
   const auto share = base::Duration::milliseconds(
-      limit_.as_milliseconds() / static_cast<std::int64_t>(2 * std::max<std::size_t>(count, 1)));
-  const base::Instant next = host_.executor.now() + std::min(kNextAddressAfter, share);
-  timer_->arm(asked_ < count ? std::min(next, deadline_) : deadline_);
-}
+      limit.as_milliseconds() / static_cast<std::int64_t>(2 * std::max<std::size_t>(count, 1)));
+  std::size_t asked = 0;
+  std::size_t failed = 0;
+  mismatches_ = 0;
+  std::deque<std::pair<std::size_t, base::Result<ControlReply>>> answers;
+  port::Condition answered;
+  port::TaskGroup calls(host_.executor);
 
-void PeerCall::on_timer() {
-  if (is_pausing_) {
-    begin_attempt();
-  } else if (host_.executor.now() < deadline_) {
-    ask_next();
-  } else {
-    if (failed_ == 0) {
-      error_ = {base::ErrorCode::deadline_exceeded,
-                fmt::format("no answer from {}", fmt::join(addresses_, ","))};
+  do {
+    if (asked < count) {
+      const std::size_t index = (first_ + asked++) % count;
+      calls.spawn(ask(index, request, deadline), [&, index](base::Result<ControlReply> reply) {
+        answers.emplace_back(index, std::move(reply));
+        answered.notify_all();
+      });
     }
-    end_attempt();
-  }
-}
-
-void PeerCall::on_answer(std::size_t index, const base::Result<std::string>& answer) {
-  is_awaited_[index] = false;
-  base::Result<ControlReply> reply =
-      answer.has_value() ? decode_control_reply(*answer) : std::unexpected(answer.error());
-  if (reply.has_value()) {
-    first_ = index;
-    error_.reset();
-    finish(std::move(reply));
-    return;
-  }
-  const base::Error& error = reply.error();
-  // A refusal says more than an unreachable node does.
-  if (failed_++ == 0 || is_refusal(error)) {
-    const std::string& address = addresses_[index];
-    const std::string reason = is_refusal(error) ? reason_of(error) : error.to_string();
-    error_ =
-        error.context.contains(address) ? error : base::Error{error.code, address + ": " + reason};
-  }
-  mismatches_ += error.code == base::ErrorCode::identity_mismatch ? 1 : 0;
-  if (failed_ == addresses_.size() || (!repeats_ && is_refusal(error))) {
-    end_attempt();
-  } else {
-    ask_next();
-  }
-}
-
-void PeerCall::end_attempt() {
-  if (!repeats_ || mismatches_ == addresses_.size()) {
-    finish(std::unexpected(*error_));
-    return;
-  }
-  drop_awaited();
-  is_pausing_ = true;
-  timer_->arm(host_.executor.now() + kRepeatedCallPause);
-}
-
-// A late answer must not count for the next attempt.
-void PeerCall::drop_awaited() {
-  for (std::size_t i = 0; i < links_.size(); ++i) {
-    if (is_awaited_[i]) {
-      is_awaited_[i] = false;
-      links_[i].reset();
+    if (answers.empty()) {
+      const base::Instant next = host_.executor.now() + std::min(kNextAddressAfter, share);
+      co_await answered.wait(asked < count ? std::min(next, deadline) : deadline);
     }
+    if (answers.empty()) {
+      continue;
+    }
+
+    auto [index, reply] = std::move(answers.front());
+    answers.pop_front();
+    if (reply.has_value()) {
+      first_ = index;
+      error_.reset();
+      co_return std::move(reply);
+    }
+    // A refusal says more than an unreachable node does.
+    if (failed++ == 0 || is_refusal(reply.error())) {
+      error_ = at_peer_address(addresses_[index], reply.error());
+    }
+    mismatches_ += reply.error().code == base::ErrorCode::identity_mismatch ? 1 : 0;
+    if (failed == count || (ends_at_refusal && is_refusal(reply.error()))) {
+      break;
+    }
+  } while (!answers.empty() || host_.executor.now() < deadline);
+
+  if (failed == 0) {
+    error_ = {base::ErrorCode::deadline_exceeded,
+              fmt::format("no answer from {}", fmt::join(addresses_, ","))};
   }
+  co_return std::unexpected(*error_);
 }
 
-void PeerCall::finish(base::Result<ControlReply> result) {
-  drop_awaited();
-  timer_->disarm();
-  std::exchange(on_reply_, nullptr)(std::move(result));
+// The task owns the link while it waits, so that a cancelled call closes its connection.
+port::Task<base::Result<ControlReply>> PeerCall::ask(std::size_t index, std::string request,
+                                                     base::Instant deadline) {
+  std::unique_ptr<Link> link = std::move(links_[index]);
+  if (link == nullptr) {
+    link = host_.make_link();
+    link->set_addresses({addresses_[index]});
+  }
+  const auto answer = co_await port::completion<base::Result<std::string>>(
+      [&](auto done) { link->call(std::move(request), deadline, done); });
+  links_[index] = std::move(link);
+  OSTRAKA_CO_TRY(answer);
+  co_return decode_control_reply(*answer);
 }
 
 }  // namespace ostraka::standby

@@ -5,11 +5,10 @@
 
 #include "cluster/standby/roles/control.h"
 #include "cluster/standby/roles/control_messages.h"
+#include "port/task/task.h"
 
 namespace ostraka::standby {
 
-// `answer` may never be called.
-void answer_peer(Control& control, const ControlRequest& request,
-                 const Answer<ControlReply>& answer);
+port::Task<base::Result<ControlReply>> answer_peer(Control* control, ControlRequest request);
 
 }  // namespace ostraka::standby

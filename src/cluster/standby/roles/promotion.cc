@@ -1,7 +1,10 @@
 #include "cluster/standby/roles/promotion.h"
 
-#include "cluster/standby/roles/local_follower.h"
-#include "cluster/standby/roles/peer_call.h"
+#include "base/assert.h"
+#include "cluster/standby/lost/lost_writes_saver.h"
+#include "cluster/standby/parts.h"
+
+#include <fmt/format.h>
 
 #include <string>
 #include <vector>
@@ -9,102 +12,94 @@
 namespace ostraka::standby {
 namespace {
 
-class PromotingDuty final : public Duty {
- public:
-  explicit PromotingDuty(Run& run) : run_(run), local_(run) {
-    local_.follower.stop([this](const base::Status& stopped) {
-      if (stopped.has_value()) {
-        drain();
-      } else {
-        run_.fail(stopped.error());
-      }
-    });
+// The cluster becomes a standby, which ends the run.
+port::Task<> abandon_unless_forced(Run* run, std::string reason) {
+  if (!run->record.state.promotion->is_forced) {
+    co_await run->commit([reason](Draft& draft) { return abandon_promotion(draft, reason); });
+    OSTRAKA_UNREACHABLE("a change of the role ends the run");
   }
+}
 
-  void describe(Status& status) const override {
-    status.applied = run_.store.progress().applied;
-    note_error(round_ == nullptr ? local_.follower.status().error : round_->holdup(), status);
+}  // namespace
+
+port::Task<> run_promotion(Run* run) {
+  OSTRAKA_ASSERT(run->record.state.promotion.has_value(), "the promotion is stored with the role");
+  run->make_follower();
+  if (const base::Status stopped = co_await run->follower->stop(); !stopped.has_value()) {
+    co_await run->fail(stopped.error());
   }
-
- private:
-  void drain() {
-    parts_ = run_.store.progress().consistent_parts();
-    if (abandons_if(run_.store.progress().is_damaged, run_.store.progress().stop_reason)) {
-      return;
-    }
-    // An earlier run opens the fences only after it has stored the parts.
-    const bool may_have_opened = !run_.record.state.promotion->takeover.old_parts.empty();
-    round_ =
-        run_.fence({.parts = parts_,
-                    .mode = codec::StandbyMode::read_only,
-                    .retention_ms = run_.record.pairing.retention_ms,
-                    .expects_copy = !may_have_opened,
-                    .drains = true},
-                   [this](const FenceOutcome& outcome) {
-                     const bool has_lost = !outcome.lost_writes.empty();
-                     if (!abandons_if(has_lost, "an unsafe recovery has lost some of its writes")) {
-                       run_.commit(std::bind_front(settle_promotion, has_lost), [this] { open(); });
-                     }
-                   });
+  const std::vector<model::KeyspaceId> parts = run->store.progress().consistent_parts();
+  if (run->store.progress().is_damaged) {
+    co_await abandon_unless_forced(run, run->store.progress().stop_reason);
   }
+  co_await port::yield();  // the follower may be on the stack
+  run->follower.reset();   // its errors do not concern the remaining steps
 
-  bool abandons_if(bool is_damaged, const std::string& reason) {
-    if (!is_damaged || run_.record.state.promotion->is_forced) {
-      return false;
-    }
-    run_.commit([reason](Draft& draft) { return abandon_promotion(draft, reason); }, nullptr);
-    return true;
+  // An earlier run opens the fences only after it has stored the parts.
+  const bool may_have_opened = !run->record.state.promotion->takeover.old_parts.empty();
+  const FenceOutcome drained =
+      co_await run->fence({.parts = parts,
+                           .mode = codec::StandbyMode::read_only,
+                           .retention_ms = run->record.pairing.retention_ms,
+                           .expects_copy = !may_have_opened,
+                           .drains = true});
+  const bool has_lost_writes = !drained.lost_writes.empty();
+  if (has_lost_writes) {
+    co_await abandon_unless_forced(run, "an unsafe recovery has lost some of its writes");
   }
+  co_await run->commit(std::bind_front(settle_promotion, has_lost_writes));
 
-  void open() {
-    round_ = run_.fence({.parts = parts_, .raises_revisions = true},
-                        [this](const FenceOutcome&) { run_.commit(finish_promotion, nullptr); });
-  }
+  co_await run->fence({.parts = parts, .raises_revisions = true});
+  co_await run->commit(finish_promotion);
+}
 
-  Run& run_;
-  LocalFollower local_;
-  std::vector<model::KeyspaceId> parts_;
-  std::unique_ptr<FenceRound> round_;
-};
-
-class FencingDuty final : public Duty {
- public:
-  explicit FencingDuty(Run& run) : old_primary_(run.host, run.record.state.promotion->old_primary) {
-    const Promotion& promotion = *run.record.state.promotion;
-    old_primary_.repeat(
-        {.kind = ControlKind::fence, .pair = promotion.pair, .takeover = promotion.takeover},
-        [&run](const base::Result<ControlReply>& reply) {
-          run.host.log.write(cluster::LogLevel::warning,
-                             reply.has_value()
-                                 ? "the old primary is fenced"
-                                 : "the old primary has left the pair, and was not fenced");
-          run.commit(std::bind_front(record_outcome, reply.has_value()), nullptr);
-        });
-  }
-
-  void describe(Status& status) const override {
-    const std::string error = old_primary_.error_text();
-    if (!error.empty() && status.record.must_fence_old_primary()) {
-      note_error("the old primary is not fenced, and may accept writes: " + error, status);
-    }
-  }
-
- private:
-  static base::Status record_outcome(bool is_fenced, Draft& draft) {
+port::Task<> fence_old_primary(Run* run) {
+  const Promotion promotion = *run->record.state.promotion;
+  run->old_primary.emplace(run->host, promotion.old_primary);
+  const base::Result<ControlReply> reply = co_await run->old_primary->repeat(
+      {.kind = ControlKind::fence, .pair = promotion.pair, .takeover = promotion.takeover});
+  const bool is_fenced = reply.has_value();
+  run->host.log.write(cluster::LogLevel::warning,
+                      is_fenced ? "the old primary is fenced"
+                                : "the old primary has left the pair, and was not fenced");
+  co_await run->commit([is_fenced](Draft& draft) {
     if (draft.record.must_fence_old_primary()) {
       draft.record.state.promotion->old_primary.clear();
       draft.record.state.promotion->is_old_primary_fenced = is_fenced;
     }
-    return {};
+    return base::Status();
+  });
+}
+
+port::Task<> run_fenced_role(Run* run, model::Directory directory) {
+  // The longest retention, because the changes are the only record of what was lost.
+  const FenceOutcome drained = co_await run->fence({.parts = parts_of(directory),
+                                                    .mode = codec::StandbyMode::loading,
+                                                    .retention_ms = codec::kRetentionMsMax,
+                                                    .drains = true});
+  run->final_change = drained.latest_change;
+
+  std::string& blocker = run->blockers.emplace_back();
+  // The file is saved again if its node has been removed.
+  while (true) {
+    while (run->record.state.lost.has_value() && is_available(*run->record.state.lost, run->host)) {
+      co_await run->changed.wait();
+    }
+    const base::Result<LostWrites> lost =
+        co_await save_lost_writes(&run->host, directory, run->record, &blocker);
+    blocker.clear();
+    if (!lost.has_value()) {
+      co_await run->fail({lost.error().code, "saving the lost writes: " + lost.error().context});
+    }
+    run->host.log.write(
+        cluster::LogLevel::warning,
+        fmt::format("this cluster's standby was promoted without {} of its changes{}{}",
+                    lost->changes, lost->file.empty() ? "" : ", which are saved in ", lost->file));
+    co_await run->commit([lost](Draft& draft) {
+      draft.record.state.lost = *lost;
+      return base::Status();
+    });
   }
-
-  PeerCall old_primary_;
-};
-
-}  // namespace
-
-std::unique_ptr<Duty> make_promoting_duty(Run& run) { return std::make_unique<PromotingDuty>(run); }
-
-std::unique_ptr<Duty> make_fencing_duty(Run& run) { return std::make_unique<FencingDuty>(run); }
+}
 
 }  // namespace ostraka::standby

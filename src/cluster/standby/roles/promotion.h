@@ -7,7 +7,7 @@
 // 3. It raises the etcd revisions, opens its fences, and commits the role `primary` in the next
 //    term, without a standby.
 // 4. It repeats a request to fence until the old primary has acknowledged it. The old primary then
-//    serves nothing, and saves its changes after that timestamp (fenced_duty.cc).
+//    serves nothing, and saves its changes after that timestamp.
 //
 // Invariant: the promoted cluster starts from the old primary's state at one timestamp. Until step
 // 4, nothing but a failover lock keeps the old primary from accepting writes.
@@ -23,15 +23,18 @@
 // Threads: one reactor.
 #pragma once
 
-#include "cluster/standby/roles/duty.h"
-
-#include <memory>
+#include "cluster/standby/roles/run.h"
+#include "model/directory.h"
+#include "port/task/task.h"
 
 namespace ostraka::standby {
 
 // Steps 1 to 3.
-[[nodiscard]] std::unique_ptr<Duty> make_promoting_duty(Run& run);
+port::Task<> run_promotion(Run* run);
 // Step 4, in any role, while RoleRecord::must_fence_old_primary().
-[[nodiscard]] std::unique_ptr<Duty> make_fencing_duty(Run& run);
+port::Task<> fence_old_primary(Run* run);
+// Step 4 on the old primary. `directory` is the one that Run::record was read from; its parts
+// cannot change in this role.
+port::Task<> run_fenced_role(Run* run, model::Directory directory);
 
 }  // namespace ostraka::standby

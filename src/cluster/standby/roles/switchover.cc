@@ -1,6 +1,9 @@
 #include "cluster/standby/roles/switchover.h"
 
-#include "cluster/standby/parts.h"
+#include "base/assert.h"
+#include "base/planted_bug.h"
+#include "cluster/standby/shards/close_timestamp.h"
+#include "port/task/combine.h"
 
 #include <fmt/format.h>
 
@@ -8,134 +11,126 @@
 #include <utility>
 
 namespace ostraka::standby {
+namespace {
 
-Switchover::Switchover(Run& run, Follower& follower)
-    : run_(run),
-      follower_(follower),
-      attempt_(run.record.state.attempt),
-      primary_(run.host, run.record.pairing.peer_addresses),
-      deadline_(run.host.executor.make_timer([this] {
-        const std::string error = follower_.status().error;
-        cancel(fmt::format("{} in time{}{}", awaited_, error.empty() ? "" : ": ", error));
-      })) {
-  if (run.record.state.step == SwitchoverStep::cancelling) {
-    announce_cancellation();
-  } else if (run.switchover.attempt != attempt_ ||
-             run.host.executor.now() >= run.switchover.deadline) {
+// Returns the primary's last change.
+port::Task<base::Result<codec::Timestamp>> demote_primary(Run* run) {
+  const ControlRequest request{.kind = ControlKind::demote,
+                               .pair = run->record.pairing.pair,
+                               .attempt = run->record.state.attempt};
+  const base::Instant sent_at = run->host.executor.now();
+  OSTRAKA_CO_ASSIGN(const ControlReply reply,
+                    co_await run->peer->send(request, run->switchover.deadline - sent_at));
+  const std::int64_t waited_ms = (run->host.executor.now() - sent_at).as_milliseconds();
+  const auto before_pause =
+      base::Duration::milliseconds(std::clamp<std::int64_t>(reply.milliseconds, 0, waited_ms));
+  // An earlier run may have paused the writes already.
+  run->switchover.paused_at = std::min(run->switchover.paused_at, sent_at + before_pause);
+  co_return reply.timestamp;
+}
+
+// Returns the timestamp of the takeover. `blocker` says what has failed if the time runs out.
+port::Task<base::Result<codec::Timestamp>> prepare_takeover(Run* run, std::string* blocker) {
+  *blocker = "the primary did not stop its writes";
+  OSTRAKA_CO_ASSIGN(const codec::Timestamp last_change, co_await demote_primary(run));
+
+  *blocker = "the standby did not apply the last changes";
+  OSTRAKA_CO_TRY(co_await run->follower->reach(last_change));
+  OSTRAKA_CO_TRY(co_await run->follower->stop());
+
+  *blocker = "a shard of the standby did not answer";
+  std::vector<model::KeyspaceId> parts;
+  for (const PartMapping& part : run->store.progress().visible_parts()) {
+    parts.push_back(part.local);
+  }
+  const FenceOutcome drained =
+      co_await run->fence({.parts = parts,
+                           .mode = codec::StandbyMode::read_only,
+                           .retention_ms = run->record.pairing.retention_ms,
+                           .expects_copy = true,
+                           .drains = true});
+  if (const Progress& progress = run->store.progress();
+      !drained.lost_writes.empty() || progress.is_damaged || !progress.hidden_parts().empty()) {
+    co_return base::fail(base::ErrorCode::corruption, "the standby's copy is incomplete");
+  }
+
+  // Every change that the follower has made is at or before the timestamp, and every client's write
+  // will be after it. The old primary can therefore follow from exactly there.
+  const codec::Timestamp timestamp = std::max(drained.latest_clock, drained.latest_change);
+  OSTRAKA_CO_TRY(co_await close_timestamp(&run->host.router, std::move(parts), timestamp));
+  co_return timestamp;
+}
+
+port::Task<base::Result<codec::Timestamp>> prepare_takeover_in_time(Run* run) {
+  const base::Instant deadline = run->switchover.deadline;
+  if (run->switchover.attempt != run->record.state.attempt ||
+      run->host.executor.now() >= deadline) {
     // Nobody waits for this attempt, and a change of roles should never come as a surprise.
-    cancel("it was interrupted");
+    co_return base::fail(base::ErrorCode::cancelled, "it was interrupted");
+  }
+  std::string blocker;
+  const auto prepared = co_await port::until(deadline, prepare_takeover(run, &blocker));
+  // The call to the primary has the same deadline, and may notice it first.
+  if (prepared.has_value() && run->host.executor.now() < deadline) {
+    co_return *prepared;
+  }
+  const std::string error = run->follower->status().error;
+  co_return base::fail(base::ErrorCode::deadline_exceeded,
+                       fmt::format("{} in time{}{}", blocker, error.empty() ? "" : ": ", error));
+}
+
+port::Task<> take_over_or_cancel(Run* run) {
+  const std::uint64_t attempt = run->record.state.attempt;
+  const base::Result<codec::Timestamp> timestamp = co_await prepare_takeover_in_time(run);
+  if (timestamp.has_value()) {
+    co_await run->commit([=](Draft& draft) { return take_over(draft, attempt, *timestamp); });
   } else {
-    deadline_->arm(run.switchover.deadline);
-    ask_to_demote();
-  }
-}
-
-void Switchover::describe(Status& status) const {
-  if (const std::string error = primary_.error_text(); !error.empty()) {
-    status.error = "the primary has not confirmed that the switchover is cancelled: " + error;
-  }
-}
-
-void Switchover::ask_to_demote() {
-  awaited_ = "the primary did not stop its writes";
-  const base::Instant sent_at = run_.host.executor.now();
-  primary_.send(
-      {.kind = ControlKind::demote, .pair = run_.record.pairing.pair, .attempt = attempt_},
-      run_.switchover.deadline - sent_at, [this, sent_at](const base::Result<ControlReply>& reply) {
-        if (!reply.has_value()) {
-          cancel(reason_of(reply.error()));
-          return;
-        }
-        const std::int64_t waited_ms = (run_.host.executor.now() - sent_at).as_milliseconds();
-        // An earlier run may have paused the writes already.
-        run_.switchover.paused_at =
-            std::min(run_.switchover.paused_at,
-                     sent_at + base::Duration::milliseconds(
-                                   std::clamp<std::int64_t>(reply->milliseconds, 0, waited_ms)));
-        catch_up(reply->timestamp);
-      });
-}
-
-void Switchover::catch_up(codec::Timestamp last_change) {
-  awaited_ = "the standby did not apply the last changes";
-  follower_.await(last_change, [this](const base::Status& reached) {
-    if (!has_passed(reached)) {
-      return;
+    const std::string reason = reason_of(timestamp.error());
+    if (run->switchover.attempt == attempt && run->switchover.failure.empty()) {
+      run->switchover.failure = reason;
     }
-    follower_.stop([this](const base::Status& stopped) {
-      if (has_passed(stopped)) {
-        close_fences();
-      }
-    });
+    run->host.log.write(cluster::LogLevel::warning, "the switchover is cancelled: " + reason);
+    co_await run->commit([attempt](Draft& draft) { return cancel_switchover(draft, attempt); });
+  }
+  OSTRAKA_UNREACHABLE("the commit that decides an attempt ends the run");
+}
+
+port::Task<> announce_cancellation(Run* run) {
+  // A cluster that has left the pair needs no cancellation, so any outcome ends the attempt.
+  (void)co_await run->peer->repeat({.kind = ControlKind::cancel,
+                                    .pair = run->record.pairing.pair,
+                                    .attempt = run->record.state.attempt});
+  co_await run->commit([](Draft& draft) {
+    draft.record.state.step = SwitchoverStep::none;
+    return base::Status();
   });
 }
 
-void Switchover::close_fences() {
-  awaited_ = "a shard of the standby did not answer";
-  for (const PartMapping& part : run_.store.progress().visible_parts()) {
-    parts_.push_back(part.local);
+}  // namespace
+
+port::Task<> run_switchovers(Run* run) {
+  while (true) {
+    while (run->record.state.step == SwitchoverStep::none) {
+      co_await run->changed.wait();
+    }
+    run->peer.emplace(run->host, run->record.pairing.peer_addresses);
+    if (run->record.state.step == SwitchoverStep::cancelling) {
+      co_await announce_cancellation(run);
+    } else {
+      co_await take_over_or_cancel(run);
+    }
+    run->peer.reset();
   }
-  fences_ = run_.fence({.parts = parts_,
-                        .mode = codec::StandbyMode::read_only,
-                        .retention_ms = run_.record.pairing.retention_ms,
-                        .expects_copy = true,
-                        .drains = true},
-                       std::bind_front(&Switchover::close_timestamp_and_take_over, this));
 }
 
-// Every change that the follower has made is at or before the timestamp, and every client's write
-// will be after it. The old primary can therefore follow from exactly there.
-void Switchover::close_timestamp_and_take_over(const FenceOutcome& outcome) {
-  const Progress& progress = run_.store.progress();
-  if (!outcome.lost_writes.empty() || progress.is_damaged || !progress.hidden_parts().empty()) {
-    cancel("the standby's copy is incomplete");
-    return;
-  }
-  const codec::Timestamp timestamp = std::max(outcome.latest_clock, outcome.latest_change);
-  closing_ = close_timestamp(run_.host.executor, run_.host.router, parts_, timestamp,
-                             [this, timestamp](const base::Status& closed) {
-                               if (has_passed(closed)) {
-                                 is_decided_ = true;
-                                 run_.commit(
-                                     [attempt = attempt_, timestamp](Draft& draft) {
-                                       return take_over(draft, attempt, timestamp);
-                                     },
-                                     nullptr);
-                               }
-                             });
-}
-
-bool Switchover::has_passed(const base::Status& step) {
-  if (!step.has_value()) {
-    cancel(reason_of(step.error()));
-  }
-  return !is_decided_;
-}
-
-void Switchover::cancel(const std::string& reason) {
-  if (std::exchange(is_decided_, true)) {
-    return;
-  }
-  if (run_.switchover.attempt == attempt_ && run_.switchover.failure.empty()) {
-    run_.switchover.failure = reason;
-  }
-  run_.host.log.write(cluster::LogLevel::warning, "the switchover is cancelled: " + reason);
-  run_.commit([attempt = attempt_](Draft& draft) { return cancel_switchover(draft, attempt); },
-              nullptr);
-}
-
-// A cluster that has left the pair needs no cancellation, so any outcome ends the attempt.
-void Switchover::announce_cancellation() {
-  primary_.repeat(
-      {.kind = ControlKind::cancel, .pair = run_.record.pairing.pair, .attempt = attempt_},
-      [this](const base::Result<ControlReply>&) {
-        run_.commit(
-            [](Draft& draft) {
-              draft.record.state.step = SwitchoverStep::none;
-              return base::Status();
-            },
-            nullptr);
-      });
+port::Task<> run_demotion(Run* run, std::vector<model::KeyspaceId> parts) {
+  // A prepared transaction still commits behind the fence, after any change that is known before.
+  const FenceOutcome drained =
+      co_await run->fence({.parts = std::move(parts),
+                           .mode = codec::StandbyMode::read_only,
+                           .retention_ms = run->record.pairing.retention_ms,
+                           .drains = !planted(base::PlantedBug::standby_switchover_undrained)});
+  run->final_change = drained.latest_change;
 }
 
 }  // namespace ostraka::standby

@@ -1,53 +1,43 @@
 #include "cluster/standby/sync/catch_up.h"
 
 #include "cluster/standby/sync/mode_record.h"
+#include "codec/txn/mvcc.h"
+#include "port/task/wait.h"
 
 namespace ostraka::standby {
 
-CatchUp::CatchUp(const LocalCluster& cluster, cluster::DirectoryAccess& directory)
-    : cluster_(cluster),
-      directory_(directory),
-      client_(cluster.executor, cluster.router),
-      began_(cluster.executor.now()),
-      timer_(cluster.executor.make_timer(
-          [this] { timestamp_.has_value() ? poll() : read_keyspaces(); })) {
-  read_keyspaces();
+bool CatchUp::poll() {
+  if (!is_done_ && tasks_.empty()) {
+    tasks_.spawn(wait(), [this] { is_done_ = true; });
+  }
+  return is_done_;
 }
 
-// The node's own map may lack a keyspace to which another node has written.
-void CatchUp::read_keyspaces() {
-  directory_.read(
-      [this, alive = std::weak_ptr(alive_)](const base::Result<cluster::ReadDirectory>& read) {
-        if (alive.expired()) {
-          return;
-        }
-        if (!read.has_value()) {
-          repeat();
-          return;
-        }
-        Footprint everything;
-        everything.add_everything(read->directory);
-        last_part_ = everything.last_part();
-        survey_ =
-            std::make_unique<WriteSurvey>(cluster_, everything, [this](codec::Timestamp timestamp) {
-              timestamp_ = timestamp;
-              poll();
-            });
-      });
-}
+port::Task<> CatchUp::wait() {
+  const auto pause = [this, began = cluster_.executor.now()] {
+    return port::delay(poll_pause_after(cluster_.executor.now() - began));
+  };
 
-void CatchUp::poll() {
-  read_mode_record(cluster_.executor, client_, [this](const base::Result<ModeRecord>& record) {
-    is_done_ = record.has_value() && record->confirmation.covers(last_part_, *timestamp_);
-    if (!is_done_) {
-      repeat();
+  // The node's own map may lack a keyspace to which another node has written.
+  base::Result<cluster::ReadDirectory> read = co_await directory_.read();
+  while (!read.has_value()) {
+    co_await pause();
+    read = co_await directory_.read();
+  }
+  Footprint everything;
+  everything.add_everything(read->directory);
+
+  const port::Completion<codec::Timestamp> found;
+  const TimestampQuery query(cluster_, everything, found.callback());
+  const codec::Timestamp timestamp = co_await found;
+
+  while (true) {
+    const base::Result<ModeRecord> record = co_await read_mode_record(&cluster_);
+    if (record.has_value() && record->confirmation.covers(everything.last_part(), timestamp)) {
+      co_return;
     }
-  });
-}
-
-void CatchUp::repeat() {
-  const base::Instant now = cluster_.executor.now();
-  timer_->arm(now + poll_pause_after(now - began_));
+    co_await pause();
+  }
 }
 
 }  // namespace ostraka::standby

@@ -1,41 +1,30 @@
 // Waits until the standby has confirmed every write that completed before the wait began.
 //
-// It has no deadline, so the caller gives up by destroying it. Threads: one reactor. Destruction
-// runs no callbacks.
+// It has no deadline, so the caller gives up by destroying it. Threads: one reactor.
 #pragma once
 
 #include "cluster/directory/directory_access.h"
-#include "cluster/standby/sync/write_survey.h"
-#include "codec/txn/mvcc.h"
-#include "port/executor.h"
-#include "routing/router/callback_client.h"
-
-#include <memory>
-#include <optional>
+#include "cluster/standby/sync/timestamp_query.h"
+#include "port/task/task.h"
+#include "port/task/task_group.h"
 
 namespace ostraka::standby {
 
 class CatchUp {
  public:
-  CatchUp(const LocalCluster& cluster, cluster::DirectoryAccess& directory);
+  CatchUp(const LocalCluster& cluster, cluster::DirectoryAccess& directory)
+      : cluster_(cluster), directory_(directory) {}
 
-  [[nodiscard]] bool is_done() const { return is_done_; }
+  // Whether the wait has ended. The first call begins it.
+  [[nodiscard]] bool poll();
 
  private:
-  void read_keyspaces();
-  void poll();
-  void repeat();
+  port::Task<> wait();
 
   const LocalCluster& cluster_;
   cluster::DirectoryAccess& directory_;
-  router::CallbackClient client_;
-  const base::Instant began_;
-  std::unique_ptr<WriteSurvey> survey_;
-  model::KeyspaceId last_part_;
-  std::optional<codec::Timestamp> timestamp_;
   bool is_done_ = false;
-  std::unique_ptr<port::Timer> timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  port::TaskGroup tasks_{cluster_.executor};
 };
 
 }  // namespace ostraka::standby

@@ -59,7 +59,7 @@ class FakeCluster final : public router::Router {
                                       .latest_change = 100,
                                       .retention_ms = 1};
       };
-  std::vector<std::pair<model::KeyspaceId, std::string>> surveyed;
+  std::vector<std::pair<model::KeyspaceId, std::string>> queried;
   std::map<std::string, std::string> stored;  // in model::kStandbyKeyspace
   std::vector<router::Call*> executed;        // the calls of clients
   std::deque<std::pair<const router::Session*, router::Call*>> slow_calls;
@@ -94,7 +94,7 @@ class FakeCluster final : public router::Router {
     std::string results;
     codec::ResultWriter out(results);
     if (operation.code == OpCode::change_log_status) {
-      surveyed.emplace_back(operation.keyspace, operation.key);
+      queried.emplace_back(operation.keyspace, operation.key);
       codec::write_change_log_status(status_at(operation.keyspace, operation.key), out);
     } else if (operation.keyspace == model::kDirectoryKeyspace) {
       if (!has_leader) {

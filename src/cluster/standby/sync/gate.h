@@ -13,7 +13,7 @@
 #include "base/result.h"
 #include "cluster/standby/sync/footprint.h"
 #include "cluster/standby/sync/reply_holder.h"
-#include "cluster/standby/sync/write_survey.h"
+#include "cluster/standby/sync/timestamp_query.h"
 #include "model/directory.h"
 #include "routing/router/router.h"
 

@@ -95,7 +95,7 @@ TEST_F(GateTest, HoldsAWriteUntilItsShardsLatestChangeIsConfirmed) {
   run();
   EXPECT_EQ(write, "pending");
   EXPECT_EQ(session_->in_flight(), 1U);
-  EXPECT_THAT(cluster_.surveyed, ElementsAre(Pair(kOrders, "m")));
+  EXPECT_THAT(cluster_.queried, ElementsAre(Pair(kOrders, "m")));
   confirm(100);
   EXPECT_EQ(write, "done");
   EXPECT_EQ(session_->in_flight(), 0U);
@@ -172,7 +172,7 @@ TEST_F(GateTest, FollowsASplitThatTheMapDoesNotShow) {
   const std::string& write = send(OpCode::set, kOrders, "k");
   confirm(199);
   EXPECT_EQ(write, "pending");
-  EXPECT_THAT(cluster_.surveyed, ElementsAre(Pair(kOrders, ""), Pair(kOrders, "f")));
+  EXPECT_THAT(cluster_.queried, ElementsAre(Pair(kOrders, ""), Pair(kOrders, "f")));
 }
 
 TEST_F(GateTest, AScriptWaitsForEveryFollowedShard) {
@@ -180,7 +180,7 @@ TEST_F(GateTest, AScriptWaitsForEveryFollowedShard) {
   const std::string& script = send(OpCode::run_script, kDatabase3);
   run();
   EXPECT_EQ(script, "pending");
-  EXPECT_EQ(cluster_.surveyed.size(), 16U + 1 + 2);
+  EXPECT_EQ(cluster_.queried.size(), 16U + 1 + 2);
 }
 
 TEST_F(GateTest, HoldsTheCommitOfATransactionThatMayHaveWritten) {

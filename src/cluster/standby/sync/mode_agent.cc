@@ -1,5 +1,8 @@
 #include "cluster/standby/sync/mode_agent.h"
 
+#include "base/assert.h"
+#include "port/task/combine.h"
+
 #include <utility>
 
 namespace ostraka::standby {
@@ -13,17 +16,16 @@ constexpr base::Duration kModeAgentStepTime = base::Duration::seconds(15);
 }  // namespace
 
 ModeAgent::ModeAgent(Parts parts)
-    : parts_(std::move(parts)),
-      executor_(parts_.host.cluster.executor),
-      client_(executor_, parts_.router),
-      problem_(parts_.host.log),
-      timer_(executor_.make_timer([this] { begin_step(); })) {}
+    : parts_(std::move(parts)), executor_(parts_.host.cluster.executor), problem_(parts_.host.log) {
+  tasks_.spawn(run());
+}
 
 void ModeAgent::on_cluster_changed() {
   const ModeRecord& local = parts_.local;
-  const bool is_new = duty_ == nullptr || local.pairing.sync != record_.pairing.sync;
-  if (local.pairing.sync != SyncMode::off && is_new && !is_in_step_) {
-    timer_->arm(executor_.now());
+  const bool has_handler = controller_.has_value() || failover_.has_value();
+  const bool is_new = !has_handler || local.pairing.sync != record_.pairing.sync;
+  if (local.pairing.sync != SyncMode::off && is_new) {
+    changed_.notify_all();
   }
 }
 
@@ -32,60 +34,77 @@ void ModeAgent::describe(SyncStatus& status) const {
   if (local.pairing.sync == SyncMode::off) {
     return;
   }
-  if (duty_ != nullptr && is_same_epoch(local.pairing, record_.pairing)) {
-    duty_->describe(status);
+  if (is_same_epoch(local.pairing, record_.pairing)) {
+    if (controller_.has_value()) {
+      controller_->describe(status);
+    } else if (failover_.has_value()) {
+      status.is_failover_automatic = failover_->is_ready();
+    }
   }
   status.error = problem_.text();
 }
 
-void ModeAgent::begin_step() {
-  if (is_in_step_) {
-    duty_.reset();
-    end_step(base::fail(base::ErrorCode::deadline_exceeded, "a shard does not answer"));
-    return;
+port::Task<> ModeAgent::run() {
+  base::Instant due = base::Instant::never();
+  while (true) {
+    co_await changed_.wait(due);
+    const bool is_off = parts_.local.pairing.sync == SyncMode::off;
+    if (is_off || !parts_.leads_meta_shard()) {
+      end_handler();
+      problem_.set({});
+      due = is_off ? base::Instant::never() : executor_.now() + kModeAgentPause;
+      continue;
+    }
+    const base::Status status = co_await step();
+    problem_.set(status.has_value() ? "" : status.error().to_string());
+    const bool is_changing =
+        record_.pairing.sync != SyncMode::on || parts_.local.pairing.sync != SyncMode::on;
+    due = executor_.now() +
+          (is_changing && status.has_value() ? kModeAgentPauseInChange : kModeAgentPause);
   }
-  const bool is_off = parts_.local.pairing.sync == SyncMode::off;
-  if (is_off || !parts_.leads_meta_shard()) {
-    duty_.reset();
-    problem_.set({});
-    timer_->arm(is_off ? base::Instant::never() : executor_.now() + kModeAgentPause);
-    return;
-  }
-  is_in_step_ = true;
-  read_mode_record(executor_, client_, [this](const base::Result<ModeRecord>& record) {
-    record.has_value() ? on_record(*record) : end_step(std::unexpected(record.error()));
-  });
 }
 
-void ModeAgent::on_record(const ModeRecord& record) {
-  const Pairing& pairing = record.pairing;
-  if (record.is_primary() != record_.is_primary() || !is_same_epoch(pairing, record_.pairing) ||
-      pairing.lock != record_.pairing.lock) {
-    duty_.reset();
+port::Task<base::Status> ModeAgent::step() {
+  OSTRAKA_CO_ASSIGN(ModeRecord record, co_await read_mode_record(&parts_.host.cluster));
+  if (record.is_primary() != record_.is_primary() ||
+      !is_same_epoch(record.pairing, record_.pairing) ||
+      record.pairing.lock != record_.pairing.lock) {
+    end_handler();
   }
-  record_ = record;
-  const bool may_fail_over = record.role == model::ClusterRole::standby &&
-                             pairing.sync != SyncMode::off && !pairing.lock.urls.empty();
-  if (!record.awaits_standby() && !may_fail_over) {
-    duty_.reset();
-    end_step({});
-    return;
+  record_ = std::move(record);
+  const std::optional<base::Status> status =
+      co_await port::until(executor_.now() + kModeAgentStepTime, step_of_role());
+  OSTRAKA_ASSERT(!controller_.has_value() || !failover_.has_value(),
+                 "a handler ends with its role");
+  if (!status.has_value()) {
+    end_handler();
+    co_return base::fail(base::ErrorCode::deadline_exceeded, "a shard does not answer");
   }
-  if (duty_ == nullptr) {
-    duty_ = may_fail_over ? make_failover_duty(parts_.host, parts_.router, pairing, parts_.promote)
-                          : make_primary_duty(parts_.host, parts_.directory, pairing);
-  }
-  timer_->arm(executor_.now() + kModeAgentStepTime);
-  duty_->step(pairing, [this](const base::Status& status) { end_step(status); });
+  co_return *status;
 }
 
-void ModeAgent::end_step(const base::Status& status) {
-  is_in_step_ = false;
-  problem_.set(status.has_value() ? "" : status.error().to_string());
-  const bool is_changing =
-      record_.pairing.sync != SyncMode::on || parts_.local.pairing.sync != SyncMode::on;
-  timer_->arm(executor_.now() +
-              (is_changing && status.has_value() ? kModeAgentPauseInChange : kModeAgentPause));
+port::Task<base::Status> ModeAgent::step_of_role() {
+  const Pairing& pairing = record_.pairing;
+  if (record_.awaits_standby()) {
+    if (!controller_.has_value()) {
+      controller_.emplace(parts_.host, parts_.directory, pairing);
+    }
+    co_return co_await controller_->step(pairing);
+  }
+  if (record_.role == model::ClusterRole::standby && pairing.sync != SyncMode::off &&
+      !pairing.lock.urls.empty()) {
+    if (!failover_.has_value()) {
+      failover_.emplace(parts_.host, parts_.router, pairing, parts_.promote);
+    }
+    co_return co_await failover_->step();
+  }
+  end_handler();
+  co_return {};
+}
+
+void ModeAgent::end_handler() {
+  controller_.reset();
+  failover_.reset();
 }
 
 }  // namespace ostraka::standby

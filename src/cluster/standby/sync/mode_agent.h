@@ -1,20 +1,26 @@
-// Runs the duty (mode_duty.h) that the cluster's role and mode call for, while this node leads the
-// meta shard. It is idle while the mode is off.
+// While this node leads the meta shard, repeats the steps of a primary (mode_controller.h) or of a
+// standby (failover.h). It is idle while the mode is off.
+//
+// Such a handler serves one role and one epoch of the mode. It keeps nothing that a successor
+// needs, and all its writes are compare-and-set, so a deposed leader does no harm.
 //
 // Threads: one reactor. Everything passed in outlives it. Destruction runs no callbacks.
 #pragma once
 
 #include "cluster/directory/directory_access.h"
+#include "cluster/standby/sync/failover.h"
 #include "cluster/standby/sync/mode.h"
-#include "cluster/standby/sync/mode_duty.h"
+#include "cluster/standby/sync/mode_controller.h"
 #include "cluster/standby/sync/mode_record.h"
 #include "cluster/standby/sync/sync_host.h"
 #include "port/executor.h"
-#include "routing/router/callback_client.h"
+#include "port/task/task.h"
+#include "port/task/task_group.h"
+#include "port/task/wait.h"
 #include "routing/router/cluster_router.h"
 
 #include <functional>
-#include <memory>
+#include <optional>
 
 namespace ostraka::standby {
 
@@ -36,18 +42,19 @@ class ModeAgent {
   void describe(SyncStatus& status) const;
 
  private:
-  void begin_step();
-  void on_record(const ModeRecord& record);
-  void end_step(const base::Status& status);
+  port::Task<> run();
+  port::Task<base::Status> step();
+  port::Task<base::Status> step_of_role();
+  void end_handler();
 
   const Parts parts_;
   port::Executor& executor_;
-  router::CallbackClient client_;
-  std::unique_ptr<ModeDuty> duty_;
-  ModeRecord record_;  // of the duty
-  bool is_in_step_ = false;
+  std::optional<ModeController> controller_;
+  std::optional<Failover> failover_;
+  ModeRecord record_;  // of the handler
   Problem problem_;
-  std::unique_ptr<port::Timer> timer_;
+  port::Condition changed_;
+  port::TaskGroup tasks_{executor_};
 };
 
 }  // namespace ostraka::standby

@@ -1,9 +1,13 @@
 #include "cluster/standby/sync/mode_change.h"
 
-#include "cluster/standby/sync/mode_duty.h"
+#include "cluster/standby/lock/lock_store.h"
+#include "cluster/standby/sync/catch_up.h"
+#include "cluster/standby/sync/mode_record.h"
+#include "port/task/combine.h"
 
 #include <fmt/format.h>
 
+#include <optional>
 #include <utility>
 
 namespace ostraka::standby {
@@ -12,6 +16,98 @@ namespace {
 constexpr base::Duration kModeChangeTime = base::Duration::seconds(7);
 constexpr base::Duration kModeChangePause = base::Duration::milliseconds(100);
 constexpr std::size_t kLockUrlsMax = 16;
+
+std::unexpected<base::Error> unusable_lock(const base::Error& error) {
+  return base::fail(base::ErrorCode::invalid_argument,
+                    "the mode is unchanged, because the lock cannot be used: " + error.to_string());
+}
+
+class ModeChange {
+ public:
+  ModeChange(const SyncHost& host, cluster::DirectoryAccess& directory, ModeOrder order,
+             std::function<bool()> is_armed)
+      : host_(host),
+        directory_(directory),
+        order_(std::move(order)),
+        is_armed_(std::move(is_armed)) {}
+
+  port::Task<base::Status> run() {
+    do {
+      OSTRAKA_CO_TRY(co_await await_lock_and_standby());
+      outcome_ = base::fail(base::ErrorCode::unknown_outcome, "the change of the mode");
+      outcome_ = co_await edit_primary_pairing(
+          directory_, [this](Pairing& pairing) { pairing = apply_order(pairing, order_); });
+      // After a concurrent change of the directory, the checks are repeated.
+      if (!outcome_.has_value() && outcome_.error().code != base::ErrorCode::stale_epoch) {
+        co_return outcome_;
+      }
+      co_await port::delay(kModeChangePause);
+    } while (!outcome_.has_value());
+
+    while (true) {
+      OSTRAKA_CO_ASSIGN(const ModeRecord record, co_await read_record());
+      if (is_in_effect(record.pairing)) {
+        co_return {};
+      }
+      co_await port::delay(kModeChangePause);
+    }
+  }
+
+  // The answer if the time runs out.
+  [[nodiscard]] const base::Status& outcome_so_far() const { return outcome_; }
+
+ private:
+  port::Task<base::Status> await_lock_and_standby() {
+    while (true) {
+      OSTRAKA_CO_ASSIGN(const ModeRecord record, co_await read_record());
+      const Pairing& pairing = record.pairing;
+      OSTRAKA_CO_TRY(check_is_paired_primary(record.role, pairing));
+      if (!order_.lock.urls.empty() && order_.lock != pairing.lock && !has_reached_lock_) {
+        OSTRAKA_CO_TRY(co_await probe_lock(pairing.pair));
+        has_reached_lock_ = true;
+      } else if (order_.is_synchronous && pairing.sync == SyncMode::off && !catch_up_.poll()) {
+        outcome_ = base::fail(base::ErrorCode::busy,
+                              "the mode is unchanged, because the standby has not caught up: see "
+                              "'ostraka standby status' there");
+        co_await port::delay(kModeChangePause);
+      } else {
+        co_return {};
+      }
+    }
+  }
+
+  port::Task<base::Status> probe_lock(PairId pair) {
+    LockStore lock(host_.ports, host_.options, {.pair = pair, .lock = order_.lock});
+    const port::RetryPolicy policy{
+        .on = port::RetryOn::any_error,
+        .pause = kModeChangePause,
+        .attempts_max = order_.lock.urls.size() + 1,
+        .on_retry = [this](const base::Error& error) { outcome_ = unusable_lock(error); }};
+    const base::Result<LockView> view =
+        co_await port::retry(policy, [&lock] { return lock.read(std::nullopt); });
+    co_return view.has_value() ? base::Status() : unusable_lock(view.error());
+  }
+
+  port::Task<base::Result<ModeRecord>> read_record() {
+    return port::retry({.on = port::RetryOn::any_error, .pause = kModeChangePause},
+                       [this] { return read_mode_record(&host_.cluster); });
+  }
+
+  [[nodiscard]] bool is_in_effect(const Pairing& pairing) const {
+    if (!order_.is_synchronous) {
+      return pairing.sync == SyncMode::off;
+    }
+    return pairing.sync == SyncMode::on && (order_.lock.urls.empty() || is_armed_());
+  }
+
+  const SyncHost& host_;
+  cluster::DirectoryAccess& directory_;
+  const ModeOrder order_;
+  const std::function<bool()> is_armed_;
+  bool has_reached_lock_ = false;
+  CatchUp catch_up_{host_.cluster, directory_};
+  base::Status outcome_ = base::fail(base::ErrorCode::no_leader);
+};
 
 }  // namespace
 
@@ -44,99 +140,12 @@ base::Result<ModeOrder> checked_order(ModeOrder order) {
   return order;
 }
 
-ModeChange::ModeChange(const SyncHost& host, cluster::DirectoryAccess& directory, ModeOrder order,
-                       std::function<bool()> is_armed, OnDone done)
-    : host_(host),
-      directory_(directory),
-      client_(host.cluster.executor, host.cluster.router),
-      order_(std::move(order)),
-      is_armed_(std::move(is_armed)),
-      done_(std::move(done)),
-      outcome_at_deadline_(base::fail(base::ErrorCode::no_leader)),
-      step_timer_(host.cluster.executor.make_timer([this] { begin_step(); })),
-      deadline_timer_(host.cluster.executor.make_timer([this] { finish(outcome_at_deadline_); })) {
-  deadline_timer_->arm(host.cluster.executor.now() + kModeChangeTime);
-  begin_step();
+port::Task<base::Status> change_mode(const SyncHost* host, cluster::DirectoryAccess* directory,
+                                     ModeOrder order, std::function<bool()> is_armed) {
+  ModeChange change(*host, *directory, std::move(order), std::move(is_armed));
+  const std::optional<base::Status> outcome =
+      co_await port::until(host->cluster.executor.now() + kModeChangeTime, change.run());
+  co_return outcome.value_or(change.outcome_so_far());
 }
-
-void ModeChange::begin_step() {
-  read_mode_record(host_.cluster.executor, client_, [this](const base::Result<ModeRecord>& record) {
-    record.has_value() ? on_record(*record) : repeat(outcome_at_deadline_);
-  });
-}
-
-void ModeChange::on_record(const ModeRecord& record) {
-  const Pairing& pairing = record.pairing;
-  if (is_committed_) {
-    is_in_effect(pairing) ? finish({}) : repeat({});
-    return;
-  }
-  if (base::Status paired = check_is_paired_primary(record.role, pairing); !paired.has_value()) {
-    finish(std::move(paired));
-    return;
-  }
-  if (!order_.lock.urls.empty() && order_.lock != pairing.lock && !has_reached_lock_) {
-    probe_lock(pairing);
-    return;
-  }
-  if (order_.is_synchronous && pairing.sync == SyncMode::off) {
-    if (catch_up_ == nullptr) {
-      catch_up_ = std::make_unique<CatchUp>(host_.cluster, directory_);
-    }
-    if (!catch_up_->is_done()) {
-      repeat(base::fail(base::ErrorCode::busy,
-                        "the mode is unchanged, because the standby has not caught up: see "
-                        "'ostraka standby status' there"));
-      return;
-    }
-  }
-  commit();
-}
-
-void ModeChange::probe_lock(const Pairing& pairing) {
-  if (!lock_.has_value()) {
-    lock_.emplace(host_.ports, host_.options, Pairing{.pair = pairing.pair, .lock = order_.lock});
-  }
-  lock_->read(std::nullopt, [this](const base::Result<LockView>& view) {
-    has_reached_lock_ = view.has_value();
-    if (has_reached_lock_) {
-      begin_step();
-      return;
-    }
-    base::Status refusal = base::fail(
-        base::ErrorCode::invalid_argument,
-        "the mode is unchanged, because the lock cannot be used: " + view.error().to_string());
-    ++failed_probes_ > order_.lock.urls.size() ? finish(std::move(refusal))
-                                               : repeat(std::move(refusal));
-  });
-}
-
-void ModeChange::commit() {
-  outcome_at_deadline_ = base::fail(base::ErrorCode::unknown_outcome, "the change of the mode");
-  edit_primary_pairing(
-      directory_, alive_, [this](Pairing& pairing) { pairing = apply_order(pairing, order_); },
-      [this](base::Status changed) {
-        is_committed_ = changed.has_value();
-        if (is_committed_ || changed.error().code == base::ErrorCode::stale_epoch) {
-          repeat(std::move(changed));
-        } else {
-          finish(std::move(changed));
-        }
-      });
-}
-
-bool ModeChange::is_in_effect(const Pairing& pairing) const {
-  if (!order_.is_synchronous) {
-    return pairing.sync == SyncMode::off;
-  }
-  return pairing.sync == SyncMode::on && (order_.lock.urls.empty() || is_armed_());
-}
-
-void ModeChange::repeat(base::Status obstacle) {
-  outcome_at_deadline_ = std::move(obstacle);
-  step_timer_->arm(host_.cluster.executor.now() + kModeChangePause);
-}
-
-void ModeChange::finish(base::Status status) { std::exchange(done_, nullptr)(std::move(status)); }
 
 }  // namespace ostraka::standby

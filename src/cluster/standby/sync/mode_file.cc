@@ -1,8 +1,9 @@
 #include "cluster/standby/sync/mode_file.h"
 
+#include "port/task/wait.h"
+
 #include <string>
 #include <string_view>
-#include <utility>
 
 namespace ostraka::standby {
 namespace {
@@ -35,28 +36,14 @@ base::Status write_mode_file(port::FileSystem& files, StoredMode mode) {
 
 }  // namespace
 
-ModeFile::ModeFile(port::Executor& executor, port::FileSystem& files)
-    : executor_(executor), files_(files), stored_(read_mode_file(files)) {}
+ModeFile::ModeFile(port::FileSystem& files) : files_(files), stored_(read_mode_file(files)) {}
 
-void ModeFile::store(StoredMode mode, std::move_only_function<void(base::Status)> done) {
-  if (writing_ != nullptr) {
-    return;
-  }
+port::Task<base::Status> ModeFile::store(StoredMode mode) {
   stored_.reset();
-  writing_ = std::make_shared<bool>(true);
-  const auto status = std::make_shared<base::Status>();
-  executor_.run_blocking(
-      kModeFileLane, [&files = files_, mode, status] { *status = write_mode_file(files, mode); },
-      [this, alive = std::weak_ptr(writing_), mode, status, done = std::move(done)]() mutable {
-        if (alive.expired()) {
-          return;
-        }
-        writing_.reset();
-        if (status->has_value()) {
-          stored_ = mode;
-        }
-        done(*status);
-      });
+  const auto write = [&files = files_, mode] { return write_mode_file(files, mode); };
+  OSTRAKA_CO_TRY(co_await port::run_blocking(kModeFileLane, write));
+  stored_ = mode;
+  co_return {};
 }
 
 }  // namespace ostraka::standby

@@ -19,11 +19,8 @@ base::Result<base::ByteView> take_stored_string(codec::ResultReader& results) {
   return value.kind == codec::ValueKind::bytes ? value.bytes : base::ByteView();
 }
 
-base::Result<ModeRecord> mode_record_of(const base::Result<std::string>& results) {
-  if (!results.has_value()) {
-    return std::unexpected(results.error());
-  }
-  codec::ResultReader reader(*results);
+base::Result<ModeRecord> mode_record_of(base::ByteView results) {
+  codec::ResultReader reader(results);
   OSTRAKA_ASSIGN(const base::ByteView record, take_stored_string(reader));
   OSTRAKA_ASSIGN(const base::ByteView confirmed, take_stored_string(reader));
   model::Directory directory;
@@ -42,18 +39,49 @@ base::Result<ModeRecord> mode_record_of(const base::Result<std::string>& results
 
 }  // namespace
 
-void read_mode_record(port::Executor& executor, router::CallbackClient& client,
-                      std::move_only_function<void(base::Result<ModeRecord>)> on_read) {
+port::Task<base::Result<ModeRecord>> read_mode_record(const LocalCluster* cluster) {
   codec::CommandBuilder command;
   command.add({.code = codec::OpCode::get,
                .keyspace = model::kDirectoryKeyspace,
                .key = codec::directory_key(model::StandbyId())});
   command.add(
       {.code = codec::OpCode::get, .keyspace = model::kStandbyKeyspace, .key = kConfirmationKey});
-  client.ask(std::move(command), executor.now() + kModeRequestTimeout,
-             [on_read = std::move(on_read)](const base::Result<std::string>& results) mutable {
-               on_read(mode_record_of(results));
-             });
+  const base::Instant deadline = cluster->executor.now() + kModeRequestTimeout;
+  OSTRAKA_CO_ASSIGN(const std::string results,
+                    co_await cluster->client().call(std::move(command), deadline));
+  co_return mode_record_of(results);
+}
+
+base::Status check_is_paired_primary(model::ClusterRole role, const Pairing& pairing) {
+  if (role != model::ClusterRole::primary) {
+    return base::fail(base::ErrorCode::invalid_argument,
+                      "this cluster is not the primary: change the mode on the primary");
+  }
+  if (pairing.pair.id == 0 || pairing.retention_ms == 0) {
+    return base::fail(base::ErrorCode::invalid_argument,
+                      "this cluster has no standby: run 'ostraka standby follow' on another "
+                      "cluster first");
+  }
+  return {};
+}
+
+port::Task<base::Status> edit_primary_pairing(cluster::DirectoryAccess& directory,
+                                              std::function<void(Pairing&)> edit) {
+  return directory.update(
+      [edit =
+           std::move(edit)](cluster::ReadDirectory& now) -> base::Result<cluster::DirectoryChange> {
+        model::StandbyRecord record = now.directory.standby;
+        OSTRAKA_ASSIGN(Pairing pairing, decode_pairing(record.pairing));
+        OSTRAKA_TRY(check_is_paired_primary(record.role, pairing));
+        edit(pairing);
+        record.pairing = encode(pairing);
+        cluster::DirectoryChange change;
+        if (record != now.directory.standby) {
+          change.put(record);
+        }
+        return change;
+      },
+      /*attempts_max=*/1);
 }
 
 std::string acknowledgement_key(model::NodeId node) {

@@ -1,17 +1,18 @@
 // Reads and changes the replicated state of synchronous mode at the leader of the meta shard.
 //
-// Format: docs/formats/standby.md. Threads: one reactor. Callbacks run in a later turn.
+// Format: docs/formats/standby.md. Threads: one reactor.
 #pragma once
 
 #include "base/result.h"
+#include "cluster/directory/directory_access.h"
 #include "cluster/standby/pairing.h"
 #include "cluster/standby/source/confirmation.h"
+#include "cluster/standby/sync/timestamp_query.h"
 #include "codec/command/operation.h"
 #include "model/directory.h"
 #include "model/ids.h"
 #include "model/membership.h"
-#include "port/executor.h"
-#include "routing/router/callback_client.h"
+#include "port/task/task.h"
 
 #include <functional>
 #include <span>
@@ -42,8 +43,14 @@ struct ModeRecord {
 }
 
 // A linearizable read. Errors: those of the router; malformed, format_unknown.
-void read_mode_record(port::Executor& executor, router::CallbackClient& client,
-                      std::move_only_function<void(base::Result<ModeRecord>)> on_read);
+port::Task<base::Result<ModeRecord>> read_mode_record(const LocalCluster* cluster);
+
+// Errors: invalid_argument.
+[[nodiscard]] base::Status check_is_paired_primary(model::ClusterRole role, const Pairing& pairing);
+// Changes the pairing of a primary by one compare-and-set.
+// Errors: those of check_is_paired_primary() and of DirectoryAccess.
+port::Task<base::Status> edit_primary_pairing(cluster::DirectoryAccess& directory,
+                                              std::function<void(Pairing&)> edit);
 
 // A node acknowledges the mode by storing this value at its key in model::kStandbyKeyspace. The
 // value names the members that the node knows: once all agree, none of them still forwards the

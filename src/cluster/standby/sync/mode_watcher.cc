@@ -1,5 +1,7 @@
 #include "cluster/standby/sync/mode_watcher.h"
 
+#include "base/assert.h"
+
 #include <utility>
 
 namespace ostraka::standby {
@@ -13,18 +15,17 @@ constexpr base::Duration kWatcherPollPause = base::Duration::seconds(1);
 ModeWatcher::ModeWatcher(const SyncHost& host, Gate& gate)
     : host_(host),
       gate_(gate),
-      client_(host.cluster.executor, host.cluster.router),
-      file_(host.cluster.executor, host.files),
+      file_(host.files),
       stored_at_start_(file_.stored().value_or(StoredMode::locked)),
       lock_problem_(host.log),
-      file_problem_(host.log),
-      timer_(host.cluster.executor.make_timer([this] { begin_round(); })) {
+      file_problem_(host.log) {
   if (shows_no_mode() && host_.has_applied_admission()) {
     known_ = local_;
   } else {
     wake();
   }
   update_policy();
+  tasks_.spawn(run());
 }
 
 bool ModeWatcher::shows_no_mode() const {
@@ -86,53 +87,51 @@ void ModeWatcher::update_policy() {
 }
 
 void ModeWatcher::wake() {
-  if (is_in_round_) {
-    is_woken_ = true;
-  } else {
-    timer_->arm(host_.cluster.executor.now());
+  is_woken_ = true;
+  woken_.notify_all();
+}
+
+port::Task<> ModeWatcher::run() {
+  base::Instant due = base::Instant::never();
+  while (true) {
+    co_await woken_.wait(is_woken_ ? host_.cluster.executor.now() : due);
+    due = co_await run_round();
   }
 }
 
-void ModeWatcher::begin_round() {
-  if (!known_.has_value()) {
-    const bool is_admitted = host_.has_applied_admission();  // may call on_directory()
-    if (shows_no_mode() && !is_admitted) {
-      timer_->arm(host_.cluster.executor.now() + kWatcherRetryPause);
-      return;
-    }
-    if (shows_no_mode()) {
-      known_ = local_;
-      update_policy();
-    }
+port::Task<base::Instant> ModeWatcher::run_round() {
+  port::Executor& executor = host_.cluster.executor;
+  // has_applied_admission() may call on_directory(), so it comes before shows_no_mode().
+  if (!known_.has_value() && host_.has_applied_admission() && shows_no_mode()) {
+    known_ = local_;
+    update_policy();
+  }
+  is_woken_ = false;
+  if (shows_no_mode() && !known_.has_value()) {
+    co_return executor.now() + kWatcherRetryPause;
   }
   if (shows_no_mode() && known_->pairing.sync == SyncMode::off) {
-    return;
+    co_return base::Instant::never();
   }
-  timer_->disarm();
-  is_in_round_ = true;
-  read_mode_record(host_.cluster.executor, client_, [this](const base::Result<ModeRecord>& record) {
-    if (!record.has_value()) {
-      end_round(true);
-      return;
-    }
-    adopt(*record);
-    if (lease_ == nullptr) {
-      lock_problem_.set({});
-      end_round(false);
-      return;
-    }
-    lease_->renew([this](const base::Status& renewed) {
-      // While the mode starts, the lock names this term a moment after the directory does.
-      const bool is_early = !renewed.has_value() && is_first_acquisition_ &&
-                            renewed.error().code == base::ErrorCode::stale_epoch;
-      lock_problem_.set(renewed.has_value() || is_early
-                            ? ""
-                            : "this node cannot hold the lock: " + renewed.error().to_string());
-      is_first_acquisition_ = is_first_acquisition_ && !renewed.has_value();
-      update_policy();
-      end_round(!renewed.has_value());
-    });
-  });
+
+  const base::Result<ModeRecord> record = co_await read_mode_record(&host_.cluster);
+  if (!record.has_value()) {
+    co_return executor.now() + kWatcherRetryPause;
+  }
+  adopt(*record);
+  if (!co_await renew_lease()) {
+    co_return executor.now() + kWatcherRetryPause;
+  }
+  if (known_->is_primary() && known_->pairing.sync == SyncMode::starting) {
+    acknowledge();
+    co_return executor.now() + kWatcherRetryPause;
+  }
+
+  if (lease_ != nullptr) {
+    co_return executor.now() + lease_->ttl() / 5;
+  }
+  const bool is_settled = is_local_current() && file_.stored() == mode_to_store();
+  co_return is_settled ? base::Instant::never() : executor.now() + kWatcherPollPause;
 }
 
 void ModeWatcher::adopt(const ModeRecord& record) {
@@ -153,10 +152,10 @@ void ModeWatcher::adopt(const ModeRecord& record) {
 }
 
 void ModeWatcher::store_mode() {
-  if (file_.stored() == mode_to_store()) {
+  if (file_.stored() == mode_to_store() || !storing_.empty()) {
     return;
   }
-  file_.store(mode_to_store(), [this](const base::Status& stored) {
+  storing_.spawn(file_.store(mode_to_store()), [this](const base::Status& stored) {
     file_problem_.set(
         stored.has_value() ? "" : "this node cannot store the mode: " + stored.error().to_string());
     if (stored.has_value()) {
@@ -165,23 +164,21 @@ void ModeWatcher::store_mode() {
   });
 }
 
-void ModeWatcher::end_round(bool has_failed) {
-  is_in_round_ = false;
-  const bool is_starting =
-      !has_failed && known_->is_primary() && known_->pairing.sync == SyncMode::starting;
-  if (is_starting) {
-    acknowledge();
+port::Task<bool> ModeWatcher::renew_lease() {
+  if (lease_ == nullptr) {
+    lock_problem_.set({});
+    co_return true;
   }
-  const base::Instant now = host_.cluster.executor.now();
-  if (std::exchange(is_woken_, false)) {
-    timer_->arm(now);
-  } else if (has_failed || is_starting) {
-    timer_->arm(now + kWatcherRetryPause);
-  } else if (lease_ != nullptr) {
-    timer_->arm(now + lease_->ttl() / 5);
-  } else if (!is_local_current() || file_.stored() != mode_to_store()) {
-    timer_->arm(now + kWatcherPollPause);
-  }
+  const base::Status renewed = co_await lease_->renew();
+  // While the mode starts, the lock names this term a moment after the directory does.
+  const bool is_early = !renewed.has_value() && is_first_acquisition_ &&
+                        renewed.error().code == base::ErrorCode::stale_epoch;
+  lock_problem_.set(renewed.has_value() || is_early
+                        ? ""
+                        : "this node cannot hold the lock: " + renewed.error().to_string());
+  is_first_acquisition_ = is_first_acquisition_ && !renewed.has_value();
+  update_policy();
+  co_return renewed.has_value();
 }
 
 // Repeated in each round, because the write may fail and the members may change. The local
@@ -190,13 +187,16 @@ void ModeWatcher::acknowledge() {
   if (!is_local_current() || file_.stored() != mode_to_store() || gate_.has_unchecked_calls()) {
     return;
   }
+  OSTRAKA_ASSERT(!known_->needs_lock() || !is_first_acquisition_,
+                 "a node that acknowledges the mode serves only with the lock");
   codec::CommandBuilder command;
   command.add({.code = codec::OpCode::set,
                .keyspace = model::kStandbyKeyspace,
                .key = acknowledgement_key(host_.self),
                .value = acknowledgement_of(known_->pairing, host_.members())});
-  client_.ask(std::move(command), host_.cluster.executor.now() + kModeRequestTimeout,
-              [](const base::Result<std::string>&) {});
+  const base::Instant deadline = host_.cluster.executor.now() + kModeRequestTimeout;
+  tasks_.spawn(host_.cluster.client().call(std::move(command), deadline),
+               [](const base::Result<std::string>&) {});
 }
 
 }  // namespace ostraka::standby

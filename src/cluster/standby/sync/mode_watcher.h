@@ -19,8 +19,9 @@
 #include "cluster/standby/sync/mode_record.h"
 #include "cluster/standby/sync/sync_host.h"
 #include "model/directory.h"
-#include "port/executor.h"
-#include "routing/router/callback_client.h"
+#include "port/task/task.h"
+#include "port/task/task_group.h"
+#include "port/task/wait.h"
 
 #include <memory>
 #include <optional>
@@ -50,15 +51,17 @@ class ModeWatcher {
   [[nodiscard]] StoredMode mode_to_store() const;
   void update_policy();
   void wake();
-  void begin_round();
+  port::Task<> run();
+  // Returns when the next round is due.
+  port::Task<base::Instant> run_round();
   void adopt(const ModeRecord& record);
   void store_mode();
-  void end_round(bool has_failed);
+  // False if the node needs the lock and could not renew it.
+  port::Task<bool> renew_lease();
   void acknowledge();
 
   const SyncHost& host_;
   Gate& gate_;
-  router::CallbackClient client_;
   ModeFile file_;
   const StoredMode stored_at_start_;
   model::StandbyRecord local_encoded_;
@@ -68,11 +71,12 @@ class ModeWatcher {
   // It serves without the lock, so that starting the mode causes no outage.
   bool is_first_acquisition_ = false;
   std::unique_ptr<LockLease> lease_;
-  bool is_in_round_ = false;
-  bool is_woken_ = false;  // during the round
+  bool is_woken_ = false;  // since the last round began
   Problem lock_problem_;
   Problem file_problem_;
-  std::unique_ptr<port::Timer> timer_;
+  port::Condition woken_;
+  port::TaskGroup storing_{host_.cluster.executor};  // at most one write of the file
+  port::TaskGroup tasks_{host_.cluster.executor};
 };
 
 }  // namespace ostraka::standby

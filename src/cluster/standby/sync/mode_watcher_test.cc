@@ -140,7 +140,7 @@ TEST_F(ModeWatcherTest, AJoiningNodeOfAnUnpairedClusterServesAfterOneRead) {
   run(Duration::milliseconds(1));
   EXPECT_EQ(write, "done");
   EXPECT_EQ(client(OpCode::set), "done");
-  EXPECT_TRUE(cluster_.surveyed.empty());
+  EXPECT_TRUE(cluster_.queried.empty());
 }
 
 TEST(ModeTest, ALockThatMayBeArmedIsClosedBeforeTheModeChanges) {

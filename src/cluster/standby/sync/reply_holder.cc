@@ -9,7 +9,6 @@ ReplyHolder::ReplyHolder(const LocalCluster& cluster, OnRecord on_record, HoldLi
     : cluster_(cluster),
       on_record_(std::move(on_record)),
       limits_(limits),
-      client_(cluster.executor, cluster.router),
       timer_(cluster.executor.make_timer([this] {
         armed_at_ = base::Instant::never();
         proceed();
@@ -43,10 +42,10 @@ ReplyHolder::Ticket ReplyHolder::hold(const Footprint& footprint, HeldReply repl
                                      .on_release = std::move(on_release)});
   held_bytes_ += reply.bytes;
   next_deadline_ = std::min(next_deadline_, reply.deadline);
-  if (unsurveyed_.empty()) {
-    unsurveyed_since_ = now;
+  if (unbatched_.empty()) {
+    unbatched_since_ = now;
   }
-  unsurveyed_.add(footprint);
+  unbatched_.add(footprint);
   arm(now);
   return last_ticket_;
 }
@@ -69,42 +68,40 @@ void ReplyHolder::proceed() {
   const base::Instant now = cluster_.executor.now();
   expire(now);
   arm(next_deadline_);
-  if (survey_ == nullptr && !unsurveyed_.empty() && record_.awaits_standby()) {
-    begin_survey();
+  if (query_ == nullptr && !unbatched_.empty() && record_.awaits_standby()) {
+    begin_batch();
   }
   if (held_.empty() && batches_.empty()) {
-    unsurveyed_ = {};
+    unbatched_ = {};
     return;
   }
-  if (is_reading_) {
+  if (!reading_.empty()) {
     return;
   }
   if (now < read_at_) {
     arm(read_at_);
     return;
   }
-  is_reading_ = true;
-  read_mode_record(cluster_.executor, client_,
-                   [this, last = last_ticket_](const base::Result<ModeRecord>& record) {
-                     is_reading_ = false;
-                     if (record.has_value()) {
-                       on_record(last, *record);
-                     }
-                     const base::Instant read = cluster_.executor.now();
-                     read_at_ = read + poll_pause_after(read - std::min(read, unconfirmed_since()));
-                     proceed();
-                   });
+  reading_.spawn(read_mode_record(&cluster_),
+                 [this, last = last_ticket_](const base::Result<ModeRecord>& record) {
+                   if (record.has_value()) {
+                     on_record(last, *record);
+                   }
+                   const base::Instant read = cluster_.executor.now();
+                   read_at_ = read + poll_pause_after(read - std::min(read, unconfirmed_since()));
+                   proceed();
+                 });
 }
 
-void ReplyHolder::begin_survey() {
-  batches_.push_back({.last = last_ticket_, .since = unsurveyed_since_});
-  survey_ = std::make_unique<WriteSurvey>(cluster_, std::exchange(unsurveyed_, {}),
-                                          [this](codec::Timestamp timestamp) {
-                                            survey_.reset();
-                                            batches_.back().timestamp = timestamp;
-                                            release_confirmed();
-                                            proceed();
-                                          });
+void ReplyHolder::begin_batch() {
+  batches_.push_back({.last = last_ticket_, .since = unbatched_since_});
+  query_ = std::make_unique<TimestampQuery>(cluster_, std::exchange(unbatched_, {}),
+                                            [this](codec::Timestamp timestamp) {
+                                              query_.reset();
+                                              batches_.back().timestamp = timestamp;
+                                              release_confirmed();
+                                              proceed();
+                                            });
 }
 
 void ReplyHolder::on_record(Ticket last_before, const ModeRecord& record) {
@@ -127,12 +124,12 @@ void ReplyHolder::on_record(Ticket last_before, const ModeRecord& record) {
   }
   // A standby is either a former primary whose switchover has lost nothing, or has refused writes.
   release(last_before, [](const Held&) { return true; }, {});
-  forget_surveys();
+  forget_batches();
 }
 
 void ReplyHolder::release_confirmed() {
   const Confirmation confirmation = record_.confirmation;
-  const std::size_t unfinished = survey_ == nullptr ? 0 : 1;
+  const std::size_t unfinished = query_ == nullptr ? 0 : 1;
   while (batches_.size() > unfinished && batches_.front().timestamp <= confirmation.applied) {
     last_confirmed_ = batches_.front().last;
     batches_.pop_front();
@@ -145,13 +142,13 @@ void ReplyHolder::release_confirmed() {
 }
 
 // The mode may start again before the remaining replies are released.
-void ReplyHolder::forget_surveys() {
-  survey_.reset();
+void ReplyHolder::forget_batches() {
+  query_.reset();
   batches_.clear();
-  unsurveyed_ = {};
+  unbatched_ = {};
   if (!held_.empty()) {
-    unsurveyed_.add_everything(cluster_.map().directory());
-    unsurveyed_since_ = cluster_.executor.now();
+    unbatched_.add_everything(cluster_.map().directory());
+    unbatched_since_ = cluster_.executor.now();
   }
 }
 

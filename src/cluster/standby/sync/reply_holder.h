@@ -1,7 +1,7 @@
 // Holds the replies of completed writes until the standby has confirmed them.
 //
-// Replies that arrive during a survey (write_survey.h) share the next survey. While replies wait,
-// the holder polls the mode record. A reply is released by a confirmation of its survey's
+// Replies that arrive during a query (timestamp_query.h) share the next query. While replies wait,
+// the holder polls the mode record. A reply is released by a confirmation of its query's
 // timestamp, or by a record that was read after the write and shows that nobody has to be waited
 // for.
 //
@@ -20,9 +20,9 @@
 #include "base/time.h"
 #include "cluster/standby/sync/footprint.h"
 #include "cluster/standby/sync/mode_record.h"
-#include "cluster/standby/sync/write_survey.h"
+#include "cluster/standby/sync/timestamp_query.h"
 #include "port/executor.h"
-#include "routing/router/callback_client.h"
+#include "port/task/task_group.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -84,10 +84,10 @@ class ReplyHolder {
 
   void proceed();
   void arm(base::Instant at);
-  void begin_survey();
+  void begin_batch();
   void on_record(Ticket last_before, const ModeRecord& record);
   void release_confirmed();
-  void forget_surveys();
+  void forget_batches();
   void expire(base::Instant now);
   // Releases the replies up to `last` that `is_due` selects.
   void release(Ticket last, const std::function<bool(const Held&)>& is_due,
@@ -97,24 +97,23 @@ class ReplyHolder {
   const LocalCluster& cluster_;
   const OnRecord on_record_;
   const HoldLimits limits_;
-  router::CallbackClient client_;
   std::map<Ticket, Held> held_;
   std::size_t held_bytes_ = 0;
   Ticket last_ticket_ = 0;
   base::Instant next_deadline_ = base::Instant::never();  // may be too early
 
-  Footprint unsurveyed_;
-  base::Instant unsurveyed_since_;
-  std::unique_ptr<WriteSurvey> survey_;  // of the last batch, whose timestamp is not set yet
-  std::deque<Batch> batches_;            // not confirmed yet
-  Ticket last_confirmed_ = 0;            // these replies may still wait for a copy of their part
+  Footprint unbatched_;
+  base::Instant unbatched_since_;
+  std::unique_ptr<TimestampQuery> query_;  // of the last batch, whose timestamp is not set yet
+  std::deque<Batch> batches_;              // not confirmed yet
+  Ticket last_confirmed_ = 0;              // these replies may still wait for a copy of their part
 
   ModeRecord record_;
-  bool is_reading_ = false;
   base::Instant read_at_;
   base::Instant armed_at_ = base::Instant::never();
   std::uint64_t unconfirmed_ = 0;
   std::unique_ptr<port::Timer> timer_;
+  port::TaskGroup reading_{cluster_.executor};  // at most one read of the mode record
 };
 
 }  // namespace ostraka::standby

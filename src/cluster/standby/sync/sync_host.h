@@ -4,7 +4,7 @@
 #include "cluster/log.h"
 #include "cluster/standby/lock/http_client.h"
 #include "cluster/standby/options.h"
-#include "cluster/standby/sync/write_survey.h"
+#include "cluster/standby/sync/timestamp_query.h"
 #include "model/ids.h"
 #include "model/membership.h"
 #include "port/file_system.h"

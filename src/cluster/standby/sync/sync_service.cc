@@ -53,9 +53,7 @@ class SyncService::Impl {
   Gate gate;
   ModeWatcher watcher;
   std::optional<ModeAgent> agent;  // none after stop()
-  std::unique_ptr<ModeChange> change;
-  OnDone on_changed;
-  std::unique_ptr<LockSeizure> seizure;
+  bool is_changing_mode = false;
 };
 
 SyncService::SyncService(Parts parts) : impl_(std::make_unique<Impl>(std::move(parts))) {}
@@ -76,45 +74,24 @@ void SyncService::on_cluster_changed() {
 }
 
 // The gate and the lease stay, because clients are served while the front ends drain.
-void SyncService::stop() {
-  impl_->agent.reset();
-  impl_->seizure.reset();
-  if (std::exchange(impl_->change, nullptr) != nullptr) {
-    std::exchange(impl_->on_changed, nullptr)(
-        base::fail(base::ErrorCode::unknown_outcome, "the node is shutting down"));
+void SyncService::stop() { impl_->agent.reset(); }
+
+port::Task<base::Status> SyncService::set_mode(ModeOrder order) {
+  OSTRAKA_CO_ASSIGN(ModeOrder checked, checked_order(std::move(order)));
+  if (std::exchange(impl_->is_changing_mode, true)) {
+    co_return base::fail(base::ErrorCode::busy, "another change of the mode is in progress");
   }
+  base::Status changed = co_await change_mode(&impl_->host, &impl_->directory, std::move(checked),
+                                              [this] { return status().is_failover_automatic; });
+  impl_->is_changing_mode = false;
+  co_return changed;
 }
 
-void SyncService::set_mode(ModeOrder order, OnDone on_done) {
-  base::Result<ModeOrder> checked = checked_order(std::move(order));
-  if (checked.has_value() && impl_->change != nullptr) {
-    checked = base::fail(base::ErrorCode::busy, "another change of the mode is in progress");
-  }
-  if (!checked.has_value()) {
-    on_done(std::unexpected(checked.error()));
-    return;
-  }
-  impl_->on_changed = std::move(on_done);
-  impl_->change = std::make_unique<ModeChange>(
-      impl_->host, impl_->directory, std::move(*checked),
-      [this] { return status().is_failover_automatic; },
-      [this](base::Status changed) {
-        impl_->change.reset();
-        std::exchange(impl_->on_changed, nullptr)(std::move(changed));
-      });
-}
-
-void SyncService::revoke_primary(const Pairing& pairing, OnDone on_done) {
+port::Task<base::Status> SyncService::revoke_primary(Pairing pairing) {
   if (pairing.sync == SyncMode::off || pairing.lock.urls.empty()) {
-    on_done({});
-    return;
+    co_return {};
   }
-  impl_->seizure = std::make_unique<LockSeizure>(
-      impl_->host.ports, impl_->host.options, pairing,
-      [this, on_done = std::move(on_done)](base::Status seized) mutable {
-        impl_->seizure.reset();
-        on_done(std::move(seized));
-      });
+  co_return co_await seize_lock(impl_->host.ports, &impl_->host.options, std::move(pairing));
 }
 
 SyncStatus SyncService::status() const {

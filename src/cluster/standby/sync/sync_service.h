@@ -15,6 +15,7 @@
 #include "port/executor.h"
 #include "port/file_system.h"
 #include "port/network.h"
+#include "port/task/task.h"
 #include "routing/router/cluster_router.h"
 
 #include <functional>
@@ -45,7 +46,6 @@ class SyncService {
     // standby of this pair. Called on the leader of the meta shard, repeatedly until then.
     std::function<void(PairId)> promote;
   };
-  using OnDone = std::move_only_function<void(base::Status)>;
 
   explicit SyncService(Parts parts);
   ~SyncService();
@@ -61,13 +61,13 @@ class SyncService {
   void on_cluster_changed();
   void stop();
 
-  // On the leader of the meta shard. Calls back within 8 seconds: when the mode is in effect, or
-  // with success while it is still `starting` or `stopping`, which status() explains.
-  void set_mode(ModeOrder order, OnDone on_done);
+  // On the leader of the meta shard. Returns within 8 seconds: when the mode is in effect, or
+  // with success while it is still `starting` or `stopping`, which status() explains. It may be
+  // cancelled only after stop().
+  port::Task<base::Status> set_mode(ModeOrder order);
   // Before a manual promotion. Takes the lock, if there is one, so that the primary's nodes stop
-  // serving within its TTL. Calls back within 3 seconds; after an error, they may go on. A later
-  // call, or stop(), drops the callback.
-  void revoke_primary(const Pairing& pairing, OnDone on_done);
+  // serving within its TTL. Returns within 3 seconds; after an error, they may go on.
+  port::Task<base::Status> revoke_primary(Pairing pairing);
 
   [[nodiscard]] SyncStatus status() const;
   void append_metrics(base::MetricsText& out) const;

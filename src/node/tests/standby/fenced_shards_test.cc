@@ -6,8 +6,9 @@
 #include "codec/txn/transaction.h"
 #include "gateway/etcd/call/keyspace_client.h"
 #include "node/tests/fixtures/two_clusters_test.h"
-#include "routing/router/callback_client.h"
+#include "port/task/task_group.h"
 #include "routing/router/cluster_router.h"
+#include "routing/router/shard_client.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -41,14 +42,15 @@ class FencedShardsTest : public TwoClustersTest {
 
   base::Result<std::string> ask(const Operations& operations) {
     Machine& host = machine("a2");
-    router::CallbackClient client(*host.executor, *host.node->router());
+    const router::ShardClient client(*host.node->router());
+    port::TaskGroup tasks(*host.executor);
     codec::CommandBuilder command;
     for (const codec::Operation& operation : operations) {
       command.add(operation);
     }
     std::optional<base::Result<std::string>> answer;
-    client.ask(std::move(command), host.executor->now() + Duration::seconds(20),
-               [&answer](const base::Result<std::string>& results) { answer = results; });
+    tasks.spawn(client.call(std::move(command), host.executor->now() + Duration::seconds(20)),
+                [&answer](const base::Result<std::string>& results) { answer = results; });
     EXPECT_TRUE(run_until([&answer] { return answer.has_value(); }));
     return answer.value_or(std::string());
   }

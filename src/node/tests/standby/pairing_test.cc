@@ -1,7 +1,8 @@
 // Tests `standby follow` and `detach`, what a paired cluster refuses, and how it shows its role.
 #include "codec/changes/change_log.h"
 #include "node/tests/standby/roles_world_test.h"
-#include "routing/router/callback_client.h"
+#include "port/task/task_group.h"
+#include "routing/router/shard_client.h"
 
 #include <string>
 
@@ -139,12 +140,14 @@ TEST_F(PairingTest, APrimaryWithAFullDiskCanDetach) {
   }
   ASSERT_TRUE(run_until([this] { return say("a1", "SET k 1") != "OK"; }));
   const auto retention_ms = [this] {
-    router::CallbackClient client(*machine("a1").executor, *machine("a1").node->router());
+    const router::ShardClient client(*machine("a1").node->router());
+    port::TaskGroup tasks(*machine("a1").executor);
     codec::CommandBuilder command;
     command.add(codec::ChangeLogStatusStep{.keyspace = model::KeyspaceId(1)}.encode());
     std::optional<base::Result<std::string>> results;
-    client.ask(std::move(command), machine("a1").executor->now() + Duration::seconds(1),
-               [&results](const base::Result<std::string>& given) { results = given; });
+    tasks.spawn(
+        client.call(std::move(command), machine("a1").executor->now() + Duration::seconds(1)),
+        [&results](const base::Result<std::string>& given) { results = given; });
     EXPECT_TRUE(run_until([&results] { return results.has_value(); }));
     return codec::read_change_log_status(results.value().value()).value().retention_ms;
   };

@@ -4,7 +4,8 @@
 #include "codec/etcd/internal_messages.h"
 #include "codec/etcd/protobuf.h"
 #include "node/tests/standby/roles_world_test.h"
-#include "routing/router/callback_client.h"
+#include "port/task/task_group.h"
+#include "routing/router/shard_client.h"
 
 #include <optional>
 #include <sstream>
@@ -24,13 +25,15 @@ class PromotionTest : public RolesTest {
 
   etcd::StoreStatus etcd_status(const std::string& name) {
     router::ClusterRouter& router = *machine(name).node->router();
-    router::CallbackClient client(*machine(name).executor, router);
+    const router::ShardClient client(router);
+    port::TaskGroup tasks(*machine(name).executor);
     codec::CommandBuilder command;
     etcd::add_command(command, router.map().named("config")->id,
                       {.kind = etcd::CommandKind::status, .caller = {.is_internal = true}});
     std::optional<base::Result<std::string>> results;
-    client.ask(std::move(command), machine(name).executor->now() + Duration::seconds(5),
-               [&results](const base::Result<std::string>& given) { results = given; });
+    tasks.spawn(
+        client.call(std::move(command), machine(name).executor->now() + Duration::seconds(5)),
+        [&results](const base::Result<std::string>& given) { results = given; });
     EXPECT_TRUE(run_until([&results] { return results.has_value(); }));
     return etcd::decode<etcd::StoreStatus>(etcd::decode_shard_results(results->value())->body)
         .value();
@@ -79,7 +82,7 @@ TEST_F(PromotionTest, FencesTheOldPrimarySavesItsWritesAndFailsBack) {
   EXPECT_EQ(say("b1", "INCR kept"), "2");
   EXPECT_TRUE(run_until([this] { return status("b")["error"].dump().contains("not fenced"); }));
 
-  restart("b1");  // the duty to fence is stored
+  restart("b1");  // the pending fence request is stored
   resume_cluster("a");
   heal("a", "b");
   ASSERT_TRUE(reaches("a", "fenced"));

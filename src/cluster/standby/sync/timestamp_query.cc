@@ -1,17 +1,18 @@
-#include "cluster/standby/sync/write_survey.h"
+#include "cluster/standby/sync/timestamp_query.h"
 
 #include "cluster/standby/parts.h"
 #include "codec/changes/change_log.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <utility>
 
 namespace ostraka::standby {
 namespace {
 
-constexpr base::Duration kSurveyRequestTimeout = base::Duration::seconds(1);
-// More would let the survey of a large keyspace use up the router's limit for calls.
-constexpr std::size_t kSurveyRequestsMax = 256;
+constexpr base::Duration kTimestampRequestTimeout = base::Duration::seconds(1);
+// More would let the query of a large keyspace use up the router's limit for calls.
+constexpr std::size_t kTimestampRequestsMax = 256;
 
 }  // namespace
 
@@ -19,9 +20,8 @@ base::Duration poll_pause_after(base::Duration waited) {
   return std::clamp(waited / 8, base::Duration::milliseconds(1), base::Duration::milliseconds(100));
 }
 
-WriteSurvey::WriteSurvey(const LocalCluster& cluster, const Footprint& footprint, OnDone done)
+TimestampQuery::TimestampQuery(const LocalCluster& cluster, const Footprint& footprint, OnDone done)
     : cluster_(cluster),
-      client_(cluster.executor, cluster.router),
       done_(std::move(done)),
       began_(cluster.executor.now()),
       timer_(cluster.executor.make_timer([this] {
@@ -41,7 +41,7 @@ WriteSurvey::WriteSurvey(const LocalCluster& cluster, const Footprint& footprint
 }
 
 // Dividing a whole keyspace in advance lets its shards be asked in parallel.
-void WriteSurvey::add_shards_of(const PositionRange& range) {
+void TimestampQuery::add_shards_of(const PositionRange& range) {
   const std::span<const model::ShardRecord> shards = cluster_.map().shards(range.keyspace);
   if (shards.empty() || !range.lower.empty() || !range.upper.empty()) {
     unsent_.push_back({.range = range});
@@ -56,30 +56,29 @@ void WriteSurvey::add_shards_of(const PositionRange& range) {
   unsent_.push_back({.range = {.keyspace = range.keyspace, .lower = std::move(lower)}});
 }
 
-void WriteSurvey::proceed() {
-  while (!unsent_.empty() && in_flight_ < kSurveyRequestsMax) {
+void TimestampQuery::proceed() {
+  while (!unsent_.empty() && calls_.size() < kTimestampRequestsMax) {
     Question question = std::move(unsent_.front());
     unsent_.pop_front();
     codec::CommandBuilder command;
     command.add(codec::ChangeLogStatusStep{.keyspace = question.range.keyspace,
                                            .position = question.range.lower}
                     .encode());
-    ++in_flight_;
-    client_.ask(
-        std::move(command), cluster_.executor.now() + kSurveyRequestTimeout,
+    calls_.spawn(
+        cluster_.client().call(std::move(command),
+                               cluster_.executor.now() + kTimestampRequestTimeout),
         [this, question = std::move(question)](const base::Result<std::string>& results) mutable {
-          --in_flight_;
           on_results(std::move(question), results);
           proceed();
         });
   }
-  if (in_flight_ == 0 && paused_.empty()) {
+  if (calls_.empty() && paused_.empty()) {
     OnDone done = std::move(done_);
     done(latest_);
   }
 }
 
-void WriteSurvey::on_results(Question question, const base::Result<std::string>& results) {
+void TimestampQuery::on_results(Question question, const base::Result<std::string>& results) {
   PositionRange& range = question.range;
   const router::ShardMap& map = cluster_.map();
   const model::KeyspaceRecord* const record = map.keyspace(range.keyspace);
@@ -108,7 +107,7 @@ void WriteSurvey::on_results(Question question, const base::Result<std::string>&
   latest_ = std::max({latest_, status->latest_change, status->complete_after});
 }
 
-void WriteSurvey::repeat(Question question) {
+void TimestampQuery::repeat(Question question) {
   if (paused_.empty()) {
     const base::Instant now = cluster_.executor.now();
     timer_->arm(now + poll_pause_after(now - began_));

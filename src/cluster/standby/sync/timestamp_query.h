@@ -1,11 +1,14 @@
 // Finds, without clocks, a timestamp at or after all completed writes within a footprint.
 //
 // A transaction is acknowledged while its write intents may still be unresolved, and then has no
-// change in the log yet. The survey therefore asks each shard for its change log's status until no
+// change in the log yet. The query therefore asks each shard for its change log's status until no
 // intent remains that is as old as the first reply, and until the shard records changes.
 //
-// Requests are repeated without a deadline, so the caller gives up by destroying the survey.
-// Threads: one reactor. `done` runs in a later turn, and may destroy the survey. Destruction runs
+// Held replies wait for the query. Unlike ShardClient::call_all(), it therefore asks only the
+// shards of the footprint, and repeats sooner.
+//
+// Requests are repeated without a deadline, so the caller gives up by destroying the query.
+// Threads: one reactor. `done` runs in a later turn, and may destroy the query. Destruction runs
 // no callbacks.
 #pragma once
 
@@ -13,11 +16,11 @@
 #include "cluster/standby/sync/footprint.h"
 #include "codec/txn/mvcc.h"
 #include "port/executor.h"
-#include "routing/router/callback_client.h"
+#include "port/task/task_group.h"
 #include "routing/router/router.h"
+#include "routing/router/shard_client.h"
 #include "routing/router/shard_map.h"
 
-#include <cstddef>
 #include <deque>
 #include <functional>
 #include <memory>
@@ -32,13 +35,15 @@ struct LocalCluster {
   port::Executor& executor;
   router::Router& router;  // not the gate
   std::function<const router::ShardMap&()> map;
+
+  [[nodiscard]] router::ShardClient client() const { return router::ShardClient(router); }
 };
 
-class WriteSurvey {
+class TimestampQuery {
  public:
   using OnDone = std::move_only_function<void(codec::Timestamp)>;
 
-  WriteSurvey(const LocalCluster& cluster, const Footprint& footprint, OnDone done);
+  TimestampQuery(const LocalCluster& cluster, const Footprint& footprint, OnDone done);
 
  private:
   struct Question {
@@ -52,14 +57,13 @@ class WriteSurvey {
   void repeat(Question question);
 
   const LocalCluster& cluster_;
-  router::CallbackClient client_;
   OnDone done_;
   const base::Instant began_;
   std::deque<Question> unsent_;
   std::vector<Question> paused_;
-  std::size_t in_flight_ = 0;
   codec::Timestamp latest_ = 0;
   std::unique_ptr<port::Timer> timer_;
+  port::TaskGroup calls_{cluster_.executor};
 };
 
 // The pause between two polls for something that has been awaited this long. It adds an eighth to
