@@ -9,7 +9,6 @@ ostraka_module(
     follow/confirmer.cc
     follow/drop_keyspaces.cc
     follow/follower.cc
-    follow/follower_task.cc
     follow/group_copier.cc
     follow/keyspace_plan.cc
     follow/part_copier.cc
@@ -48,14 +47,13 @@ ostraka_module(
     service.cc
     shards/close_timestamp.cc
     shards/fence_round.cc
-    shards/shard_round.cc
-    source/confirm_job.cc
+    source/confirm_handler.cc
     source/confirmation.cc
-    source/copy_jobs.cc
+    source/copy_handlers.cc
     source/messages.cc
     source/position_check.cc
     source/pull_cache.cc
-    source/pull_job.cc
+    source/pull_handler.cc
     source/source.cc
     source/unsharded_settings.cc
     sync/catch_up.cc
@@ -94,7 +92,6 @@ ostraka_module(
     service.h
     shards/close_timestamp.h
     shards/fence_round.h
-    shards/shard_round.h
     source/confirmation.h
     source/source.h
     sync/mode.h
@@ -107,7 +104,6 @@ ostraka_module(
     follow/change_applier.h
     follow/change_batch.h
     follow/confirmer.h
-    follow/follower_task.h
     follow/group_copier.h
     follow/keyspace_plan.h
     follow/part_copier.h
@@ -136,10 +132,10 @@ ostraka_module(
     lock/lock_lease.h
     lock/lock_seizure.h
     lock/lock_store.h
+    source/handlers.h
     source/messages.h
     source/position_check.h
     source/pull_cache.h
-    source/source_job.h
     source/unsharded_settings.h
     sync/catch_up.h
     sync/failover.h

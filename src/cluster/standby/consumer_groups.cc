@@ -154,34 +154,26 @@ base::Result<StoredGroups> groups_of_results(const GroupStates& states,
   return stored;
 }
 
-void read_source_groups(router::CallbackClient& client, const GroupStates& states,
-                        base::Instant deadline,
-                        const std::function<void(base::Result<SourceGroups>)>& done) {
-  auto on_listed = [&client, states, deadline, done](const base::Result<std::string>& listed) {
-    const base::Result<StoredGroups> stored = groups_of_results(states, listed);
-    if (!stored.has_value()) {
-      done(std::unexpected(stored.error()));
-      return;
+port::Task<base::Result<SourceGroups>> read_source_groups(router::ShardClient client,
+                                                          GroupStates states,
+                                                          base::Instant deadline) {
+  const base::Result<std::string> listed =
+      co_await client.call(groups_read_command(states), deadline);
+  OSTRAKA_CO_ASSIGN(const StoredGroups stored, groups_of_results(states, listed));
+  SourceGroups groups = delivered_of(stored);
+  std::vector<GroupId> asked;
+  codec::CommandBuilder command;
+  for (const GroupId& id : stored.with_pending) {
+    if (groups.contains(id)) {
+      asked.push_back(id);
+      add_operations(command, states.at(id.keyspace).find_oldest_pending(id.name));
     }
-    SourceGroups groups = delivered_of(*stored);
-    std::vector<GroupId> asked;
-    codec::CommandBuilder command;
-    for (const GroupId& id : stored->with_pending) {
-      if (groups.contains(id)) {
-        asked.push_back(id);
-        add_operations(command, states.at(id.keyspace).find_oldest_pending(id.name));
-      }
-    }
-    if (asked.empty()) {
-      done(std::move(groups));
-      return;
-    }
-    client.ask(std::move(command), deadline,
-               [groups, asked, done](const base::Result<std::string>& results) {
-                 done(before_pending(groups, asked, results));
-               });
-  };
-  client.ask(groups_read_command(states), deadline, std::move(on_listed));
+  }
+  if (asked.empty()) {
+    co_return groups;
+  }
+  const base::Result<std::string> oldest = co_await client.call(std::move(command), deadline);
+  co_return before_pending(std::move(groups), asked, oldest);
 }
 
 }  // namespace ostraka::standby

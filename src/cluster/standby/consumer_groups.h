@@ -8,10 +8,10 @@
 #include "cluster/standby/pairing.h"
 #include "gateway/resp/changes/group_state.h"
 #include "model/directory.h"
+#include "port/task/task.h"
 #include "routing/changes/change_id.h"
-#include "routing/router/callback_client.h"
+#include "routing/router/shard_client.h"
 
-#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -74,9 +74,9 @@ void add_operations(codec::CommandBuilder& command, codec::CommandBuilder more);
 [[nodiscard]] base::Result<StoredGroups> groups_of_results(
     const GroupStates& states, const base::Result<std::string>& results);
 
-// Reads at most 1,000 groups, and skips names above 1 KiB. `done` may destroy the client.
-void read_source_groups(router::CallbackClient& client, const GroupStates& states,
-                        base::Instant deadline,
-                        const std::function<void(base::Result<SourceGroups>)>& done);
+// Reads at most 1,000 groups, and skips names above 1 KiB.
+port::Task<base::Result<SourceGroups>> read_source_groups(router::ShardClient client,
+                                                          GroupStates states,
+                                                          base::Instant deadline);
 
 }  // namespace ostraka::standby

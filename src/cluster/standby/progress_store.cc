@@ -1,8 +1,7 @@
 #include "cluster/standby/progress_store.h"
 
-#include "cluster/standby/versioned_key.h"
+#include "base/assert.h"
 #include "codec/command/result_value.h"
-#include "port/task/wait.h"
 
 #include <fmt/format.h>
 
@@ -35,121 +34,94 @@ base::Error refusal_of(base::ByteView results) {
 }  // namespace
 
 ProgressStore::ProgressStore(port::Executor& executor, router::Router& router)
-    : executor_(executor),
-      client_(executor, router),
-      timer_(executor.make_timer([this] { send_next(); })) {}
+    : executor_(executor), client_(router) {}
 
 port::Task<base::Status> ProgressStore::open() {
-  co_return co_await port::completion<base::Status>([&](auto done) { open(done); });
+  for (unsigned attempts = 1;; ++attempts) {
+    base::Status status = co_await read_and_rewrite();
+    if (status.has_value()) {
+      co_return status;
+    }
+    if (status.error().code != base::ErrorCode::cancelled || attempts == kOpenAttempts) {
+      failure_ = status.error();
+      co_return status;
+    }
+    failure_.reset();
+  }
+}
+
+port::Task<base::Result<VersionedValue>> ProgressStore::read_record() {
+  co_return versioned_value_of(
+      co_await client_.call(versioned_read(kProgressKey), executor_.now() + kProgressDeadline));
+}
+
+port::Task<base::Status> ProgressStore::read_and_rewrite() {
+  OSTRAKA_CO_ASSIGN(const VersionedValue stored, co_await read_record());
+  OSTRAKA_CO_ASSIGN(progress_, decode_progress(stored.value));
+  version_ = stored.version;
+  co_return co_await write([](Progress& /*unchanged*/) {});
 }
 
 port::Task<base::Status> ProgressStore::write(Update update, std::string command) {
-  co_return co_await port::completion<base::Status>(
-      [&](auto done) { write(std::move(update), std::move(command), done); });
-}
-
-void ProgressStore::open(OnDone done) { read_record(std::move(done), kOpenAttempts); }
-
-void ProgressStore::read_record(OnDone done, unsigned attempts_left) {
-  auto on_read = [this, attempts_left,
-                  then = std::move(done)](const base::Result<std::string>& results) mutable {
-    const base::Result<VersionedValue> stored = versioned_value_of(results);
-    base::Result<Progress> decoded =
-        stored.has_value() ? decode_progress(stored->value) : std::unexpected(stored.error());
-    if (!decoded.has_value()) {
-      failure_ = decoded.error();
-      then(std::unexpected(decoded.error()));
-      return;
-    }
-    progress_ = *std::move(decoded);
-    version_ = stored->version;
-    write([](Progress& /*unchanged*/) {},
-          [this, attempts_left, next = std::move(then)](base::Status status) mutable {
-            if (!status.has_value() && status.error().code == base::ErrorCode::cancelled &&
-                attempts_left > 1) {
-              failure_.reset();
-              read_record(std::move(next), attempts_left - 1);
-              return;
-            }
-            if (!status.has_value()) {
-              failure_ = status.error();
-            }
-            next(std::move(status));
-          });
-  };
-  client_.ask(versioned_read(kProgressKey), executor_.now() + kProgressDeadline,
-              std::move(on_read));
-}
-
-void ProgressStore::write(Update update, std::string command, OnDone done) {
+  const port::Completion<base::Status> written;
   writes_.push_back(
-      {.update = std::move(update), .command = std::move(command), .done = std::move(done)});
-  timer_->arm(executor_.now());
+      {.update = std::move(update), .command = std::move(command), .done = written.callback()});
+  if (writes_.size() == 1) {
+    tasks_.post([this] { start_next_write(); });
+  }
+  co_return co_await written;
 }
 
-void ProgressStore::send_next() {
-  if (is_writing_ || writes_.empty()) {
-    return;
-  }
+// The store owns the task, because it must learn the outcome even if the caller is cancelled.
+void ProgressStore::start_next_write() {
+  OSTRAKA_ASSERT(tasks_.empty(), "writes are executed one at a time");
+  auto finish = [this](base::Status status) {
+    const auto done = std::move(writes_.front().done);
+    writes_.pop_front();
+    if (!writes_.empty()) {
+      tasks_.post([this] { start_next_write(); });
+    }
+    done(std::move(status));
+  };
+  Write& next = writes_.front();
+  tasks_.spawn(execute(std::move(next.update), std::move(next.command)), finish);
+}
+
+port::Task<base::Status> ProgressStore::execute(Update update, std::string more) {
   if (failure_.has_value()) {
-    finish(std::unexpected(*failure_));
-    return;
+    co_return std::unexpected(*failure_);
   }
-  is_writing_ = true;
   Progress written = progress_;
-  writes_.front().update(written);
-  const std::string more = std::move(writes_.front().command);
+  update(written);
   // Otherwise a primary could not end the pairing whose change log has filled its disk.
   const bool uses_reserve = more.empty() || codec::only_removes(more);
   codec::CommandBuilder command =
       compare_and_set(kProgressKey, version_, encode(written), uses_reserve);
   if (!more.empty()) {
-    command.add_all(more);
+    command.add_all(std::exchange(more, {}));  // it may be large
   }
-  client_.ask(
-      std::move(command), executor_.now() + kProgressDeadline,
-      [this, record = std::move(written)](const base::Result<std::string>& results) mutable {
-        on_results(std::move(record), results);
-      });
-}
-
-void ProgressStore::on_results(Progress written, const base::Result<std::string>& results) {
+  const base::Result<std::string> results =
+      co_await client_.call(std::move(command), executor_.now() + kProgressDeadline);
   if (!results.has_value()) {
     if (base::certainty_of(results.error().code) == base::Certainty::indefinite) {
       failure_ = results.error();
     }
-    finish(std::unexpected(results.error()));
-  } else if (const std::optional<std::int64_t> version = version_after_set(*results)) {
+    co_return std::unexpected(results.error());
+  }
+  if (const std::optional<std::int64_t> version = version_after_set(*results)) {
     version_ = *version;
     progress_ = std::move(written);
-    finish({});
-  } else {
-    on_refused(refusal_of(*results));
+    co_return {};
   }
-}
-
-// The cause may be another run: it makes the check fail, and its changes make ours not fit.
-void ProgressStore::on_refused(const base::Error& error) {
-  client_.ask(versioned_read(kProgressKey), executor_.now() + kProgressDeadline,
-              [this, error](const base::Result<std::string>& results) {
-                const base::Result<VersionedValue> stored = versioned_value_of(results);
-                if (!stored.has_value()) {
-                  failure_ = stored.error();
-                } else if (stored->version != version_) {
-                  failure_ = {base::ErrorCode::cancelled, "another node has taken over"};
-                }
-                finish(std::unexpected(failure_.value_or(error)));
-              });
-}
-
-void ProgressStore::finish(base::Status status) {
-  OnDone done = std::move(writes_.front().done);
-  writes_.pop_front();
-  is_writing_ = false;
-  if (!writes_.empty()) {
-    timer_->arm(executor_.now());
+  // Another run may have caused the refusal: it makes the check fail, and its changes make ours not
+  // fit.
+  const base::Result<VersionedValue> stored = co_await read_record();
+  if (!stored.has_value()) {
+    failure_ = stored.error();
+  } else if (stored->version != version_) {
+    failure_ = {base::ErrorCode::cancelled, "another node has taken over"};
   }
-  done(std::move(status));
+  co_return std::unexpected(failure_.value_or(refusal_of(*results)));
 }
 
 codec::CommandBuilder progress_read_command() { return versioned_read(kProgressKey); }

@@ -1,5 +1,6 @@
 #include "cluster/standby/follow/change_applier.h"
 
+#include "base/assert.h"
 #include "base/planted_bug.h"
 #include "cluster/standby/follow/change_batch.h"
 #include "cluster/standby/parts.h"
@@ -65,18 +66,15 @@ bool ChangeApplier::has_work() {
   return false;
 }
 
-void ChangeApplier::run(FollowerTask& task) {
+port::Task<base::Status> ChangeApplier::run() {
   const QueueHead next = head();
   if (!stager_.has_value() && next.kind == QueueHead::Kind::stage) {
     stager_.emplace(next.timestamp);
   }
-  if (const base::Status status = stager_.has_value() ? stage(task) : apply(task, next);
-      !status.has_value()) {
-    task.finish(status);
-  }
+  return stager_.has_value() ? stage() : apply(next);
 }
 
-base::Status ChangeApplier::apply(FollowerTask& task, const QueueHead& head) {
+base::Result<std::vector<std::string>> ChangeApplier::commands_of(const QueueHead& head) {
   const bool is_divided = planted(base::PlantedBug::standby_applies_by_keyspace);
   std::map<model::KeyspaceId, ChangeBatch> batches;
   for (const Segment& segment : puller_->queue() | std::views::take(head.segments)) {
@@ -85,38 +83,46 @@ base::Status ChangeApplier::apply(FollowerTask& task, const QueueHead& head) {
     OSTRAKA_TRY(batch.add(dependencies_.store.progress(), segment));
     last_changes_[segment.keyspace] = segment.timestamp;
   }
-  std::string command;
+  std::vector<std::string> commands(1);
   for (ChangeBatch& batch : std::views::values(batches)) {
-    if (!command.empty()) {
-      task.write([](Progress& /*unchanged*/) {}, std::exchange(command, {}), [] {});
+    if (!commands.back().empty()) {
+      commands.emplace_back();
     }
-    OSTRAKA_ASSIGN(command, batch.take_command());
+    OSTRAKA_ASSIGN(commands.back(), batch.take_command());
   }
-  last_attempted_ = head.segments == 0 ? 0 : puller_->queue().front().timestamp;
-  task.write([head](Progress& record) { record.applied = head.timestamp; }, std::move(command),
-             [this, &task, head, began = dependencies_.executor.now()] {
-               const base::Duration taken = dependencies_.executor.now() - began;
-               if (taken < kQuickTransaction) {
-                 changes_max_ =
-                     std::clamp(2 * head.changes, changes_max_, codec::kApplyChangesOperationsMax);
-               } else if (taken > kSlowTransaction) {
-                 changes_max_ /= 2;
-               }
-               last_attempted_ = 0;
-               applied_changes_ += head.changes;
-               consume(head.timestamp);
-               task.finish({});
-             });
-  return {};
+  return commands;
 }
 
-base::Status ChangeApplier::stage(FollowerTask& task) {
+port::Task<base::Status> ChangeApplier::apply(QueueHead head) {
+  OSTRAKA_ASSERT(head.kind == QueueHead::Kind::apply, "only whole timestamps are applied");
+  ProgressStore& store = dependencies_.store;
+  OSTRAKA_CO_ASSIGN(std::vector<std::string> commands, commands_of(head));
+  last_attempted_ = head.segments == 0 ? 0 : puller_->queue().front().timestamp;
+  const base::Instant began = dependencies_.executor.now();
+  for (std::size_t i = 0; i + 1 < commands.size(); ++i) {
+    OSTRAKA_CO_TRY(co_await store.write([](Progress& /*unchanged*/) {}, std::move(commands[i])));
+  }
+  OSTRAKA_CO_TRY(co_await store.write([head](Progress& record) { record.applied = head.timestamp; },
+                                      std::move(commands.back())));
+  const base::Duration taken = dependencies_.executor.now() - began;
+  if (taken < kQuickTransaction) {
+    changes_max_ = std::clamp(2 * head.changes, changes_max_, codec::kApplyChangesOperationsMax);
+  } else if (taken > kSlowTransaction) {
+    changes_max_ /= 2;
+  }
+  last_attempted_ = 0;
+  applied_changes_ += head.changes;
+  consume(head.timestamp);
+  co_return {};
+}
+
+port::Task<base::Status> ChangeApplier::stage() {
   const codec::Timestamp timestamp = stager_->staged().timestamp;
   const auto has_more = [&] {
     return !puller_->queue().empty() && puller_->queue().front().timestamp == timestamp;
   };
   while (has_more() && !stager_->has_pieces()) {
-    OSTRAKA_TRY(stager_->add(dependencies_.store.progress(), puller_->queue().front()));
+    OSTRAKA_CO_TRY(stager_->add(dependencies_.store.progress(), puller_->queue().front()));
     applied_changes_ += puller_->queue().front().count;
     last_changes_[puller_->queue().front().keyspace] = timestamp;
     puller_->pop_front();
@@ -125,15 +131,12 @@ base::Status ChangeApplier::stage(FollowerTask& task) {
     stager_->end();
   }
   std::string command = stager_->take_command();
-  task.write([staged = stager_->staged()](Progress& record) { record.staged = staged; },
-             std::move(command),
-             [this, &task] {
-               if (stager_->staged().is_complete) {
-                 stager_.reset();
-               }
-               task.finish({});
-             });
-  return {};
+  auto update = [staged = stager_->staged()](Progress& record) { record.staged = staged; };
+  OSTRAKA_CO_TRY(co_await dependencies_.store.write(std::move(update), std::move(command)));
+  if (stager_->staged().is_complete) {
+    stager_.reset();
+  }
+  co_return {};
 }
 
 // The queue no longer has the segments of a failed staging write, so they are pulled again.

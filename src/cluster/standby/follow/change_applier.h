@@ -1,13 +1,14 @@
 // Takes pulled changes from the queue: applies whole timestamps in one transaction, or stages a
 // timestamp that needs steps. It adapts the size of its transactions to the time that they take.
 //
-// Threads: one reactor. It must outlive the tasks that it has used.
+// Threads: one reactor. It must outlive its tasks.
 #pragma once
 
 #include "base/time.h"
-#include "cluster/standby/follow/follower_task.h"
+#include "cluster/standby/follow/follower.h"
 #include "cluster/standby/follow/puller.h"
 #include "cluster/standby/follow/staging.h"
+#include "port/task/task.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -15,6 +16,8 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
+#include <vector>
 
 namespace ostraka::standby {
 
@@ -33,8 +36,8 @@ class ChangeApplier {
 
   // Whether run() has something to write. It also notes the lag of an idle standby.
   [[nodiscard]] bool has_work();
-  // Makes one write with `task`, which ends afterwards.
-  void run(FollowerTask& task);
+  // Makes one write. Requires has_work().
+  port::Task<base::Status> run();
   void on_task_failed(const base::Error& error);
 
   // All writes that the primary acknowledged before this time are applied.
@@ -45,8 +48,10 @@ class ChangeApplier {
 
  private:
   [[nodiscard]] QueueHead head() const;
-  [[nodiscard]] base::Status apply(FollowerTask& task, const QueueHead& head);
-  [[nodiscard]] base::Status stage(FollowerTask& task);
+  // One command, except with a planted bug.
+  [[nodiscard]] base::Result<std::vector<std::string>> commands_of(const QueueHead& head);
+  port::Task<base::Status> apply(QueueHead head);
+  port::Task<base::Status> stage();
   void consume(codec::Timestamp timestamp);
 
   const FollowerDependencies& dependencies_;

@@ -1,7 +1,7 @@
 #include "cluster/standby/follow/confirmer.h"
 
-#include "cluster/standby/follow/follower_task.h"
 #include "cluster/standby/follow/puller.h"
+#include "cluster/standby/link/call.h"
 
 #include <algorithm>
 
@@ -27,7 +27,9 @@ ConfirmRequest confirmation_for(const Progress& progress) {
 }
 
 Confirmer::Confirmer(port::Executor& executor, Link& link)
-    : executor_(executor), link_(link), timer_(executor.make_timer([this] { send(); })) {}
+    : executor_(executor),
+      link_(link),
+      timer_(executor.make_timer([this] { sending_.spawn(send(), [this] { schedule(); }); })) {}
 
 void Confirmer::update(const Progress& progress, bool is_awaited) {
   pair_ = progress.pair;
@@ -37,7 +39,7 @@ void Confirmer::update(const Progress& progress, bool is_awaited) {
 }
 
 void Confirmer::schedule() {
-  if (is_sending_ || current_.consistent_below.is_none()) {
+  if (!sending_.empty() || current_.consistent_below.is_none()) {
     timer_->disarm();
     return;
   }
@@ -47,19 +49,14 @@ void Confirmer::schedule() {
   timer_->arm(sent_at_.has_value() ? std::max(now, *sent_at_ + interval) : now);
 }
 
-void Confirmer::send() {
-  is_sending_ = true;
+port::Task<> Confirmer::send() {
+  const ConfirmRequest sent = current_;
   sent_at_ = executor_.now();
-  link_.call(encode(DataRequest{.pair = pair_, .body = current_}), *sent_at_ + kDataCallDeadline,
-             [this, alive = std::weak_ptr(alive_),
-              sent = current_](const base::Result<std::string>& reply) {
-               if (!alive.expired()) {
-                 is_sending_ = false;
-                 stored_ = reply.has_value() ? std::optional(sent) : std::nullopt;
-                 pause_ = reply.has_value() ? base::Duration() : next_retry_pause(pause_);
-                 schedule();
-               }
-             });
+  std::string request = encode(DataRequest{.pair = pair_, .body = sent});
+  const base::Result<std::string> reply =
+      co_await call_link(&link_, std::move(request), *sent_at_ + kDataCallDeadline);
+  stored_ = reply.has_value() ? std::optional(sent) : std::nullopt;
+  pause_ = reply.has_value() ? base::Duration() : next_retry_pause(pause_);
 }
 
 }  // namespace ostraka::standby

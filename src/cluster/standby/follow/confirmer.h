@@ -8,6 +8,8 @@
 #include "cluster/standby/progress.h"
 #include "cluster/standby/source/messages.h"
 #include "port/executor.h"
+#include "port/task/task.h"
+#include "port/task/task_group.h"
 
 #include <memory>
 #include <optional>
@@ -26,7 +28,7 @@ class Confirmer {
 
  private:
   void schedule();
-  void send();
+  port::Task<> send();
 
   port::Executor& executor_;
   Link& link_;
@@ -34,11 +36,10 @@ class Confirmer {
   ConfirmRequest current_;
   std::optional<ConfirmRequest> stored_;
   bool is_awaited_ = false;
-  bool is_sending_ = false;
   std::optional<base::Instant> sent_at_;
   base::Duration pause_;  // after a failure
   std::unique_ptr<port::Timer> timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  port::TaskGroup sending_{executor_};
 };
 
 }  // namespace ostraka::standby

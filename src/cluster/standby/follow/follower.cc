@@ -1,15 +1,18 @@
 #include "cluster/standby/follow/follower.h"
 
+#include "base/assert.h"
 #include "cluster/rate_limited_log.h"
 #include "cluster/standby/follow/catalog_match.h"
 #include "cluster/standby/follow/change_applier.h"
 #include "cluster/standby/follow/confirmer.h"
-#include "cluster/standby/follow/follower_task.h"
 #include "cluster/standby/follow/group_copier.h"
+#include "cluster/standby/follow/keyspace_plan.h"
 #include "cluster/standby/follow/part_copier.h"
 #include "cluster/standby/follow/puller.h"
 #include "cluster/standby/follow/staging.h"
 #include "cluster/standby/parts.h"
+#include "cluster/standby/shards/fence_round.h"
+#include "port/task/task_group.h"
 #include "port/task/wait.h"
 
 #include <fmt/format.h>
@@ -44,8 +47,13 @@ ShardsByPlace shards_by_place(const model::Directory& directory) {
 
 }  // namespace
 
+// The follower runs one task at a time, and step() then chooses the next from the progress record.
+// A task must not end while its write is in flight, or the next would start from an outdated
+// record.
 class Follower::Impl {
  public:
+  using OnDone = std::move_only_function<void(base::Status)>;
+
   explicit Impl(FollowerDependencies dependencies)
       : dependencies_(std::move(dependencies)),
         log_(dependencies_.executor, dependencies_.log),
@@ -60,7 +68,7 @@ class Follower::Impl {
     wake();
   }
 
-  void await(codec::Timestamp timestamp, OnDone done) {
+  void reach(codec::Timestamp timestamp, OnDone done) {
     awaited_ = timestamp;
     on_reached_ = std::move(done);
     is_catalog_fresh_ = false;
@@ -76,48 +84,43 @@ class Follower::Impl {
     on_reached_ = nullptr;
     watch_timer_->disarm();
     confirmer_.reset();
-    task_.reset();
+    task_.cancel();
     applier_.set_puller(nullptr);
     retry_at_ = {};
     is_copying_ = false;
     // Writes keep their order, so this one ends after those of the abandoned task.
-    begin_task().write([](Progress& /*unchanged*/) {});
+    begin_task(dependencies_.store.write([](Progress& /*unchanged*/) {}));
   }
 
   [[nodiscard]] FollowerStatus status() const;
 
  private:
+  using Task = port::Task<base::Status>;
+
   [[nodiscard]] const Progress& progress() const { return dependencies_.store.progress(); }
   void wake() { timer_->arm(std::max(dependencies_.executor.now(), retry_at_)); }
 
-  template <typename Task = FollowerTask, typename... Arguments>
-  Task& begin_task(Arguments&&... arguments) {
-    is_task_running_ = true;
-    working_since_ = std::min(working_since_, dependencies_.executor.now());
-    auto task = std::make_unique<Task>(dependencies_, std::forward<Arguments>(arguments)...,
-                                       [this](const base::Status& status) { end_task(status); });
-    Task& begun = *task;
-    task_ = std::move(task);
-    return begun;
-  }
-
+  // Returns whether there is a task.
+  bool begin_task(std::optional<Task> task);
   void end_task(const base::Status& status);
   void note_error(std::string& place, const base::Error& error);
   void watch_shards();
   void watch_records();
 
   void step();
-  // Each returns whether it has begun a task.
-  [[nodiscard]] bool finish_local_work();
-  [[nodiscard]] bool set_fences();
-  [[nodiscard]] bool match_catalog();
-  [[nodiscard]] bool copy_part();
-  [[nodiscard]] bool reveal_parts();
-  [[nodiscard]] bool end_first_copy();
-  [[nodiscard]] bool copy_groups();
-  [[nodiscard]] bool apply_changes();
+  [[nodiscard]] std::optional<Task> next_local_task();
+  [[nodiscard]] std::optional<Task> next_replication_task();
+  Task store_fault();
+  Task set_fences();
+  // Without a catalog, it only reads the local pairing.
+  Task match_catalog(std::optional<Catalog> catalog);
+  Task copy(const PartProgress& part);
+  Task reveal(std::vector<model::KeyspaceId> parts);
+  port::Task<base::Result<FenceOutcome>> fence(FenceOrder order) {
+    return run_fence_round(&dependencies_.router, &dependencies_.store, std::move(order),
+                           &blocker_);
+  }
 
-  void read_directory(std::optional<Catalog> catalog);
   void keep_pulling();
   void on_pulled(Catalog catalog, std::string holdup, std::size_t bytes);
   [[nodiscard]] bool has_passed_drops() const;
@@ -140,18 +143,16 @@ class Follower::Impl {
   std::optional<Pairing> pairing_;  // of the local directory
   std::optional<Catalog> catalog_;  // of the latest pull
   bool is_catalog_matched_ = false;
-  bool is_catalog_fresh_ = false;  // it was requested after await()
+  bool is_catalog_fresh_ = false;  // it was requested after reach()
   bool are_fences_set_ = false;    // those of the visible parts, or the task is setting them
   bool is_fencing_ = false;
-  bool ends_drops_ = false;  // for the next CatalogMatch
+  bool ends_drops_ = false;  // for the next match_catalog()
   ShardsByPlace shards_;
   std::optional<Fault> fault_;
 
   ChangeApplier applier_;
   GroupCopier groups_{dependencies_, applier_};
   std::unique_ptr<Confirmer> confirmer_;
-  std::unique_ptr<FollowerTask> task_;
-  bool is_task_running_ = false;
   bool is_copying_ = false;  // the task changes only a hidden part
   base::Duration pause_;
   base::Instant retry_at_;
@@ -160,11 +161,13 @@ class Follower::Impl {
   std::pair<model::AccessRecord, std::vector<model::CacheRecord>> local_settings_;
 
   std::string task_error_;
+  std::string blocker_;  // what the task's fence round is waiting for
   std::string pull_error_;
   bool is_connected_ = false;
   std::uint64_t received_bytes_ = 0;
   std::unique_ptr<port::Timer> timer_;
   std::unique_ptr<port::Timer> watch_timer_;
+  port::TaskGroup task_{dependencies_.executor};
 };
 
 void Follower::Impl::note_error(std::string& place, const base::Error& error) {
@@ -172,8 +175,18 @@ void Follower::Impl::note_error(std::string& place, const base::Error& error) {
   log_.write(cluster::LogLevel::warning, "standby: " + place);
 }
 
+bool Follower::Impl::begin_task(std::optional<Task> task) {
+  if (!task.has_value()) {
+    return false;
+  }
+  OSTRAKA_ASSERT(task_.empty(), "the follower runs one task at a time");
+  working_since_ = std::min(working_since_, dependencies_.executor.now());
+  blocker_.clear();
+  task_.spawn(*std::move(task), [this](const base::Status& status) { end_task(status); });
+  return true;
+}
+
 void Follower::Impl::end_task(const base::Status& status) {
-  is_task_running_ = false;
   if (std::exchange(is_fencing_, false) && !status.has_value()) {
     are_fences_set_ = false;
   }
@@ -233,10 +246,9 @@ void Follower::Impl::watch_shards() {
 }
 
 void Follower::Impl::step() {
-  if (is_task_running_) {
+  if (!task_.empty()) {
     return;
   }
-  task_.reset();
   if (const std::optional<base::Error> failure = dependencies_.store.failure()) {
     applier_.set_puller(nullptr);
     if (on_stopped_ != nullptr) {
@@ -246,7 +258,7 @@ void Follower::Impl::step() {
     }
     return;
   }
-  if ((on_stopped_ == nullptr && on_failed_ == nullptr) || finish_local_work()) {
+  if ((on_stopped_ == nullptr && on_failed_ == nullptr) || begin_task(next_local_task())) {
     return;
   }
   if (on_stopped_ != nullptr) {
@@ -254,7 +266,8 @@ void Follower::Impl::step() {
     return;
   }
   confirmer_->update(progress(), pairing_->sync != SyncMode::off);
-  if (set_fences()) {
+  if (!std::exchange(are_fences_set_, true) && !progress().visible_parts().empty()) {
+    begin_task(set_fences());
     return;
   }
   if (!progress().stop_reason.empty()) {
@@ -266,9 +279,7 @@ void Follower::Impl::step() {
     return;
   }
   keep_pulling();  // a new puller abandons a partly staged timestamp
-  if (finish_local_work() ||
-      (catalog_.has_value() && (match_catalog() || copy_part() || reveal_parts() ||
-                                end_first_copy() || copy_groups() || apply_changes()))) {
+  if (begin_task(next_local_task()) || begin_task(next_replication_task())) {
     return;
   }
   if (catalog_.has_value() || task_error_.empty()) {
@@ -281,50 +292,141 @@ void Follower::Impl::step() {
 }
 
 // The work that needs no primary.
-bool Follower::Impl::finish_local_work() {
-  const StagedTimestamp& staged = progress().staged;
+std::optional<Follower::Impl::Task> Follower::Impl::next_local_task() {
   if (!pairing_.has_value()) {
-    read_directory(std::nullopt);
-  } else if (fault_.has_value()) {
-    applier_.set_puller(nullptr);
-    FollowerTask& task = begin_task();
-    auto update = [fault = *fault_](Progress& record) {
-      record.stop_reason = fault.reason + kCopyAgainAdvice;
-      record.is_damaged = record.is_damaged || fault.is_damage;
-    };
-    task.write(std::move(update), {}, [this, &task] {
-      log_.write(cluster::LogLevel::error, "standby: stopped, because " + progress().stop_reason);
-      fault_.reset();
-      are_fences_set_ = false;
-      task.finish({});
-    });
-  } else if (staged.is_complete && !progress().is_damaged) {
-    are_fences_set_ = false;
-    begin_task<StagedApply>(pairing_->retention_ms).start();
-  } else if (staged.timestamp != 0 && !applier_.is_staging()) {
-    begin_task().write([](Progress& record) { record.staged = {}; },
-                       discard_staged_command(staged));
+    return match_catalog(std::nullopt);
   }
-  return is_task_running_;
+  if (fault_.has_value()) {
+    return store_fault();
+  }
+  const StagedTimestamp& staged = progress().staged;
+  if (staged.is_complete && !progress().is_damaged) {
+    are_fences_set_ = false;
+    return apply_staged(&dependencies_, pairing_->retention_ms, &blocker_);
+  }
+  if (staged.timestamp != 0 && !applier_.is_staging()) {
+    return dependencies_.store.write([](Progress& record) { record.staged = {}; },
+                                     discard_staged_command(staged));
+  }
+  return std::nullopt;
+}
+
+// The work that follows from the primary's replies, by priority.
+std::optional<Follower::Impl::Task> Follower::Impl::next_replication_task() {
+  if (!catalog_.has_value()) {
+    return std::nullopt;
+  }
+  if (!is_catalog_matched_) {
+    return match_catalog(catalog_);
+  }
+  std::vector<model::KeyspaceId> caught_up;
+  for (const PartProgress& part : progress().parts) {
+    if (part.state < PartState::copied) {
+      return copy(part);
+    }
+    if (part.state == PartState::copied && part.copied_at <= progress().applied) {
+      caught_up.push_back(part.local);
+    }
+  }
+  const bool has_drops = !progress().retired.empty();
+  if (!caught_up.empty() && (!has_drops || has_passed_drops())) {
+    return reveal(std::move(caught_up));
+  }
+  if (has_drops && has_passed_drops()) {
+    ends_drops_ = true;
+    return match_catalog(catalog_);
+  }
+  // If the last hidden part is dropped or excluded, no reveal marks the copy as consistent.
+  if (!progress().is_consistent && progress().hidden_parts().empty() && has_passed_drops()) {
+    return dependencies_.store.write([](Progress& record) { record.is_consistent = true; });
+  }
+  if (groups_.has_work(/*is_hurried=*/on_reached_ != nullptr && progress().applied >= awaited_)) {
+    return groups_.run();
+  }
+  if (applier_.has_work()) {
+    return applier_.run();
+  }
+  return std::nullopt;
+}
+
+port::Task<base::Status> Follower::Impl::store_fault() {
+  applier_.set_puller(nullptr);
+  auto update = [fault = *fault_](Progress& record) {
+    record.stop_reason = fault.reason + kCopyAgainAdvice;
+    record.is_damaged = record.is_damaged || fault.is_damage;
+  };
+  OSTRAKA_CO_TRY(co_await dependencies_.store.write(std::move(update)));
+  log_.write(cluster::LogLevel::error, "standby: stopped, because " + progress().stop_reason);
+  fault_.reset();
+  are_fences_set_ = false;
+  co_return {};
 }
 
 // A damaged copy is hidden, because it shows no state that the primary ever had.
-bool Follower::Impl::set_fences() {
-  if (std::exchange(are_fences_set_, true) || progress().visible_parts().empty()) {
-    return false;
-  }
+port::Task<base::Status> Follower::Impl::set_fences() {
   FenceOrder order{
       .parts = progress().consistent_parts(),
       .mode = progress().is_damaged ? codec::StandbyMode::loading : codec::StandbyMode::read_only,
       .retention_ms = pairing_->retention_ms,
       .expects_copy = true};
-  FollowerTask& task = begin_task();
   is_fencing_ = true;
-  task.fence(std::move(order), [this, &task](const FenceOutcome& outcome) {
-    const bool is_news = !outcome.lost_writes.empty() && !progress().is_damaged;
-    task.finish(is_news ? std::unexpected(lost_writes_error()) : base::Status());
+  OSTRAKA_CO_ASSIGN(const FenceOutcome outcome, co_await fence(std::move(order)));
+  co_return progress().is_damaged ? base::Status() : outcome.check_no_lost_writes();
+}
+
+port::Task<base::Status> Follower::Impl::match_catalog(std::optional<Catalog> catalog) {
+  const bool ends_drops = std::exchange(ends_drops_, false);
+  are_fences_set_ = are_fences_set_ && !ends_drops;  // the step reveals parts
+  OSTRAKA_CO_ASSIGN(cluster::ReadDirectory now, co_await dependencies_.directory.read());
+  OSTRAKA_CO_ASSIGN(Pairing pairing, decode_pairing(now.directory.standby.pairing));
+  if (catalog.has_value()) {
+    OSTRAKA_CO_ASSIGN(
+        const bool has_changed,
+        co_await step_towards_catalog(&dependencies_, std::move(now), &*catalog, ends_drops));
+    if (has_changed) {
+      co_return {};
+    }
+  }
+  is_catalog_matched_ = catalog.has_value() && catalog_ == catalog;
+  if (!pairing_.has_value() || pairing_->peer_addresses != pairing.peer_addresses) {
+    dependencies_.link.set_addresses(pairing.peer_addresses);
+  }
+  are_fences_set_ = are_fences_set_ && pairing_->retention_ms == pairing.retention_ms;
+  pairing_ = std::move(pairing);
+  co_return {};
+}
+
+port::Task<base::Status> Follower::Impl::copy(const PartProgress& part) {
+  is_copying_ = true;
+  is_catalog_matched_ = progress().retired.empty();  // they are hidden after the last copy
+  const auto on_reply = [this](std::size_t bytes) {
+    is_connected_ = true;
+    task_error_.clear();
+    received_bytes_ += bytes;
+  };
+  return copy_part(&dependencies_, part, on_reply, &blocker_);
+}
+
+// The fences open in the next step. They drain first, so that a part's MVCC history begins after
+// the last transaction of its copy.
+port::Task<base::Status> Follower::Impl::reveal(std::vector<model::KeyspaceId> parts) {
+  FenceOrder order{
+      .parts = parts, .mode = codec::StandbyMode::loading, .expects_copy = true, .drains = true};
+  OSTRAKA_CO_ASSIGN(const FenceOutcome outcome, co_await fence(std::move(order)));
+  are_fences_set_ = false;
+  is_catalog_matched_ = false;
+  ends_drops_ = !progress().retired.empty() && outcome.lost_writes.empty();
+  co_return co_await dependencies_.store.write([parts,
+                                                lost = outcome.lost_writes](Progress& record) {
+    for (PartProgress& part : record.parts) {
+      if (lost.contains(part.local)) {
+        part = {.source = part.source, .local = part.local};
+      } else if (record.retired.empty() && std::ranges::find(parts, part.local) != parts.end()) {
+        part.state = PartState::visible;
+      }
+    }
+    record.is_consistent = record.is_consistent || record.hidden_parts().empty();
   });
-  return true;
 }
 
 void Follower::Impl::keep_pulling() {
@@ -379,43 +481,6 @@ void Follower::Impl::on_pulled(Catalog catalog, std::string holdup, std::size_t 
   wake();
 }
 
-void Follower::Impl::read_directory(std::optional<Catalog> catalog) {
-  are_fences_set_ = are_fences_set_ && !ends_drops_;  // the step reveals parts
-  auto on_matched = [this, catalog](Pairing pairing) {
-    is_catalog_matched_ = catalog.has_value() && catalog_ == catalog;
-    if (!pairing_.has_value() || pairing_->peer_addresses != pairing.peer_addresses) {
-      dependencies_.link.set_addresses(pairing.peer_addresses);
-    }
-    are_fences_set_ = are_fences_set_ && pairing_->retention_ms == pairing.retention_ms;
-    pairing_ = std::move(pairing);
-  };
-  begin_task<CatalogMatch>(std::move(catalog), std::move(on_matched))
-      .start(std::exchange(ends_drops_, false));
-}
-
-bool Follower::Impl::match_catalog() {
-  if (!is_catalog_matched_) {
-    read_directory(catalog_);
-  }
-  return is_task_running_;
-}
-
-bool Follower::Impl::copy_part() {
-  const auto part = std::ranges::find_if(
-      progress().parts, [](const PartProgress& each) { return each.state < PartState::copied; });
-  if (part == progress().parts.end()) {
-    return false;
-  }
-  is_copying_ = true;
-  is_catalog_matched_ = progress().retired.empty();  // they are hidden after the last copy
-  begin_task<PartCopier>(*part, [this](std::size_t bytes) {
-    is_connected_ = true;
-    task_error_.clear();
-    received_bytes_ += bytes;
-  }).start();
-  return true;
-}
-
 // The puller was made after the latest drop, because a drop changes the pulled parts.
 bool Follower::Impl::has_passed_drops() const {
   const std::optional<codec::Timestamp> end = applier_.puller()->backlog_end();
@@ -423,68 +488,6 @@ bool Follower::Impl::has_passed_drops() const {
          std::ranges::all_of(progress().parts, [this](const PartProgress& part) {
            return part.copied_at <= progress().applied;
          });
-}
-
-// The fences open in the next step. They drain first, so that a part's MVCC history begins after
-// the last transaction of its copy.
-bool Follower::Impl::reveal_parts() {
-  FenceOrder order{.mode = codec::StandbyMode::loading, .expects_copy = true, .drains = true};
-  for (const PartProgress& part : progress().parts) {
-    if (part.state == PartState::copied && part.copied_at <= progress().applied) {
-      order.parts.push_back(part.local);
-    }
-  }
-  if (progress().retired.empty() ? order.parts.empty() : !has_passed_drops()) {
-    return false;
-  }
-  if (order.parts.empty()) {
-    ends_drops_ = true;
-    read_directory(catalog_);
-    return true;
-  }
-  FollowerTask& task = begin_task();
-  task.fence(order, [this, &task, revealed = order.parts](const FenceOutcome& outcome) {
-    are_fences_set_ = false;
-    is_catalog_matched_ = false;
-    ends_drops_ = !progress().retired.empty() && outcome.lost_writes.empty();
-    task.write([revealed, lost = outcome.lost_writes](Progress& record) {
-      for (PartProgress& part : record.parts) {
-        if (lost.contains(part.local)) {
-          part = {.source = part.source, .local = part.local};
-        } else if (record.retired.empty() &&
-                   std::ranges::find(revealed, part.local) != revealed.end()) {
-          part.state = PartState::visible;
-        }
-      }
-      record.is_consistent = record.is_consistent || record.hidden_parts().empty();
-    });
-  });
-  return true;
-}
-
-// If the last hidden part is dropped or excluded, no reveal marks the copy as consistent.
-bool Follower::Impl::end_first_copy() {
-  if (progress().is_consistent || !progress().hidden_parts().empty() || !has_passed_drops()) {
-    return false;
-  }
-  begin_task().write([](Progress& record) { record.is_consistent = true; });
-  return true;
-}
-
-bool Follower::Impl::copy_groups() {
-  if (!groups_.has_work(/*is_hurried=*/on_reached_ != nullptr && progress().applied >= awaited_)) {
-    return false;
-  }
-  begin_task<GroupCopier::Task>(groups_).start();
-  return true;
-}
-
-bool Follower::Impl::apply_changes() {
-  if (!applier_.has_work()) {
-    return false;
-  }
-  applier_.run(begin_task());
-  return true;
 }
 
 bool Follower::Impl::is_ready_for_switchover() const {
@@ -536,9 +539,8 @@ FollowerStatus Follower::Impl::status() const {
     status.unfollowed = catalog_->unfollowed;
   }
   std::ranges::copy(record.excluded, std::back_inserter(status.unfollowed));
-  const std::string holdup = is_task_running_ ? task_->holdup() : std::string();
   for (const std::string* const error :
-       {&record.stop_reason, &task_error_, &holdup, &pull_error_}) {
+       {&record.stop_reason, &task_error_, &blocker_, &pull_error_}) {
     status.error = status.error.empty() ? *error : status.error;
   }
   if (!record.stop_reason.empty()) {
@@ -562,15 +564,9 @@ void Follower::start(std::move_only_function<void(base::Error)> on_failed) {
 
 FollowerStatus Follower::status() const { return impl_->status(); }
 
-void Follower::await(codec::Timestamp timestamp, OnDone done) {
-  impl_->await(timestamp, std::move(done));
-}
-
-void Follower::stop(OnDone done) { impl_->stop(std::move(done)); }
-
 port::Task<base::Status> Follower::reach(codec::Timestamp timestamp) {
   co_return co_await port::completion<base::Status>(
-      [&](auto done) { impl_->await(timestamp, done); });
+      [&](auto done) { impl_->reach(timestamp, done); });
 }
 
 port::Task<base::Status> Follower::stop() {

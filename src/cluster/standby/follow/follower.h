@@ -14,8 +14,9 @@
 // - The primary no longer has the changes, the copy has diverged, or a local shard has lost writes:
 //   the follower records the reason and stops. It never erases a consistent copy by itself.
 //
-// Threads: one reactor. The dependencies must outlive it. Callbacks run in a later turn, and may
-// destroy the follower. Destruction runs no callbacks.
+// Threads: one reactor. The dependencies must outlive it. `on_failed`, and the callers of reach()
+// and stop(), continue in a later turn and may destroy the follower. Cancelling reach() or stop()
+// does not undo it. Destruction runs no callbacks.
 #pragma once
 
 #include "base/result.h"
@@ -55,8 +56,6 @@ struct FollowerDependencies {
 
 class Follower {
  public:
-  using OnDone = std::move_only_function<void(base::Status)>;
-
   // Does nothing until start() or stop().
   explicit Follower(FollowerDependencies dependencies);
   ~Follower();
@@ -67,18 +66,16 @@ class Follower {
   void start(std::move_only_function<void(base::Error)> on_failed);
   [[nodiscard]] FollowerStatus status() const;
 
-  // Calls back when all parts are visible at `timestamp` or later, according to a list of keyspaces
+  // Returns when all parts are visible at `timestamp` or later, according to a list of keyspaces
   // that the primary has read after this call. It has no deadline, and replaces an earlier call.
   // Errors: cursor_too_old or corruption (the follower has stopped).
   port::Task<base::Status> reach(codec::Timestamp timestamp);
-  void await(codec::Timestamp timestamp, OnDone done);
   // Ends following, and needs no primary. A completely staged timestamp is applied first. When it
   // has succeeded, the follower writes nothing more, and the progress record has the final position
-  // and the mapping of the parts. The fences may be in any closed mode. It cancels await(), and
-  // works without start(). To follow again, make a new follower. Errors: those of the progress
-  // store, instead of `on_failed`.
+  // and the mapping of the parts. The fences may be in any closed mode. A pending reach() never
+  // returns. It works without start(). To follow again, make a new follower. Errors: those of the
+  // progress store, instead of `on_failed`.
   port::Task<base::Status> stop();
-  void stop(OnDone done);
 
  private:
   class Impl;

@@ -2,6 +2,10 @@
 
 #include "cluster/standby/follow/change_batch.h"
 #include "cluster/standby/parts.h"
+#include "cluster/standby/shards/close_timestamp.h"
+#include "cluster/standby/sync/timestamp_query.h"
+#include "port/task/wait.h"
+#include "routing/router/shard_client.h"
 
 #include <algorithm>
 #include <iterator>
@@ -20,6 +24,18 @@ constexpr std::size_t kCheckpointsMax = 1'024;  // of a keyspace
 
 bool is_untouched(const GroupCopy& copy, codec::StreamId position) {
   return !copy.is_taken && copy.position == position;
+}
+
+codec::CommandBuilder group_command(const GroupStates& states, codec::OpCode code,
+                                    const GroupId& local, codec::StreamId position) {
+  const std::string id = codec::encode_stream_id(position);
+  codec::Operation operation{.code = code, .key2 = local.name};
+  if (code != codec::OpCode::stream_group_remove) {
+    operation.flags = code == codec::OpCode::stream_group_create ? codec::kStreamMake : 0;
+    operation.number = -1;  // the entries read are unknown
+    operation.value = id;
+  }
+  return states.at(local.keyspace).apply(operation);
 }
 
 }  // namespace
@@ -84,105 +100,111 @@ codec::StreamId GroupCopier::translate(model::KeyspaceId source, codec::Timestam
              : changes::to_stream_id(changes::ChangeId::end_of(std::prev(next)->second));
 }
 
-GroupCopier::Task::Task(const FollowerDependencies& dependencies, GroupCopier& copier, OnDone done)
-    : FollowerTask(dependencies, std::move(done)),
-      copier_(copier),
-      wanted_(copier.wanted()),
-      cluster_{.executor = dependencies.executor,
-               .router = dependencies.router,
-               .map = [&router = dependencies.router]() -> const router::ShardMap& {
-                 return router.map();
-               }},
-      client_(dependencies.executor, dependencies.router) {}
-
-void GroupCopier::Task::start() {
-  const std::set<model::KeyspaceId> changed = copier_.without_checkpoint(wanted_);
-  if (changed.empty()) {
-    read_groups();
-    return;
+port::Task<base::Status> GroupCopier::run() {
+  ProgressStore& store = dependencies_.store;
+  SourceGroups groups = wanted();
+  if (std::set<model::KeyspaceId> changed = without_checkpoint(groups); !changed.empty()) {
+    OSTRAKA_CO_TRY(co_await add_checkpoints(std::move(changed)));
   }
-  Footprint footprint;
-  std::set<model::KeyspaceId> parts;
-  for (const model::KeyspaceId source : changed) {
-    const model::KeyspaceId local = *local_keyspace_of(progress(), source);
-    footprint.add_keyspace(cluster_.map(), local);
-    parts.insert(part_of(local));
-  }
-  auto close = [this, changed, parts](codec::Timestamp latest) {
-    closing_ =
-        close_timestamp(cluster_.executor, dependencies().router, {parts.begin(), parts.end()},
-                        latest, [this, changed, latest](const base::Status& closed) {
-                          if (!closed.has_value()) {
-                            finish(closed);
-                            return;
-                          }
-                          for (const model::KeyspaceId source : changed) {
-                            copier_.add_checkpoint(source, latest);
-                          }
-                          read_groups();
-                        });
-  };
-  survey_ = std::make_unique<WriteSurvey>(cluster_, footprint, std::move(close));
-}
 
-void GroupCopier::Task::read_groups() {
   std::vector<model::KeyspaceId> parts;
-  for (const PartMapping& part : progress().visible_parts()) {
+  for (const PartMapping& part : store.progress().visible_parts()) {
     parts.push_back(part.local);
   }
-  states_ = group_states_of(cluster_.map().directory(), parts);
-  client_.ask(groups_read_command(states_), cluster_.executor.now() + kGroupReadDeadline,
-              [this](const base::Result<std::string>& results) {
-                const base::Result<StoredGroups> stored = groups_of_results(states_, results);
-                stored.has_value() ? update_groups(*stored)
-                                   : finish(std::unexpected(stored.error()));
-              });
+  const GroupStates states = group_states_of(dependencies_.router.map().directory(), parts);
+  const router::ShardClient client(dependencies_.router);
+  const base::Result<std::string> results = co_await client.call(
+      groups_read_command(states), dependencies_.executor.now() + kGroupReadDeadline);
+  OSTRAKA_CO_ASSIGN(const StoredGroups stored, groups_of_results(states, results));
+  OSTRAKA_CO_ASSIGN(std::string command, update_command(groups, states, stored));
+  if (!command.empty()) {
+    OSTRAKA_CO_TRY(co_await store.write([](Progress& /*unchanged*/) {}, std::move(command)));
+  }
+
+  std::erase_if(checkpoints_, [&store](const auto& each) {
+    return store.progress().find_part(part_of(each.first)) == nullptr;
+  });
+  copied_ = std::move(groups);
+  copied_at_ = dependencies_.executor.now();
+  co_return {};
 }
 
-void GroupCopier::Task::update_groups(const StoredGroups& stored) {
-  GroupCopies copies{.pair = progress().pair};
-  for (const auto& [source, group] : wanted_) {
-    const GroupId local{.keyspace = *local_keyspace_of(progress(), source.keyspace),
+port::Task<base::Status> GroupCopier::add_checkpoints(std::set<model::KeyspaceId> sources) {
+  router::ClusterRouter& router = dependencies_.router;
+  Footprint footprint;
+  std::set<model::KeyspaceId> parts;
+  for (const model::KeyspaceId source : sources) {
+    const model::KeyspaceId local = *local_keyspace_of(dependencies_.store.progress(), source);
+    footprint.add_keyspace(router.map(), local);
+    parts.insert(part_of(local));
+  }
+  const LocalCluster cluster{
+      .executor = dependencies_.executor,
+      .router = router,
+      .map = [&router]() -> const router::ShardMap& { return router.map(); }};
+  const port::Completion<codec::Timestamp> found;
+  // NOLINTNEXTLINE(misc-const-correctness): its own callbacks change it
+  TimestampQuery query(cluster, footprint, found.callback());
+  const codec::Timestamp latest = co_await found;
+  OSTRAKA_CO_TRY(co_await close_timestamp(&router, {parts.begin(), parts.end()}, latest));
+  for (const model::KeyspaceId source : sources) {
+    add_checkpoint(source, latest);
+  }
+  co_return {};
+}
+
+base::Result<std::string> GroupCopier::update_command(const SourceGroups& groups,
+                                                      const GroupStates& states,
+                                                      const StoredGroups& stored) const {
+  const Progress& progress = dependencies_.store.progress();
+  codec::CommandBuilder command;
+  const auto add = [&](codec::OpCode code, const GroupId& local, codec::StreamId position) {
+    add_operations(command, group_command(states, code, local, position));
+  };
+  GroupCopies copies{.pair = progress.pair};
+  for (const auto& [source, group] : groups) {
+    const GroupId local{.keyspace = *local_keyspace_of(progress, source.keyspace),
                         .name = source.name};
-    if (!states_.contains(local.keyspace)) {
-      finish(base::fail(base::ErrorCode::stale_epoch, "this node does not know the keyspace yet"));
-      return;
+    if (!states.contains(local.keyspace)) {
+      return base::fail(base::ErrorCode::stale_epoch, "this node does not know the keyspace yet");
     }
-    if (const std::optional<GroupCopy> copy = update_group(stored, source, local)) {
-      copies.groups[local] = *copy;
+    const std::optional<GroupCopy> copy = next_copy(stored, source.keyspace, group, local);
+    if (!copy.has_value()) {
+      continue;
+    }
+    copies.groups[local] = *copy;
+    if (!stored.positions.contains(local)) {
+      add(codec::OpCode::stream_group_create, local, copy->position);
+    } else if (!copy->is_taken && copy->position != stored.positions.at(local)) {
+      add(codec::OpCode::stream_group_set, local, copy->position);
     }
   }
   for (const auto& [local, copy] : stored.copies.groups) {
     if (!copies.groups.contains(local) && stored.positions.contains(local) &&
         is_untouched(copy, stored.positions.at(local))) {
-      add_operation(codec::OpCode::stream_group_remove, local, {});
+      add(codec::OpCode::stream_group_remove, local, {});
     }
   }
   if (copies != stored.copies && !(copies.groups.empty() && stored.copies.groups.empty())) {
-    command_.add({.code = codec::OpCode::set,
-                  .keyspace = model::kStandbyKeyspace,
-                  .key = kGroupCopiesKey,
-                  .value = encode(copies)});
+    command.add({.code = codec::OpCode::set,
+                 .keyspace = model::kStandbyKeyspace,
+                 .key = kGroupCopiesKey,
+                 .value = encode(copies)});
   }
-  command_.operation_count() == 0
-      ? end()
-      : write([](Progress& /*unchanged*/) {}, command_.take(), [this] { end(); });
+  return command.operation_count() == 0 ? std::string() : command.take();
 }
 
-std::optional<GroupCopy> GroupCopier::Task::update_group(const StoredGroups& stored,
-                                                         const GroupId& source,
-                                                         const GroupId& local) {
-  const SourceGroup& group = wanted_.at(source);
-  GroupCopy copy{.processed = group.processed,
-                 .position = copier_.translate(source.keyspace, group.processed)};
+std::optional<GroupCopy> GroupCopier::next_copy(const StoredGroups& stored,
+                                                model::KeyspaceId source, const SourceGroup& group,
+                                                const GroupId& local) const {
+  GroupCopy copy{.processed = group.processed, .position = translate(source, group.processed)};
   if (!stored.positions.contains(local)) {
-    add_operation(codec::OpCode::stream_group_create, local, copy.position);
     return copy;
   }
   const codec::StreamId position = stored.positions.at(local);
   const auto known = stored.copies.groups.find(local);
   const bool is_known = known != stored.copies.groups.end();
-  const bool is_of_term = is_known && stored.copies.pair == progress().pair;
+  const bool is_of_term = is_known && stored.copies.pair == dependencies_.store.progress().pair;
   if (!is_known || !is_untouched(known->second, position)) {
     if (is_of_term) {
       return GroupCopy{.is_taken = true};
@@ -193,31 +215,7 @@ std::optional<GroupCopy> GroupCopier::Task::update_group(const StoredGroups& sto
   }
   const bool is_rewound = is_of_term && group.processed < known->second.processed;
   copy.position = is_rewound ? copy.position : std::max(copy.position, position);
-  if (copy.position != position) {
-    add_operation(codec::OpCode::stream_group_set, local, copy.position);
-  }
   return copy;
-}
-
-void GroupCopier::Task::add_operation(codec::OpCode code, const GroupId& local,
-                                      codec::StreamId position) {
-  const std::string id = codec::encode_stream_id(position);
-  codec::Operation operation{.code = code, .key2 = local.name};
-  if (code != codec::OpCode::stream_group_remove) {
-    operation.flags = code == codec::OpCode::stream_group_create ? codec::kStreamMake : 0;
-    operation.number = -1;  // the entries read are unknown
-    operation.value = id;
-  }
-  add_operations(command_, states_.at(local.keyspace).apply(operation));
-}
-
-void GroupCopier::Task::end() {
-  std::erase_if(copier_.checkpoints_, [this](const auto& each) {
-    return progress().find_part(part_of(each.first)) == nullptr;
-  });
-  copier_.copied_ = wanted_;
-  copier_.copied_at_ = cluster_.executor.now();
-  finish({});
 }
 
 }  // namespace ostraka::standby

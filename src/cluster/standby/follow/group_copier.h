@@ -14,35 +14,43 @@
 
 #include "cluster/standby/consumer_groups.h"
 #include "cluster/standby/follow/change_applier.h"
-#include "cluster/standby/follow/follower_task.h"
-#include "cluster/standby/shards/shard_round.h"
-#include "cluster/standby/sync/write_survey.h"
+#include "cluster/standby/follow/follower.h"
+#include "port/task/task.h"
 
 #include <map>
-#include <memory>
 #include <optional>
 #include <set>
+#include <string>
 
 namespace ostraka::standby {
 
 class GroupCopier {
  public:
-  class Task;
-
   GroupCopier(const FollowerDependencies& dependencies, const ChangeApplier& applier)
       : dependencies_(dependencies), applier_(applier) {}
 
-  // Whether a Task is due. Positions are copied once a second, unless `is_hurried`.
+  // Whether run() is due. Positions are copied once a second, unless `is_hurried`.
   [[nodiscard]] bool has_work(bool is_hurried) const;
+  port::Task<base::Status> run();
 
  private:
   // The primary's groups in visible parts.
   [[nodiscard]] SourceGroups wanted() const;
   [[nodiscard]] std::set<model::KeyspaceId> without_checkpoint(const SourceGroups& groups) const;
+  port::Task<base::Status> add_checkpoints(std::set<model::KeyspaceId> sources);
   void add_checkpoint(model::KeyspaceId source, codec::Timestamp local);
   // 0-0, the start of the stream, if the group has passed no checkpoint.
   [[nodiscard]] codec::StreamId translate(model::KeyspaceId source,
                                           codec::Timestamp processed) const;
+  // The encoded command that updates the local groups; empty if they are up to date.
+  [[nodiscard]] base::Result<std::string> update_command(const SourceGroups& groups,
+                                                         const GroupStates& states,
+                                                         const StoredGroups& stored) const;
+  // What the local group must become; nothing if it is the standby's own.
+  [[nodiscard]] std::optional<GroupCopy> next_copy(const StoredGroups& stored,
+                                                   model::KeyspaceId source,
+                                                   const SourceGroup& group,
+                                                   const GroupId& local) const;
 
   const FollowerDependencies& dependencies_;
   const ChangeApplier& applier_;
@@ -50,30 +58,6 @@ class GroupCopier {
   std::map<model::KeyspaceId, std::map<codec::Timestamp, codec::Timestamp>> checkpoints_;
   std::optional<SourceGroups> copied_;
   base::Instant copied_at_;
-};
-
-class GroupCopier::Task final : public FollowerTask {
- public:
-  Task(const FollowerDependencies& dependencies, GroupCopier& copier, OnDone done);
-  void start();
-
- private:
-  void read_groups();
-  void update_groups(const StoredGroups& stored);
-  // Nothing if the group is the standby's own.
-  [[nodiscard]] std::optional<GroupCopy> update_group(const StoredGroups& stored,
-                                                      const GroupId& source, const GroupId& local);
-  void add_operation(codec::OpCode code, const GroupId& local, codec::StreamId position);
-  void end();
-
-  GroupCopier& copier_;
-  const SourceGroups wanted_;
-  const LocalCluster cluster_;
-  GroupStates states_;
-  codec::CommandBuilder command_;
-  router::CallbackClient client_;
-  std::unique_ptr<WriteSurvey> survey_;
-  std::unique_ptr<ShardRound> closing_;
 };
 
 }  // namespace ostraka::standby

@@ -7,38 +7,19 @@
 // Threads: one reactor.
 #pragma once
 
-#include "cluster/standby/follow/follower_task.h"
-#include "cluster/standby/source/messages.h"
-#include "model/ids.h"
+#include "base/result.h"
+#include "cluster/standby/follow/follower.h"
+#include "cluster/standby/progress.h"
+#include "port/task/task.h"
 
-#include <cstdint>
+#include <cstddef>
 #include <functional>
-#include <optional>
 #include <string>
 
 namespace ostraka::standby {
 
-class PartCopier final : public FollowerTask {
- public:
-  // `on_reply` gets the size of each reply of the primary.
-  PartCopier(const FollowerDependencies& dependencies, const PartProgress& part,
-             std::function<void(std::size_t)> on_reply, OnDone done);
-
-  void start();
-
- private:
-  void begin();
-  void request_page();
-  void on_page(const base::Result<std::string>& encoded);
-  void apply_page();
-  [[nodiscard]] base::Result<std::string> command_of(const CopyReply& page);
-  void store_part(std::string command, Then then);
-  [[nodiscard]] std::string page_request(LeaseAction lease) const;
-
-  PartProgress part_;  // as of the latest write, which may be in flight
-  std::function<void(std::size_t)> on_reply_;
-  std::optional<CopyReply> page_;  // has arrived, and waits for the write in flight
-  std::optional<base::Instant> renewed_at_;
-};
+// `on_reply` gets the size of each reply of the primary. `blocker`: as for run_fence_round().
+port::Task<base::Status> copy_part(const FollowerDependencies* dependencies, PartProgress part,
+                                   std::function<void(std::size_t)> on_reply, std::string* blocker);
 
 }  // namespace ostraka::standby

@@ -1,6 +1,6 @@
 #include "cluster/standby/follow/puller.h"
 
-#include "cluster/standby/follow/follower_task.h"
+#include "cluster/standby/link/call.h"
 #include "codec/standby/steps.h"
 
 #include <algorithm>
@@ -96,11 +96,7 @@ Puller::Puller(port::Executor& executor, Link& link, const Progress& progress, L
       link_(link),
       progress_(progress),
       listener_(std::move(listener)),
-      request_{.parts = pulled_parts(progress)},
-      timer_(executor.make_timer([this] {
-        is_paused_ = false;
-        pull_if_there_is_room();
-      })) {
+      request_{.parts = pulled_parts(progress)} {
   codec::Timestamp after = progress.applied;
   if (!request_.parts.empty()) {
     const auto [earliest, latest] = std::ranges::minmax(std::views::values(request_.parts));
@@ -118,48 +114,46 @@ codec::Timestamp Puller::significant() const {
 void Puller::hurry_to(codec::Timestamp timestamp) {
   wanted_ = std::max(wanted_, timestamp);
   is_hurried_ = true;
-  is_paused_ = false;
-  in_flight_.reset();
-  pull_if_there_is_room();
+  tasks_.cancel();
+  tasks_.spawn(keep_pulling());
 }
 
-void Puller::pull_if_there_is_room() {
-  const bool is_full = (queued_bytes_ >= kQueuedBytesMax || queued_changes_ >= kQueuedChangesMax) &&
-                       head_of(queue_, finished(), 0).kind != QueueHead::Kind::wait;
-  if (in_flight_ != nullptr || is_paused_ || is_full) {
-    return;
+bool Puller::is_full() const {
+  return (queued_bytes_ >= kQueuedBytesMax || queued_changes_ >= kQueuedChangesMax) &&
+         head_of(queue_, finished(), 0).kind != QueueHead::Kind::wait;
+}
+
+port::Task<> Puller::keep_pulling() {
+  while (true) {
+    while (is_full()) {
+      co_await dequeued_.wait();
+    }
+    const base::Instant sent_at = executor_.now();
+    request_.wanted =
+        is_hurried_ || wanted_ > finished() ? std::max<codec::Timestamp>(wanted_, 1) : 0;
+    request_.known_below = progress_.source_next_keyspace;
+    request_.known_settings = sent_at >= asks_settings_from_ && listener_.wants_settings()
+                                  ? std::optional(settings_version_)
+                                  : std::nullopt;
+    std::string request = encode(DataRequest{.pair = progress_.pair, .body = request_});
+    const base::Result<std::string> reply =
+        co_await call_link(&link_, std::move(request), sent_at + kDataCallDeadline);
+
+    if (!reply.has_value() && reply.error().code == base::ErrorCode::format_unknown &&
+        request_.known_settings.has_value()) {
+      asks_settings_from_ = executor_.now() + kUpgradeProbeInterval;  // the primary is older
+    } else if (const base::Status taken = take_reply(reply, sent_at); !taken.has_value()) {
+      pause_ = next_retry_pause(pause_);
+      listener_.on_error(taken.error());
+      co_await port::delay(pause_);
+    } else if (request_.parts.empty()) {
+      co_return;  // only a catalog was wanted
+    }
   }
-  request_.wanted =
-      is_hurried_ || wanted_ > finished() ? std::max<codec::Timestamp>(wanted_, 1) : 0;
-  request_.known_below = progress_.source_next_keyspace;
-  in_flight_ = std::make_shared<bool>(true);
-  const base::Instant now = executor_.now();
-  request_.known_settings = now >= asks_settings_from_ && listener_.wants_settings()
-                                ? std::optional(settings_version_)
-                                : std::nullopt;
-  link_.call(encode(DataRequest{.pair = progress_.pair, .body = request_}), now + kDataCallDeadline,
-             [this, now, pull = std::weak_ptr(in_flight_)](const base::Result<std::string>& reply) {
-               if (pull.expired()) {
-                 return;
-               }
-               in_flight_.reset();
-               if (const base::Status taken = take_reply(reply, now); !taken.has_value()) {
-                 is_paused_ = true;
-                 pause_ = next_retry_pause(pause_);
-                 timer_->arm(executor_.now() + pause_);
-                 listener_.on_error(taken.error());
-               }
-               pull_if_there_is_room();
-             });
 }
 
 base::Status Puller::take_reply(const base::Result<std::string>& encoded, base::Instant sent_at) {
   if (!encoded.has_value()) {
-    if (encoded.error().code == base::ErrorCode::format_unknown &&
-        request_.known_settings.has_value()) {
-      asks_settings_from_ = executor_.now() + kUpgradeProbeInterval;
-      return {};
-    }
     return std::unexpected(encoded.error());
   }
   OSTRAKA_ASSIGN(PullReply reply, decode_pull_reply(*encoded));
@@ -192,7 +186,6 @@ base::Status Puller::take_reply(const base::Result<std::string>& encoded, base::
          .complete_at = sent_at + base::Duration::milliseconds(*reply.complete_offset_ms)});
   }
   is_hurried_ = false;
-  is_paused_ = request_.parts.empty();
   pause_ = {};
   listener_.on_reply(std::move(reply.catalog), std::move(reply.holdup), encoded->size());
   return {};
@@ -202,7 +195,7 @@ void Puller::pop_front() {
   queued_bytes_ -= queue_.front().changes.size();
   queued_changes_ -= queue_.front().count;
   queue_.pop_front();
-  pull_if_there_is_room();
+  dequeued_.notify_all();
 }
 
 std::optional<base::Instant> Puller::consume(codec::Timestamp timestamp) {

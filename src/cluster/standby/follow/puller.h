@@ -10,17 +10,22 @@
 #include "cluster/standby/progress.h"
 #include "cluster/standby/source/messages.h"
 #include "port/executor.h"
+#include "port/task/task.h"
+#include "port/task/task_group.h"
+#include "port/task/wait.h"
 #include "routing/changes/merged_row.h"
 
 #include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <memory>
 #include <optional>
 #include <string>
 
 namespace ostraka::standby {
+
+// Above the time in which the source answers.
+inline constexpr base::Duration kDataCallDeadline = base::Duration::seconds(5);
 
 // What to pull for this record. Empty while a part still needs its copy, because Progress::applied
 // must not pass the timestamp of that copy.
@@ -46,7 +51,7 @@ struct QueueHead {
 class Puller {
  public:
   struct Listener {
-    // With the size of the reply. Neither callback may destroy the puller.
+    // With the size of the reply. Neither callback may destroy or hurry the puller.
     std::function<void(Catalog catalog, std::string holdup, std::size_t bytes)> on_reply;
     std::function<void(const base::Error&)> on_error;
     std::function<bool()> wants_settings = [] { return false; };  // and consumer groups
@@ -83,7 +88,8 @@ class Puller {
     base::Instant complete_at;
   };
 
-  void pull_if_there_is_room();
+  port::Task<> keep_pulling();
+  [[nodiscard]] bool is_full() const;
   [[nodiscard]] base::Status take_reply(const base::Result<std::string>& encoded,
                                         base::Instant sent_at);
 
@@ -94,7 +100,6 @@ class Puller {
   PullRequest request_;
   codec::Timestamp wanted_ = 0;
   bool is_hurried_ = false;
-  bool is_paused_ = false;  // after an error, or after the only catalog
   base::Duration pause_;
   codec::Timestamp latest_event_ = 0;
   std::optional<codec::Timestamp> backlog_end_;
@@ -106,8 +111,8 @@ class Puller {
   std::size_t queued_bytes_ = 0;
   std::size_t queued_changes_ = 0;
   std::deque<Mark> marks_;
-  std::shared_ptr<bool> in_flight_;  // null: no pull is; a reply to another pull is ignored
-  std::unique_ptr<port::Timer> timer_;
+  port::Condition dequeued_;
+  port::TaskGroup tasks_{executor_};
 };
 
 // The pause before the next attempt, given the pause before the attempt that has failed.

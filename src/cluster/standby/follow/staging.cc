@@ -1,11 +1,14 @@
 #include "cluster/standby/follow/staging.h"
 
+#include "base/assert.h"
 #include "cluster/standby/follow/change_batch.h"
 #include "cluster/standby/parts.h"
+#include "cluster/standby/shards/fence_round.h"
 #include "cluster/standby/versioned_key.h"
 #include "codec/cluster/position.h"
 #include "codec/command/operation.h"
 #include "codec/standby/steps.h"
+#include "routing/router/shard_client.h"
 
 #include <fmt/format.h>
 
@@ -157,135 +160,163 @@ bool LastFlushes::covers_keyspace() const {
   return std::ranges::all_of(from_, [](const auto& each) { return each.second.has_value(); });
 }
 
-StagedApply::StagedApply(const FollowerDependencies& dependencies, std::int64_t retention_ms,
-                         OnDone done)
-    : FollowerTask(dependencies, std::move(done)),
-      client_(dependencies.executor, dependencies.router),
-      retention_ms_(retention_ms) {}
+namespace {
 
-void StagedApply::start() {
-  fence_changed_parts(/*drains=*/false, [this] { choose_keyspace(); });
-}
+class StagedApply {
+ public:
+  StagedApply(const FollowerDependencies& dependencies, std::int64_t retention_ms,
+              std::string* blocker)
+      : dependencies_(dependencies), retention_ms_(retention_ms), blocker_(blocker) {}
 
-void StagedApply::fence_changed_parts(bool drains, Then then) {
-  std::set<model::KeyspaceId> parts;
-  for (const StagedChanges& staged : progress().staged.keyspaces) {
-    parts.insert(part_of(staged.keyspace));
-  }
-  fence({.parts = {parts.begin(), parts.end()},
-         .mode = codec::StandbyMode::loading,
-         .retention_ms = retention_ms_,
-         .expects_copy = true,
-         .drains = drains},
-        [this, next = std::move(then)](const FenceOutcome& outcome) mutable {
-          outcome.lost_writes.empty() ? next() : finish(std::unexpected(lost_writes_error()));
-        });
-}  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the callback owns its closure
-
-void StagedApply::choose_keyspace() {
-  const std::vector<StagedChanges>& keyspaces = progress().staged.keyspaces;
-  const auto next = std::ranges::find_if(keyspaces, [this](const StagedChanges& each) {
-    return each.applied < each.pieces && !at_swap_.contains(each.keyspace);
-  });
-  if (next == keyspaces.end() && !at_swap_.empty()) {
-    finish(base::fail(base::ErrorCode::history_diverged,
-                      "only one of two swapped databases has the swap"));
-  } else if (next == keyspaces.end()) {
-    fence_changed_parts(/*drains=*/true, [this] {
-      write([](Progress& record) { record.applied = std::exchange(record.staged, {}).timestamp; });
-    });
-  } else if (next->has_flush && flushes_.try_emplace(next->keyspace).second) {
-    find_flushes(*next, next->applied);
-  } else {
-    read_piece(next->keyspace, next->applied, [this, staged = *next](base::ByteView piece) {
-      if (const base::Status applied = apply_piece(staged, piece); !applied.has_value()) {
-        finish(applied);
+  port::Task<base::Status> run() {
+    OSTRAKA_CO_TRY(co_await hide_changed_parts(/*drains=*/false));
+    while (const std::optional<StagedChanges> staged = next_keyspace()) {
+      if (staged->has_flush && !flushes_.contains(staged->keyspace)) {
+        OSTRAKA_CO_TRY(co_await apply_flushes(*staged));
       }
-    });
+      OSTRAKA_CO_TRY(co_await apply_next_piece(*staged));
+    }
+    if (!at_swap_.empty()) {
+      co_return base::fail(base::ErrorCode::history_diverged,
+                           "only one of two swapped databases has the swap");
+    }
+    OSTRAKA_CO_TRY(co_await hide_changed_parts(/*drains=*/true));
+    co_return co_await dependencies_.store.write(
+        [](Progress& record) { record.applied = std::exchange(record.staged, {}).timestamp; });
   }
-}  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the callback owns its closure
 
-// The shards' flushes together cover the keyspace, and other changes may lie between them. The
-// keyspace is therefore cleared first, and a change is skipped if a later flush deletes its key.
-void StagedApply::find_flushes(const StagedChanges& staged, std::uint64_t piece) {
-  if (piece < staged.pieces) {
-    read_piece(staged.keyspace, piece, [this, staged, piece](base::ByteView changes) {
-      codec::ChangeReader reader(changes);
+ private:
+  [[nodiscard]] const Progress& progress() const { return dependencies_.store.progress(); }
+
+  port::Task<base::Result<FenceOutcome>> hide(FenceOrder order) {
+    order.mode = codec::StandbyMode::loading;
+    order.retention_ms = retention_ms_;
+    return run_fence_round(&dependencies_.router, &dependencies_.store, std::move(order), blocker_);
+  }
+
+  port::Task<base::Status> hide_changed_parts(bool drains) {
+    std::set<model::KeyspaceId> parts;
+    for (const StagedChanges& staged : progress().staged.keyspaces) {
+      parts.insert(part_of(staged.keyspace));
+    }
+    const FenceOrder order{
+        .parts = {parts.begin(), parts.end()}, .expects_copy = true, .drains = drains};
+    OSTRAKA_CO_ASSIGN(const FenceOutcome outcome, co_await hide(order));
+    co_return outcome.check_no_lost_writes();
+  }
+
+  [[nodiscard]] std::optional<StagedChanges> next_keyspace() const {
+    for (const StagedChanges& each : progress().staged.keyspaces) {
+      if (each.applied < each.pieces && !at_swap_.contains(each.keyspace)) {
+        return each;
+      }
+    }
+    return std::nullopt;
+  }
+
+  // The shards' flushes together cover the keyspace, and other changes may lie between them. The
+  // keyspace is therefore cleared first, and a change is skipped if a later flush deletes its key.
+  port::Task<base::Status> apply_flushes(StagedChanges staged) {
+    LastFlushes flushes;
+    for (std::uint64_t piece = staged.applied; piece < staged.pieces; ++piece) {
+      OSTRAKA_CO_ASSIGN(const VersionedValue stored, co_await read_piece(staged.keyspace, piece));
+      codec::ChangeReader reader(stored.value);
       codec::Change change;
       for (std::size_t index = 0; reader.next(change).value_or(false); ++index) {
         if (change.kind == codec::ChangeKind::flush) {
-          flushes_.at(staged.keyspace).add(change, {piece, index});
+          flushes.add(change, {piece, index});
         }
       }
-      find_flushes(staged, piece + 1);
-    });
-  } else if (staged.applied == 0 && !flushes_.at(staged.keyspace).covers_keyspace()) {
-    // Clearing the keyspace would delete keys that the primary still has.
-    finish(base::fail(base::ErrorCode::history_diverged,
-                      "a flush covers only a part of its keyspace"));
-  } else if (staged.applied == 0) {
-    fence({.parts = {staged.keyspace},
-           .mode = codec::StandbyMode::loading,
-           .retention_ms = retention_ms_,
-           .clears = true},
-          [this](const FenceOutcome& /*outcome*/) { choose_keyspace(); });
-  } else {
-    choose_keyspace();
+    }
+    if (staged.applied == 0) {
+      if (!flushes.covers_keyspace()) {
+        // Clearing the keyspace would delete keys that the primary still has.
+        co_return base::fail(base::ErrorCode::history_diverged,
+                             "a flush covers only a part of its keyspace");
+      }
+      const FenceOrder clear{.parts = {staged.keyspace}, .clears = true};
+      OSTRAKA_CO_TRY(co_await hide(clear));
+    }
+    flushes_[staged.keyspace] = std::move(flushes);
+    co_return {};
   }
-}
 
-void StagedApply::read_piece(model::KeyspaceId keyspace, std::uint64_t piece,
-                             std::move_only_function<void(base::ByteView)> then) {
-  client_.ask(versioned_read(piece_key(keyspace, piece)),
-              dependencies().executor.now() + kPieceReadDeadline,
-              while_running([this, next = std::move(then)](
-                                const base::Result<std::string>& results) mutable {
-                const base::Result<VersionedValue> stored = versioned_value_of(results);
-                stored.has_value() ? next(stored->value) : finish(std::unexpected(stored.error()));
-              }));
-}
+  port::Task<base::Result<VersionedValue>> read_piece(model::KeyspaceId keyspace,
+                                                      std::uint64_t piece) const {
+    const router::ShardClient client(dependencies_.router);
+    const base::Instant deadline = dependencies_.executor.now() + kPieceReadDeadline;
+    co_return versioned_value_of(
+        co_await client.call(versioned_read(piece_key(keyspace, piece)), deadline));
+  }
 
-base::Status StagedApply::apply_piece(const StagedChanges& staged, base::ByteView piece) {
-  OSTRAKA_ASSIGN(const std::vector<codec::Change> changes, changes_of_piece(piece));
-  ChangeBatch batch(dependencies().router.map());
-  std::vector<StagedChanges> advanced{staged};
-  if (const model::KeyspaceId partner = swap_partner_of(staged.keyspace, changes.front());
-      !partner.is_none()) {
-    if (const auto other = at_swap_.find(partner);
-        other == at_swap_.end() || other->second != staged.keyspace) {
-      at_swap_[staged.keyspace] = partner;
-      choose_keyspace();
-      return {};
+  // A swap waits until the other database has reached it, and then advances both databases.
+  port::Task<base::Status> apply_next_piece(StagedChanges staged) {
+    OSTRAKA_CO_ASSIGN(const VersionedValue piece,
+                      co_await read_piece(staged.keyspace, staged.applied));
+    OSTRAKA_CO_ASSIGN(const std::vector<codec::Change> changes, changes_of_piece(piece.value));
+    std::vector<StagedChanges> advanced{staged};
+    const model::KeyspaceId partner = swap_partner_of(staged.keyspace, changes.front());
+    if (!partner.is_none()) {
+      if (const auto other = at_swap_.find(partner);
+          other == at_swap_.end() || other->second != staged.keyspace) {
+        at_swap_[staged.keyspace] = partner;
+        co_return {};
+      }
+      at_swap_.erase(partner);
+      advanced.push_back(staged_changes_of(progress(), partner));
     }
-    at_swap_.erase(partner);
-    advanced.push_back(staged_changes_of(progress(), partner));
-    OSTRAKA_TRY(
-        batch.add(partner, {.kind = codec::ChangeKind::swap, .offset = staged.keyspace.value()}));
-  }
-  for (std::size_t index = 0; index < changes.size(); ++index) {
-    const codec::Change& change = changes[index];
-    if (!staged.has_flush ||
-        (change.kind != codec::ChangeKind::flush &&
-         !flushes_.at(staged.keyspace).deletes(change.key, {staged.applied, index}))) {
-      OSTRAKA_TRY(batch.add(staged.keyspace, change));
+    codec::CommandBuilder command;
+    for (const StagedChanges& each : advanced) {
+      add_piece_removal(each.keyspace, each.applied, command);
     }
-  }
-  codec::CommandBuilder command;
-  for (const StagedChanges& each : advanced) {
-    add_piece_removal(each.keyspace, each.applied, command);
-  }
-  OSTRAKA_ASSIGN(const std::string applying, batch.take_command());
-  if (!applying.empty()) {
-    command.add_all(applying);
-  }
-  auto advance = [advanced](Progress& record) {
-    for (StagedChanges& each : record.staged.keyspaces) {
-      each.applied += static_cast<std::uint64_t>(
-          std::ranges::count(advanced, each.keyspace, &StagedChanges::keyspace));
+    OSTRAKA_CO_ASSIGN(const std::string applying, command_of(staged, changes, partner));
+    if (!applying.empty()) {
+      command.add_all(applying);
     }
-  };
-  write(std::move(advance), command.take(), [this] { choose_keyspace(); });
-  return {};
+    auto advance = [advanced](Progress& record) {
+      for (StagedChanges& each : record.staged.keyspaces) {
+        each.applied += static_cast<std::uint64_t>(
+            std::ranges::count(advanced, each.keyspace, &StagedChanges::keyspace));
+      }
+    };
+    co_return co_await dependencies_.store.write(std::move(advance), command.take());
+  }
+
+  [[nodiscard]] base::Result<std::string> command_of(const StagedChanges& staged,
+                                                     const std::vector<codec::Change>& changes,
+                                                     model::KeyspaceId swap_partner) const {
+    ChangeBatch batch(dependencies_.router.map());
+    if (!swap_partner.is_none()) {
+      OSTRAKA_TRY(batch.add(swap_partner,
+                            {.kind = codec::ChangeKind::swap, .offset = staged.keyspace.value()}));
+    }
+    for (std::size_t index = 0; index < changes.size(); ++index) {
+      const codec::Change& change = changes[index];
+      if (!staged.has_flush ||
+          (change.kind != codec::ChangeKind::flush &&
+           !flushes_.at(staged.keyspace).deletes(change.key, {staged.applied, index}))) {
+        OSTRAKA_TRY(batch.add(staged.keyspace, change));
+      }
+    }
+    return batch.take_command();
+  }
+
+  const FollowerDependencies& dependencies_;
+  const std::int64_t retention_ms_;
+  std::string* const blocker_;
+  std::map<model::KeyspaceId, LastFlushes> flushes_;
+  // The databases whose next piece is a swap, with the other database.
+  std::map<model::KeyspaceId, model::KeyspaceId> at_swap_;
+};
+
+}  // namespace
+
+port::Task<base::Status> apply_staged(const FollowerDependencies* dependencies,
+                                      std::int64_t retention_ms, std::string* blocker) {
+  OSTRAKA_ASSERT(dependencies->store.progress().staged.is_complete,
+                 "a timestamp is stored completely before its first piece is applied");
+  StagedApply apply(*dependencies, retention_ms, blocker);
+  co_return co_await apply.run();
 }
 
 }  // namespace ostraka::standby

@@ -3,24 +3,23 @@
 //
 // 1. Stager stores all its changes in model::kStandbyKeyspace, in pieces. Until then the copy is
 //    unchanged, and an interruption only discards the pieces.
-// 2. StagedApply hides the parts that it changes, applies and removes one piece per transaction,
+// 2. apply_staged() hides the parts that it changes, applies and removes one piece per transaction,
 //    and advances Progress::applied. It needs no primary, so a promotion can always finish it.
 //
 // Threads: one reactor.
 #pragma once
 
 #include "base/result.h"
-#include "cluster/standby/follow/follower_task.h"
+#include "cluster/standby/follow/follower.h"
 #include "cluster/standby/progress.h"
 #include "cluster/standby/source/messages.h"
 #include "codec/changes/change.h"
 #include "model/ids.h"
-#include "routing/router/callback_client.h"
+#include "port/task/task.h"
 
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -74,26 +73,9 @@ class LastFlushes {
   std::map<std::string, std::optional<Ordinal>> from_{{"", std::nullopt}};
 };
 
-class StagedApply final : public FollowerTask {
- public:
-  // Requires a complete Progress::staged. The changed parts stay hidden at the end.
-  StagedApply(const FollowerDependencies& dependencies, std::int64_t retention_ms, OnDone done);
-
-  void start();
-
- private:
-  void fence_changed_parts(bool drains, Then then);
-  void choose_keyspace();
-  void find_flushes(const StagedChanges& staged, std::uint64_t piece);
-  void read_piece(model::KeyspaceId keyspace, std::uint64_t piece,
-                  std::move_only_function<void(base::ByteView)> then);
-  [[nodiscard]] base::Status apply_piece(const StagedChanges& staged, base::ByteView piece);
-
-  router::CallbackClient client_;
-  const std::int64_t retention_ms_;
-  std::map<model::KeyspaceId, LastFlushes> flushes_;
-  // The databases whose next piece is a swap, with the other database.
-  std::map<model::KeyspaceId, model::KeyspaceId> at_swap_;
-};
+// Requires a complete Progress::staged. The changed parts stay hidden at the end. `blocker`: as for
+// run_fence_round().
+port::Task<base::Status> apply_staged(const FollowerDependencies* dependencies,
+                                      std::int64_t retention_ms, std::string* blocker);
 
 }  // namespace ostraka::standby

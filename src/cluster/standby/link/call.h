@@ -12,13 +12,10 @@
 
 namespace ostraka::standby {
 
-// The caller continues with no code of the link on the stack, and may therefore destroy the link.
 inline port::Task<base::Result<std::string>> call_link(Link* link, std::string request,
                                                        base::Instant deadline) {
-  base::Result<std::string> reply = co_await port::completion<base::Result<std::string>>(
+  co_return co_await port::completion<base::Result<std::string>>(
       [&](auto done) { link->call(std::move(request), deadline, std::move(done)); });
-  co_await port::yield();
-  co_return reply;
 }
 
 }  // namespace ostraka::standby

@@ -31,7 +31,7 @@ LinkConnection::LinkConnection(port::Executor& executor, port::Network& network,
       network_(network),
       options_(options),
       address_(std::move(address)),
-      on_result_(std::make_shared<OnResult>(std::move(on_result))),
+      on_result_(std::move(on_result)),
       timer_(executor.make_timer([this] { on_timer(); })),
       reader_(kLinkReplyBytesMax) {}
 
@@ -49,11 +49,11 @@ void LinkConnection::send(std::string_view command, std::string request, base::I
     write_request();
     return;
   }
-  network_.connect(address_, deadline, [this, alive = std::weak_ptr(on_result_)](auto stream) {
-    if (!alive.expired() && awaits_reply_) {
+  network_.connect(address_, deadline, tasks_.guard([this](auto stream) {
+    if (awaits_reply_) {
       on_connected(std::move(stream));
     }
-  });
+  }));
 }
 
 // The request waits for the login's reply. After a failed login it might run as the default user,
@@ -146,8 +146,8 @@ void LinkConnection::on_timer() {
       std::exchange(result_, std::nullopt).value_or(base::fail(base::ErrorCode::deadline_exceeded));
   awaits_reply_ = false;
   timer_->arm(executor_.now() + kLinkIdleMax);
-  const std::shared_ptr<OnResult> on_result = on_result_;
-  (*on_result)(std::move(result));
+  const OnResult on_result = on_result_;  // the call may destroy the connection
+  on_result(std::move(result));
 }
 
 }  // namespace ostraka::standby

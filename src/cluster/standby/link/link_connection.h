@@ -9,6 +9,7 @@
 #include "codec/standby/link_reply.h"
 #include "port/executor.h"
 #include "port/network.h"
+#include "port/task/task_group.h"
 
 #include <cstddef>
 #include <functional>
@@ -23,7 +24,7 @@ class LinkConnection final : private port::StreamHandler {
   // Receives the reply to the request, or the reason why the connection cannot be used further,
   // which may also happen while it is idle. It runs in a turn of its own, and may destroy the
   // connection.
-  using OnResult = std::move_only_function<void(base::Result<codec::LinkReply>)>;
+  using OnResult = std::function<void(base::Result<codec::LinkReply>)>;
 
   // The references outlive the connection.
   LinkConnection(port::Executor& executor, port::Network& network, const Options& options,
@@ -53,8 +54,7 @@ class LinkConnection final : private port::StreamHandler {
   port::Network& network_;
   const Options& options_;
   const std::string address_;
-  // Shared, so that it survives a call that destroys the connection. Weak copies guard callbacks.
-  const std::shared_ptr<OnResult> on_result_;
+  const OnResult on_result_;
   const std::unique_ptr<port::Timer> timer_;  // the deadline, the idle limit, or a pending result
   std::unique_ptr<port::Stream> stream_;
   codec::LinkReplyReader reader_;
@@ -67,6 +67,7 @@ class LinkConnection final : private port::StreamHandler {
   bool is_logging_in_ = false;
   bool awaits_reply_ = false;
   std::optional<base::Result<codec::LinkReply>> result_;  // until it is delivered
+  port::TaskGroup tasks_{executor_};
 };
 
 }  // namespace ostraka::standby

@@ -2,6 +2,7 @@
 
 #include "cluster/standby/link/link_connection.h"
 #include "codec/standby/link_reply.h"
+#include "port/task/task_group.h"
 
 #include <algorithm>
 #include <array>
@@ -68,11 +69,8 @@ class RespLink final : public Link {
     const bool is_control =
         !request.empty() && static_cast<std::uint8_t>(request.front()) >= kControlKindFirst;
     if (base::Status admitted = admit(is_control); !admitted.has_value()) {
-      executor_.post([alive = std::weak_ptr(alive_), error = std::move(admitted).error(),
-                      then = std::move(on_reply)]() mutable {
-        if (!alive.expired()) {
-          then(std::unexpected(std::move(error)));
-        }
+      tasks_.post([error = std::move(admitted).error(), then = std::move(on_reply)]() mutable {
+        then(std::unexpected(std::move(error)));
       });
       return;
     }
@@ -160,7 +158,7 @@ class RespLink final : public Link {
   std::uint64_t choice_ = 0;  // counts the changes of the address
   std::map<std::uint64_t, Channel> channels_;
   std::uint64_t last_channel_ = 0;
-  const std::shared_ptr<int> alive_ = std::make_shared<int>();
+  port::TaskGroup tasks_{executor_};
 };
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include "cluster/agent/lost_files.h"
 #include "cluster/json_text.h"
 #include "gateway/resp/changes/change_json.h"
+#include "port/task/wait.h"
 
 #include <fmt/format.h>
 
@@ -41,47 +42,34 @@ void LostFile::add(const std::string& keyspace, const changes::Event& event) {
   ++changes_;
 }
 
-bool LostFile::is_full() const { return lines_.size() >= kLostFileBufferBytes; }
+port::Task<base::Status> LostFile::flush_if_full() {
+  if (lines_.size() < kLostFileBufferBytes) {
+    co_return {};
+  }
+  co_return co_await flush();
+}
 
-void LostFile::flush(OnDone done) {
+port::Task<base::Status> LostFile::flush() {
   const std::uint64_t offset = std::exchange(written_, written_ + lines_.size());
-  run(
-      [&files = host_.files, offset, lines = std::exchange(lines_, {})]() -> base::Status {
-        if (lines.empty()) {
-          return {};
-        }
-        if (offset == 0) {
-          OSTRAKA_TRY(files.remove_tree(partial_lost_file()));  // from an interrupted attempt
-        }
-        return cluster::write_lost_chunk(files, partial_lost_file(), offset, lines);
-      },
-      std::move(done));
-}
-
-void LostFile::finish(std::string stem, OnDone done) {
-  flush([this, stem = std::move(stem), done = std::move(done)](base::Status flushed) mutable {
-    if (!flushed.has_value() || changes_ == 0) {
-      done(std::move(flushed));
-      return;
+  auto write = [&files = host_.files, offset, lines = std::exchange(lines_, {})]() -> base::Status {
+    if (lines.empty()) {
+      return {};
     }
-    run(
-        [&files = host_.files, stem = std::move(stem), path = path_]() -> base::Status {
-          OSTRAKA_ASSIGN(*path, name_lost_file(files, stem));
-          return {};
-        },
-        std::move(done));
-  });
+    if (offset == 0) {
+      OSTRAKA_TRY(files.remove_tree(partial_lost_file()));  // from an interrupted attempt
+    }
+    return cluster::write_lost_chunk(files, partial_lost_file(), offset, lines);
+  };
+  co_return co_await port::run_blocking(host_.file_lane, std::move(write));
 }
 
-void LostFile::run(std::move_only_function<base::Status()> job, OnDone done) {
-  const auto status = std::make_shared<base::Status>();
-  host_.executor.run_blocking(
-      host_.file_lane, [status, job = std::move(job)]() mutable { *status = job(); },
-      [status, alive = std::weak_ptr<bool>(alive_), done = std::move(done)]() mutable {
-        if (!alive.expired()) {
-          done(*status);
-        }
-      });
+port::Task<base::Result<std::string>> LostFile::finish(std::string stem) {
+  OSTRAKA_CO_TRY(co_await flush());
+  if (changes_ == 0) {
+    co_return std::string();
+  }
+  co_return co_await port::run_blocking(
+      host_.file_lane, [&files = host_.files, stem] { return name_lost_file(files, stem); });
 }
 
 }  // namespace ostraka::standby

@@ -1,14 +1,20 @@
 #include "cluster/standby/lost/lost_writes_saver.h"
 
+#include "cluster/standby/lost/lost_file.h"
 #include "cluster/standby/parts.h"
 #include "codec/changes/change_log.h"
 #include "codec/standby/export_changes.h"
 #include "port/task/wait.h"
+#include "routing/changes/merged_reader.h"
+#include "routing/changes/routed_shards.h"
+#include "routing/router/shard_client.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <map>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -34,232 +40,201 @@ std::unexpected<base::Error> unexpected_lost_reply(base::ByteView results) {
       base::Error{base::ErrorCode::malformed, "a shard gave an unexpected reply"}));
 }
 
-}  // namespace
+// What the shards of one keyspace report about their change logs.
+struct RetainedLog {
+  codec::Timestamp complete_after = 0;
+  codec::Timestamp latest_change = 0;
+};
+using RetainedLogs = std::map<model::KeyspaceId, RetainedLog>;
 
-LostWritesSaver::LostWritesSaver(const Host& host, const model::Directory& directory,
-                                 const RoleRecord& record, Callback<LostWrites> done)
-    : host_(host),
-      applied_(record.state.takeover->timestamp),
-      file_stem_(
-          fmt::format("standby-{:016x}-term-{}", record.pairing.pair.id, record.pairing.pair.term)),
-      done_(std::move(done)),
-      lost_{.node = host.self},
-      file_(host),
-      shards_(host.executor, host.router, host.cluster_version),
-      client_(host.executor, host.router) {
-  if (record.state.takeover->is_damaged) {
-    lost_.incomplete_because = "the promoted copy was damaged, and may lack earlier changes too";
-  }
-  std::vector<model::KeyspaceId> followed;
-  for (const model::KeyspaceId part : parts_of(directory)) {
-    const bool is_followed =
-        part == kMetaPart || std::ranges::count(record.state.takeover->old_parts, part) > 0;
-    for (const model::KeyspaceId keyspace : keyspaces_of_part(directory, part)) {
-      names_[keyspace] = lost_keyspace_name(directory, keyspace);
-      if (is_followed) {
-        followed.push_back(keyspace);
-      } else {
-        missing_.push_back(keyspace);
-        lost_.missing_keyspaces.push_back(names_[keyspace]);
-      }
-    }
-  }
-  survey(followed);
-}
-
-void LostWritesSaver::survey(const std::vector<model::KeyspaceId>& keyspaces) {
-  ShardRound::Request request{
+port::Task<base::Result<RetainedLogs>> find_retained_logs(router::ShardClient client,
+                                                          std::vector<model::KeyspaceId> keyspaces,
+                                                          std::string* blocker) {
+  RetainedLogs logs;
+  router::Broadcast request{
+      .keyspaces = std::move(keyspaces),
       .encode =
           [](model::KeyspaceId keyspace, base::ByteView position) {
             return codec::ChangeLogStatusStep{.keyspace = keyspace, .position = position}.encode();
           },
-      .judge = [this](model::KeyspaceId keyspace,
-                      base::ByteView results) -> base::Result<ShardRound::Verdict> {
+      .read = [&logs](model::KeyspaceId keyspace,
+                      base::ByteView results) -> base::Result<router::ShardReply> {
         const std::optional<codec::ChangeLogStatus> status = codec::read_change_log_status(results);
         if (!status.has_value()) {
           return unexpected_lost_reply(results);
         }
-        Log& log = logs_[keyspace];
+        RetainedLog& log = logs[keyspace];
         log.complete_after = std::max(log.complete_after, status->complete_after);
         log.latest_change = std::max(log.latest_change, status->latest_change);
-        return ShardRound::Verdict{.upper = status->upper};
-      }};
-  survey_ = std::make_unique<ShardRound>(host_.executor, host_.router, keyspaces,
-                                         std::move(request), [this](const base::Status& surveyed) {
-                                           if (check(surveyed)) {
-                                             begin_reading();
-                                           }
-                                         });
+        return router::ShardReply{.upper = status->upper};
+      },
+      .on_repeat = [blocker](std::string reason) { *blocker = std::move(reason); }};
+  OSTRAKA_CO_TRY(co_await client.call_all(std::move(request)));
+  blocker->clear();
+  co_return logs;
 }
 
-void LostWritesSaver::begin_reading() {
-  survey_.reset();
-  changes::KeyspaceStarts starts;
-  std::vector<std::string> incomplete;
-  for (const auto& [keyspace, log] : logs_) {
-    const codec::Timestamp start = std::max(applied_, log.complete_after);
-    if (start > applied_) {
-      incomplete.push_back(names_[keyspace]);
+// Nothing once the reader has passed `until`.
+port::Task<base::Result<std::optional<changes::MergedRow>>> next_lost_row(
+    changes::MergedReader* reader, codec::Timestamp until) {
+  while (true) {
+    OSTRAKA_CO_ASSIGN(std::optional<changes::MergedRow> row, reader->next());
+    if (row.has_value() || reader->position().finished_timestamp() >= until) {
+      co_return row;
     }
-    if (log.latest_change > start) {
-      starts[keyspace] = start;
-      until_ = std::max(until_, log.latest_change);
-    }
+    co_await port::completion([&](auto done) { reader->wait(std::move(done)); });
+    co_await port::yield();  // the caller may destroy the reader's shards, which are on the stack
   }
-  if (!incomplete.empty()) {
-    lost_.incomplete_because +=
-        fmt::format("{}retention or an unsafe recovery has removed changes of these keyspaces: {}",
-                    lost_.incomplete_because.empty() ? "" : "; ", fmt::join(incomplete, ", "));
-  }
-  if (starts.empty()) {
-    export_next_keyspace();
-    return;
-  }
-  reader_ = std::make_unique<changes::MergedReader>(host_.executor, shards_, std::move(starts),
-                                                    changes::MergedRowId::end_of(applied_));
-  reader_->advance_to(until_);
-  read_changes();
 }
 
-void LostWritesSaver::read_changes() {
-  while (!file_.is_full()) {
-    base::Result<std::optional<changes::MergedRow>> next = reader_->next();
-    if (!next.has_value()) {
-      check(std::unexpected(std::move(next).error()));
-      return;
-    }
-    if (!next->has_value() && reader_->position().finished_timestamp() < until_) {
-      reader_->wait([this] { read_changes(); });
-      return;
-    }
-    const bool ends_timestamp = !next->has_value() || !held_.has_value() ||
-                                (*next)->id.keyspace != held_->id.keyspace ||
-                                (*next)->id.row.timestamp != held_->id.row.timestamp;
-    if (!check(add_held_row(ends_timestamp))) {
-      return;
-    }
-    held_ = *std::move(next);
-    if (!held_.has_value()) {
-      reader_.reset();
-      export_next_keyspace();
-      return;
-    }
-  }
-  flush_and([this] { read_changes(); });
-}
-
-// Numbers the changes as a reader of their keyspace's stream does.
-base::Status LostWritesSaver::add_held_row(bool ends_timestamp) {
-  if (!held_.has_value()) {
-    return {};
-  }
-  codec::ChangeReader row(*held_->changes);
-  for (std::uint32_t left = held_->count; left > 0; --left) {
+// Numbers the changes as a reader of their keyspace's stream does. `rank` is that of the previous
+// change of the timestamp.
+base::Status add_lost_row(const changes::MergedRow& row, const std::string& keyspace,
+                          bool ends_timestamp, std::uint32_t& rank, LostFile& file) {
+  codec::ChangeReader reader(*row.changes);
+  for (std::uint32_t left = row.count; left > 0; --left) {
     changes::Event event;
-    OSTRAKA_ASSIGN(const bool has_change, row.next(event.change));
+    OSTRAKA_ASSIGN(const bool has_change, reader.next(event.change));
     if (!has_change) {
       return base::fail(base::ErrorCode::malformed, "a row of changes is too short");
     }
-    event.id = {.timestamp = held_->id.row.timestamp,
-                .rank = ends_timestamp && left == 1 ? changes::kLastRank : ++rank_};
-    file_.add(names_[held_->id.keyspace], event);
+    event.id = {.timestamp = row.id.row.timestamp,
+                .rank = ends_timestamp && left == 1 ? changes::kLastRank : ++rank};
+    file.add(keyspace, event);
   }
-  rank_ = ends_timestamp ? 0 : rank_;
+  rank = ends_timestamp ? 0 : rank;
   return {};
 }
 
-void LostWritesSaver::export_next_keyspace() {
-  if (missing_.empty()) {
-    file_.finish(file_stem_, [this](const base::Status& finished) {
-      if (check(finished)) {
-        lost_.file = file_.path();
-        lost_.changes = file_.changes();
-        done_(lost_);
-      }
-    });
-    return;
+port::Task<base::Status> save_changes_after(const Host* host, codec::Timestamp applied,
+                                            const RetainedLogs* logs,
+                                            const std::map<model::KeyspaceId, std::string>* names,
+                                            LostFile* file) {
+  changes::KeyspaceStarts starts;
+  codec::Timestamp until = 0;
+  for (const auto& [keyspace, log] : *logs) {
+    if (const codec::Timestamp start = std::max(applied, log.complete_after);
+        log.latest_change > start) {
+      starts[keyspace] = start;
+      until = std::max(until, log.latest_change);
+    }
   }
-  ask(codec::export_lease(missing_.front(), kLostLeaseOwner, 0, kLostLeaseMs),
-      [this](base::ByteView results) -> base::Status {
-        const std::optional<codec::SnapshotTimestamp> chosen =
-            codec::read_snapshot_timestamp(results);
-        if (!chosen.has_value()) {
-          return unexpected_lost_reply(results);
-        }
-        export_page(chosen->timestamp, {}, {});
-        return {};
-      });
+  if (starts.empty()) {
+    co_return {};
+  }
+  changes::RoutedShards shards(host->executor, host->router, host->cluster_version);
+  changes::MergedReader reader(host->executor, shards, std::move(starts),
+                               changes::MergedRowId::end_of(applied));
+  reader.advance_to(until);
+  std::uint32_t rank = 0;
+  OSTRAKA_CO_ASSIGN(std::optional<changes::MergedRow> row, co_await next_lost_row(&reader, until));
+  while (row.has_value()) {
+    // Only the next row shows whether this one ends its timestamp.
+    OSTRAKA_CO_ASSIGN(std::optional<changes::MergedRow> next,
+                      co_await next_lost_row(&reader, until));
+    const bool ends_timestamp = !next.has_value() || next->id.keyspace != row->id.keyspace ||
+                                next->id.row.timestamp != row->id.row.timestamp;
+    OSTRAKA_CO_TRY(add_lost_row(*row, names->at(row->id.keyspace), ends_timestamp, rank, *file));
+    OSTRAKA_CO_TRY(co_await file->flush_if_full());
+    row = std::move(next);
+  }
+  co_return {};
 }
 
-void LostWritesSaver::export_page(codec::Timestamp timestamp, base::ByteView position,
-                                  base::ByteView cursor) {
-  const codec::ExportChangesStep step{
-      .keyspace = missing_.front(), .timestamp = timestamp, .position = position, .cursor = cursor};
-  ask(step.encode(), std::bind_front(&LostWritesSaver::on_page, this, timestamp));
-}
-
-base::Status LostWritesSaver::on_page(codec::Timestamp timestamp, base::ByteView results) {
-  const std::optional<codec::ExportPage> page = codec::read_export_page(results);
-  if (!page.has_value()) {
-    return unexpected_lost_reply(results);
-  }
-  codec::ChangeReader content(page->changes);
+base::Status add_lost_page(base::ByteView page, const std::string& keyspace, LostFile& file) {
+  codec::ChangeReader content(page);
   for (changes::Event event;;) {
     OSTRAKA_ASSIGN(const bool has_change, content.next(event.change));
     if (!has_change) {
-      break;
+      return {};
     }
-    file_.add(names_[missing_.front()], event);
+    file.add(keyspace, event);
   }
-  if (!page->is_last) {
-    flush_and([this, timestamp, position = std::string(page->position),
-               cursor = std::string(page->cursor)] { export_page(timestamp, position, cursor); });
-    return {};
-  }
-  ask(codec::export_lease(missing_.front(), kLostLeaseOwner, timestamp, 0), [this](base::ByteView) {
-    missing_.pop_front();
-    flush_and([this] { export_next_keyspace(); });
-    return base::Status();
-  });
-  return {};
 }
 
-void LostWritesSaver::ask(const codec::Operation& step,
-                          std::move_only_function<base::Status(base::ByteView)> then) {
-  codec::CommandBuilder command;
-  command.add(step);
-  client_.ask(std::move(command), host_.executor.now() + kLostRequestLimit,
-              [this, then = std::move(then)](const base::Result<std::string>& results) mutable {
-                check(results.has_value() ? then(*results) : std::unexpected(results.error()));
-              });
-}
-
-void LostWritesSaver::flush_and(port::Closure then) {
-  if (!file_.is_full()) {
-    then();
-    return;
+port::Task<base::Status> save_whole_keyspace(const Host* host, model::KeyspaceId keyspace,
+                                             std::string name, LostFile* file) {
+  const auto call = [host](const codec::Operation& step) {
+    return router::ShardClient(host->router).call(step, host->executor.now() + kLostRequestLimit);
+  };
+  OSTRAKA_CO_ASSIGN(const std::string leased,
+                    co_await call(codec::export_lease(keyspace, kLostLeaseOwner, 0, kLostLeaseMs)));
+  const std::optional<codec::SnapshotTimestamp> chosen = codec::read_snapshot_timestamp(leased);
+  if (!chosen.has_value()) {
+    co_return unexpected_lost_reply(leased);
   }
-  file_.flush([this, then = std::move(then)](const base::Status& flushed) mutable {
-    if (check(flushed)) {
-      then();
+  std::string position;
+  std::string cursor;
+  for (bool is_last = false; !is_last;) {
+    const codec::ExportChangesStep step{.keyspace = keyspace,
+                                        .timestamp = chosen->timestamp,
+                                        .position = position,
+                                        .cursor = cursor};
+    OSTRAKA_CO_ASSIGN(const std::string results, co_await call(step.encode()));
+    const std::optional<codec::ExportPage> page = codec::read_export_page(results);
+    if (!page.has_value()) {
+      co_return unexpected_lost_reply(results);
     }
-  });
+    OSTRAKA_CO_TRY(add_lost_page(page->changes, name, *file));
+    OSTRAKA_CO_TRY(co_await file->flush_if_full());
+    position = page->position;
+    cursor = page->cursor;
+    is_last = page->is_last;
+  }
+  OSTRAKA_CO_TRY(
+      co_await call(codec::export_lease(keyspace, kLostLeaseOwner, chosen->timestamp, 0)));
+  co_return {};
 }
 
-bool LostWritesSaver::check(const base::Status& status) {
-  if (!status.has_value()) {
-    done_(std::unexpected(status.error()));
+// Empty if the file will have all lost writes.
+std::string why_incomplete(const Takeover& takeover, const RetainedLogs& logs,
+                           const std::map<model::KeyspaceId, std::string>& names) {
+  std::string reason =
+      takeover.is_damaged ? "the promoted copy was damaged, and may lack earlier changes too" : "";
+  std::vector<std::string> incomplete;
+  for (const auto& [keyspace, log] : logs) {
+    if (log.complete_after > takeover.timestamp) {
+      incomplete.push_back(names.at(keyspace));
+    }
   }
-  return status.has_value();
+  if (!incomplete.empty()) {
+    reason +=
+        fmt::format("{}retention or an unsafe recovery has removed changes of these keyspaces: {}",
+                    reason.empty() ? "" : "; ", fmt::join(incomplete, ", "));
+  }
+  return reason;
 }
+
+}  // namespace
 
 port::Task<base::Result<LostWrites>> save_lost_writes(const Host* host, model::Directory directory,
                                                       RoleRecord record, std::string* blocker) {
-  blocker->clear();
-  const port::Completion<base::Result<LostWrites>> saved;
-  LostWritesSaver saver(*host, directory, record, saved.callback());
-  base::Result<LostWrites> lost = co_await saved;
-  co_await port::yield();
+  const Takeover& takeover = *record.state.takeover;
+  std::map<model::KeyspaceId, std::string> names;
+  std::vector<model::KeyspaceId> followed;
+  std::vector<model::KeyspaceId> missing;
+  for (const model::KeyspaceId part : parts_of(directory)) {
+    const bool is_followed = part == kMetaPart || std::ranges::count(takeover.old_parts, part) > 0;
+    for (const model::KeyspaceId keyspace : keyspaces_of_part(directory, part)) {
+      names[keyspace] = lost_keyspace_name(directory, keyspace);
+      (is_followed ? followed : missing).push_back(keyspace);
+    }
+  }
+  const router::ShardClient client(host->router);
+  OSTRAKA_CO_ASSIGN(const RetainedLogs logs,
+                    co_await find_retained_logs(client, followed, blocker));
+  LostWrites lost{.node = host->self, .incomplete_because = why_incomplete(takeover, logs, names)};
+
+  LostFile file(*host);
+  OSTRAKA_CO_TRY(co_await save_changes_after(host, takeover.timestamp, &logs, &names, &file));
+  for (const model::KeyspaceId keyspace : missing) {
+    OSTRAKA_CO_TRY(co_await save_whole_keyspace(host, keyspace, names.at(keyspace), &file));
+    lost.missing_keyspaces.push_back(names.at(keyspace));
+  }
+  const PairId pair = record.pairing.pair;
+  const std::string stem = fmt::format("standby-{:016x}-term-{}", pair.id, pair.term);
+  OSTRAKA_CO_ASSIGN(lost.file, co_await file.finish(stem));
+  lost.changes = file.changes();
   co_return lost;
 }
 

@@ -2,26 +2,21 @@
 //
 // The round first takes a new epoch from the progress record, so a late request of an earlier round
 // has no effect. If a shard has a higher epoch, as after an unsafe recovery of the meta shard, the
-// round starts again above it. It waits for unavailable shards as a ShardRound does. Two rounds
+// round starts again above it. It waits for unavailable shards without a deadline. Two rounds
 // must not cover the same part at the same time.
 //
-// Threads: one reactor. `done` runs in a later turn, and may destroy the round. Destruction runs no
-// callbacks.
+// Threads: one reactor.
 #pragma once
 
 #include "base/result.h"
 #include "cluster/standby/progress_store.h"
-#include "cluster/standby/shards/shard_round.h"
 #include "codec/standby/steps.h"
 #include "codec/txn/mvcc.h"
 #include "model/ids.h"
-#include "port/executor.h"
 #include "port/task/task.h"
 #include "routing/router/cluster_router.h"
 
 #include <cstdint>
-#include <functional>
-#include <memory>
 #include <set>
 #include <string>
 #include <vector>
@@ -44,6 +39,9 @@ struct FenceOutcome {
   codec::Timestamp latest_change = 0;  // final if the round drained a fence that is not open
   std::set<model::KeyspaceId> lost_writes =
       {};  // the parts with StandbyFenceReport::has_lost_writes
+
+  // Errors: history_diverged.
+  [[nodiscard]] base::Status check_no_lost_writes() const;
 };
 
 // While the round runs, `blocker` says what it is waiting for; it may be null. Errors: those of
@@ -51,35 +49,5 @@ struct FenceOutcome {
 port::Task<base::Result<FenceOutcome>> run_fence_round(router::ClusterRouter* router,
                                                        ProgressStore* store, FenceOrder order,
                                                        std::string* blocker = nullptr);
-
-class FenceRound {
- public:
-  // Errors: those of ProgressStore::write(); malformed.
-  using OnDone = std::move_only_function<void(base::Result<FenceOutcome>)>;
-
-  FenceRound(port::Executor& executor, router::ClusterRouter& router, ProgressStore& store,
-             FenceOrder order, OnDone done);
-
-  // What the round is waiting for, as a sentence; may be empty.
-  [[nodiscard]] std::string holdup() const { return round_ == nullptr ? "" : round_->holdup(); }
-
- private:
-  void take_epoch();
-  void send();
-  [[nodiscard]] base::Result<ShardRound::Verdict> judge(model::KeyspaceId part,
-                                                        base::ByteView results);
-  void finish(base::Result<FenceOutcome> outcome);
-
-  port::Executor& executor_;
-  router::ClusterRouter& router_;
-  ProgressStore& store_;
-  const FenceOrder order_;
-  OnDone done_;
-  std::uint64_t epoch_ = 0;
-  std::uint64_t overtaken_by_ = 0;  // the highest foreign epoch that is not below epoch_
-  FenceOutcome outcome_;
-  std::unique_ptr<ShardRound> round_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
-};
 
 }  // namespace ostraka::standby

@@ -4,6 +4,10 @@
 #include "cluster/standby/versioned_key.h"
 #include "codec/changes/shard_lineage.h"
 #include "model/cluster_version.h"
+#include "port/task/wait.h"
+#include "routing/changes/lineage_check.h"
+#include "routing/changes/routed_shards.h"
+#include "routing/router/shard_client.h"
 
 #include <algorithm>
 #include <utility>
@@ -13,84 +17,88 @@ namespace ostraka::standby {
 namespace {
 
 constexpr base::ByteView kCheckedKey = "checked";
+constexpr base::Duration kCheckRequestDeadline = base::Duration::seconds(2);
+constexpr base::Duration kBlockerRefreshInterval = base::Duration::milliseconds(100);
 
-}  // namespace
+using LineageCursor = changes::LineageCheck::Cursor;
 
-PositionCheck::PositionCheck(port::Executor& executor, router::ClusterRouter& router,
-                             changes::KeyspaceStarts copies, codec::Timestamp position,
-                             port::Closure on_verdict)
-    : executor_(executor),
-      shards_(executor, router, [] { return model::kClusterVersionStandby; }),
-      on_verdict_(std::move(on_verdict)) {
-  shards_.ask(versioned_read(kCheckedKey),
-              [this, all = std::move(copies), position](const base::Result<std::string>& results) {
-                const base::Result<VersionedValue> stored = versioned_value_of(results);
-                if (!stored.has_value()) {
-                  finish(std::unexpected(stored.error()));
-                  return;
-                }
-                trusted_until_ = stored->value.empty() ? 0 : base::Reader(stored->value).i64();
-                check(all, position);
-              });
-}
-
-std::string PositionCheck::holdup() const {
-  const auto shard = lineage_ == nullptr ? std::nullopt : lineage_->holdup();
-  return shard.has_value() ? shard->to_string() : std::string();
-}
-
-void PositionCheck::check(const changes::KeyspaceStarts& copies, codec::Timestamp position) {
-  using Cursor = changes::LineageCheck::Cursor;
-  std::vector<Cursor> cursors;
+std::vector<LineageCursor> untrusted_cursors(const changes::KeyspaceStarts& copies,
+                                             codec::Timestamp position,
+                                             codec::Timestamp trusted_until) {
+  std::vector<LineageCursor> cursors;
   for (const auto& [keyspace, copied_at] : copies) {
     const codec::Timestamp seen = std::max(position, copied_at);
-    if (const auto same = std::ranges::find(cursors, seen, &Cursor::timestamp);
+    if (const auto same = std::ranges::find(cursors, seen, &LineageCursor::timestamp);
         same != cursors.end()) {
       same->keyspaces.push_back(keyspace);
-    } else if (seen > trusted_until_) {
+    } else if (seen > trusted_until) {
       cursors.push_back({.timestamp = seen, .keyspaces = {keyspace}});
     }
   }
-  if (cursors.empty()) {
-    read_timeline();
-    return;
-  }
-  lineage_ =
-      std::make_unique<changes::LineageCheck>(executor_, shards_, std::move(cursors), [this] {
-        lineage_->verdict()->has_value() ? read_timeline() : finish(*lineage_->verdict());
-      });
+  return cursors;
 }
 
-// With a write, because a new leader's timeline begins only at its first entry. From here on a
-// failure is ignored: a primary with a full disk must still serve its standby.
-void PositionCheck::read_timeline() {
+port::Task<base::Status> check_lineage(router::ClusterRouter* router,
+                                       std::vector<LineageCursor> cursors, std::string* blocker) {
+  port::Executor& executor = co_await port::ThisExecutor();
+  changes::RoutedShards shards(executor, *router, [] { return model::kClusterVersionStandby; });
+  port::Condition decided;
+  // NOLINTNEXTLINE(misc-const-correctness): its own callbacks change it
+  changes::LineageCheck check(executor, shards, std::move(cursors),
+                              [&decided] { decided.notify_all(); });
+  while (!check.verdict().has_value()) {
+    const auto shard = check.holdup();
+    *blocker = shard.has_value() ? shard->to_string() : std::string();
+    co_await decided.wait(executor.now() + kBlockerRefreshInterval);
+  }
+  blocker->clear();
+  co_return *check.verdict();
+}
+
+port::Task<base::Status> trust_until_present_timeline(router::ShardClient client,
+                                                      codec::Timestamp trusted_until) {
+  port::Executor& executor = co_await port::ThisExecutor();
+  // With a write, because a new leader's timeline begins only at its first entry.
   codec::CommandBuilder command;
   command.add(codec::CloseTimestampStep{.keyspace = address_of_part(kMetaPart)}.encode());
   command.add(codec::ReadLineageStep{.keyspace = address_of_part(kMetaPart)}.encode());
-  shards_.ask(std::move(command), [this](const base::Result<std::string>& results) {
-    base::ByteView rest = results.has_value() ? *results : base::ByteView();
-    static_cast<void>(codec::take_value(rest));
-    const codec::LineageReply meta =
-        codec::read_lineage_reply(rest).value_or(codec::LineageReply());
-    const auto start = static_cast<codec::Timestamp>(meta.lineage.present().timeline.value());
-    start > trusted_until_ ? trust_until(start) : finish({});
-  });
+  OSTRAKA_CO_ASSIGN(
+      const std::string results,
+      co_await client.call(std::move(command), executor.now() + kCheckRequestDeadline));
+  base::ByteView rest = results;
+  static_cast<void>(codec::take_value(rest));
+  const codec::LineageReply meta = codec::read_lineage_reply(rest).value_or(codec::LineageReply());
+  const auto start = static_cast<codec::Timestamp>(meta.lineage.present().timeline.value());
+  if (start > trusted_until) {
+    std::string value;
+    base::Writer(value).i64(start);
+    const codec::Operation set{.code = codec::OpCode::set,
+                               .keyspace = model::kStandbyKeyspace,
+                               .key = kCheckedKey,
+                               .value = value};
+    OSTRAKA_CO_TRY(co_await client.call(set, executor.now() + kCheckRequestDeadline));
+  }
+  co_return {};
 }
 
-void PositionCheck::trust_until(codec::Timestamp timestamp) {
-  std::string value;
-  base::Writer(value).i64(timestamp);
-  codec::CommandBuilder command;
-  command.add({.code = codec::OpCode::set,
-               .keyspace = model::kStandbyKeyspace,
-               .key = kCheckedKey,
-               .value = value});
-  shards_.ask(std::move(command), [this](const base::Result<std::string>&) { finish({}); });
-}
+}  // namespace
 
-void PositionCheck::finish(const base::Status& verdict) {
-  verdict_ = verdict;
-  std::exchange(on_verdict_, nullptr)();
+port::Task<base::Status> check_position(router::ClusterRouter* router,
+                                        changes::KeyspaceStarts copies, codec::Timestamp position,
+                                        std::string* blocker) {
+  port::Executor& executor = co_await port::ThisExecutor();
+  const router::ShardClient client(*router);
+  const base::Result<std::string> results =
+      co_await client.call(versioned_read(kCheckedKey), executor.now() + kCheckRequestDeadline);
+  OSTRAKA_CO_ASSIGN(const VersionedValue stored, versioned_value_of(results));
+  const codec::Timestamp trusted_until =
+      stored.value.empty() ? 0 : base::Reader(stored.value).i64();
+  if (auto cursors = untrusted_cursors(copies, position, trusted_until); !cursors.empty()) {
+    OSTRAKA_CO_TRY(co_await check_lineage(router, std::move(cursors), blocker));
+  }
+  // A failure is ignored: a primary with a full disk must still serve its standby.
+  static_cast<void>(co_await trust_until_present_timeline(client, trusted_until));
+  co_return {};
 }
 
 }  // namespace ostraka::standby

@@ -1,18 +1,20 @@
 #include "cluster/standby/source/source.h"
 
 #include "cluster/standby/parts.h"
+#include "cluster/standby/source/handlers.h"
 #include "cluster/standby/source/messages.h"
-#include "cluster/standby/source/source_job.h"
+#include "port/task/combine.h"
+#include "port/task/task_group.h"
+#include "port/task/wait.h"
 
-#include <map>
 #include <utility>
 
 namespace ostraka::standby {
 namespace {
 
 // A standby has three requests in flight, and abandons few. Each may hold a reader and a reply.
-constexpr std::size_t kSourceJobsMax = 8;
-constexpr base::Duration kSourceJobTime = base::Duration::seconds(4);
+constexpr std::size_t kSourceRequestsMax = 8;
+constexpr base::Duration kSourceRequestTime = base::Duration::seconds(4);
 
 }  // namespace
 
@@ -53,82 +55,68 @@ class Source::Impl {
  public:
   explicit Impl(Dependencies dependencies)
       : dependencies_(std::move(dependencies)),
-        pull_cache_(dependencies_.executor, dependencies_.router),
-        timer_(dependencies_.executor.make_timer([this] { expire_first(); })) {}
+        pull_cache_(dependencies_.executor, dependencies_.router) {}
 
   void handle(base::ByteView encoded, OnReply on_reply) {
-    const std::uint64_t number = ++last_number_;
-    base::Result<std::unique_ptr<SourceJob>> job = start(encoded, number);
-    if (!job.has_value()) {
-      dependencies_.executor.post([alive = std::weak_ptr(alive_), error = job.error(),
-                                   then = std::move(on_reply)]() mutable {
-        if (!alive.expired()) {
-          then(std::unexpected(error));
-        }
+    base::Result<DataRequest> request = admit(encoded);
+    if (request.has_value()) {
+      requests_.spawn(answer(*std::move(request)), std::move(on_reply));
+    } else {
+      requests_.post([error = request.error(), then = std::move(on_reply)]() mutable {
+        then(std::unexpected(error));
       });
-      return;
     }
-    status_.last_request_at = dependencies_.executor.now();
-    running_.emplace(number, Running{.job = *std::move(job),
-                                     .on_reply = std::move(on_reply),
-                                     .deadline = *status_.last_request_at + kSourceJobTime});
-    timer_->arm(running_.begin()->second.deadline);
   }
 
   [[nodiscard]] const SourceStatus& status() const { return status_; }
 
  private:
-  struct Running {
-    std::unique_ptr<SourceJob> job;
-    OnReply on_reply;
-    base::Instant deadline;
-  };
-
-  base::Result<std::unique_ptr<SourceJob>> start(base::ByteView encoded, std::uint64_t number) {
+  [[nodiscard]] base::Result<DataRequest> admit(base::ByteView encoded) const {
     OSTRAKA_ASSIGN(DataRequest request, decode_data_request(encoded));
     const router::ShardMap& map = dependencies_.router.map();
     OSTRAKA_TRY(pairing_for_standby(map.directory(), request.pair));
-    if (running_.size() >= kSourceJobsMax) {
+    if (requests_.size() >= kSourceRequestsMax) {
       return base::fail(base::ErrorCode::busy, "too many requests of the standby");
-    }
-    auto done = [this, number](base::Result<std::string> reply) {
-      finish(number, std::move(reply));
-    };
-    if (auto* const pull = std::get_if<PullRequest>(&request.body)) {
-      return start_pull(dependencies_, pull_cache_, request.pair, std::move(*pull), done);
     }
     if (const auto* const begin = std::get_if<BeginCopyRequest>(&request.body)) {
       OSTRAKA_TRY(check_part_exists(map, begin->part));
-      return start_copy(dependencies_, *begin, done);
+    } else if (const auto* const copy = std::get_if<CopyRequest>(&request.body)) {
+      OSTRAKA_TRY(check_part_exists(map, copy->part));
+    }
+    return request;
+  }
+
+  port::Task<base::Result<std::string>> answer(DataRequest request) {
+    const base::Instant now = dependencies_.executor.now();
+    status_.last_request_at = now;
+    std::string blocker;
+    std::optional<base::Result<std::string>> reply =
+        co_await port::until(now + kSourceRequestTime, dispatch(std::move(request), &blocker));
+    co_await port::yield();  // a handler may end without waiting, but handle() must return first
+    if (!reply.has_value()) {
+      co_return base::fail(base::ErrorCode::deadline_exceeded, blocker);
+    }
+    status_.sent_bytes += reply->has_value() ? (*reply)->size() : 0;
+    co_return *std::move(reply);
+  }
+
+  port::Task<base::Result<std::string>> dispatch(DataRequest request, std::string* blocker) {
+    if (auto* const pull = std::get_if<PullRequest>(&request.body)) {
+      return answer_pull(&dependencies_, &pull_cache_, request.pair, std::move(*pull), blocker);
+    }
+    if (const auto* const begin = std::get_if<BeginCopyRequest>(&request.body)) {
+      return begin_copy(&dependencies_, *begin, blocker);
     }
     if (auto* const copy = std::get_if<CopyRequest>(&request.body)) {
-      OSTRAKA_TRY(check_part_exists(map, copy->part));
-      return continue_copy(dependencies_, std::move(*copy), done);
+      return continue_copy(&dependencies_, std::move(*copy));
     }
-    return store_confirmation(dependencies_, request.pair, std::get<ConfirmRequest>(request.body),
-                              done);
-  }
-
-  void expire_first() {
-    const auto& [number, first] = *running_.begin();
-    finish(number, base::fail(base::ErrorCode::deadline_exceeded, first.job->holdup()));
-  }
-
-  void finish(std::uint64_t number, base::Result<std::string> reply) {
-    OnReply on_reply = std::move(running_.at(number).on_reply);
-    running_.erase(number);
-    timer_->arm(running_.empty() ? base::Instant::never() : running_.begin()->second.deadline);
-    status_.sent_bytes += reply.has_value() ? reply->size() : 0;
-    on_reply(std::move(reply));
+    return store_confirmation(&dependencies_, request.pair, std::get<ConfirmRequest>(request.body));
   }
 
   const Dependencies dependencies_;
   PullCache pull_cache_;
-  std::map<std::uint64_t, Running> running_;  // in the order of their deadlines
-  std::uint64_t last_number_ = 0;
   SourceStatus status_;
-  std::unique_ptr<port::Timer> timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  port::TaskGroup requests_{dependencies_.executor};
 };
 
 Source::Source(Dependencies dependencies)

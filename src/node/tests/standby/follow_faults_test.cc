@@ -327,18 +327,41 @@ TEST_F(FollowFaultsTest, OpeningTheProgressRecordShutsOutAnEarlierRun) {
   const auto set_state = [](const char* state) {
     return [state](Progress& record) { record.role_state = state; };
   };
-  earlier.open(note);
+  port::TaskGroup tasks(*machine("b1").executor);
+  tasks.spawn(earlier.open(), note);
   ASSERT_TRUE(run_until([&] { return outcomes.size() == 1; }));
-  later.open(note);
+  tasks.spawn(later.open(), note);
   ASSERT_TRUE(run_until([&] { return outcomes.size() == 2; }));
   codec::CommandBuilder command;
   command.add({.code = codec::OpCode::set, .keyspace = model::KeyspaceId(1), .key = "k"});
-  earlier.write(set_state("earlier"), command.take(), note);
+  tasks.spawn(earlier.write(set_state("earlier"), command.take()), note);
   ASSERT_TRUE(run_until([&] { return outcomes.size() == 3; }));
   EXPECT_EQ(outcomes, (std::vector{true, true, false}));
   EXPECT_TRUE(earlier.failure().has_value());
   EXPECT_EQ(progress().role_state, "");
   EXPECT_EQ(say("b1", "EXISTS k"), "0");
+}
+
+TEST_F(FollowFaultsTest, AProgressWriteOutlivesItsCancelledTask) {
+  start_cluster("b", 1);
+  standby::ProgressStore store(*machine("b1").executor, router_of("b1"));
+  port::TaskGroup tasks(*machine("b1").executor);
+  const auto expect_success = [](const base::Status& status) { EXPECT_TRUE(status.has_value()); };
+  const auto append = [&](char letter) {
+    tasks.spawn(store.write([letter](Progress& record) { record.role_state += letter; }),
+                expect_success);
+  };
+  tasks.spawn(store.open(), expect_success);
+  ASSERT_TRUE(run_until([&] { return tasks.empty(); }));
+  append('a');
+  append('b');
+  run_for(Duration::microseconds(1));
+  ASSERT_EQ(tasks.size(), 2U);
+  tasks.cancel();
+  append('c');
+  ASSERT_TRUE(run_until([&] { return tasks.empty(); }));
+  EXPECT_EQ(store.progress().role_state, "abc");
+  EXPECT_EQ(progress().role_state, "abc");
 }
 
 }  // namespace

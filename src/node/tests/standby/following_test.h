@@ -3,7 +3,8 @@
 
 #include "cluster/standby/progress_store.h"
 #include "node/tests/fixtures/two_clusters_test.h"
-#include "routing/router/callback_client.h"
+#include "port/task/task_group.h"
+#include "routing/router/shard_client.h"
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
@@ -134,10 +135,11 @@ class FollowingTest : public TwoClustersTest {
   // Advances time in small steps, so that a test can stop between two transactions.
   base::Result<std::string> ask(const std::string& node, codec::CommandBuilder command) {
     port::Executor& executor = *machine(node).executor;
-    router::CallbackClient client(executor, router_of(node));
+    const router::ShardClient client(router_of(node));
     std::optional<base::Result<std::string>> results;
-    client.ask(std::move(command), executor.now() + Duration::seconds(5),
-               [&results](const base::Result<std::string>& given) { results = given; });
+    port::TaskGroup tasks(executor);
+    tasks.spawn(client.call(std::move(command), executor.now() + Duration::seconds(5)),
+                [&results](const base::Result<std::string>& given) { results = given; });
     while (!results.has_value()) {
       run_for(Duration::microseconds(300));
     }
