@@ -28,7 +28,7 @@ port::Task<> CatchUp::wait() {
   everything.add_everything(read->directory);
 
   const port::Completion<codec::Timestamp> found;
-  const TimestampQuery query(cluster_, everything, found.callback());
+  TimestampQuery query(cluster_, everything, found.callback());
   const codec::Timestamp timestamp = co_await found;
 
   while (true) {
