@@ -35,12 +35,11 @@ ostraka_module(
     demo/demo_load.cc
     demo/demo_shards.cc
     admin/keyspace_alter.cc
-    admin/cache_flags.cc
-    admin/keyspace_retention.cc
+    admin/keyspace_flags.cc
+    admin/keyspace_report.cc
     flags/password_flags.cc
     admin/placement_summary.cc
     flags/redis_flags.cc
-    admin/replication_flags.cc
     backup/restore.cc
     backup/restore_etcd.cc
     backup/restore_caches.cc
@@ -56,7 +55,6 @@ ostraka_module(
     help/manual_command.cc
     admin/node_command.cc
     admin/settings_command.cc
-    admin/zone_flags.cc
     admin/standby_command.cc
     admin/site_command.cc
     admin/site_report.cc
@@ -109,13 +107,11 @@ ostraka_module(
     demo/demo_load.h
     demo/demo_shards.h
     admin/keyspace_alter.h
-    admin/cache_flags.h
-    admin/keyspace_retention.h
+    admin/keyspace_flags.h
+    admin/keyspace_report.h
     flags/password_flags.h
     admin/placement_summary.h
     flags/redis_flags.h
-    admin/replication_flags.h
-    admin/zone_flags.h
     backup/restore.h
     backup/restore_etcd.h
     backup/restore_caches.h
@@ -138,7 +134,7 @@ ostraka_module(
   DEPS storage/backup base cli/bench cli/chunk_store cli/client codec cli/terminal
        platform/encryption codec/etcd storage/etcd platform/file gateway/resp storage/kv
        cli/migrate model platform/object_store port protocol/engines codec/rdb node/server
-       platform/tls
+       platform/tls cluster
   TESTS
     changes/change_lines_test.cc
     flags/aliases_test.cc

@@ -38,7 +38,6 @@ ostraka_module(
     directory/directory_access.cc
     directory/directory_checkpoints.cc
     directory/key_text.cc
-    directory/change_stream_definition.cc
     directory/keyspace_definition.cc
     directory/etcd_definition.cc
     directory/primary_backup_shards.cc
@@ -47,6 +46,9 @@ ostraka_module(
     directory/settings_definition.cc
     directory/sites_definition.cc
     directory/zone_definition.cc
+    keyspace_settings/settings.cc
+    keyspace_settings/table.cc
+    keyspace_settings/values.cc
     membership/clock_skew_monitor.cc
     membership/engine_choice.cc
     membership/member_certificates.cc
@@ -133,6 +135,9 @@ ostraka_module(
     directory/etcd_definition.h
     directory/primary_backup_shards.h
     directory/replication_definition.h
+    keyspace_settings/settings.h
+    keyspace_settings/table.h
+    version_check.h
     json_fields.h
     json_text.h
     log.h
@@ -178,6 +183,7 @@ ostraka_module(
   INTERNAL_HEADERS
     agent/lost_write_report.h
     directory/reported_bounds.h
+    keyspace_settings/values.h
     membership/removal_guard.h
     membership/replacement_guard.h
   TESTS
@@ -186,6 +192,7 @@ ostraka_module(
     controller/lost_shards_test.cc
     directory/keyspace_definition_test.cc
     directory/reported_bounds_test.cc
+    keyspace_settings/table_test.cc
     agent/shard_map_builder_test.cc
     membership/clock_skew_monitor_test.cc
     membership/member_certificates_test.cc

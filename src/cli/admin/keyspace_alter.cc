@@ -1,6 +1,6 @@
 #include "cli/admin/keyspace_alter.h"
 
-#include "cli/admin/keyspace_retention.h"
+#include "cli/admin/keyspace_report.h"
 #include "cli/admin/resharding.h"
 #include "cli/commands.h"
 #include "cli/terminal/printable.h"
@@ -144,35 +144,6 @@ void print_troubles(const Json& keyspace) {
 
 }  // namespace
 
-Json key_to_json(const std::string& key) {
-  const Json text = key;
-  const bool survives = Json::parse(to_body(text), nullptr, /*allow_exceptions=*/false) == text;
-  return survives ? text : Json(std::vector<std::uint8_t>(key.begin(), key.end()));
-}
-
-Json keys_to_json(const std::vector<std::string>& keys) {
-  Json list = Json::array();
-  for (const std::string& key : keys) {
-    list.push_back(key_to_json(key));
-  }
-  return list;
-}
-
-CLI::Option* declare_member_order(CLI::App& app, std::optional<std::string>& order) {
-  return app
-      .add_option("--member-order", order,
-                  "redis: small hashes keep their insertion order, and small integer sets are in "
-                  "numeric order; storage: no defined order, which is faster (default: storage)")
-      ->check(CLI::IsMember({"storage", "redis"}));
-}
-
-void declare_pipeline_order(CLI::App& app, std::optional<std::string>& order) {
-  app.add_option("--pipeline-order", order,
-                 "connection: pipelined writes become visible in the order sent; per-key: only "
-                 "writes to the same key do, which is faster (default: connection)")
-      ->check(CLI::IsMember({"connection", "per-key"}));
-}
-
 void KeyspaceChanges::declare(CLI::App& keyspace) {
   show_ = keyspace.add_subcommand("show",
                                   "Show a keyspace's guarantees, shards, size, load and problems");
@@ -188,42 +159,27 @@ void KeyspaceChanges::declare(CLI::App& keyspace) {
 }
 
 void KeyspaceChanges::declare_alter() {
-  alter_->add_option("--replicas", replicas_, "Replication factor: 1, 3 or 5 with consensus");
-  alter_->add_option(
-      "--spread", spread_,
-      "Labels whose values must differ between replicas, such as zone,host; '' for none");
-  zones_.declare(*alter_);
-  alter_->add_option("--prefer-leader", prefer_leader_,
-                     "Prefer leaders on nodes with this LABEL=VALUE; '' for no preference");
-  alter_
-      ->add_option("--split-bytes", split_bytes_,
-                   "Split a shard above this size, such as 256MB; 0 = never")
-      ->transform(CLI::AsSizeValue(/*kb_is_1000=*/false));
-  alter_->add_option("--split-ops", split_ops_,
-                     "Split a shard above this many operations per second; 0 = never");
-  declare_history(*alter_, history_ms_);
-  declare_changes(*alter_, changes_ms_);
-  declare_commit_wait(*alter_, commit_wait_ms_);
-  declare_compact_after(*alter_, compact_after_ms_);
-  cache_.declare(*alter_);
-  alter_->add_option("--read-policy,--reads", reads_, kReadsHelp);
-  declare_pipeline_order(*alter_, pipeline_order_);
-  CLI::Option* const partition = alter_->add_option(
-      "--partition", partition_,
-      "Reshard a database from 0 to 15: range or slots shards it, whole makes it unsharded again");
+  using Type = cluster::keyspace_settings::Argument::Type;
+  KeyspaceFlags& flags = flags_.emplace(*alter_, KeyspaceFlags::For::alter);
+  // The help lists the flags for resharding after the common ones.
+  flags.declare("replicas");
+  flags.declare("spread", Type::text);  // a list could not be empty
+  for (const char* field :
+       {"zone_replicas", "read_replicas", "prefer_leader", "split_bytes", "split_ops", "history_ms",
+        "changes_ms", "commit_wait_ms", "compact_after_ms", "maxmemory", "maxmemory_policy",
+        "reads", "pipeline_order"}) {
+    flags.declare(field);
+  }
+  CLI::Option* const partition = flags.declare("partition", Type::text);  // may also be "whole"
   alter_
       ->add_option("--as", new_name_, "Keyspace name of the sharded database (default: db0 … db15)")
       ->needs(partition);
-  alter_->add_option("--shards", shards_,
-                     "Initial number of shards with --partition slots (default: two per node)");
-  alter_->add_option("--split-at", split_at_, "Initial split keys with --partition range")
-      ->delimiter(',');
-  declare_member_order(*alter_, member_order_)->needs(partition);
+  flags.declare("shards");
+  flags.declare("split_at");
+  flags.declare("member_order")->needs(partition);
   alter_->add_flag("--no-wait", no_wait_, "Start resharding and return without waiting")
       ->needs(partition);
-  alter_->add_option("--db", database_,
-                     "The database number of an existing keyspace cannot be changed");
-  replication_.declare(*alter_, "Replication; except for --sites, only with --partition");
+  flags.declare_remaining();
   alter_->footer(
       "Omitted settings are unchanged. Replicas are added and removed online, a few at a time.\n"
       "Databases 0 to 15 share one history retention: ostraka keyspace alter 0 --history 1h\n"
@@ -287,37 +243,15 @@ int KeyspaceChanges::run() {
 
 int KeyspaceChanges::alter() {
   Json body{{"name", name_}};
-  const auto put = [&body](const char* key, const auto& given) {
-    if (given.has_value()) {
-      body[key] = *given;
-    }
-  };
-  replication_.add_to(body);
-  zones_.add_to(body);
-  cache_.add_to(body);
-  put("replicas", replicas_);
-  put("prefer_leader", prefer_leader_);
-  put("split_bytes", split_bytes_);
-  put("split_ops", split_ops_);
-  put("history_ms", history_ms_);
-  put("changes_ms", changes_ms_);
-  put("commit_wait_ms", commit_wait_ms_);
-  put("compact_after_ms", compact_after_ms_);
-  put("reads", reads_);
-  put("pipeline_order", pipeline_order_);
-  put("member_order", member_order_);
-  put("partition", partition_);
-  put("database", database_);
-  put("new_name", new_name_);
-  put("shards", shards_);
-  if (!split_at_.empty()) {
-    body["split_at"] = keys_to_json(split_at_);
+  flags_->add_to(body);
+  if (new_name_.has_value()) {
+    body["new_name"] = *new_name_;
   }
-  if (spread_.has_value()) {
-    body["spread"] =
-        spread_->empty() ? std::vector<std::string>() : CLI::detail::split(*spread_, ',');
+  if (body.contains("spread")) {
+    const auto labels = body["spread"].get<std::string>();
+    body["spread"] = labels.empty() ? std::vector<std::string>() : CLI::detail::split(labels, ',');
   }
-  if (partition_.has_value()) {
+  if (body.contains("partition")) {
     return migrate_database(endpoint_, body, !no_wait_);
   }
   Json answer;

@@ -1,8 +1,8 @@
 // The subcommands `keyspace` and `shard`, which use the HTTP API of any node.
 #include "cli/admin/admin_client.h"
 #include "cli/admin/keyspace_alter.h"
-#include "cli/admin/keyspace_retention.h"
-#include "cli/admin/replication_flags.h"
+#include "cli/admin/keyspace_flags.h"
+#include "cli/admin/keyspace_report.h"
 #include "cli/admin/shard_moves.h"
 #include "cli/admin/shard_recover.h"
 #include "cli/admin/shard_verify.h"
@@ -108,54 +108,7 @@ class KeyspaceCommand final : public Command {
 
  private:
   void declare_create() {
-    create_->add_option("--db", database_,
-                        "Database number for SELECT, 16 to 65535; required except with --api etcd, "
-                        "--storage shared or multi-leader replication");
-    create_
-        ->add_option("--api", api_,
-                     "redis, or etcd: one shard with revisions, leases and watches, served by "
-                     "'ostraka server --etcd' (default: redis)")
-        ->check(CLI::IsMember({"redis", "etcd"}));
-    create_
-        ->add_option("--partition", partition_,
-                     "slots: 16,384 CRC16 hash slots with {tags}, as in Redis Cluster; range: "
-                     "ordered key ranges (default: slots)")
-        ->check(CLI::IsMember({"slots", "range"}));
-    create_->add_option("--replicas", replicas_,
-                        "Replication factor: 1, 3 or 5 with consensus, otherwise up to 5 (default: "
-                        "3, or 2 with primary-backup)");
-    create_->add_option("--shards", shards_,
-                        "Initial number of shards with --partition slots (default: two per node)");
-    create_->add_option("--split-at", split_at_, "Initial split keys with --partition range")
-        ->delimiter(',');
-    create_
-        ->add_option(
-            "--spread", spread_,
-            "Labels whose values must differ between replicas, in addition to host (default: zone)")
-        ->delimiter(',');
-    create_
-        ->add_option("--split-bytes", split_bytes_,
-                     "Split a shard above this size; 0 = never (default: 256MB)")
-        ->transform(CLI::AsSizeValue(/*kb_is_1000=*/false));
-    create_->add_option(
-        "--split-ops", split_ops_,
-        "Split a shard above this many operations per second; 0 = never (default: 5000)");
-    create_->add_flag("--split-tags", split_tags_,
-                      "Let splits separate the keys of one slot or {tag}; commands across such a "
-                      "split stay atomic, as transactions");
-    declare_storage();
-    zones_.declare(*create_);
-    create_->add_option("--prefer-leader", prefer_leader_,
-                        "Prefer leaders on nodes with this LABEL=VALUE");
-    create_->add_option("--read-policy,--reads", reads_, kReadsHelp);
-    declare_history(*create_, history_ms_);
-    declare_changes(*create_, changes_ms_);
-    declare_commit_wait(*create_, commit_wait_ms_);
-    declare_compact_after(*create_, compact_after_ms_);
-    cache_.declare(*create_);
-    declare_pipeline_order(*create_, pipeline_order_);
-    declare_member_order(*create_, member_order_);
-    replication_.declare(*create_, "Replication");
+    flags_.emplace(*create_, KeyspaceFlags::For::create).declare_remaining();
     create_->footer(
         "'ostraka keyspace show' prints the guarantees of the chosen replication.\n"
         "Examples:\n"
@@ -168,106 +121,45 @@ class KeyspaceCommand final : public Command {
         "  ostraka keyspace create likes --db 24 --replication multi-leader --sites eu,us");
   }
 
-  void declare_storage() {
-    create_
-        ->add_option("--storage", storage_,
-                     "local: each replica stores all data; shared: the data is in an object store, "
-                     "and the nodes cache it (default: local)")
-        ->check(CLI::IsMember({"local", "shared"}));
-    create_->add_option("--store", store_,
-                        "Store for --storage shared, as named by 'ostraka store add'");
-  }
-
-  void add_storage_to(Json& body) const {
-    if (storage_ == "shared" || !store_.empty()) {
-      body["storage"] = storage_;
-      body["store"] = store_;
-    }
-  }
-
   [[nodiscard]] Json definition() const {
     Json body{{"name", name_}};
-    add_storage_to(body);
-    if (database_.has_value()) {
-      body["database"] = *database_;
+    flags_->add_to(body);
+    // Older clusters and some kinds of keyspace refuse these fields even with their defaults.
+    const Json defaults{{"api", "redis"},      {"storage", "local"}, {"store", ""},
+                        {"prefer_leader", ""}, {"reads", ""},        {"history_ms", 0},
+                        {"changes_ms", 0},     {"commit_wait_ms", 0}};
+    for (const auto& [field, value] : defaults.items()) {
+      if (body.value(field, Json()) == value) {
+        body.erase(field);
+      }
     }
-    if (api_ == "etcd") {
-      body["api"] = api_;
-    }
-    if (compact_after_ms_.has_value()) {
-      body["compact_after_ms"] = *compact_after_ms_;
-    }
-    replication_.add_to(body);
-    zones_.add_to(body);
-    cache_.add_to(body);
-    if (member_order_.has_value()) {
-      body["member_order"] = *member_order_;
-    }
-    if (split_tags_) {
-      body["split_tags"] = true;
-    }
-    if (!partition_.empty()) {
-      body["partition"] = partition_;
-    }
-    if (replicas_.has_value()) {
-      body["replicas"] = *replicas_;
-    }
-    if (shards_.has_value()) {
-      body["shards"] = *shards_;
-    }
-    if (split_bytes_.has_value()) {
-      body["split_bytes"] = *split_bytes_;
-    }
-    if (split_ops_.has_value()) {
-      body["split_ops"] = *split_ops_;
-    }
-    if (history_ms_.value_or(0) != 0) {
-      body["history_ms"] = history_ms_.value_or(0);
-    }
-    if (changes_ms_.value_or(0) != 0) {
-      body["changes_ms"] = changes_ms_.value_or(0);
-    }
-    if (commit_wait_ms_.value_or(0) != 0) {
-      body["commit_wait_ms"] = commit_wait_ms_.value_or(0);
-    }
-    if (!split_at_.empty()) {
-      body["split_at"] = keys_to_json(split_at_);
-    }
-    if (!spread_.empty()) {
-      body["spread"] = spread_;
-    }
-    if (!prefer_leader_.empty()) {
-      body["prefer_leader"] = prefer_leader_;
-    }
-    if (pipeline_order_.has_value()) {
-      body["pipeline_order"] = *pipeline_order_;
-    }
-    if (!reads_.empty()) {
-      body["reads"] = reads_;
+    if (body.contains("storage")) {
+      body.emplace("store", "");  // so that the server asks for the store, not for a database
     }
     return body;
   }
 
   int create() {
-    if (!database_.has_value() && api_ != "etcd" && storage_ != "shared" &&
-        !replication_.is_multi_leader()) {
+    const Json body = definition();
+    const bool is_etcd = cell(body, "api") == "etcd";
+    if (!body.contains("database") && !is_etcd && cell(body, "storage") != "shared" &&
+        cell(body, "replication") != "multi-leader") {
       print_error("--db is required");
       return kExitUsage;
     }
-    const Json body = definition();
     Json answer;
     const int code =
         ask(endpoint_, {.method = "POST", .path = "/admin/keyspace/create", .body = to_body(body)},
             answer);
     if (code == kExitOk && endpoint_.json) {
       fmt::print("{}\n", answer.dump());
-    } else if (code == kExitOk && api_ == "etcd") {
+    } else if (code == kExitOk && is_etcd) {
       const std::string replicas = cell(answer, "replicas");
       fmt::print("{0}: etcd API with {1} {2}; nodes serve it with --etcd {0}=HOST:PORT\n", name_,
                  replicas, replicas == "1" ? "replica" : "replicas");
     } else if (code == kExitOk && cell(answer, "partition") == "ring") {
       fmt::print("{}: hash ring, replicas per key: {}; clients use SELECT {}\n", name_,
-                 cell(answer, "replicas"), *database_);
+                 cell(answer, "replicas"), cell(body, "database"));
     } else if (code == kExitOk) {
       const std::string shards = cell(answer, "shards");
       const std::string replicas = cell(answer, "replicas");
@@ -307,30 +199,8 @@ class KeyspaceCommand final : public Command {
 
   AdminEndpoint endpoint_;
   std::string name_;
-  std::optional<std::uint32_t> database_;
-  std::string api_;
-  std::string partition_;
-  std::optional<std::uint32_t> replicas_;
-  std::optional<std::uint32_t> shards_;
-  std::vector<std::string> split_at_;
-  std::optional<std::uint64_t> split_bytes_;
-  std::optional<std::uint64_t> split_ops_;
-  std::optional<std::uint64_t> history_ms_;
-  std::optional<std::uint64_t> changes_ms_;
-  std::optional<std::uint64_t> commit_wait_ms_;
-  std::optional<std::uint64_t> compact_after_ms_;
-  std::vector<std::string> spread_;
-  std::string prefer_leader_;
-  std::string reads_;
-  std::optional<std::string> pipeline_order_;
-  std::optional<std::string> member_order_;
-  ReplicationFlags replication_;
-  ZoneFlags zones_;
-  bool split_tags_ = false;
-  std::string storage_ = "local";
-  std::string store_;
+  std::optional<KeyspaceFlags> flags_;
   bool confirmed_ = false;
-  CacheFlags cache_;
   KeyspaceChanges changes_;
   CLI::App* list_ = nullptr;
   CLI::App* create_ = nullptr;

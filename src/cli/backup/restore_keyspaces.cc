@@ -5,15 +5,13 @@
 #include "cli/chunk_store/chunk_store.h"
 #include "cli/client/http_client.h"
 #include "cli/commands.h"
+#include "cluster/keyspace_settings/settings.h"
 #include "codec/command/cache_text.h"
-#include "model/replication_descriptor.h"
 #include "model/replication_names.h"
-#include "protocol/engines/engines.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <vector>
 
@@ -23,69 +21,23 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 const base::Duration kKeyspaceAnswerMax = base::Duration::seconds(15);
-// Indexed by model::ReadRouting.
-constexpr std::array<const char*, 9> kReadsNames = {
-    "near",   "round-robin",       "weighted",
-    "random", "least-connections", "weighted-least-connections",
-    "source", "latency",           "zone"};
 // Automatic splits add more shards if the data needs them.
 constexpr std::size_t kRestoredShardsMax = 256;
 
-void add_shard_fields(const backup::RestoredDatabase& restored, nlohmann::ordered_json& body) {
+Json definition_of(const backup::RestoredDatabase& restored) {
   const model::KeyspaceRecord& keyspace = *restored.keyspace;
-  const bool is_range = keyspace.partition == model::Partition::range;
-  body["partition"] = is_range ? "range" : "slots";
-  body["prefer_leader"] = keyspace.prefer_leader;
-  body["split_bytes"] = keyspace.split_bytes;
-  body["split_ops"] = keyspace.split_ops;
-  body["reads"] = kReadsNames.at(static_cast<std::size_t>(keyspace.reads));
-  body["pipeline_order"] = model::pipeline_order_name(keyspace);
-  if (keyspace.member_order == model::MemberOrder::redis) {
-    body["member_order"] = "redis";
+  Json body = cluster::keyspace_settings::restored_at_creation(keyspace);
+  if (keyspace.replication.kind == model::ReplicationKind::consensus) {
+    body.erase("replication");  // servers that have only consensus reject the field
   }
-  if (!keyspace.store.empty()) {
-    body["storage"] = "shared";
-    body["store"] = keyspace.store;
-  }
-  if (keyspace.split_tags) {
-    body["split_tags"] = true;
-  }
-  if (is_range) {
+  if (const std::string partition = body.value("partition", ""); partition == "range") {
     body["split_at"] = restored.split_points;
-  } else {
+  } else if (partition == "slots") {
     body["shards"] = std::clamp<std::size_t>(restored.shards, 1, kRestoredShardsMax);
   }
-}
-
-nlohmann::ordered_json definition_of(const backup::RestoredDatabase& restored) {
-  const model::KeyspaceRecord& keyspace = *restored.keyspace;
-  nlohmann::ordered_json body{{"name", std::to_string(keyspace.database)},
-                              {"replicas", keyspace.replicas},
-                              {"spread", keyspace.spread}};
-  if (is_etcd(keyspace)) {
-    body["api"] = "etcd";
-    body["prefer_leader"] = keyspace.prefer_leader;
-    body["compact_after_ms"] = keyspace.compact_after_ms;
-  } else if (model::descriptor_of(keyspace.replication).has_shards) {
-    add_shard_fields(restored, body);
-  }
-  if (!keyspace.zone_replicas.empty()) {
-    body["zone_replicas"] = keyspace.zone_replicas;
-  }
-  if (!keyspace.read_replicas.empty()) {
-    body["read_replicas"] = keyspace.read_replicas;
-  }
-  if (keyspace.engine != 0) {
-    body["engine"] = protocol::find_engine(keyspace.engine)->name;
-  }
-  if (keyspace.replication.kind != model::ReplicationKind::consensus) {
-    model::for_each_field(keyspace.replication,
-                          [&body](const char* field, const auto& value) { body[field] = value; });
-  }
-  if (keyspace.database >= backup::kMetaShardDatabases) {
-    body["name"] = keyspace.name;
-    body["database"] = keyspace.database;
-  } else {
+  if (keyspace.database < backup::kMetaShardDatabases) {
+    body.erase("database");
+    body["name"] = std::to_string(keyspace.database);
     body["new_name"] = keyspace.name;
   }
   // Permits the keyspace names 0 to 15, and keeps an etcd keyspace closed until it is loaded.
@@ -126,6 +78,18 @@ bool takes_compaction_setting(const model::KeyspaceRecord& target,
                               const model::KeyspaceRecord& was) {
   return is_etcd(target) && target.compact_after_ms == etcd::kCompactAfterMsDefault &&
          was.compact_after_ms != target.compact_after_ms;
+}
+
+// The fields to alter in `target` after loading, apart from the size limit.
+Json late_settings(const backup::RestoredDatabase& restored, const model::KeyspaceRecord& target) {
+  model::KeyspaceRecord unsharded;
+  unsharded.changes_ms = restored.changes_ms;
+  const model::KeyspaceRecord was = restored.keyspace.value_or(unsharded);
+  Json fields = cluster::keyspace_settings::restored_after_load(was, target);
+  if (is_etcd(restored) && takes_compaction_setting(target, was)) {
+    fields["compact_after_ms"] = was.compact_after_ms;
+  }
+  return fields;
 }
 
 base::Status check_name_is_free(const model::KeyspaceRecord& keyspace,
@@ -307,11 +271,10 @@ base::Status RestoredKeyspaces::check(std::span<const backup::RestoredDatabase> 
       OSTRAKA_TRY(check_name_is_free(was, there));
       missing.push_back(was);
     }
-    needs_http = needs_http || restored.changes_ms != 0 ||
-                 restored.size_limit != model::CacheLimit() ||
-                 (restored.keyspace.has_value() &&
-                  (!is_there || restored.keyspace->history_ms != 0 || was.changes_ms != 0 ||
-                   restored.keyspace->commit_wait_ms != 0 || takes_compaction_setting(*at, was)));
+    needs_http =
+        needs_http || !late_settings(restored, {}).empty() ||
+        restored.size_limit != model::CacheLimit() ||
+        (restored.keyspace.has_value() && (!is_there || takes_compaction_setting(*at, was)));
   }
   if (!needs_http) {
     return {};
@@ -462,36 +425,27 @@ base::Status RestoredKeyspaces::apply_late_settings(std::span<const backup::Rest
   OSTRAKA_ASSIGN(const auto there, client_.keyspaces(0));
   for (const backup::RestoredDatabase& restored : plan) {
     const model::KeyspaceRecord* const at = target_of(restored, there);
-    const bool is_whole = at == nullptr;
-    const std::uint64_t wanted = is_whole ? std::exchange(meta_shard_history_ms, 0)
-                                 : restored.keyspace.has_value() && at->history_ms == 0
-                                     ? restored.keyspace->history_ms
-                                     : 0;
-    if (wanted != 0) {
-      OSTRAKA_TRY(request_with_retries(
-          "keyspace/alter", {{"name", is_whole ? std::to_string(restored.database) : at->name},
-                             {"history_ms", wanted}}));
+    const std::string name = at == nullptr ? std::to_string(restored.database) : at->name;
+    if (at == nullptr) {
+      if (const std::uint64_t history_ms = std::exchange(meta_shard_history_ms, 0);
+          history_ms != 0) {
+        OSTRAKA_TRY(
+            request_with_retries("keyspace/alter", {{"name", name}, {"history_ms", history_ms}}));
+      }
+      OSTRAKA_TRY(enable_changes(name, restored.keyspace.has_value() ? restored.keyspace->changes_ms
+                                                                     : restored.changes_ms));
+    } else {
+      const Json fields = late_settings(restored, *at);
+      for (const auto& [field, value] : fields.items()) {
+        OSTRAKA_TRY(request_with_retries("keyspace/alter", {{"name", name}, {field, value}}));
+      }
     }
-    if (!is_whole && at->commit_wait_ms == 0 && restored.keyspace.has_value() &&
-        restored.keyspace->commit_wait_ms != 0) {
-      OSTRAKA_TRY(request_with_retries(
-          "keyspace/alter",
-          {{"name", at->name}, {"commit_wait_ms", restored.keyspace->commit_wait_ms}}));
-    }
-    OSTRAKA_TRY(enable_changes(
-        is_whole ? std::to_string(restored.database) : at->name,
-        restored.keyspace.has_value() ? restored.keyspace->changes_ms : restored.changes_ms));
     if (restored.size_limit != model::CacheLimit()) {
       OSTRAKA_TRY(request_with_retries(
           "keyspace/alter",
-          {{"name", is_whole ? std::to_string(restored.database) : at->name},
+          {{"name", name},
            {"maxmemory", restored.size_limit.bytes},
            {"maxmemory_policy", codec::eviction_policy_name(restored.size_limit.policy)}}));
-    }
-    if (!is_whole && is_etcd(restored) && takes_compaction_setting(*at, *restored.keyspace)) {
-      OSTRAKA_TRY(request_with_retries(
-          "keyspace/alter",
-          {{"name", at->name}, {"compact_after_ms", restored.keyspace->compact_after_ms}}));
     }
   }
   return {};

@@ -4,17 +4,14 @@ ostraka_module(
   SOURCES
     api/access_requests.cc
     api/admin_api.cc
-    api/cache_requests.cc
     api/database_requests.cc
-    api/change_stream_requests.cc
-    api/history_requests.cc
+    api/keyspace_changes.cc
     api/keyspace_requests.cc
     api/node_requests.cc
     api/request_context.cc
-    api/request_dispatcher.cc
+    api/retention.cc
     api/settings_requests.cc
     api/site_requests.cc
-    api/shard_poller.cc
     api/shard_requests.cc
     api/standby_guard.cc
     api/standby_requests.cc
@@ -33,21 +30,7 @@ ostraka_module(
     views/replication_guarantees.cc
     views/standby_view.cc
   HEADERS
-    api/access_requests.h
     api/admin_api.h
-    api/cache_requests.h
-    api/database_requests.h
-    api/change_stream_requests.h
-    api/history_requests.h
-    api/shard_poller.h
-    api/keyspace_requests.h
-    api/node_requests.h
-    api/request_context.h
-    api/request_dispatcher.h
-    api/settings_requests.h
-    api/site_requests.h
-    api/shard_requests.h
-    api/store_requests.h
     http_access.h
     http_routes.h
     status/change_streams.h
@@ -59,8 +42,12 @@ ostraka_module(
     views/replication_guarantees.h
     views/standby_view.h
   INTERNAL_HEADERS
+    api/database_requests.h
+    api/handlers.h
+    api/keyspace_changes.h
+    api/request_context.h
+    api/retention.h
     api/standby_guard.h
-    api/standby_requests.h
     status/cache_metrics.h
     user_routes.h
     views/node_view.h

@@ -1,5 +1,6 @@
 #include "cluster/caches/cache_rules.h"
 
+#include "cluster/version_check.h"
 #include "codec/cluster/position.h"
 #include "codec/cluster/slot_count.h"
 #include "model/replication_descriptor.h"
@@ -29,11 +30,7 @@ std::unexpected<base::Error> no_limit_for(const char* kind, const char* reason) 
 
 base::Status check_cache_change(const model::KeyspaceRecord* keyspace,
                                 model::ClusterVersion version) {
-  if (version < model::kClusterVersionCaches) {
-    return base::fail(
-        base::ErrorCode::unsupported,
-        "size limits need cluster version 5: upgrade every node, and see --raise-version-after");
-  }
+  OSTRAKA_TRY(require_version(version, model::kClusterVersionCaches, "size limits need"));
   if (keyspace == nullptr) {
     return {};
   }

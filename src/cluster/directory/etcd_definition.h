@@ -1,5 +1,5 @@
-// The fields "api" and "compact_after_ms" of a keyspace definition, and the rules for a keyspace
-// with the etcd API: it is a single consensus shard, because one log assigns its revisions.
+// The field "api" of a keyspace definition, and the rules for a keyspace with the etcd API: it is a
+// single consensus shard, because one log assigns its revisions.
 //
 // Threads: pure functions.
 #pragma once
@@ -26,10 +26,7 @@ inline constexpr std::uint64_t kCompactAfterMsMax = std::uint64_t{365} * 24 * 3'
 // invalid_argument.
 [[nodiscard]] base::Status choose_api(const nlohmann::ordered_json& json,
                                       model::KeyspaceRecord& record);
-// Reads "compact_after_ms", and checks the other settings, which are already in `record`, against
-// its API. Errors: invalid_argument.
-[[nodiscard]] base::Status read_fields_of_api(const nlohmann::ordered_json& json,
-                                              model::KeyspaceRecord& record);
+void set_etcd_defaults(model::KeyspaceRecord& record);
 
 // Errors: unsupported, if older members could not read etcd's directory records.
 [[nodiscard]] base::Status check_etcd_version(model::ClusterVersion version);

@@ -1,19 +1,17 @@
 #include "cluster/directory/keyspace_definition.h"
 
 #include "base/assert.h"
-#include "cluster/directory/change_stream_definition.h"
 #include "cluster/directory/definition_fields.h"
 #include "cluster/directory/etcd_definition.h"
 #include "cluster/directory/primary_backup_shards.h"
 #include "cluster/directory/replication_definition.h"
 #include "cluster/directory/sites_definition.h"
 #include "cluster/directory/zone_definition.h"
-#include "cluster/json_text.h"
+#include "cluster/keyspace_settings/settings.h"
 #include "cluster/membership/members.h"
 #include "cluster/placement/placement.h"
 #include "cluster/shared_storage/store_definition.h"
 #include "codec/cluster/position.h"
-#include "codec/txn/mvcc.h"
 #include "model/etcd_keyspace_id.h"
 #include "model/replication_descriptor.h"
 #include "routing/router/router.h"
@@ -21,9 +19,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <set>
-#include <string_view>
 #include <utility>
 
 namespace ostraka::cluster {
@@ -31,51 +27,17 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-using model::ReadRouting;
-constexpr std::array kReadSpreads{
-    std::pair<std::string_view, ReadRouting>{"near", ReadRouting::near},
-    std::pair<std::string_view, ReadRouting>{"round-robin", ReadRouting::round_robin},
-    std::pair<std::string_view, ReadRouting>{"weighted", ReadRouting::weighted},
-    std::pair<std::string_view, ReadRouting>{"random", ReadRouting::random},
-    std::pair<std::string_view, ReadRouting>{"least-connections", ReadRouting::least_connections},
-    std::pair<std::string_view, ReadRouting>{"weighted-least-connections",
-                                             ReadRouting::weighted_least_connections},
-    std::pair<std::string_view, ReadRouting>{"source", ReadRouting::source},
-    std::pair<std::string_view, ReadRouting>{"latency", ReadRouting::latency},
-    std::pair<std::string_view, ReadRouting>{"zone", ReadRouting::zone}};
-
 // An unknown field is probably a typing error, so it is rejected instead of ignored.
 base::Status check_fields(const Json& json) {
-  constexpr std::array<std::string_view, 24> kKnown{
-      "name",          "database",         "partition",      "replicas",       "spread",
-      "prefer_leader", "split_bytes",      "split_ops",      "shards",         "split_at",
-      "reads",         "history_ms",       "commit_wait_ms", "pipeline_order", "restored",
-      "api",           "compact_after_ms", "changes_ms",     "zone_replicas",  "read_replicas",
-      "split_tags",    "member_order",     "storage",        "store"};
+  if (!json.is_object()) {
+    return invalid_field("the body must be a JSON object");
+  }
   for (const auto& [key, value] : json.items()) {
-    if (std::ranges::find(kKnown, key) == kKnown.end() && !is_replication_field(key) &&
-        !is_site_field(key)) {
+    if (key != "name" && key != "restored" && keyspace_settings::find(key) == nullptr) {
       return invalid_field(fmt::format("'{}' is no field of a keyspace", key));
     }
   }
   return {};
-}
-
-base::Result<std::vector<std::string>> list_of(const Json& json, const char* key) {
-  std::vector<std::string> list;
-  const auto at = json.find(key);
-  if (at == json.end()) {
-    return list;
-  }
-  const bool right =
-      at->is_array() && std::ranges::all_of(*at, [](const Json& item) { return item.is_string(); });
-  if (!right) {
-    return invalid_field(fmt::format("'{}' must be a list of strings", key));
-  }
-  for (const Json& item : *at) {
-    list.push_back(item.get<std::string>());
-  }
-  return list;
 }
 
 base::Result<std::vector<std::string>> keys_of(const Json& json, const char* field) {
@@ -106,88 +68,10 @@ bool is_number_of_first_database(const std::string& name) {
   return false;
 }
 
-base::Result<std::uint64_t> history_of(const Json& json, std::uint64_t otherwise) {
-  return number_field(json, "history_ms", otherwise, 0, codec::kRetentionMsMax);
-}
-
-base::Status read_pipeline_order(const Json& json, model::KeyspaceRecord& record) {
-  if (!json.contains("pipeline_order")) {
-    return {};
-  }
-  OSTRAKA_ASSIGN(const std::string name, text_field(json, "pipeline_order"));
-  if (name != "connection" && name != "per-key") {
-    return invalid_field("'pipeline_order' must be connection or per-key");
-  }
-  record.pipeline_order =
-      name == "connection" ? model::PipelineOrder::connection : model::PipelineOrder::per_key;
-  return {};
-}
-
-// Omitted fields keep their values.
-base::Status read_policy(const Json& json, model::KeyspaceRecord& record) {
-  if (json.contains("spread")) {
-    OSTRAKA_ASSIGN(record.spread, list_of(json, "spread"));
-  }
-  if (json.contains("prefer_leader")) {
-    OSTRAKA_ASSIGN(record.prefer_leader, text_field(json, "prefer_leader"));
-  }
-  if (!record.prefer_leader.empty() && record.prefer_leader.find('=') == std::string::npos) {
-    return invalid_field("'prefer_leader' must be LABEL=VALUE");
-  }
-  if (json.contains("reads")) {
-    OSTRAKA_ASSIGN(const std::string reads, text_field(json, "reads"));
-    const auto* const known = std::ranges::find(kReadSpreads, std::string_view(reads),
-                                                [](const auto& each) { return each.first; });
-    if (known == kReadSpreads.end()) {
-      return invalid_field(
-          "'reads' must be near, zone, round-robin, weighted, random, least-connections, "
-          "weighted-least-connections, source or latency");
-    }
-    record.reads = known->second;
-  }
-  OSTRAKA_TRY(read_pipeline_order(json, record));
-  OSTRAKA_ASSIGN(record.history_ms, history_of(json, record.history_ms));
-  OSTRAKA_TRY(read_changes_setting(json, record));
-  OSTRAKA_ASSIGN(record.commit_wait_ms, number_field(json, "commit_wait_ms", record.commit_wait_ms,
-                                                     0, model::kCommitWaitMsMax));
-  constexpr std::uint64_t kAny = std::uint64_t{1} << 50;
-  OSTRAKA_ASSIGN(record.split_bytes,
-                 number_field(json, "split_bytes", record.split_bytes, 0, kAny));
-  OSTRAKA_ASSIGN(record.split_ops, number_field(json, "split_ops", record.split_ops, 0, kAny));
-  OSTRAKA_TRY(read_fields_of_api(json, record));
+base::Status read_independent_settings(const Json& json, model::KeyspaceRecord& record) {
+  OSTRAKA_TRY(keyspace_settings::read(json, record));
   OSTRAKA_TRY(check_zones(record));
   return check_never_splits(record);
-}
-
-base::Status read_split_tags(const Json& json, model::KeyspaceRecord& record) {
-  const Json value = json.value("split_tags", Json(false));
-  if (!value.is_boolean()) {
-    return invalid_field("'split_tags' must be true or false");
-  }
-  record.split_tags = value.get<bool>();
-  if (record.split_tags && (record.api != model::KeyspaceApi::redis ||
-                            !model::descriptor_of(record.replication).can_split_and_merge)) {
-    return invalid_field("'split_tags' applies only to Redis keyspaces with consensus replication");
-  }
-  return {};
-}
-
-base::Status read_member_order(const Json& json, model::KeyspaceRecord& record) {
-  const Json value = json.value("member_order", Json("storage"));
-  if (value != "storage" && value != "redis") {
-    return invalid_field("'member_order' must be storage or redis");
-  }
-  if (value == "storage") {
-    return {};
-  }
-  // Sites apply concurrent insertions in different orders, so their hashes would never converge.
-  if (record.api != model::KeyspaceApi::redis || record.sites.is_multi_leader() ||
-      !model::descriptor_of(record.replication).has_shards) {
-    return invalid_field(
-        "'member_order' does not apply to etcd, leaderless or multi-leader keyspaces");
-  }
-  record.member_order = model::MemberOrder::redis;
-  return {};
 }
 
 base::Status read_split_points(const Json& json, std::size_t nodes,
@@ -248,22 +132,27 @@ base::Status check_split_point(model::Partition partition, base::ByteView positi
   return {};
 }
 
-base::Result<std::uint64_t> parse_history_setting(base::ByteView json, std::uint64_t otherwise) {
-  return history_of(Json::parse(json, nullptr, /*allow_exceptions=*/false), otherwise);
-}
-
-std::string_view text_of(model::ReadRouting reads) {
-  const auto* const known =
-      std::ranges::find(kReadSpreads, reads, [](const auto& each) { return each.second; });
-  return known == kReadSpreads.end() ? "near" : known->first;
-}
-
-base::Result<KeyspaceDefinition> parse_keyspace(base::ByteView text, std::size_t nodes,
-                                                const model::SettingsRecord& settings) {
-  Json json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
-  if (!json.is_object()) {
-    return invalid_field("the body must be a JSON object");
+const char* text_of(model::Partition partition) {
+  switch (partition) {
+    case model::Partition::unsharded:
+      return "whole";
+    case model::Partition::range:
+      return "range";
+    case model::Partition::slots:
+      return "slots";
+    case model::Partition::ring:
+      return "ring";
   }
+  return "unknown";
+}
+
+const char* partition_text(const model::KeyspaceRecord& keyspace) {
+  return !model::descriptor_of(keyspace.replication).has_shards ? "ring"
+                                                                : text_of(keyspace.partition);
+}
+
+base::Result<KeyspaceDefinition> parse_keyspace(Json json, std::size_t nodes,
+                                                const model::SettingsRecord& settings) {
   OSTRAKA_TRY(check_fields(json));
   KeyspaceDefinition definition;
   model::KeyspaceRecord& record = definition.record;
@@ -297,14 +186,12 @@ base::Result<KeyspaceDefinition> parse_keyspace(base::ByteView text, std::size_t
   }
   const bool is_range = partition == "range" || (partition.empty() && is_etcd);
   record.partition = is_range ? model::Partition::range : model::Partition::slots;
-  record.spread = {"zone"};
+  record.spread = usual_spread();
   if (!model::descriptor_of(record.replication).can_split_and_merge) {
     record.split_bytes = 0;
     record.split_ops = 0;
   }
-  OSTRAKA_TRY(read_policy(json, record));
-  OSTRAKA_TRY(read_split_tags(json, record));
-  OSTRAKA_TRY(read_member_order(json, record));
+  OSTRAKA_TRY(read_independent_settings(json, record));
   OSTRAKA_TRY(read_storage(json, record));
   if (!model::descriptor_of(record.replication).has_shards) {
     record.split_bytes = 0;
@@ -315,46 +202,24 @@ base::Result<KeyspaceDefinition> parse_keyspace(base::ByteView text, std::size_t
   return definition;
 }
 
-base::Result<model::KeyspaceRecord> alter_keyspace(base::ByteView text, model::KeyspaceRecord now) {
-  Json json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
-  if (!json.is_object()) {
-    return invalid_field("the body must be a JSON object");
-  }
+base::Result<model::KeyspaceRecord> alter_keyspace(Json json, model::KeyspaceRecord now) {
   OSTRAKA_TRY(check_fields(json));
-  struct Fixed {
-    const char* field;
-    const char* why;
-  };
-  for (const Fixed& each :
-       {Fixed{"restored", "it applies only at creation"},
-        Fixed{"api", "it determines how keys are stored; create another keyspace"},
-        Fixed{"partition",
-              "it determines where keys are stored; create another keyspace and copy them"},
-        Fixed{"split_tags", "it determines how renamed keys are stored; create another keyspace"},
-        Fixed{"member_order", "it determines how hashes are stored; create another keyspace"},
-        Fixed{"storage", "create another keyspace, and copy the keys with 'backup restore --as'"},
-        Fixed{"store", "create another keyspace, and copy the keys with 'backup restore --as'"},
-        Fixed{"database", "clients use it; drop the keyspace to free the number"},
-        Fixed{"shards", "it applies only at creation; use 'ostraka shard split' to add shards"},
-        Fixed{"split_at",
-              "it applies only at creation; use 'ostraka shard split' to add shards"}}) {
-    if (json.contains(each.field)) {
-      return invalid_field(
-          fmt::format("'{}' of a keyspace cannot change: {}", each.field, each.why));
-    }
+  if (json.contains("restored")) {
+    return invalid_field("'restored' of a keyspace cannot change: it applies only at creation");
   }
+  OSTRAKA_TRY(keyspace_settings::check_alterable(json, now));
   if (json.size() < 2) {
     return invalid_field("no setting to change was given");
   }
-  OSTRAKA_TRY(take_altered_sites(json, now));
+  OSTRAKA_TRY(alter_sites(json, now));
   OSTRAKA_TRY(read_zone_fields(json, now));
-  OSTRAKA_TRY(alter_replication(json, now));
-  OSTRAKA_TRY(read_policy(json, now));
+  OSTRAKA_TRY(read_replication_fields(json, now));
+  OSTRAKA_TRY(read_independent_settings(json, now));
   return now;
 }
 
-base::Status resolve_pipeline_order(model::KeyspaceRecord& record, model::ClusterVersion version,
-                                    bool is_new) {
+base::Status adapt_to_version(model::KeyspaceRecord& record, model::ClusterVersion version,
+                              bool is_new) {
   using model::PipelineOrder;
   const bool can_be_stored = version >= model::kClusterVersionPipelineOrder;
   if (is_new && can_be_stored && record.pipeline_order == PipelineOrder::implied &&
@@ -365,12 +230,7 @@ base::Status resolve_pipeline_order(model::KeyspaceRecord& record, model::Cluste
   if (record.pipeline_order == model::implied_pipeline_order(record.database)) {
     record.pipeline_order = PipelineOrder::implied;
   }
-  if (record.pipeline_order != PipelineOrder::implied && !can_be_stored) {
-    return base::fail(base::ErrorCode::unsupported,
-                      "this pipeline order needs cluster version 4: upgrade every node, and see "
-                      "--raise-version-after");
-  }
-  return {};
+  return keyspace_settings::check_record_version(record, version);
 }
 
 base::Status assign_database(const model::Directory& directory, model::KeyspaceRecord& record) {

@@ -7,8 +7,9 @@
 #include "model/cluster_version.h"
 #include "model/directory.h"
 
+#include <nlohmann/json_fwd.hpp>
+
 #include <string>
-#include <string_view>
 #include <vector>
 
 namespace ostraka::cluster {
@@ -16,8 +17,12 @@ namespace ostraka::cluster {
 inline constexpr std::uint32_t kDatabaseMax = 65'535;
 inline constexpr std::size_t kFirstShardsMax = 4'096;
 
-// "near", "round-robin", …: the names that operators use.
-[[nodiscard]] std::string_view text_of(model::ReadRouting reads);
+[[nodiscard]] const char* text_of(model::Partition partition);
+// The same, or "ring" for a leaderless keyspace.
+[[nodiscard]] const char* partition_text(const model::KeyspaceRecord& keyspace);
+
+// The labels whose values differ between the replicas of a shard by default.
+[[nodiscard]] inline std::vector<std::string> usual_spread() { return {"zone"}; }
 
 struct KeyspaceDefinition {
   model::KeyspaceRecord record;  // without an identifier
@@ -31,27 +36,24 @@ struct KeyspaceDefinition {
 // The split points that divide the slots evenly.
 [[nodiscard]] std::vector<std::string> slot_split_points(std::size_t shards);
 
-// {"name":…,"database":…} with the optional fields "partition":"slots"|"range", "replicas",
-// "spread":[…], "prefer_leader", "split_bytes", "split_ops", "split_tags", "shards" (slots, evenly
-// divided), "split_at":[KEY,…] (range), and those of replication_definition.h and
-// zone_definition.h. `nodes`: the number of nodes; a slots keyspace has two shards per node by
-// default. A leaderless keyspace has no split points. With "api":"etcd" (etcd_definition.h) or
-// multi-leader replication (sites_definition.h), "database" is optional: see assign_database().
-// Errors: invalid_argument.
+// `json` has "name" and fields of keyspace_settings/table.h, except those of the size limit.
+// `nodes`: the number of nodes; a slots keyspace has two shards per node by default. A leaderless
+// keyspace has no split points. With the etcd API, shared storage or multi-leader replication,
+// "database" is optional: see assign_database(). Errors: invalid_argument.
 [[nodiscard]] base::Result<KeyspaceDefinition> parse_keyspace(
-    base::ByteView json, std::size_t nodes, const model::SettingsRecord& settings = {});
+    nlohmann::ordered_json json, std::size_t nodes, const model::SettingsRecord& settings = {});
 
 // Returns the record with the fields in `json` applied; they are those of parse_keyspace(). Errors:
 // invalid_argument, also for a field that cannot change after creation.
-[[nodiscard]] base::Result<model::KeyspaceRecord> alter_keyspace(base::ByteView json,
+[[nodiscard]] base::Result<model::KeyspaceRecord> alter_keyspace(nlohmann::ordered_json json,
                                                                  model::KeyspaceRecord now);
 
 // Called before a record is stored. A new keyspace with a log gets the pipeline order `connection`,
 // unless it specifies an order or the cluster is too old. An order that the database number implies
-// is not stored, so that older members can read the record. Errors: unsupported, below cluster
-// version 4.
-[[nodiscard]] base::Status resolve_pipeline_order(model::KeyspaceRecord& record,
-                                                  model::ClusterVersion version, bool is_new);
+// is not stored, so that older members can read the record. Errors: unsupported, if a setting
+// needs a newer cluster version.
+[[nodiscard]] base::Status adapt_to_version(model::KeyspaceRecord& record,
+                                            model::ClusterVersion version, bool is_new);
 
 // Gives a record without a database number the highest free number, far from those that operators
 // usually choose. Errors: already_exists.
@@ -74,10 +76,6 @@ struct NewKeyspace {
                                               std::string position);
 // Updates both records for a completed split.
 void finish_split(model::ShardRecord& parent, model::ShardRecord& child);
-
-// Parses the field "history_ms". Errors: invalid_argument.
-[[nodiscard]] base::Result<std::uint64_t> parse_history_setting(base::ByteView json,
-                                                                std::uint64_t otherwise);
 
 // Errors: invalid_argument, if the position would separate keys that must stay in one shard.
 [[nodiscard]] base::Status check_split_point(model::Partition partition, base::ByteView position);

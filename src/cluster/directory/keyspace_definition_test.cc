@@ -4,15 +4,26 @@
 #include "codec/cluster/position.h"
 
 #include <gtest/gtest.h>
+#include <nlohmann/json.hpp>
 
+#include <map>
 #include <string>
 
 namespace ostraka::cluster {
 namespace {
 
+base::Result<KeyspaceDefinition> parse_text(const std::string& text, std::size_t nodes) {
+  return parse_keyspace(nlohmann::ordered_json::parse(text, nullptr, /*allow_exceptions=*/false),
+                        nodes);
+}
+
+base::Result<model::KeyspaceRecord> alter_by_text(const std::string& text,
+                                                  const model::KeyspaceRecord& record) {
+  return alter_keyspace(nlohmann::ordered_json::parse(text), record);
+}
+
 TEST(KeyspaceDefinition, SlotsAreSplitEvenly) {
-  const auto definition =
-      parse_keyspace(R"({"name":"sessions","database":18,"partition":"slots"})", 3);
+  const auto definition = parse_text(R"({"name":"sessions","database":18,"partition":"slots"})", 3);
   ASSERT_TRUE(definition.has_value()) << definition.error().context;
   EXPECT_EQ(definition->record.replicas, 3);
   ASSERT_EQ(definition->split_points.size(), 5U);
@@ -20,14 +31,14 @@ TEST(KeyspaceDefinition, SlotsAreSplitEvenly) {
 }
 
 TEST(KeyspaceDefinition, AnEtcdKeyspaceIsOneShardWithAFreeDatabaseNumber) {
-  auto definition = parse_keyspace(R"({"name":"k8s","api":"etcd"})", 3);
+  auto definition = parse_text(R"({"name":"k8s","api":"etcd"})", 3);
   ASSERT_TRUE(definition.has_value()) << definition.error().context;
   model::KeyspaceRecord& record = definition->record;
   EXPECT_TRUE(definition->split_points.empty());
   EXPECT_EQ(record.partition, model::Partition::range);
   EXPECT_EQ(record.split_bytes + record.split_ops, 0U);
   EXPECT_EQ(record.compact_after_ms, 3'600'000U);
-  ASSERT_TRUE(resolve_pipeline_order(record, model::kClusterVersionEtcd, true).has_value());
+  ASSERT_TRUE(adapt_to_version(record, model::kClusterVersionEtcd, true).has_value());
   EXPECT_EQ(record.pipeline_order, model::PipelineOrder::implied);
 
   model::Directory directory;
@@ -35,17 +46,17 @@ TEST(KeyspaceDefinition, AnEtcdKeyspaceIsOneShardWithAFreeDatabaseNumber) {
   ASSERT_TRUE(assign_database(directory, record).has_value());
   EXPECT_EQ(record.database, kDatabaseMax - 1);
 
-  const auto altered = alter_keyspace(R"({"name":"k8s","compact_after_ms":0})", record);
+  const auto altered = alter_by_text(R"({"name":"k8s","compact_after_ms":0})", record);
   ASSERT_TRUE(altered.has_value()) << altered.error().context;
   EXPECT_EQ(altered->compact_after_ms, 0U);
   for (const std::string field : {R"("api":"redis")", R"("split_ops":9)"}) {
-    EXPECT_FALSE(alter_keyspace(R"({"name":"k8s",)" + field + "}", record).has_value()) << field;
+    EXPECT_FALSE(alter_by_text(R"({"name":"k8s",)" + field + "}", record).has_value()) << field;
   }
 }
 
 TEST(KeyspaceDefinition, AChangeStreamNeedsALogThatLosesNoWrite) {
   const auto parse = [](const std::string& fields) {
-    return parse_keyspace(R"({"name":"k","database":18,"changes_ms":5,)" + fields + "}", 3);
+    return parse_text(R"({"name":"k","database":18,"changes_ms":5,)" + fields + "}", 3);
   };
   for (const std::string fields : {R"("replication":"consensus")", R"("replication":"chain")",
                                    R"("replication":"primary-backup","mode":"availability")"}) {
@@ -65,17 +76,40 @@ TEST(KeyspaceDefinition, SettingsOfTheOtherApiAreRefusedByName) {
         R"("shards":2)", R"("split_at":["m"])", R"("split_bytes":1)", R"("split_ops":1)",
         R"("reads":"random")", R"("commit_wait_ms":5)", R"("pipeline_order":"connection")",
         R"("compact_after_ms":999)"}) {
-    const auto refused = parse_keyspace(R"({"name":"k8s","api":"etcd",)" + field + "}", 3);
+    const auto refused = parse_text(R"({"name":"k8s","api":"etcd",)" + field + "}", 3);
     ASSERT_FALSE(refused.has_value()) << field;
     const std::string name = field.substr(1, field.find('"', 1) - 1);
     EXPECT_TRUE(refused.error().context.starts_with("'" + name + "'")) << refused.error().context;
   }
-  EXPECT_FALSE(parse_keyspace(R"({"name":"a","database":17,"compact_after_ms":0})", 3).has_value());
-  EXPECT_FALSE(parse_keyspace(R"({"name":"a","database":17,"api":"zk"})", 3).has_value());
+  EXPECT_FALSE(parse_text(R"({"name":"a","database":17,"compact_after_ms":0})", 3).has_value());
+  EXPECT_FALSE(parse_text(R"({"name":"a","database":17,"api":"zk"})", 3).has_value());
+}
+
+TEST(KeyspaceDefinition, AnOldClusterNamesTheVersionThatASettingNeeds) {
+  const std::map<std::string, std::string> refusals{
+      {R"("api":"etcd")", "the etcd API needs cluster version 4"},
+      {R"("split_tags":true)", "'split_tags' needs cluster version 5"},
+      {R"("zone_replicas":{"a":1})", "replicas and reads by zone need cluster version 5"},
+      {R"("reads":"zone")", "replicas and reads by zone need cluster version 5"},
+      {R"("reads":"random")", "read balancing needs cluster version 3"},
+      {R"("commit_wait_ms":5)", "a commit wait needs cluster version 3"},
+      {R"("pipeline_order":"connection")", "this pipeline order needs cluster version 4"},
+      {R"("member_order":"redis")", "'member_order' needs cluster version 5"},
+      {R"("replication":"chain")", "chain replication needs cluster version 3"},
+      {R"("engine":"zab")", "an engine per keyspace needs cluster version 5"},
+      {R"("replication":"multi-leader","sites":["a"])",
+       "multi-leader replication needs cluster version 5"}};
+  for (const auto& [fields, refusal] : refusals) {
+    auto record = parse_text(R"({"name":"a","database":17,)" + fields + "}", 3).value().record;
+    const base::Status status = adapt_to_version(record, model::ClusterVersion(2), true);
+    ASSERT_FALSE(status.has_value()) << fields;
+    EXPECT_EQ(status.error().context,
+              refusal + ": upgrade every node, and see --raise-version-after");
+  }
 }
 
 TEST(KeyspaceDefinition, ARangeIsSplitAtTheGivenKeys) {
-  const auto definition = parse_keyspace(
+  const auto definition = parse_text(
       R"({"name":"orders","database":17,"partition":"range","replicas":5,"spread":["zone"],)"
       R"("prefer_leader":"zone=a","split_ops":0,"split_at":["t","m"]})",
       3);
@@ -98,21 +132,21 @@ TEST(KeyspaceDefinition, ARangeIsSplitAtTheGivenKeys) {
 
 TEST(KeyspaceDefinition, ASplitPointMayHaveAnyBytes) {
   const std::string fields = R"({"name":"a","database":17,"partition":"range","split_at":)";
-  const auto definition = parse_keyspace(fields + R"([[109,255,0],"m"]})", 3);
+  const auto definition = parse_text(fields + R"([[109,255,0],"m"]})", 3);
   ASSERT_TRUE(definition.has_value()) << definition.error().context;
   EXPECT_EQ(definition->split_points, (std::vector<std::string>{"m", std::string("m\xff\0", 3)}));
   for (const char* wrong : {"[[256]]}", "[[-1]]}", "[[]]}", "[7]}", R"("m"})"}) {
-    EXPECT_FALSE(parse_keyspace(fields + wrong, 3).has_value()) << wrong;
+    EXPECT_FALSE(parse_text(fields + wrong, 3).has_value()) << wrong;
   }
 }
 
 TEST(KeyspaceDefinition, OnlyARestoredKeyspaceMayBeNamedLikeADatabase) {
-  EXPECT_FALSE(parse_keyspace(R"({"name":"0","database":17})", 3).has_value());
-  EXPECT_FALSE(parse_keyspace(R"({"name":"15","database":17})", 3).has_value());
-  EXPECT_TRUE(parse_keyspace(R"({"name":"16","database":17})", 3).has_value());
-  const auto restored = parse_keyspace(R"({"name":"0","database":17,"restored":true})", 3);
+  EXPECT_FALSE(parse_text(R"({"name":"0","database":17})", 3).has_value());
+  EXPECT_FALSE(parse_text(R"({"name":"15","database":17})", 3).has_value());
+  EXPECT_TRUE(parse_text(R"({"name":"16","database":17})", 3).has_value());
+  const auto restored = parse_text(R"({"name":"0","database":17,"restored":true})", 3);
   ASSERT_TRUE(restored.has_value());
-  EXPECT_TRUE(alter_keyspace(R"({"name":"0","replicas":5})", restored->record).has_value());
+  EXPECT_TRUE(alter_by_text(R"({"name":"0","replicas":5})", restored->record).has_value());
 }
 
 TEST(KeyspaceDefinition, WhatIsAlteredIsWhatIsNamed) {
@@ -120,13 +154,13 @@ TEST(KeyspaceDefinition, WhatIsAlteredIsWhatIsNamed) {
   record.name = "a";
   record.spread = {"zone"};
   record.prefer_leader = "zone=a";
-  const auto altered = alter_keyspace(R"({"name":"a","replicas":5,"prefer_leader":""})", record);
+  const auto altered = alter_by_text(R"({"name":"a","replicas":5,"prefer_leader":""})", record);
   ASSERT_TRUE(altered.has_value()) << altered.error().context;
   EXPECT_EQ(altered->replicas, 5);
   EXPECT_EQ(altered->spread, record.spread);
   EXPECT_EQ(altered->prefer_leader, "");
   const auto refusal = [&record](const std::string& fields) {
-    const auto other = alter_keyspace(R"({"name":"a")" + fields + "}", record);
+    const auto other = alter_by_text(R"({"name":"a")" + fields + "}", record);
     return other.has_value() ? "taken" : other.error().context;
   };
   EXPECT_NE(refusal("").find("no setting"), std::string::npos);
@@ -139,7 +173,7 @@ TEST(KeyspaceDefinition, WhatIsAlteredIsWhatIsNamed) {
 
 TEST(KeyspaceDefinition, WhatIsWrongIsNamed) {
   const auto refusal = [](const std::string& fields) {
-    const auto definition = parse_keyspace("{" + fields + "}", 3);
+    const auto definition = parse_text("{" + fields + "}", 3);
     return definition.has_value() ? "taken" : definition.error().context;
   };
   const std::string good = R"("name":"a","database":17,"partition":"range")";
@@ -159,7 +193,7 @@ TEST(KeyspaceDefinition, WhatIsWrongIsNamed) {
             std::string::npos);
   EXPECT_EQ(refusal(R"("name":"a","database":17,"shards":4096)"), "taken");
   EXPECT_NE(refusal(R"("name":"a","database":17,"shards":4097)").find("4096"), std::string::npos);
-  EXPECT_FALSE(parse_keyspace("[", 3).has_value());
+  EXPECT_FALSE(parse_text("[", 3).has_value());
 }
 
 }  // namespace

@@ -1,14 +1,13 @@
 #include "cluster/directory/replication_definition.h"
 
 #include "cluster/directory/definition_fields.h"
+#include "cluster/keyspace_settings/settings.h"
 #include "model/replication_descriptor.h"
 #include "model/replication_names.h"
 #include "protocol/engines/engines.h"
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <array>
 #include <cstdint>
 #include <string>
 
@@ -23,46 +22,6 @@ constexpr std::uint64_t kReplicationFactorMax = 5;
 constexpr std::uint32_t kAloneAfterMsUsual = 1'000;
 constexpr std::uint32_t kAloneAfterMsMin = 100;
 constexpr std::uint32_t kAloneAfterMsMax = 3'600'000;
-
-struct FieldOfKind {
-  const char* field;
-  ReplicationKind kind;
-  bool may_change;  // after the keyspace is created
-};
-constexpr std::array kFieldsOfKinds{
-    FieldOfKind{"engine", ReplicationKind::consensus, false},
-    FieldOfKind{"mode", ReplicationKind::primary_backup, false},
-    FieldOfKind{"sync", ReplicationKind::primary_backup, false},
-    FieldOfKind{"alone_after_ms", ReplicationKind::primary_backup, false},
-
-    FieldOfKind{"read_quorum", ReplicationKind::leaderless, false},
-    FieldOfKind{"write_quorum", ReplicationKind::leaderless, false},
-    FieldOfKind{"conflict", ReplicationKind::leaderless, false},
-};
-
-// These fields apply only to keyspaces with shards, leaders and logs.
-constexpr std::array kFieldsOfShards{
-    "partition",     "shards",        "split_at",     "split_bytes",    "split_ops",
-    "prefer_leader", "reads",         "history_ms",   "commit_wait_ms", "pipeline_order",
-    "changes_ms",    "zone_replicas", "read_replicas"};
-
-base::Status check_fields_of(ReplicationKind kind, const Json& json) {
-  for (const FieldOfKind& each : kFieldsOfKinds) {
-    if (each.kind != kind && json.contains(each.field)) {
-      return invalid_field(fmt::format("'{}' applies to {} replication, not to {}", each.field,
-                                       model::name_of(each.kind), model::name_of(kind)));
-    }
-  }
-  for (const char* field : kFieldsOfShards) {
-    if (!model::descriptor_of(kind).has_shards && json.contains(field)) {
-      return invalid_field(
-          fmt::format("'{}' does not apply to a leaderless keyspace: its keys are on a ring, "
-                      "without shards, leaders or a log",
-                      field));
-    }
-  }
-  return {};
-}
 
 base::Status read_replication_factor(const Json& json, model::KeyspaceRecord& record) {
   const ReplicationKind kind = record.replication.kind;
@@ -133,9 +92,11 @@ base::Status read_engine(const Json& json, model::KeyspaceRecord& record) {
   return {};
 }
 
-base::Status read_fields_of_kind(const Json& json, model::KeyspaceRecord& record) {
+}  // namespace
+
+base::Status read_replication_fields(const Json& json, model::KeyspaceRecord& record) {
   model::Replication& chosen = record.replication;
-  OSTRAKA_TRY(check_fields_of(chosen.kind, json));
+  OSTRAKA_TRY(keyspace_settings::check_applicable(json, record));
   OSTRAKA_TRY(read_replication_factor(json, record));
   if (chosen.kind == ReplicationKind::primary_backup) {
     return read_backups(json, record.replicas, chosen);
@@ -148,14 +109,6 @@ base::Status read_fields_of_kind(const Json& json, model::KeyspaceRecord& record
   return read_engine(json, record);
 }
 
-}  // namespace
-
-bool is_replication_field(std::string_view field) {
-  return field == "replication" ||
-         std::ranges::any_of(kFieldsOfKinds,
-                             [field](const FieldOfKind& each) { return field == each.field; });
-}
-
 base::Status choose_replication(const Json& json, model::KeyspaceRecord& record) {
   model::Replication& chosen = record.replication;
   if (!read_choice(json, "replication", model::kReplicationKindNames, chosen.kind).has_value()) {
@@ -165,37 +118,7 @@ base::Status choose_replication(const Json& json, model::KeyspaceRecord& record)
   if (chosen.kind == ReplicationKind::primary_backup) {
     record.replicas = 2;
   }
-  return read_fields_of_kind(json, record);
-}
-
-base::Status alter_replication(const Json& json, model::KeyspaceRecord& record) {
-  if (json.contains("replication")) {
-    return invalid_field(
-        "'replication' of a keyspace cannot change: create another keyspace and copy the keys");
-  }
-  for (const FieldOfKind& each : kFieldsOfKinds) {
-    if (each.kind == record.replication.kind && !each.may_change && json.contains(each.field)) {
-      return invalid_field(
-          fmt::format("'{}' of a keyspace cannot change: create another keyspace and copy the keys",
-                      each.field));
-    }
-  }
-  return read_fields_of_kind(json, record);
-}
-
-std::string_view engine_name_of(const model::KeyspaceRecord& record) {
-  return record.engine == 0 ? std::string_view() : protocol::find_engine(record.engine)->name;
-}
-
-base::Status check_served(const model::Replication& replication, model::ClusterVersion version) {
-  if (replication.kind != ReplicationKind::consensus &&
-      version < model::kClusterVersionReplication) {
-    return base::fail(base::ErrorCode::unsupported,
-                      fmt::format("{} replication needs cluster version 3: upgrade every node, and "
-                                  "see --raise-version-after",
-                                  model::name_of(replication.kind)));
-  }
-  return {};
+  return read_replication_fields(json, record);
 }
 
 }  // namespace ostraka::cluster

@@ -7,7 +7,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <string>
 #include <vector>
 
@@ -16,7 +15,6 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-constexpr std::array kSiteFields{"sites", "site", "site_rank", "topology", "site_retention_ms"};
 constexpr std::uint64_t kSiteRetentionMsUsual = std::uint64_t{24} * 3600 * 1000;
 constexpr std::uint64_t kSiteRetentionMsMin = 10'000;
 constexpr std::uint64_t kSiteRankMax = 256;
@@ -68,15 +66,6 @@ bool keeps_order(std::vector<std::string> before, std::vector<std::string> after
   return before == after;
 }
 
-base::Status refuse_site_fields(const Json& json) {
-  for (const char* field : kSiteFields) {
-    if (json.contains(field)) {
-      return invalid_field(fmt::format("'{}' applies only to multi-leader replication", field));
-    }
-  }
-  return {};
-}
-
 }  // namespace
 
 base::Status check_site_name(std::string_view name) {
@@ -89,14 +78,10 @@ base::Status check_site_name(std::string_view name) {
   return {};
 }
 
-bool is_site_field(std::string_view field) {
-  return std::ranges::find(kSiteFields, field) != kSiteFields.end();
-}
-
 base::Status take_sites(Json& json, const model::SettingsRecord& settings,
                         model::KeyspaceRecord& record) {
   if (json.value("replication", Json()) != model::kMultiLeaderName) {
-    return refuse_site_fields(json);
+    return {};
   }
   // The cells of a key must stay in its shard, which only a whole slot guarantees.
   if (json.value("partition", Json("slots")) != "slots" ||
@@ -118,26 +103,13 @@ base::Status take_sites(Json& json, const model::SettingsRecord& settings,
                  number_field(json, "site_retention_ms", kSiteRetentionMsUsual, kSiteRetentionMsMin,
                               codec::kRetentionMsMax));
   sites.local.retention_s = static_cast<std::uint32_t>(retention_ms / 1000);
-  for (const char* field : kSiteFields) {
-    json.erase(field);
-  }
-  json.erase("conflict");
   json.erase("replication");
   return {};
 }
 
-base::Status take_altered_sites(Json& json, model::KeyspaceRecord& record) {
+base::Status alter_sites(const Json& json, model::KeyspaceRecord& record) {
   model::Sites& sites = record.sites;
-  if (!sites.is_multi_leader()) {
-    return refuse_site_fields(json);
-  }
-  for (const char* field : {"site", "site_rank", "topology", "conflict", "site_retention_ms"}) {
-    if (json.contains(field)) {
-      return invalid_field(fmt::format(
-          "'{}' of a keyspace cannot change: create another keyspace and copy the keys", field));
-    }
-  }
-  if (!json.contains("sites")) {
+  if (!sites.is_multi_leader() || !json.contains("sites")) {
     return {};
   }
   const std::vector<std::string> before = sites.names;
@@ -150,7 +122,6 @@ base::Status take_altered_sites(Json& json, model::KeyspaceRecord& record) {
                     "first {}, because its writes carry that rank: add new sites at the end",
                     sites.local.name, sites.local.rank + 1));
   }
-  json.erase("sites");
   return {};
 }
 

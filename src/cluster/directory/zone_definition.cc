@@ -84,16 +84,4 @@ base::Status check_zones(const model::KeyspaceRecord& record) {
   return {};
 }
 
-base::Status check_zones_version(const model::KeyspaceRecord& record,
-                                 model::ClusterVersion version) {
-  const bool uses_zones = !record.zone_replicas.empty() || !record.read_replicas.empty() ||
-                          record.reads == model::ReadRouting::zone;
-  if (uses_zones && version < model::kClusterVersionZones) {
-    return base::fail(base::ErrorCode::unsupported,
-                      "replicas and reads by zone need cluster version 5: upgrade every node, and "
-                      "see --raise-version-after");
-  }
-  return {};
-}
-
 }  // namespace ostraka::cluster

@@ -3,7 +3,6 @@
 #pragma once
 
 #include "base/result.h"
-#include "model/cluster_version.h"
 #include "model/directory.h"
 
 #include <nlohmann/json.hpp>
@@ -17,8 +16,5 @@ namespace ostraka::cluster {
                                             model::KeyspaceRecord& record);
 // Checks them against the finished record. Errors: invalid_argument.
 [[nodiscard]] base::Status check_zones(const model::KeyspaceRecord& record);
-// Errors: unsupported, if older members could not decode the record.
-[[nodiscard]] base::Status check_zones_version(const model::KeyspaceRecord& record,
-                                               model::ClusterVersion version);
 
 }  // namespace ostraka::cluster

@@ -1,6 +1,7 @@
 #include "cluster/standby/parts.h"
 
 #include "cluster/directory/change_stream_definition.h"
+#include "cluster/keyspace_settings/settings.h"
 #include "model/primary_config.h"
 #include "model/replication_descriptor.h"
 #include "routing/router/router.h"
@@ -17,11 +18,7 @@ bool can_be_followed(const model::KeyspaceRecord& keyspace) {
 
 model::KeyspaceRecord with_followed_settings(model::KeyspaceRecord local,
                                              const model::KeyspaceRecord& source) {
-  local.history_ms = source.history_ms;
-  local.changes_ms = source.changes_ms;
-  local.commit_wait_ms = source.commit_wait_ms;
-  local.pipeline_order = source.pipeline_order;
-  local.compact_after_ms = source.compact_after_ms;
+  cluster::keyspace_settings::copy(cluster::keyspace_settings::Standby::followed, source, local);
   return local;
 }
 

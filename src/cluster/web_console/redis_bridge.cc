@@ -1,5 +1,7 @@
 #include "cluster/web_console/redis_bridge.h"
 
+#include "port/task/task_group.h"
+
 #include <fmt/format.h>
 
 #include <string_view>
@@ -84,12 +86,9 @@ class Exchange final : public std::enable_shared_from_this<Exchange> {
     send_next();
   }
 
+  // The front end may destroy its stream during the delivery.
   void post_delivery() {
-    executor_.post([weak = weak_from_this()] {
-      if (const std::shared_ptr<Exchange> self = weak.lock()) {
-        self->deliver();
-      }
-    });
+    tasks_.post([this] { shared_from_this()->deliver(); });
   }
 
   void deliver() {
@@ -123,6 +122,7 @@ class Exchange final : public std::enable_shared_from_this<Exchange> {
   std::string input_;
   std::string output_;
   bool is_paused_ = false;
+  port::TaskGroup tasks_{executor_};
 };
 
 // The front end's side of one connection.

@@ -1,6 +1,6 @@
 #include "node/access/access_sync.h"
 
-#include "cluster/admin/api/access_requests.h"
+#include "cluster/admin/api/admin_api.h"
 #include "cluster/json_text.h"
 #include "cluster/membership/member_certificates.h"
 #include "cluster/membership/member_changes.h"

@@ -1,7 +1,8 @@
-#include "cluster/admin/api/access_requests.h"
-
+// Administrative requests about users and revoked certificates.
+#include "cluster/admin/api/handlers.h"
 #include "cluster/json_text.h"
 #include "cluster/membership/member_certificates.h"
+#include "cluster/version_check.h"
 #include "codec/cluster/access.h"
 #include "gateway/auth/user_changes.h"
 #include "gateway/resp/acl/command_catalog.h"
@@ -37,22 +38,12 @@ Json view_of_user(const std::string& name, const std::string& stored) {
           {"rules", gateway::auth::without_passwords(rules)}};
 }
 
-base::Result<std::string> user_list_text(const model::Directory& directory) {
-  OSTRAKA_ASSIGN(const codec::Access access, codec::access_of(directory));
-  Json users = Json::array();
-  for (const auto& [name, rules] : access.users) {
-    users.push_back(view_of_user(name, rules));
-  }
-  return cluster::to_text(Json{{"users", std::move(users)}});
-}
-
-base::Result<std::string> user_export_text(const model::Directory& directory) {
-  OSTRAKA_ASSIGN(const codec::Access access, codec::access_of(directory));
-  std::string text;
-  for (const auto& [name, rules] : access.users) {
-    text += fmt::format("user {} {}\n", name, rules);
-  }
-  return cluster::to_text(Json{{"acl_file", text}});
+cluster::DirectoryChange change_of_access(codec::Access access) {
+  cluster::DirectoryChange change;
+  change.put(codec::next_access_record(std::move(access)));
+  // Uses the disk reserve: a full disk must not keep an operator from deleting a user.
+  change.set_frees_space();
+  return change;
 }
 
 cluster::Certificates revoked_certificates(const codec::Access& access, store::Store& store) {
@@ -81,93 +72,66 @@ bool is_utf8_text(const std::string& text) {
 
 }  // namespace
 
-struct AccessRequests::Change {
-  codec::Access access;
-  Json answer;
-};
-
-void AccessRequests::list_users(const std::string& /*body*/, cluster::ReadDirectory now,
-                                OnReply on_reply) {
-  on_reply(user_list_text(now.directory));
-}
-
-void AccessRequests::export_users(const std::string& /*body*/, cluster::ReadDirectory now,
-                                  OnReply on_reply) {
-  on_reply(user_export_text(now.directory));
-}
-
-void AccessRequests::change_users(const std::string& body, cluster::ReadDirectory now,
-                                  OnReply on_reply) {
-  commit(with_users_changed(body, now.directory), now, std::move(on_reply));
-}
-
-void AccessRequests::list_revocations(const std::string& /*body*/, cluster::ReadDirectory now,
-                                      OnReply on_reply) {
-  const base::Result<codec::Access> access = codec::access_of(now.directory);
-  if (!access.has_value()) {
-    on_reply(std::unexpected(access.error()));
-    return;
+Reply list_users(const RequestContext& /*context*/, const model::Directory& directory) {
+  OSTRAKA_ASSIGN(const codec::Access access, codec::access_of(directory));
+  Json users = Json::array();
+  for (const auto& [name, rules] : access.users) {
+    users.push_back(view_of_user(name, rules));
   }
-  on_reply(cluster::to_text(Json{{"revocations", view_of_revocations(revoked_certificates(
-                                                     *access, context_.parts().store))}}));
+  return cluster::to_text(Json{{"users", std::move(users)}});
 }
 
-void AccessRequests::delete_revocation(const std::string& body, cluster::ReadDirectory now,
-                                       OnReply on_reply) {
-  commit(without_revocation(name_in(body), now.directory), now, std::move(on_reply));
-}
-
-void AccessRequests::commit(base::Result<Change> changed, const cluster::ReadDirectory& now,
-                            OnReply on_reply) {
-  if (!changed.has_value()) {
-    on_reply(std::unexpected(std::move(changed).error()));
-    return;
+Reply export_users(const RequestContext& /*context*/, const model::Directory& directory) {
+  OSTRAKA_ASSIGN(const codec::Access access, codec::access_of(directory));
+  std::string text;
+  for (const auto& [name, rules] : access.users) {
+    text += fmt::format("user {} {}\n", name, rules);
   }
-  cluster::DirectoryChange change;
-  change.put(codec::next_access_record(std::move(changed->access)));
-  // Uses the disk reserve: a full disk must not keep an operator from deleting a user.
-  change.set_frees_space();
-  context_.write(change, now, cluster::to_text(changed->answer), std::move(on_reply));
+  return cluster::to_text(Json{{"acl_file", text}});
 }
 
-base::Result<AccessRequests::Change> AccessRequests::with_users_changed(
-    const std::string& body, const model::Directory& directory) const {
-  const model::ClusterVersion version =
-      context_.parts().store.find(model::kMetaShard)->cluster_version();
-  if (version < model::kClusterVersionUsers) {
-    return base::fail(base::ErrorCode::unsupported,
-                      "replicated users need cluster version 5: upgrade every node, and see "
-                      "--raise-version-after");
-  }
+Reply list_revocations(const RequestContext& context, const model::Directory& directory) {
+  OSTRAKA_ASSIGN(const codec::Access access, codec::access_of(directory));
+  const cluster::Certificates revoked = revoked_certificates(access, context.parts().store);
+  return cluster::to_text(Json{{"revocations", view_of_revocations(revoked)}});
+}
+
+port::Task<Reply> change_users(RequestContext* context, std::string body,
+                               cluster::ReadDirectory now) {
+  OSTRAKA_CO_TRY(cluster::require_version(context->version(), model::kClusterVersionUsers,
+                                          "replicated users need"));
   if (!is_utf8_text(body)) {
-    return base::fail(base::ErrorCode::invalid_argument, "names and rules of users must be UTF-8");
+    co_return base::fail(base::ErrorCode::invalid_argument,
+                         "names and rules of users must be UTF-8");
   }
-  OSTRAKA_ASSIGN(codec::Access access, codec::access_of(directory));
+  OSTRAKA_CO_ASSIGN(codec::Access access, codec::access_of(now.directory));
   const gateway::auth::UserRules before = access.users;
-  OSTRAKA_ASSIGN(
+  OSTRAKA_CO_ASSIGN(
       const std::size_t deleted,
       gateway::auth::apply_changes(gateway::resp::command_catalog(), body, access.users));
   std::erase_if(access.generations,
                 [&access](const auto& each) { return !access.users.contains(each.first); });
   for (const auto& [name, rules] : access.users) {
     // The default user exists before it is first stored.
-    if (version >= model::kClusterVersionPermissions && !before.contains(name) &&
+    if (context->version() >= model::kClusterVersionPermissions && !before.contains(name) &&
         name != gateway::auth::kDefaultUser) {
       access.generations[name] = access.serial + 1;
     }
   }
-  return Change{.access = std::move(access), .answer = {{"deleted", deleted}}};
+  OSTRAKA_CO_TRY(co_await context->write(std::move(now), change_of_access(std::move(access))));
+  co_return cluster::to_text(Json{{"deleted", deleted}});
 }
 
-base::Result<AccessRequests::Change> AccessRequests::without_revocation(
-    const std::string& name, const model::Directory& directory) const {
-  OSTRAKA_ASSIGN(codec::Access access, codec::access_of(directory));
-  cluster::Certificates allowed = revoked_certificates(access, context_.parts().store);
+port::Task<Reply> delete_revocation(RequestContext* context, std::string body,
+                                    cluster::ReadDirectory now) {
+  const std::string name = name_in(body);
+  OSTRAKA_CO_ASSIGN(codec::Access access, codec::access_of(now.directory));
+  cluster::Certificates allowed = revoked_certificates(access, context->parts().store);
   std::erase_if(allowed, [&name](const codec::MemberCertificate& each) {
     return each.name != name && each.fingerprint != name;
   });
   if (allowed.empty()) {
-    return base::fail(
+    co_return base::fail(
         base::ErrorCode::not_found,
         fmt::format("no revoked certificate has the member name or fingerprint '{}'", name));
   }
@@ -175,7 +139,8 @@ base::Result<AccessRequests::Change> AccessRequests::without_revocation(
     return std::ranges::count(allowed, each.fingerprint, &codec::MemberCertificate::fingerprint) !=
            0;
   });
-  return Change{.access = std::move(access), .answer = {{"deleted", view_of_revocations(allowed)}}};
+  OSTRAKA_CO_TRY(co_await context->write(std::move(now), change_of_access(std::move(access))));
+  co_return cluster::to_text(Json{{"deleted", view_of_revocations(allowed)}});
 }
 
 }  // namespace ostraka::admin

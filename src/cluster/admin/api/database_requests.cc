@@ -1,16 +1,15 @@
 #include "cluster/admin/api/database_requests.h"
 
-#include "cluster/admin/api/standby_guard.h"
-#include "cluster/admin/views/keyspace_view.h"
 #include "cluster/directory/change_stream_definition.h"
 #include "cluster/directory/keyspace_definition.h"
 #include "cluster/directory/primary_backup_shards.h"
-#include "cluster/json_text.h"
 #include "cluster/migration/migration_run.h"
+#include "cluster/version_check.h"
 #include "codec/cluster/migration_fence.h"
 #include "model/replication_descriptor.h"
 
 #include <fmt/format.h>
+#include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <utility>
@@ -29,11 +28,11 @@ std::unexpected<base::Error> wrong_order(std::string text) {
 // current order has no effect.
 base::Status turn_to(const std::string& wanted, model::KeyspaceRecord& record) {
   const bool wants_meta_shard = wanted == "whole";
-  if (!wants_meta_shard && wanted != text_of(record.partition)) {
+  if (!wants_meta_shard && wanted != cluster::text_of(record.partition)) {
     return wrong_order(
         fmt::format("database {} is sharded by {}: unshard it first (partition 'whole'), then "
                     "shard it the other way",
-                    record.database, text_of(record.partition)));
+                    record.database, cluster::text_of(record.partition)));
   }
   const bool is_rolled_back =
       codec::decode_progress(record.progress).value_or(codec::MigrationProgress()).is_rolled_back;
@@ -60,7 +59,7 @@ base::Result<cluster::KeyspaceDefinition> definition_for(Json order, std::uint32
   order.erase("new_name");
   order["database"] = router::kDefaultDatabases;
   OSTRAKA_ASSIGN(cluster::KeyspaceDefinition definition,
-                 cluster::parse_keyspace(cluster::to_text(order), nodes));
+                 cluster::parse_keyspace(std::move(order), nodes));
   const model::Replication& replication = definition.record.replication;
   // The switch relies on fences in the shards' logs, which a failover must not lose.
   if (!model::descriptor_of(replication).has_shards ||
@@ -78,6 +77,48 @@ base::Result<cluster::KeyspaceDefinition> definition_for(Json order, std::uint32
   return definition;
 }
 
+base::Result<model::KeyspaceRecord> plan_sharding(const RequestContext& context, const Json& order,
+                                                  std::uint32_t database,
+                                                  model::Directory& directory,
+                                                  cluster::DirectoryChange& change) {
+  const RequestContext::Parts& parts = context.parts();
+  replica::Replica& meta_shard = *parts.store.find(model::kMetaShard);
+  OSTRAKA_TRY(cluster::require_version(context.version(), model::kClusterVersionResharding,
+                                       "sharding databases 0 to 15 needs"));
+  OSTRAKA_ASSIGN(cluster::KeyspaceDefinition definition,
+                 definition_for(order, database, parts.store.members().size()));
+  OSTRAKA_TRY(cluster::adapt_to_version(definition.record, context.version(), /*is_new=*/true));
+  if (definition.record.replication.kind != model::ReplicationKind::consensus &&
+      meta_shard.cluster_version() < model::kClusterVersionZones) {
+    return wrong_order("databases 0 to 15 use consensus until the cluster has version 5");
+  }
+  if (definition.record.history_ms == 0) {
+    definition.record.history_ms =
+        static_cast<std::uint64_t>(meta_shard.state_machine().history_ms());
+  }
+  if (!order.contains("changes_ms")) {
+    definition.record.changes_ms = static_cast<std::uint64_t>(
+        meta_shard.state_machine().changes_ms(cluster::unsharded_keyspace_of(database)));
+  }
+  const std::string& name = definition.record.name;
+  if (std::ranges::find(directory.keyspaces, name, &model::KeyspaceRecord::name) !=
+      directory.keyspaces.end()) {
+    return base::fail(
+        base::ErrorCode::already_exists,
+        fmt::format("a keyspace named '{}' already exists: choose another name with --as", name));
+  }
+  OSTRAKA_ASSIGN(const auto initial_members,
+                 parts.controller.choose_initial_members(directory, definition.record,
+                                                         definition.split_points.size() + 1));
+  OSTRAKA_TRY(cluster::check_initial_members(definition.record, initial_members.front().size()));
+  const cluster::NewKeyspace added = cluster::add_keyspace(directory, definition, initial_members);
+  change.put(added.record);
+  for (const model::ShardRecord& shard : added.shards) {
+    change.put(shard);
+  }
+  return added.record;
+}
+
 }  // namespace
 
 std::optional<std::uint32_t> default_database_named(const model::Directory& directory,
@@ -92,23 +133,9 @@ std::optional<std::uint32_t> default_database_named(const model::Directory& dire
   return std::nullopt;
 }
 
-void DatabaseRequests::place(const std::string& body, std::uint32_t database,
-                             cluster::ReadDirectory now, OnReply on_reply) {
-  cluster::DirectoryChange change;
-  base::Result<std::string> answer = request_migration(body, database, now.directory, change);
-  if (!answer.has_value() || change.empty()) {
-    on_reply(std::move(answer));
-  } else if (const base::Status allowed = check_may_reshard(now.directory); !allowed.has_value()) {
-    on_reply(std::unexpected(allowed.error()));
-  } else {
-    context_.write(change, now, *std::move(answer), std::move(on_reply));
-  }
-}
-
-base::Result<std::string> DatabaseRequests::request_migration(
-    const std::string& body, std::uint32_t database, model::Directory& directory,
-    cluster::DirectoryChange& change) const {
-  const Json order = Json::parse(body, nullptr, /*allow_exceptions=*/false);
+base::Result<std::optional<model::KeyspaceRecord>> plan_migration(
+    const RequestContext& context, const Json& order, std::uint32_t database,
+    model::Directory& directory, cluster::DirectoryChange& change) {
   const Json partition = order.value("partition", Json());
   if (partition != "range" && partition != "slots" && partition != "whole") {
     return wrong_order("'partition' must be 'range', 'slots' or 'whole'");
@@ -122,8 +149,10 @@ base::Result<std::string> DatabaseRequests::request_migration(
   const auto found =
       std::ranges::find(directory.keyspaces, database, &model::KeyspaceRecord::database);
   if (found == directory.keyspaces.end()) {
-    return partition == "whole" ? cluster::to_text(view_of_unsharded(database))
-                                : request_resharding(body, database, directory, change);
+    if (partition == "whole") {
+      return std::nullopt;
+    }
+    return plan_sharding(context, order, database, directory, change);
   }
   model::KeyspaceRecord record = *found;
   OSTRAKA_TRY(turn_to(partition.get<std::string>(), record));
@@ -135,51 +164,7 @@ base::Result<std::string> DatabaseRequests::request_migration(
   if (record != *found) {
     change.put(record);
   }
-  return cluster::to_text(definition_of(record));
-}
-
-base::Result<std::string> DatabaseRequests::request_resharding(
-    const std::string& body, std::uint32_t database, model::Directory& directory,
-    cluster::DirectoryChange& change) const {
-  replica::Replica& meta_shard = *parts_.store.find(model::kMetaShard);
-  if (meta_shard.cluster_version() < model::kClusterVersionResharding) {
-    return base::fail(base::ErrorCode::unsupported,
-                      "sharding databases 0 to 15 needs cluster version 3: upgrade every node, and "
-                      "see --raise-version-after");
-  }
-  OSTRAKA_ASSIGN(cluster::KeyspaceDefinition definition,
-                 definition_for(Json::parse(body, nullptr, /*allow_exceptions=*/false), database,
-                                parts_.store.members().size()));
-  OSTRAKA_TRY(context_.adapt_to_version(definition.record, /*is_new=*/true));
-  if (definition.record.replication.kind != model::ReplicationKind::consensus &&
-      meta_shard.cluster_version() < model::kClusterVersionZones) {
-    return wrong_order("databases 0 to 15 use consensus until the cluster has version 5");
-  }
-  if (definition.record.history_ms == 0) {
-    definition.record.history_ms =
-        static_cast<std::uint64_t>(meta_shard.state_machine().history_ms());
-  }
-  if (!Json::parse(body, nullptr, /*allow_exceptions=*/false).contains("changes_ms")) {
-    definition.record.changes_ms = static_cast<std::uint64_t>(
-        meta_shard.state_machine().changes_ms(cluster::unsharded_keyspace_of(database)));
-  }
-  const std::string& name = definition.record.name;
-  if (std::ranges::find(directory.keyspaces, name, &model::KeyspaceRecord::name) !=
-      directory.keyspaces.end()) {
-    return base::fail(
-        base::ErrorCode::already_exists,
-        fmt::format("a keyspace named '{}' already exists: choose another name with --as", name));
-  }
-  OSTRAKA_ASSIGN(const auto initial_members,
-                 parts_.controller.choose_initial_members(directory, definition.record,
-                                                          definition.split_points.size() + 1));
-  OSTRAKA_TRY(cluster::check_initial_members(definition.record, initial_members.front().size()));
-  const cluster::NewKeyspace added = cluster::add_keyspace(directory, definition, initial_members);
-  change.put(added.record);
-  for (const model::ShardRecord& shard : added.shards) {
-    change.put(shard);
-  }
-  return cluster::to_text(definition_of(added.record));
+  return record;
 }
 
 }  // namespace ostraka::admin

@@ -7,6 +7,8 @@
 #include "cluster/admin/api/request_context.h"
 #include "model/directory.h"
 
+#include <nlohmann/json_fwd.hpp>
+
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -17,26 +19,10 @@ namespace ostraka::admin {
 [[nodiscard]] std::optional<std::uint32_t> default_database_named(const model::Directory& directory,
                                                                   const std::string& name);
 
-class DatabaseRequests {
- public:
-  explicit DatabaseRequests(RequestContext& context) : context_(context), parts_(context.parts()) {}
-
-  // Handles keyspace/alter with a "partition" field for one of these databases.
-  void place(const std::string& body, std::uint32_t database, cluster::ReadDirectory now,
-             OnReply on_reply);
-
- private:
-  // Both fill in `change` and return the reply.
-  [[nodiscard]] base::Result<std::string> request_migration(const std::string& body,
-                                                            std::uint32_t database,
-                                                            model::Directory& directory,
-                                                            cluster::DirectoryChange& change) const;
-  [[nodiscard]] base::Result<std::string> request_resharding(
-      const std::string& body, std::uint32_t database, model::Directory& directory,
-      cluster::DirectoryChange& change) const;
-
-  RequestContext& context_;
-  const RequestContext::Parts& parts_;
-};
+// Plans keyspace/alter with a "partition" field for one of these databases, and fills in `change`.
+// Returns the database's record; none if it is unsharded and stays so.
+[[nodiscard]] base::Result<std::optional<model::KeyspaceRecord>> plan_migration(
+    const RequestContext& context, const nlohmann::ordered_json& order, std::uint32_t database,
+    model::Directory& directory, cluster::DirectoryChange& change);
 
 }  // namespace ostraka::admin

@@ -1,5 +1,5 @@
-#include "cluster/admin/api/node_requests.h"
-
+// Administrative requests about nodes: the list, labels and draining.
+#include "cluster/admin/api/handlers.h"
 #include "cluster/admin/views/node_view.h"
 #include "cluster/directory/etcd_definition.h"
 #include "cluster/directory/keyspace_definition.h"
@@ -52,8 +52,7 @@ bool needs_default_keyspace(const model::Directory& directory, const model::Node
 // controller adds the others when nodes join.
 base::Status add_default_keyspace(const RequestContext::Parts& parts, model::Directory& directory,
                                   cluster::DirectoryChange& change) {
-  const std::string fields =
-      cluster::to_text(Json{{"name", cluster::kDefaultEtcdKeyspace}, {"api", "etcd"}});
+  const Json fields{{"name", cluster::kDefaultEtcdKeyspace}, {"api", "etcd"}};
   OSTRAKA_ASSIGN(cluster::KeyspaceDefinition definition,
                  cluster::parse_keyspace(fields, parts.store.members().size()));
   OSTRAKA_TRY(cluster::assign_database(directory, definition.record));
@@ -86,14 +85,14 @@ bool is_repeated_announcement(const Json& request, const model::NodeRecord& reco
 }  // namespace
 
 // {"name":NODE, "labels":{…}, "draining":BOOL}: each field present replaces the stored value.
-void NodeRequests::change_node(const std::string& body, cluster::ReadDirectory now,
-                               OnReply on_reply) {
+port::Task<Reply> change_node(RequestContext* context, std::string body,
+                              cluster::ReadDirectory now) {
+  const RequestContext::Parts& parts = context->parts();
   const std::string name = name_in(body);
-  const std::vector<model::Member>& members = parts_.store.members();
+  const std::vector<model::Member>& members = parts.store.members();
   const auto member = std::ranges::find(members, name, &model::Member::name);
   if (name.empty() || member == members.end()) {
-    on_reply(not_found_error("node", name));
-    return;
+    co_return not_found_error("node", name);
   }
   model::NodeRecord record;
   record.id = member->id;
@@ -104,58 +103,44 @@ void NodeRequests::change_node(const std::string& body, cluster::ReadDirectory n
   const Json json = Json::parse(body, nullptr, /*allow_exceptions=*/false);
   if (!read_texts(json, "labels", record.labels) ||
       !read_texts(json, "redis_cluster", record.cluster_addresses)) {
-    on_reply(base::fail(base::ErrorCode::invalid_argument,
-                        "'labels' and 'redis_cluster' must be objects of strings"));
-    return;
+    co_return base::fail(base::ErrorCode::invalid_argument,
+                         "'labels' and 'redis_cluster' must be objects of strings");
   }
   if (!read_texts(json, "etcd", record.etcd_urls)) {
-    on_reply(base::fail(base::ErrorCode::invalid_argument, "'etcd' must be an object of strings"));
-    return;
+    co_return base::fail(base::ErrorCode::invalid_argument, "'etcd' must be an object of strings");
   }
-  if (const auto capacity = cluster::capacity_in(record.labels); !capacity.has_value()) {
-    on_reply(std::unexpected(capacity.error()));
-    return;
-  }
+  OSTRAKA_CO_TRY(cluster::capacity_in(record.labels));
   if (const auto draining = json.find("draining"); draining != json.end()) {
     if (!draining->is_boolean()) {
-      on_reply(base::fail(base::ErrorCode::invalid_argument, "'draining' must be true or false"));
-      return;
+      co_return base::fail(base::ErrorCode::invalid_argument, "'draining' must be true or false");
     }
     record.draining = draining->get<bool>();
   }
-  const std::string answer = cluster::to_text(
+  std::string answer = cluster::to_text(
       Json{{"name", name}, {"labels", record.labels}, {"draining", record.draining}});
   if (is_repeated_announcement(json, record, now.directory)) {
-    on_reply(answer);
-    return;
+    co_return answer;
   }
   cluster::DirectoryChange change;
-  if (base::Status accepted = accept_etcd_urls(parts_, record, now.directory, change);
-      !accepted.has_value()) {
-    on_reply(std::unexpected(std::move(accepted).error()));
-    return;
-  }
+  OSTRAKA_CO_TRY(accept_etcd_urls(parts, record, now.directory, change));
   change.put(record);
-  parts_.directory.change(now, change,
-                          [answer, done = std::move(on_reply)](base::Status status) mutable {
-                            done(status.has_value() ? base::Result<std::string>(answer)
-                                                    : std::unexpected(std::move(status).error()));
-                          });
+  OSTRAKA_CO_TRY(co_await parts.directory.change(std::move(now), std::move(change)));
+  co_return answer;
 }
 
-void NodeRequests::list_nodes(const std::string& /*body*/, cluster::ReadDirectory now,
-                              OnReply on_reply) {
-  Json view = view_of_nodes(parts_.store.members(), now.directory,
-                            parts_.controller.cluster_info_of(now.directory), parts_.nodes);
-  for (const model::Member& member : parts_.store.members()) {
-    if (parts_.controller.is_cut_off_from(member.id)) {
+Reply list_nodes(const RequestContext& context, const model::Directory& directory) {
+  const RequestContext::Parts& parts = context.parts();
+  Json view = view_of_nodes(parts.store.members(), directory,
+                            parts.controller.cluster_info_of(directory), parts.nodes);
+  for (const model::Member& member : parts.store.members()) {
+    if (parts.controller.is_cut_off_from(member.id)) {
       view["shortcomings"].push_back(member.name +
                                      " answers other nodes, but not the leader of databases 0 to "
                                      "15: check the link");
     }
   }
-  parts_.rings.add_to_nodes(now.directory, view["nodes"]);
-  on_reply(cluster::to_text(view));
+  parts.rings.add_to_nodes(directory, view["nodes"]);
+  return cluster::to_text(view);
 }
 
 }  // namespace ostraka::admin

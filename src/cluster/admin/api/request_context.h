@@ -2,15 +2,16 @@
 // the directory with retries.
 //
 // Requests that change the directory wait in a bounded queue, because concurrent compare-and-sets
-// would defeat each other. The next request starts its read when the previous handler has returned,
-// and DirectoryAccess orders that read after the handler's write. A request that then waits for
-// other nodes therefore delays no other request.
+// would defeat each other. The next request starts its read when the previous one first waits, and
+// DirectoryAccess orders that read after the previous write. A request that waits for other nodes
+// therefore delays no other request.
 //
 // Threads: one reactor. Handlers run only on the leader of the meta shard.
 #pragma once
 
 #include "base/result.h"
 #include "base/time.h"
+#include "cluster/caches/cache_limits.h"
 #include "cluster/controller/controller.h"
 #include "cluster/controller/manual_placement.h"
 #include "cluster/controller/merge_controller.h"
@@ -21,22 +22,33 @@
 #include "cluster/reports/shard_reports.h"
 #include "model/directory.h"
 #include "port/executor.h"
+#include "port/task/task_group.h"
+#include "port/task/wait.h"
 #include "replication/replica_store/store.h"
-#include "routing/router/router.h"
+#include "routing/router/cluster_router.h"
 
-#include <functional>
 #include <map>
-#include <memory>
 #include <string>
+#include <type_traits>
+#include <utility>
+#include <vector>
 
 namespace ostraka::cluster {
 class SharedStorageService;
 }  // namespace ostraka::cluster
 
+namespace ostraka::multi_leader {
+class Service;
+}  // namespace ostraka::multi_leader
+
+namespace ostraka::standby {
+class Service;
+}  // namespace ostraka::standby
+
 namespace ostraka::admin {
 
 // The reply is JSON.
-using OnReply = std::move_only_function<void(base::Result<std::string>)>;
+using Reply = base::Result<std::string>;
 
 // The field "name" of a request body; empty if there is none.
 [[nodiscard]] std::string name_in(const std::string& body);
@@ -46,13 +58,10 @@ using OnReply = std::move_only_function<void(base::Result<std::string>)>;
 
 class RequestContext {
  public:
-  // `now` is the directory, read after the request arrived.
-  using Handler =
-      std::function<void(const std::string& body, cluster::ReadDirectory now, OnReply on_reply)>;
   struct Parts {
     port::Executor& executor;
     store::Store& store;
-    router::Router& router;
+    router::ClusterRouter& router;
     const cluster::ShardReports& reports;
     const cluster::NodeReports& nodes;
     cluster::DirectoryAccess& directory;
@@ -62,45 +71,65 @@ class RequestContext {
     cluster::ShardRecovery& recovery;
     cluster::RingController& rings;
     cluster::SharedStorageService& shared_storage;
+    standby::Service& standby;
+    const multi_leader::Service& sites;
   };
 
   explicit RequestContext(const Parts& parts) : parts_(parts) {}
 
   [[nodiscard]] const Parts& parts() const { return parts_; }
-  // Expires with this object.
-  [[nodiscard]] std::weak_ptr<bool> alive() const { return alive_; }
-  // Reads the directory and calls a handler that does not change it.
-  void query(const Handler& handler, const std::string& body, OnReply on_reply);
-  // Waits for the earlier attempts, reads the directory and calls the handler. Repeats this while
-  // the handler fails with stale_epoch. Error: busy, if the queue is full or the time limit passes.
-  void attempt(const Handler& handler, const std::string& body, OnReply on_reply);
-  // Fails the queued requests.
-  void stop();
-  // Commits the change, wakes the controller and replies with `answer`.
-  void write(const cluster::DirectoryChange& change, const cluster::ReadDirectory& now,
-             std::string answer, OnReply on_reply);
-  // Adapts the record to the cluster version. Error: unsupported, if it needs a newer version.
-  [[nodiscard]] base::Status adapt_to_version(model::KeyspaceRecord& keyspace, bool is_new) const;
-  [[nodiscard]] base::Status check_multi_leader_version() const;
+  [[nodiscard]] cluster::CacheLimits& cache_limits() { return cache_limits_; }
+  [[nodiscard]] port::TaskGroup& tasks() { return tasks_; }
+  [[nodiscard]] base::Instant now() const { return parts_.executor.now(); }
+  [[nodiscard]] model::ClusterVersion version() const;
   [[nodiscard]] std::string name_of(model::NodeId node) const;
 
- private:
-  struct Request {
-    Handler handler;
-    std::string body;
-    OnReply on_reply;
-    base::Instant deadline;  // the handler is not called after it
-  };
+  // Waits for the earlier attempts, reads the directory and runs the task `change(directory)`.
+  // Repeats this while the task fails with stale_epoch: the controller and the shard agents do not
+  // use the queue. Error: busy, if the queue is full or the time limit passes.
+  template <typename Change>
+  std::invoke_result_t<Change&, cluster::ReadDirectory> attempt(Change change) {
+    const base::Instant deadline = now() + kAttemptsLimit;
+    while (true) {
+      OSTRAKA_CO_ASSIGN(cluster::ReadDirectory directory, co_await read_in_turn(deadline));
+      auto result = co_await change(std::move(directory));
+      if (result.has_value() || result.error().code != base::ErrorCode::stale_epoch) {
+        co_return result;
+      }
+    }
+  }
+  // Commits the change and wakes the controller.
+  port::Task<base::Status> write(cluster::ReadDirectory now, cluster::DirectoryChange change);
+  template <typename Record>
+  port::Task<base::Status> write_record(cluster::ReadDirectory now, const Record& record) {
+    cluster::DirectoryChange change;
+    change.put(record);
+    return write(std::move(now), std::move(change));
+  }
 
-  void enqueue(Request request);
-  void start_next();
-  void run_handler(Request request, cluster::ReadDirectory now);
+  // Returns false from within stop(), while a reply can still be sent.
+  port::Task<bool> pause(base::Duration duration);
+  // Fails the queued requests, and ends the pauses.
+  void stop();
+
+ private:
+  using Turn = port::Completion<base::Result<cluster::ReadDirectory>>;
+
+  // Including its write, a request must end before the client times out. Otherwise it could take
+  // effect after a later command that was meant to undo it.
+  static constexpr base::Duration kAttemptsLimit = base::Duration::seconds(5);
+
+  Turn read_in_turn(base::Instant deadline);
+  port::Task<> serve_queue();
 
   Parts parts_;
+  cluster::CacheLimits cache_limits_{
+      {parts_.executor, parts_.store, parts_.router, parts_.directory}};
   // By deadline, so that a request that is repeated goes before those that arrived after it.
-  std::multimap<base::Instant, Request> queue_;
-  bool is_attempting_ = false;  // a request has left the queue, and its handler has not returned
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  std::multimap<base::Instant, Turn::Callback> queue_;
+  bool is_serving_queue_ = false;
+  std::vector<port::Completion<bool>::Callback> pauses_;
+  port::TaskGroup tasks_{parts_.executor};
 };
 
 }  // namespace ostraka::admin

@@ -1,5 +1,6 @@
-#include "cluster/admin/api/shard_requests.h"
-
+// Administrative requests about shards: list, split, merge, move, leadership transfer and unsafe
+// recovery.
+#include "cluster/admin/api/handlers.h"
 #include "cluster/admin/views/keyspace_view.h"
 #include "cluster/directory/definition_fields.h"
 #include "cluster/directory/etcd_definition.h"
@@ -9,6 +10,7 @@
 #include "cluster/json_fields.h"
 #include "cluster/json_text.h"
 #include "cluster/migration/migration_manager.h"
+#include "cluster/version_check.h"
 #include "codec/cluster/position.h"
 #include "model/replication_descriptor.h"
 
@@ -47,269 +49,219 @@ base::Status check_can_split(const model::Directory& directory, const model::Sha
   return cluster::check_not_etcd_shard(directory, shard);
 }
 
-}  // namespace
-
-std::string ShardRequests::activity_of(model::ShardId shard,
-                                       const model::Directory& directory) const {
-  if (std::string merge = parts_.merge_controller.activity_of(shard); !merge.empty()) {
+// The operation in progress on the shard, as text for operators; empty if there is none.
+std::string activity_of(const RequestContext& context, model::ShardId shard,
+                        const model::Directory& directory) {
+  const RequestContext::Parts& parts = context.parts();
+  if (std::string merge = parts.merge_controller.activity_of(shard); !merge.empty()) {
     return merge;
   }
-  std::string text = parts_.orders.text_of(directory, shard);
-  if (const cluster::ReceivedShardReport* heard = parts_.reports.recent_report(shard);
+  std::string text = parts.orders.text_of(directory, shard);
+  if (const cluster::ReceivedShardReport* heard = parts.reports.recent_report(shard);
       heard != nullptr && text.empty()) {
     for (const cluster::ReportedReplica& copy : heard->report.replicas) {
       if (!copy.votes && !copy.is_current) {  // a learner that has caught up may be a read replica
-        text += (text.empty() ? "copied to " : ",") + context_.name_of(copy.node);
+        text += (text.empty() ? "copied to " : ",") + context.name_of(copy.node);
       }
     }
   }
   return text;
 }
 
-void ShardRequests::list_shards(const std::string& /*body*/, cluster::ReadDirectory now,
-                                OnReply on_reply) {
+base::Status check_orders_version(const RequestContext& context) {
+  return cluster::require_version(context.version(), model::kClusterVersionManualPlacement,
+                                  "manual shard moves and merges need");
+}
+
+// Records a completed transfer, so that balancing leaves the leadership in place.
+port::Task<Reply> pin_leader(RequestContext* context, std::string body,
+                             cluster::ReadDirectory now) {
+  const RequestContext::Parts& parts = context->parts();
+  const Json json = cluster::parse_flat(body);
+  const model::ShardId shard(json["shard"].get<std::uint64_t>());
+  const auto name = json["to"].get<std::string>();
+  const std::vector<model::Member>& members = parts.store.members();
+  const auto leader = std::ranges::find(members, name, &model::Member::name);
+  if (leader == members.end()) {
+    co_return base::fail(base::ErrorCode::not_found, fmt::format("no node is named '{}'", name));
+  }
+  const bool pin = cluster::bool_field_or_false(json, "pin") ||
+                   cluster::ManualPlacement::is_pinned(now.directory, shard);
+  const model::ManualPlacementRecord order =
+      parts.orders.request_leader_transfer(shard, leader->id, pin);
+  OSTRAKA_CO_TRY(co_await context->write_record(std::move(now), order));
+  co_return cluster::to_text(Json{{"shard", shard.value()}, {"leader", name}, {"pin", pin}});
+}
+
+}  // namespace
+
+Reply list_shards(const RequestContext& context, const model::Directory& directory) {
+  const RequestContext::Parts& parts = context.parts();
   Json list = Json::array();
-  for (const model::ShardRecord& shard : now.directory.shards) {
+  for (const model::ShardRecord& shard : directory.shards) {
     if (shard.expected && !list.empty()) {  // its parent precedes it
       list.back()["doing"] = fmt::format("split, gives {}", shard.id.value());
     }
     if (shard.expected || shard.merged) {
       continue;
     }
-    const auto keyspace = std::ranges::find(now.directory.keyspaces, shard.bounds.keyspace,
-                                            &model::KeyspaceRecord::id);
-    const cluster::ReceivedShardReport* heard = parts_.reports.recent_report(shard.id);
+    const auto keyspace =
+        std::ranges::find(directory.keyspaces, shard.bounds.keyspace, &model::KeyspaceRecord::id);
+    const cluster::ReceivedShardReport* heard = parts.reports.recent_report(shard.id);
     const bool has_report = heard != nullptr;
-    const cluster::NodeReport* leader = has_report ? parts_.nodes.of(heard->leader) : nullptr;
+    const cluster::NodeReport* leader = has_report ? parts.nodes.of(heard->leader) : nullptr;
     const bool is_hot = leader != nullptr && leader->hot_keys.contains(shard.id);
     Json replicas = Json::array();
     for (const model::ReplicaNode& replica_node : shard.replica_nodes) {
-      replicas.push_back(context_.name_of(replica_node.node));
+      replicas.push_back(context.name_of(replica_node.node));
     }
     list.push_back(
         {{"id", shard.id.value()},
-         {"keyspace", keyspace == now.directory.keyspaces.end() ? "" : keyspace->name},
+         {"keyspace", keyspace == directory.keyspaces.end() ? "" : keyspace->name},
          {"range", cluster::range_text(shard.bounds)},
          {"epoch", shard.bounds.epoch.value()},
-         {"leader", has_report ? Json(context_.name_of(heard->leader)) : Json()},
+         {"leader", has_report ? Json(context.name_of(heard->leader)) : Json()},
          {"copies", std::move(replicas)},
          {"operations", has_report ? Json(heard->report.operations) : Json()},
          {"bytes", has_report ? Json(heard->report.bytes) : Json()},
          {"hot_key", is_hot ? Json(cluster::printable(leader->hot_keys.at(shard.id))) : Json()},
-         {"pinned", cluster::ManualPlacement::is_pinned(now.directory, shard.id)},
-         {"doing", activity_of(shard.id, now.directory)}});
-    if (std::string failure = cluster::ManualPlacement::failure_of(now.directory, shard.id);
+         {"pinned", cluster::ManualPlacement::is_pinned(directory, shard.id)},
+         {"doing", activity_of(context, shard.id, directory)}});
+    if (std::string failure = cluster::ManualPlacement::failure_of(directory, shard.id);
         !failure.empty()) {
       list.back()["failure"] = std::move(failure);
     }
     cluster::add_primary_config(
-        shard, [this](model::NodeId node) { return context_.name_of(node); }, list.back());
+        shard, [&context](model::NodeId node) { return context.name_of(node); }, list.back());
   }
-  on_reply(cluster::to_text(Json{{"shards", std::move(list)}}));
+  return cluster::to_text(Json{{"shards", std::move(list)}});
 }
 
 // {"shard":ID, "at":KEY or slot}. Without "at", splits where the load is halved.
-void ShardRequests::split(const std::string& body, cluster::ReadDirectory now, OnReply on_reply) {
+port::Task<Reply> split_shard(RequestContext* context, std::string body,
+                              cluster::ReadDirectory now) {
+  const RequestContext::Parts& parts = context->parts();
   const Json json = Json::parse(body, nullptr, /*allow_exceptions=*/false);
-  const auto refuse = [&on_reply](base::ErrorCode code, std::string text) {
-    on_reply(base::fail(code, std::move(text)));
-  };
   const auto id = json.is_object() ? json.find("shard") : json.end();
   if (!json.is_object() || id == json.end() || !id->is_number_unsigned()) {
-    refuse(base::ErrorCode::invalid_argument, "'shard' must be the number of a shard");
-    return;
+    co_return base::fail(base::ErrorCode::invalid_argument,
+                         "'shard' must be the number of a shard");
   }
   const auto parent = std::ranges::find(
       now.directory.shards, model::ShardId(id->get<std::uint64_t>()), &model::ShardRecord::id);
   if (parent == now.directory.shards.end() || parent->expected || parent->merged) {
-    refuse(base::ErrorCode::not_found, fmt::format("there is no shard {}", id->dump()));
-    return;
+    co_return base::fail(base::ErrorCode::not_found,
+                         fmt::format("there is no shard {}", id->dump()));
   }
-  if (base::Status can = check_can_split(now.directory, *parent); !can.has_value()) {
-    on_reply(std::unexpected(std::move(can).error()));
-    return;
-  }
+  OSTRAKA_CO_TRY(check_can_split(now.directory, *parent));
   std::string position;
   if (const auto at = json.find("at"); at == json.end()) {
-    const auto heard = parts_.reports.heard().find(parent->id);
-    position = heard == parts_.reports.heard().end() ? "" : heard->second.report.split_at;
+    const auto heard = parts.reports.heard().find(parent->id);
+    position = heard == parts.reports.heard().end() ? "" : heard->second.report.split_at;
   } else if (parent->bounds.partition == model::Partition::slots) {
     position = position_among_slots(*at, parent->bounds);
   } else if (parent->bounds.partition == model::Partition::range) {
     position = cluster::key_from_json(*at).value_or("");
   }
   if (position <= parent->bounds.lower || !parent->bounds.holds(position)) {
-    refuse(base::ErrorCode::invalid_argument,
-           fmt::format("'at' must be the split point: a {} inside {}",
-                       parent->bounds.partition == model::Partition::slots ? "slot" : "key",
-                       cluster::range_text(parent->bounds)));
-    return;
+    co_return base::fail(
+        base::ErrorCode::invalid_argument,
+        fmt::format("'at' must be the split point: a {} inside {}",
+                    parent->bounds.partition == model::Partition::slots ? "slot" : "key",
+                    cluster::range_text(parent->bounds)));
   }
-  if (base::Status whole = cluster::check_split_point(parent->bounds.partition, position);
-      !whole.has_value() && !parent->bounds.splits_tags) {
-    on_reply(std::unexpected(std::move(whole).error()));
-    return;
+  if (!parent->bounds.splits_tags) {
+    OSTRAKA_CO_TRY(cluster::check_split_point(parent->bounds.partition, position));
   }
-  if (base::Status still = cluster::check_fences(now.directory, parent->id, /*merges=*/false);
-      !still.has_value()) {
-    on_reply(std::unexpected(std::move(still).error()));
-    return;
-  }
+  OSTRAKA_CO_TRY(cluster::check_fences(now.directory, parent->id, /*merges=*/false));
   const bool is_being_split =
       std::ranges::any_of(now.directory.shards, [&parent](const model::ShardRecord& shard) {
         return shard.expected && parent->bounds.keyspace == shard.bounds.keyspace &&
                parent->bounds.holds(shard.bounds.lower);
       });
   if (is_being_split) {
-    refuse(base::ErrorCode::busy, "the shard is already being split");
-    return;
+    co_return base::fail(base::ErrorCode::busy, "the shard is already being split");
   }
-  cluster::DirectoryChange change;
   const model::ShardRecord child =
       cluster::expect_split(now.directory, *parent, std::move(position));
-  change.put(child);
-  context_.write(change, now,
-                 cluster::to_text(Json{{"shard", parent->id.value()}, {"new", child.id.value()}}),
-                 std::move(on_reply));
+  OSTRAKA_CO_TRY(co_await context->write_record(std::move(now), child));
+  co_return cluster::to_text(Json{{"shard", *id}, {"new", child.id.value()}});
 }
 
-// Older members could not decode the order's directory record.
-base::Status ShardRequests::check_orders() const {
-  return parts_.store.find(model::kMetaShard)->cluster_version() >=
-                 model::kClusterVersionManualPlacement
-             ? base::Status()
-             : base::fail(base::ErrorCode::unsupported,
-                          "manual shard moves and merges need cluster version 3: upgrade every "
-                          "node, and see --raise-version-after");
-}
-
-void ShardRequests::keep(const model::ManualPlacementRecord& order,
-                         const cluster::ReadDirectory& now, std::string answer, OnReply on_reply) {
-  cluster::DirectoryChange change;
-  change.put(order);
-  context_.write(change, now, std::move(answer), std::move(on_reply));
-}
-
-void ShardRequests::merge(const std::string& body, cluster::ReadDirectory now, OnReply on_reply) {
-  const base::Status can = check_orders();
-  const base::Result<model::ShardId> right =
-      can.has_value() ? parts_.merge_controller.neighbour(body, now.directory)
-                      : std::unexpected(can.error());
-  if (!right.has_value()) {
-    on_reply(std::unexpected(right.error()));
-    return;
+port::Task<Reply> merge_shard(RequestContext* context, std::string body,
+                              cluster::ReadDirectory now) {
+  const RequestContext::Parts& parts = context->parts();
+  OSTRAKA_CO_TRY(check_orders_version(*context));
+  OSTRAKA_CO_ASSIGN(const model::ShardId right,
+                    parts.merge_controller.neighbour(body, now.directory));
+  if (!model::descriptor_of(right).can_split_and_merge) {
+    co_return cluster::unsupported_for_primary_backup(right, "merged");
   }
-  if (!model::descriptor_of(*right).can_split_and_merge) {
-    on_reply(cluster::unsupported_for_primary_backup(*right, "merged"));
-    return;
-  }
-  if (base::Status still = cluster::check_fences(now.directory, *right, /*merges=*/true);
-      !still.has_value()) {
-    on_reply(std::unexpected(std::move(still).error()));
-    return;
-  }
+  OSTRAKA_CO_TRY(cluster::check_fences(now.directory, right, /*merges=*/true));
   for (const model::ShardId shard :
-       {model::ShardId(cluster::number_field_or_zero(cluster::parse_flat(body), "shard")),
-        *right}) {
+       {model::ShardId(cluster::number_field_or_zero(cluster::parse_flat(body), "shard")), right}) {
     if (cluster::ManualPlacement::is_pinned(now.directory, shard)) {
-      on_reply(base::fail(
+      co_return base::fail(
           base::ErrorCode::invalid_argument,
-          fmt::format("shard {0} is pinned: 'ostraka shard unpin {0}' first", shard.value())));
-      return;
+          fmt::format("shard {0} is pinned: 'ostraka shard unpin {0}' first", shard.value()));
     }
   }
-  keep(parts_.orders.order_of({.shard = *right, .kind = model::ManualPlacementKind::merge}), now,
-       cluster::to_text(
-           Json{{"shard", cluster::parse_flat(body)["shard"]}, {"merged", right->value()}}),
-       std::move(on_reply));
+  const model::ManualPlacementRecord order =
+      parts.orders.order_of({.shard = right, .kind = model::ManualPlacementKind::merge});
+  OSTRAKA_CO_TRY(co_await context->write_record(std::move(now), order));
+  co_return cluster::to_text(
+      Json{{"shard", cluster::parse_flat(body)["shard"]}, {"merged", right.value()}});
 }
 
-void ShardRequests::move(const std::string& body, cluster::ReadDirectory now, OnReply on_reply) {
-  const base::Status can = check_orders();
-  base::Result<cluster::ManualPlacement::Answer> answer =
-      can.has_value() ? parts_.orders.move(body, now.directory,
-                                           parts_.controller.cluster_info_of(now.directory))
-                      : std::unexpected(can.error());
-  if (!answer.has_value()) {
-    on_reply(std::unexpected(std::move(answer).error()));
-  } else if (!answer->order.has_value()) {
-    on_reply(std::move(answer->text));
-  } else {
-    keep(*answer->order, now, std::move(answer->text), std::move(on_reply));
+port::Task<Reply> move_shard(RequestContext* context, std::string body,
+                             cluster::ReadDirectory now) {
+  const RequestContext::Parts& parts = context->parts();
+  OSTRAKA_CO_TRY(check_orders_version(*context));
+  OSTRAKA_CO_ASSIGN(
+      const cluster::ManualPlacement::Answer answer,
+      parts.orders.move(body, now.directory, parts.controller.cluster_info_of(now.directory)));
+  if (answer.order.has_value()) {
+    OSTRAKA_CO_TRY(co_await context->write_record(std::move(now), *answer.order));
   }
+  co_return answer.text;
 }
 
-void ShardRequests::transfer(const std::string& body, cluster::ReadDirectory now,
-                             OnReply on_reply) {
-  const base::Status can = check_orders();
+port::Task<Reply> transfer_shard(RequestContext* context, std::string body,
+                                 cluster::ReadDirectory now) {
+  const RequestContext::Parts& parts = context->parts();
+  OSTRAKA_CO_TRY(check_orders_version(*context));
   const base::Result<cluster::ShardStep> step =
-      can.has_value()
-          ? parts_.orders.transfer(body, parts_.controller.cluster_info_of(now.directory))
-          : std::unexpected(can.error());
+      parts.orders.transfer(body, parts.controller.cluster_info_of(now.directory));
   if (!step.has_value() && step.error().code == base::ErrorCode::already_exists &&
       cluster::bool_field_or_false(cluster::parse_flat(body), "pin")) {
-    pin_leader(body, std::move(now), std::move(on_reply));  // pins the current placement
-    return;
+    co_return co_await pin_leader(context, body, std::move(now));  // pins the current placement
   }
-  if (!step.has_value()) {
-    on_reply(std::unexpected(step.error()));
-    return;
-  }
-  parts_.controller.ask(*step, [this, alive = std::weak_ptr<bool>(alive_), body,
-                                done = std::move(on_reply)](base::Status status) mutable {
-    if (!status.has_value() || alive.expired()) {
-      done(std::unexpected(status.has_value() ? base::Error{base::ErrorCode::shutting_down, {}}
-                                              : std::move(status).error()));
-      return;
-    }
-    context_.attempt(std::bind_front(&ShardRequests::pin_leader, this), body, std::move(done));
+  OSTRAKA_CO_TRY(step);
+  OSTRAKA_CO_TRY(co_await port::completion<base::Status>(
+      [&](auto done) { parts.controller.ask(*step, done); }));
+  co_return co_await context->attempt(std::bind_front(pin_leader, context, body));
+}
+
+port::Task<Reply> unpin_shard(RequestContext* context, std::string body,
+                              cluster::ReadDirectory now) {
+  OSTRAKA_CO_ASSIGN(cluster::DirectoryChange change,
+                    cluster::ManualPlacement::unpin(body, now.directory));
+  OSTRAKA_CO_TRY(co_await context->write(std::move(now), std::move(change)));
+  co_return cluster::to_text(Json{{"shard", cluster::parse_flat(body)["shard"]}, {"pin", false}});
+}
+
+port::Task<Reply> recover_shard(RequestContext* context, std::string body,
+                                cluster::ReadDirectory now) {
+  cluster::Controller& controller = context->parts().controller;
+  const placement::ClusterInfo cluster_info = controller.cluster_info_of(now.directory);
+  const auto silence = [&controller](model::NodeId node) {
+    return controller.silence_duration(node);
+  };
+  Reply reply = co_await port::completion<Reply>([&](auto done) {
+    context->parts().recovery.handle(body, std::move(now), cluster_info, silence, done);
   });
-}
-
-// Records a completed transfer, so that balancing leaves the leadership in place.
-void ShardRequests::pin_leader(const std::string& body, cluster::ReadDirectory now,
-                               OnReply on_reply) {
-  const Json json = cluster::parse_flat(body);
-  const model::ShardId shard(json["shard"].get<std::uint64_t>());
-  const auto name = json["to"].get<std::string>();
-  const std::vector<model::Member>& members = parts_.store.members();
-  const auto leader = std::ranges::find(members, name, &model::Member::name);
-  if (leader == members.end()) {
-    on_reply(base::fail(base::ErrorCode::not_found, fmt::format("no node is named '{}'", name)));
-    return;
-  }
-  const bool pin = cluster::bool_field_or_false(json, "pin") ||
-                   cluster::ManualPlacement::is_pinned(now.directory, shard);
-  keep(parts_.orders.request_leader_transfer(shard, leader->id, pin), now,
-       cluster::to_text(Json{{"shard", shard.value()}, {"leader", name}, {"pin", pin}}),
-       std::move(on_reply));
-}
-
-void ShardRequests::unpin(const std::string& body, cluster::ReadDirectory now, OnReply on_reply) {
-  const base::Result<cluster::DirectoryChange> change =
-      cluster::ManualPlacement::unpin(body, now.directory);
-  if (!change.has_value()) {
-    on_reply(std::unexpected(change.error()));
-    return;
-  }
-  context_.write(
-      *change, now,
-      cluster::to_text(Json{{"shard", cluster::parse_flat(body)["shard"]}, {"pin", false}}),
-      std::move(on_reply));
-}
-
-void ShardRequests::recover(const std::string& body, cluster::ReadDirectory now, OnReply on_reply) {
-  const placement::ClusterInfo cluster_info = parts_.controller.cluster_info_of(now.directory);
-  parts_.recovery.handle(
-      body, std::move(now), cluster_info,
-      [this](model::NodeId node) { return parts_.controller.silence_duration(node); },
-      [this, alive = std::weak_ptr<bool>(alive_),
-       done = std::move(on_reply)](base::Result<std::string> answer) mutable {
-        if (!alive.expired()) {
-          parts_.controller.hurry();
-        }
-        done(std::move(answer));
-      });
+  controller.hurry();
+  co_return reply;
 }
 
 }  // namespace ostraka::admin

@@ -1,8 +1,10 @@
-#include "cluster/admin/api/site_requests.h"
-
+// Administrative requests about the sites of multi-leader keyspaces.
+#include "cluster/admin/api/handlers.h"
 #include "cluster/directory/sites_definition.h"
 #include "cluster/json_text.h"
+#include "cluster/multi_leader/service.h"
 #include "cluster/standby/roles/control_messages.h"
+#include "cluster/version_check.h"
 
 #include <fmt/format.h>
 
@@ -64,25 +66,14 @@ base::Result<std::vector<std::string>> site_addresses_in(const std::string& body
   return addresses;
 }
 
-base::Status add_site(const std::string& body, model::SettingsRecord& settings) {
-  const std::string name = name_in(body);
-  OSTRAKA_TRY(cluster::check_site_name(name));
-  OSTRAKA_ASSIGN(settings.sites[name], site_addresses_in(body));
-  if (settings.sites.size() > kKnownSitesMax) {
-    return base::fail(base::ErrorCode::invalid_argument,
-                      fmt::format("a cluster knows at most {} sites", kKnownSitesMax));
-  }
-  return {};
-}
-
 }  // namespace
 
-std::string SiteRequests::text_of(const model::Directory& directory) const {
+Reply list_sites(const RequestContext& context, const model::Directory& directory) {
   Json view{{"sites", Json::array()}, {"keyspaces", Json::array()}};
   for (const auto& [name, addresses] : directory.settings.sites) {
     view["sites"].push_back({{"name", name}, {"addresses", addresses}});
   }
-  const std::vector<multi_leader::KeyspaceStatus> running = service_.status();
+  const std::vector<multi_leader::KeyspaceStatus> running = context.parts().sites.status();
   for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
     if (keyspace.sites.is_multi_leader()) {
       const auto status =
@@ -95,39 +86,36 @@ std::string SiteRequests::text_of(const model::Directory& directory) const {
   return cluster::to_text(view);
 }
 
-void SiteRequests::show(const std::string& /*body*/, cluster::ReadDirectory now, OnReply on_reply) {
-  on_reply(text_of(now.directory));
+port::Task<Reply> add_site(RequestContext* context, std::string body, cluster::ReadDirectory now) {
+  OSTRAKA_CO_TRY(cluster::require_version(context->version(), model::kClusterVersionMultiLeader,
+                                          "multi-leader replication needs"));
+  const std::string name = name_in(body);
+  OSTRAKA_CO_TRY(cluster::check_site_name(name));
+  OSTRAKA_CO_ASSIGN(now.directory.settings.sites[name], site_addresses_in(body));
+  if (now.directory.settings.sites.size() > kKnownSitesMax) {
+    co_return base::fail(base::ErrorCode::invalid_argument,
+                         fmt::format("a cluster knows at most {} sites", kKnownSitesMax));
+  }
+  OSTRAKA_CO_TRY(co_await context->write_record(now, now.directory.settings));
+  co_return list_sites(*context, now.directory);
 }
 
-void SiteRequests::store(const cluster::ReadDirectory& now, OnReply on_reply) {
-  cluster::DirectoryChange change;
-  change.put(now.directory.settings);
-  context_.write(change, now, text_of(now.directory), std::move(on_reply));
-}
-
-void SiteRequests::add(const std::string& body, cluster::ReadDirectory now, OnReply on_reply) {
-  const base::Status supported = context_.check_multi_leader_version();
-  const base::Status added =
-      supported.has_value() ? add_site(body, now.directory.settings) : supported;
-  added.has_value() ? store(now, std::move(on_reply)) : on_reply(std::unexpected(added.error()));
-}
-
-void SiteRequests::remove(const std::string& body, cluster::ReadDirectory now, OnReply on_reply) {
+port::Task<Reply> remove_site(RequestContext* context, std::string body,
+                              cluster::ReadDirectory now) {
   const std::string name = name_in(body);
   if (now.directory.settings.sites.erase(name) == 0) {
-    on_reply(base::fail(base::ErrorCode::not_found, fmt::format("no site is named '{}'", name)));
-    return;
+    co_return base::fail(base::ErrorCode::not_found, fmt::format("no site is named '{}'", name));
   }
   for (const model::KeyspaceRecord& keyspace : now.directory.keyspaces) {
     if (std::ranges::count(keyspace.sites.neighbours(), name) > 0) {
-      on_reply(base::fail(base::ErrorCode::invalid_argument,
-                          fmt::format("keyspace '{0}' has the site '{1}': first remove it with "
-                                      "'ostraka keyspace alter {0} --sites'",
-                                      keyspace.name, name)));
-      return;
+      co_return base::fail(base::ErrorCode::invalid_argument,
+                           fmt::format("keyspace '{0}' has the site '{1}': first remove it with "
+                                       "'ostraka keyspace alter {0} --sites'",
+                                       keyspace.name, name));
     }
   }
-  store(now, std::move(on_reply));
+  OSTRAKA_CO_TRY(co_await context->write_record(now, now.directory.settings));
+  co_return list_sites(*context, now.directory);
 }
 
 }  // namespace ostraka::admin

@@ -1,10 +1,11 @@
-#include "cluster/admin/api/standby_requests.h"
-
+// Administrative requests about standby replication.
+#include "cluster/admin/api/handlers.h"
 #include "cluster/admin/views/standby_view.h"
 #include "cluster/directory/definition_fields.h"
 #include "cluster/json_text.h"
 #include "cluster/membership/members.h"
 #include "cluster/standby/roles/control_messages.h"
+#include "cluster/standby/service.h"
 
 #include <fmt/format.h>
 
@@ -88,6 +89,15 @@ base::Result<bool> parse_force(const std::string& body) {
   return order_flag(json, "force");
 }
 
+base::Result<std::string> parse_keyspace_name(const std::string& body) {
+  OSTRAKA_ASSIGN(const Json json, parse_order(body, {"name"}));
+  OSTRAKA_ASSIGN(std::string name, cluster::text_field(json, "name"));
+  if (!cluster::is_valid_name(name)) {
+    return cluster::invalid_field("'name' must be the name of a keyspace");
+  }
+  return name;
+}
+
 // Another cluster's refusal of this node must not look like this node's refusal of the operator.
 base::Error for_the_operator(base::Error error) {
   if (error.code == base::ErrorCode::unauthenticated ||
@@ -97,58 +107,56 @@ base::Error for_the_operator(base::Error error) {
   return error;
 }
 
-template <typename Value>
-standby::Callback<Value> replying_with(Json (*view)(const Value&), OnReply& on_reply) {
-  return [view, reply = std::move(on_reply)](const base::Result<Value>& result) mutable {
-    reply(result.has_value() ? base::Result<std::string>(cluster::to_text(view(*result)))
-                             : std::unexpected(for_the_operator(result.error())));
-  };
-}
-
-// Takes `on_reply` unless it fails.
-base::Status start_standby_request(standby::Service& service, const std::string& what,
-                                   const std::string& body, OnReply& on_reply) {
-  if (what == standby::kControlRequestName) {
-    service.answer_control(body, std::move(on_reply));
-  } else if (what == "standby") {
-    service.status(replying_with(view_of_standby, on_reply));
-  } else if (what == "standby/follow") {
-    OSTRAKA_ASSIGN(standby::FollowOrder order, parse_follow(body));
-    service.follow(std::move(order), replying_with(view_of_standby, on_reply));
-  } else if (what == "standby/switchover") {
-    OSTRAKA_TRY(parse_order(body, {}));
-    service.switchover(replying_with(view_of_switchover, on_reply));
-  } else if (what == "standby/promote") {
-    OSTRAKA_ASSIGN(const bool is_forced, parse_force(body));
-    service.promote(is_forced, replying_with(view_of_promotion, on_reply));
-  } else if (what == "standby/detach") {
-    OSTRAKA_ASSIGN(const bool is_forced, parse_force(body));
-    service.end_pairing(is_forced, replying_with(view_of_standby, on_reply));
-  } else if (what == "standby/exclude" || what == "standby/include") {
-    OSTRAKA_ASSIGN(const Json json, parse_order(body, {"name"}));
-    OSTRAKA_ASSIGN(std::string name, cluster::text_field(json, "name"));
-    if (!cluster::is_valid_name(name)) {
-      return cluster::invalid_field("'name' must be the name of a keyspace");
-    }
-    service.exclude(std::move(name), what == "standby/exclude",
-                    replying_with(view_of_standby, on_reply));
-  } else if (what == "standby/mode") {
-    OSTRAKA_ASSIGN(standby::ModeOrder order, parse_mode(body));
-    service.set_mode(std::move(order), replying_with(view_of_standby, on_reply));
-  } else {
-    return base::fail(base::ErrorCode::unsupported, "'" + what + "' of a later version");
+// Calls a method of the service, and renders its result.
+template <typename Value, typename Method, typename... Args>
+port::Task<Reply> ask_service(Json (*view)(const Value&), standby::Service* service, Method method,
+                              Args... args) {
+  const auto result = co_await port::completion<base::Result<Value>>(
+      [&](auto done) { (service->*method)(std::move(args)..., done); });
+  if (!result.has_value()) {
+    co_return std::unexpected(for_the_operator(result.error()));
   }
-  return {};
+  co_return cluster::to_text(view(*result));
 }
 
 }  // namespace
 
-void handle_standby_request(standby::Service& service, const std::string& what,
-                            const std::string& body, OnReply on_reply) {
-  if (base::Status started = start_standby_request(service, what, body, on_reply);
-      !started.has_value()) {
-    on_reply(std::unexpected(std::move(started).error()));
+port::Task<Reply> handle_standby_request(standby::Service* service, std::string what,
+                                         std::string body) {
+  using standby::Service;
+  if (what == standby::kControlRequestName) {
+    co_return co_await port::completion<Reply>(
+        [&](auto done) { service->answer_control(body, done); });
   }
+  if (what == "standby") {
+    co_return co_await ask_service(view_of_standby, service, &Service::status);
+  }
+  if (what == "standby/follow") {
+    OSTRAKA_CO_ASSIGN(const standby::FollowOrder order, parse_follow(body));
+    co_return co_await ask_service(view_of_standby, service, &Service::follow, order);
+  }
+  if (what == "standby/switchover") {
+    OSTRAKA_CO_TRY(parse_order(body, {}));
+    co_return co_await ask_service(view_of_switchover, service, &Service::switchover);
+  }
+  if (what == "standby/promote") {
+    OSTRAKA_CO_ASSIGN(const bool is_forced, parse_force(body));
+    co_return co_await ask_service(view_of_promotion, service, &Service::promote, is_forced);
+  }
+  if (what == "standby/detach") {
+    OSTRAKA_CO_ASSIGN(const bool is_forced, parse_force(body));
+    co_return co_await ask_service(view_of_standby, service, &Service::end_pairing, is_forced);
+  }
+  if (what == "standby/exclude" || what == "standby/include") {
+    OSTRAKA_CO_ASSIGN(const std::string name, parse_keyspace_name(body));
+    co_return co_await ask_service(view_of_standby, service, &Service::exclude, name,
+                                   what == "standby/exclude");
+  }
+  if (what == "standby/mode") {
+    OSTRAKA_CO_ASSIGN(const standby::ModeOrder order, parse_mode(body));
+    co_return co_await ask_service(view_of_standby, service, &Service::set_mode, order);
+  }
+  co_return base::fail(base::ErrorCode::unsupported, "'" + what + "' of a later version");
 }
 
 }  // namespace ostraka::admin

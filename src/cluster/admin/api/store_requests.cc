@@ -1,11 +1,12 @@
-#include "cluster/admin/api/store_requests.h"
-
+// Administrative requests about the object stores of keyspaces with shared storage.
+#include "cluster/admin/api/handlers.h"
 #include "cluster/directory/definition_fields.h"
 #include "cluster/json_text.h"
 #include "cluster/membership/members.h"
 #include "cluster/shared_storage/shared_storage_service.h"
 #include "cluster/shared_storage/store_definition.h"
 #include "cluster/standby/roles/role_state.h"
+#include "cluster/version_check.h"
 #include "codec/cluster/store_state.h"
 #include "model/cache_lookup.h"
 
@@ -57,13 +58,6 @@ bool has_flag(const std::string& body, const char* field) {
   return json.is_object() && json.value(field, nlohmann::ordered_json()) == true;
 }
 
-std::unexpected<base::Error> needs_store_changes(const char* what) {
-  return base::fail(
-      base::ErrorCode::unsupported,
-      fmt::format("{} needs cluster version 6: upgrade every node, and see --raise-version-after",
-                  what));
-}
-
 base::Result<std::string> store_url_in(const nlohmann::ordered_json& json) {
   OSTRAKA_ASSIGN(std::string url, cluster::text_field(json, "url"));
   OSTRAKA_TRY(cluster::check_store_url(url));
@@ -88,9 +82,9 @@ base::Result<model::ObjectStoreRecord> with_store_settings(model::ObjectStoreRec
 }
 
 // Changes `store`, and returns the check that must pass first, if any.
-base::Result<std::optional<cluster::StoreCheck>> alter_store(model::ObjectStoreRecord& store,
-                                                             const std::string& body,
-                                                             std::uint64_t fork) {
+base::Result<std::optional<cluster::StoreCheck>> apply_store_change(model::ObjectStoreRecord& store,
+                                                                    const std::string& body,
+                                                                    std::uint64_t fork) {
   const auto json = nlohmann::ordered_json::parse(body);
   OSTRAKA_ASSIGN(store, with_store_settings(store, body));
   cluster::StoreCheck check{
@@ -148,29 +142,19 @@ base::Status record_findings(const cluster::StoreFindings& found, const std::str
   return {};
 }
 
-}  // namespace
-
-void StoreRequests::list(const std::string& /*body*/, cluster::ReadDirectory now,
-                         OnReply on_reply) {
-  on_reply(stores_text(now.directory));
-}
-
-base::Result<model::ObjectStoreRecord> StoreRequests::parse_store(
-    const std::string& body, const model::StoresRecord& stores) const {
-  const RequestContext::Parts& parts = context_.parts();
-  if (parts.store.find(model::kMetaShard)->cluster_version() <
-      model::kClusterVersionSharedStorage) {
-    return base::fail(base::ErrorCode::unsupported,
-                      "shared storage needs cluster version 5: upgrade every node, and see "
-                      "--raise-version-after");
-  }
+base::Result<model::ObjectStoreRecord> parse_store(const RequestContext& context,
+                                                   const std::string& body,
+                                                   const model::StoresRecord& stores) {
+  const RequestContext::Parts& parts = context.parts();
+  OSTRAKA_TRY(cluster::require_version(context.version(), model::kClusterVersionSharedStorage,
+                                       "shared storage needs"));
   const std::string name = name_in(body);
   if (!cluster::is_valid_name(name)) {
     return cluster::invalid_field("'name' must be 1 to 64 letters, digits, '.', '_' or '-'");
   }
   const auto json = nlohmann::ordered_json::parse(body);
   if (json.contains("keep_unused_ms") && !parts.shared_storage.parts().may_record_state()) {
-    return needs_store_changes("--keep-unused");
+    return cluster::version_error(model::kClusterVersionStoreChanges, "--keep-unused needs");
   }
   OSTRAKA_ASSIGN(std::string url, store_url_in(json));
   if (const auto known = stores.by_name.find(name); known != stores.by_name.end()) {
@@ -190,92 +174,98 @@ base::Result<model::ObjectStoreRecord> StoreRequests::parse_store(
                              body);
 }
 
-void StoreRequests::write(const cluster::ReadDirectory& now, OnReply on_reply) {
-  cluster::DirectoryChange change;
-  change.put(now.directory.stores);
-  context_.write(change, now, stores_text(now.directory), std::move(on_reply));
+port::Task<Reply> write_stores(RequestContext* context, cluster::ReadDirectory now) {
+  OSTRAKA_CO_TRY(co_await context->write_record(now, now.directory.stores));
+  co_return stores_text(now.directory);
 }
 
-void StoreRequests::add(const std::string& body, cluster::ReadDirectory now, OnReply on_reply) {
-  const base::Result<model::ObjectStoreRecord> store = parse_store(body, now.directory.stores);
-  if (!store.has_value()) {
-    on_reply(std::unexpected(store.error()));
-    return;
+port::Task<Reply> write_with_findings(RequestContext* context, cluster::StoreCheck check,
+                                      cluster::ReadDirectory now) {
+  cluster::SharedStorageService& storage = context->parts().shared_storage;
+  const port::Completion<base::Result<cluster::StoreFindings>> checked;
+  storage.checks().run(check, checked.callback());
+  OSTRAKA_CO_ASSIGN(const cluster::StoreFindings found, co_await checked);
+  OSTRAKA_CO_TRY(record_findings(found, check.name, now.directory));
+  if (!storage.parts().may_record_state()) {
+    now.directory.stores.by_name.at(check.name).state.clear();
   }
-  now.directory.stores.by_name[name_in(body)] = *store;
-  check_and_write({.name = name_in(body), .location = {.url = store->url, .folder = store->folder}},
-                  std::move(now), std::move(on_reply));
+  co_return co_await write_stores(context, std::move(now));
 }
 
-void StoreRequests::alter(const std::string& body, cluster::ReadDirectory now, OnReply on_reply) {
-  const cluster::SharedStorageParts& storage = context_.parts().shared_storage.parts();
+// `now` has the changed record already.
+port::Task<Reply> check_and_write(RequestContext* context, cluster::StoreCheck check,
+                                  cluster::ReadDirectory now) {
+  cluster::SharedStorageService& storage = context->parts().shared_storage;
+  if (codec::state_of(now.directory.stores.by_name.at(check.name)).fork != storage.parts().fork) {
+    co_return cluster::invalid_field(
+        "the store's folder belongs to the original of this fork: give a "
+        "URL to 'ostraka store alter'");
+  }
+  Reply reply = co_await write_with_findings(context, check, std::move(now));
+  // The result of the check stays for a request that will be repeated.
+  const bool is_repeated =
+      !reply.has_value() && (reply.error().code == base::ErrorCode::stale_epoch ||
+                             reply.error().code == base::ErrorCode::busy);
+  if (!is_repeated) {
+    storage.checks().forget(check);
+    storage.collect_soon();
+  }
+  co_return reply;
+}
+
+}  // namespace
+
+Reply list_stores(const RequestContext& /*context*/, const model::Directory& directory) {
+  return stores_text(directory);
+}
+
+port::Task<Reply> add_store(RequestContext* context, std::string body, cluster::ReadDirectory now) {
+  OSTRAKA_CO_ASSIGN(const model::ObjectStoreRecord store,
+                    parse_store(*context, body, now.directory.stores));
+  const cluster::StoreCheck check{.name = name_in(body),
+                                  .location = {.url = store.url, .folder = store.folder}};
+  now.directory.stores.by_name[check.name] = store;
+  co_return co_await check_and_write(context, check, std::move(now));
+}
+
+port::Task<Reply> alter_store(RequestContext* context, std::string body,
+                              cluster::ReadDirectory now) {
+  const cluster::SharedStorageParts& storage = context->parts().shared_storage.parts();
   const auto store = now.directory.stores.by_name.find(name_in(body));
   if (store == now.directory.stores.by_name.end()) {
-    on_reply(not_found_error("store", name_in(body)));
-  } else if (!storage.may_record_state()) {
-    on_reply(needs_store_changes("'store alter'"));
-  } else if (const auto check = alter_store(store->second, body, storage.fork.value_or(0));
-             !check.has_value()) {
-    on_reply(std::unexpected(check.error()));
-  } else if (check->has_value()) {
-    check_and_write(**check, std::move(now), std::move(on_reply));
-  } else {
-    write(now, std::move(on_reply));
+    co_return not_found_error("store", name_in(body));
   }
+  if (!storage.may_record_state()) {
+    co_return cluster::version_error(model::kClusterVersionStoreChanges, "'store alter' needs");
+  }
+  OSTRAKA_CO_ASSIGN(const auto check,
+                    apply_store_change(store->second, body, storage.fork.value_or(0)));
+  if (check.has_value()) {
+    co_return co_await check_and_write(context, *check, std::move(now));
+  }
+  co_return co_await write_stores(context, std::move(now));
 }
 
-void StoreRequests::check_and_write(const cluster::StoreCheck& check, cluster::ReadDirectory now,
-                                    OnReply on_reply) {
-  cluster::SharedStorageService& storage = context_.parts().shared_storage;
-  if (codec::state_of(now.directory.stores.by_name.at(check.name)).fork != storage.parts().fork) {
-    on_reply(
-        cluster::invalid_field("the store's folder belongs to the original of this fork: give a "
-                               "URL to 'ostraka store alter'"));
-    return;
-  }
-  // The result of the check stays for a request that will be repeated.
-  auto reply = [&storage, alive = context_.alive(), check,
-                done = std::move(on_reply)](base::Result<std::string> answer) mutable {
-    const bool is_repeated =
-        !answer.has_value() && (answer.error().code == base::ErrorCode::stale_epoch ||
-                                answer.error().code == base::ErrorCode::busy);
-    if (!alive.expired() && !is_repeated) {
-      storage.checks().forget(check);
-      storage.collect_soon();
-    }
-    done(std::move(answer));
-  };
-  storage.checks().run(
-      check, [this, &storage, name = check.name, changed = std::move(now),
-              done = std::move(reply)](const base::Result<cluster::StoreFindings>& found) mutable {
-        const base::Status recorded = found.has_value()
-                                          ? record_findings(*found, name, changed.directory)
-                                          : std::unexpected(found.error());
-        if (!storage.parts().may_record_state()) {
-          changed.directory.stores.by_name.at(name).state.clear();
-        }
-        recorded.has_value() ? write(changed, std::move(done))
-                             : done(std::unexpected(recorded.error()));
-      });
-}
-
-void StoreRequests::remove(const std::string& body, cluster::ReadDirectory now, OnReply on_reply) {
+port::Task<Reply> remove_store(RequestContext* context, std::string body,
+                               cluster::ReadDirectory now) {
   const std::string name = name_in(body);
   const auto store = now.directory.stores.by_name.extract(name);
   if (store.empty()) {
-    on_reply(not_found_error("store", name));
-  } else if (const auto users = keyspaces_in_store(now.directory, name); !users.empty()) {
-    on_reply(cluster::invalid_field(
-        fmt::format("keyspace '{}' has its data in the store '{}'", users.front(), name)));
-  } else if (!store.mapped().dropped.empty() && !has_flag(body, "force")) {
-    on_reply(cluster::invalid_field(
+    co_return not_found_error("store", name);
+  }
+  if (const auto users = keyspaces_in_store(now.directory, name); !users.empty()) {
+    co_return cluster::invalid_field(
+        fmt::format("keyspace '{}' has its data in the store '{}'", users.front(), name));
+  }
+  if (!store.mapped().dropped.empty() && !has_flag(body, "force")) {
+    co_return cluster::invalid_field(
         fmt::format("the tables of dropped keyspaces are still being "
                     "deleted: try again after the store's --keep-unused, or leave them in "
                     "{}/{} with --force",
-                    store.mapped().url, store.mapped().folder)));
-  } else {
-    write(now, std::move(on_reply));  // the marker stays, because a copy of the cluster may need it
+                    store.mapped().url, store.mapped().folder));
   }
+  // The marker stays, because a copy of the cluster may need it.
+  co_return co_await write_stores(context, std::move(now));
 }
 
 }  // namespace ostraka::admin

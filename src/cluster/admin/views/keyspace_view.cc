@@ -4,13 +4,12 @@
 #include "cluster/directory/key_text.h"
 #include "cluster/directory/keyspace_definition.h"
 #include "cluster/directory/primary_backup_shards.h"
-#include "cluster/directory/replication_definition.h"
+#include "cluster/keyspace_settings/settings.h"
 #include "cluster/migration/migration_run.h"
 #include "cluster/placement/overview.h"
 #include "codec/cluster/migration_fence.h"
 #include "codec/cluster/position.h"
 #include "model/replication_descriptor.h"
-#include "model/replication_names.h"
 #include "routing/leaderless/membership/layout.h"
 
 #include <fmt/format.h>
@@ -47,10 +46,11 @@ Json view_of_move(const model::KeyspaceRecord& keyspace, const codec::MigrationP
   }
   const bool ends_unsharded =
       cluster::targets_meta_shard(keyspace.phase) != progress.is_rolled_back;
-  return {{"to", text_of(ends_unsharded ? model::Partition::unsharded : keyspace.partition)},
-          {"step", step},
-          {"keys", progress.keys},
-          {"bytes", progress.bytes}};
+  return {
+      {"to", cluster::text_of(ends_unsharded ? model::Partition::unsharded : keyspace.partition)},
+      {"step", step},
+      {"keys", progress.keys},
+      {"bytes", progress.bytes}};
 }
 
 // None for a keyspace without a ring.
@@ -96,82 +96,12 @@ std::vector<std::string> take_broken_links(placement::ShardInfo& shard,
 
 }  // namespace
 
-const char* text_of(model::Partition partition) {
-  switch (partition) {
-    case model::Partition::unsharded:
-      return "whole";
-    case model::Partition::range:
-      return "range";
-    case model::Partition::slots:
-      return "slots";
-    case model::Partition::ring:
-      return "ring";
-  }
-  return "unknown";
-}
-
-const char* partition_text(const model::KeyspaceRecord& keyspace) {
-  return !model::descriptor_of(keyspace.replication).has_shards ? "ring"
-                                                                : text_of(keyspace.partition);
-}
-
 Json view_of_unsharded(std::uint32_t database) {
   return {{"name", std::to_string(database)}, {"database", database}, {"partition", "whole"}};
 }
 
 Json definition_of(const model::KeyspaceRecord& keyspace) {
-  Json definition{{"name", keyspace.name},
-                  {"database", keyspace.database},
-                  {"partition", partition_text(keyspace)},
-                  {"replicas", keyspace.replicas},
-                  {"spread", keyspace.spread},
-                  {"prefer_leader", keyspace.prefer_leader},
-                  {"split_bytes", keyspace.split_bytes},
-                  {"split_ops", keyspace.split_ops},
-                  {"history_ms", keyspace.history_ms},
-                  {"commit_wait_ms", keyspace.commit_wait_ms},
-                  {"pipeline_order", model::pipeline_order_name(keyspace)},
-                  {"reads", cluster::text_of(keyspace.reads)}};
-  model::for_each_field(keyspace.replication, [&definition](const char* field, const auto& value) {
-    definition[field] = value;
-  });
-  if (const model::Sites& sites = keyspace.sites; sites.is_multi_leader()) {
-    definition["replication"] = model::kMultiLeaderName;
-    definition["site"] = sites.local.name;
-    definition["sites"] = sites.names;
-    definition["topology"] = model::name_of(sites.topology);
-    definition["conflict"] = model::name_of(sites.local.policy);
-    if (sites.local.policy == model::ConflictPolicy::site_priority) {
-      definition["site_rank"] = sites.local.rank + 1;
-    }
-    definition["site_retention_ms"] = std::uint64_t{sites.local.retention_s} * 1000;
-  }
-  if (keyspace.engine != 0) {
-    definition["engine"] = cluster::engine_name_of(keyspace);
-  }
-  if (keyspace.member_order == model::MemberOrder::redis) {
-    definition["member_order"] = "redis";
-  }
-  if (!keyspace.store.empty()) {
-    definition["storage"] = "shared";
-    definition["store"] = keyspace.store;
-  }
-  if (keyspace.split_tags) {
-    definition["split_tags"] = true;
-  }
-  if (!keyspace.zone_replicas.empty()) {
-    definition["zone_replicas"] = keyspace.zone_replicas;
-  }
-  if (!keyspace.read_replicas.empty()) {
-    definition["read_replicas"] = keyspace.read_replicas;
-  }
-  if (keyspace.changes_ms != 0) {
-    definition["changes_ms"] = keyspace.changes_ms;
-  }
-  if (keyspace.api == model::KeyspaceApi::etcd) {
-    definition["api"] = "etcd";
-    definition["compact_after_ms"] = keyspace.compact_after_ms;
-  }
+  Json definition = cluster::keyspace_settings::view_of(keyspace);
   if (const auto progress = codec::decode_progress(keyspace.progress); progress.has_value()) {
     definition["move"] = view_of_move(keyspace, *progress);
   }

@@ -19,9 +19,6 @@ namespace ostraka::admin {
 
 using NameOfNode = std::function<std::string(model::NodeId)>;
 
-[[nodiscard]] const char* text_of(model::Partition partition);
-// The same, or "ring" for a leaderless keyspace.
-[[nodiscard]] const char* partition_text(const model::KeyspaceRecord& keyspace);
 // The view of one of databases 0 to 15 that has no keyspace of its own.
 [[nodiscard]] nlohmann::ordered_json view_of_unsharded(std::uint32_t database);
 // The keyspace's definition, with its progress if it is being resharded.

@@ -3,7 +3,7 @@
 
 #include "cluster/admin/views/keyspace_view.h"
 #include "cluster/directory/keyspace_definition.h"
-#include "cluster/directory/replication_definition.h"
+#include "cluster/keyspace_settings/settings.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -15,6 +15,7 @@
 namespace ostraka::admin {
 namespace {
 
+using Json = nlohmann::ordered_json;
 using model::BackupMode;
 using model::ReplicationKind;
 using ::testing::HasSubstr;
@@ -22,7 +23,7 @@ using ::testing::HasSubstr;
 base::Result<cluster::KeyspaceDefinition> replicated_by(const std::string& kind,
                                                         const std::string& more) {
   return cluster::parse_keyspace(
-      R"({"name":"a","database":17,"replication":")" + kind + '"' + more + "}", 3);
+      Json::parse(R"({"name":"a","database":17,"replication":")" + kind + '"' + more + "}"), 3);
 }
 
 model::KeyspaceRecord record_replicated_by(const std::string& kind, const std::string& more = "") {
@@ -37,7 +38,7 @@ std::string refusal_of_kind(const std::string& kind, const std::string& more) {
 }
 
 TEST(ReplicationDefinition, WhatIsLeftOutHasItsUsualValue) {
-  const auto plain = cluster::parse_keyspace(R"({"name":"a","database":17})", 3);
+  const auto plain = cluster::parse_keyspace(Json::parse(R"({"name":"a","database":17})"), 3);
   ASSERT_TRUE(plain.has_value());
   EXPECT_EQ(plain->record.partition, model::Partition::slots);
   EXPECT_EQ(plain->record, record_replicated_by("consensus"));
@@ -83,14 +84,15 @@ TEST(ReplicationDefinition, WhatDoesNotGoTogetherIsNamed) {
 
 TEST(ReplicationDefinition, TheKindStaysAndTheReplicationFactorMustStillFit) {
   const auto refusal = [](const model::KeyspaceRecord& record, const std::string& field) {
-    const auto altered = cluster::alter_keyspace(R"({"name":"a",)" + field + "}", record);
+    const auto altered =
+        cluster::alter_keyspace(Json::parse(R"({"name":"a",)" + field + "}"), record);
     return altered.has_value() ? "taken" : altered.error().context;
   };
   const auto backups = record_replicated_by("primary-backup", R"(,"sync":2,"replicas":3)");
   EXPECT_THAT(refusal(backups, R"("replication":"chain")"), HasSubstr("cannot change"));
   EXPECT_THAT(refusal(backups, R"("replicas":2)"), HasSubstr("'sync' is 2"));
   EXPECT_THAT(refusal(backups, R"("write_quorum":2)"), HasSubstr("leaderless"));
-  const auto more = cluster::alter_keyspace(R"({"name":"a","replicas":4})", backups);
+  const auto more = cluster::alter_keyspace(Json::parse(R"({"name":"a","replicas":4})"), backups);
   ASSERT_TRUE(more.has_value());
   EXPECT_EQ(more->replication, backups.replication);
   const auto quorums = record_replicated_by("leaderless");
@@ -99,8 +101,9 @@ TEST(ReplicationDefinition, TheKindStaysAndTheReplicationFactorMustStillFit) {
 
 TEST(ReplicationDefinition, OlderClustersKeepConsensusOnly) {
   const model::ClusterVersion older(2);
-  EXPECT_TRUE(cluster::check_served({}, older).has_value());
-  const base::Status refused = cluster::check_served({.kind = ReplicationKind::chain}, older);
+  using cluster::keyspace_settings::check_record_version;
+  EXPECT_TRUE(check_record_version(record_replicated_by("consensus"), older).has_value());
+  const base::Status refused = check_record_version(record_replicated_by("chain"), older);
   ASSERT_FALSE(refused.has_value());
   EXPECT_THAT(refused.error().context, HasSubstr("cluster version 3"));
 }

@@ -1,6 +1,7 @@
 #include "cluster/standby/follow/keyspace_plan.h"
 
 #include "cluster/directory/primary_backup_shards.h"
+#include "cluster/keyspace_settings/settings.h"
 #include "cluster/shared_storage/store_definition.h"
 #include "cluster/standby/follow/drop_keyspaces.h"
 #include "cluster/standby/follow/settings_plan.h"
@@ -274,10 +275,9 @@ cluster::KeyspaceDefinition copy_definition(const FollowedKeyspace& source, std:
                                          .split_points = {},
                                          .is_for_restore = model::starts_closed(source.record.id)};
   model::KeyspaceRecord& record = definition.record;
-  record.spread = {"zone"};
-  record.prefer_leader.clear();
-  record.zone_replicas.clear();
-  record.read_replicas.clear();
+  model::KeyspaceRecord defaults;
+  defaults.spread = cluster::usual_spread();
+  cluster::keyspace_settings::copy(cluster::keyspace_settings::Standby::own, defaults, record);
   record.phase = model::MigrationPhase::serving;
   // The last step of a resharding makes the meta shard refuse the database. This starts it.
   record.progress = record.database < router::kDefaultDatabases

@@ -1,20 +1,11 @@
-// The keyspace flags `--history` (MVCC retention), `--changes`, `--commit-wait` and
-// `--compact-after`, and their display.
+// Prints the settings of a keyspace as text.
 #pragma once
 
-#include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
-#include <cstdint>
-#include <optional>
 #include <string>
 
 namespace ostraka::cli {
-
-void declare_history(CLI::App& app, std::optional<std::uint64_t>& history_ms);
-void declare_changes(CLI::App& app, std::optional<std::uint64_t>& changes_ms);
-void declare_commit_wait(CLI::App& app, std::optional<std::uint64_t>& wait_ms);
-void declare_compact_after(CLI::App& app, std::optional<std::uint64_t>& age_ms);
 
 // The retention as "1h" or "off". `keyspace` is the server's JSON description.
 [[nodiscard]] std::string history_cell(const nlohmann::ordered_json& keyspace);
@@ -26,5 +17,15 @@ void print_change_stream(const nlohmann::ordered_json& keyspace);
 void print_commit_wait(const nlohmann::ordered_json& keyspace);
 // Prints one line for an etcd keyspace.
 void print_compaction(const nlohmann::ordered_json& keyspace);
+// Prints one line if the server's description of a keyspace mentions a size limit.
+void print_size_limit(const nlohmann::ordered_json& keyspace);
+// Prints nothing for a keyspace without replicas by zone.
+void print_zones(const nlohmann::ordered_json& keyspace);
+
+// "consensus", "primary-backup (protection)", "leaderless (R=2 W=2, siblings)"
+[[nodiscard]] std::string replication_cell(const nlohmann::ordered_json& keyspace);
+
+// Prints nothing if the server reports no guarantees.
+void print_guarantees(const nlohmann::ordered_json& keyspace);
 
 }  // namespace ostraka::cli

@@ -1,0 +1,284 @@
+#include "cluster/admin/api/keyspace_changes.h"
+
+#include "cluster/admin/api/database_requests.h"
+#include "cluster/admin/api/standby_guard.h"
+#include "cluster/admin/views/keyspace_view.h"
+#include "cluster/directory/definition_fields.h"
+#include "cluster/directory/keyspace_definition.h"
+#include "cluster/directory/primary_backup_shards.h"
+#include "cluster/directory/sites_definition.h"
+#include "cluster/keyspace_settings/settings.h"
+#include "cluster/shared_storage/store_definition.h"
+#include "codec/command/cache_text.h"
+#include "model/cache_lookup.h"
+#include "model/replication_descriptor.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+namespace ostraka::admin {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+constexpr const char* kLimitField = "maxmemory";
+constexpr const char* kPolicyField = "maxmemory_policy";
+
+// Removes the two fields.
+base::Result<cluster::CacheChange> take_cache_change(Json& fields) {
+  cluster::CacheChange change;
+  if (fields.contains(kLimitField)) {
+    OSTRAKA_ASSIGN(change.bytes,
+                   cluster::number_field(fields, kLimitField, 0, 0, codec::kCacheBytesMax));
+  }
+  if (const auto policy = fields.find(kPolicyField); policy != fields.end()) {
+    change.policy = policy->is_string() ? codec::parse_eviction_policy(policy->get<std::string>())
+                                        : std::nullopt;
+    if (!change.policy.has_value()) {
+      return cluster::invalid_field(
+          fmt::format("'{}' must be one of {}", kPolicyField, codec::kEvictionPolicyNames));
+    }
+  }
+  fields.erase(kLimitField);
+  fields.erase(kPolicyField);
+  return change;
+}
+
+// A value that the database already has is accepted for any kind of keyspace.
+base::Status check_size_limit(const RequestContext& context, const KeyspaceRequest& request,
+                              const model::KeyspaceRecord& record,
+                              const model::Directory& directory) {
+  if (!request.size_limit.has_value()) {
+    return {};
+  }
+  const model::CacheLimit old =
+      request.creates ? model::CacheLimit()
+                      : model::cache_record_of(directory, model::cache_id_of(record)).limit;
+  if (request.size_limit->applied_to(old) == old) {
+    return {};
+  }
+  const bool is_unsharded = record.partition == model::Partition::unsharded;
+  OSTRAKA_TRY(cluster::check_cache_change(is_unsharded ? nullptr : &record, context.version()));
+  return request.size_limit->applied_to(old).policy == model::EvictionPolicy::noeviction
+             ? base::Status()
+             : cluster::check_holds_no_store(directory, record.database,
+                                             cluster::DatabaseChange::eviction);
+}
+
+base::Status admit_keyspace(const model::Directory& directory, model::KeyspaceRecord& record) {
+  for (const model::KeyspaceRecord& other : directory.keyspaces) {
+    if (other.name == record.name || other.database == record.database) {
+      return base::fail(base::ErrorCode::already_exists,
+                        fmt::format("keyspace '{}' has this name or database number: it is "
+                                    "database {}",
+                                    other.name, other.database));
+    }
+  }
+  OSTRAKA_TRY(cluster::check_sites(directory, record));
+  OSTRAKA_TRY(cluster::check_store_exists(directory, record));
+  OSTRAKA_TRY(fit_to_standby(directory, record));
+  return cluster::assign_database(directory, record);
+}
+
+KeyspacePlan plan_to_add(const cluster::NewKeyspace& added, std::size_t replicas) {
+  KeyspacePlan plan{.record = added.record,
+                    .view = {{"name", added.record.name},
+                             {"database", added.record.database},
+                             {"partition", cluster::partition_text(added.record)},
+                             {"replicas", replicas},
+                             {"shards", added.shards.size()},
+                             {"history_ms", added.record.history_ms}}};
+  plan.change.put(added.record);
+  for (const model::ShardRecord& shard : added.shards) {
+    plan.change.put(shard);
+    plan.new_shards.push_back(shard.id);
+  }
+  return plan;
+}
+
+base::Result<KeyspacePlan> plan_create(const RequestContext& context,
+                                       const KeyspaceRequest& request,
+                                       model::Directory& directory) {
+  const RequestContext::Parts& parts = context.parts();
+  OSTRAKA_TRY(check_may_create(directory));
+  OSTRAKA_ASSIGN(
+      cluster::KeyspaceDefinition definition,
+      cluster::parse_keyspace(request.fields, parts.store.members().size(), directory.settings));
+  model::KeyspaceRecord& record = definition.record;
+  OSTRAKA_TRY(check_size_limit(context, request, record, directory));
+  OSTRAKA_TRY(cluster::adapt_to_version(record, context.version(), /*is_new=*/true));
+  OSTRAKA_TRY(admit_keyspace(directory, record));
+  if (!model::descriptor_of(record.replication).has_shards) {
+    OSTRAKA_ASSIGN(const std::size_t replicas, parts.rings.init_keyspace(record, directory));
+    return plan_to_add({.record = record, .shards = {}}, replicas);
+  }
+  OSTRAKA_ASSIGN(const auto members, parts.controller.choose_initial_members(
+                                         directory, record, definition.split_points.size() + 1));
+  OSTRAKA_TRY(cluster::check_initial_members(record, members.front().size()));
+  if (record.sites.is_multi_leader()) {
+    record.sites.local.created_ms = parts.router.log_time_now().as_milliseconds();
+  }
+  return plan_to_add(cluster::add_keyspace(directory, definition, members), members.front().size());
+}
+
+// The view has the settings that the current nodes cannot satisfy.
+base::Result<KeyspacePlan> plan_alter(const RequestContext& context, const KeyspaceRequest& request,
+                                      const model::KeyspaceRecord& before,
+                                      model::Directory& directory) {
+  OSTRAKA_TRY(check_size_limit(context, request, before, directory));
+  if (request.size_limit.has_value() && request.fields.size() == 1) {
+    return plan_show(context, request.name, directory);
+  }
+  OSTRAKA_ASSIGN(model::KeyspaceRecord after, cluster::alter_keyspace(request.fields, before));
+  OSTRAKA_ASSERT(after.id == before.id && after.database == before.database &&
+                     after.partition == before.partition,
+                 "altering a keyspace does not move its keys");
+  OSTRAKA_TRY(cluster::check_sites(directory, after));
+  OSTRAKA_TRY(cluster::adapt_to_version(after, context.version(), /*is_new=*/false));
+  OSTRAKA_TRY(check_may_alter(directory, before, after));
+  KeyspacePlan plan{.record = after, .view = definition_of(after)};
+  plan.change.put(after);
+  if (after.changes_ms < before.changes_ms || after.history_ms < before.history_ms) {
+    plan.change.set_frees_space();
+  }
+  *std::ranges::find(directory.keyspaces, after.id, &model::KeyspaceRecord::id) = after;
+  plan.view["shortcomings"] =
+      placement_problems_of(after, context.parts().controller.cluster_info_of(directory),
+                            std::bind_front(&RequestContext::name_of, &context));
+  return plan;
+}
+
+KeyspacePlan unsharded_database(const RequestContext& context, std::uint32_t database) {
+  KeyspacePlan plan{.record = {}, .view = view_of_unsharded(database)};
+  plan.record.database = database;
+  plan.record.partition = model::Partition::unsharded;
+  plan.record.history_ms = static_cast<std::uint64_t>(
+      context.parts().store.find(model::kMetaShard)->state_machine().history_ms());
+  return plan;
+}
+
+base::Result<KeyspacePlan> plan_alter_unsharded(const RequestContext& context,
+                                                const KeyspaceRequest& request,
+                                                std::uint32_t database,
+                                                const model::Directory& directory) {
+  KeyspacePlan plan = unsharded_database(context, database);
+  OSTRAKA_TRY(check_size_limit(context, request, plan.record, directory));
+  const std::size_t retentions =
+      request.fields.count("history_ms") + request.fields.count("changes_ms");
+  if (retentions > 0) {
+    OSTRAKA_TRY(check_may_alter_unsharded(directory));
+  }
+  const bool has_other_settings = request.fields.size() > retentions + 1;
+  if (has_other_settings || (retentions == 0 && !request.size_limit.has_value())) {
+    return cluster::invalid_field(fmt::format(
+        "database {} is unsharded and is on every node: shard it with 'partition' range or slots",
+        database));
+  }
+  OSTRAKA_TRY(cluster::keyspace_settings::read(request.fields, plan.record));
+  return plan;
+}
+
+base::Result<KeyspacePlan> plan_reshard(const RequestContext& context,
+                                        const KeyspaceRequest& request, std::uint32_t database,
+                                        model::Directory& directory) {
+  cluster::DirectoryChange change;
+  OSTRAKA_ASSIGN(const auto record,
+                 plan_migration(context, request.fields, database, directory, change));
+  if (!record.has_value()) {
+    return unsharded_database(context, database);
+  }
+  if (!change.empty()) {
+    OSTRAKA_TRY(check_may_reshard(directory));
+  }
+  return KeyspacePlan{
+      .record = *record, .view = definition_of(*record), .change = std::move(change)};
+}
+
+// The directory keeps the records of removed nodes, so the members select among them.
+Json etcd_urls_of(const std::string& keyspace, const model::Directory& directory,
+                  const std::vector<model::Member>& members) {
+  Json urls = Json::array();
+  for (const model::NodeRecord& node : directory.nodes) {
+    const auto url = node.etcd_urls.find(keyspace);
+    if (url != node.etcd_urls.end() &&
+        std::ranges::find(members, node.id, &model::Member::id) != members.end()) {
+      urls.push_back(url->second);
+    }
+  }
+  return urls;
+}
+
+}  // namespace
+
+const model::KeyspaceRecord* find_keyspace(const model::Directory& directory,
+                                           const std::string& name) {
+  const std::optional<std::uint32_t> number = default_database_named(directory, name);
+  const auto at = std::ranges::find_if(directory.keyspaces, [&](const model::KeyspaceRecord& each) {
+    return number.has_value() ? each.database == *number : each.name == name;
+  });
+  return at == directory.keyspaces.end() ? nullptr : &*at;
+}
+
+base::Result<KeyspaceRequest> parse_keyspace_request(const std::string& body, bool creates,
+                                                     model::ClusterVersion version) {
+  // Copying a value recurses into it. No valid field is nested this deeply.
+  constexpr int kDepthMax = 8;
+  const auto keep = [](int depth, Json::parse_event_t, const Json&) { return depth <= kDepthMax; };
+  KeyspaceRequest request{.name = {},
+                          .fields = Json::parse(body, keep, /*allow_exceptions=*/false),
+                          .creates = creates};
+  request.name = cluster::text_field(request.fields, "name").value_or("");
+  if (request.sets(kLimitField) || request.sets(kPolicyField)) {
+    OSTRAKA_ASSIGN(request.size_limit, take_cache_change(request.fields));
+    if (request.reshards()) {
+      return cluster::invalid_field(
+          "a database keeps its size limit when it is resharded: set it separately");
+    }
+  }
+  OSTRAKA_TRY(cluster::keyspace_settings::check_request_version(request.fields, version));
+  return request;
+}
+
+base::Result<KeyspacePlan> plan_change(const RequestContext& context,
+                                       const KeyspaceRequest& request,
+                                       model::Directory& directory) {
+  if (request.creates) {
+    return plan_create(context, request, directory);
+  }
+  const std::optional<std::uint32_t> database = default_database_named(directory, request.name);
+  if (database.has_value() && request.reshards()) {
+    return plan_reshard(context, request, *database, directory);
+  }
+  if (const model::KeyspaceRecord* const keyspace = find_keyspace(directory, request.name)) {
+    return plan_alter(context, request, *keyspace, directory);
+  }
+  if (database.has_value()) {
+    return plan_alter_unsharded(context, request, *database, directory);
+  }
+  return not_found_error("keyspace", request.name);
+}
+
+base::Result<KeyspacePlan> plan_show(const RequestContext& context, const std::string& name,
+                                     const model::Directory& directory) {
+  const model::KeyspaceRecord* const keyspace = find_keyspace(directory, name);
+  if (keyspace == nullptr) {
+    if (const auto database = default_database_named(directory, name); database.has_value()) {
+      return unsharded_database(context, *database);
+    }
+    return not_found_error("keyspace", name);
+  }
+  const RequestContext::Parts& parts = context.parts();
+  Json view = view_of(*keyspace, directory, parts.reports.heard(),
+                      parts.controller.cluster_info_of(directory),
+                      std::bind_front(&RequestContext::name_of, &context));
+  parts.rings.add_to_keyspace(*keyspace, view);
+  if (keyspace->api == model::KeyspaceApi::etcd) {
+    view["etcd_urls"] = etcd_urls_of(keyspace->name, directory, parts.store.members());
+  }
+  return KeyspacePlan{.record = *keyspace, .view = std::move(view)};
+}
+
+}  // namespace ostraka::admin

@@ -1,0 +1,54 @@
+// Parses a request about one keyspace, validates all of it, and plans its changes. Nothing here
+// changes the cluster; keyspace_requests.cc carries out the plan.
+//
+// Threads: one reactor.
+#pragma once
+
+#include "cluster/admin/api/request_context.h"
+#include "cluster/caches/cache_rules.h"
+#include "model/directory.h"
+
+#include <nlohmann/json.hpp>
+
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace ostraka::admin {
+
+struct KeyspaceRequest {
+  std::string name;
+  nlohmann::ordered_json fields = {};  // without those of the size limit
+  std::optional<cluster::CacheChange> size_limit = {};
+  bool creates = false;
+
+  [[nodiscard]] bool sets(const char* field) const { return fields.contains(field); }
+  [[nodiscard]] bool reshards() const { return !creates && sets("partition"); }
+};
+
+struct KeyspacePlan {
+  // After the change. An unsharded database has a record only here, with the partition `unsharded`.
+  model::KeyspaceRecord record;
+  nlohmann::ordered_json view;  // the reply, without what the shards report
+  cluster::DirectoryChange change = {};
+  std::vector<model::ShardId> new_shards = {};
+};
+
+// `name` may be the number of a database from 0 to 15. Null for an unsharded database.
+[[nodiscard]] const model::KeyspaceRecord* find_keyspace(const model::Directory& directory,
+                                                         const std::string& name);
+
+[[nodiscard]] base::Result<KeyspaceRequest> parse_keyspace_request(const std::string& body,
+                                                                   bool creates,
+                                                                   model::ClusterVersion version);
+
+// For keyspace/create and keyspace/alter. Allocates identifiers from `directory`.
+[[nodiscard]] base::Result<KeyspacePlan> plan_change(const RequestContext& context,
+                                                     const KeyspaceRequest& request,
+                                                     model::Directory& directory);
+// A plan that changes nothing, with the view of keyspace/show.
+[[nodiscard]] base::Result<KeyspacePlan> plan_show(const RequestContext& context,
+                                                   const std::string& name,
+                                                   const model::Directory& directory);
+
+}  // namespace ostraka::admin
