@@ -227,7 +227,11 @@ base::Status adapt_to_version(model::KeyspaceRecord& record, model::ClusterVersi
       record.api == model::KeyspaceApi::redis) {
     record.pipeline_order = PipelineOrder::connection;
   }
-  if (record.pipeline_order == model::implied_pipeline_order(record.database)) {
+  // Unless database 0 is being sharded, 0 in a new record means that assign_database() follows.
+  const bool is_unassigned =
+      is_new && record.database == 0 && record.phase == model::MigrationPhase::serving;
+  const std::uint32_t database = is_unassigned ? kDatabaseMax : record.database;
+  if (record.pipeline_order == model::implied_pipeline_order(database)) {
     record.pipeline_order = PipelineOrder::implied;
   }
   return keyspace_settings::check_record_version(record, version);

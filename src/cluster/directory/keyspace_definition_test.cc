@@ -108,6 +108,13 @@ TEST(KeyspaceDefinition, AnOldClusterNamesTheVersionThatASettingNeeds) {
   }
 }
 
+TEST(KeyspaceDefinition, AnAssignedDatabaseNumberDoesNotChangeThePipelineOrder) {
+  auto record = parse_text(R"({"name":"a","storage":"shared","store":"s"})", 3).value().record;
+  ASSERT_TRUE(adapt_to_version(record, model::kClusterVersionNewest, true).has_value());
+  ASSERT_TRUE(assign_database({}, record).has_value());
+  EXPECT_EQ(model::pipeline_order_of(record), model::PipelineOrder::connection);
+}
+
 TEST(KeyspaceDefinition, ARangeIsSplitAtTheGivenKeys) {
   const auto definition = parse_text(
       R"({"name":"orders","database":17,"partition":"range","replicas":5,"spread":["zone"],)"
