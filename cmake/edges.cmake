@@ -111,10 +111,11 @@ ostraka_edges(cluster 5a base codec storage/kv routing/leaderless model replicat
               cluster/placement port protocol/core protocol/engines replication/replica
               routing/router replication/replica_store routing/txn storage/tables
               platform/object_store)
+ostraka_edges(cluster/link 5a base model port codec)
 ostraka_edges(cluster/standby 5a base model port codec codec/etcd routing/router routing/changes
-              gateway/resp cluster)
+              gateway/resp cluster cluster/link)
 ostraka_edges(cluster/multi_leader 5a base model port codec storage/crdt routing/router
-              routing/changes cluster/standby)
+              routing/changes cluster/link)
 ostraka_edges(cluster/admin 5a base cluster codec gateway/http gateway/memory gateway/resp
               routing/leaderless model replication/peer cluster/placement port replication/replica
               routing/router replication/replica_store routing/changes cluster/standby
@@ -126,7 +127,7 @@ ostraka_edges(node 5a cluster/web_console base model protocol/core protocol/quor
               storage/versioned storage/kv replication/replica replication/replica_store
               routing/router gateway/memory gateway/resp gateway/http routing/leaderless routing/txn
               cluster cluster/admin codec/etcd gateway/grpc gateway/etcd routing/changes
-              cluster/standby cluster/multi_leader gateway/auth storage/tables)
+              cluster/standby cluster/multi_leader gateway/auth storage/tables cluster/link)
 ostraka_edges(lab/core 5b base)
 ostraka_edges(lab/testing 5b base)
 ostraka_edges(sim 5b base model protocol/core protocol/quorum port protocol/raft

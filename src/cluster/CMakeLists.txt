@@ -72,7 +72,6 @@ ostraka_module(
     reports/node_reports.cc
     reports/shard_report.cc
     reports/shard_reports.cc
-    router_calls.cc
     rpc/admin_frame.cc
     rpc/admin_service.cc
     shared_storage/shared_storage_service.cc
@@ -162,7 +161,6 @@ ostraka_module(
     reports/node_reports.h
     reports/shard_report.h
     reports/shard_reports.h
-    router_calls.h
     rpc/admin_frame.h
     rpc/admin_service.h
     shared_storage/parts.h

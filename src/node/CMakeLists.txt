@@ -224,6 +224,7 @@ ostraka_module(
        routing/router gateway/memory gateway/resp gateway/http routing/leaderless routing/txn
        cluster cluster/admin codec/etcd gateway/grpc gateway/etcd routing/changes cluster/standby
        cluster/multi_leader gateway/auth storage/tables
+       cluster/link
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TEST_DEPS storage/backup platform/sim_ports platform/engine_memory platform/lua platform/http2
   FUZZ node_input_fuzz.cc lifecycle/discovery_fuzz.cc)

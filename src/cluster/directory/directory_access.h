@@ -16,7 +16,6 @@
 #include "model/directory.h"
 #include "port/executor.h"
 #include "port/task/task.h"
-#include "port/task/task_group.h"
 #include "replication/replica/replica.h"
 #include "replication/replica_store/store.h"
 #include "routing/router/router.h"
@@ -92,20 +91,15 @@ class LocalDirectory {
 
 class DirectoryAccess {
  public:
-  using OnRead = std::move_only_function<void(base::Result<ReadDirectory>)>;
-  using OnDone = std::move_only_function<void(base::Status)>;
-
   DirectoryAccess(port::Executor& executor, router::Router& router, store::Store& store,
                   LocalDirectory& local);
   ~DirectoryAccess();
   DirectoryAccess(const DirectoryAccess&) = delete;
   DirectoryAccess& operator=(const DirectoryAccess&) = delete;
 
-  void read(OnRead on_read);
+  port::Task<base::Result<ReadDirectory>> read();
   // `now`: the directory as read, with its next identifiers advanced as needed. Errors: stale_epoch
   // (the directory has changed: read it again), and the errors of a write.
-  void change(const ReadDirectory& now, const DirectoryChange& change, OnDone on_done);
-  port::Task<base::Result<ReadDirectory>> read();
   port::Task<base::Status> change(ReadDirectory now, DirectoryChange change);
 
   // Derives a change from the current directory, and may advance its next identifiers.
@@ -128,7 +122,6 @@ class DirectoryAccess {
   LocalDirectory& local_;
   std::vector<std::unique_ptr<router::Call>> calls_;  // outlive the session
   std::unique_ptr<router::Session> session_;
-  port::TaskGroup tasks_{executor_};  // of the callback forms
 };
 
 // The command that DirectoryAccess::change() sends to a meta shard at this cluster version.

@@ -6,6 +6,6 @@ ostraka_module(
   HEADERS host.h service.h status.h
   INTERNAL_HEADERS cell_feed.h clock_probe.h collector.h local_keyspace.h messages.h progress.h
                    puller.h source.h
-  DEPS base model port codec storage/crdt routing/router routing/changes cluster/standby
+  DEPS base model port codec storage/crdt routing/router routing/changes cluster/link
   TESTS progress_test.cc
   FUZZ site_formats_fuzz.cc)

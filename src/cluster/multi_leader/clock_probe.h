@@ -41,7 +41,7 @@ class ClockProbe {
 
   const Host& host_;
   const std::string neighbour_;
-  const std::unique_ptr<standby::Link> link_;
+  const std::unique_ptr<link::Link> link_;
   Timestamp local_latest_ = 0;
   Timestamp neighbour_latest_ = 0;
   std::optional<std::int64_t> offset_ms_;

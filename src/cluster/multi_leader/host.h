@@ -1,7 +1,7 @@
 // What multi-leader replication needs from its node. Ownership: all of it outlives the service.
 #pragma once
 
-#include "cluster/standby/link/link.h"
+#include "cluster/link/link.h"
 #include "model/cluster_version.h"
 #include "port/executor.h"
 #include "routing/router/cluster_router.h"
@@ -20,7 +20,7 @@ struct Host {
   router::ClusterRouter& router;
   std::function<bool()> leads_meta_shard;
   std::function<model::ClusterVersion()> cluster_version;
-  std::function<std::unique_ptr<standby::Link>()> make_link;  // for kSiteCommand
+  std::function<std::unique_ptr<link::Link>()> make_link;  // for kSiteCommand
   std::function<void(const std::string&)> warn;
 };
 

@@ -1,7 +1,7 @@
 #include "cluster/multi_leader/puller.h"
 
 #include "base/assert.h"
-#include "cluster/standby/versioned_key.h"
+#include "cluster/link/versioned_key.h"
 #include "port/task/wait.h"
 #include "storage/crdt/cell.h"
 
@@ -96,7 +96,7 @@ struct Puller::Session {
   port::Closure on_received;  // null during a commit
   // Not valid here yet. It is not replaced, because under load the latest is always ahead.
   std::optional<Knowledge> pending;
-  std::unique_ptr<standby::Link> link;
+  std::unique_ptr<link::Link> link;
 };
 
 Puller::Puller(const Host& host, const model::KeyspaceRecord& keyspace, std::string neighbour,
@@ -169,8 +169,8 @@ port::Task<base::Status> Puller::run_session(Duration pause) {
 
 port::Task<base::Result<std::int64_t>> Puller::load_progress() {
   const base::Result<std::string> results =
-      co_await local_.call(standby::versioned_read(progress_key(local_.id(), neighbour_)));
-  OSTRAKA_CO_ASSIGN(const standby::VersionedValue record, standby::versioned_value_of(results));
+      co_await local_.call(link::versioned_read(progress_key(local_.id(), neighbour_)));
+  OSTRAKA_CO_ASSIGN(const link::VersionedValue record, link::versioned_value_of(results));
   OSTRAKA_CO_ASSIGN(saved_, decode_link_progress(record.value));
   const std::uint64_t conflicts = std::max(progress_.conflicts, saved_.conflicts);
   progress_ = saved_;
@@ -217,8 +217,8 @@ port::Task<base::Status> Puller::merge_batch(Session* session) {
     pull(*session);
   }
   if (bytes != 0 || record != saved_) {
-    codec::CommandBuilder command = standby::compare_and_set(
-        progress_key(local_.id(), neighbour_), session->record_version, encode(record));
+    codec::CommandBuilder command = link::compare_and_set(progress_key(local_.id(), neighbour_),
+                                                          session->record_version, encode(record));
     add_merges(batch, local_.id(), neighbour_, host_.cluster_version(), command);
     batch.clear();  // the command has a copy of the cells
     const port::Completion<base::Result<std::string>> committed;
@@ -232,7 +232,7 @@ port::Task<base::Status> Puller::merge_batch(Session* session) {
 
 base::Status Puller::note_commit(Session& session, const LinkProgress& record,
                                  base::ByteView results) {
-  const std::optional<std::int64_t> version = standby::version_after_set(results);
+  const std::optional<std::int64_t> version = link::version_after_set(results);
   if (!version.has_value()) {
     return base::fail(ErrorCode::conflict, "another node has advanced the link");
   }

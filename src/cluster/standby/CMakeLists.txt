@@ -15,8 +15,6 @@ ostraka_module(
     follow/puller.cc
     follow/settings_plan.cc
     follow/staging.cc
-    link/link_connection.cc
-    link/resp_link.cc
     lock/etcd_client.cc
     lock/http_client.cc
     lock/lock_lease.cc
@@ -70,15 +68,11 @@ ostraka_module(
     sync/reply_holder.cc
     sync/sync_service.cc
     sync/timestamp_query.cc
-    versioned_key.cc
     roles/forked_role.cc
   HEADERS
     follow/drop_keyspaces.h
     follow/follower.h
     follow/follower_status.h
-    link/call.h
-    link/link.h
-    link/resp_link.h
     operations.h
     options.h
     pairing.h
@@ -96,7 +90,6 @@ ostraka_module(
     sync/mode.h
     roles/forked_role.h
     sync/sync_service.h
-    versioned_key.h
   INTERNAL_HEADERS
     consumer_groups.h
     follow/catalog_match.h
@@ -123,7 +116,6 @@ ostraka_module(
     roles/run.h
     roles/switchover.h
     roles/transitions.h
-    link/link_connection.h
     lock/etcd_client.h
     lock/http_client.h
     lock/lock_lease.h
@@ -150,7 +142,6 @@ ostraka_module(
     sync/timestamp_query.h
   TESTS
     follow/batches_test.cc
-    link/resp_link_test.cc
     lock/lock_test.cc
     source/messages_test.cc
     roles/role_formats_test.cc
@@ -162,4 +153,5 @@ ostraka_module(
     roles/role_formats_fuzz.cc
   TEST_DATA testdata
   TEST_DEPS platform/sim_ports
-  DEPS base model port codec codec/etcd routing/router routing/changes gateway/resp cluster)
+  DEPS base model port codec codec/etcd routing/router routing/changes gateway/resp cluster
+       cluster/link)

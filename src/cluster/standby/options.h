@@ -2,14 +2,14 @@
 // never in replicated state. Threads: values.
 #pragma once
 
+#include "cluster/link/login.h"
+
 #include <string>
 
 namespace ostraka::standby {
 
 struct Options {
-  // The Redis user as which this node logs in to the paired cluster. An empty password: no login.
-  std::string user = "default";
-  std::string password = {};
+  link::Login login = {};  // at the paired cluster and at other sites
   // The etcd user for the failover lock. Empty: no login.
   std::string lock_user = {};
   std::string lock_password = {};

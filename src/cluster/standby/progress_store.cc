@@ -50,13 +50,13 @@ port::Task<base::Status> ProgressStore::open() {
   }
 }
 
-port::Task<base::Result<VersionedValue>> ProgressStore::read_record() {
-  co_return versioned_value_of(
-      co_await client_.call(versioned_read(kProgressKey), executor_.now() + kProgressDeadline));
+port::Task<base::Result<link::VersionedValue>> ProgressStore::read_record() {
+  co_return link::versioned_value_of(co_await client_.call(link::versioned_read(kProgressKey),
+                                                           executor_.now() + kProgressDeadline));
 }
 
 port::Task<base::Status> ProgressStore::read_and_rewrite() {
-  OSTRAKA_CO_ASSIGN(const VersionedValue stored, co_await read_record());
+  OSTRAKA_CO_ASSIGN(const link::VersionedValue stored, co_await read_record());
   OSTRAKA_CO_ASSIGN(progress_, decode_progress(stored.value));
   version_ = stored.version;
   co_return co_await write([](Progress& /*unchanged*/) {});
@@ -96,7 +96,7 @@ port::Task<base::Status> ProgressStore::execute(Update update, std::string more)
   // Otherwise a primary could not end the pairing whose change log has filled its disk.
   const bool uses_reserve = more.empty() || codec::only_removes(more);
   codec::CommandBuilder command =
-      compare_and_set(kProgressKey, version_, encode(written), uses_reserve);
+      link::compare_and_set(kProgressKey, version_, encode(written), uses_reserve);
   if (!more.empty()) {
     command.add_all(std::exchange(more, {}));  // it may be large
   }
@@ -108,14 +108,14 @@ port::Task<base::Status> ProgressStore::execute(Update update, std::string more)
     }
     co_return std::unexpected(results.error());
   }
-  if (const std::optional<std::int64_t> version = version_after_set(*results)) {
+  if (const std::optional<std::int64_t> version = link::version_after_set(*results)) {
     version_ = *version;
     progress_ = std::move(written);
     co_return {};
   }
   // Another run may have caused the refusal: it makes the check fail, and its changes make ours not
   // fit.
-  const base::Result<VersionedValue> stored = co_await read_record();
+  const base::Result<link::VersionedValue> stored = co_await read_record();
   if (!stored.has_value()) {
     failure_ = stored.error();
   } else if (stored->version != version_) {
@@ -124,10 +124,10 @@ port::Task<base::Status> ProgressStore::execute(Update update, std::string more)
   co_return std::unexpected(failure_.value_or(refusal_of(*results)));
 }
 
-codec::CommandBuilder progress_read_command() { return versioned_read(kProgressKey); }
+codec::CommandBuilder progress_read_command() { return link::versioned_read(kProgressKey); }
 
 base::Result<Progress> progress_of_results(base::ByteView results) {
-  OSTRAKA_ASSIGN(const VersionedValue stored, versioned_value_of(std::string(results)));
+  OSTRAKA_ASSIGN(const link::VersionedValue stored, link::versioned_value_of(std::string(results)));
   return decode_progress(stored.value);
 }
 

@@ -10,8 +10,8 @@
 #pragma once
 
 #include "base/result.h"
+#include "cluster/link/versioned_key.h"
 #include "cluster/standby/progress.h"
-#include "cluster/standby/versioned_key.h"
 #include "codec/command/operation.h"
 #include "port/executor.h"
 #include "port/task/task.h"
@@ -57,7 +57,7 @@ class ProgressStore {
     port::Completion<base::Status>::Callback done;
   };
 
-  port::Task<base::Result<VersionedValue>> read_record();
+  port::Task<base::Result<link::VersionedValue>> read_record();
   port::Task<base::Status> read_and_rewrite();
   void start_next_write();
   port::Task<base::Status> execute(Update update, std::string more);

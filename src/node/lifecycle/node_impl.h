@@ -33,7 +33,7 @@ class Node::Impl final {
     context_.change_secrets(std::move(password), std::move(peer_secret));
   }
   void change_standby_passwords(std::string password, std::string lock_password) {
-    context_.options.standby.password = std::move(password);
+    context_.options.standby.login.password = std::move(password);
     context_.options.standby.lock_password = std::move(lock_password);
   }
   base::Status load_users(base::ByteView text) { return context_.options.redis.users->load(text); }

@@ -1,8 +1,8 @@
 #include "node/lifecycle/standby_parts.h"
 
 #include "cluster/admin/views/standby_view.h"
+#include "cluster/link/resp_link.h"
 #include "cluster/membership/members.h"
-#include "cluster/standby/link/resp_link.h"
 #include "node/fork/fork_isolation.h"
 
 #include <algorithm>
@@ -44,8 +44,8 @@ standby::Host standby_host_of(NodeContext& node) {
           .refresh_routes = [&agent] { agent.refresh_routes(); },
           .make_link =
               [&node, &to_pair] {
-                return standby::make_resp_link(node.environment.executor, to_pair,
-                                               node.options.standby);
+                return link::make_resp_link(node.environment.executor, to_pair,
+                                            node.options.standby.login);
               },
           .choose_initial_members = std::bind_front(&cluster::Controller::choose_initial_members,
                                                     &node.parts.control_plane->controller())};
@@ -100,9 +100,9 @@ std::unique_ptr<standby::Service> make_standby_service(NodeContext& node,
 std::unique_ptr<multi_leader::Service> make_site_service(NodeContext& node) {
   const standby::Host host = standby_host_of(node);
   const auto make_link = [&node] {
-    return standby::make_resp_link(node.environment.executor,
-                                   network_to_other_clusters(node.environment),
-                                   node.options.standby, multi_leader::kSiteCommand);
+    return link::make_resp_link(node.environment.executor,
+                                network_to_other_clusters(node.environment),
+                                node.options.standby.login, multi_leader::kSiteCommand);
   };
   const auto warn = [&log = host.log](const std::string& text) {
     log.write(cluster::LogLevel::warning, text);

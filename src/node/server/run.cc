@@ -331,8 +331,8 @@ node::Options node_options(const RunOptions& options, Secrets secrets, const Mem
   out.seed = random_seed();
   out.audit_bytes_max = settings.audit_bytes.value_or(out.audit_bytes_max);
   out.redis.password = std::move(secrets.password);
-  out.standby = {.user = settings.standby_login.user,
-                 .password = std::move(secrets.standby_password),
+  out.standby = {.login = {.user = settings.standby_login.user,
+                           .password = std::move(secrets.standby_password)},
                  .lock_user = settings.lock_login.user,
                  .lock_password = std::move(secrets.lock_password)};
   out.redis.generate_secret = generate_secret;

@@ -2,7 +2,6 @@ ostraka_module(
   NAME routing/router
   LAYER 4a
   SOURCES
-    callback_client.cc
     cluster_router.cc
     sharded/cluster_session.cc
     sharded/flush_scatter.cc
@@ -36,7 +35,6 @@ ostraka_module(
     blocking/blocked_clients.cc
     blocking/revision_wait.cc
   HEADERS
-    callback_client.h
     cluster_router.h
     keyspace_server.h
     node_router.h

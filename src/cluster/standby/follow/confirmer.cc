@@ -1,7 +1,7 @@
 #include "cluster/standby/follow/confirmer.h"
 
+#include "cluster/link/call.h"
 #include "cluster/standby/follow/puller.h"
-#include "cluster/standby/link/call.h"
 
 #include <algorithm>
 
@@ -26,7 +26,7 @@ ConfirmRequest confirmation_for(const Progress& progress) {
   return request;
 }
 
-Confirmer::Confirmer(port::Executor& executor, Link& link)
+Confirmer::Confirmer(port::Executor& executor, link::Link& link)
     : executor_(executor),
       link_(link),
       timer_(executor.make_timer([this] { sending_.spawn(send(), [this] { schedule(); }); })) {}
@@ -54,7 +54,7 @@ port::Task<> Confirmer::send() {
   sent_at_ = executor_.now();
   std::string request = encode(DataRequest{.pair = pair_, .body = sent});
   const base::Result<std::string> reply =
-      co_await call_link(&link_, std::move(request), *sent_at_ + kDataCallDeadline);
+      co_await link::call_link(&link_, std::move(request), *sent_at_ + kDataCallDeadline);
   stored_ = reply.has_value() ? std::optional(sent) : std::nullopt;
   pause_ = reply.has_value() ? base::Duration() : next_retry_pause(pause_);
 }

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "base/time.h"
-#include "cluster/standby/link/link.h"
+#include "cluster/link/link.h"
 #include "cluster/standby/progress.h"
 #include "cluster/standby/source/messages.h"
 #include "port/executor.h"
@@ -21,7 +21,7 @@ namespace ostraka::standby {
 
 class Confirmer {
  public:
-  Confirmer(port::Executor& executor, Link& link);
+  Confirmer(port::Executor& executor, link::Link& link);
 
   // `is_awaited`: the primary holds replies until they are confirmed, so send it at once.
   void update(const Progress& progress, bool is_awaited);
@@ -31,7 +31,7 @@ class Confirmer {
   port::Task<> send();
 
   port::Executor& executor_;
-  Link& link_;
+  link::Link& link_;
   PairId pair_;
   ConfirmRequest current_;
   std::optional<ConfirmRequest> stored_;

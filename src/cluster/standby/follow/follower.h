@@ -21,9 +21,9 @@
 
 #include "base/result.h"
 #include "cluster/directory/directory_access.h"
+#include "cluster/link/link.h"
 #include "cluster/log.h"
 #include "cluster/standby/follow/follower_status.h"
-#include "cluster/standby/link/link.h"
 #include "cluster/standby/progress_store.h"
 #include "codec/txn/mvcc.h"
 #include "model/cluster_version.h"
@@ -44,7 +44,7 @@ struct FollowerDependencies {
   router::ClusterRouter& router;
   cluster::DirectoryAccess& directory;
   ProgressStore& store;  // open, and prepared by Progress::begin_copy() or begin_without_copy()
-  Link& link;
+  link::Link& link;
   cluster::Log& log;
   std::function<model::ClusterVersion()> cluster_version;
   std::function<std::size_t()> member_count;

@@ -1,9 +1,9 @@
 #include "cluster/standby/follow/part_copier.h"
 
 #include "base/assert.h"
+#include "cluster/link/call.h"
 #include "cluster/standby/follow/change_batch.h"
 #include "cluster/standby/follow/puller.h"
-#include "cluster/standby/link/call.h"
 #include "cluster/standby/parts.h"
 #include "cluster/standby/shards/fence_round.h"
 #include "cluster/standby/source/messages.h"
@@ -123,8 +123,8 @@ class PartCopier {
   }
 
   port::Task<base::Result<std::string>> call_primary(std::string request) const {
-    return call_link(&dependencies_.link, std::move(request),
-                     dependencies_.executor.now() + kDataCallDeadline);
+    return link::call_link(&dependencies_.link, std::move(request),
+                           dependencies_.executor.now() + kDataCallDeadline);
   }
 
   const FollowerDependencies& dependencies_;

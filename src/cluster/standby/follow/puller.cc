@@ -1,6 +1,6 @@
 #include "cluster/standby/follow/puller.h"
 
-#include "cluster/standby/link/call.h"
+#include "cluster/link/call.h"
 #include "codec/standby/steps.h"
 
 #include <algorithm>
@@ -90,8 +90,8 @@ QueueHead head_of(const std::deque<Segment>& queue, codec::Timestamp finished,
   return head;
 }
 
-Puller::Puller(port::Executor& executor, Link& link, const Progress& progress, Listener listener,
-               codec::Timestamp wanted)
+Puller::Puller(port::Executor& executor, link::Link& link, const Progress& progress,
+               Listener listener, codec::Timestamp wanted)
     : executor_(executor),
       link_(link),
       progress_(progress),
@@ -137,7 +137,7 @@ port::Task<> Puller::keep_pulling() {
                                   : std::nullopt;
     std::string request = encode(DataRequest{.pair = progress_.pair, .body = request_});
     const base::Result<std::string> reply =
-        co_await call_link(&link_, std::move(request), sent_at + kDataCallDeadline);
+        co_await link::call_link(&link_, std::move(request), sent_at + kDataCallDeadline);
 
     if (!reply.has_value() && reply.error().code == base::ErrorCode::format_unknown &&
         request_.known_settings.has_value()) {

@@ -6,7 +6,7 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "cluster/standby/link/link.h"
+#include "cluster/link/link.h"
 #include "cluster/standby/progress.h"
 #include "cluster/standby/source/messages.h"
 #include "port/executor.h"
@@ -60,7 +60,7 @@ class Puller {
   // Pulls pulled_parts(progress) after Progress::applied; without parts, one catalog. It starts
   // as after hurry_to(wanted), because the follower waits for the first catalog. `progress` is the
   // store's record, and must outlive the puller.
-  Puller(port::Executor& executor, Link& link, const Progress& progress, Listener listener,
+  Puller(port::Executor& executor, link::Link& link, const Progress& progress, Listener listener,
          codec::Timestamp wanted);
 
   [[nodiscard]] const changes::KeyspaceStarts& parts() const { return request_.parts; }
@@ -94,7 +94,7 @@ class Puller {
                                         base::Instant sent_at);
 
   port::Executor& executor_;
-  Link& link_;
+  link::Link& link_;
   const Progress& progress_;
   Listener listener_;
   PullRequest request_;

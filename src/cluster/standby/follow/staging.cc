@@ -1,10 +1,10 @@
 #include "cluster/standby/follow/staging.h"
 
 #include "base/assert.h"
+#include "cluster/link/versioned_key.h"
 #include "cluster/standby/follow/change_batch.h"
 #include "cluster/standby/parts.h"
 #include "cluster/standby/shards/fence_round.h"
-#include "cluster/standby/versioned_key.h"
 #include "codec/cluster/position.h"
 #include "codec/command/operation.h"
 #include "codec/standby/steps.h"
@@ -219,7 +219,8 @@ class StagedApply {
   port::Task<base::Status> apply_flushes(StagedChanges staged) {
     LastFlushes flushes;
     for (std::uint64_t piece = staged.applied; piece < staged.pieces; ++piece) {
-      OSTRAKA_CO_ASSIGN(const VersionedValue stored, co_await read_piece(staged.keyspace, piece));
+      OSTRAKA_CO_ASSIGN(const link::VersionedValue stored,
+                        co_await read_piece(staged.keyspace, piece));
       codec::ChangeReader reader(stored.value);
       codec::Change change;
       for (std::size_t index = 0; reader.next(change).value_or(false); ++index) {
@@ -241,17 +242,17 @@ class StagedApply {
     co_return {};
   }
 
-  port::Task<base::Result<VersionedValue>> read_piece(model::KeyspaceId keyspace,
-                                                      std::uint64_t piece) const {
+  port::Task<base::Result<link::VersionedValue>> read_piece(model::KeyspaceId keyspace,
+                                                            std::uint64_t piece) const {
     const router::ShardClient client(dependencies_.router);
     const base::Instant deadline = dependencies_.executor.now() + kPieceReadDeadline;
-    co_return versioned_value_of(
-        co_await client.call(versioned_read(piece_key(keyspace, piece)), deadline));
+    co_return link::versioned_value_of(
+        co_await client.call(link::versioned_read(piece_key(keyspace, piece)), deadline));
   }
 
   // A swap waits until the other database has reached it, and then advances both databases.
   port::Task<base::Status> apply_next_piece(StagedChanges staged) {
-    OSTRAKA_CO_ASSIGN(const VersionedValue piece,
+    OSTRAKA_CO_ASSIGN(const link::VersionedValue piece,
                       co_await read_piece(staged.keyspace, staged.applied));
     OSTRAKA_CO_ASSIGN(const std::vector<codec::Change> changes, changes_of_piece(piece.value));
     std::vector<StagedChanges> advanced{staged};

@@ -3,8 +3,8 @@
 
 #include "base/result.h"
 #include "cluster/directory/directory_access.h"
+#include "cluster/link/link.h"
 #include "cluster/log.h"
-#include "cluster/standby/link/link.h"
 #include "model/cluster_version.h"
 #include "model/directory.h"
 #include "model/membership.h"
@@ -32,7 +32,7 @@ struct Host {
   std::function<bool()> leads_meta_shard;
   std::function<model::ClusterVersion()> cluster_version;
   std::function<void()> refresh_routes;  // gives the router the latest local directory
-  std::function<std::unique_ptr<Link>()> make_link;
+  std::function<std::unique_ptr<link::Link>()> make_link;
   // cluster::Controller::choose_initial_members()
   std::function<base::Result<std::vector<std::vector<model::ReplicaNode>>>(
       const model::Directory&, const model::KeyspaceRecord&, std::size_t shards)>

@@ -111,7 +111,7 @@ port::Task<base::Result<ControlReply>> PeerCall::attempt(std::string request, ba
 // The task owns the link while it waits, so that a cancelled call closes its connection.
 port::Task<base::Result<ControlReply>> PeerCall::ask(std::size_t index, std::string request,
                                                      base::Instant deadline) {
-  std::unique_ptr<Link> link = std::move(links_[index]);
+  std::unique_ptr<link::Link> link = std::move(links_[index]);
   if (link == nullptr) {
     link = host_.make_link();
     link->set_addresses({addresses_[index]});

@@ -6,7 +6,7 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "cluster/standby/link/link.h"
+#include "cluster/link/link.h"
 #include "cluster/standby/roles/control_messages.h"
 #include "cluster/standby/roles/host.h"
 #include "port/task/task.h"
@@ -39,9 +39,9 @@ class PeerCall {
 
   const Host& host_;
   const std::vector<std::string> addresses_;
-  std::vector<std::unique_ptr<Link>> links_;  // one for each address; null unless it is idle
-  std::size_t first_ = 0;                     // the address that answered last
-  std::size_t mismatches_ = 0;                // in the latest attempt
+  std::vector<std::unique_ptr<link::Link>> links_;  // one for each address; null unless it is idle
+  std::size_t first_ = 0;                           // the address that answered last
+  std::size_t mismatches_ = 0;                      // in the latest attempt
   std::optional<base::Error> error_;
 };
 

@@ -9,8 +9,8 @@
 
 #include "base/result.h"
 #include "base/time.h"
+#include "cluster/link/link.h"
 #include "cluster/standby/follow/follower.h"
-#include "cluster/standby/link/link.h"
 #include "cluster/standby/operations.h"
 #include "cluster/standby/progress_store.h"
 #include "cluster/standby/roles/host.h"
@@ -65,7 +65,7 @@ struct Run {
 
   // The tasks keep these here, because describe() reports on them.
   std::list<std::string> blockers = {};  // what each request to all shards is waiting for
-  std::unique_ptr<Link> link = {};
+  std::unique_ptr<link::Link> link = {};
   std::optional<Follower> follower = {};
   std::optional<PeerCall> peer = {};                // on a primary, and during a switchover
   std::optional<PeerCall> old_primary = {};         // after a promotion

@@ -1,8 +1,8 @@
 // Stores the standby's confirmation. Requests may overtake each other, also at different nodes, so
 // the record is written by compare-and-set and never moves back.
+#include "cluster/link/versioned_key.h"
 #include "cluster/standby/source/confirmation.h"
 #include "cluster/standby/source/handlers.h"
-#include "cluster/standby/versioned_key.h"
 #include "routing/router/shard_client.h"
 
 #include <utility>
@@ -30,15 +30,16 @@ port::Task<base::Result<std::string>> store_confirmation(const Source::Dependenc
   const Confirmation confirmed{
       .pair = pair, .applied = request.applied, .consistent_below = request.consistent_below};
   while (true) {
-    OSTRAKA_CO_ASSIGN(const VersionedValue stored,
-                      versioned_value_of(co_await call(versioned_read(kConfirmationKey))));
+    OSTRAKA_CO_ASSIGN(
+        const link::VersionedValue stored,
+        link::versioned_value_of(co_await call(link::versioned_read(kConfirmationKey))));
     if (confirms_as_much(stored.value, confirmed)) {
       co_return std::string();
     }
     OSTRAKA_CO_ASSIGN(
         const std::string results,
-        co_await call(compare_and_set(kConfirmationKey, stored.version, encode(confirmed))));
-    if (version_after_set(results).has_value()) {
+        co_await call(link::compare_and_set(kConfirmationKey, stored.version, encode(confirmed))));
+    if (link::version_after_set(results).has_value()) {
       co_return std::string();
     }
   }

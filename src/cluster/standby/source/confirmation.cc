@@ -1,6 +1,6 @@
 #include "cluster/standby/source/confirmation.h"
 
-#include "cluster/standby/versioned_key.h"
+#include "cluster/link/versioned_key.h"
 
 #include <cstdint>
 
@@ -39,10 +39,10 @@ base::Result<Confirmation> decode_confirmation(base::ByteView encoded) {
   return confirmation;
 }
 
-codec::CommandBuilder confirmation_read_command() { return versioned_read(kConfirmationKey); }
+codec::CommandBuilder confirmation_read_command() { return link::versioned_read(kConfirmationKey); }
 
 base::Result<Confirmation> confirmation_of_results(base::ByteView results) {
-  OSTRAKA_ASSIGN(const VersionedValue stored, versioned_value_of(std::string(results)));
+  OSTRAKA_ASSIGN(const link::VersionedValue stored, link::versioned_value_of(std::string(results)));
   return decode_confirmation(stored.value);
 }
 

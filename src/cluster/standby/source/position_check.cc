@@ -1,7 +1,7 @@
 #include "cluster/standby/source/position_check.h"
 
+#include "cluster/link/versioned_key.h"
 #include "cluster/standby/parts.h"
-#include "cluster/standby/versioned_key.h"
 #include "codec/changes/shard_lineage.h"
 #include "model/cluster_version.h"
 #include "port/task/wait.h"
@@ -88,9 +88,9 @@ port::Task<base::Status> check_position(router::ClusterRouter* router,
                                         std::string* blocker) {
   port::Executor& executor = co_await port::ThisExecutor();
   const router::ShardClient client(*router);
-  const base::Result<std::string> results =
-      co_await client.call(versioned_read(kCheckedKey), executor.now() + kCheckRequestDeadline);
-  OSTRAKA_CO_ASSIGN(const VersionedValue stored, versioned_value_of(results));
+  const base::Result<std::string> results = co_await client.call(
+      link::versioned_read(kCheckedKey), executor.now() + kCheckRequestDeadline);
+  OSTRAKA_CO_ASSIGN(const link::VersionedValue stored, link::versioned_value_of(results));
   const codec::Timestamp trusted_until =
       stored.value.empty() ? 0 : base::Reader(stored.value).i64();
   if (auto cursors = untrusted_cursors(copies, position, trusted_until); !cursors.empty()) {

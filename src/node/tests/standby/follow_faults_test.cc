@@ -1,5 +1,5 @@
 // Tests that following resumes after crashes, and stops when it must.
-#include "cluster/standby/link/resp_link.h"
+#include "cluster/link/resp_link.h"
 #include "cluster/standby/parts.h"
 #include "cluster/standby/source/confirmation.h"
 #include "cluster/standby/source/messages.h"
@@ -126,8 +126,8 @@ TEST_F(FollowFaultsTest, TheSourceServesOnlyItsPairAndALimitedNumberOfRequests) 
   const Progress record = progress();
   crash("b1");
   run_for(Duration::seconds(1));
-  const standby::Options options;
-  const auto link = standby::make_resp_link(client_executor_, client_network_, options);
+  const link::Login login;
+  const auto link = link::make_resp_link(client_executor_, client_network_, login);
   link->set_addresses({"a1:6"});
   const auto call = [&](const standby::DataRequest& request, std::size_t times) {
     std::multiset<std::string_view> outcomes;

@@ -51,11 +51,7 @@ void ShardedWaits::wait(Waiter& waiter) {
   }
   all_[{waiter.link.shard, waiter.link.number}] = &waiter;
   if (waiter.link.shard.is_none() && !waiter.link.is_cross_shard_wait) {
-    context_.executor.post([alive = alive_] {
-      if (*alive != nullptr) {
-        (*alive)->wake_unroutable();
-      }
-    });
+    context_.executor.post(guard_.wrap([this] { wake_unroutable(); }));
   }
 }
 

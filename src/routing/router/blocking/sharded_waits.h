@@ -6,6 +6,7 @@
 #pragma once
 
 #include "model/ids.h"
+#include "port/task/callback_guard.h"
 #include "routing/router/blocking/waiter.h"
 #include "routing/router/sharded/sharded_context.h"
 
@@ -20,11 +21,10 @@ namespace ostraka::router {
 
 class ShardedWaits {
  public:
-  explicit ShardedWaits(ShardedContext& context)
-      : context_(context), alive_(std::make_shared<ShardedWaits*>(this)) {}
+  explicit ShardedWaits(ShardedContext& context) : context_(context) {}
   ShardedWaits(const ShardedWaits&) = delete;
   ShardedWaits& operator=(const ShardedWaits&) = delete;
-  ~ShardedWaits() { *alive_ = nullptr; }
+  ~ShardedWaits() = default;
 
   void wait(Waiter& waiter);
   void leave(Waiter& waiter);
@@ -54,7 +54,7 @@ class ShardedWaits {
   std::map<std::uint64_t, Parts> parts_;                             // by number
   std::uint64_t last_without_shard_ = 0;
   // Closures in the executor's queue can outlive this object, and check this pointer.
-  std::shared_ptr<ShardedWaits*> alive_;
+  port::CallbackGuard guard_;
 };
 
 }  // namespace ostraka::router

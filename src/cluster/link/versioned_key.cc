@@ -1,10 +1,10 @@
-#include "cluster/standby/versioned_key.h"
+#include "cluster/link/versioned_key.h"
 
 #include "codec/command/directory_flags.h"
 #include "codec/command/result_value.h"
 #include "model/shard.h"
 
-namespace ostraka::standby {
+namespace ostraka::link {
 
 codec::CommandBuilder versioned_read(base::ByteView key) {
   codec::CommandBuilder command;
@@ -55,4 +55,4 @@ std::optional<std::int64_t> version_after_set(base::ByteView results) {
   return std::nullopt;
 }
 
-}  // namespace ostraka::standby
+}  // namespace ostraka::link

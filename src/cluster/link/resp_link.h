@@ -6,8 +6,8 @@
 #pragma once
 
 #include "base/time.h"
-#include "cluster/standby/link/link.h"
-#include "cluster/standby/options.h"
+#include "cluster/link/link.h"
+#include "cluster/link/login.h"
 #include "port/executor.h"
 #include "port/network.h"
 
@@ -16,7 +16,7 @@
 #include <memory>
 #include <string_view>
 
-namespace ostraka::standby {
+namespace ostraka::link {
 
 // A request whose first byte is at least this is a control request. All others carry data.
 inline constexpr std::uint8_t kControlKindFirst = 32;
@@ -29,10 +29,10 @@ inline constexpr std::size_t kLinkReplyBytesMax = std::size_t{640} << 20;
 // Otherwise a large value could never cross a slow network.
 inline constexpr base::Duration kLinkReplyPauseMax = base::Duration::seconds(5);
 
-// All arguments outlive the link. `options` is read at each login, so that a reloaded password
+// All arguments outlive the link. `login` is read at each login, so that a reloaded password
 // applies to new connections. The link may be destroyed from within one of its callbacks.
 [[nodiscard]] std::unique_ptr<Link> make_resp_link(port::Executor& executor, port::Network& network,
-                                                   const Options& options,
+                                                   const Login& login,
                                                    std::string_view command = "OSTRAKA.STANDBY");
 
-}  // namespace ostraka::standby
+}  // namespace ostraka::link

@@ -1,6 +1,6 @@
-#include "cluster/standby/link/resp_link.h"
+#include "cluster/link/resp_link.h"
 
-#include "cluster/standby/link/link_connection.h"
+#include "cluster/link/link_connection.h"
 #include "codec/standby/link_reply.h"
 #include "port/task/task_group.h"
 
@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-namespace ostraka::standby {
+namespace ostraka::link {
 namespace {
 
 using base::ErrorCode;
@@ -54,9 +54,9 @@ base::Result<std::string> outcome_of_link_call(const std::string& address,
 
 class RespLink final : public Link {
  public:
-  RespLink(port::Executor& executor, port::Network& network, const Options& options,
+  RespLink(port::Executor& executor, port::Network& network, const Login& login,
            std::string_view command)
-      : executor_(executor), network_(network), options_(options), command_(command) {}
+      : executor_(executor), network_(network), login_(login), command_(command) {}
 
   void set_addresses(std::vector<std::string> addresses) override {
     if (addresses != addresses_) {
@@ -110,7 +110,7 @@ class RespLink final : public Link {
     }
     const std::uint64_t id = ++last_channel_;
     auto connection = std::make_unique<LinkConnection>(
-        executor_, network_, options_, addresses_.at(address_),
+        executor_, network_, login_, addresses_.at(address_),
         [this, id](base::Result<codec::LinkReply> reply) { on_result(id, std::move(reply)); });
     return channels_[id] = Channel{.connection = std::move(connection), .choice = choice_};
   }
@@ -151,7 +151,7 @@ class RespLink final : public Link {
 
   port::Executor& executor_;
   port::Network& network_;
-  const Options& options_;
+  const Login& login_;
   const std::string_view command_;
   std::vector<std::string> addresses_;
   std::size_t address_ = 0;   // the index for new connections
@@ -164,8 +164,8 @@ class RespLink final : public Link {
 }  // namespace
 
 std::unique_ptr<Link> make_resp_link(port::Executor& executor, port::Network& network,
-                                     const Options& options, std::string_view command) {
-  return std::make_unique<RespLink>(executor, network, options, command);
+                                     const Login& login, std::string_view command) {
+  return std::make_unique<RespLink>(executor, network, login, command);
 }
 
-}  // namespace ostraka::standby
+}  // namespace ostraka::link

@@ -3,14 +3,14 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "cluster/standby/link/link.h"
+#include "cluster/link/link.h"
 #include "port/task/task.h"
 #include "port/task/wait.h"
 
 #include <string>
 #include <utility>
 
-namespace ostraka::standby {
+namespace ostraka::link {
 
 inline port::Task<base::Result<std::string>> call_link(Link* link, std::string request,
                                                        base::Instant deadline) {
@@ -18,4 +18,4 @@ inline port::Task<base::Result<std::string>> call_link(Link* link, std::string r
       [&](auto done) { link->call(std::move(request), deadline, std::move(done)); });
 }
 
-}  // namespace ostraka::standby
+}  // namespace ostraka::link

@@ -10,7 +10,7 @@
 #include <optional>
 #include <string>
 
-namespace ostraka::standby {
+namespace ostraka::link {
 
 struct VersionedValue {
   std::int64_t version = 0;  // 0: the key is absent
@@ -29,4 +29,4 @@ struct VersionedValue {
 // The key's new version; nothing if the command had no effect.
 [[nodiscard]] std::optional<std::int64_t> version_after_set(base::ByteView results);
 
-}  // namespace ostraka::standby
+}  // namespace ostraka::link

@@ -5,7 +5,7 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "cluster/standby/options.h"
+#include "cluster/link/login.h"
 #include "codec/standby/link_reply.h"
 #include "port/executor.h"
 #include "port/network.h"
@@ -17,7 +17,7 @@
 #include <optional>
 #include <string>
 
-namespace ostraka::standby {
+namespace ostraka::link {
 
 class LinkConnection final : private port::StreamHandler {
  public:
@@ -27,7 +27,7 @@ class LinkConnection final : private port::StreamHandler {
   using OnResult = std::function<void(base::Result<codec::LinkReply>)>;
 
   // The references outlive the connection.
-  LinkConnection(port::Executor& executor, port::Network& network, const Options& options,
+  LinkConnection(port::Executor& executor, port::Network& network, const Login& login,
                  std::string address, OnResult on_result);
   ~LinkConnection() override;
 
@@ -52,7 +52,7 @@ class LinkConnection final : private port::StreamHandler {
 
   port::Executor& executor_;
   port::Network& network_;
-  const Options& options_;
+  const Login& login_;
   const std::string address_;
   const OnResult on_result_;
   const std::unique_ptr<port::Timer> timer_;  // the deadline, the idle limit, or a pending result
@@ -70,4 +70,4 @@ class LinkConnection final : private port::StreamHandler {
   port::TaskGroup tasks_{executor_};
 };
 
-}  // namespace ostraka::standby
+}  // namespace ostraka::link

@@ -1,13 +1,13 @@
-#include "cluster/standby/link/link_connection.h"
+#include "cluster/link/link_connection.h"
 
-#include "cluster/standby/link/resp_link.h"
+#include "cluster/link/resp_link.h"
 #include "codec/resp/resp_writer.h"
 
 #include <algorithm>
 #include <initializer_list>
 #include <utility>
 
-namespace ostraka::standby {
+namespace ostraka::link {
 namespace {
 
 // A firewall may silently forget an idle connection, and the next call would then time out.
@@ -25,11 +25,11 @@ std::string link_command(std::initializer_list<base::ByteView> words) {
 
 }  // namespace
 
-LinkConnection::LinkConnection(port::Executor& executor, port::Network& network,
-                               const Options& options, std::string address, OnResult on_result)
+LinkConnection::LinkConnection(port::Executor& executor, port::Network& network, const Login& login,
+                               std::string address, OnResult on_result)
     : executor_(executor),
       network_(network),
-      options_(options),
+      login_(login),
       address_(std::move(address)),
       on_result_(std::move(on_result)),
       timer_(executor.make_timer([this] { on_timer(); })),
@@ -66,9 +66,9 @@ void LinkConnection::on_connected(base::Result<std::unique_ptr<port::Stream>> st
   stream_ = *std::move(stream);
   is_open_ = true;
   stream_->start(*this);
-  is_logging_in_ = !options_.password.empty();
+  is_logging_in_ = !login_.password.empty();
   if (is_logging_in_) {
-    stream_->write(link_command({"AUTH", options_.user, options_.password}));
+    stream_->write(link_command({"AUTH", login_.user, login_.password}));
   } else {
     write_request();
   }
@@ -106,7 +106,7 @@ void LinkConnection::on_reply(codec::LinkReply reply) {
     write_request();
   } else if (reply.kind == Kind::error) {
     base::Error error = codec::link_error_of(reply.bytes);
-    error.context = "the login as '" + options_.user + "' failed: " + error.context;
+    error.context = "the login as '" + login_.user + "' failed: " + error.context;
     finish(std::unexpected(std::move(error)));
   } else {
     finish(base::fail(base::ErrorCode::malformed, "the reply to AUTH"));
@@ -150,4 +150,4 @@ void LinkConnection::on_timer() {
   on_result(std::move(result));
 }
 
-}  // namespace ostraka::standby
+}  // namespace ostraka::link

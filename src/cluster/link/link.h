@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-namespace ostraka::standby {
+namespace ostraka::link {
 
 class Link {
  public:
@@ -28,4 +28,4 @@ class Link {
   virtual void call(std::string request, base::Instant deadline, OnReply on_reply) = 0;
 };
 
-}  // namespace ostraka::standby
+}  // namespace ostraka::link

@@ -1,4 +1,4 @@
-#include "cluster/standby/link/resp_link.h"
+#include "cluster/link/resp_link.h"
 
 #include "codec/resp/resp_parser.h"
 #include "codec/standby/link_reply.h"
@@ -16,7 +16,7 @@
 #include <utility>
 #include <vector>
 
-namespace ostraka::standby {
+namespace ostraka::link {
 namespace {
 
 using base::Duration;
@@ -100,17 +100,17 @@ class RespLinkTest : public ::testing::Test {
   sim_ports::SimNetwork network_{fabric_, executor_, "s1"};
   LinkTestNode p1_{fabric_, executor_, "p1"};
   LinkTestNode p2_{fabric_, executor_, "p2"};
-  Options options_;
+  Login login_;
   std::deque<std::string> outcomes_;
-  std::unique_ptr<Link> link_ = make_resp_link(executor_, network_, options_);
+  std::unique_ptr<Link> link_ = make_resp_link(executor_, network_, login_);
 };
 
 TEST_F(RespLinkTest, LogsInOncePerConnectionWithTheCurrentPassword) {
   fabric_.options().chunk_bytes_max = 1;
-  options_.user = "copy";
-  options_.password = "old";
+  login_.user = "copy";
+  login_.password = "old";
   EXPECT_EQ(call("a"), "p1");
-  options_.password = "new";
+  login_.password = "new";
   EXPECT_EQ(call("b"), "p1");
   run(Duration::seconds(31));
   EXPECT_TRUE(p1_.clients.at(0).is_closed) << "it was idle";
@@ -119,7 +119,7 @@ TEST_F(RespLinkTest, LogsInOncePerConnectionWithTheCurrentPassword) {
 }
 
 TEST_F(RespLinkTest, SendsNoRequestAfterAFailedLogin) {
-  options_.password = "s3cret";
+  login_.password = "s3cret";
   p1_.replies["s3cret"] = "-WRONGPASS invalid password\r\n";
   EXPECT_EQ(call("a"),
             "unauthenticated p1:6: the login as 'default' failed: WRONGPASS invalid password");
@@ -245,4 +245,4 @@ TEST_F(RespLinkTest, DestructionRunsNoCallback) {
 }
 
 }  // namespace
-}  // namespace ostraka::standby
+}  // namespace ostraka::link
