@@ -120,13 +120,6 @@ DirectoryAccess::DirectoryAccess(port::Executor& executor, router::Router& route
 // The calls in flight end with `cancelled`.
 DirectoryAccess::~DirectoryAccess() { session_.reset(); }
 
-void DirectoryAccess::read(OnRead on_read) { tasks_.spawn(read(), std::move(on_read)); }
-
-void DirectoryAccess::change(const ReadDirectory& now, const DirectoryChange& change,
-                             OnDone on_done) {
-  tasks_.spawn(this->change(now, change), std::move(on_done));
-}
-
 port::Task<base::Result<std::string>> DirectoryAccess::submit(std::string command, bool read_only,
                                                               base::Instant deadline) {
   const PendingCall::Results results;
