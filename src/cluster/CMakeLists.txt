@@ -197,8 +197,10 @@ ostraka_module(
     rate_limited_log_test.cc
     reports/load_samples_test.cc
     reports/shard_report_test.cc
+    rpc/shutdown_signal_test.cc
   DEPS base codec storage/kv routing/leaderless model replication/peer cluster/placement port
        protocol/core protocol/engines replication/replica routing/router replication/replica_store
        routing/txn storage/tables platform/object_store
+  TEST_DEPS platform/sim_ports
   EXTERNAL fmt::fmt
   PUBLIC_EXTERNAL nlohmann_json::nlohmann_json)
