@@ -4,6 +4,7 @@
 #include "cluster/json_fields.h"
 #include "cluster/json_text.h"
 #include "cluster/membership/members.h"
+#include "cluster/version_check.h"
 #include "model/cluster_version.h"
 
 #include <fmt/format.h>
@@ -98,9 +99,7 @@ void ConsistencyChecks::verify(const std::string& body, AdminService::OnReply on
     return;
   }
   if (meta_shard->cluster_version() < model::kClusterVersionVerification) {
-    on_reply(base::fail(base::ErrorCode::unsupported,
-                        "consistency checks need cluster version 4: upgrade every node, and see "
-                        "--raise-version-after"));
+    on_reply(version_error(model::kClusterVersionVerification, "consistency checks need"));
     return;
   }
   model::NodeId node(static_cast<std::uint32_t>(coordinator));

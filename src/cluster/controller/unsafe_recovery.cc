@@ -4,6 +4,7 @@
 #include "cluster/json_fields.h"
 #include "cluster/json_text.h"
 #include "cluster/rpc/admin_service.h"
+#include "cluster/version_check.h"
 #include "model/cluster_version.h"
 #include "model/primary_config.h"
 #include "model/replication_descriptor.h"
@@ -93,9 +94,7 @@ base::Result<ShardRecovery::Search> ShardRecovery::parse_request(
     return base::fail(base::ErrorCode::invalid_argument, "the body must be a JSON object");
   }
   if (parts_.store.find(model::kMetaShard)->cluster_version() < model::kClusterVersionRecovery) {
-    return base::fail(base::ErrorCode::unsupported,
-                      "shard recovery needs cluster version 3: upgrade every node, and see "
-                      "--raise-version-after");
+    return version_error(model::kClusterVersionRecovery, "shard recovery needs");
   }
   const std::vector<std::uint64_t> named = number_list_field(json, "shards");
   Search search;

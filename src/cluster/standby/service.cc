@@ -8,6 +8,7 @@
 #include "cluster/standby/roles/peer_requests.h"
 #include "cluster/standby/source/source.h"
 #include "cluster/standby/sync/sync_service.h"
+#include "cluster/version_check.h"
 #include "port/task/task_group.h"
 #include "port/task/wait.h"
 
@@ -249,9 +250,8 @@ void Service::set_mode(ModeOrder order, Callback<Status> on_done) {
 
 void Service::exclude(std::string keyspace, bool is_excluded, Callback<Status> on_done) {
   if (impl_->host.cluster_version() < model::kClusterVersionCompleteStandby) {
-    on_done(base::fail(base::ErrorCode::unsupported,
-                       "excluding a keyspace needs cluster version 6: upgrade every node, and see "
-                       "--raise-version-after"));
+    on_done(cluster::version_error(model::kClusterVersionCompleteStandby,
+                                   "excluding a keyspace needs"));
     return;
   }
   impl_->serve_status(impl_->exclude(std::move(keyspace), is_excluded), std::move(on_done));

@@ -81,20 +81,14 @@ port::Task<base::Status> RequestContext::write(cluster::ReadDirectory now,
 }
 
 port::Task<bool> RequestContext::pause(base::Duration duration) {
-  const port::Completion<bool> ended;
-  std::erase_if(pauses_, [](const auto& each) { return each.is_abandoned(); });
-  pauses_.push_back(ended.callback());
-  tasks_.spawn(port::delay(duration), [end = ended.callback()] { end(true); });
-  co_return co_await ended;
+  co_return (co_await shutdown_.delay(duration)).has_value();
 }
 
 void RequestContext::stop() {
   for (const auto& [deadline, resume_request] : std::exchange(queue_, {})) {
     resume_request(base::fail(base::ErrorCode::shutting_down));
   }
-  for (const auto& end : std::exchange(pauses_, {})) {
-    end(false);
-  }
+  shutdown_.raise();
 }
 
 }  // namespace ostraka::admin

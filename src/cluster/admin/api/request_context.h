@@ -20,6 +20,7 @@
 #include "cluster/directory/directory_access.h"
 #include "cluster/reports/node_reports.h"
 #include "cluster/reports/shard_reports.h"
+#include "cluster/rpc/shutdown_signal.h"
 #include "model/directory.h"
 #include "port/executor.h"
 #include "port/task/task_group.h"
@@ -128,7 +129,7 @@ class RequestContext {
   // By deadline, so that a request that is repeated goes before those that arrived after it.
   std::multimap<base::Instant, Turn::Callback> queue_;
   bool is_serving_queue_ = false;
-  std::vector<port::Completion<bool>::Callback> pauses_;
+  cluster::ShutdownSignal shutdown_;
   port::TaskGroup tasks_{parts_.executor};
 };
 

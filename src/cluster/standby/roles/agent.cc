@@ -7,6 +7,7 @@
 #include "cluster/standby/roles/primary_role.h"
 #include "cluster/standby/roles/promotion.h"
 #include "cluster/standby/roles/switchover.h"
+#include "cluster/version_check.h"
 #include "port/task/wait.h"
 
 #include <fmt/format.h>
@@ -105,9 +106,7 @@ port::Task<base::Result<RoleRecord>> Agent::change(Decide decide) {
     co_return base::fail(base::ErrorCode::shutting_down);
   }
   if (host_.cluster_version() < model::kClusterVersionStandby) {
-    co_return base::fail(base::ErrorCode::unsupported,
-                         "standby replication needs cluster version 5: upgrade every node, and see "
-                         "--raise-version-after");
+    co_return cluster::version_error(model::kClusterVersionStandby, "standby replication needs");
   }
   if (changes_.size() >= kQueuedChangesMax) {
     co_return base::fail(base::ErrorCode::busy, "too many role changes are waiting");
