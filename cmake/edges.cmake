@@ -111,22 +111,23 @@ ostraka_edges(cluster 5a base codec storage/kv routing/leaderless model replicat
               cluster/placement port protocol/core protocol/engines replication/replica
               routing/router replication/replica_store routing/txn storage/tables
               platform/object_store)
+ostraka_edges(cluster/link 5a base model port codec)
 ostraka_edges(cluster/standby 5a base model port codec codec/etcd routing/router routing/changes
-              gateway/resp cluster)
+              gateway/resp cluster cluster/link)
 ostraka_edges(cluster/multi_leader 5a base model port codec storage/crdt routing/router
-              routing/changes cluster/standby)
+              routing/changes cluster/link)
 ostraka_edges(cluster/admin 5a base cluster codec gateway/http gateway/memory gateway/resp
               routing/leaderless model replication/peer cluster/placement port replication/replica
               routing/router replication/replica_store routing/changes cluster/standby
               cluster/multi_leader gateway/auth codec/etcd storage/tables)
-ostraka_edges(cluster/web_console 5a base model port codec codec/etcd gateway/http gateway/resp
+ostraka_edges(cluster/web_console 5a base model port codec gateway/http gateway/resp
               cluster cluster/admin)
 ostraka_edges(node 5a cluster/web_console base model protocol/core protocol/quorum port
               protocol/engines codec cluster/placement storage/wal replication/peer
               storage/versioned storage/kv replication/replica replication/replica_store
               routing/router gateway/memory gateway/resp gateway/http routing/leaderless routing/txn
               cluster cluster/admin codec/etcd gateway/grpc gateway/etcd routing/changes
-              cluster/standby cluster/multi_leader gateway/auth storage/tables)
+              cluster/standby cluster/multi_leader gateway/auth storage/tables cluster/link)
 ostraka_edges(lab/core 5b base)
 ostraka_edges(lab/testing 5b base)
 ostraka_edges(sim 5b base model protocol/core protocol/quorum port protocol/raft
@@ -142,7 +143,7 @@ ostraka_edges(node/server 5b cluster/admin cluster/web_console base model port p
               cluster node platform/http2 platform/relay storage/tables)
 ostraka_edges(cli/bench 5b base model port codec platform/net platform/tls)
 ostraka_edges(cli/terminal 5b)
-ostraka_edges(cli/client 5b base cluster cli/terminal platform/net platform/tls)
+ostraka_edges(cli/client 5b base codec cluster cli/terminal platform/net platform/tls)
 ostraka_edges(cli/chunk_store 5b base port cli/client)
 ostraka_edges(cli/migrate 5b base cli/client codec cli/terminal codec/rdb codec/etcd)
 ostraka_edges(lab/protocols 5b base model protocol/core protocol/clock protocol/ring protocol/swim
@@ -153,6 +154,6 @@ ostraka_edges(lab/web 5b base gateway/http lab/core)
 ostraka_edges(cli 5c base model port protocol/engines codec codec/rdb platform/tls platform/file
               platform/encryption storage/kv storage/backup gateway/resp node node/server cli/bench
               cli/terminal cli/client cli/migrate codec/etcd storage/etcd platform/object_store
-              cli/chunk_store storage/tables)
+              cli/chunk_store storage/tables cluster)
 ostraka_edges(cli/lab 5c base sim/check model cluster/placement cli gateway/http lab/core
               lab/protocols lab/web platform/net protocol/engines sim)

@@ -2,13 +2,11 @@ ostraka_module(
   NAME cluster
   LAYER 5a
   SOURCES
-    agent/apply_confirmations.cc
     agent/diverged_replicas.cc
     agent/frozen_shards.cc
     agent/lost_files.cc
     agent/lost_write_report.cc
     agent/merge_steps.cc
-    agent/retention_reconciler.cc
     agent/primary_config_sync.cc
     agent/replica_adoption.cc
     agent/recovery_responder.cc
@@ -17,12 +15,13 @@ ostraka_module(
     agent/replica_shard.cc
     agent/shard_agent.cc
     agent/shard_steps.cc
-    agent/shard_version_upgrader.cc
+    agent/shard_reconciler.cc
+    agent/shard_settings.cc
     agent/timeout_sync.cc
     agent/shard_map_builder.cc
     caches/cache_limits.cc
-    caches/cache_reconciler.cc
     caches/cache_rules.cc
+    caches/cache_shares.cc
     consistency/check_run.cc
     consistency/check_verdict.cc
     consistency/consistency_checks.cc
@@ -38,7 +37,6 @@ ostraka_module(
     directory/directory_access.cc
     directory/directory_checkpoints.cc
     directory/key_text.cc
-    directory/change_stream_definition.cc
     directory/keyspace_definition.cc
     directory/etcd_definition.cc
     directory/primary_backup_shards.cc
@@ -47,6 +45,9 @@ ostraka_module(
     directory/settings_definition.cc
     directory/sites_definition.cc
     directory/zone_definition.cc
+    keyspace_settings/settings.cc
+    keyspace_settings/table.cc
+    keyspace_settings/values.cc
     membership/clock_skew_monitor.cc
     membership/engine_choice.cc
     membership/member_certificates.cc
@@ -61,7 +62,6 @@ ostraka_module(
     membership/voter_controller.cc
     membership/voter_plan.cc
     membership/wildcard_address.cc
-    migration/migration_calls.cc
     migration/migration_manager.cc
     migration/migration_run.cc
     rate_limited_log.cc
@@ -72,7 +72,6 @@ ostraka_module(
     reports/node_reports.cc
     reports/shard_report.cc
     reports/shard_reports.cc
-    router_calls.cc
     rpc/admin_frame.cc
     rpc/admin_service.cc
     shared_storage/shared_storage_service.cc
@@ -86,13 +85,11 @@ ostraka_module(
     shared_storage/table_uploader.cc
     rpc/log_progress.cc
   HEADERS
-    agent/apply_confirmations.h
     agent/diverged_replicas.h
     agent/frozen_shards.h
     agent/leaderless_host.h
     agent/lost_files.h
     agent/merge_steps.h
-    agent/retention_reconciler.h
     agent/primary_config_sync.h
     agent/replica_adoption.h
     agent/recovery_responder.h
@@ -101,13 +98,14 @@ ostraka_module(
     agent/replica_shard.h
     agent/shard_agent.h
     agent/shard_steps.h
-    agent/shard_version_upgrader.h
+    agent/shard_reconciler.h
+    agent/shard_settings.h
     agent/timeout_sync.h
     agent/shard_map_builder.h
     agent/step_observer.h
     caches/cache_limits.h
-    caches/cache_reconciler.h
     caches/cache_rules.h
+    caches/cache_shares.h
     consistency/check_run.h
     consistency/check_types.h
     consistency/check_verdict.h
@@ -133,6 +131,9 @@ ostraka_module(
     directory/etcd_definition.h
     directory/primary_backup_shards.h
     directory/replication_definition.h
+    keyspace_settings/settings.h
+    keyspace_settings/table.h
+    version_check.h
     json_fields.h
     json_text.h
     log.h
@@ -160,7 +161,6 @@ ostraka_module(
     reports/node_reports.h
     reports/shard_report.h
     reports/shard_reports.h
-    router_calls.h
     rpc/admin_frame.h
     rpc/admin_service.h
     shared_storage/parts.h
@@ -175,9 +175,11 @@ ostraka_module(
     shared_storage/table_uploader.h
     shared_storage/write_pace.h
     rpc/log_progress.h
+    rpc/shutdown_signal.h
   INTERNAL_HEADERS
     agent/lost_write_report.h
     directory/reported_bounds.h
+    keyspace_settings/values.h
     membership/removal_guard.h
     membership/replacement_guard.h
   TESTS
@@ -186,6 +188,7 @@ ostraka_module(
     controller/lost_shards_test.cc
     directory/keyspace_definition_test.cc
     directory/reported_bounds_test.cc
+    keyspace_settings/table_test.cc
     agent/shard_map_builder_test.cc
     membership/clock_skew_monitor_test.cc
     membership/member_certificates_test.cc
@@ -198,8 +201,10 @@ ostraka_module(
     rate_limited_log_test.cc
     reports/load_samples_test.cc
     reports/shard_report_test.cc
+    rpc/shutdown_signal_test.cc
   DEPS base codec storage/kv routing/leaderless model replication/peer cluster/placement port
        protocol/core protocol/engines replication/replica routing/router replication/replica_store
        routing/txn storage/tables platform/object_store
+  TEST_DEPS platform/sim_ports
   EXTERNAL fmt::fmt
   PUBLIC_EXTERNAL nlohmann_json::nlohmann_json)

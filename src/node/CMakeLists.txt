@@ -10,7 +10,7 @@ ostraka_module(
     etcd/etcd_front_end.cc
     etcd/etcd_metrics.cc
     etcd/keyspace_host.cc
-    etcd/settings_reconciler.cc
+    etcd/compaction_setting.cc
     etcd/shared_listener.cc
     peers/address_change.cc
     redis/pubsub_frames.cc
@@ -60,7 +60,7 @@ ostraka_module(
     etcd/etcd_front_end.h
     etcd/etcd_metrics.h
     etcd/keyspace_host.h
-    etcd/settings_reconciler.h
+    etcd/compaction_setting.h
     etcd/shared_listener.h
     front_end.h
     peers/address_change.h
@@ -72,6 +72,7 @@ ostraka_module(
     redis/tracking_lag_monitor.h
     redis/sharded_key_counts.h
     lifecycle/bootstrap.h
+    peers/peer_call.h
     peers/peer_handshake.h
     redis/meta_shard_dump.h
     lifecycle/cluster_join.h
@@ -98,6 +99,7 @@ ostraka_module(
     redis/redis_front_end.h
     redis/redis_server_info.h
   TESTS
+    tests/message_samples_test.cc
     tests/membership/addresses_test.cc
     tests/membership/copies_test.cc
     tests/membership/fork_test.cc
@@ -222,6 +224,7 @@ ostraka_module(
        routing/router gateway/memory gateway/resp gateway/http routing/leaderless routing/txn
        cluster cluster/admin codec/etcd gateway/grpc gateway/etcd routing/changes cluster/standby
        cluster/multi_leader gateway/auth storage/tables
+       cluster/link
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
-  TEST_DEPS platform/sim_ports platform/engine_memory platform/lua platform/http2
+  TEST_DEPS storage/backup platform/sim_ports platform/engine_memory platform/lua platform/http2
   FUZZ node_input_fuzz.cc lifecycle/discovery_fuzz.cc)

@@ -13,9 +13,8 @@
 #include "cluster/agent/replica_adoption.h"
 #include "cluster/agent/replica_manager.h"
 #include "cluster/agent/replica_shard.h"
-#include "cluster/agent/retention_reconciler.h"
 #include "cluster/agent/shard_map_builder.h"
-#include "cluster/agent/shard_version_upgrader.h"
+#include "cluster/agent/shard_reconciler.h"
 #include "cluster/agent/timeout_sync.h"
 #include "cluster/directory/directory_access.h"
 #include "cluster/directory/directory_checkpoints.h"
@@ -26,6 +25,7 @@
 #include "cluster/reports/shard_reports.h"
 #include "cluster/rpc/admin_service.h"
 #include "model/cluster_version.h"
+#include "port/task/task_group.h"
 #include "routing/leaderless/service.h"
 #include "routing/router/cluster_router.h"
 
@@ -152,7 +152,7 @@ class ShardAgent {
   [[nodiscard]] bool concerns_this_node(const ShardChanges& changes) const;
   void on_leader(model::ShardId shard);
   void announce_self(const model::Directory& directory, model::ClusterVersion version);
-  void follow();
+  port::Task<> follow();
 
   Parts parts_;
   Listener& listener_;
@@ -175,8 +175,8 @@ class ShardAgent {
   ReplicaAdoption adoption_;
   PrimaryConfigSync primary_configs_;
   DivergedReplicas diverged_;
-  ShardVersionUpgrader versions_;
-  RetentionReconciler retention_;
+  ShardReconciler versions_;
+  ShardReconciler retention_;
   RecoveryResponder recovery_responder_;
   FrozenShards frozen_;
   std::unique_ptr<SharedStorageService> shared_storage_;
@@ -192,7 +192,7 @@ class ShardAgent {
   AdminService* admin_ = nullptr;
   base::Instant announce_again_at_;  // never() while an announcement is in flight
   base::Instant read_again_at_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  port::TaskGroup tasks_{parts_.executor};
 };
 
 }  // namespace ostraka::cluster

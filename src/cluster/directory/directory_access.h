@@ -6,7 +6,7 @@
 // was read, so a paused controller does no harm when it resumes. Calls keep their order, so a
 // read sees an earlier change that is still in flight. Every call ends within the deadline for
 // client commands.
-// Threads: one reactor.
+// Threads: one reactor. The object must outlive the tasks that it returns.
 #pragma once
 
 #include "base/result.h"
@@ -91,20 +91,15 @@ class LocalDirectory {
 
 class DirectoryAccess {
  public:
-  using OnRead = std::move_only_function<void(base::Result<ReadDirectory>)>;
-  using OnDone = std::move_only_function<void(base::Status)>;
-
   DirectoryAccess(port::Executor& executor, router::Router& router, store::Store& store,
                   LocalDirectory& local);
   ~DirectoryAccess();
   DirectoryAccess(const DirectoryAccess&) = delete;
   DirectoryAccess& operator=(const DirectoryAccess&) = delete;
 
-  void read(OnRead on_read);
+  port::Task<base::Result<ReadDirectory>> read();
   // `now`: the directory as read, with its next identifiers advanced as needed. Errors: stale_epoch
   // (the directory has changed: read it again), and the errors of a write.
-  void change(const ReadDirectory& now, const DirectoryChange& change, OnDone on_done);
-  port::Task<base::Result<ReadDirectory>> read();
   port::Task<base::Status> change(ReadDirectory now, DirectoryChange change);
 
   // Derives a change from the current directory, and may advance its next identifiers.
@@ -115,23 +110,18 @@ class DirectoryAccess {
   port::Task<base::Status> update(Edit edit, unsigned attempts_max = 20);
 
  private:
-  class Asking;
-  class Reading;
-  class Writing;
+  class PendingCall;
 
-  // Removes a finished call from calls_. The call destroys itself at the end of its last callback.
-  [[nodiscard]] std::unique_ptr<router::Call> release(const router::Call& call);
-
-  // Reads the directory at `version` or later.
-  void read_from(std::uint64_t version, OnRead on_read);
-  void read_pages(OnRead on_read);
+  // The call stays in the session if the task is cancelled, so that later calls still follow it.
+  port::Task<base::Result<std::string>> submit(std::string command, bool read_only,
+                                               base::Instant deadline);
+  port::Task<base::Result<ReadDirectory>> read_pages();
 
   port::Executor& executor_;
   store::Store& store_;
   LocalDirectory& local_;
   std::vector<std::unique_ptr<router::Call>> calls_;  // outlive the session
   std::unique_ptr<router::Session> session_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
 // The command that DirectoryAccess::change() sends to a meta shard at this cluster version.

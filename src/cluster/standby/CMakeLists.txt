@@ -9,18 +9,14 @@ ostraka_module(
     follow/confirmer.cc
     follow/drop_keyspaces.cc
     follow/follower.cc
-    follow/follower_task.cc
     follow/group_copier.cc
     follow/keyspace_plan.cc
     follow/part_copier.cc
     follow/puller.cc
     follow/settings_plan.cc
     follow/staging.cc
-    link/link_connection.cc
-    link/resp_link.cc
     lock/etcd_client.cc
     lock/http_client.cc
-    lock/http_response.cc
     lock/lock_lease.cc
     lock/lock_seizure.cc
     lock/lock_store.cc
@@ -34,55 +30,49 @@ ostraka_module(
     roles/agent.cc
     roles/control.cc
     roles/control_messages.cc
-    roles/demoting_duty.cc
-    roles/fenced_duty.cc
     roles/follow_order.cc
     roles/inventory.cc
     roles/orders.cc
     roles/peer_call.cc
     roles/peer_requests.cc
-    roles/primary_duty.cc
+    roles/primary_role.cc
     roles/promotion.cc
     roles/role_state.cc
-    roles/standby_duty.cc
+    roles/run.cc
     roles/switchover.cc
     roles/transitions.cc
-    roles/waiters.cc
     service.cc
+    shards/close_timestamp.cc
     shards/fence_round.cc
-    shards/shard_round.cc
-    source/confirm_job.cc
+    source/confirm_handler.cc
     source/confirmation.cc
-    source/copy_jobs.cc
+    source/copy_handlers.cc
     source/messages.cc
     source/position_check.cc
     source/pull_cache.cc
-    source/pull_job.cc
+    source/pull_handler.cc
     source/source.cc
     source/unsharded_settings.cc
     sync/catch_up.cc
-    sync/failover_duty.cc
+    sync/failover.cc
     sync/footprint.cc
     sync/gate.cc
     sync/gated_calls.cc
     sync/mode.cc
     sync/mode_agent.cc
     sync/mode_change.cc
+    sync/mode_controller.cc
     sync/mode_file.cc
     sync/mode_record.cc
     sync/mode_watcher.cc
-    sync/primary_duty.cc
     sync/reply_holder.cc
     sync/sync_service.cc
-    sync/write_survey.cc
-    versioned_key.cc
+    sync/timestamp_query.cc
     roles/forked_role.cc
   HEADERS
     follow/drop_keyspaces.h
     follow/follower.h
     follow/follower_status.h
-    link/link.h
-    link/resp_link.h
     operations.h
     options.h
     pairing.h
@@ -93,71 +83,65 @@ ostraka_module(
     roles/host.h
     roles/role_state.h
     service.h
+    shards/close_timestamp.h
     shards/fence_round.h
-    shards/shard_round.h
     source/confirmation.h
     source/source.h
     sync/mode.h
     roles/forked_role.h
     sync/sync_service.h
-    versioned_key.h
   INTERNAL_HEADERS
     consumer_groups.h
     follow/catalog_match.h
     follow/change_applier.h
     follow/change_batch.h
     follow/confirmer.h
-    follow/follower_task.h
     follow/group_copier.h
     follow/keyspace_plan.h
     follow/part_copier.h
     follow/puller.h
     follow/settings_plan.h
     follow/staging.h
-    encoded_lists.h
     lost/lost_file.h
     lost/lost_writes_saver.h
     metrics.h
     roles/agent.h
     roles/control.h
-    roles/duty.h
     roles/inventory.h
-    roles/local_follower.h
     roles/orders.h
     roles/peer_call.h
     roles/peer_requests.h
+    roles/primary_role.h
     roles/promotion.h
+    roles/run.h
     roles/switchover.h
     roles/transitions.h
-    roles/waiters.h
-    link/link_connection.h
     lock/etcd_client.h
     lock/http_client.h
-    lock/http_response.h
     lock/lock_lease.h
     lock/lock_seizure.h
     lock/lock_store.h
+    source/handlers.h
     source/messages.h
     source/position_check.h
     source/pull_cache.h
-    source/source_job.h
     source/unsharded_settings.h
     sync/catch_up.h
+    sync/failover.h
     sync/footprint.h
     sync/gate.h
     sync/gated_calls.h
     sync/mode_agent.h
     sync/mode_change.h
-    sync/mode_duty.h
+    sync/mode_controller.h
     sync/mode_file.h
     sync/mode_record.h
     sync/mode_watcher.h
     sync/reply_holder.h
     sync/sync_host.h
-    sync/write_survey.h
+    sync/timestamp_query.h
   TESTS
     follow/batches_test.cc
-    link/resp_link_test.cc
     lock/lock_test.cc
     source/messages_test.cc
     roles/role_formats_test.cc
@@ -165,9 +149,9 @@ ostraka_module(
     sync/gate_test.cc
     sync/mode_watcher_test.cc
   FUZZ
-    lock/http_response_fuzz.cc
     source/messages_fuzz.cc
     roles/role_formats_fuzz.cc
   TEST_DATA testdata
   TEST_DEPS platform/sim_ports
-  DEPS base model port codec codec/etcd routing/router routing/changes gateway/resp cluster)
+  DEPS base model port codec codec/etcd routing/router routing/changes gateway/resp cluster
+       cluster/link)

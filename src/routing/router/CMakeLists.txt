@@ -2,7 +2,6 @@ ostraka_module(
   NAME routing/router
   LAYER 4a
   SOURCES
-    callback_client.cc
     cluster_router.cc
     sharded/cluster_session.cc
     sharded/flush_scatter.cc
@@ -36,7 +35,6 @@ ostraka_module(
     blocking/blocked_clients.cc
     blocking/revision_wait.cc
   HEADERS
-    callback_client.h
     cluster_router.h
     keyspace_server.h
     node_router.h
@@ -91,5 +89,6 @@ ostraka_module(
         shard_map_test.cc sharded/api_guard_test.cc
         sharded/lock_conflict_test.cc blocking/blocked_clients_test.cc blocking/blocking_test.cc
         blocking/blocking_world_test.h
+        shard_client_test.cc
   TEST_DEPS platform/engine_memory platform/sim_ports
   FUZZ forward/frames_fuzz.cc)

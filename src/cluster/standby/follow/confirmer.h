@@ -4,10 +4,12 @@
 #pragma once
 
 #include "base/time.h"
-#include "cluster/standby/link/link.h"
+#include "cluster/link/link.h"
 #include "cluster/standby/progress.h"
 #include "cluster/standby/source/messages.h"
 #include "port/executor.h"
+#include "port/task/task.h"
+#include "port/task/task_group.h"
 
 #include <memory>
 #include <optional>
@@ -19,26 +21,25 @@ namespace ostraka::standby {
 
 class Confirmer {
  public:
-  Confirmer(port::Executor& executor, Link& link);
+  Confirmer(port::Executor& executor, link::Link& link);
 
   // `is_awaited`: the primary holds replies until they are confirmed, so send it at once.
   void update(const Progress& progress, bool is_awaited);
 
  private:
   void schedule();
-  void send();
+  port::Task<> send();
 
   port::Executor& executor_;
-  Link& link_;
+  link::Link& link_;
   PairId pair_;
   ConfirmRequest current_;
   std::optional<ConfirmRequest> stored_;
   bool is_awaited_ = false;
-  bool is_sending_ = false;
   std::optional<base::Instant> sent_at_;
   base::Duration pause_;  // after a failure
   std::unique_ptr<port::Timer> timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  port::TaskGroup sending_{executor_};
 };
 
 }  // namespace ostraka::standby
