@@ -372,6 +372,7 @@ JobTask<> run_computed_exec(JobContext* job, Arguments args) {
         break;
     }
   } while (++attempts < job->server.options.attempts_max);
+  job->client.database = txn.database;
   co_return reject(text::kTooManyConflicts);
 }
 
