@@ -119,7 +119,7 @@ ostraka_edges(cluster/multi_leader 5a base model port codec storage/crdt routing
 ostraka_edges(cluster/admin 5a base cluster codec gateway/http gateway/memory gateway/resp
               routing/leaderless model replication/peer cluster/placement port replication/replica
               routing/router replication/replica_store routing/changes cluster/standby
-              cluster/multi_leader gateway/auth codec/etcd storage/tables)
+              cluster/multi_leader gateway/auth storage/tables)
 ostraka_edges(cluster/web_console 5a base model port codec gateway/http gateway/resp
               cluster cluster/admin)
 ostraka_edges(node 5a cluster/web_console base model protocol/core protocol/quorum port

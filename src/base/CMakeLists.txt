@@ -18,7 +18,7 @@ ostraka_module(
     text/hex.cc
     text/json_string.cc
     text/utf8.cc
-    text_encoding.cc
+    text/text_encoding.cc
     wire.cc
   HEADERS
     assert.h
@@ -44,7 +44,7 @@ ostraka_module(
     text/hex.h
     text/json_string.h
     text/utf8.h
-    text_encoding.h
+    text/text_encoding.h
     time.h
     wire.h
   EXTERNAL xxhash::xxhash
@@ -63,6 +63,6 @@ ostraka_module(
     testing/seeds_test.h
     digest/sha1_test.cc
     digest/sha256_test.cc
-    text_encoding_test.cc
+    text/text_encoding_test.cc
     wire_test.cc
     text/text_test.cc)

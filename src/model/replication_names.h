@@ -26,23 +26,4 @@ inline constexpr std::array<std::string_view, 2> kConflictRuleNames{"siblings", 
   return kConflictRuleNames.at(static_cast<std::size_t>(rule));
 }
 
-// Calls `put(field, value)` for each field of the JSON of a keyspace that `replication` has.
-template <typename Put>
-void for_each_field(const Replication& replication, const Put& put) {
-  put("replication", name_of(replication.kind));
-  if (replication.kind == ReplicationKind::primary_backup) {
-    put("mode", name_of(replication.mode));
-    if (replication.mode != BackupMode::performance) {
-      put("sync", replication.synchronous);
-    }
-    if (replication.mode == BackupMode::availability) {
-      put("alone_after_ms", replication.alone_after_ms);
-    }
-  } else if (replication.kind == ReplicationKind::leaderless) {
-    put("read_quorum", replication.read_quorum);
-    put("write_quorum", replication.write_quorum);
-    put("conflict", name_of(replication.conflicts));
-  }
-}
-
 }  // namespace ostraka::model

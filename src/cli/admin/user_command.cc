@@ -1,5 +1,5 @@
 // The subcommand `user`: manages the cluster's users through the HTTP API of any node.
-#include "base/text_encoding.h"
+#include "base/text/text_encoding.h"
 #include "cli/admin/admin_client.h"
 #include "cli/commands.h"
 #include "cli/terminal/printable.h"

@@ -1,7 +1,7 @@
 // Fuzzes `ostraka check` with arbitrary history files. The result must be a verdict, or an error
 // that names the line or the unsupported encoding.
 #include "base/assert.h"
-#include "base/text_encoding.h"
+#include "base/text/text_encoding.h"
 #include "cli/lab/history_jsonl.h"
 #include "sim/check/sessions.h"
 

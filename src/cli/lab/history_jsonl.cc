@@ -1,6 +1,6 @@
 #include "cli/lab/history_jsonl.h"
 
-#include "base/text_encoding.h"
+#include "base/text/text_encoding.h"
 
 #include <nlohmann/json.hpp>
 

@@ -1,7 +1,7 @@
 // Fuzzes `ostraka check` with arbitrary transaction histories. The result must be a verdict at each
 // level, or an error that names the line or the unsupported encoding.
 #include "base/assert.h"
-#include "base/text_encoding.h"
+#include "base/text/text_encoding.h"
 #include "cli/lab/transactions_jsonl.h"
 #include "sim/check/transactions.h"
 

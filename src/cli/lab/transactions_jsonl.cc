@@ -1,6 +1,6 @@
 #include "cli/lab/transactions_jsonl.h"
 
-#include "base/text_encoding.h"
+#include "base/text/text_encoding.h"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>

@@ -1,5 +1,5 @@
 // The subcommand `cert`: creates a CA, and certificates for nodes and clients.
-#include "base/text_encoding.h"
+#include "base/text/text_encoding.h"
 #include "cli/commands.h"
 #include "cli/terminal/printable.h"
 #include "cli/tools/exclusive_file.h"

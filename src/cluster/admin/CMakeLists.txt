@@ -57,6 +57,6 @@ ostraka_module(
   DEPS base cluster codec gateway/http gateway/memory gateway/resp routing/leaderless model
        replication/peer cluster/placement port replication/replica routing/router
        replication/replica_store routing/changes cluster/standby cluster/multi_leader gateway/auth
-       codec/etcd storage/tables
+       storage/tables
   EXTERNAL fmt::fmt
   PUBLIC_EXTERNAL nlohmann_json::nlohmann_json)

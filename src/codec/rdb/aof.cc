@@ -1,6 +1,6 @@
 #include "codec/rdb/aof.h"
 
-#include "base/text_encoding.h"
+#include "base/text/text_encoding.h"
 #include "codec/resp/resp_number.h"
 
 #include <algorithm>

@@ -1,5 +1,5 @@
 // Parses the TOML configuration file into Flags, and describes Flags under the same names.
-#include "base/text_encoding.h"
+#include "base/text/text_encoding.h"
 #include "cluster/json_text.h"
 #include "node/server/flag_table.h"
 #include "node/server/flags.h"

@@ -1,6 +1,6 @@
 #include "node/server/secrets.h"
 
-#include "base/text_encoding.h"
+#include "base/text/text_encoding.h"
 
 #include <fmt/format.h>
 

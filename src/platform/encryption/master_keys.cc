@@ -2,7 +2,7 @@
 
 #include "base/bytes.h"
 #include "base/text/hex.h"
-#include "base/text_encoding.h"
+#include "base/text/text_encoding.h"
 #include "platform/encryption/internal/ciphers.h"
 
 #include <fmt/format.h>

@@ -96,12 +96,13 @@ Guarantees promises_of_quorums(int replicas, const model::Replication& chosen) {
       reads + writes > replicas
           ? fmt::format(
                 "every write that was answered before it began, or a later one, since R + W > N "
-                "({} + {} > {}), unless a stand-in took the write or answered the read for a "
+                "({} + {} > {}), unless a fallback replica took the write or answered the read for "
+                "a "
                 "copy that was away: then an older value, or none; not linearizable",
                 reads, writes, replicas)
           : fmt::format(
                 "an older value than an answered write, also the client's own, since R + W <= N "
-                "({} + {} <= {}); the copies become alike later",
+                "({} + {} <= {}); the replicas converge later",
                 reads, writes, replicas);
   const char* const conflicts =
       chosen.conflicts == model::ConflictRule::siblings
@@ -139,7 +140,8 @@ std::string session_guarantee(const model::KeyspaceRecord& keyspace) {
   if (chosen.kind == model::ReplicationKind::leaderless) {
     const int majority = keyspace.replicas / 2 + 1;
     return fmt::format(
-        "{}; for that its reads wait for {} and its writes for {} of {}, without stand-ins, or "
+        "{}; for that its reads wait for {} and its writes for {} of {}, without fallback "
+        "replicas, or "
         "fail",
         promise, std::max<int>(majority, chosen.read_quorum),
         std::max<int>(majority, chosen.write_quorum), describe_replica_count(keyspace.replicas));

@@ -1,6 +1,6 @@
 #include "platform/object_store/s3/settings.h"
 
-#include "base/text_encoding.h"
+#include "base/text/text_encoding.h"
 #include "port/object_store.h"
 
 #include <fmt/format.h>

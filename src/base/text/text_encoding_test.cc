@@ -1,5 +1,5 @@
 // Tests of the conversion of text files to UTF-8.
-#include "base/text_encoding.h"
+#include "base/text/text_encoding.h"
 
 #include <gtest/gtest.h>
 

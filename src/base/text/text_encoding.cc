@@ -1,4 +1,4 @@
-#include "base/text_encoding.h"
+#include "base/text/text_encoding.h"
 
 #include <cstdint>
 #include <utility>
