@@ -45,8 +45,9 @@ port::Task<base::Result<model::Configuration>> propose_check(CheckRequest reques
 
 port::Task<base::Result<std::string>> ask_replica(AdminService* admin, model::NodeId node,
                                                   std::string body) {
-  co_return co_await port::completion<base::Result<std::string>>(
-      [&](auto done) { admin->request_check(node, AdminOp::checksum, std::move(body), done); });
+  co_return co_await port::completion<base::Result<std::string>>([&](const auto& done) {
+    admin->request_check(node, AdminOp::checksum, std::move(body), done);
+  });
 }
 
 port::Task<CheckedReplica> poll_checksum(CheckRequest request, model::NodeId node) {

@@ -163,7 +163,7 @@ port::Task<base::Status> MergeController::freeze_and_absorb(model::ShardId left,
 port::Task<base::Result<std::string>> MergeController::ask_leader(model::ShardId shard,
                                                                   ShardStep step) {
   co_return co_await port::completion<base::Result<std::string>>(
-      [&](auto done) { admin_->request_step(parts_.reports.leader_of(shard), step, done); });
+      [&](const auto& done) { admin_->request_step(parts_.reports.leader_of(shard), step, done); });
 }
 
 void MergeController::end(model::ShardId left, model::ShardId right, const base::Status& status) {

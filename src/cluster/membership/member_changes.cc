@@ -358,12 +358,12 @@ port::Task<base::Status> MemberChanges::transfer(model::Member member) {
     co_return {};
   }
   co_return co_await port::completion<base::Status>(
-      [&](auto done) { leading()->transfer_leadership(member.id, done); });
+      [&](const auto& done) { leading()->transfer_leadership(member.id, done); });
 }
 
 port::Task<base::Status> MemberChanges::commit(replica::Target target) {
   base::Status status = co_await port::completion<base::Status>(
-      [&](auto done) { propose_members(*leading(), std::move(target), done); });
+      [&](const auto& done) { propose_members(*leading(), std::move(target), done); });
   if (!status.has_value() && status.error().code == base::ErrorCode::membership_pending) {
     status.error().context = kOneChangeAtATime;
   }

@@ -136,7 +136,7 @@ void AdminService::send_to(model::NodeId node, AdminRequest request, base::Durat
 port::Task<AdminService::Reply> AdminService::call(model::NodeId node, AdminRequest request,
                                                    base::Duration limit) {
   co_return co_await port::completion<Reply>(
-      [&](auto done) { send_to(node, std::move(request), limit, done); });
+      [&](const auto& done) { send_to(node, std::move(request), limit, done); });
 }
 
 bool AdminService::on_frame(model::NodeId from, peer::FrameType type, base::ByteView body) {
@@ -252,7 +252,7 @@ port::Task<AdminService::Reply> AdminService::run_step(std::string encoded) {
   }
   OSTRAKA_CO_TRY(co_await wait_until_applied(confirmations_for(parts_.store, step)));
   OSTRAKA_CO_TRY(co_await port::completion<base::Status>(
-      [&](auto done) { carry_out(parts_.store, step, done); }));
+      [&](const auto& done) { carry_out(parts_.store, step, done); }));
   co_return std::string();
 }
 

@@ -22,8 +22,9 @@ namespace {
 
 port::Task<base::Result<std::string>> send_table_request(AdminService* admin, model::NodeId node,
                                                          std::string body) {
-  co_return co_await port::completion<base::Result<std::string>>(
-      [&](auto done) { admin->request_check(node, AdminOp::tables, std::move(body), done); });
+  co_return co_await port::completion<base::Result<std::string>>([&](const auto& done) {
+    admin->request_check(node, AdminOp::tables, std::move(body), done);
+  });
 }
 
 void add_own_tables(model::ShardId shard, const tables::Manifest& manifest, tables::TableUse& use) {
@@ -144,7 +145,7 @@ port::Task<base::Result<std::string>> TableResponder::list_use(TableRequest requ
   std::string answer = tables::encode(use);
   if (const std::uint64_t hash = base::hash64(answer); checkpointed_[request.keyspace] != hash) {
     const base::Status durable = co_await port::completion<base::Status>(
-        [this](auto done) { parts_.store.checkpoint(done); });
+        [this](const auto& done) { parts_.store.checkpoint(done); });
     checkpointed_[request.keyspace] = durable.has_value() ? hash : 0;
     OSTRAKA_CO_TRY(durable);
   }

@@ -99,7 +99,8 @@ struct Service::Impl {
   }
 
   port::Task<base::Result<Status>> follow(FollowOrder order) {
-    auto found = co_await port::completion<std::vector<std::string>>(parts.find_addresses);
+    auto found =
+        co_await port::completion<std::vector<std::string>>(std::ref(parts.find_addresses));
     found.resize(std::min(found.size(), kPeerAddressesMax));
     co_return co_await order_follow(&control, std::move(order), std::move(found), prng.next() | 1U);
   }

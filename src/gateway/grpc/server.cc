@@ -21,7 +21,7 @@ class Server::Impl {
   Impl(port::Executor& executor, port::Http2& http2, ServerOptions options)
       : context_{.executor = executor,
                  .http2 = http2,
-                 .options = options,
+                 .options = std::move(options),
                  .on_closed = [this](std::uint64_t id) { remove(id); }},
         sweep_timer_(executor.make_timer([this] { sweep(); })),
         destroy_timer_(executor.make_timer([this] { destroy_closed(); })) {}
@@ -134,7 +134,7 @@ class Server::Impl {
 };
 
 Server::Server(port::Executor& executor, port::Http2& http2, ServerOptions options)
-    : impl_(std::make_unique<Impl>(executor, http2, options)) {}
+    : impl_(std::make_unique<Impl>(executor, http2, std::move(options))) {}
 
 Server::~Server() { stop(); }
 

@@ -41,7 +41,7 @@ port::Task<> hand_over_leadership(NodeContext* node) {
   }
   node->log(LogLevel::info, "handing leadership to " + node->parts.admin->name_of(best));
   const base::Status status = co_await port::completion<base::Status>(
-      [&](auto done) { node->replica()->transfer_leadership(best, done); });
+      [&](const auto& done) { node->replica()->transfer_leadership(best, done); });
   if (!status.has_value()) {
     node->log(LogLevel::warning, "leadership was not handed over: " + status.error().to_string());
   }
@@ -91,14 +91,14 @@ port::Task<> stop_node(NodeContext* node, port::Closure stop_phases) {
   // The checkpoint only shortens the next start. The log has the same data, so shutdown does not
   // wait for it beyond the time limit.
   const base::Status status = co_await port::completion<base::Status>(
-      [&](auto done) { node->parts.store->checkpoint_until(deadline - kTeardown, done); });
+      [&](const auto& done) { node->parts.store->checkpoint_until(deadline - kTeardown, done); });
   if (!status.has_value()) {
     node->log(LogLevel::warning, "last checkpoint: " + status.error().to_string());
   }
   co_await port::yield();  // the parts cancel their tasks, so none of those may be on the stack
   stop_parts(node->parts);
   if (node->parts.audit != nullptr) {
-    co_await port::completion([&](auto done) { node->parts.audit->finish(done); });
+    co_await port::completion([&](const auto& done) { node->parts.audit->finish(done); });
   } else {
     co_await port::yield();  // runs what the parts have posted
   }

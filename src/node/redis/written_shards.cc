@@ -253,7 +253,7 @@ class WrittenShards final : public gateway::resp::WriteTracker {
   // Returns whether the primary answered. The answer counts even if another primary stays silent.
   port::Task<bool> poll_primary(model::ShardId shard) {
     const auto progress = co_await port::completion<std::optional<cluster::LogProgress>>(
-        [&](auto done) { queries_.ask(shard, done); });
+        [&](const auto& done) { queries_.ask(shard, done); });
     if (progress.has_value()) {
       take(shard, *progress);
     }

@@ -52,7 +52,7 @@ class TaskTest : public ::testing::Test {
     return each;
   }
   Task<> await_callback() {
-    events.push_back(co_await completion<int>([this](auto done) { callback = done; }));
+    events.push_back(co_await completion<int>([this](const auto& done) { callback = done; }));
   }
   Task<> call_back_when_destroyed() {
     const std::shared_ptr<void> on_exit(nullptr, [this](void*) { callback(1); });
@@ -85,7 +85,7 @@ class TaskTest : public ::testing::Test {
     int sum = 0;
     while (sum < count) {
       sum += co_await at_once(1);
-      sum += co_await completion<int>([](auto done) { done(1); });
+      sum += co_await completion<int>([](const auto& done) { done(1); });
     }
     co_return sum;
   }

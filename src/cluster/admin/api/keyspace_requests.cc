@@ -66,7 +66,7 @@ port::Task<base::Result<KeyspacePlan>> plan_and_write(RequestContext* context,
 
 port::Task<base::Status> write_size_limit(RequestContext* context, const KeyspaceRequest* request,
                                           model::CacheId cache) {
-  base::Status status = co_await port::completion<base::Status>([&](auto done) {
+  base::Status status = co_await port::completion<base::Status>([&](const auto& done) {
     context->cache_limits().change(cache.keyspace, *request->size_limit, done);
   });
   if (!status.has_value() && request->fields.size() > 1) {
@@ -90,7 +90,7 @@ port::Task<> add_size_limit(RequestContext* context, const KeyspaceRequest* requ
     co_return;
   }
   const auto usage = co_await port::completion<base::Result<cluster::CacheUsage>>(
-      [&](auto done) { limits.usage(serving->keyspace, done); });
+      [&](const auto& done) { limits.usage(serving->keyspace, done); });
   if (usage.has_value()) {
     plan->view["used_bytes"] = usage->used_bytes;
     plan->view["used_bytes_exact"] = usage->is_measured;
@@ -135,7 +135,7 @@ port::Task<> remove_change_groups(RequestContext* context, changes::Keyspace dro
 
 port::Task<Reply> create_keyspace(RequestContext* context, std::string body) {
   OSTRAKA_CO_TRY(co_await port::completion<base::Result<bool>>(
-      [&](auto done) { context->parts().standby.refresh_inventory(done); }));
+      [&](const auto& done) { context->parts().standby.refresh_inventory(done); }));
   co_return co_await change_keyspace(context, std::move(body), /*creates=*/true);
 }
 

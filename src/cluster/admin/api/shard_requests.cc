@@ -238,7 +238,7 @@ port::Task<Reply> transfer_shard(RequestContext* context, std::string body,
   }
   OSTRAKA_CO_TRY(step);
   OSTRAKA_CO_TRY(co_await port::completion<base::Status>(
-      [&](auto done) { parts.controller.ask(*step, done); }));
+      [&](const auto& done) { parts.controller.ask(*step, done); }));
   co_return co_await context->attempt(std::bind_front(pin_leader, context, body));
 }
 
@@ -257,7 +257,7 @@ port::Task<Reply> recover_shard(RequestContext* context, std::string body,
   const auto silence = [&controller](model::NodeId node) {
     return controller.silence_duration(node);
   };
-  Reply reply = co_await port::completion<Reply>([&](auto done) {
+  Reply reply = co_await port::completion<Reply>([&](const auto& done) {
     context->parts().recovery.handle(body, std::move(now), cluster_info, silence, done);
   });
   controller.hurry();

@@ -112,7 +112,7 @@ template <typename Value, typename Method, typename... Args>
 port::Task<Reply> ask_service(Json (*view)(const Value&), standby::Service* service, Method method,
                               Args... args) {
   const auto result = co_await port::completion<base::Result<Value>>(
-      [&](auto done) { (service->*method)(std::move(args)..., done); });
+      [&](const auto& done) { (service->*method)(std::move(args)..., done); });
   if (!result.has_value()) {
     co_return std::unexpected(for_the_operator(result.error()));
   }
@@ -126,7 +126,7 @@ port::Task<Reply> handle_standby_request(standby::Service* service, std::string 
   using standby::Service;
   if (what == standby::kControlRequestName) {
     co_return co_await port::completion<Reply>(
-        [&](auto done) { service->answer_control(body, done); });
+        [&](const auto& done) { service->answer_control(body, done); });
   }
   if (what == "standby") {
     co_return co_await ask_service(view_of_standby, service, &Service::status);

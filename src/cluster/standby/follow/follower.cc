@@ -566,11 +566,11 @@ FollowerStatus Follower::status() const { return impl_->status(); }
 
 port::Task<base::Status> Follower::reach(codec::Timestamp timestamp) {
   co_return co_await port::completion<base::Status>(
-      [&](auto done) { impl_->reach(timestamp, done); });
+      [&](const auto& done) { impl_->reach(timestamp, done); });
 }
 
 port::Task<base::Status> Follower::stop() {
-  co_return co_await port::completion<base::Status>([&](auto done) { impl_->stop(done); });
+  co_return co_await port::completion<base::Status>([&](const auto& done) { impl_->stop(done); });
 }
 
 }  // namespace ostraka::standby

@@ -82,7 +82,7 @@ port::Task<base::Result<std::string>> EtcdClient::call(const char* path, std::st
 }
 
 port::Task<base::Result<std::string>> EtcdClient::post(const char* path, std::string body) {
-  const auto send = [&](auto done) { http_.post(path, token_, body, done); };
+  const auto send = [&](const auto& done) { http_.post(path, token_, body, done); };
   OSTRAKA_CO_ASSIGN(auto reply, co_await port::completion<base::Result<HttpReply>>(send));
   if (reply.status == 200) {
     co_return std::move(reply.body);

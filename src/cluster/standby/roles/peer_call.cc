@@ -117,7 +117,7 @@ port::Task<base::Result<ControlReply>> PeerCall::ask(std::size_t index, std::str
     link->set_addresses({addresses_[index]});
   }
   const auto answer = co_await port::completion<base::Result<std::string>>(
-      [&](auto done) { link->call(std::move(request), deadline, done); });
+      [&](const auto& done) { link->call(std::move(request), deadline, done); });
   links_[index] = std::move(link);
   OSTRAKA_CO_TRY(answer);
   co_return decode_control_reply(*answer);

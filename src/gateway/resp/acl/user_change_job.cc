@@ -58,6 +58,7 @@ JobTask<> run_user_change(JobContext* job, Arguments args) {
     co_return reject(user_change_error(changes.error()));
   }
   port::Completion<base::Result<std::size_t>> changed;
+  // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks): the closure owns its std::function
   auto on_changed = [audit = audit_of(job, args, deletes),
                      done = changed.callback()](base::Result<std::size_t> result) {
     audit(result);

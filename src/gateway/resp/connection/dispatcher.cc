@@ -159,7 +159,7 @@ void Dispatcher::divert_to_changes(const CommandSpec& spec, Arguments args) {
     is_replaying_ = false;
     request_.parser.next();
   });
-}
+}  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the blocked command owns the closure
 
 // Returns null after rejecting the request.
 const CommandSpec* Dispatcher::look_up(Arguments args) {
