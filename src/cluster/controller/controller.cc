@@ -323,11 +323,11 @@ void Controller::expect(model::Directory& directory, const Splits& splits,
 
 void Controller::send(const ShardStep& step, const std::string& reason) {
   parts_.log.write(LogLevel::info, reason);
-  ask(step, [this, reason](const base::Status& done) {
+  ask(step, tasks_.guard([this, reason](const base::Status& done) {
     if (!done.has_value()) {
       parts_.log.write(LogLevel::debug, reason + ": not done: " + done.error().to_string());
     }
-  });
+  }));
 }
 
 void Controller::ask(ShardStep step, std::move_only_function<void(base::Status)> on_done) {
@@ -339,13 +339,13 @@ void Controller::ask(ShardStep step, std::move_only_function<void(base::Status)>
     step.controller = meta_shard_term(parts_.store);
   }
   changing_[step.shard] = parts_.executor.now() + kStepLimit;
-  auto on_reply = [this, shard = step.shard,
+  // The caller gets its reply even after stop().
+  auto on_reply = [release = tasks_.guard([this, shard = step.shard] { changing_.erase(shard); }),
                    ended = std::move(on_done)](const base::Result<std::string>& done) mutable {
-    changing_.erase(shard);
+    release();
     ended(done.has_value() ? base::Status() : std::unexpected(done.error()));
   };
-  admin_->request_step(parts_.reports.leader_of(step.shard), step,
-                       tasks_.guard(std::move(on_reply)));
+  admin_->request_step(parts_.reports.leader_of(step.shard), step, std::move(on_reply));
 }
 
 base::Result<std::vector<std::vector<model::ReplicaNode>>> Controller::choose_initial_members(

@@ -96,6 +96,7 @@ TEST(KeyspaceDefinition, AnOldClusterNamesTheVersionThatASettingNeeds) {
       {R"("pipeline_order":"connection")", "this pipeline order needs cluster version 4"},
       {R"("member_order":"redis")", "'member_order' needs cluster version 5"},
       {R"("replication":"chain")", "chain replication needs cluster version 3"},
+      {R"("reads":"random","engine":"zab")", "an engine per keyspace needs cluster version 5"},
       {R"("engine":"zab")", "an engine per keyspace needs cluster version 5"},
       {R"("replication":"multi-leader","sites":["a"])",
        "multi-leader replication needs cluster version 5"}};

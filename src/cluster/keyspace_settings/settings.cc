@@ -78,7 +78,8 @@ base::Status check_for_etcd(const Json& fields, const Record& record) {
   for (const Setting& setting : table()) {
     if (setting.not_for_etcd != nullptr && fields.contains(setting.field) &&
         !(is_in_record(setting) ? setting.value.equal(record, usual)
-                                : fields[setting.field].empty())) {
+                                : setting.flag.argument.type == Argument::Type::keys &&
+                                      fields[setting.field].empty())) {
       return invalid_field(fmt::format("'{}' does not apply to an etcd keyspace: {}", setting.field,
                                        setting.not_for_etcd));
     }
@@ -137,15 +138,18 @@ base::Status check_record_version(const Record& record, model::ClusterVersion ve
     const Since& zones = find("zone_replicas")->since;
     OSTRAKA_TRY(require_version(version, zones.version, zones.feature_needs));
   }
+  // Names the highest version, so that one upgrade is enough.
+  base::Status status;
   for (const Setting& setting : table()) {
     const Since& since = setting.since;
     if (since.check == Since::Check::if_set && version < since.version && is_set(setting, record)) {
       const Json value = setting.value.show(record);
       const std::string text = value.is_string() ? value.get<std::string>() : "";
-      return version_error(since.version, fmt::format(fmt::runtime(since.feature_needs), text));
+      version = since.version;
+      status = version_error(version, fmt::format(fmt::runtime(since.feature_needs), text));
     }
   }
-  return {};
+  return status;
 }
 
 Json view_of(const Record& record) {

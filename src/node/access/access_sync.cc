@@ -142,7 +142,7 @@ void AccessSync::read_from_leader() {
 
 port::Task<> AccessSync::read_and_confirm() {
   const base::Result<cluster::ReadDirectory> read = co_await node_.parts.agent->directory().read();
-  if (read.has_value()) {
+  if (read.has_value() && !is_stopped_) {
     confirm(read->directory);
   }
 }
@@ -182,7 +182,8 @@ void AccessSync::wake_waiters() {
 }
 
 void AccessSync::change(std::string changes, OnChanged on_changed) {
-  tasks_.spawn(change_users(std::move(changes)), std::move(on_changed));
+  // The task outlasts stop(), so that the change still gets its reply and its audit record.
+  node_.tasks.spawn(change_users(std::move(changes)), std::move(on_changed));
 }
 
 // Returns the number of deleted users.
@@ -194,7 +195,9 @@ port::Task<base::Result<std::size_t>> AccessSync::change_users(std::string chang
                              answered.callback());
   OSTRAKA_CO_ASSIGN(const std::string reply, co_await answered);
   // The client's next command must see the change, and the local replica may lag.
-  co_await read_and_confirm();
+  if (!is_stopped_) {
+    co_await read_and_confirm();
+  }
   const nlohmann::ordered_json count = cluster::parse_flat(reply);
   const auto at = count.find("deleted");
   co_return at != count.end() && at->is_number_unsigned() ? at->get<std::size_t>() : 0;

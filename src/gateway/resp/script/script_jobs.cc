@@ -91,7 +91,10 @@ JobTask<std::string> load_script(JobContext* job, base::ByteView source) {
     }
     job->call.add(
         {.code = OpCode::set, .keyspace = kScriptKeyspace, .key = digest, .value = source});
-    co_await job->submit();
+    codec::ResultReader written(co_await job->submit());
+    if (ResultValue ok; !written.take(ok)) {
+      co_return reject(text::kBadResults);
+    }
   }
   server.scripts.put(digest, source);
   co_return digest;

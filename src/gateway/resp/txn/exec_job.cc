@@ -344,7 +344,6 @@ JobTask<> run_computed_exec(JobContext* job, Arguments args) {
       case Read::malformed:
         co_return reject(text::kBadResults);
       case Read::watched_changed:
-        job->client.database = txn.database;
         job->reply.null_array();
         co_return {};
       case Read::fine:
@@ -366,13 +365,14 @@ JobTask<> run_computed_exec(JobContext* job, Arguments args) {
         job->reply.out().append(reply);
         co_return {};
       case ExecOutcome::malformed:
+        job->client.database = txn.database;
         co_return reject(text::kBadResults);
       case ExecOutcome::aborted:
         // The next read shows whether a watched key or another key in the read set has changed.
+        job->client.database = txn.database;
         break;
     }
   } while (++attempts < job->server.options.attempts_max);
-  job->client.database = txn.database;
   co_return reject(text::kTooManyConflicts);
 }
 
