@@ -80,6 +80,7 @@ std::string ClusterBootstrap::describe_wait() const {
 port::Task<> ClusterBootstrap::run_rounds() {
   while (true) {
     std::vector<port::Task<model::Member>> greetings;
+    greetings.reserve(node_.origin.members.voters.size());
     for (const model::Member& member : node_.origin.members.voters) {
       greetings.push_back(greet(member));
     }
