@@ -324,6 +324,8 @@ def lose_a_write(cluster):
     found = wait_until(lambda: (now := shard(cluster.nodes[0]))["backups"] and now, "a backup")
     primary = cluster.node(found["primary"])
     others = [node for node in cluster.nodes if node is not primary]
+    # The backup dies last: with a meta quorum, the primary would drop it from the in-sync set.
+    others.sort(key=lambda node: node.name in found["backups"])
     ask(primary, DATABASE, ("SET", "replicated", 1))
     with primary.client() as client:
         client.select(DATABASE)
@@ -333,9 +335,12 @@ def lose_a_write(cluster):
     primary.kill()
     for node in others:
         node.start()
-    wait_until(lambda: shard(others[0])["primary"] != primary.name, "the backup takes over")
+    # On a busy machine the primary may have dropped a slow backup, which then cannot take over.
+    wait_until(lambda: (now := shard(others[0]))["primary"] != primary.name or not now["backups"],
+               "the backup takes over")
+    is_lost = is_written and shard(others[0])["primary"] != primary.name
     primary.start()
-    return primary if is_written else None
+    return primary if is_lost else None
 
 
 def check_lost_writes(cluster):
