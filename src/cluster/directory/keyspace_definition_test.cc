@@ -75,7 +75,7 @@ TEST(KeyspaceDefinition, SettingsOfTheOtherApiAreRefusedByName) {
        {R"("replication":"chain")", R"("replication":"leaderless")", R"("partition":"slots")",
         R"("shards":2)", R"("split_at":["m"])", R"("split_bytes":1)", R"("split_ops":1)",
         R"("reads":"random")", R"("commit_wait_ms":5)", R"("pipeline_order":"connection")",
-        R"("compact_after_ms":999)"}) {
+        R"("compact_after_ms":999)", R"("shards":null)"}) {
     const auto refused = parse_text(R"({"name":"k8s","api":"etcd",)" + field + "}", 3);
     ASSERT_FALSE(refused.has_value()) << field;
     const std::string name = field.substr(1, field.find('"', 1) - 1);
