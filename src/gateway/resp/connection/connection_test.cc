@@ -293,6 +293,27 @@ TEST(Connection, MemoryPressureEvictsStalledReadersFirst) {
   EXPECT_GT(world.server().statistics().connections_dropped, cut);
 }
 
+TEST(Connection, TheArgumentsOfAWaitingJobCountTowardTheMemoryBudget) {
+  World world;
+  const auto client = world.connect();
+  const auto observer = world.connect();
+  const auto counted_bytes = [&observer] {
+    const std::string field = "mem_clients_normal:";
+    const std::string stats = observer->command("INFO memory");
+    return std::stoul(stats.substr(stats.find(field) + field.size()));
+  };
+  const std::string write = encode({"SCRIPT", "LOAD", std::string(200'000, ' ')});
+  for (const std::string& request : {write, encode({"MULTI"}) + write + encode({"EXEC"})}) {
+    world.router.hold = true;
+    client->ask(request);
+    EXPECT_GE(counted_bytes(), 200'000U);
+    world.router.release();
+    world.settle();
+    EXPECT_EQ(counted_bytes(), 0U);
+    EXPECT_FALSE(client->is_closed());
+  }
+}
+
 TEST(Connection, HalfReceivedCommandsMustProgress) {
   World world;
   const auto slow = world.connect();

@@ -65,7 +65,11 @@ JobRunner::RunningJob::RunningJob(JobRunner& owner, Arguments request)
               .client = owner.client_,
               .call = owner.pipeline_.builder(),
               .reply = codec::RespWriter(owner.slot_->reply, owner.slot_->protocol)},
-      task(owner.server_.executor) {}
+      task(owner.server_.executor) {
+  for (const std::string& word : words) {
+    argument_bytes += sizeof(std::string) + sizeof(base::ByteView) + word.size();
+  }
+}
 
 port::Completion<base::ByteView> JobRunner::RunningJob::submit() {
   return port::completion<base::ByteView>([this](auto done) {

@@ -29,7 +29,7 @@ class JobRunner {
   [[nodiscard]] Slot* slot() const { return slot_; }
   [[nodiscard]] base::Instant deadline() const { return deadline_; }
   [[nodiscard]] std::size_t held_bytes() const {
-    return is_running() ? job_->context.held_bytes : 0;
+    return is_running() ? job_->argument_bytes + job_->context.held_bytes : 0;
   }
 
   void start(const CommandSpec& spec, JobFunction function, Arguments args);
@@ -61,6 +61,7 @@ class JobRunner {
     JobRunner& runner;
     const std::vector<std::string> words;
     const std::vector<base::ByteView> args;
+    std::size_t argument_bytes = 0;
     JobContext context;
     bool only_reads = false;  // the call that the job awaits; any other event may have an effect
     port::Completion<base::ByteView>::Callback on_results{{}};

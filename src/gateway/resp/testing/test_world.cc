@@ -184,6 +184,9 @@ base::Result<std::string> StateRouter::run(const router::Call& call) {
   }
   const base::ByteView command = call.command.view();
   if (!call.read_only) {
+    if (omits_write_results) {
+      return std::string();
+    }
     ++writes;
     ShardState* const state = sharded.state_of(codec::first_keyspace(command));
     call_waiters(state == nullptr ? meta_shard_ : *state);

@@ -79,6 +79,7 @@ class StateRouter final : public router::Router {
   void release();
   // Called before each call. If it returns an error, the call fails with it and has no effect.
   std::function<std::optional<base::Error>(const router::Call&)> before_call;
+  bool omits_write_results = false;  // a write succeeds without results, and has no effect
   std::vector<router::Consistency> read_consistency;  // of every read so far
   std::uint64_t writes = 0;                           // entries of commands so far
   // Runs scripts, whose writes are applied immediately. Null: script calls fail as malformed.

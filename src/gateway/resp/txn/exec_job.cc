@@ -12,7 +12,7 @@
 // - Another key in the read set has changed: the job retries, up to Options::attempts_max times.
 // - A computation depends on a result that is unknown here: the transaction runs on the leader,
 //   like a transaction with scripts (script/scripted_exec_job.cc).
-// If the transaction does not run, the selected database is unchanged.
+// If the transaction does not run, neither do its local commands, such as SELECT or CLIENT KILL.
 #include "base/assert.h"
 #include "codec/command/result_value.h"
 #include "codec/types/long_string.h"
@@ -151,6 +151,26 @@ class ComputedTransaction {
     return true;
   }
 
+  // Local commands cannot be undone, so they run after the commit. Each command gets the database
+  // and the protocol that the commands before it have selected.
+  void run_local_commands(JobContext* job) {
+    ClientState& client = job->client;
+    client.database = txn_.database;
+    auto choice = choices_.begin();
+    for (std::size_t i = 0; i < txn_.queue.size(); ++i) {
+      const QueuedCommand& queued = txn_.queue[i];
+      TransactionPart& part = parts_.parts[i];
+      part.protocol = client.protocol;
+      codec::RespWriter reply(part.reply, part.protocol);
+      if (queued.id == CommandId::select) {
+        select(*choice++, client, reply);
+      } else if (handler_of(queued.id).local != nullptr && part.published.empty()) {
+        LocalContext local{.server = job->server, .client = client};
+        handler_of(queued.id).local(local, views_of(queued), reply);
+      }
+    }
+  }
+
   [[nodiscard]] TransactionParts& parts() { return parts_; }
 
  private:
@@ -170,10 +190,7 @@ class ComputedTransaction {
   bool add_part(JobContext* job, const QueuedCommand& queued) {
     const model::KeyspaceId keyspace = job->client.database.keyspace;
     if (queued.id == CommandId::select) {
-      parts_.parts.push_back({.id = queued.id, .protocol = job->client.protocol});
-      codec::RespWriter reply(parts_.parts.back().reply, job->client.protocol);
-      select(choices_[next_choice_++], job->client, reply);
-      return true;
+      job->client.database = choices_[next_choice_++].value_or(job->client.database);
     }
     if (queued.id == CommandId::incrbyfloat || queued.id == CommandId::hincrbyfloat) {
       return add_float(job, keyspace, queued);
@@ -358,6 +375,10 @@ JobTask<> run_computed_exec(JobContext* job, Arguments args) {
       co_return co_await run_scripted_exec(job, args);
     }
     const base::ByteView results = co_await submit_unless_empty(job);
+    if (ResultReader checks(results);
+        read_watch_checks(computed.parts(), checks) == ExecOutcome::done) {
+      computed.run_local_commands(job);
+    }
     std::string reply;
     codec::RespWriter writer(reply, job->reply.protocol());
     switch (render_transaction(computed.parts(), results, writer, job->server)) {

@@ -4,6 +4,7 @@
 #include "gateway/resp/command/job.h"
 #include "gateway/resp/connection/client_state.h"
 
+#include <cstddef>
 #include <utility>
 #include <vector>
 
@@ -15,7 +16,9 @@ struct ExecTransaction {
   ExecTransaction(JobContext* job, JobFunction retry)
       : queue(std::exchange(job->client.transaction.queue, {})),
         watched(std::exchange(job->client.watched, {})),
-        database(job->client.database) {
+        database(job->client.database),
+        bytes(job->client.transaction.bytes) {
+    job->held_bytes = bytes;  // the queue stays in the client memory budget
     job->client.transaction.clear();
     job->needs_latest = true;
     job->on_failure = [this, job] { job->client.database = database; };
@@ -30,12 +33,14 @@ struct ExecTransaction {
 
   void give_back(ClientState& client) {
     client.transaction.queue = std::exchange(queue, {});
+    client.transaction.bytes = bytes;
     client.watched = std::exchange(watched, {});
   }
 
   std::vector<QueuedCommand> queue;
   std::vector<WatchedKey> watched;
   const SelectedDatabase database;  // selected before the transaction
+  const std::size_t bytes;          // of the queue
 };
 
 }  // namespace ostraka::gateway::resp

@@ -68,8 +68,8 @@ std::uint32_t add_watch_checks(const std::vector<WatchedKey>& watched,
   return static_cast<std::uint32_t>(watched.size());
 }
 
-TransactionPart plan_part(ServerContext& server, ClientState& client, const QueuedCommand& queued,
-                          codec::CommandBuilder& builder) {
+TransactionPart plan_part(ServerContext& server, const ClientState& client,
+                          const QueuedCommand& queued, codec::CommandBuilder& builder) {
   const std::vector<base::ByteView> args = views_of(queued);
   const Handler& handler = handler_of(queued.id);
   TransactionPart part{.id = queued.id, .protocol = client.protocol};
@@ -79,8 +79,6 @@ TransactionPart plan_part(ServerContext& server, ClientState& client, const Queu
     return part;
   }
   if (handler.local != nullptr) {
-    LocalContext context{.server = server, .client = client};
-    handler.local(context, args, reply);
     return part;
   }
   Plan plan(builder);
@@ -93,9 +91,7 @@ TransactionPart plan_part(ServerContext& server, ClientState& client, const Queu
   return part;
 }
 
-ExecOutcome render_transaction(TransactionParts& transaction, base::ByteView results,
-                               codec::RespWriter& reply, ServerContext& server) {
-  codec::ResultReader reader(results);
+ExecOutcome read_watch_checks(const TransactionParts& transaction, codec::ResultReader& reader) {
   codec::ResultValue guard;
   for (std::uint32_t i = 0; i < transaction.watch_checks; ++i) {
     const auto more = reader.next(guard);
@@ -103,9 +99,19 @@ ExecOutcome render_transaction(TransactionParts& transaction, base::ByteView res
       return ExecOutcome::malformed;
     }
     if (guard.kind == codec::ValueKind::aborted) {
-      reply.null_array();
       return ExecOutcome::aborted;
     }
+  }
+  return ExecOutcome::done;
+}
+
+ExecOutcome render_transaction(TransactionParts& transaction, base::ByteView results,
+                               codec::RespWriter& reply, ServerContext& server) {
+  codec::ResultReader reader(results);
+  if (const ExecOutcome checked = read_watch_checks(transaction, reader);
+      checked != ExecOutcome::done) {
+    reply.null_array();
+    return checked;
   }
   publish_all(transaction, server);  // before the reply: the client may be a subscriber
   reply.array(transaction.parts.size());

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "codec/command/operation.h"
+#include "codec/command/result_value.h"
 #include "codec/resp/resp_writer.h"
 #include "gateway/resp/connection/client_state.h"
 #include "gateway/resp/connection/pipeline.h"
@@ -24,12 +25,15 @@ void add_writer_id(const ClientState& client, codec::CommandBuilder& command);
 // One check_version for each key; returns how many.
 std::uint32_t add_watch_checks(const std::vector<WatchedKey>& watched,
                                codec::CommandBuilder& builder);
-// Runs a local command. For any other command, adds its operations; the reply is rendered later.
-[[nodiscard]] TransactionPart plan_part(ServerContext& server, ClientState& client,
+// Adds the command's operations. A local command has none; the caller runs it after the commit.
+[[nodiscard]] TransactionPart plan_part(ServerContext& server, const ClientState& client,
                                         const QueuedCommand& queued,
                                         codec::CommandBuilder& builder);
 
 enum class ExecOutcome : std::uint8_t { done, aborted, malformed };
+// Consumes the results of the version checks, which show whether the transaction has committed.
+[[nodiscard]] ExecOutcome read_watch_checks(const TransactionParts& transaction,
+                                            codec::ResultReader& reader);
 // Writes EXEC's reply (an array, or null if a check failed) and publishes the queued messages.
 // Errors within the array are counted. After `malformed` the reply's contents are unspecified.
 [[nodiscard]] ExecOutcome render_transaction(TransactionParts& transaction, base::ByteView results,

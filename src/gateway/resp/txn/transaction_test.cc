@@ -1,5 +1,6 @@
 // MULTI, EXEC and WATCH: a transaction is one atomic log entry.
 #include "codec/command/operation.h"
+#include "gateway/resp/command/errors.h"
 #include "gateway/resp/testing/test_world.h"
 
 #include <gtest/gtest.h>
@@ -234,6 +235,41 @@ TEST_F(Transactions, ThatGiveUpAfterConflictsKeepTheSelectedDatabase) {
   EXPECT_TRUE(client->command("EXEC").starts_with("-BUSY "));
   world.router.before_call = nullptr;
   EXPECT_EQ(client->command("GET a"), "$1\r\n1\r\n");
+}
+
+TEST_F(Transactions, ThatFailDoNotRunTheirLocalCommands) {
+  world.router.before_call = [](const router::Call& call) {
+    return call.read_only ? std::nullopt : std::optional(base::fail(base::ErrorCode::busy).error());
+  };
+  play({"MULTI", "CLIENT SETNAME new", "HELLO 3", "CLIENT KILL TYPE normal", "SET a 1"});
+  EXPECT_TRUE(client->command("EXEC").starts_with("-BUSY"));
+  EXPECT_EQ(client->command("CLIENT GETNAME"), "$-1\r\n");
+  EXPECT_FALSE(other->is_closed());
+}
+
+TEST_F(Transactions, ThatMoveToTheLeaderRunTheirLocalCommandsOnce) {
+  play({"MULTI", "CLIENT GETNAME", "CLIENT SETNAME new", "INCR a", "INCRBYFLOAT a 0.5"});
+  EXPECT_EQ(client->command("EXEC"), "*4\r\n$-1\r\n+OK\r\n:1\r\n$3\r\n1.5\r\n");
+}
+
+TEST_F(Transactions, LocalCommandsSeeAndChangeTheConnectionInQueueOrder) {
+  play({"MULTI", "GET a", "CLIENT INFO", "SELECT 1", "HELLO 3", "GET a"});
+  const std::string reply = client->command("EXEC");
+  EXPECT_TRUE(reply.starts_with("*5\r\n$-1\r\n")) << reply;
+  EXPECT_TRUE(reply.contains(" db=0 ")) << reply;
+  EXPECT_TRUE(reply.ends_with("\r\n_\r\n")) << reply;
+  EXPECT_TRUE(client->command("CLIENT INFO").contains(" db=1 "));
+}
+
+TEST_F(Transactions, WithMalformedResultsGetOneErrorAndKeepTheSelectedDatabase) {
+  world.router.omits_write_results = true;
+  const std::string error = "-" + std::string(text::kBadResults) + "\r\n";
+  for (const char* write : {"SET a 1", "INCRBYFLOAT a 1", "EVAL return 0"}) {
+    play({"MULTI", "SELECT 1", write});
+    EXPECT_EQ(client->command("EXEC"), error) << write;
+    EXPECT_TRUE(client->command("CLIENT INFO").contains(" db=0 ")) << write;
+  }
+  EXPECT_EQ(client->command("SCRIPT LOAD return"), error);
 }
 
 TEST_F(Transactions, WatchedKeyThatChangesAbortsAComputedTransaction) {
