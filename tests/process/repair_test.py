@@ -15,10 +15,13 @@ KEYS = 3000
 
 
 def damage_largest_table(node):
-    """Many data blocks, but not the index and the footer at the end of the file."""
-    path = max((node.folder / "engine").glob("*.sst"), key=lambda each: each.stat().st_size)
-    for offset in range(0, path.stat().st_size * 3 // 4, 20_000):
-        flip(path, offset, 16)
+    """Many data blocks, but not the index and the footer at the end of the file. A node that
+    was killed during a compaction has the table twice, and either copy may be the live one."""
+    sizes = {path: path.stat().st_size for path in (node.folder / "engine").glob("*.sst")}
+    for path, size in sizes.items():
+        if size > max(sizes.values()) * 0.9:
+            for offset in range(0, size * 3 // 4, 20_000):
+                flip(path, offset, 16)
 
 
 def check_single_node():
