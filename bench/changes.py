@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures change streams on three nodes; see "Change streams" in docs/benchmarks.md. All figures
+"""Measures change streams on three nodes; see "Change streams" in bench/README.md. All figures
 together take under three minutes. Needs an idle machine.
 
   cost      SET by 64 clients, in a keyspace with a stream against one without; nobody reads

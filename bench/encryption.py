@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures the cost of encryption at rest; see "Encryption at rest" in docs/benchmarks.md. Two
+"""Measures the cost of encryption at rest; see "Encryption at rest" in bench/README.md. Two
 clusters run side by side, one of them encrypted, and their loads take turns. Needs an idle machine
 and about eight minutes.
 

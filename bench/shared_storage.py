@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures keyspaces with shared storage; see "Shared storage" in docs/benchmarks.md. The store is
+"""Measures keyspaces with shared storage; see "Shared storage" in bench/README.md. The store is
 SeaweedFS behind a proxy that adds 20 ms to each request. Needs an idle machine.
 
   cached   GET and SET of cached keys, against a keyspace with local storage

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Measures a multi-leader keyspace of two sites; see "Multi-leader keyspaces" in
-docs/benchmarks.md. Needs an idle machine.
+bench/README.md. Needs an idle machine.
 
 The sites have three nodes and one node, and both run on this machine. Their link passes through TCP
 proxies that delay each direction by half of the round trip.

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures a primary of three nodes with a standby; see "Standby clusters" in docs/benchmarks.md.
+"""Measures a primary of three nodes with a standby; see "Standby clusters" in bench/README.md.
 All figures together take about two minutes. Needs an idle machine.
 
 Both clusters run on this machine. Their link passes through TCP proxies that delay each direction
