@@ -48,6 +48,10 @@ def event_reasons(row, reports):
         reasons.append("not every acknowledged write could be read back")
     if any(e["elections"] == 0 for e in events):
         reasons.append("the leader did not change")
+    # The gap would be the rest of the load, whatever its duration. Older records lack "seconds".
+    if any(not any(s["operations"] for s in e["per_second"][int(e["seconds"]) - 1:])
+           for e in events if "seconds" in e):
+        reasons.append("writes had not resumed at the end of the load")
     return reasons
 
 

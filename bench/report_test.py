@@ -24,7 +24,8 @@ def load(rate=1000.0, p99=1.0, client=5.0, **other):
 
 def kill(gap=300.0, **other):
     return {"gap_ms": gap, "checked": 100, "lost": 0, "unchecked": 0, "elections": 1, "errors": 0,
-            "disconnects": 0, "false_elections": 0, "per_second": [second()], **other}
+            "disconnects": 0, "false_elections": 0, "seconds": 1.0, "per_second": [second()],
+            **other}
 
 
 def second(operations=100, p99=1.0, **other):
@@ -119,6 +120,8 @@ class Void(unittest.TestCase):
 
     def test_a_kill_whose_writes_were_not_read_back_proves_nothing(self):
         for kills, count in (([kill()], 0), ([kill(), kill(unchecked=1)], 1), ([], 1),
+                             ([kill(seconds=9.0, per_second=[second()] * 4)], 1),
+                             ([kill(seconds=2.0, per_second=[second(), second(0)])], 1),
                              ([kill(checked=0)], 1), ([kill(elections=0)], 1)):
             reasons = report.void_reasons("failover", "etcd", [{"events": kills}])
             self.assertEqual(len(reasons), count, kills)

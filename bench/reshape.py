@@ -10,6 +10,8 @@ import statistics
 import subprocess
 import sys
 import time
+import urllib.error
+from http import HTTPStatus
 from typing import Any, Callable
 
 import systems
@@ -31,8 +33,16 @@ class Operator:
     system: Any
 
     def ask(self, what: str) -> Report:
-        answer: Report = json.loads(systems.fetch(self.system.http[0], f"/admin/{what}"))
-        return answer
+        """Retries while the meta shard has no leader, as after the loss of a node."""
+        deadline = time.monotonic() + PATIENCE_SECONDS
+        while True:
+            try:
+                answer: Report = json.loads(systems.fetch(self.system.http[0], f"/admin/{what}"))
+                return answer
+            except urllib.error.HTTPError as error:
+                if error.code != HTTPStatus.SERVICE_UNAVAILABLE or time.monotonic() > deadline:
+                    raise
+            time.sleep(0.25)
 
     def shards(self) -> list[Report]:
         return list(self.ask("shards")["shards"])

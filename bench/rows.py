@@ -250,7 +250,7 @@ def run_events(happen, count, seconds="kill_seconds"):
             result = finish(process)
             told = {name: result[name] for name in (
                 "throughput", "checked", "lost", "unchecked", "errors", "first_error",
-                "disconnects", "per_second")}
+                "disconnects", "seconds", "per_second")}
             events.append({**told, "gap_ms": result["longest_write_gap_ms"],
                            "elections": difference(system.elections(), elections),
                            "false_elections": before})
