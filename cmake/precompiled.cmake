@@ -41,8 +41,12 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND NOT CMAKE_DISABLE_PRECOMPILE_HEADE
   set_source_files_properties(/usr/include/assert.h PROPERTIES LANGUAGE CXX)
   _ostraka_precompile(ostraka_precompiled EXTERNAL fmt::fmt HEADERS ${OSTRAKA_PRECOMPILED_HEADERS})
   if(BUILD_TESTING AND NOT OSTRAKA_FUZZ)
-    _ostraka_precompile(ostraka_precompiled_test EXTERNAL ostraka::test_code fmt::fmt GTest::gtest
-                        HEADERS ${OSTRAKA_PRECOMPILED_HEADERS} gtest/gtest.h)
+    # Under sanitizers, most modules use this one too.
+    _ostraka_precompile(
+      ostraka_precompiled_test
+      EXTERNAL ostraka::test_code fmt::fmt GTest::gtest
+      HEADERS ${OSTRAKA_PRECOMPILED_HEADERS} chrono coroutine expected list ranges fmt/ranges.h
+              nlohmann/json.hpp gtest/gtest.h gmock/gmock.h)
     # Tests are executables, so match their -fPIE.
     set_target_properties(ostraka_precompiled_test_object PROPERTIES POSITION_INDEPENDENT_CODE OFF)
     target_compile_options(ostraka_precompiled_test_object PRIVATE -fPIE)

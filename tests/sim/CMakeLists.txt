@@ -63,6 +63,9 @@ if(TARGET ostraka AND BUILD_TESTING AND NOT OSTRAKA_FUZZ AND NOT OSTRAKA_SANITIZ
     add_test(NAME sim.kept.${scenario}.${seed} COMMAND ostraka sim --scenario ${scenario} --seed ${seed})
     set_tests_properties(sim.kept.${scenario}.${seed} PROPERTIES LABELS sim TIMEOUT 300
                          ENVIRONMENT MALLOC_CONF=junk:free)
+    if(scenario STREQUAL "swarm")
+      ostraka_full_only(sim.kept.swarm.${seed})
+    endif()
   endforeach()
   add_test(NAME sim.kept.zab_line COMMAND ostraka sim --scenario partition_topologies --engine zab)
   set_tests_properties(sim.kept.zab_line PROPERTIES LABELS sim)
