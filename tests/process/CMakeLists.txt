@@ -271,3 +271,4 @@ ostraka_full_only(process.store_changes process.standby_stores process.released_
 ostraka_full_only(process.python_apps process.node_apps process.queues process.thousand_shards
                   process.many_connections process.repeated_keys process.largest
                   process.small_disk)
+ostraka_full_only(process.s3_backup process.backup_schedule)

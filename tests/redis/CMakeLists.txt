@@ -76,5 +76,5 @@ if(TARGET ostraka AND NOT OSTRAKA_SANITIZE)
                SKIP_RETURN_CODE 77
                TIMEOUT 600
                ENVIRONMENT "OSTRAKA_BINARY=$<TARGET_FILE:ostraka>;PYTHONDONTWRITEBYTECODE=1;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/process")
-  ostraka_full_only(process.rdb_stream)
+  ostraka_full_only(process.rdb_stream process.field_transfer_own)
 endif()
