@@ -17,7 +17,6 @@
 #include "cluster/placement/overview.h"
 #include "cluster/rpc/admin_service.h"
 
-#include <cstddef>
 #include <memory>
 
 namespace ostraka::cluster {
@@ -32,7 +31,6 @@ class ControlPlane {
     model::NodeId self;
     base::Duration dead_after;
     base::Duration merge_after;
-    std::size_t reactors = 1;
   };
 
   explicit ControlPlane(const Parts& parts);
