@@ -40,8 +40,11 @@ def check_maintenance(cluster):
 
     def hashes():
         revision = ctl.json("put", "hashed", time.monotonic())["header"]["revision"]
-        cluster.wait_until_served()  # every node has applied the write
-        listed = json.loads(ctl("endpoint", "hashkv", "--rev", revision, "--write-out=json"))
+        words = ("endpoint", "hashkv", "--rev", revision, "--write-out=json")
+        # Each node hashes its own replica, which a linearizable read does not bring up to date.
+        wait_until(lambda: "future revision" not in ctl.insist(*words).stderr,
+                   "every node has applied the write")
+        listed = json.loads(ctl(*words))
         return {each["HashKV"]["hash"] for each in listed}
     before, after = hashes(), hashes()
     assert len(before) == len(after) == 1 and before != after, (before, after)
