@@ -126,6 +126,7 @@
   X(router, snapshot_overwrites, "a snapshot transaction overwrites later writes")                 \
   X(router, write_does_not_wait, "a command is sent before the commit wait has passed")            \
   X(router, transaction_does_not_wait, "a transaction begins before the commit wait has passed")   \
+  X(router, batch_shares_results, "every call of a batch gets the results of the first")           \
   X(router, flush_by_shard, "a keyspace is emptied shard by shard, while others write")            \
   X(peer, one_connection, "heartbeats wait behind bulk data")                                      \
   X(node, wiped_voter_votes, "all disks have one identity, so a wiped disk is not detected")       \

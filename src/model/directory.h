@@ -79,7 +79,7 @@ struct KeyspaceRecord {
   std::vector<std::string> spread;  // labels whose values differ between the replicas of a shard
   std::string prefer_leader = {};   // LABEL=VALUE of the preferred leader nodes; empty: any
   std::uint64_t split_bytes = 256U << 20;  // split a shard above this size; 0 = never
-  std::uint64_t split_ops = 5'000;         // split above this many operations per second; 0 = never
+  std::uint64_t split_ops = 5'000;         // may split above this many per second; 0 = never
   ReadRouting reads = ReadRouting::near;
   std::uint64_t history_ms = 0;      // MVCC retention
   std::uint64_t commit_wait_ms = 0;  // how long writes wait out clock skew

@@ -106,6 +106,7 @@ ostraka_module(
     tests/replication/primary_backup_recovery_test.cc
     tests/replication/primary_backup_test.cc
     tests/txn/batches_test.cc
+    tests/txn/pipeline_batches_test.cc
     tests/redis/pubsub_test.cc
     tests/redis/caches_test.cc
     tests/redis/idempotency_test.cc
@@ -196,6 +197,7 @@ ostraka_module(
     tests/resharding/shard_faults_test.cc
     tests/resharding/shard_faults_test.h
     tests/admin/shard_metrics_test.cc
+    tests/placement/load_splits_test.cc
     tests/placement/manual_placement_test.cc
     tests/placement/unsafe_recovery_test.cc
     tests/txn/snapshots_test.cc

@@ -123,6 +123,9 @@ struct EngineStats {
   // Set while compactions fall behind: the caller should write at most this many bytes per second,
   // or a write stall follows. 0: no limit.
   std::uint64_t write_limit = 0;
+  std::uint64_t block_cache_bytes = 0;
+  // Index and filter blocks that lookups of keys did not find in the block cache.
+  std::uint64_t index_reads = 0;
 };
 
 // The position at which Engine::verify() resumes.

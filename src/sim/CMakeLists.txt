@@ -157,6 +157,7 @@ set(scenario_names
     txn_mixed_keyspaces
     txn_parallel_commit_failure
     txn_parallel_commit_late_prepare
+    txn_pipeline_batches
     txn_pipelines
     txn_script_batches
     txn_shard_changes
@@ -231,6 +232,7 @@ ostraka_module(
     workloads/txn/restore_workload.cc
     workloads/txn/scanned_bank_workload.cc
     workloads/txn/bank_workload.cc
+    workloads/txn/ticket_workload.cc
     workloads/bulk_workload.cc
     workloads/cart_workload.cc
     workloads/change_stream_workload.cc
@@ -344,6 +346,7 @@ ostraka_module(
     workloads/txn/restore_workload.h
     workloads/txn/scanned_bank_workload.h
     workloads/txn/bank_workload.h
+    workloads/txn/ticket_workload.h
     workloads/bulk_workload.h
     workloads/cart_workload.h
     workloads/change_stream_workload.h

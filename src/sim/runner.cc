@@ -296,6 +296,7 @@ class Run {
               std::pair("transaction_over_shards", counters.transactions),
               std::pair("transaction_conflict", counters.conflicts),
               std::pair("turned_away", counters.lock_conflict_retries),
+              std::pair("pipelines_batched", counters.batched_runs),
               std::pair("settled_by_leader", counters.settled)}) {
           if (count != 0) {
             result.marks[mark] += count;

@@ -45,6 +45,7 @@ class FickleFiles final : public rocksdb::FileSystemWrapper {
   std::uint64_t miss_one_in = 1;
   bool fails = false;
   std::uint64_t asked = 0;  // for cached bytes
+  std::uint64_t read_bytes = 0;
 
  private:
   struct File final : engine_rocksdb::CachedFile {
@@ -64,6 +65,7 @@ class FickleFiles final : public rocksdb::FileSystemWrapper {
     rocksdb::IOStatus Read(std::uint64_t offset, std::size_t size,
                            const rocksdb::IOOptions& options, rocksdb::Slice* result, char* scratch,
                            rocksdb::IODebugContext* debug) const override {
+      files.read_bytes += size;
       return files.fails ? rocksdb::IOStatus::IOError("injected")
                          : file->Read(offset, size, options, result, scratch, debug);
     }  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the IOStatus owns its text
@@ -147,12 +149,15 @@ class CacheTest : public testing::TestWithParam<EngineKind> {
     EXPECT_TRUE(!*found || value == model_.at(name)) << name;
   }
   void scan(std::uint64_t first, std::uint64_t end, bool is_forward) {
-    Rows expected(model_.lower_bound(key(first)), model_.lower_bound(key(end)));
+    scan(key(first), key(end), is_forward);
+  }
+  void scan(const std::string& first, const std::string& end, bool is_forward) {
+    Rows expected(model_.lower_bound(first), model_.lower_bound(end));
     if (!is_forward) {
       std::ranges::reverse(expected);
     }
     Rows rows;
-    const auto it = engine_->iterate({.lower = key(first), .upper = key(end)});
+    const auto it = engine_->iterate({.lower = first, .upper = end});
     for (is_forward ? it->seek_first() : it->seek_last(); it->valid();
          is_forward ? it->next() : it->prev()) {
       rows.emplace_back(it->key(), it->value());
@@ -337,6 +342,74 @@ TEST_P(RocksCacheTest, ThePageCacheIsRarelyAskedUntilItHasDataAgain) {
   EXPECT_LT(files_->asked, model_.size() / 2);
   files_->miss_one_in = UINT64_MAX;
   EXPECT_LE(misses_of_lookups(), 16U);
+}
+
+// One table with keys of 100 bytes, whose index and filter have several partitions.
+class LargeIndexTest : public CacheTest {
+ protected:
+  static constexpr std::uint64_t kRows = 8000;
+
+  void SetUp() override {
+    open();
+    const auto batch = engine_->new_batch();
+    for (std::uint64_t i = 0; i < kRows; ++i) {
+      batch->put(port::Family::data, long_key(i), model_[long_key(i)] = key(i).append(1000, 'v'));
+    }
+    ASSERT_TRUE(engine_->write(*batch).has_value());
+    engine_->flush([](const base::Status& status) { EXPECT_TRUE(status.has_value()); });
+    executor_.run();
+  }
+  // With a small memtable, RocksDB does not take the table for a flush, whose index it would pin.
+  void reopen(std::uint64_t cache_bytes) {
+    engine_.reset();
+    engine_ = engine_rocksdb::open_at(
+                  {.env = env_.get(), .root = "/data", .compactions = false, .info_log = nullptr},
+                  executor_, {.cache_bytes = cache_bytes, .write_buffer_bytes = 1U << 20})
+                  .value();
+    files_->miss_one_in = UINT64_MAX;
+  }
+  static std::string long_key(std::uint64_t number) { return std::string(96, 'k') + key(number); }
+  std::uint64_t bytes_per_lookup() {
+    constexpr std::uint64_t kLookups = 500;
+    files_->read_bytes = 0;
+    for (std::uint64_t i = 0; i < kLookups; ++i) {
+      get(long_key(prng_.below(kRows)));
+    }
+    return files_->read_bytes / kLookups;
+  }
+};
+INSTANTIATE_TEST_SUITE_P(Rocks, LargeIndexTest, testing::Values(EngineKind::rocksdb_quiet));
+
+TEST_P(LargeIndexTest, ALookupReadsOnlyAPartOfAnIndexThatExceedsTheCache) {
+  reopen(1);
+  EXPECT_LT(bytes_per_lookup(), 16'000U);
+  EXPECT_GE(engine_->stats().index_reads, 500U);
+}
+
+TEST_P(LargeIndexTest, DataBlocksDoNotEvictTheIndexAfterARestart) {
+  constexpr std::uint64_t kCacheBytes = 128U << 10;  // the table has 9 MB
+  reopen(kCacheBytes);
+  bytes_per_lookup();
+  const std::uint64_t index_reads = engine_->stats().index_reads;
+  EXPECT_LT(bytes_per_lookup(), 6'000U);
+  EXPECT_EQ(engine_->stats().index_reads, index_reads);
+  EXPECT_GT(engine_->stats().block_cache_bytes, 0U);
+  EXPECT_LE(engine_->stats().block_cache_bytes, kCacheBytes);
+}
+
+TEST_P(LargeIndexTest, AMissOfAnyPartitionIsNeitherAResultNorDamage) {
+  reopen(1);
+  get(long_key(0));  // opens the table
+  files_->miss_one_in = 40;
+  port::EngineMisses misses;
+  const port::EngineCache::Mode memory_only(&misses);
+  for (int i = 0; i < 400; ++i) {
+    const std::uint64_t first = prng_.below(kRows - 100);
+    get(long_key(first));
+    scan(long_key(first), long_key(first + 100), prng_.chance(1, 2));
+  }
+  EXPECT_GT(misses.size(), 50U);
+  EXPECT_EQ(engine_->stats().damage, "");
 }
 
 TEST(PageCachedFile, ACachedReadIsShortOnlyAtTheEnd) {

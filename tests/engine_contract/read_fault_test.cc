@@ -70,6 +70,7 @@ class ReadFaultTest : public testing::Test {
         rocksdb::WriteOptions options;
         options.disableWAL = true;
         ASSERT_TRUE(db.Put(options, table + std::to_string(1000 + i), value).ok());
+        last_middle_value_ = table == 'b' ? value : last_middle_value_;
       }
       ASSERT_TRUE(db.Flush({}).ok());
     }
@@ -120,12 +121,27 @@ class ReadFaultTest : public testing::Test {
   std::unique_ptr<rocksdb::Env> env_ = engine_rocksdb::make_environment(files_);
   StepExecutor executor_;
   std::string middle_;
+  std::string last_middle_value_;
 };
 
 TEST_F(ReadFaultTest, ADamagedFirstBlockFailsEveryReader) {
   damage_first_block();
   const auto engine = open_engine();
   expect_every_reader_fails(*engine, base::ErrorCode::corruption);
+  EXPECT_TRUE(engine->stats().damage.contains(middle_)) << engine->stats().damage;
+}
+
+TEST_F(ReadFaultTest, ADamagedIndexPartitionFailsEveryReader) {
+  InodePtr inode;
+  ASSERT_EQ(disk_.open(middle_, inode), DiskError::none);
+  // The index follows the data blocks, and begins with a key of the first block.
+  const std::size_t index = inode->data.find("b100", inode->data.find(last_middle_value_));
+  ASSERT_NE(index, std::string::npos);
+  inode->data[index] ^= 1;
+  const auto engine = open_engine();
+  expect_every_reader_fails(*engine, base::ErrorCode::corruption);
+  std::string value;
+  EXPECT_FALSE(engine->get(port::Family::data, "b1000", value).has_value());
   EXPECT_TRUE(engine->stats().damage.contains(middle_)) << engine->stats().damage;
 }
 
@@ -138,9 +154,9 @@ TEST_F(ReadFaultTest, AnUnreadableFirstBlockFailsEveryReader) {
 TEST_F(ReadFaultTest, ADamagedLastBlockFailsABackwardIteration) {
   InodePtr inode;
   ASSERT_EQ(disk_.open(middle_, inode), DiskError::none);
-  const std::size_t last_key = inode->data.find("b" + std::to_string(1000 + kKeysPerTable - 3));
-  ASSERT_NE(last_key, std::string::npos);
-  inode->data[last_key + 100] ^= 1;
+  const std::size_t last_value = inode->data.find(last_middle_value_);
+  ASSERT_NE(last_value, std::string::npos);
+  inode->data[last_value] ^= 1;
   const auto engine = open_engine();
   const auto it = engine->iterate({});
   int keys = 0;

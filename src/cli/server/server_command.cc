@@ -47,6 +47,10 @@ void declare_server_flag(CLI::App& app, const server::FlagRow& row, std::optiona
     CLI::Option* const option = app.add_option(names, value, help_of(row));
     if (row.form == server::FlagForm::list) {
       option->join(',');
+    } else if (row.form == server::FlagForm::number_or_auto) {
+      option->type_name("INT|auto")->transform([](const std::string& text) {
+        return text == "auto" ? std::to_string(server::kAuto) : text;
+      });
     }
   }
 }

@@ -17,6 +17,7 @@
 #include "cluster/placement/overview.h"
 #include "cluster/rpc/admin_service.h"
 
+#include <cstddef>
 #include <memory>
 
 namespace ostraka::cluster {
@@ -31,6 +32,7 @@ class ControlPlane {
     model::NodeId self;
     base::Duration dead_after;
     base::Duration merge_after;
+    std::size_t reactors = 1;
   };
 
   explicit ControlPlane(const Parts& parts);

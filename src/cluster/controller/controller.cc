@@ -34,6 +34,8 @@ constexpr base::Duration kAnnounced = base::Duration::milliseconds(150);
 // A newly assigned replica must appear in the group's configuration within this time, or the
 // assignment is removed.
 constexpr base::Duration kArrival = base::Duration::seconds(20);
+// The nodes report at different times, so a shard can seem hot for a moment when the load changes.
+constexpr base::Duration kHotFor = base::Duration::seconds(3);
 
 }  // namespace
 
@@ -67,6 +69,7 @@ void Controller::tick() {
     known_.reset();
     announced_.clear();
     present_.clear();
+    hot_since_.clear();
     stuck_.forget();
     balancing_ = false;
     parts_.merge_controller.forget();
@@ -114,11 +117,25 @@ void Controller::work(const ReadDirectory& now) {
   }
   parts_.merge_controller.mark(cluster_info);
   exclude_migrating(cluster_info);
+  mark_hot_shards(cluster_info);
   std::vector<placement::Step> steps = stuck_.removals(cluster_info, parts_.executor.now());
   const placement::Plan plan = placement::plan(cluster_info, limits);
   balancing_ = plan.balancing;
   steps.insert(steps.end(), plan.steps.begin(), plan.steps.end());
   carry_out(now, steps);
+}
+
+void Controller::mark_hot_shards(placement::ClusterInfo& cluster_info) {
+  const base::Instant now = parts_.executor.now();
+  const std::map<model::ShardId, base::Instant> before = std::exchange(hot_since_, {});
+  for (const model::ShardId shard : placement::hot_shards(cluster_info, parts_.reactors)) {
+    const auto known = before.find(shard);
+    hot_since_[shard] = known == before.end() ? now : known->second;
+  }
+  for (placement::ShardInfo& shard : cluster_info.shards) {
+    const auto since = hot_since_.find(shard.id);
+    shard.is_hot = since != hot_since_.end() && now - since->second >= kHotFor;
+  }
 }
 
 // Whether a node has just failed and its shards are electing leaders. A node that received a

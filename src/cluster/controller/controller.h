@@ -58,6 +58,7 @@
 #include "replication/peer/transport.h"
 #include "replication/replica_store/store.h"
 
+#include <cstddef>
 #include <map>
 #include <memory>
 #include <optional>
@@ -86,6 +87,7 @@ class Controller {
     model::NodeId self;
     // A node that is absent for this long is declared dead, and its shards are re-replicated.
     base::Duration dead_after = base::Duration::seconds(300);
+    std::size_t reactors = 1;  // of this node; the other nodes are assumed to have as many
   };
 
   explicit Controller(const Parts& parts);
@@ -125,6 +127,7 @@ class Controller {
   [[nodiscard]] bool has_left(model::ShardId shard, model::NodeId node, const ShardReport& report);
   // `parent` is null if the split cannot be requested in this round.
   void ask_for_split(const model::ShardRecord& child, const model::ShardRecord* parent);
+  void mark_hot_shards(placement::ClusterInfo& cluster_info);
   [[nodiscard]] bool is_electing() const;
   [[nodiscard]] bool can_merge() const;
   void expect(model::Directory& directory, const Splits& splits, DirectoryChange& change);
@@ -151,6 +154,7 @@ class Controller {
   // the replicas in each group's last report.
   std::map<std::pair<model::ShardId, model::NodeId>, base::Instant> arriving_;
   std::set<std::pair<model::ShardId, model::NodeId>> present_;
+  std::map<model::ShardId, base::Instant> hot_since_;
   StuckReplicas stuck_{parts_.reports, parts_.nodes};
   bool balancing_ = false;  // from the last plan
   bool recovering_ = false;

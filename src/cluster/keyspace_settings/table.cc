@@ -158,8 +158,10 @@ constexpr auto kTable = std::to_array<Setting>({
      .restore = Restore::at_creation,
      .standby = Standby::copied,
      .flag = flag("--split-ops", {Type::number}),
-     .help = "Split a shard above this many operations per second; 0 = never (default: 5000)",
-     .alter_help = "Split a shard above this many operations per second; 0 = never"},
+     .help = "Split a shard above this many operations per second, if it has more than its share "
+             "of the load; 0 = never (default: 5000)",
+     .alter_help = "Split a shard above this many operations per second, if it has more than its "
+                   "share of the load; 0 = never"},
     {.field = "split_tags",
      .value = member<&Record::split_tags>(Shown::if_set, read_split_tags),
      .kinds = Kinds::all,

@@ -10,6 +10,7 @@ ostraka_module(
     step_validation.cc
     overview.cc
     cluster_info_text.cc
+    hot_shards.cc
     place.cc
     plan.cc
     placement_simulator.cc
@@ -26,6 +27,7 @@ ostraka_module(
     internal/merges.h
     internal/read_replicas.h
   DEPS base model
-  TESTS cluster_test.h cluster_info_text_test.cc plan_test.cc property_test.cc recorded_test.cc
+  TESTS cluster_test.h cluster_info_text_test.cc hot_shards_test.cc plan_test.cc property_test.cc
+        recorded_test.cc
   FUZZ picture_fuzz.cc
   TEST_DATA testdata)

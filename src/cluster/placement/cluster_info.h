@@ -70,6 +70,7 @@ struct ShardInfo {
   bool leader_in_cooldown = false;
   model::NodeId pinned_leader = {};  // regains leadership whenever it can
   bool recently_busy = false;        // recently large or busy: not merged
+  bool is_hot = false;               // among hot_shards() for some seconds: split
   bool joins = false;                // ordered to merge into its left neighbour
   friend bool operator==(const ShardInfo&, const ShardInfo&) = default;
 

@@ -79,6 +79,7 @@ void print_shard(const ShardInfo& shard, std::string& out) {
   out +=
       shard.change_log_bytes != 0 ? " @change-log=" + std::to_string(shard.change_log_bytes) : "";
   out += shard.changing ? " @changing" : "";
+  out += shard.is_hot ? " @hot" : "";
   out += shard.split_at ? " @split=" + escape(*shard.split_at) : "";
   if (shard.ordered) {
     out += " @move=" + std::to_string(shard.ordered->from.value()) + "/" +
@@ -228,8 +229,9 @@ bool set(ShardInfo& shard, std::string_view name, std::string_view value) {
   if (!name.starts_with('@')) {
     return value.empty() && add_replica(shard, name);
   }
-  if (name == "@changing" || name == "@copies-rest" || name == "@leader-rests") {
+  if (name == "@changing" || name == "@hot" || name == "@copies-rest" || name == "@leader-rests") {
     shard.changing = shard.changing || name == "@changing";
+    shard.is_hot = shard.is_hot || name == "@hot";
     shard.replicas_in_cooldown = shard.replicas_in_cooldown || name == "@copies-rest";
     shard.leader_in_cooldown = shard.leader_in_cooldown || name == "@leader-rests";
     return value.empty();

@@ -6,7 +6,7 @@
 //   keyspace 65536 orders @db=17 @replicas=3 @spread=zone,host @leaders=zone=a
 //   shard 2 65536 1* 2 3 4+     led by node 1; 4 is a learner. 4-: still catching up,
 //                               3-: a lagging voter; 3!: not fit to lead
-//     @at=12 @bytes=1000 @reads=5 @writes=2.5 @changing @split=6d
+//     @at=12 @bytes=1000 @reads=5 @writes=2.5 @changing @hot @split=6d
 //     @move=2/5 @copies-rest @leader-rests      manual order and cooldowns
 //     @pinned-leader=2 @change-log=5000
 //   balancing

@@ -69,6 +69,13 @@ struct Plan {
 // Whether a shard's size and load are low enough for a merge.
 [[nodiscard]] bool is_small(const ShardInfo& shard, const model::KeyspaceRecord& keyspace);
 
+// The shards that a split by load would help: those above their keyspace's `split_ops` that have
+// clearly more than an even share of its load. A share is for one reactor of a node that may lead
+// them, with at least kShardsPerNode shares per node. More shards would only take more log entries.
+// Excludes shards that are changing, whose load is being measured anew.
+[[nodiscard]] std::vector<model::ShardId> hot_shards(const ClusterInfo& cluster_info,
+                                                     std::size_t reactors);
+
 // Chooses the founders of new shards, spread over the nodes; the first in each list leads. With too
 // few nodes, a list is shorter than the replication factor (under consensus never two), or empty.
 // Draining nodes are used only if there are too few others. `record` need not be in `cluster_info`.

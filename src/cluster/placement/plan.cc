@@ -31,9 +31,7 @@ constexpr std::size_t kVotersMax = 5;
 
 bool needs_split(const ShardInfo& shard, const model::KeyspaceRecord& keyspace) {
   return shard.split_at.has_value() &&
-         ((keyspace.split_bytes != 0 && shard.bytes > keyspace.split_bytes) ||
-          (keyspace.split_ops != 0 &&
-           shard.reads + shard.writes > static_cast<double>(keyspace.split_ops)));
+         (shard.is_hot || (keyspace.split_bytes != 0 && shard.bytes > keyspace.split_bytes));
 }
 
 // Requires that all voters of the shard are present.

@@ -434,6 +434,7 @@ void Node::Impl::build_cluster_management(const StoreHooks& hooks) {
           .cluster = context_.identity.cluster,
           .tables = parts.tables},
       serving_);
+  const port::ReactorGroup* const reactors = context_.environment.reactors;
   parts.control_plane = std::make_unique<cluster::ControlPlane>(
       cluster::ControlPlane::Parts{.executor = executor,
                                    .store = *parts.store,
@@ -441,7 +442,8 @@ void Node::Impl::build_cluster_management(const StoreHooks& hooks) {
                                    .agent = *parts.agent,
                                    .self = context_.identity.node,
                                    .dead_after = context_.options.dead_after,
-                                   .merge_after = context_.options.merge_after});
+                                   .merge_after = context_.options.merge_after,
+                                   .reactors = reactors == nullptr ? 1 : reactors->size()});
   parts.standby = make_standby_service(context_, reporting_);
   parts.sites = make_site_service(context_);
   parts.admin_api = std::make_unique<admin::AdminApi>(

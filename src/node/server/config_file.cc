@@ -40,7 +40,14 @@ base::Status read_flag(const toml::node& node, const FlagRow& row, Flags& out) {
     return read_exact(node, "true or false", out.*(*member));
   }
   if (const auto* member = std::get_if<FlagMember<std::int64_t>>(&row.member)) {
-    return read_exact(node, "a number", out.*(*member));
+    if (row.form != FlagForm::number_or_auto) {
+      return read_exact(node, "a number", out.*(*member));
+    }
+    if (node.value_exact<std::string>() == "auto") {
+      out.*(*member) = kAuto;
+      return {};
+    }
+    return read_exact(node, "a number or \"auto\"", out.*(*member));
   }
   std::optional<std::string>& text = out.*std::get<FlagMember<std::string>>(row.member);
   if (row.form != FlagForm::text_or_number) {
@@ -105,6 +112,9 @@ std::string describe_flags(const Flags& flags) {
       }
     };
     std::visit(add, row.member);
+    if (const auto value = values.find(row.name); value != values.end() && *value == kAuto) {
+      *value = "auto";
+    }
   }
   return cluster::to_text(values);
 }

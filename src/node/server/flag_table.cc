@@ -105,7 +105,13 @@ constexpr FlagRow kFlagRows[] = {
      "nodes if machines can be suspended without their clocks advancing (default: on)",
      FlagForm::plain, "lease"},
     {"cache-mb", &Flags::cache_mb,
-     "Record cache size in MiB (default: 320; less on machines with under 2 GiB)"},
+     "Record cache size in MiB, or auto to grow with the available memory (default: 320; less on "
+     "machines with under 2 GiB)",
+     FlagForm::number_or_auto},
+    {"block-cache-mb", &Flags::block_cache_mb,
+     "Size in MiB of the storage engine's cache of indexes, filters and data blocks, or auto to "
+     "grow with the available memory (default: 64)",
+     FlagForm::number_or_auto},
     {"client-memory-mb", &Flags::client_memory_mb,
      "Memory limit in MiB for partially received requests and unsent replies (default: 512; less "
      "on machines with under 2 GiB)"},

@@ -22,6 +22,7 @@ enum class FlagForm : std::uint8_t {
   plain,
   list,            // may be repeated on the command line; the values are joined with commas
   text_or_number,  // the file may give a number, which is converted to its decimal text
+  number_or_auto,  // `auto` is stored as kAuto
 };
 
 struct FlagRow {

@@ -1,6 +1,7 @@
 #include "node/server/flags.h"
 
 #include "node/server/flag_table.h"
+#include "node/server/process/memory_limit.h"
 #include "node/server/security/exposure.h"
 #include "protocol/engines/engines.h"
 
@@ -75,6 +76,15 @@ base::Result<std::optional<std::size_t>> mebibytes(const char* flag,
         bad(fmt::format("--{} {}: must be from {} to {}", flag, *given, min, max)));
   }
   return static_cast<std::size_t>(*given) << 20U;
+}
+
+base::Result<CacheSize> cache_size(const char* flag, std::optional<std::int64_t> given,
+                                   std::int64_t min, std::int64_t max) {
+  if (given == kAuto) {
+    return CacheSize{.is_auto = true};
+  }
+  OSTRAKA_ASSIGN(const std::optional<std::size_t> bytes, mebibytes(flag, given, min, max));
+  return CacheSize{.bytes = bytes};
 }
 
 base::Status resolve_membership(const Flags& flags, Settings& out) {
@@ -232,8 +242,10 @@ base::Status resolve_placement(const Flags& flags, Settings& out) {
 }
 
 base::Status resolve_amounts(const Flags& flags, Settings& out) {
-  constexpr std::int64_t kCacheMbMax = 32 << 10;  // the most that a record cache can address
-  OSTRAKA_ASSIGN(out.cache_bytes, mebibytes("cache-mb", flags.cache_mb, 0, kCacheMbMax));
+  OSTRAKA_ASSIGN(out.record_cache,
+                 cache_size("cache-mb", flags.cache_mb, 0, kRecordCacheBytesMax >> 20U));
+  // A fetch from the disk leaves its blocks in this cache, so it cannot be switched off.
+  OSTRAKA_ASSIGN(out.block_cache, cache_size("block-cache-mb", flags.block_cache_mb, 1, 1 << 20));
   // One client's replies may take 256 MiB.
   OSTRAKA_ASSIGN(out.client_memory_bytes,
                  mebibytes("client-memory-mb", flags.client_memory_mb, 256, 1 << 20));
@@ -373,7 +385,6 @@ base::Result<Settings> resolve_flags(const Flags& flags) {
                .log_level = lower(flags.log_level.value_or("info")),
                .log_io = lower(flags.log_io.value_or("auto")),
                .lease_reads = lower(flags.lease.value_or("on")) == "on",
-               .cache_bytes = {},
                .client_memory_bytes = {},
                .scrub_bytes = {},
                .verify_interval = {},

@@ -11,6 +11,7 @@
 #include "storage/tables/options.h"
 
 #include <cstdint>
+#include <limits>
 #include <map>
 #include <optional>
 #include <set>
@@ -18,6 +19,9 @@
 #include <vector>
 
 namespace ostraka::server {
+
+// A numeric flag that was given as `auto`.
+inline constexpr std::int64_t kAuto = std::numeric_limits<std::int64_t>::min();
 
 // The raw values; absent: not given. Each member has a row in flag_table.cc.
 struct Flags {
@@ -55,6 +59,7 @@ struct Flags {
   std::optional<std::string> sentinel_announce = {};  // HOST[:PORT]
   std::optional<std::string> lease = {};
   std::optional<std::int64_t> cache_mb = {};
+  std::optional<std::int64_t> block_cache_mb = {};
   std::optional<std::int64_t> client_memory_mb = {};
   std::optional<std::int64_t> scrub_mb = {};
   std::optional<std::int64_t> verify_hours = {};
@@ -136,6 +141,16 @@ struct BackupSettings {
   Login login = {};  // without one, the node's own password applies
 };
 
+// The size of a cache, as its flag gives it.
+struct CacheSize {
+  std::optional<std::size_t> bytes = {};  // absent: the default, or auto
+  bool is_auto = false;
+
+  [[nodiscard]] std::size_t choose(std::size_t by_default, std::size_t by_memory) const {
+    return bytes.value_or(is_auto ? by_memory : by_default);
+  }
+};
+
 // Validated settings, with defaults filled in.
 struct Settings {
   std::string name;
@@ -155,9 +170,10 @@ struct Settings {
   std::string aclfile;           // empty: only the default user
   std::string peer_secret_file;
   std::string log_level;
-  std::string log_io;                              // auto or thread
-  bool lease_reads = true;                         // false: linearizable reads always ask a quorum
-  std::optional<std::size_t> cache_bytes;          // record cache; absent: the default
+  std::string log_io;       // auto or thread
+  bool lease_reads = true;  // false: linearizable reads always ask a quorum
+  CacheSize record_cache = {};
+  CacheSize block_cache = {};
   std::optional<std::size_t> client_memory_bytes;  // client buffers; absent: the default
   // Bytes read per second to detect corruption; absent: the default; 0: no scrubbing.
   std::optional<std::size_t> scrub_bytes;

@@ -136,9 +136,9 @@ TEST(Flags, ContradictionsAreRefusedByName) {
 }
 
 TEST(Flags, TheCacheIsGivenInMebibytesAndHasADefault) {
-  EXPECT_EQ(resolve_flags({.cache_mb = 2})->cache_bytes, 2U << 20U);
-  EXPECT_EQ(resolve_flags({.cache_mb = 0})->cache_bytes, 0U);
-  EXPECT_EQ(resolve_flags({})->cache_bytes, std::nullopt);
+  EXPECT_EQ(resolve_flags({.cache_mb = 2})->record_cache.bytes, 2U << 20U);
+  EXPECT_EQ(resolve_flags({.cache_mb = 0})->record_cache.bytes, 0U);
+  EXPECT_EQ(resolve_flags({})->record_cache.bytes, std::nullopt);
   EXPECT_NE(refusal({.scrub_mb = 1025}).find("--scrub-mb 1025: must be from 0 to 1024"),
             std::string::npos);
   EXPECT_NE(refusal({.copy_mb = -1}).find("(--copy-mb) -1: must be from 0 to 16384"),
@@ -284,6 +284,18 @@ TEST(Flags, APasswordIsEnoughWhenOnlyClientsComeFromElsewhere) {
   // All missing flags are reported in one message.
   EXPECT_NE(refusal({.peer = "0.0.0.0:7379", .redis = "0.0.0.0:6379"}).find("--peer-secret"),
             std::string::npos);
+}
+
+TEST(Flags, TheCachesMayFollowTheMemory) {
+  const auto flags = parse_config("cache-mb = 'auto'\nblock-cache-mb = 8\n", "c.toml");
+  ASSERT_TRUE(flags.has_value()) << flags.error().context;
+  EXPECT_TRUE(describe_flags(*flags).contains(R"("cache-mb":"auto","block-cache-mb":8)"));
+  EXPECT_EQ(resolve_flags(*flags)->record_cache.choose(1, 2), 2U);
+  EXPECT_EQ(resolve_flags(*flags)->block_cache.choose(1, 2), 8U << 20U);
+  EXPECT_EQ(resolve_flags({})->block_cache.choose(1, 2), 1U);
+  EXPECT_TRUE(refusal({.block_cache_mb = 0}).contains("--block-cache-mb 0: must be from 1 to"));
+  EXPECT_TRUE(parse_config("cache-mb = 'all'", "c.toml").error().context.contains("or \"auto\""));
+  EXPECT_FALSE(parse_config("scrub-mb = 'auto'", "c.toml").has_value());
 }
 
 TEST(ConfigFile, HasTheNamesOfTheFlags) {

@@ -120,25 +120,44 @@ std::string problem_of_addresses(const Settings& settings, port::Network& networ
   return std::string();
 }
 
-void warn_of_few_files(std::uint64_t limit, node::Log& log) {
+std::uint64_t files_wanted() {
   // Files needed in addition to clients: storage engine tables, log segments and peers.
   constexpr std::uint64_t kOwnFiles = 512;
-  const std::uint64_t wanted = node::Options{}.redis.clients_max + kOwnFiles;
-  if (limit < wanted) {
+  return node::Options{}.redis.clients_max + kOwnFiles;
+}
+
+// Tables get half of the spare files. With too few, reads reopen tables continually.
+int open_tables_max(std::uint64_t file_limit) {
+  constexpr std::uint64_t kMoreTablesMax = 16'128;  // 16,384 tables in all, about 1 TB
+  const std::uint64_t spare = file_limit - std::min(file_limit, files_wanted());
+  return engine_rocksdb::Options{}.open_files_max +
+         static_cast<int>(std::min(spare / 2, kMoreTablesMax));
+}
+
+// Returns the limit, and warns if it is still too low.
+std::uint64_t raise_file_limit(node::Log& log) {
+  const std::uint64_t limit = raise_open_files_limit();
+  if (const std::uint64_t wanted = files_wanted(); limit < wanted) {
     log.write(node::LogLevel::warning,
               fmt::format("the open file limit is {}, below the {} that {} clients need; raise the "
                           "limit (ulimit -Hn, or LimitNOFILE in systemd)",
                           limit, wanted, node::Options{}.redis.clients_max));
   }
+  return limit;
 }
 
 // The sizes from the flags, or else the defaults for this memory limit.
 MemorySizes memory_sizes(const Settings& settings, const MemoryLimit& memory) {
   const node::Options full;
-  const MemorySizes defaults = scale_defaults(
-      {.cache_bytes = full.state.cache_bytes, .client_bytes = full.redis.memory_bytes_max},
-      memory.bytes);
-  return {.cache_bytes = settings.cache_bytes.value_or(defaults.cache_bytes),
+  const MemorySizes defaults =
+      scale_defaults({.cache_bytes = full.state.cache_bytes,
+                      .block_cache_bytes = engine_rocksdb::Options{}.cache_bytes,
+                      .client_bytes = full.redis.memory_bytes_max},
+                     memory.bytes);
+  const MemorySizes grown = grow_caches(defaults, memory.bytes);
+  return {.cache_bytes = settings.record_cache.choose(defaults.cache_bytes, grown.cache_bytes),
+          .block_cache_bytes =
+              settings.block_cache.choose(defaults.block_cache_bytes, grown.block_cache_bytes),
           .client_bytes = settings.client_memory_bytes.value_or(defaults.client_bytes)};
 }
 
@@ -147,9 +166,10 @@ void report_memory(const Settings& settings, const MemoryLimit& memory, node::Lo
   const MemorySizes sizes = memory_sizes(settings, memory);
   const bool is_short = memory.bytes < kMemoryBytesMin;
   log.write(is_short ? node::LogLevel::warning : node::LogLevel::info,
-            fmt::format("memory: {} MiB available ({}), --cache-mb {}, --client-memory-mb {}{}",
-                        memory.bytes >> 20U, memory.source, sizes.cache_bytes >> 20U,
-                        sizes.client_bytes >> 20U,
+            fmt::format("memory: {} MiB available ({}), --block-cache-mb {}, --cache-mb {}, "
+                        "--client-memory-mb {}{}",
+                        memory.bytes >> 20U, memory.source, sizes.block_cache_bytes >> 20U,
+                        sizes.cache_bytes >> 20U, sizes.client_bytes >> 20U,
                         is_short ? fmt::format("; below the minimum of {} MiB, large values or "
                                                "heavy load can make the node run out of memory",
                                                kMemoryBytesMin >> 20U)
@@ -458,9 +478,17 @@ MemoryLimit prepare_process() {
   return memory;
 }
 
-node::EngineFactory engine_factory(port::ReactorGroup& reactors) {
-  return [&reactors](port::FileSystem& files, port::Executor& executor) {
-    return engine_rocksdb::open(files, executor, {.reactors = &reactors});
+// Also raises the limit of open files.
+engine_rocksdb::Options engine_options(const Settings& settings, const MemoryLimit& memory,
+                                       node::Log& log) {
+  return {.cache_bytes = memory_sizes(settings, memory).block_cache_bytes,
+          .open_files_max = open_tables_max(raise_file_limit(log))};
+}
+
+node::EngineFactory engine_factory(engine_rocksdb::Options options, port::ReactorGroup& reactors) {
+  options.reactors = &reactors;
+  return [options](port::FileSystem& files, port::Executor& executor) {
+    return engine_rocksdb::open(files, executor, options);
   };
 }
 
@@ -483,7 +511,7 @@ ExitCode run(const RunOptions& options) {
   if (!prepared) {
     return ExitCode::usage;
   }
-  warn_of_few_files(raise_open_files_limit(), log);
+  const engine_rocksdb::Options engine = engine_options(options.settings, memory, log);
   DataDirectory directory(options.settings, log);  // outlives the reactor, whose jobs may write
   std::unique_ptr<port::FileSystem> audit_files;
   EventLoops loops(options.settings.reactors);
@@ -505,7 +533,7 @@ ExitCode run(const RunOptions& options) {
   node::Environment environment{.executor = reactor,
                                 .network = loops.client_network(),
                                 .files = directory.files(),
-                                .open_engine = engine_factory(loops.group()),
+                                .open_engine = engine_factory(engine, loops.group()),
                                 .process = process,
                                 .log = log,
                                 .interpreter = interpreter.get(),

@@ -12,7 +12,10 @@
 #include "platform/engine_rocksdb/internal/tables.h"
 #include "platform/engine_write/deferred_write.h"
 
+#include <rocksdb/perf_context.h>
+
 #include <algorithm>
+#include <atomic>
 #include <optional>
 #include <string>
 #include <utility>
@@ -27,6 +30,21 @@ const Snapshot* of_database(const port::EngineSnapshot* snapshot,
   return native != nullptr && native->database() == database ? native : nullptr;
 }
 
+// RocksDB counts these per thread anyway, whereas its Statistics would slow down every lookup.
+std::uint64_t index_reads_of_thread() {
+  const rocksdb::PerfContext& counts = *rocksdb::get_perf_context();
+  return counts.index_block_read_count + counts.filter_block_read_count;
+}
+
+// Returns whether there were any.
+bool add_index_reads(std::atomic<std::uint64_t>& total, std::uint64_t of_thread_before) {
+  const std::uint64_t added = index_reads_of_thread() - of_thread_before;
+  if (added != 0) {
+    total += added;
+  }
+  return added != 0;
+}
+
 }  // namespace
 
 RocksEngine::RocksEngine(Location location, port::Executor& executor, const Options& options)
@@ -39,7 +57,11 @@ RocksEngine::RocksEngine(Location location, port::Executor& executor, const Opti
           executor, {.first = options.first_fetch_lane, .count = options.fetch_lanes},
           [shared = shared_](const port::EngineMiss& miss, std::size_t read_ahead_bytes) {
             const std::shared_ptr<Database> database = shared->database();
-            return database != nullptr && fetch_into_cache(*database, miss, read_ahead_bytes);
+            const std::uint64_t index_reads = index_reads_of_thread();
+            const bool fetched =
+                database != nullptr && fetch_into_cache(*database, miss, read_ahead_bytes);
+            add_index_reads(shared->index_reads, index_reads);
+            return fetched;
           },
           [this] { return has_tables(); }),
       retry_(executor.make_timer([this] {
@@ -182,12 +204,16 @@ void RocksEngine::check_write_load() {
 
 base::Result<bool> RocksEngine::get(port::Family family, base::ByteView key, std::string& value,
                                     const port::EngineSnapshot* snapshot) {
-  // Records are cached above the engine, so data blocks would only evict indexes and filters.
-  static const rocksdb::ReadOptions kNow = [] {
+  // Records are cached above the engine, so caching their data blocks only costs time. But
+  // RocksDB keeps index and filter partitions only together with the data block, so lookups fill
+  // the cache for a while after one of them has lacked a partition.
+  static const rocksdb::ReadOptions kFilling;
+  static const rocksdb::ReadOptions kNotFilling = [] {
     rocksdb::ReadOptions made;
     made.fill_cache = false;
     return made;
   }();
+  constexpr int kFillingLookups = 256;
   if (!usable()) [[unlikely]] {
     return ended();
   }
@@ -200,8 +226,11 @@ base::Result<bool> RocksEngine::get(port::Family family, base::ByteView key, std
     }
     then.emplace().snapshot = native->native().get();
   }
-  const rocksdb::ReadOptions& options = then.has_value() ? *then : kNow;
+  const int filling = filling_lookups_;
+  const rocksdb::ReadOptions& now = filling > 0 ? kFilling : kNotFilling;
+  const rocksdb::ReadOptions& options = then.has_value() ? *then : now;
   rocksdb::Status status;
+  const std::uint64_t index_reads = index_reads_of_thread();
   if (!cache_.run_lookup([&] {
         status = database_->db().Get(options, database_->handle(family), slice(key), &value);
       })) {
@@ -209,6 +238,11 @@ base::Result<bool> RocksEngine::get(port::Family family, base::ByteView key, std
         {.family = family,
          .lower = std::string(key),
          .snapshot = native == nullptr ? nullptr : snapshot_for_miss(database_, native->native())});
+  }
+  if (add_index_reads(shared_->index_reads, index_reads)) {
+    filling_lookups_ = kFillingLookups;
+  } else if (filling > 0) {
+    filling_lookups_ = filling - 1;
   }
   if (status.IsNotFound()) {
     return false;
@@ -361,6 +395,7 @@ std::uint64_t RocksEngine::approximate_bytes(const port::FamilyRange& range) {
 port::EngineStats RocksEngine::stats() {
   port::EngineStats stats{.write_stalled = true, .epoch = epoch_, .damage = damage_->text()};
   stats.cache = cache_.counters();
+  stats.index_reads = shared_->index_reads;
   if (!usable()) {
     return stats;
   }
@@ -377,6 +412,8 @@ port::EngineStats RocksEngine::stats() {
   stats.disk_bytes += blob_bytes;
   std::ignore =
       db.GetAggregatedIntProperty(rocksdb::DB::Properties::kEstimateNumKeys, &stats.estimated_keys);
+  std::ignore =
+      db.GetIntProperty(rocksdb::DB::Properties::kBlockCacheUsage, &stats.block_cache_bytes);
   // Report a stall before RocksDB delays or stops writes, which it does at the last two memtables.
   stats.write_stalled = health_ != Health::good || database_->stalled() ||
                         stats.memory_bytes > options_.write_buffer_bytes * (kWriteBuffers - 3);

@@ -37,8 +37,8 @@ struct Options {
   // cold reads on a slow disk, and more threads.
   unsigned first_fetch_lane = 40;
   unsigned fetch_lanes = 16;
-  // The block cache for data, indexes and filters; allocated lazily. The state machine caches
-  // frequently read records itself, in a third of the memory.
+  // The block cache for indexes and filters, which have priority, and for data; allocated lazily.
+  // The state machine caches frequently read records itself, in a third of the memory.
   std::uint64_t cache_bytes = std::uint64_t{64} << 20;
   // The memtable size of all families. Twice the log between two checkpoints, so that checkpoints
   // are the only flushes: small flushes in between would trigger as many compactions as large ones.

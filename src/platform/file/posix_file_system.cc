@@ -35,7 +35,7 @@ constexpr std::size_t kBuffersPerCall = 256;
 constexpr std::size_t kZeroChunkBytes = 1U << 20;
 constexpr const char* kLockName = "LOCK";
 // Direct I/O uses a third less CPU than write plus fdatasync, and has lower latency
-// (docs/benchmarks.md). It needs whole sectors: 512 bytes suits most disks, and a disk that needs
+// (docs/design/0002). It needs whole sectors: 512 bytes suits most disks, and a disk that needs
 // more returns EINVAL.
 constexpr std::size_t kDirectAlignment = 512;
 constexpr std::size_t kBufferAlignment = 4096;

@@ -296,6 +296,7 @@ RouterStatus ClusterRouter::status() const {
   status.counters.transactions = own.transactions;
   status.counters.conflicts = own.conflicts;
   status.counters.lock_conflict_retries = own.lock_conflict_retries;
+  status.counters.batched_runs = own.batched_runs;
   status.counters.settled = own.settled;
   return status;
 }

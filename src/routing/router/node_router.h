@@ -80,6 +80,7 @@ struct RouterCounters {
   std::uint64_t transactions = 0;     // cross-shard transactions committed by this node
   std::uint64_t conflicts = 0;        // transaction attempts that ended in a conflict
   std::uint64_t lock_conflict_retries = 0;  // plain commands retried after a lock conflict
+  std::uint64_t batched_runs = 0;           // runs of pipelined writes that joined a batch
   std::uint64_t settled = 0;                // transactions finished by recovery on this node
 };
 

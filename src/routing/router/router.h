@@ -87,6 +87,8 @@ class Call {
   // More input from the same client has arrived, so a write may wait for the end of the reactor
   // turn and be committed together with that input.
   bool is_followed = false;
+  // Set by the router: it stands for several pipelined commands other than scripts (write_run.h).
+  bool is_write_run = false;
   bool in_log = false;  // set by the router: a read that goes through the log
   QuorumAcks reached;   // set before complete(), for leaderless keyspaces only
 

@@ -28,7 +28,9 @@ ostraka_module(
     locks/lock_acquisition.cc
     locks/shard_lock.cc
     recovery.cc
-    script_queue.cc
+    batch/batch_queues.cc
+    batch/pipeline_queues.cc
+    batch/script_queues.cc
     snapshot/shard_broadcast.cc
     snapshot/snapshot.cc
     snapshot/scan_timestamp.cc
@@ -61,7 +63,10 @@ ostraka_module(
     locks/lock_acquisition.h
     locks/shard_lock.h
     recovery.h
-    script_queue.h
+    batch/batch_queues.h
+    batch/contended_keys.h
+    batch/pipeline_queues.h
+    batch/script_queues.h
     snapshot/shard_broadcast.h
     snapshot/snapshot.h
     snapshot/scan_timestamp.h

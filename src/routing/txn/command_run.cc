@@ -5,6 +5,7 @@
 #include "routing/txn/buffer/buffered_command.h"
 #include "routing/txn/buffer/local_reads.h"
 #include "routing/txn/buffer/txn_buffer.h"
+#include "routing/txn/commit/parallel_commit.h"
 #include "routing/txn/commit/two_phase_commit.h"
 #include "routing/txn/locks/keyspace_flush.h"
 #include "routing/txn/locks/lock_acquisition.h"
@@ -52,8 +53,10 @@ CommandRun::CommandRun(Coordinator& coordinator, Request request, router::OnAnsw
       read_only_(request.read_only),
       deadline_(request.deadline),
       began_(request.began),
-      is_cross_shard_script_(request.is_cross_shard_script),
+      needs_commit_protocol_(request.needs_commit_protocol),
       locks_first_(request.locks_first),
+      ends_at_conflict_(request.ends_at_conflict),
+      locks_until_(request.locks_until),
       on_released_(std::move(request.on_released)),
       done_(std::move(done)) {}
 
@@ -90,24 +93,35 @@ void CommandRun::retry() {
     return;
   }
   only_shard_ =
-      route->several || is_cross_shard_script_ ? std::nullopt : std::optional(route->shard);
+      route->several || needs_commit_protocol_ ? std::nullopt : std::optional(route->shard);
   if (!only_shard_.has_value() && !locks_first_ &&
       conflicts_ < (read_only_ ? kReadAttemptsWithoutLocks : 1)) {
     run();
-    return;
+  } else {
+    lock_and_run();
   }
+}
+
+void CommandRun::lock_and_run() {
+  port::Executor& executor = coordinator_.context.executor;
   add_named_keys(operations_, keys_);
   if (!since_.has_value()) {
     since_ = coordinator_.next_priority();
   }
-  LockRequester requester{.since = *since_, .is_non_blocking = only_shard_.has_value()};
+  LockRequester requester{
+      .since = *since_, .is_non_blocking = only_shard_.has_value(), .waits_until = locks_until_};
   if (read_only_) {
-    requester.waits_until = context.executor.now() + read_lock_timeout_;
+    requester.waits_until = executor.now() + read_lock_timeout_;
     read_lock_timeout_ = std::min(read_lock_timeout_ * 2, kReadLockTimeoutMax);
   }
+  attempt_->deadline = std::min(deadline_, locks_until_);  // a shard may not answer at all
   lock_keys(coordinator_, attempt_, keys_, requester,
-            [self = shared_from_this()](const base::Status& locked) {
-              if (locked.has_value()) {
+            [self = shared_from_this(), &executor](const base::Status& locked) {
+              self->attempt_->deadline = self->deadline_;
+              if (executor.now() >= self->locks_until_) {
+                self->coordinator_.release_locks(*self->attempt_);
+                self->end(base::fail(base::ErrorCode::conflict));
+              } else if (locked.has_value()) {
                 self->run();
               } else {
                 self->on_attempt_finished(std::unexpected(not_committed(locked.error())));
@@ -148,7 +162,7 @@ void CommandRun::run_in_one_shard(model::ShardId shard) {
           self->keys_.insert({.keyspace = self->operations_.front().keyspace, .key = refusal->key});
           answer = base::fail(base::ErrorCode::conflict);
         } else if (codec::is_sole_failure(results, codec::Failure::several_shards)) {
-          self->is_cross_shard_script_ = true;
+          self->needs_commit_protocol_ = true;
           answer = base::fail(base::ErrorCode::conflict);
         }
         self->on_attempt_finished(std::move(answer));
@@ -158,13 +172,20 @@ void CommandRun::run_in_one_shard(model::ShardId shard) {
 // No operation depends on the value of another key, so the shards execute them unchanged.
 void CommandRun::run_distributed_commit() {
   auto done = [self = shared_from_this()](base::Result<CommitResult> outcome) {
+    if (outcome.has_value()) {
+      self->on_committed();
+    }
     self->on_attempt_finished(outcome.has_value() ? router::Answer(std::move(outcome->results))
                                                   : std::unexpected(outcome.error()));
   };
-  if (conflicts_ == 0) {
-    coordinator_.batcher.commit(attempt_, command_.view(), operations_, std::move(done));
-  } else {
+  report_release(/*has_written=*/true);
+  if (conflicts_ > 0) {
     commit_two_phase(coordinator_, attempt_, operations_, std::move(done));
+  } else if (locks_first_) {
+    // The batcher would commit under another attempt, which these locks would refuse.
+    commit_parallel_or_two_phase(coordinator_, attempt_, operations_, std::move(done));
+  } else {
+    coordinator_.batcher.commit(attempt_, command_.view(), operations_, std::move(done));
   }
 }
 
@@ -212,23 +233,32 @@ void CommandRun::on_executed(const std::shared_ptr<TxnBuffer>& txn_buffer, route
     on_attempt_finished(std::move(answer));
     return;
   }
-  if (on_released_) {
-    const Summary summary{.has_written = txn_buffer->has_written(), .had_conflict = conflicts_ > 0};
-    attempt_->on_resolved = [on_released = on_released_, summary] { on_released(summary); };
-  }
+  report_release(txn_buffer->has_written());
   txn_buffer->commit([self = shared_from_this(), txn_buffer,
                       results = std::move(answer)](const base::Status& status) mutable {
     if (!status.has_value()) {
       txn_buffer->add_keys_to(self->keys_);
       results = std::unexpected(status.error());
-    } else if (port::Closure on_resolved = std::exchange(self->attempt_->on_resolved, nullptr)) {
-      self->coordinator_.async_calls.soon(std::move(on_resolved));  // it had no write intents
-    }
-    if (status.has_value()) {
-      self->on_released_ = nullptr;
+    } else {
+      self->on_committed();
     }
     self->on_attempt_finished(std::move(results));
   });
+}
+
+// If the attempt commits, on_released_ runs when its write intents are resolved.
+void CommandRun::report_release(bool has_written) {
+  if (on_released_) {
+    const Summary summary{.has_written = has_written, .had_conflict = conflicts_ > 0};
+    attempt_->on_resolved = [on_released = on_released_, summary] { on_released(summary); };
+  }
+}
+
+void CommandRun::on_committed() {
+  if (port::Closure on_resolved = std::exchange(attempt_->on_resolved, nullptr)) {
+    coordinator_.async_calls.soon(std::move(on_resolved));  // it had no write intents
+  }
+  on_released_ = nullptr;
 }
 
 void CommandRun::on_attempt_finished(router::Answer answer) {
@@ -244,7 +274,9 @@ void CommandRun::on_attempt_finished(router::Answer answer) {
     end(std::move(answer));
   } else {
     ++coordinator_.context.counters.conflicts;
-    if (++conflicts_ <= kRetriesWithoutBackoff) {
+    if (ends_at_conflict_) {
+      end(std::move(answer));
+    } else if (++conflicts_ <= kRetriesWithoutBackoff) {
       coordinator_.async_calls.soon(std::move(again));
     } else {
       coordinator_.async_calls.after(

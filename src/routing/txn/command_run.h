@@ -40,8 +40,11 @@ class CommandRun final : public router::CommandTransaction,
     bool read_only = false;
     base::Instant deadline;
     std::optional<base::Instant> began = std::nullopt;  // for the commit wait
-    bool is_cross_shard_script = false;                 // whatever keys it declares
+    bool needs_commit_protocol = false;                 // even if its named keys are in one shard
     bool locks_first = false;                           // skips the optimistic attempt
+    bool ends_at_conflict = false;                      // the caller retries it
+    // If it does not hold its locks by then, it ends with `conflict`.
+    base::Instant locks_until = base::Instant::never();
     // Called once if set, when the command has ended and its write intents are resolved.
     OnReleased on_released = nullptr;
   };
@@ -55,11 +58,14 @@ class CommandRun final : public router::CommandTransaction,
 
  private:
   void retry();
+  void lock_and_run();
   void run();
   void run_in_one_shard(model::ShardId shard);
   void run_distributed_commit();
   void run_buffered();
   void on_executed(const std::shared_ptr<TxnBuffer>& txn_buffer, router::Answer answer);
+  void report_release(bool has_written);
+  void on_committed();
   void on_attempt_finished(router::Answer answer);
   void end(router::Answer answer);
 
@@ -68,8 +74,10 @@ class CommandRun final : public router::CommandTransaction,
   const bool read_only_;
   const base::Instant deadline_;
   const std::optional<base::Instant> began_;
-  bool is_cross_shard_script_;  // a script that has accessed keys of several shards
+  bool needs_commit_protocol_;  // also set when a script has accessed keys of several shards
   const bool locks_first_;
+  const bool ends_at_conflict_;
+  const base::Instant locks_until_;
   OnReleased on_released_;
   router::OnAnswer done_;
   std::vector<codec::Operation> operations_;

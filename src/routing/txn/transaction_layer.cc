@@ -1,11 +1,12 @@
 #include "routing/txn/transaction_layer.h"
 
 #include "routing/router/transaction_layer.h"
+#include "routing/txn/batch/pipeline_queues.h"
+#include "routing/txn/batch/script_queues.h"
 #include "routing/txn/buffer/interactive_transaction.h"
 #include "routing/txn/command_run.h"
 #include "routing/txn/coordinator.h"
 #include "routing/txn/recovery.h"
-#include "routing/txn/script_queue.h"
 #include "routing/txn/snapshot/snapshot.h"
 
 #include <optional>
@@ -24,9 +25,12 @@ class CrossShardTransactions final : public router::TransactionLayer {
                                 .read_only = routed.call->read_only,
                                 .deadline = routed.call->deadline,
                                 .began = routed.began,
-                                .is_cross_shard_script = routed.is_cross_shard_script};
+                                .needs_commit_protocol = routed.is_cross_shard_script};
     if (script_queues_.takes(routed)) {
       return script_queues_.make_transaction(std::move(request), std::move(done));
+    }
+    if (PipelineQueues::takes(routed)) {
+      return pipeline_queues_.make_transaction(std::move(request), std::move(done));
     }
     return std::make_shared<CommandRun>(coordinator_, std::move(request), std::move(done));
   }
@@ -52,6 +56,7 @@ class CrossShardTransactions final : public router::TransactionLayer {
   Coordinator coordinator_;
   TxnRecovery recovery_{coordinator_};
   ScriptQueues script_queues_{coordinator_};
+  PipelineQueues pipeline_queues_{coordinator_};
 };
 
 }  // namespace

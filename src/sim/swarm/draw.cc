@@ -55,6 +55,7 @@ class Draw {
         cached_keys_(draw_cached_keys(seed)),
         cache_kind_(base::Prng(seed ^ 0x6576696374).below(6)),
         reactors_(draw_reactors(seed)),
+        has_tickets_(base::Prng(seed ^ 0x7469636b657473).chance(1, 5)),
         model_prng_(seed ^ 0x6d6f64656c),
         has_long_lists_(model_prng_.chance(1, 3)),
         has_sentinels_(model_prng_.chance(1, 4)),
@@ -229,6 +230,10 @@ class Draw {
       line("workload scanned_bank clients=2 keys=8 think_ms=400 clocks_differ=1 database={}",
            databases_.back());
     }
+    if (has_tickets_ && !databases_.empty() && latency_ms_ <= 40) {
+      line("workload tickets clients=6 keys=8 think_ms=400 clocks_differ={:d} databases={}",
+           backs_up_ || has_streams_ || has_standby_, databases_.front());
+    }
     databases_.push_back(0);
     // A transaction takes several round trips. Over long links conflicts let too few commit for the
     // workloads' demand of progress.
@@ -372,6 +377,7 @@ class Draw {
   int cached_keys_;
   std::uint64_t cache_kind_;  // 0: database 1 has a size limit; 1: a keyspace has; otherwise none
   std::int64_t reactors_;
+  bool has_tickets_;
   base::Prng model_prng_;  // separate, so that the other choices of a seed do not depend on it
   bool has_long_lists_;
   bool has_sentinels_;

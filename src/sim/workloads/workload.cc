@@ -31,6 +31,7 @@
 #include "sim/workloads/txn/scanned_bank_workload.h"
 #include "sim/workloads/txn/sequential_write_workload.h"
 #include "sim/workloads/txn/snapshot_workload.h"
+#include "sim/workloads/txn/ticket_workload.h"
 
 #include <algorithm>
 #include <charconv>
@@ -333,6 +334,10 @@ std::unique_ptr<Workload> make_of_transactions(World& world, const std::string& 
   if (name == "bank") {
     return std::make_unique<internal::BankWorkload>(
         world, with_levels(spread_options(rest, 20, take_databases(rest)), rest));
+  }
+  if (name == "tickets") {
+    return std::make_unique<internal::TicketWorkload>(
+        world, spread_options(rest, 8, take_databases(rest)));
   }
   if (name == "appends") {
     const std::uint32_t scripts_percent = take_count(rest, "scripts_percent", 0);

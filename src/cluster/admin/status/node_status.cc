@@ -214,6 +214,11 @@ void storage_metrics(const NodeFacts& facts, MetricsText& out) {
     counter(out, "ostraka_engine_blocking_reads_total",
             "Reads of the storage engine that made the event loop wait for the disk",
             store->engine.cache.blocking_reads);
+    counter(out, "ostraka_engine_index_reads_total",
+            "Index and filter blocks that lookups read because the block cache lacked them",
+            store->engine.index_reads);
+    gauge(out, "ostraka_engine_block_cache_bytes", "Memory used by the block cache",
+          store->engine.block_cache_bytes);
     gauge(out, "ostraka_proposal_bytes", "Bytes of commands accepted and not yet applied",
           store->shared.proposals);
     gauge(out, "ostraka_log_cache_bytes", "Log payloads kept in memory", store->shared.log_cache);
@@ -254,6 +259,9 @@ void router_metrics(const NodeFacts& facts, MetricsText& out) {
             "Transaction attempts that conflicted with another transaction", counters.conflicts);
     counter(out, "ostraka_router_turned_away_total", "Commands retried after a lock conflict",
             counters.lock_conflict_retries);
+    counter(out, "ostraka_router_batched_pipelines_total",
+            "Pipelines on contended keys that shared a transaction with other pipelines",
+            counters.batched_runs);
     counter(out, "ostraka_router_settled_total",
             "Transactions recovered here on behalf of their coordinator", counters.settled);
   }

@@ -21,6 +21,8 @@
 namespace ostraka::server {
 namespace {
 
+constexpr std::uint64_t kFullFromMebibytes = 2048;  // the default sizes are meant for this much
+
 // Formatted in advance: nothing can be allocated when it is needed.
 std::array<char, 512> out_of_memory_line;
 std::size_t out_of_memory_line_size = 0;
@@ -122,12 +124,19 @@ MemoryLimit find_memory_limit() {
 }
 
 MemorySizes scale_defaults(MemorySizes full, std::uint64_t limit_bytes) {
-  constexpr std::uint64_t kFullFromMebibytes = 2048;
   constexpr std::size_t kClientBytesMin = std::size_t{256} << 20;  // the largest reply
   const std::uint64_t mebibytes = std::min(limit_bytes >> 20U, kFullFromMebibytes);
   return {.cache_bytes = full.cache_bytes * mebibytes / kFullFromMebibytes,
+          .block_cache_bytes = full.block_cache_bytes,
           .client_bytes = std::max<std::size_t>(full.client_bytes * mebibytes / kFullFromMebibytes,
                                                 kClientBytesMin)};
+}
+
+MemorySizes grow_caches(MemorySizes defaults, std::uint64_t limit_bytes) {
+  const std::uint64_t spare = limit_bytes - std::min(limit_bytes, kFullFromMebibytes << 20U);
+  return {.cache_bytes = std::min(defaults.cache_bytes + spare / 4, kRecordCacheBytesMax),
+          .block_cache_bytes = defaults.block_cache_bytes + spare / 16,
+          .client_bytes = defaults.client_bytes};
 }
 
 void exit_when_out_of_memory(const MemoryLimit& limit) {

@@ -24,13 +24,20 @@ struct MemoryLimit {
 // The lowest of physical memory, the cgroup limit and the resource limits.
 [[nodiscard]] MemoryLimit find_memory_limit();
 
-// What --cache-mb and --client-memory-mb set.
+// The most that a record cache can address.
+inline constexpr std::size_t kRecordCacheBytesMax = std::size_t{32} << 30;
+
+// What --cache-mb, --block-cache-mb and --client-memory-mb set.
 struct MemorySizes {
   std::size_t cache_bytes = 0;
+  std::size_t block_cache_bytes = 0;
   std::size_t client_bytes = 0;
 };
 // `full` from 2 GiB upwards, proportionally less below.
 [[nodiscard]] MemorySizes scale_defaults(MemorySizes full, std::uint64_t limit_bytes);
+// The sizes for `auto`. Of the memory above 2 GiB, the record cache gets a quarter and the block
+// cache a sixteenth. The rest is left to the page cache, from which tables are read.
+[[nodiscard]] MemorySizes grow_caches(MemorySizes defaults, std::uint64_t limit_bytes);
 
 // From now on a failed `new` in any thread ends the process with ExitCode::out_of_memory and a line
 // that names the limit. Unwinding instead could leave a log entry half applied. A crash while no

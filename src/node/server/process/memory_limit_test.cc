@@ -55,6 +55,15 @@ TEST(MemorySizes, ShrinkWithTheLimit) {
   EXPECT_EQ(scale_defaults(full, 100 * kMebibyte).client_bytes, 256 * kMebibyte);
 }
 
+TEST(MemorySizes, AutoGivesTheCachesAShareOfTheMemoryAboveTwoGibibytes) {
+  constexpr std::size_t kMebibyte = std::size_t{1} << 20;
+  const MemorySizes defaults{.cache_bytes = 320 * kMebibyte, .block_cache_bytes = 64 * kMebibyte};
+  EXPECT_EQ(grow_caches(defaults, 1024 * kMebibyte).cache_bytes, defaults.cache_bytes);
+  EXPECT_EQ(grow_caches(defaults, 18'432 * kMebibyte).cache_bytes, 4416 * kMebibyte);
+  EXPECT_EQ(grow_caches(defaults, 18'432 * kMebibyte).block_cache_bytes, 1088 * kMebibyte);
+  EXPECT_EQ(grow_caches(defaults, 1'000'000 * kMebibyte).cache_bytes, kRecordCacheBytesMax);
+}
+
 void crash(int signal, bool has_address_space) {
   constexpr rlim_t kRoomForSanitizers = rlim_t{16} << 20;
   exit_when_out_of_memory({.bytes = std::uint64_t{5} << 20, .source = "a test"});

@@ -20,13 +20,22 @@ constexpr int kLevels = 7;
 // A memtable filter takes a memory block even in an empty family. With a smaller memtable, that
 // share is so large that RocksDB would reject writes before stats() reports a stall.
 constexpr std::size_t kFilteredBufferMin = std::size_t{8} << 20;
+// Data blocks that are read only once cannot evict indexes and filters from this part of the cache.
+constexpr double kIndexShareOfCache = 0.8;
 
 void set_table_options(rocksdb::Options& to, const Options& options) {
   rocksdb::BlockBasedTableOptions table;
   // Two cache shards, because only the reactor and a compaction contend.
-  table.block_cache = rocksdb::NewLRUCache(options.cache_bytes, 1);
+  table.block_cache = rocksdb::NewLRUCache(options.cache_bytes, 1, false, kIndexShareOfCache);
   table.cache_index_and_filter_blocks = true;  // so that the cache bounds them too
   table.pin_l0_filter_and_index_blocks_in_cache = true;
+  // In partitions of 4 KiB. Otherwise, once the indexes exceed the cache, each lookup would read a
+  // whole index of hundreds of kilobytes. The small index of the partitions stays pinned.
+  table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+  table.partition_filters = true;
+  table.pin_top_level_index_and_filter = true;
+  // Stores only one index key in 16 whole, which shrinks the index of keys with a long prefix.
+  table.index_block_restart_interval = 16;
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
   to.blob_cache = table.block_cache;
   table.checksum = rocksdb::kXXH3;

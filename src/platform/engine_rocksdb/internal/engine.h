@@ -8,6 +8,7 @@
 #include "port/engine.h"
 #include "port/executor.h"
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -73,6 +74,7 @@ class RocksEngine final : public port::Engine {
     // For replace_all(): whether a replacement is ready for the next reopening, and the outcome.
     bool replacement_is_ready = false;
     std::optional<base::Status> replaced;
+    std::atomic<std::uint64_t> index_reads = 0;
 
     [[nodiscard]] std::shared_ptr<Database> database() {
       const std::scoped_lock lock(mutex);
@@ -133,6 +135,8 @@ class RocksEngine final : public port::Engine {
   std::shared_ptr<Shared> shared_;
   std::shared_ptr<Database> database_;  // the reactor's copy of Shared::current
   Cache cache_;
+  // How many more lookups fill the block cache. Reactors may overwrite each other's updates.
+  std::atomic<int> filling_lookups_ = 0;
   bool opened_with_tables_ = false;
   std::unique_ptr<port::Timer> retry_;
   std::unique_ptr<port::Timer> rest_;

@@ -222,6 +222,7 @@ OrderedSession::Proxy& OrderedSession::take_proxy() {
 void OrderedSession::start_single(Call& call, base::Instant deadline) {
   Proxy& proxy = take_proxy();
   proxy.single = &call;
+  proxy.is_write_run = false;
   proxy.command = call.command;
   proxy.read_only = call.read_only;
   proxy.consistency = call.consistency;
@@ -235,6 +236,8 @@ void OrderedSession::start_run(std::size_t length) {
   OSTRAKA_ASSERT(active_.empty() && length <= queue_.size(), "a run of writes is in flight alone");
   Proxy& proxy = take_proxy();
   proxy.single = nullptr;
+  proxy.is_write_run =
+      !codec::is_only(queue_.front().call->command.view(), codec::OpCode::run_script);
   proxy.read_only = false;
   proxy.consistency = {};
   proxy.deadline = deadline_of(queue_.front());
