@@ -4,6 +4,7 @@
 #include "codec/cluster/directory.h"
 
 #include <cstring>
+#include <tuple>
 
 namespace ostraka::codec {
 namespace {
@@ -37,6 +38,18 @@ bool may_carry(EntryType type, std::uint32_t commands) {
                         type == EntryType::merge_shards || type == EntryType::consistency_check ||
                         type == EntryType::manifest_step;
   return type == EntryType::commands || commands == (has_body ? 1U : 0U);
+}
+
+void write_session(const EntryHeader& header, base::Writer& writer) {
+  writer.varint(header.session.value());
+  writer.varint(header.first_serial.value());
+  writer.varint(header.acknowledged.value());
+}
+
+void read_session(base::Reader& in, EntryHeader& header) {
+  header.session = model::SessionId(in.varint());
+  header.first_serial = model::Serial(in.varint());
+  header.acknowledged = model::Serial(in.varint());
 }
 
 }  // namespace
@@ -121,9 +134,7 @@ void EntryBuilder::begin(const EntryHeader& header) {
   writer.u8(kEntryFormatVersion);
   writer.u8(static_cast<std::uint8_t>(header.type));
   writer.u8(header.semantics_version);
-  writer.varint(header.session.value());
-  writer.varint(header.first_serial.value());
-  writer.varint(header.acknowledged.value());
+  write_session(header, writer);
   writer.i64(header.log_time.as_milliseconds());
   count_offset_ = out_.size();
   writer.u32(0);
@@ -157,6 +168,23 @@ void mark_as_continuing(std::string& entry) {
   semantics = static_cast<char>(static_cast<std::uint8_t>(semantics) | kContinuesTimeline);
 }
 
+void append_section(std::string& entry, base::ByteView other) {
+  constexpr std::size_t kPrefixBytes = 3;  // format version, type, semantics version
+  constexpr auto kCommands = static_cast<char>(EntryType::commands);
+  OSTRAKA_ASSERT(entry.at(1) == kCommands && other.at(1) == kCommands &&
+                     other.front() == char{kEntryFormatVersion},
+                 "only commands form sections");
+  base::Reader in(other.substr(kPrefixBytes));
+  EntryHeader header;
+  read_session(in, header);
+  std::ignore = in.i64();  // the log time
+  OSTRAKA_ASSERT(in.ok(), "the entry is finished");
+  entry.front() = char{kEntryFormatSections};
+  base::Writer writer(entry);
+  write_session(header, writer);
+  entry.append(other.substr(other.size() - in.remaining()));
+}
+
 base::Result<EntryHeader> EntryReader::header() {
   const std::uint8_t version = in_.u8();
   const std::uint8_t type = in_.u8();
@@ -164,7 +192,9 @@ base::Result<EntryHeader> EntryReader::header() {
   if (!in_.ok()) {
     return base::fail(base::ErrorCode::malformed, "log entry: too short");
   }
-  if (version != kEntryFormatVersion || !is_known_type(type) ||
+  has_sections_ =
+      version == kEntryFormatSections && type == static_cast<std::uint8_t>(EntryType::commands);
+  if ((version != kEntryFormatVersion && !has_sections_) || !is_known_type(type) ||
       (semantics & ~unsigned{kContinuesTimeline}) != kSemanticsVersion) {
     in_.mark_bad();
     return base::fail(base::ErrorCode::format_unknown, "log entry: format, type or semantics");
@@ -172,9 +202,7 @@ base::Result<EntryHeader> EntryReader::header() {
   EntryHeader header;
   header.type = static_cast<EntryType>(type);
   header.semantics_version = semantics;
-  header.session = model::SessionId(in_.varint());
-  header.first_serial = model::Serial(in_.varint());
-  header.acknowledged = model::Serial(in_.varint());
+  read_session(in_, header);
   header.log_time = base::WallTime::from_milliseconds(in_.i64());
   header.command_count = in_.u32();
   // Each command takes at least one byte for its length.
@@ -188,11 +216,40 @@ base::Result<EntryHeader> EntryReader::header() {
 }
 
 base::Result<bool> EntryReader::next(base::ByteView& encoded_command) {
+  while (has_sections_ && given_ == count_ && in_.ok() && !in_.finished()) {
+    EntryHeader ignored;
+    OSTRAKA_TRY(next_section(ignored));
+  }
+  return next_in_section(encoded_command);
+}
+
+base::Result<bool> EntryReader::next_section(EntryHeader& header) {
+  if (!has_sections_) {
+    return false;
+  }
+  for (; given_ < count_; ++given_) {
+    std::ignore = in_.bytes();
+  }
+  if (in_.finished()) {
+    return false;
+  }
+  read_session(in_, header);
+  header.command_count = in_.u32();
+  if (!in_.ok() || header.command_count > in_.remaining()) {
+    in_.mark_bad();
+    return base::fail(base::ErrorCode::malformed, "log entry: section");
+  }
+  count_ = header.command_count;
+  given_ = 0;
+  return true;
+}
+
+base::Result<bool> EntryReader::next_in_section(base::ByteView& encoded_command) {
   if (!in_.ok()) {
     return base::fail(base::ErrorCode::malformed, "log entry");
   }
   if (given_ == count_) {
-    if (!in_.finished()) {
+    if (!has_sections_ && !in_.finished()) {
       return base::fail(base::ErrorCode::malformed, "log entry: bytes behind the last command");
     }
     return false;

@@ -1,6 +1,7 @@
 // The payload of a data entry of a shard's log: {format version, semantics version, session, first
-// serial, acknowledged serial, log time, commands}. One entry carries the commands that one node
-// proposed in one turn; serials are consecutive. Format: docs/formats/log_entry.md.
+// serial, acknowledged serial, log time, commands}. The commands of one session form a section, in
+// which serials are consecutive. An entry has several sections if the leader received commands from
+// several nodes. Format: docs/formats/log_entry.md.
 #pragma once
 
 #include "base/bytes.h"
@@ -15,6 +16,8 @@
 namespace ostraka::codec {
 
 inline constexpr std::uint8_t kEntryFormatVersion = 1;
+// Since cluster version 6: an entry of commands with more than one section.
+inline constexpr std::uint8_t kEntryFormatSections = 2;
 inline constexpr std::uint8_t kSemanticsVersion = 1;
 // A bit of the semantics version, since cluster version 6: the leader of the previous entry has
 // proposed this entry too. Without it, the entry begins a timeline (storage/kv/state/lineage.h).
@@ -112,17 +115,28 @@ class EntryBuilder {
 // Sets kContinuesTimeline in an encoded entry.
 void mark_as_continuing(std::string& entry);
 
+// Appends the commands of `other` to `entry` as a further section. Both are finished entries of the
+// type `commands`, and `other` has one section. The log time of `entry` applies to all sections.
+void append_section(std::string& entry, base::ByteView other);
+
 class EntryReader {
  public:
   explicit EntryReader(base::ByteView encoded) : in_(encoded) {}
   // Errors: malformed; format_unknown for an unknown format, type or semantics version (apply
   // stops).
   [[nodiscard]] base::Result<EntryHeader> header();
-  // The next command; false at the end.
+  // The next command of any section; false at the end of the entry.
   [[nodiscard]] base::Result<bool> next(base::ByteView& encoded_command);
+
+  // For readers that need each command's session. False at the end of the section.
+  [[nodiscard]] base::Result<bool> next_in_section(base::ByteView& encoded_command);
+  // Skips the rest of the section. Stores the next section's session, serials and number of
+  // commands in `header`, or returns false at the end of the entry.
+  [[nodiscard]] base::Result<bool> next_section(EntryHeader& header);
 
  private:
   base::Reader in_;
+  bool has_sections_ = false;
   std::uint32_t count_ = 0;
   std::uint32_t given_ = 0;
 };

@@ -150,8 +150,7 @@ base::Status Applier::apply_data(const port::LogEntry& entry, ApplyListener& lis
   if (header.type == codec::EntryType::manifest_step) [[unlikely]] {
     return apply_manifest_step(reader, entry);
   }
-  const auto session = sessions_.all().find(header.session);
-  if (session != sessions_.all().end() && header.first_serial.value() <= session->second.last) {
+  if (has_repeats(header, reader)) {
     // Stored replies are read from the engine.
     deliver(listener);
     OSTRAKA_TRY(state_.write());
@@ -166,7 +165,7 @@ base::Status Applier::apply_data(const port::LogEntry& entry, ApplyListener& lis
   OSTRAKA_TRY(begin_entry(header));
   switch (header.type) {
     case codec::EntryType::commands:
-      OSTRAKA_TRY(apply_commands(header, reader, entry.meta.index));
+      OSTRAKA_TRY(apply_sections(header, reader, entry.meta.index));
       OSTRAKA_TRY(end_commands());
       break;
     case codec::EntryType::register_session:
@@ -353,6 +352,25 @@ base::Status Applier::begin_check(codec::EntryReader& reader, model::LogIndex in
   return {};
 }
 
+bool Applier::has_repeats(codec::EntryHeader header, codec::EntryReader reader) const {
+  do {
+    const auto session = sessions_.all().find(header.session);
+    if (session != sessions_.all().end() && header.first_serial.value() <= session->second.last) {
+      return true;
+    }
+  } while (reader.next_section(header).value_or(false));
+  return false;
+}
+
+base::Status Applier::apply_sections(codec::EntryHeader header, codec::EntryReader& reader,
+                                     model::LogIndex index) {
+  for (bool has_section = true; has_section;) {
+    OSTRAKA_TRY(apply_commands(header, reader, index));
+    OSTRAKA_ASSIGN(has_section, reader.next_section(header));
+  }
+  return {};
+}
+
 base::Status Applier::apply_commands(const codec::EntryHeader& header, codec::EntryReader& reader,
                                      model::LogIndex index) {
   if (!header.session.is_none()) {
@@ -369,7 +387,7 @@ base::Status Applier::apply_commands(const codec::EntryHeader& header, codec::En
   }
   base::ByteView command;
   for (std::uint64_t i = 0;; ++i) {
-    OSTRAKA_ASSIGN(const bool more, reader.next(command));
+    OSTRAKA_ASSIGN(const bool more, reader.next_in_section(command));
     if (!more) {
       return {};
     }
@@ -401,7 +419,7 @@ base::Status Applier::apply_in_session(const codec::EntryHeader& header, Session
   base::ByteView command;
   bool open = false;
   for (std::uint64_t i = 0; !gap; ++i) {
-    OSTRAKA_ASSIGN(const bool more, reader.next(command));
+    OSTRAKA_ASSIGN(const bool more, reader.next_in_section(command));
     if (!more) {
       break;
     }

@@ -58,6 +58,10 @@ class Applier {
   [[nodiscard]] base::Status end_commands();
   void note_applied(const port::LogEntry& entry);
   [[nodiscard]] base::Status apply_configuration(const port::LogEntry& entry);
+  // Whether a section begins with a command that was applied before.
+  [[nodiscard]] bool has_repeats(codec::EntryHeader header, codec::EntryReader reader) const;
+  [[nodiscard]] base::Status apply_sections(codec::EntryHeader header, codec::EntryReader& reader,
+                                            model::LogIndex index);
   [[nodiscard]] base::Status apply_commands(const codec::EntryHeader& header,
                                             codec::EntryReader& reader, model::LogIndex index);
   [[nodiscard]] base::Status apply_in_session(const codec::EntryHeader& header, SessionHead& head,

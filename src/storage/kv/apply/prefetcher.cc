@@ -150,22 +150,24 @@ void Prefetcher::read_for(std::span<const port::LogEntry> entries) {
 
 void Prefetcher::read_for(const port::LogEntry& entry) {
   codec::EntryReader reader(entry.payload.view());
-  const base::Result<codec::EntryHeader> header = reader.header();
+  base::Result<codec::EntryHeader> header = reader.header();
   if (header.has_value() && state_.shared != nullptr) {
     state_.change_log.read_for_trim(header->log_time);
   }
   if (!header.has_value() || header->type != codec::EntryType::commands) {
     return;
   }
-  const auto session = sessions_.all().find(header->session);
-  std::uint64_t serial = header->first_serial.value();
-  for (base::ByteView command; reader.next(command).value_or(false); ++serial) {
-    if (session != sessions_.all().end() && serial <= session->second.last) [[unlikely]] {
-      std::ignore = sessions_.stored_reply(session->first, session->second, serial, scratch_);
-    } else {
-      read_for_command(command);
+  do {
+    const auto session = sessions_.all().find(header->session);
+    std::uint64_t serial = header->first_serial.value();
+    for (base::ByteView command; reader.next_in_section(command).value_or(false); ++serial) {
+      if (session != sessions_.all().end() && serial <= session->second.last) [[unlikely]] {
+        std::ignore = sessions_.stored_reply(session->first, session->second, serial, scratch_);
+      } else {
+        read_for_command(command);
+      }
     }
-  }
+  } while (reader.next_section(*header).value_or(false));
 }
 
 void Prefetcher::read_for_command(base::ByteView command) {
