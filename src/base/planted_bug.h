@@ -21,6 +21,7 @@
   X(raft, prevote_silent, "a refused pre-vote does not carry the term")                            \
   X(raft, vote_twice, "does not look at its earlier vote of the term")                             \
   X(raft, lease_from_receipt, "the lease counts from the answer's arrival, without drift bound")   \
+  X(raft, lease_covers_pause, "the lease lasts through a pause between heartbeats")                \
   X(raft, resend_window, "a window without progress is sent again, not asked about")               \
   X(raft, leader_kept_in_prevote, "a pre-candidate does not forget its leader")                    \
   X(raft, no_prevote, "stands for election without asking first")                                  \

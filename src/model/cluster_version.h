@@ -93,6 +93,10 @@ inline constexpr ClusterVersion kClusterVersionStoreChanges{6};
 inline constexpr ClusterVersion kClusterVersionCacheShare{6};
 // Users have a generation, and cache invalidations name their keyspace.
 inline constexpr ClusterVersion kClusterVersionPermissions{6};
+// A log entry may hold the commands of several sessions.
+inline constexpr ClusterVersion kClusterVersionSections{6};
+// Raft leaders may pause their heartbeats.
+inline constexpr ClusterVersion kClusterVersionHeartbeatPauses{6};
 // The highest version that this binary supports. Version 2 introduced the entry that raises the
 // version, larger entries and frames, and shards. Versions 3 to 6 introduced the features above.
 inline constexpr ClusterVersion kClusterVersionNewest{6};

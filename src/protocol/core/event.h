@@ -25,6 +25,9 @@ struct Started {};  // the first event of every instance
 
 struct TimerFired {
   TimerId id;
+  // The driver needs no lease now, and prefers fewer messages to a quick failover. An engine may
+  // ignore this.
+  bool may_pause_heartbeats = false;
 };
 
 // A message from a peer. The driver holds the payloads of message.entries until the step returns.

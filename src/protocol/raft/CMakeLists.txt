@@ -8,6 +8,7 @@ ostraka_module(
           raft.cc
           step_election.cc
           step_flow.cc
+          step_heartbeats.cc
           step_reads.cc
           step_replication.cc
           step_snapshot.cc

@@ -135,7 +135,7 @@ void Raft::on(const TimerFired& event) {
   if (event.id == kElectionTimer) {
     on_election_timer();
   } else if (event.id == kHeartbeatTimer) {
-    on_heartbeat_timer();
+    on_heartbeat_timer(event.may_pause_heartbeats);
   } else if (event.id == kDeadlineTimer) {
     on_deadline_timer();
   } else if (event.id == kTrailingTimer) {
@@ -153,7 +153,7 @@ base::Instant Raft::quorum_heard() const {
   return base::Instant::from_nanoseconds(static_cast<std::int64_t>(heard));
 }
 
-void Raft::on_heartbeat_timer() {
+void Raft::on_heartbeat_timer(bool may_pause) {
   if (!is_leader()) {
     return;
   }
@@ -164,7 +164,11 @@ void Raft::on_heartbeat_timer() {
     become_follower(hard_.term, {});
     return;
   }
-  send_heartbeats();
+  if (may_pause && reads_.pending_count() == 0 && !parts_.transfer.is_under_way()) {
+    send_paused_heartbeats();
+  } else {
+    send_heartbeats();
+  }
   repeat_transfer();
   send_to_all();
   reads_.advance();
@@ -311,7 +315,11 @@ void Raft::on(const LogCompacted& event) { log_.compact(std::min(event.index, lo
 void Raft::on(const PeerUnreachable& event) {
   if (is_leader()) {
     Peer* peer = find(event.peer);
-    if (peer != nullptr && peer->id != self_ && peer->flow == Flow::replicate) {
+    if (peer == nullptr || peer->id == self_) {
+      return;
+    }
+    end_pause(*peer);
+    if (peer->flow == Flow::replicate) {
       peer->begin_probe(std::max(peer->match, peer->received).next(), now_);
     }
     return;

@@ -73,7 +73,7 @@ class Raft final : public Protocol, private ReadIndexHost {
   void on(const PrimaryConfigKnown&) {}
   bool settle_term(const Message& message);
   void answer_old_term(const Message& message);
-  void on_heartbeat_timer();
+  void on_heartbeat_timer(bool may_pause);
   void on_deadline_timer();
   void arm_deadline(base::Instant deadline) override { parts_.deadlines.arm(deadline, *out_); }
   void finish();
@@ -122,8 +122,6 @@ class Raft final : public Protocol, private ReadIndexHost {
   void on(const Propose& event);
   void on_append(const Message& message);
   void on_append_ack(const Message& message);
-  void on_heartbeat(const Message& message);
-  void on_heartbeat_ack(const Message& message);
   void append_own(EntryKind kind, std::uint32_t payload_bytes,
                   std::shared_ptr<const model::Configuration> configuration);
   [[nodiscard]] static model::Term last_term_of(const Message& message);
@@ -132,10 +130,19 @@ class Raft final : public Protocol, private ReadIndexHost {
   void reject_append(const Message& message);
   void schedule_ack();
   void acknowledge();
-  void note_heard(Peer& peer);
-  void send_heartbeats();
   void advance_commit();
   void commit_to(model::LogIndex index);
+
+  // step_heartbeats.cc
+  void on_heartbeat(const Message& message);
+  void on_heartbeat_ack(const Message& message);
+  void note_leader_heard(base::Instant until);
+  void note_heard(Peer& peer);
+  void end_pause(Peer& peer);
+  Message& compose_heartbeat(Peer& peer);
+  void send_heartbeats();
+  void send_paused_heartbeats();
+  [[nodiscard]] bool needs_heartbeat(const Peer& peer) const;
   [[nodiscard]] bool has_lost(model::LogIndex acknowledged) const;
   void lose_log(const Message& message);
 

@@ -28,18 +28,20 @@ struct Peer : Progress {
   Ballot ballot = Ballot::open;
 
   // The remaining fields and the Progress are leader state. Always match < next.
-  base::Instant heard;        // time of its last reply
-  base::Instant lease_stamp;  // send time of the heartbeat with its newest promise
-  std::uint64_t round = 0;    // newest heartbeat round that it confirmed
-  bool disk_full = false;     // from its newest heartbeat_ack
-  bool unfit = false;         // unfit to lead, as last reported
+  base::Instant heard;          // time of its last reply, or the end of its pause if that is later
+  base::Instant pause_until;    // it expects no heartbeat before this time
+  model::LogIndex commit_sent;  // the highest commit index that it can know from sent messages
+  base::Instant lease_stamp;    // send time of the heartbeat with its newest promise
+  std::uint64_t round = 0;      // newest heartbeat round that it confirmed
+  bool disk_full = false;       // from its newest heartbeat_ack
+  bool unfit = false;           // unfit to lead, as last reported
 };
 
 struct Election {
   base::Duration timeout;  // drawn again for each period
   base::Instant deadline;  // when to campaign
   LazyTimer timer{kElectionTimer};
-  base::Instant heard_leader;       // last message from the current leader
+  base::Instant heard_leader;       // the leader's last message, or the end of its pause
   bool leader_unreachable = false;  // connections to the leader broke since then
   std::uint32_t short_rounds = 0;   // short election rounds left for an unreachable leader
   std::uint64_t campaign = 0;       // number of the pre-vote round
@@ -55,6 +57,7 @@ struct Durability {
 struct Leading {
   std::uint64_t round = 0;        // newest heartbeat round
   std::uint64_t lease_floor = 0;  // promises of rounds up to here do not count
+  std::uint64_t pause_floor = 0;  // nor do the pauses of rounds up to here
   base::Instant lease_until;      // never = sole voter; zero = no lease
   model::LogIndex first_of_term;  // the no-op that opens the term
   std::uint64_t uncommitted_bytes = 0;

@@ -135,6 +135,9 @@ void Raft::request_votes(MessageKind kind, const Message* timeout_now) {
 }
 
 void Raft::on_pre_vote(const Message& message) {
+  if (Peer* peer = find(message.from); peer != nullptr && is_leader()) {
+    peer->pause_until = {};  // it has restarted, or has otherwise lost its leader
+  }
   const bool grant = !competes_with(message) && is_up_to_date(message);
   trace(grant ? TraceKind::pre_vote_granted : TraceKind::pre_vote_refused, message.from.value(),
         message.term.value() + 1);
@@ -237,6 +240,8 @@ void Raft::become_leader() {
     peer.sent = {};
     peer.lease_stamp = {};
     peer.heard = now_;
+    peer.pause_until = {};
+    peer.commit_sent = {};
     peer.disk_full = false;
     peer.unfit = false;
     peer.begin_probe(log_.last().next(), now_);

@@ -122,6 +122,7 @@ void Raft::send_append(Peer& peer) {
   message.log_term = log_.term_at(previous);
   message.commit = commit_;
   const Log::Batch batch = log_.copy_to(message, peer.next, settings_.max_message_bytes);
+  peer.commit_sent = std::max(peer.commit_sent, std::min(commit_, batch.last));
   resent_bytes_ += peer.resent_bytes(message);
   peer.on_sent(batch.last, batch.bytes, now_, settings_);
 }

@@ -1,5 +1,5 @@
-// Replication: proposals, AppendEntries, heartbeats, commit (Raft paper 5.3, 5.4.2; thesis 10.2.1
-// for the leader's parallel write).
+// Replication: proposals, AppendEntries, commit (Raft paper 5.3, 5.4.2; thesis 10.2.1 for the
+// leader's parallel write).
 #include "base/assert.h"
 #include "base/planted_bug.h"
 #include "protocol/raft/internal/quorum_value.h"
@@ -54,9 +54,7 @@ model::Term Raft::last_term_of(const Message& message) {
 }
 
 void Raft::on_append(const Message& message) {
-  parts_.election.heard_leader = now_;
-  parts_.election.leader_unreachable = false;
-  postpone_election(now_ + parts_.election.timeout);
+  note_leader_heard(std::max(now_, parts_.election.heard_leader));
   if (installing_) {
     return;  // the log is being replaced; the leader will retry
   }
@@ -156,51 +154,6 @@ void Raft::acknowledge() {
   d.ack_owed = answer.index < matched_;
 }
 
-// A heartbeat names only entries acknowledged as durable in the leader's term, and they are never
-// truncated in that term. During a snapshot installation the log is about to be replaced.
-bool Raft::has_lost(model::LogIndex acknowledged) const {
-  return acknowledged > log_.last() && !installing_;
-}
-
-// Stable storage has lost writes, so this node's votes and acknowledgements cannot be trusted.
-void Raft::lose_log(const Message& message) {
-  log_lost_ = true;
-  durability_.ack_owed = false;
-  out_->log_lost = LogLost{message.from, message.hint_index, log_.last()};
-  trace(TraceKind::log_lost, message.hint_index.value(), log_.last().value());
-  become_follower(hard_.term, {});
-}
-
-void Raft::on_heartbeat(const Message& message) {
-  if (has_lost(message.hint_index)) {
-    lose_log(message);
-    return;
-  }
-  parts_.election.heard_leader = now_;
-  parts_.election.leader_unreachable = false;
-  postpone_election(now_ + parts_.election.timeout);
-  Message& answer = compose(message.from, MessageKind::heartbeat_ack);
-  answer.context = message.context;
-  answer.stamp = message.stamp;
-  answer.index = std::min(matched_, durability_.log.index());
-  answer.hint_index = matched_;
-  if ((message.flags & kFlagPromise) != 0) {
-    // The promise runs from receipt on this node's clock; the leader counts from the send time.
-    parts_.promise.extend(now_ + settings_.lease, message.term, message.context);
-    answer.flags = kFlagPromise;
-  }
-  answer.flags |= disk_.full ? kFlagDiskFull : 0;
-  answer.flags |= disk_.unfit ? kFlagUnfit : 0;
-  // The leader sends a commit index only for entries that it knows this node has.
-  commit_to(std::min(message.commit, matched_));
-}
-
-void Raft::note_heard(Peer& peer) {
-  if (!planted(base::PlantedBug::raft_quorum_not_heard)) {
-    peer.heard = now_;
-  }
-}
-
 void Raft::on_append_ack(const Message& message) {
   Peer* peer = find(message.from);
   if (!is_leader() || peer == nullptr || parts_.leading.removed.is_stale(peer->id, peer->round)) {
@@ -219,58 +172,6 @@ void Raft::on_append_ack(const Message& message) {
     }
     send_entries(*peer);
     advance_transfer();
-  }
-}
-
-void Raft::on_heartbeat_ack(const Message& message) {
-  Peer* peer = find(message.from);
-  if (!is_leader() || peer == nullptr || message.context > parts_.leading.round ||
-      message.stamp > now_ || parts_.leading.removed.is_stale(peer->id, message.context)) {
-    return;
-  }
-  note_heard(*peer);
-  peer->disk_full = (message.flags & kFlagDiskFull) != 0;
-  peer->unfit = (message.flags & kFlagUnfit) != 0;
-  // The peer restarted within the term and lost its non-durable entries, so probe it again.
-  const bool forgot = message.hint_index.is_none() && !peer->received.is_none() &&
-                      message.context >= peer->round && peer->flow == Flow::replicate;
-  peer->round = std::max(peer->round, message.context);
-  if ((message.flags & kFlagPromise) != 0 && message.context > parts_.leading.lease_floor) {
-    const base::Instant from =
-        planted(base::PlantedBug::raft_lease_from_receipt) ? now_ : message.stamp;
-    peer->lease_stamp = std::max(peer->lease_stamp, from);
-    update_lease();
-  }
-  if (forgot) {
-    peer->received = peer->match;
-    peer->begin_probe(peer->match.next(), now_);
-  }
-  note_match(*peer, message.index, message.hint_index);
-  if (peer = find(message.from); peer != nullptr && is_leader()) {
-    if (peer->is_overdue(message.context, now_)) {
-      ask(*peer);
-    }
-    send_entries(*peer);
-    advance_transfer();
-  }
-  reads_.advance();
-}
-
-void Raft::send_heartbeats() {
-  Leading& leading = parts_.leading;
-  ++leading.round;
-  const bool given_up = parts_.transfer.is_timeout_now_sent();
-  const bool keeps = planted(base::PlantedBug::raft_lease_kept_in_transfer);
-  for (const Peer& peer : peers_) {
-    if (peer.id == self_) {
-      continue;
-    }
-    Message& message = compose(peer.id, MessageKind::heartbeat);
-    message.context = leading.round;
-    message.commit = std::min(commit_, peer.match);
-    message.hint_index = peer.match;
-    message.stamp = now_;
-    message.flags = given_up && !keeps ? 0 : kFlagPromise;
   }
 }
 

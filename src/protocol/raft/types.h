@@ -4,6 +4,7 @@
 // Version)", 2014; Ongaro, "Consensus: Bridging Theory and Practice", 2014 ("the thesis").
 #pragma once
 
+#include "base/time.h"
 #include "protocol/core/event.h"
 
 #include <cstdint>
@@ -32,9 +33,18 @@ inline constexpr std::uint8_t kFlagPromise = 1;
 inline constexpr std::uint8_t kFlagDiskFull = 4;
 // heartbeat_ack: the sender is not fit to lead (DiskSpace::unfit).
 inline constexpr std::uint8_t kFlagUnfit = 32;
+// heartbeat: the next heartbeat may come kHeartbeatPause later, so timeouts start only then.
+// heartbeat_ack: the follower has postponed its timeouts.
+inline constexpr std::uint8_t kFlagPause = 8;
+// heartbeat: only announces the commit index during a pause, and gets no reply.
+inline constexpr std::uint8_t kFlagCommitOnly = 16;
 // vote: the leader of term hint_term gave up its lease after round `context` in favour of the
 // sender, so promises of that round or earlier are released.
 inline constexpr std::uint8_t kFlagTransfer = 2;
+
+// Part of the protocol: both sides assume this length. It is added to the failover time of a paused
+// leader whose connections stay open.
+inline constexpr base::Duration kHeartbeatPause = base::Duration::seconds(1);
 
 inline constexpr TimerId kElectionTimer{1};
 inline constexpr TimerId kHeartbeatTimer{2};

@@ -88,6 +88,10 @@ struct Options {
   // used shards wake more often. Longer: more shards stay active. Unset: never quiesce. The meta
   // shard never quiesces.
   std::optional<base::Duration> quiesce_after = std::nullopt;
+  // While more replicas than this are active on the reactor, a shard that could quiesce pauses its
+  // heartbeats once it has had no read for `quiesce_after`. Lower: fewer messages, and more shards
+  // whose failover after a partition takes a second longer.
+  std::int64_t pause_heartbeats_above = 16;
 };
 
 }  // namespace ostraka::replica

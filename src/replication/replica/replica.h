@@ -159,7 +159,7 @@ class Replica final {
 
   // --- Writes (leader). ---
   // Accepts encoded commands with serials first_serial, first_serial + 1, …; the commands of one
-  // turn become one log entry per session. Results arrive through SessionListener::on_result. The
+  // turn become one log entry. Results arrive through SessionListener::on_result. The
   // owner has received all results up to `acknowledged`.
   // Errors (nothing was accepted): not_leader, no_leader (also during the round trip in which a new
   // leader confirms its log time), busy, disk_full, too_large, shutting_down, sequence_gap (a

@@ -14,6 +14,7 @@
 #include <algorithm>
 #include <tuple>
 #include <utility>
+#include <variant>
 
 namespace ostraka::replica {
 namespace {
@@ -401,6 +402,9 @@ Status Replica::Impl::status() const {
 }
 
 void Replica::Impl::feed(protocol::EventBody body) {
+  if (auto* const fired = std::get_if<protocol::TimerFired>(&body)) {
+    fired->may_pause_heartbeats = quiescence_.may_pause_heartbeats();
+  }
   if (!must_wait() && queue_.empty()) {
     stepping_ = true;
     step(body);

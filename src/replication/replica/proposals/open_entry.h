@@ -14,6 +14,9 @@ struct OpenEntry {
   codec::EntryBuilder builder{bytes};
   std::uint32_t scripts = 0;  // commands that are scripts, and must run first
 
+  [[nodiscard]] bool has_client_commands() const {
+    return header.type == codec::EntryType::commands && !header.session.is_none();
+  }
   void add(base::ByteView command) {
     builder.add_command(command);
     ++header.command_count;

@@ -6,6 +6,7 @@
 #include "codec/txn/transaction.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 namespace ostraka::replica {
@@ -15,6 +16,7 @@ namespace {
 constexpr std::size_t kHeaderBytes = 64;
 constexpr std::size_t kCommandBytes = 10;
 constexpr std::size_t kFreeKept = 8;
+constexpr std::size_t kSectionsMax = 64;
 // Time for a client that was just answered to send its next command, which would otherwise find the
 // log busy resolving intents. Longer: reads of the keys being resolved wait longer.
 constexpr base::Duration kDeferrableWait = base::Duration::microseconds(300);
@@ -341,11 +343,23 @@ void ProposalQueue::flush() {
   const bool counts_in_group = !is_deferrable_;
   const std::uint64_t logged_before = logged_commands_;
   end_batch_delay();
-  for (const std::unique_ptr<Open>& open : flushing_) {
+  const auto propose_sections = [this] {
     // Stamp the entry now. It may have been opened seconds ago, before a script ran. A command
     // added since would get a time before it was sent, and its key would expire too early.
-    open->builder.set_log_time(env_.clock.next(env_.driver.sample_clocks()));
-    propose(*open);
+    sections_.front()->builder.set_log_time(env_.clock.next(env_.driver.sample_clocks()));
+    propose(sections_);
+    sections_.clear();
+  };
+  for (const std::unique_ptr<Open>& open : flushing_) {
+    if (!sections_.empty() && !can_share_entry(*open)) {
+      propose_sections();
+    }
+    if (admit(*open)) {
+      sections_.push_back(open.get());
+    }
+  }
+  if (!sections_.empty()) {
+    propose_sections();
   }
   if (group_.has_value() && counts_in_group && logged_commands_ > logged_before) {
     group_->on_proposed(logged_commands_ - logged_before);
@@ -360,21 +374,48 @@ void ProposalQueue::flush() {
   report_rejections();
 }
 
-std::optional<model::LogIndex> ProposalQueue::propose(Open& open) {
-  const bool commands =
-      !open.header.session.is_none() && open.header.type == codec::EntryType::commands;
-  if (commands) {
-    const auto known = taken_.find(open.header.session);
-    if (known == taken_.end()) {
-      refuse(open, base::ErrorCode::not_leader);  // leadership ended in this flush
-      return std::nullopt;
+// A session has at most one section in an entry, because a repeated command gets its stored reply
+// from the engine, which has only whole entries.
+bool ProposalQueue::can_share_entry(const Open& open) const {
+  std::size_t size = open.bytes.size();
+  for (const Open* section : sections_) {
+    if (!section->has_client_commands() || section->header.session == open.header.session) {
+      return false;
     }
-    if (open.header.first_serial > known->second.accepted.next()) {
-      refuse(open, base::ErrorCode::sequence_gap);  // an earlier entry was rejected in this flush
-      return std::nullopt;
-    }
+    size += section->bytes.size();
   }
+  return open.has_client_commands() && size <= env_.options.entry_bytes_max &&
+         sections_.size() < kSectionsMax &&
+         env_.driver.cluster_version() >= model::kClusterVersionSections;
+}
+
+bool ProposalQueue::admit(const Open& open) {
+  if (!open.has_client_commands()) {
+    return true;
+  }
+  const auto known = taken_.find(open.header.session);
+  if (known == taken_.end()) {
+    refuse(open, base::ErrorCode::not_leader);  // leadership ended in this flush
+    return false;
+  }
+  if (open.header.first_serial > known->second.accepted.next()) {
+    refuse(open, base::ErrorCode::sequence_gap);  // an earlier entry was rejected in this flush
+    return false;
+  }
+  return true;
+}
+
+std::optional<model::LogIndex> ProposalQueue::propose(Open& open) {
+  return admit(open) ? propose(std::array{&open}) : std::nullopt;
+}
+
+std::optional<model::LogIndex> ProposalQueue::propose(std::span<Open* const> sections) {
+  Open& open = *sections.front();
   open.builder.finish();
+  for (Open* section : sections.subspan(1)) {
+    section->builder.finish();
+    codec::append_section(open.bytes, section->bytes);
+  }
   if (has_timeline_ && env_.driver.cluster_version() >= model::kClusterVersionLineage) {
     codec::mark_as_continuing(open.bytes);
   }
@@ -384,16 +425,24 @@ std::optional<model::LogIndex> ProposalQueue::propose(Open& open) {
       env_.driver.propose(base::Buffer::take(std::move(open.bytes)));
   open.bytes = {};
   if (!index.has_value()) {
-    refuse(open, index.error().code);
+    for (const Open* section : sections) {
+      refuse(*section, index.error().code);
+    }
     return std::nullopt;
   }
   // The step of the log time over an outage must fall between two timelines. It is still to come
   // until the clock is ready, and a manifest step does not apply its log time.
   has_timeline_ = has_timeline_ || (open.header.type != codec::EntryType::manifest_step &&
                                     env_.clock.is_ready(env_.driver.sample_clocks()));
-  if (const auto known = taken_.find(open.header.session); commands && known != taken_.end()) {
-    model::Serial& proposed = known->second.proposed;
-    proposed = std::max(proposed, open.header.first_serial + (open.header.command_count - 1));
+  std::uint32_t commands = 0;
+  for (const Open* section : sections) {
+    const codec::EntryHeader& header = section->header;
+    commands += header.command_count;
+    if (const auto known = taken_.find(header.session);
+        section->has_client_commands() && known != taken_.end()) {
+      model::Serial& proposed = known->second.proposed;
+      proposed = std::max(proposed, header.first_serial + (header.command_count - 1));
+    }
   }
   if (expected_.wants_timing() && logged_.empty()) [[unlikely]] {
     expected_.on_proposed(*index, env_.executor.now());
@@ -405,7 +454,7 @@ std::optional<model::LogIndex> ProposalQueue::propose(Open& open) {
   Logged& logged = logged_.push();
   logged.index = *index;
   logged.bytes = size;
-  logged.commands = open.header.command_count;
+  logged.commands = commands;
   logged_bytes_ += size;
   logged_commands_ += logged.commands;
   return *index;

@@ -1,4 +1,4 @@
-// Batches commands on their way into the log, into one entry per session.
+// Batches commands on their way into the log. A batch is one entry, with a section per session.
 //
 // Group commit: a batch is proposed at the end of the turn if at least as many commands are waiting
 // as are in the log and not yet applied. The first command therefore leaves immediately, and under
@@ -145,8 +145,12 @@ class ProposalQueue {
   // Whether the next batch or script round must wait. If so, arms `timer` for the deadline.
   [[nodiscard]] bool is_delayed_by_eviction(port::Timer& timer);
   void flush();
-  // Returns the entry's index, or nothing if it was rejected.
+  [[nodiscard]] bool can_share_entry(const Open& open) const;
+  // Rejects commands that would leave a gap in their session.
+  [[nodiscard]] bool admit(const Open& open);
+  // Both return the entry's index, or nothing if it was rejected.
   std::optional<model::LogIndex> propose(Open& open);
+  std::optional<model::LogIndex> propose(std::span<Open* const> sections);
   void refuse(const Open& open, base::ErrorCode code);
   void report_rejections();
 
@@ -167,6 +171,7 @@ class ProposalQueue {
   SessionListener* sessions_ = nullptr;
   Entries open_;
   Entries flushing_;
+  std::vector<Open*> sections_;  // of flushing_, for the next entry
   Entries free_;
   Entries held_;   // scripts, and the commands after the first script
   Entries later_;  // the replica's own entries; proposed after held_

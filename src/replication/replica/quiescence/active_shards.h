@@ -16,6 +16,7 @@ class ActiveShards {
  public:
   void add() { ++count_; }
   void remove() { --count_; }
+  [[nodiscard]] std::int64_t count() const { return count_; }
   // How long an idle shard stays active: `most`, while few shards are active.
   [[nodiscard]] base::Duration idle_time(base::Duration most) const {
     // A hundred active shards cost a few tenths of a percent of a core. Below kLeast, quiescing and

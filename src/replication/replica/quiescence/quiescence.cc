@@ -1,5 +1,6 @@
 #include "replication/replica/quiescence/quiescence.h"
 
+#include "model/cluster_version.h"
 #include "replication/replica/quiescence/node_leases.h"
 #include "replication/replica/quiescence/node_promises.h"
 
@@ -70,6 +71,21 @@ void Quiescence::offer_if_idle() {
   if (is_idle(status) && !time_to_expiry(most) && choose_participants(status)) {
     send_offer(status, now);
   }
+}
+
+bool Quiescence::may_pause_heartbeats() {
+  if (!env_.options.quiesce_after || env_.unquiesced == nullptr || !env_.state.leads()) {
+    return false;
+  }
+  const base::Instant now = env_.executor.now();
+  const std::uint64_t reads =
+      env_.counters.lease_reads + env_.counters.barrier_reads + read_index_requests_;
+  if (reads != std::exchange(reads_, reads)) {
+    heartbeats_needed_until_ = now + *env_.options.quiesce_after;
+  }
+  return now >= heartbeats_needed_until_ &&
+         env_.unquiesced->count() > env_.options.pause_heartbeats_above &&
+         env_.driver.cluster_version() >= model::kClusterVersionHeartbeatPauses;
 }
 
 void Quiescence::note_request(base::Instant now) {
@@ -260,6 +276,9 @@ void Quiescence::wake(model::NodeId by) {
   }
   env_.timers.resume();
   used_at_ = now;
+  if (!by.is_none()) {  // that member may have restarted, and waits for a heartbeat
+    heartbeats_needed_until_ = std::max(heartbeats_needed_until_, now + env_.options.lease);
+  }
   unanswered_.clear();
   missing_.clear();
   if (timer_ != nullptr) {

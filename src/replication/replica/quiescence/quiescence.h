@@ -93,6 +93,8 @@ class Quiescence {
 
   // Called by the leader's periodic work.
   void offer_if_idle();
+  // Called whenever a timer of the protocol fires.
+  [[nodiscard]] bool may_pause_heartbeats();
   void on_offer(model::NodeId from, const ReadIndexRequest& offer);
   void on_reply(model::NodeId from, const ReadIndexReply& reply);
   [[nodiscard]] bool awaits_answer_from(model::NodeId from) const;
@@ -150,6 +152,10 @@ class Quiescence {
   base::Duration mean_pause_;  // between requests
   bool in_use_ = false;        // there has been a request since the last offer
   base::Duration backoff_;     // until the next offer, while not in use
+
+  // Reads that need a lease, as of the last may_pause_heartbeats().
+  std::uint64_t reads_ = 0;
+  base::Instant heartbeats_needed_until_;
 
   // The newest offer.
   std::uint64_t offer_ = 0;

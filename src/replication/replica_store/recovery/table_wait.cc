@@ -15,6 +15,27 @@ namespace {
 
 constexpr std::ptrdiff_t kPrefetchedEntries = 32;
 
+// A copy of an entry of commands, in which each command is replaced by `replace(command)`.
+template <typename Replace>
+std::string with_commands(base::ByteView entry, Replace replace) {
+  codec::EntryReader reader(entry);
+  codec::EntryHeader header = reader.header().value();
+  std::string copy;
+  do {
+    std::string section;
+    codec::EntryBuilder builder(copy.empty() ? copy : section);
+    builder.begin(header);
+    for (base::ByteView command; reader.next_in_section(command).value_or(false);) {
+      builder.add_command(replace(command));
+    }
+    builder.finish();
+    if (!section.empty()) {
+      codec::append_section(copy, section);
+    }
+  } while (reader.next_section(header).value_or(false));
+  return copy;
+}
+
 }  // namespace
 
 bool TableWait::is_ready() const { return environment_.executor.now() >= ready_at_; }
@@ -96,14 +117,10 @@ void TableWait::skip_commands(kv::StateMachine& state, port::LogEntry& entry) co
     std::ignore = state.prefetch(command);
     return command != failure && !misses.empty() && misses.front().lower == needed_.lower;
   });
-  std::string payload;
-  codec::EntryBuilder builder(payload);
-  builder.begin(*header);
-  for (auto each = commands.begin(); each != commands.end(); ++each) {
-    const bool is_skipped = unreadable == commands.end() || unreadable == each;
-    builder.add_command(is_skipped ? base::ByteView(failure) : *each);
-  }
-  builder.finish();
+  std::string payload = with_commands(entry.payload.view(), [&](base::ByteView command) {
+    const bool is_skipped = unreadable == commands.end() || unreadable->data() == command.data();
+    return is_skipped ? base::ByteView(failure) : command;
+  });
   entry =
       entry_of(protocol::EntryKind::data, std::move(payload), entry.meta.index, entry.meta.term);
 }
