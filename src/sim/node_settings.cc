@@ -51,6 +51,10 @@ node::Options node_settings(const WorldOptions& world) {
   if (!world.fences_clocks) {
     options.store.clock_offset_max = {};
   }
+  if (world.pauses_heartbeats) {
+    options.store.replica.pause_heartbeats_above = 0;
+    options.store.replica.pause_heartbeats_after = {};
+  }
   if (world.dead_after > Duration{}) {
     options.dead_after = world.dead_after;
   }

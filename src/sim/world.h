@@ -76,6 +76,8 @@ struct WorldOptions {
   std::uint64_t compare_every = 0;
   // The interval of the nodes' own consistency checks; zero = never. A mismatch fails the run.
   base::Duration verify_every;
+  // Raft leaders pause their heartbeats after every read, however few shards a node has.
+  bool pauses_heartbeats = false;
   // The reactors of each node, like --reactors.
   std::uint32_t reactors = 1;
   // The keyspace that every node serves to etcd clients, on port 2379; empty = none.

@@ -67,7 +67,10 @@ void entry(base::ByteView input) {
     builder.add_command(encoded);
   }
   builder.finish();
-  OSTRAKA_ASSERT(builder.command_count() == header->command_count, "every command is given");
+  const bool has_sections = input.front() == char{codec::kEntryFormatSections};
+  OSTRAKA_ASSERT(has_sections ? builder.command_count() >= header->command_count
+                              : builder.command_count() == header->command_count,
+                 "every command is given");
   codec::EntryReader again(out);
   OSTRAKA_ASSERT(again.header()->first_serial == header->first_serial, "the header comes back");
 }

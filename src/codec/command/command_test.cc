@@ -199,6 +199,58 @@ TEST(Entry, HeaderAndCommandsComeBack) {
   EXPECT_FALSE(reader.next(command).value());
 }
 
+std::string entry_of(std::uint64_t session, std::initializer_list<ByteView> commands) {
+  EntryHeader header = sample_header();
+  header.session = model::SessionId(session);
+  header.first_serial = model::Serial(10 * session);
+  std::string out;
+  EntryBuilder builder(out);
+  builder.begin(header);
+  for (const ByteView command : commands) {
+    builder.add_command(command);
+  }
+  builder.finish();
+  return out;
+}
+
+TEST(Entry, SectionsComeBackSeparatelyOrAsOneSequence) {
+  std::string out = entry_of(1, {"a", "b"});
+  append_section(out, entry_of(2, {}));
+  append_section(out, entry_of(3, {"c"}));
+  const auto all_commands = [](ByteView entry) -> base::Result<std::string> {
+    EntryReader reader(entry);
+    OSTRAKA_TRY(reader.header());
+    for (std::string all;;) {
+      ByteView command;
+      OSTRAKA_ASSIGN(const bool has_more, reader.next(command));
+      if (!has_more) {
+        return all;
+      }
+      all += command;
+    }
+  };
+  EXPECT_EQ(all_commands(out).value(), "abc");
+  EXPECT_EQ(all_commands(out + "x").error().code, ErrorCode::malformed);
+  EXPECT_EQ(all_commands(out.substr(0, out.size() - 1)).error().code, ErrorCode::malformed);
+
+  EntryReader reader(out);
+  EntryHeader header = reader.header().value();
+  ByteView command;
+  ASSERT_TRUE(reader.next_section(header).value()) << "skips the unread commands";
+  EXPECT_FALSE(reader.next_in_section(command).value());
+  ASSERT_TRUE(reader.next_section(header).value());
+  EXPECT_EQ(header.session, model::SessionId(3));
+  EXPECT_EQ(header.first_serial, model::Serial(30));
+  EXPECT_EQ(header.command_count, 1U);
+  EXPECT_EQ(header.log_time, sample_header().log_time);
+  ASSERT_TRUE(reader.next_in_section(command).value());
+  EXPECT_EQ(command, "c");
+  EXPECT_FALSE(reader.next_section(header).value());
+
+  out[1] = static_cast<char>(EntryType::advance_time);
+  EXPECT_EQ(EntryReader(out).header().error().code, ErrorCode::format_unknown);
+}
+
 TEST(Entry, TypesWithABodyHaveExactlyOne) {
   for (const EntryType type :
        {EntryType::raise_cluster_version, EntryType::define_shard, EntryType::split_shard}) {

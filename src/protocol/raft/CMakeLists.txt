@@ -21,6 +21,7 @@ ostraka_module(
   TESTS allocation_test.cc
         conformance_test.cc
         hostile_test.cc
+        pause_test.cc
         planted_bug_test.cc
         paper_test.cc
         random_test.cc

@@ -174,6 +174,8 @@ class Cluster {
   // The directory, for primary-backup engines (cluster_directory.cc). It is as slow and lossy as
   // the network. A node that is partitioned from all other nodes cannot reach it.
   void set_directory(bool answers) { directory_answers_ = answers; }
+  // As TimerFired::may_pause_heartbeats, for all nodes.
+  void allow_pauses(bool allows) { allows_pauses_ = allows; }
   [[nodiscard]] const model::PrimaryConfig& primary_config() const {
     return *primary_configs_.back();
   }
@@ -257,6 +259,7 @@ class Cluster {
   std::vector<std::shared_ptr<const model::PrimaryConfig>> primary_configs_;
   std::vector<DirectoryPacket> directory_packets_;
   bool directory_answers_ = true;
+  bool allows_pauses_ = false;
   std::set<std::pair<std::uint32_t, std::uint32_t>> partitions_;
   std::vector<std::pair<std::pair<std::uint32_t, std::uint32_t>, std::uint8_t>> holds_;
   std::unique_ptr<ClusterInvariants> invariants_;

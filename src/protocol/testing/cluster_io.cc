@@ -272,7 +272,7 @@ void Cluster::run_one() {
       if (deadline != base::Instant::never() && true_time_of(node, deadline) <= time_ns_) {
         const TimerId fired = id;
         deadline = base::Instant::never();
-        step(node, TimerFired{fired});
+        step(node, TimerFired{fired, allows_pauses_});
         return;
       }
     }

@@ -44,6 +44,7 @@ class Driver {
   Driver(const EngineProbe& engine, std::uint64_t seed, bool verbose)
       : prng_(seed * 0x9e3779b97f4a7c15ULL + 1),
         focus_(seed >= kFirstMoveSeed ? Focus::moves : static_cast<Focus>(seed % 3)),
+        has_pauses_(seed >= kFirstPauseSeed && seed < kFirstMoveSeed),
         options_(options_of(engine, seed, prng_)),
         voters_(options_.voters),
         cluster_(options_) {
@@ -85,6 +86,9 @@ class Driver {
   void act() {
     if (is_primary_backup() && prng_.chance(1, 8)) {
       cluster_.set_directory(prng_.chance(3, 4));
+    }
+    if (has_pauses_ && prng_.chance(1, 8)) {
+      cluster_.allow_pauses(prng_.chance(3, 4));
     }
     const std::uint64_t dice = prng_.below(100);
     if (focus_ == Focus::elections && dice >= 30 && prng_.chance(1, 20)) {
@@ -352,6 +356,7 @@ class Driver {
 
   base::Prng prng_;
   const Focus focus_;
+  const bool has_pauses_;
   const ClusterOptions options_;
   const std::uint32_t voters_;
   bool over_ = false;

@@ -11,6 +11,8 @@
 
 namespace ostraka::protocol::testing {
 
+// In the seeds from here to kFirstMoveSeed, leaders may pause their heartbeats at random times.
+inline constexpr std::uint64_t kFirstPauseSeed = 500'000'000;
 // The seeds from here on concentrate on interrupted changes of the voters. They require an engine
 // with snapshots and joint changes.
 inline constexpr std::uint64_t kFirstMoveSeed = 1'000'000'000;

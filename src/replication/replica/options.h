@@ -89,9 +89,10 @@ struct Options {
   // shard never quiesces.
   std::optional<base::Duration> quiesce_after = std::nullopt;
   // While more replicas than this are active on the reactor, a shard that could quiesce pauses its
-  // heartbeats once it has had no read for `quiesce_after`. Lower: fewer messages, and more shards
-  // whose failover after a partition takes a second longer.
+  // heartbeats once it has had no read for the given time. Lower: fewer messages. But more shards
+  // take a second longer to fail over after a partition, and more reads wait for a round trip.
   std::int64_t pause_heartbeats_above = 16;
+  base::Duration pause_heartbeats_after = base::Duration::seconds(10);
 };
 
 }  // namespace ostraka::replica

@@ -173,6 +173,47 @@ INSTANTIATE_TEST_SUITE_P(Engines, SharedCostsTest, ::testing::ValuesIn(protocol:
                            return name;
                          });
 
+TEST(UnreadShard, PausesItsHeartbeatsOnlyOnACrowdedNodeFromVersion6) {
+  constexpr model::ShardId kWatched{2};
+  for (const auto& [above, version] : {std::pair(2, 6U), std::pair(2, 5U), std::pair(3, 6U)}) {
+    ClusterOptions options;
+    options.shards = 4;  // the meta shard does not count
+    options.store.replica.quiesce_after = Duration::seconds(60);
+    options.store.replica.pause_heartbeats_above = above;
+    options.store.replica.pause_heartbeats_after = Duration::seconds(3);
+    Cluster cluster(std::move(options));
+    for (std::uint32_t i = 2; i <= 4; ++i) {
+      ASSERT_TRUE(cluster.put("k", "v", model::ShardId(i)));
+    }
+    const model::NodeId node = cluster.leader(kWatched);
+    replica::Replica& leader = *cluster.replica(node, kWatched);
+    const model::ClusterVersion raised(static_cast<model::ClusterVersion::rep>(version));
+    ASSERT_TRUE(leader.raise_cluster_version(raised).has_value());
+    const model::Term term = leader.status().protocol.term;
+    const auto is_paused = [&] {
+      cluster.run(Duration::milliseconds(500));
+      const std::uint64_t before = cluster.sent(kWatched);
+      cluster.run(Duration::seconds(2));
+      return cluster.sent(kWatched) - before < 40;  // 160 without pauses
+    };
+    const bool pauses = above == 2 && version == 6;
+    EXPECT_EQ(is_paused(), pauses);
+    EXPECT_EQ(cluster.get(node, "k", replica::ReadKind::linearizable, {}, kWatched), "v");
+    EXPECT_FALSE(is_paused());
+    EXPECT_TRUE(leader.status().lease_valid);
+    cluster.run(Duration::milliseconds(200));
+    EXPECT_EQ(is_paused(), pauses);
+    EXPECT_EQ(leader.status().protocol.term, term);
+    cluster.isolate(node);
+    const model::NodeId other(node.value() % 3 + 1);
+    const auto has_new_leader = [&] {
+      const model::NodeId now = cluster.replica(other, kWatched)->leader();
+      return !now.is_none() && now != node;
+    };
+    EXPECT_TRUE(cluster.run_until(has_new_leader, Duration::seconds(3)));
+  }
+}
+
 TEST(RarelyUsedShard, QuiescesSoonOnlyOnACrowdedNode) {
   constexpr model::NodeId kOnlyNode{1};
   constexpr model::ShardId kRare{2};

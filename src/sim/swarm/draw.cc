@@ -55,6 +55,7 @@ class Draw {
         cached_keys_(draw_cached_keys(seed)),
         cache_kind_(base::Prng(seed ^ 0x6576696374).below(6)),
         reactors_(draw_reactors(seed)),
+        pauses_heartbeats_(base::Prng(seed ^ 0x7061757365).chance(1, 3)),
         has_tickets_(base::Prng(seed ^ 0x7469636b657473).chance(1, 5)),
         model_prng_(seed ^ 0x6d6f64656c),
         has_long_lists_(model_prng_.chance(1, 3)),
@@ -105,9 +106,9 @@ class Draw {
     const int dead_after_ms = one_of({4'000, 10'000, 300'000});
     options_ = fmt::format(
         "dead_after_ms={} verify_every_ms={} cached_keys={} reactors={} "
-        "list_segments={:d} sentinel={:d} recover={:d}",
+        "list_segments={:d} sentinel={:d} recover={:d} pause_heartbeats={:d}",
         dead_after_ms, one_of({0, 4'000}), cached_keys_, reactors_, has_long_lists_, has_sentinels_,
-        recovers_);
+        recovers_, pauses_heartbeats_);
     loses_data_ = prng_.chance(1, 3);
   }
 
@@ -377,6 +378,7 @@ class Draw {
   int cached_keys_;
   std::uint64_t cache_kind_;  // 0: database 1 has a size limit; 1: a keyspace has; otherwise none
   std::int64_t reactors_;
+  bool pauses_heartbeats_;
   bool has_tickets_;
   base::Prng model_prng_;  // separate, so that the other choices of a seed do not depend on it
   bool has_long_lists_;

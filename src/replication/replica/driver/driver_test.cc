@@ -222,6 +222,45 @@ TEST(DriverProposals, UnderLoadCommandsWaitForCompanyAndAloneTheyDoNot) {
   EXPECT_EQ(proposed(), 4U) << "what was on its way is applied";
 }
 
+// Session 13 is unknown, and session 12 repeats a command whose reply is still in the write buffer.
+TEST(DriverProposals, SessionsShareAnEntryFromVersion6AndGetTheirOwnResults) {
+  for (const std::uint16_t version : {std::uint16_t{5}, std::uint16_t{6}}) {
+    DriverWorld world;
+    world.lead();
+    world.raise_version(version);
+    const auto commit = [&] {
+      world.run();
+      world.log.complete(10);
+      world.run();
+    };
+    const auto submit = [&](std::uint64_t session, const std::string& command) {
+      world.session = model::SessionId(session);
+      ASSERT_TRUE(world.submit(1, command).has_value());
+    };
+    for (const std::uint64_t session : {11U, 12U, 14U}) {
+      world.session = model::SessionId(session);
+      world.register_session();
+    }
+    submit(12, set_command("k", "first"));
+    commit();
+    const std::string stored = world.sessions.told.back().results.value();
+    world.sessions.told.clear();
+    const std::uint64_t before = world.replica->counters().entries_proposed;
+    submit(11, set_command("k", "second"));
+    submit(13, set_command("k", "expired"));
+    submit(12, set_command("k", "first"));
+    submit(14, get_command("k"));
+    commit();
+    EXPECT_EQ(world.replica->counters().entries_proposed - before, version == 6 ? 1U : 4U);
+    const auto& told = world.sessions.told;
+    ASSERT_EQ(told.size(), 4U);
+    EXPECT_EQ(told[1].results.error().code, base::ErrorCode::session_expired);
+    EXPECT_EQ(told[2].session, model::SessionId(12));
+    EXPECT_EQ(told[2].results.value(), stored);
+    EXPECT_THAT(told[3].results.value(), ::testing::HasSubstr("second"));
+  }
+}
+
 TEST(DriverProposals, NoCommandWaitsForCompanyLongerThanTheBoundOrBeyondItsBytes) {
   Options options;
   options.batch_delay_bytes_max = 1000;

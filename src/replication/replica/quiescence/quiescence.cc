@@ -81,7 +81,7 @@ bool Quiescence::may_pause_heartbeats() {
   const std::uint64_t reads =
       env_.counters.lease_reads + env_.counters.barrier_reads + read_index_requests_;
   if (reads != std::exchange(reads_, reads)) {
-    heartbeats_needed_until_ = now + *env_.options.quiesce_after;
+    heartbeats_needed_until_ = now + env_.options.pause_heartbeats_after;
   }
   return now >= heartbeats_needed_until_ &&
          env_.unquiesced->count() > env_.options.pause_heartbeats_above &&
