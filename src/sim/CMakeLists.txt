@@ -39,6 +39,7 @@ set(scenario_names
     exactly_once_split
     fault_pairs
     fsync_failures
+    heartbeat_pauses
     incremental_backups
     large_values_heartbeats
     large_values_slow_links

@@ -11,7 +11,9 @@ ostraka_module(
     json_log.cc
     security/encryption.cc
     security/exposure.cc
+    process/cgroup.cc
     process/child_process.cc
+    process/cpu_limit.cc
     backup/backup_schedule.cc
     backup/backup_settings.cc
     backup/child_backups.cc
@@ -41,7 +43,9 @@ ostraka_module(
     security/data_directory.h
     security/encryption.h
     security/exposure.h
+    process/cgroup.h
     process/child_process.h
+    process/cpu_limit.h
     backup/backup_schedule.h
     backup/child_backups.h
     backup/scheduled_backups.h

@@ -75,8 +75,10 @@ constexpr FlagRow kFlagRows[] = {
      "HOST or HOST:PORT at which Sentinel clients reach this node (default: from --redis and "
      "--redis-tls)"},
     {"reactors", &Flags::reactors,
-     "Number of event loops, 1 to 64. The first routes commands; the others run the shards of "
-     "keyspaces and serve the sockets of clients (default: 1)"},
+     "Number of event loops, 1 to 64, or auto to follow the available cores. The first routes "
+     "commands; the others run the shards of keyspaces and serve the sockets of clients (default: "
+     "1)",
+     FlagForm::number_or_auto},
     {"requirepass", &Flags::requirepass,
      "Client password; visible to other users in the process list"},
     {"requirepass-file", &Flags::requirepass_file,

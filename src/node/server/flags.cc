@@ -1,6 +1,7 @@
 #include "node/server/flags.h"
 
 #include "node/server/flag_table.h"
+#include "node/server/process/cpu_limit.h"
 #include "node/server/process/memory_limit.h"
 #include "node/server/security/exposure.h"
 #include "protocol/engines/engines.h"
@@ -270,10 +271,14 @@ base::Status resolve_amounts(const Flags& flags, Settings& out) {
 
 base::Status resolve_reactors(const Flags& flags, Settings& out) {
   constexpr std::int64_t kReactorsMax = 64;
+  if (flags.reactors == kAuto) {
+    out.reactors = reactors_for(find_core_limit());
+    return {};
+  }
   const std::int64_t count = flags.reactors.value_or(1);
   if (count < 1 || count > kReactorsMax) {
-    return std::unexpected(
-        bad(fmt::format("--reactors {}: expected a number from 1 to {}", count, kReactorsMax)));
+    return std::unexpected(bad(fmt::format("--reactors {}: expected a number from 1 to {}, or auto",
+                                           count, kReactorsMax)));
   }
   out.reactors = static_cast<std::size_t>(count);
   return {};

@@ -131,6 +131,7 @@ TEST(Flags, ContradictionsAreRefusedByName) {
       std::string::npos);
   EXPECT_NE(refusal({.engine = ""}).find("--engine"), std::string::npos);
   EXPECT_NE(refusal({.reactors = 0}).find("--reactors"), std::string::npos);
+  EXPECT_GE(resolve_flags(parse_config("reactors = 'auto'", "c.toml").value())->reactors, 1U);
   EXPECT_NE(refusal({.reactors = 65}).find("--reactors"), std::string::npos);
   EXPECT_NE(refusal({.name = "n1", .cluster = "n1=h:1,n1=h:2"}).find("twice"), std::string::npos);
 }

@@ -1,6 +1,7 @@
 #include "node/server/process/memory_limit.h"
 
 #include "node/server/json_log.h"
+#include "node/server/process/cgroup.h"
 #include "node/server/run.h"
 
 #include <fmt/format.h>
@@ -71,35 +72,16 @@ void install_crash_handler(int signal) {
   }
 }
 
-// A container often sees its own cgroup at the mount point and not under its path, so missing files
-// are skipped. A file without a limit holds "max".
-void lower_to_limits_of(const std::string& mount, std::filesystem::path group, const char* file,
-                        std::optional<std::uint64_t>& lowest) {
-  for (group = group.relative_path();; group = group.parent_path()) {
-    std::uint64_t limit = 0;
-    if (std::ifstream(mount / group / file) >> limit) {
-      lowest = std::min(lowest.value_or(limit), limit);
-    }
-    if (group.empty()) {
-      return;
-    }
-  }
-}
-
 }  // namespace
 
+// Without a limit, version 2 has "max".
 std::optional<std::uint64_t> cgroup_memory_limit(const std::string& root) {
   std::optional<std::uint64_t> lowest;
-  std::ifstream groups(root + "/proc/self/cgroup");
-  std::string hierarchy;
-  std::string controllers;
-  std::string path;
-  while (std::getline(groups, hierarchy, ':') && std::getline(groups, controllers, ':') &&
-         std::getline(groups, path)) {
-    if (controllers.empty()) {
-      lower_to_limits_of(root + "/sys/fs/cgroup", path, "memory.max", lowest);
-    } else if (("," + controllers + ",").contains(",memory,")) {
-      lower_to_limits_of(root + "/sys/fs/cgroup/memory", path, "memory.limit_in_bytes", lowest);
+  for (const std::filesystem::path& folder : cgroup_folders(root, "memory")) {
+    for (const char* file : {"memory.max", "memory.limit_in_bytes"}) {
+      if (std::uint64_t limit = 0; std::ifstream(folder / file) >> limit) {
+        lowest = std::min(lowest.value_or(limit), limit);
+      }
     }
   }
   return lowest;

@@ -1,6 +1,7 @@
-// Tests the detection of the memory limit and the defaults derived from it.
+// Tests the detection of the memory and CPU limits, and the defaults derived from them.
 #include "node/server/process/memory_limit.h"
 
+#include "node/server/process/cpu_limit.h"
 #include "node/server/run.h"
 
 #include <gtest/gtest.h>
@@ -12,6 +13,7 @@
 #include <filesystem>
 #include <fstream>
 #include <string>
+#include <utility>
 
 namespace ostraka::server {
 namespace {
@@ -43,6 +45,25 @@ TEST_F(CgroupLimit, IsFoundAtTheMountPointOfAVersionOneContainer) {
   write("/proc/self/cgroup", "5:cpu,cpuacct:/docker/1\n4:memory:/docker/1\n0::/\n");
   write("/sys/fs/cgroup/memory/memory.limit_in_bytes", "3000\n");
   EXPECT_EQ(cgroup_memory_limit(root), 3000U);
+}
+
+TEST_F(CgroupLimit, OfCoresIsTheLowestQuotaInEitherVersion) {
+  write("/proc/self/cgroup", "5:cpu,cpuacct:/docker/1\n0::/pod/container\n");
+  write("/sys/fs/cgroup/pod/container/cpu.max", "max 100000\n");
+  write("/sys/fs/cgroup/cpu/cpu.cfs_quota_us", "-1\n");
+  write("/sys/fs/cgroup/cpu/cpu.cfs_period_us", "100000\n");
+  EXPECT_EQ(cgroup_core_limit(root), std::nullopt);
+  write("/sys/fs/cgroup/pod/cpu.max", "650000 100000\n");
+  EXPECT_EQ(cgroup_core_limit(root), 6U);
+  write("/sys/fs/cgroup/cpu/cpu.cfs_quota_us", "50000\n");
+  EXPECT_EQ(cgroup_core_limit(root), 0U);
+}
+
+TEST(AutomaticReactors, LeaveCoresToTheStorageEngine) {
+  for (const auto& [cores, reactors] :
+       {std::pair(0U, 1U), {3U, 1U}, {4U, 3U}, {6U, 4U}, {96U, 4U}}) {
+    EXPECT_EQ(reactors_for(cores), reactors) << cores;
+  }
 }
 
 TEST(MemorySizes, ShrinkWithTheLimit) {
