@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Tests of the calculations of shards.py, storage.py and measures.py, and of when they are void."""
+"""Tests of the calculations of the benchmark programs, and of when they are void."""
 import json
 import os
 import tempfile
@@ -7,6 +7,7 @@ import unittest
 from unittest import mock
 
 import measures
+import scale
 import shards
 import storage
 import systems
@@ -44,6 +45,27 @@ class Loads(unittest.TestCase):
                 os.makedirs(os.path.join(folder, path))
             self.assertEqual(systems.peer_program("redis-server"), "redis-server")
             self.assertEqual(systems.peer_program("etcdctl"), f"{folder}/etcd/bin/etcdctl")
+
+
+class ScaleOut(unittest.TestCase):
+    @staticmethod
+    def summary(**fields):
+        return scale.summarize([
+            {"system": "sharded", "load": load, "nodes": nodes, "rate": rate, "cpu_us": 50.0,
+             "quota_used": 1.0, "throttled": 0.9, "client_cores": 0.2, "new_leaders": 1, **fields}
+            for load in scale.LOADS
+            for nodes, rate in ((3, 100.0), (12, 300.0), (3, 10.0), (12, 20.0))])
+
+    def test_ratios_are_to_the_smallest_cluster_of_the_same_round(self):
+        row = self.summary()[1]
+        self.assertEqual([row["nodes"], row["ratios"], row["new_leaders"]], [12, [3, 2], 2])
+        self.assertIn("| 2.50 (2.00 to 3.00) |", scale.table(self.summary()))
+        self.assertEqual(scale.chart(self.summary(), 0.1).count("2.5 ×"), 2)
+
+    def test_void_unless_the_quotas_are_the_limit(self):
+        self.assertEqual(list(scale.void_reasons(self.summary())), [])
+        self.assertIn("only 50%", next(scale.void_reasons(self.summary(quota_used=0.5))))
+        self.assertIn("the client", next(scale.void_reasons(self.summary(client_cores=0.9))))
 
 
 class Cold(unittest.TestCase):
