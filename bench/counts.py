@@ -34,7 +34,6 @@ DEFAULT_SHARDS = 6
 PIPELINED = ("--clients", 18, "--pipeline", 16)
 LONG_KEY = "k" * 84 + "__key__"
 LARGE_VALUE_BYTES = 1000
-# With a block cache of 1 MiB, which these tables' indexes do not fit.
 QUICK = dict(seconds=1, split_seconds=5, shards=[6], data_mb=[60])
 
 
@@ -113,8 +112,7 @@ def measure_large(args: argparse.Namespace) -> Iterator[Report]:
     for megabytes in args.data_mb:
         keys = megabytes * 10**6 // (100 + LARGE_VALUE_BYTES)
         # With the default record cache, a third of the reads of 1 GB would not reach a table.
-        flags = ("--cache-mb", "8", *(("--block-cache-mb", "1") if args.quick else ()))
-        with shards.cluster(args, 1, flags=flags) as system:
+        with shards.cluster(args, 1, flags=("--cache-mb", "8")) as system:
             print(f"loading {megabytes} MB", file=sys.stderr, flush=True)
             shards.end(shards.begin(
                 system.ports, 0, "--load", "--pipeline", 8, "--random-values", "--value-size",

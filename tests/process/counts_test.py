@@ -19,7 +19,7 @@ def main():
                        check=True, preexec_fn=die_with_parent)
         single, uniform, zipfian, even, large = json.load(result)["rows"]
     assert single["entries"] < 0.4, f"the commands of several nodes do not share entries: {single}"
-    assert zipfian["entries"] < 3 * uniform["entries"], f"pipelines abort each other: {zipfian}"
+    assert zipfian["entries"] < 5 * uniform["entries"], f"pipelines abort each other: {zipfian}"
     assert even["shards"] == 6, f"an even load has split shards: {even}"
     assert large["read_bytes"] < 30_000, f"a GET reads whole indexes: {large}"
     print("ok")

@@ -181,8 +181,9 @@ void CommandRun::run_distributed_commit() {
   report_release(/*has_written=*/true);
   if (conflicts_ > 0) {
     commit_two_phase(coordinator_, attempt_, operations_, std::move(done));
-  } else if (locks_first_) {
-    // The batcher would commit under another attempt, which these locks would refuse.
+  } else if (locks_first_ || on_released_) {
+    // The batcher would commit under another attempt, which these locks would refuse, and which
+    // would not report its release.
     commit_parallel_or_two_phase(coordinator_, attempt_, operations_, std::move(done));
   } else {
     coordinator_.batcher.commit(attempt_, command_.view(), operations_, std::move(done));

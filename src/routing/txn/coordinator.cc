@@ -136,12 +136,17 @@ void Coordinator::finish(const codec::TxnMeta& name, std::vector<codec::Qualifie
 
 void Coordinator::forget(const codec::TxnMeta& name) {
   if (to_forget_.empty()) {
-    async_calls.after(kForgetAfter, [this] { forget_now(); });
+    async_calls.after(kForgetAfter, [this, round = forget_rounds_] {
+      if (round == forget_rounds_) {
+        forget_now();
+      }
+    });
   }
   to_forget_.push_back(name);
 }
 
 void Coordinator::forget_now() {
+  ++forget_rounds_;
   auto names = std::make_unique<std::vector<codec::TxnMeta>>(std::exchange(to_forget_, {}));
   RoundRequest request{.deadline = background_deadline(), .is_background_cleanup = true};
   for (const codec::TxnMeta& name : *names) {

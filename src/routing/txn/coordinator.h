@@ -102,6 +102,7 @@ class Coordinator {
   std::int64_t last_priority_ = 0;
   codec::Timestamp last_timestamp_ = 0;
   std::vector<codec::TxnMeta> to_forget_;
+  std::uint64_t forget_rounds_ = 0;
   port::TaskGroup tasks_{context.executor};
 };
 

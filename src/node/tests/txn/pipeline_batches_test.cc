@@ -120,6 +120,15 @@ TEST_F(PipelineBatches, AKeyThatStaysLockedFailsOnlyThePipelinesThatNeedIt) {
   EXPECT_THAT(answers(clients[1], 3), ElementsAre("1", Not(StartsWith("-")), "1"));
 }
 
+TEST_F(PipelineBatches, APipelineMayWriteTheKeyOfTheBatchLock) {
+  const std::vector<std::size_t> clients = connect_many(3, 1);
+  contend(clients);
+  const Lines lines{"INCR a", "INCR b", "INCR ostraka:pipeline-batches", "INCR c"};
+  EXPECT_THAT(from_all(clients, lines), Each(Each(Not(StartsWith("-")))));
+  EXPECT_THAT(pipeline(clients[0], lines), Each(Not(StartsWith("-"))));
+  EXPECT_EQ(say(0, "GET ostraka:pipeline-batches"), "4");
+}
+
 TEST_F(PipelineBatches, AnErrorOfOneCommandReachesOnlyItsClient) {
   const std::vector<std::size_t> clients = connect_many(3, 1);
   say(0, "RPUSH clist x");

@@ -60,7 +60,7 @@ void BatchQueues::enqueue(const std::shared_ptr<Member>& member) {
   const auto queue = std::make_shared<Queue>();
   queue->waiting.push_back(member);
   claim_keys(queue, *member);
-  coordinator_.async_calls.soon([this, queue] { start_next(queue); });
+  coordinator_.async_calls.soon([this, queue] { on_opened(queue); });
 }
 
 void BatchQueues::claim_keys(const std::shared_ptr<Queue>& queue, const Member& member) {
@@ -100,7 +100,8 @@ BatchQueues::Batch BatchQueues::take_batch(Queue& queue) const {
   return batch;
 }
 
-void BatchQueues::start_next(const std::shared_ptr<Queue>& queue) {
+void BatchQueues::start_next(const std::shared_ptr<Queue>& queue,
+                             const std::shared_ptr<TxnAttempt>& lock) {
   release_keys(*queue);
   std::erase_if(queue->waiting, [this](const std::shared_ptr<Member>& member) {
     const bool leaves = !has_time_to_wait(*member);
@@ -111,19 +112,25 @@ void BatchQueues::start_next(const std::shared_ptr<Queue>& queue) {
   });
   const Batch batch = take_batch(*queue);
   if (batch.empty()) {
+    if (lock != nullptr) {
+      coordinator_.release_locks(*lock);
+    }
     return;
   }
   for (const std::shared_ptr<Member>& member : batch) {
     claim_keys(queue, *member);
   }
-  run(batch, [this, queue, turn = queue->turn](const CommandRun::Summary& summary) {
+  auto then = [this, queue, turn = queue->turn](const CommandRun::Summary& summary) {
     if (queue->turn == turn) {
+      ++queue->turn;
       on_released(queue, summary);
     }
-  });
+  };
+  run(batch, std::move(then), lock);
   // All waiting calls start then. Otherwise each batch of a long queue would add its own wait.
   coordinator_.async_calls.after(kBatchWaitMax, [this, queue, turn = queue->turn] {
     if (queue->turn == turn) {
+      on_slow_batch();
       release_keys(*queue);
       for (Batch next = take_batch(*queue); !next.empty(); next = take_batch(*queue)) {
         run(next, nullptr);
@@ -132,7 +139,8 @@ void BatchQueues::start_next(const std::shared_ptr<Queue>& queue) {
   });
 }
 
-void BatchQueues::run(const Batch& batch, CommandRun::OnReleased on_released) {
+void BatchQueues::run(const Batch& batch, CommandRun::OnReleased on_released,
+                      const std::shared_ptr<TxnAttempt>& lock) {
   Member& first = *batch.front();
   CommandRun::Request request = first.request;
   codec::CommandBuilder command;
@@ -149,16 +157,22 @@ void BatchQueues::run(const Batch& batch, CommandRun::OnReleased on_released) {
     // one failure instead of a result for each operation.
     request.needs_commit_protocol = true;
   }
-  configure(batch, request);
+  configure(batch, lock != nullptr, request);
   request.on_released = std::move(on_released);
-  const auto run = std::make_shared<CommandRun>(
-      coordinator_, std::move(request),
-      [this, batch](router::Answer answer) { distribute(batch, std::move(answer)); });
-  if (batch.size() == 1) {
+  const auto run = std::make_shared<CommandRun>(coordinator_, std::move(request),
+                                                [this, batch, lock](router::Answer answer) {
+                                                  if (lock != nullptr) {
+                                                    coordinator_.release_locks(*lock);
+                                                  }
+                                                  distribute(batch, std::move(answer));
+                                                });
+  // An abandoned run gives no answer, and so would not release the lock.
+  const bool can_abandon = batch.size() == 1 && lock == nullptr;
+  if (can_abandon) {
     first.own_run = run;
   }
   run->start();
-  if (batch.size() == 1 && !first.done) {
+  if (can_abandon && !first.done) {
     run->abandon();
   }
 }

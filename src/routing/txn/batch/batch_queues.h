@@ -83,14 +83,21 @@ class BatchQueues {
   // The call has started. Must lead to enqueue() or to Member::end().
   virtual void admit(const std::shared_ptr<Member>& member) = 0;
   // Adjusts the request of a batch that is about to run.
-  virtual void configure(const Batch& batch, CommandRun::Request& request) = 0;
-  // The queue's batch has released its keys. Must call start_next().
+  virtual void configure(const Batch& batch, bool has_lock, CommandRun::Request& request) = 0;
+  // The queue has its first call. Must lead to start_next().
+  virtual void on_opened(const std::shared_ptr<Queue>& queue) { start_next(queue); }
+  // The queue has stopped waiting for its batch.
+  virtual void on_slow_batch() {}
+  // The queue's batch has released its keys. Must lead to start_next().
   virtual void on_released(const std::shared_ptr<Queue>& queue,
                            const CommandRun::Summary& summary) = 0;
 
   void enqueue(const std::shared_ptr<Member>& member);
-  void start_next(const std::shared_ptr<Queue>& queue);
-  void run(const Batch& batch, CommandRun::OnReleased on_released);
+  // The locks of the attempt `lock` are released when the batch has ended.
+  void start_next(const std::shared_ptr<Queue>& queue,
+                  const std::shared_ptr<TxnAttempt>& lock = nullptr);
+  void run(const Batch& batch, CommandRun::OnReleased on_released,
+           const std::shared_ptr<TxnAttempt>& lock = nullptr);
   [[nodiscard]] base::Instant now() const { return coordinator_.context.executor.now(); }
 
   Coordinator& coordinator_;

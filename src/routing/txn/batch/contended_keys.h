@@ -16,12 +16,14 @@ namespace ostraka::txn {
 
 class ContendedKeys {
  public:
+  explicit ContendedKeys(base::Duration memory) : memory_(memory) {}
+
   [[nodiscard]] static std::uint64_t hash_of(model::KeyspaceId keyspace, base::ByteView key) {
     return base::hash64(key) + keyspace.value();
   }
 
   void add(std::uint64_t hash, base::Instant now) {
-    last_expiry_ = now + kContendedFor;
+    last_expiry_ = now + memory_;
     slots_[hash % slots_.size()] = {.hash = hash, .expiry = last_expiry_};
   }
   [[nodiscard]] bool contains(model::KeyspaceId keyspace, base::ByteView key,
@@ -35,14 +37,13 @@ class ContendedKeys {
   }
 
  private:
-  static constexpr base::Duration kContendedFor = base::Duration::milliseconds(250);
-
   struct Slot {
     // Compared in full. With the index alone, rare conflicts would mark a key of most pipelines.
     std::uint64_t hash = 0;
     base::Instant expiry;
   };
 
+  base::Duration memory_;
   std::array<Slot, 1024> slots_{};
   base::Instant last_expiry_;
 };

@@ -1,8 +1,11 @@
 #include "routing/txn/batch/pipeline_queues.h"
 
+#include "routing/txn/locks/lock_acquisition.h"
+
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -15,6 +18,11 @@ constexpr std::size_t kPipelineBatchBytesMax = std::size_t{512} << 10;
 // A key that stays locked, or a shard without a quorum, must not fail the runs of a batch that do
 // not need it. After this time they run alone, with most of their five seconds left.
 constexpr base::Duration kBatchLockWaitMax = base::Duration::seconds(1);
+// The key of the batch lock. It is only locked. A client's write to it is correct, but may be slow.
+constexpr base::ByteView kBatchLockKey = "ostraka:pipeline-batches";
+// The queue has no timer meanwhile, and its runs must not wait much longer than for a slow batch.
+constexpr base::Duration kBatchLockTimeout = base::Duration::milliseconds(250);
+constexpr base::Duration kKeyLocksAfterSlowBatch = base::Duration::seconds(2);
 
 }  // namespace
 
@@ -59,8 +67,8 @@ void PipelineQueues::enqueue_in_keyspace(const std::shared_ptr<Member>& member) 
   enqueue(member);
 }
 
-void PipelineQueues::configure(const Batch& batch, CommandRun::Request& request) {
-  request.locks_first = true;
+void PipelineQueues::configure(const Batch& batch, bool has_lock, CommandRun::Request& request) {
+  request.locks_first = !has_lock;
   if (batch.size() > 1) {
     request.locks_until = now() + kBatchLockWaitMax;
     coordinator_.context.counters.batched_runs += batch.size();
@@ -85,9 +93,38 @@ void PipelineQueues::note_shared_keys(const Batch& batch) {
   }
 }
 
+void PipelineQueues::on_opened(const std::shared_ptr<Queue>& queue) {
+  if (queue->waiting.empty() || now() < locks_keys_until_) {
+    start_next(queue);
+    return;
+  }
+  const model::KeyspaceId keyspace = queue->waiting.front()->operations.front().keyspace;
+  base::Instant deadline = now() + kBatchLockTimeout;
+  for (const std::shared_ptr<Member>& member : queue->waiting) {
+    deadline = std::min(deadline, member->request.deadline);
+  }
+  const std::shared_ptr<TxnAttempt> attempt = coordinator_.begin_attempt(deadline);
+  // Ranked by the wall clock. The nodes' estimates of the log time differ by more than a batch
+  // takes, so one node would keep overtaking the holder.
+  lock_keys(coordinator_, attempt, {{.keyspace = keyspace, .key = std::string(kBatchLockKey)}},
+            {.since = coordinator_.context.executor.wall_now().as_milliseconds()},
+            [this, queue, attempt](const base::Status& locked) {
+              if (locked.has_value()) {
+                start_next(queue, attempt);
+                coordinator_.forget_now();  // shares the log entries of the batch
+                return;
+              }
+              coordinator_.release_locks(*attempt);
+              on_slow_batch();
+              start_next(queue);
+            });
+}
+
+void PipelineQueues::on_slow_batch() { locks_keys_until_ = now() + kKeyLocksAfterSlowBatch; }
+
 void PipelineQueues::on_released(const std::shared_ptr<Queue>& queue,
                                  const CommandRun::Summary& /*summary*/) {
-  start_next(queue);
+  on_opened(queue);
 }
 
 }  // namespace ostraka::txn

@@ -51,7 +51,7 @@ void ScriptQueues::admit(const std::shared_ptr<Member>& member) {
   enqueue(member);
 }
 
-void ScriptQueues::configure(const Batch& batch, CommandRun::Request& request) {
+void ScriptQueues::configure(const Batch& batch, bool /*has_lock*/, CommandRun::Request& request) {
   const auto is_contended = [this, at = now()](const codec::QualifiedKey& key) {
     return contended_.contains(key.keyspace, key.key, at);
   };

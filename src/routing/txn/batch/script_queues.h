@@ -21,11 +21,12 @@ class ScriptQueues final : public BatchQueues {
 
  private:
   void admit(const std::shared_ptr<Member>& member) override;
-  void configure(const Batch& batch, CommandRun::Request& request) override;
+  void configure(const Batch& batch, bool has_lock, CommandRun::Request& request) override;
   void on_released(const std::shared_ptr<Queue>& queue,
                    const CommandRun::Summary& summary) override;
 
-  ContendedKeys contended_;  // batches on these keys lock first, instead of wasting an attempt
+  // Batches on these keys lock first, instead of wasting an attempt.
+  ContendedKeys contended_{base::Duration::milliseconds(250)};
 };
 
 }  // namespace ostraka::txn
