@@ -29,7 +29,7 @@ void put(std::string& out, std::size_t at, T value) {
 bool is_known_peer_frame(std::uint8_t type) {
   return (type >= 1 && type <= kPeerApplicationFrameMax) || type == kPeerLeaderlessFrame ||
          (type >= static_cast<std::uint8_t>(SessionFrame::challenge) &&
-          type <= static_cast<std::uint8_t>(SessionFrame::confirm));
+          type <= static_cast<std::uint8_t>(SessionFrame::receipt));
 }
 
 std::size_t PeerFrameWriter::begin(std::string& out) const {

@@ -37,6 +37,9 @@ enum class SessionFrame : std::uint8_t {
   pong = 245,
   lineage = 246,
   confirm = 247,
+  share = 248,
+  marker = 249,
+  receipt = 250,
 };
 
 [[nodiscard]] bool is_known_peer_frame(std::uint8_t type);

@@ -7,6 +7,7 @@ ostraka_module(
     internal/outgoing_calls.cc
     internal/refusal_log.cc
     internal/session.cc
+    internal/sharing.cc
     internal/transport_impl.cc
     internal/transport_links.cc
     lineage.cc
@@ -21,11 +22,14 @@ ostraka_module(
     internal/outgoing_calls.h
     internal/refusal_log.h
     internal/session.h
+    internal/sharing.h
     internal/transport_impl.h
   DEPS base model port codec protocol/core
   TESTS
     certificate_test.cc
-    slow_handshakes_test.h
+    sharing_test.cc
+    sim_pair_test.h
+    tapped_network_test.h
     transport_sim_test.cc
     transport_test.cc
   TEST_DEPS platform/net platform/sim_ports)

@@ -79,7 +79,9 @@ bool verify_welcome(base::ByteView secret, const Transcript& transcript) {
 FrameSeeds frame_seeds(base::ByteView secret, const Transcript& transcript) {
   const base::Digest256 digest = base::hmac_sha256(
       secret, {kSeedLabel, transcript.challenge, transcript.hello, transcript.welcome});
-  return FrameSeeds{.from_dialler = word(digest, 0), .from_acceptor = word(digest, 1)};
+  return FrameSeeds{.from_dialler = word(digest, 0),
+                    .from_acceptor = word(digest, 1),
+                    .connection_id = word(digest, 2)};
 }
 
 std::optional<std::uint16_t> common_version(std::uint16_t peer_min, std::uint16_t peer_max) {

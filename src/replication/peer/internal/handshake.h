@@ -19,6 +19,7 @@ namespace ostraka::peer::internal {
 inline constexpr std::uint16_t kVersionMin = 1;
 inline constexpr std::uint16_t kVersionMax = 1;
 inline constexpr std::uint64_t kFeatureLineage = 2;  // replication/peer/lineage.h
+inline constexpr std::uint64_t kFeatureSharing = 4;  // sharing.h
 
 // The encoded handshake so far, which the proofs cover.
 struct Transcript {
@@ -27,10 +28,12 @@ struct Transcript {
   std::string welcome;
 };
 
-// The checksum seeds of the two directions after the handshake.
+// The checksum seeds of the two directions after the handshake, and a number by which both ends
+// know the connection.
 struct FrameSeeds {
   std::uint64_t from_dialler = 0;
   std::uint64_t from_acceptor = 0;
+  std::uint64_t connection_id = 0;
 };
 
 // A nonce that is unpredictable without the secret, and never repeats for this seed.

@@ -14,6 +14,8 @@ using codec::SessionFrame;
 
 // Releases that support this version accept frames above kFrameBytesFirst.
 constexpr model::ClusterVersion kVersionOfLargeFrames{2};
+// Releases that support this version can share a connection.
+constexpr model::ClusterVersion kVersionOfSharing{6};
 // Limits on the frames that wait for a packet to share.
 constexpr base::Duration kFrameDelayMax = base::Duration::milliseconds(1);
 constexpr std::size_t kDelayedBytesMax = 32U << 10;
@@ -178,6 +180,22 @@ void Session::send_session_frame(SessionFrame type, base::ByteView body) {
   send_frame(static_cast<std::uint8_t>(type), model::ShardId());
 }
 
+void Session::make_two_way() {
+  if (!std::exchange(is_two_way_, true)) {
+    last_progress_ = executor_.now();  // the silence of an idle link is not a missing pong
+  }
+}
+
+void Session::pause_at(std::uint64_t marker) {
+  paused_at_ = marker;
+  stream_->pause_reading();
+}
+
+void Session::resume() {
+  paused_at_ = 0;
+  stream_->resume_reading();
+}
+
 void Session::end() {
   if (state_ != State::ended) {
     state_ = State::ended;
@@ -205,7 +223,7 @@ base::Duration Session::tick(base::Instant now, base::Duration ping_interval,
     last_progress_ = now;
   }
   last_sent_ = sent;
-  const bool pings = dialled_ && is_ready() && channel_ != kCall;
+  const bool pings = is_ready() && is_pinging();
   const bool is_idle = !has_sent_ && last_progress_ > last_ping_ && idle_interval > ping_interval;
   if (pings && is_idle && now - last_ping_ < idle_interval) {
     last_progress_ = now;  // nothing is owed to this side
@@ -240,15 +258,20 @@ base::Status Session::handle_ping() {
       local_.keeper->remember(peer_, {incarnation_, {timeline_, position}});
     }
   }
+  // If a pong counted as traffic, both ends of a two-way session would keep each other from idling.
+  const bool had_sent = has_sent_;
   send_session_frame(SessionFrame::pong, stamp);
+  has_sent_ = had_sent;
   return {};
 }
 
 std::size_t Session::on_bytes(base::ByteView bytes) {
   last_progress_ = executor_.now();
   base::ByteView rest = bytes;
-  while (state_ != State::ended) {
+  while (state_ != State::ended && paused_at_ == 0) {
+    const std::size_t before = rest.size();
     const base::Result<bool> complete = reader_.next(rest);
+    received_ += before - rest.size();
     if (complete.has_value() && !*complete) {
       break;
     }
@@ -256,6 +279,9 @@ std::size_t Session::on_bytes(base::ByteView bytes) {
     if (!status.has_value() && state_ != State::ended) {
       fail(std::move(status).error());
     }
+  }
+  if (is_ready() && can_share_) {
+    owner_.on_input(*this);
   }
   return state_ == State::ended ? bytes.size() : bytes.size() - rest.size();
 }
@@ -300,10 +326,10 @@ base::Status Session::handle_greeting(SessionFrame type) {
                       "refused by " + address_ + ": " + std::string(name_of(refusal.reason)) +
                           (refusal.text.empty() ? "" : ", ") + refusal.text);
   }
-  if (type == SessionFrame::ping && state_ == State::ready && !dialled_) {
+  if (type == SessionFrame::ping && is_ready() && (!dialled_ || is_two_way_)) {
     return handle_ping();
   }
-  if (type == SessionFrame::pong && state_ == State::ready && dialled_) {
+  if (type == SessionFrame::pong && is_ready() && (dialled_ || is_two_way_)) {
     base::Reader body(reader_.body());
     if (body.i64() == last_ping_.as_nanoseconds() && body.finished()) {
       round_trip_ = executor_.now() - last_ping_;
@@ -311,12 +337,19 @@ base::Status Session::handle_greeting(SessionFrame type) {
     }
     return {};
   }
+  if (type >= SessionFrame::share && is_ready() && can_share_) {
+    return owner_.on_sharing_frame(*this, type, reader_.body());
+  }
   return base::fail(base::ErrorCode::malformed, "peer frame out of place from " + address_);
 }
 
 std::uint64_t Session::features() const {
+  if (channel_ == kCall) {
+    return 0;
+  }
   const bool has_lineage = local_.keeper != nullptr && !local_.keeper->own().ends.empty();
-  return has_lineage && channel_ != kCall ? kFeatureLineage : 0;
+  return (has_lineage ? kFeatureLineage : 0) |
+         (local_.version_known >= kVersionOfSharing ? kFeatureSharing : 0);
 }
 
 base::Status Session::handle_challenge() {
@@ -465,6 +498,8 @@ void Session::on_authenticated(std::uint64_t common_features) {
                                     : std::min(local_.frame_bytes_max, kFrameBytesFirst);
   reader_.set(bytes_max, dialled_ ? seeds.from_acceptor : seeds.from_dialler);
   writer_.set_seed(dialled_ ? seeds.from_dialler : seeds.from_acceptor);
+  connection_id_ = seeds.connection_id;
+  can_share_ = (common_features & kFeatureSharing) != 0;
   transcript_ = {};
   if ((common_features & kFeatureLineage) == 0) {
     become_ready();

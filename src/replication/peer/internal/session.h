@@ -1,7 +1,7 @@
 // Either end of one connection between two nodes: the handshake, then frames.
 //
 // Each node dials its own two connections to every peer and sends on them. On accepted connections
-// it only receives and answers pings, so the nodes need not agree on which side dials.
+// it only receives and answers pings, unless the nodes share a connection (sharing.h).
 //
 // Ownership: the transport owns the session. end() releases the stream immediately, but the object
 // is freed later because it may be on the call stack. No callback follows end().
@@ -70,6 +70,11 @@ class SessionOwner {
   virtual void on_ready(Session& session) = 0;
   // A frame for the layer above. An error ends the session.
   virtual base::Status on_frame(Session& session, codec::PeerFrameReader& frame) = 0;
+  // A frame of sharing.h. An error ends the session.
+  virtual base::Status on_sharing_frame(Session& session, codec::SessionFrame type,
+                                        base::ByteView body) = 0;
+  // A ready session has handled a piece of input, which need not complete a frame.
+  virtual void on_input(Session& session) = 0;
   // The stream broke, or the peer refused or violated the protocol. The session has already ended.
   virtual void on_ended(Session& session, const base::Error& reason) = 0;
 };
@@ -108,6 +113,7 @@ class Session final : public port::StreamHandler {
   }
   void set_certificate_error(std::string text) { certificate_error_ = std::move(text); }
   [[nodiscard]] base::Duration round_trip() const { return round_trip_; }
+  [[nodiscard]] bool has_round_trip() const { return answered_ping_.has_value(); }
   [[nodiscard]] std::size_t pending_bytes() const;
   [[nodiscard]] std::uint64_t written_bytes() const { return written_; }
   // The largest frame body that the peer accepts.
@@ -123,10 +129,25 @@ class Session final : public port::StreamHandler {
   // Both require an accepted session that is_unconfirmed().
   void confirm();
   void refuse_duplicate();
-  // Requires a dialled link that is_ready().
+  // Requires a session that is_ready() and is_pinging().
   void ping();
   // Whether the peer has answered a ping that was sent at `time` or later.
   [[nodiscard]] bool was_alive_at(base::Instant time) const { return answered_ping_ >= time; }
+
+  // Sharing (sharing.h).
+  [[nodiscard]] bool can_share() const { return can_share_; }
+  [[nodiscard]] std::uint64_t connection_id() const { return connection_id_; }
+  // Unlike written_bytes(), it includes the frames that wait for a packet.
+  [[nodiscard]] std::uint64_t queued_total() const { return written_ + delayed_.size(); }
+  [[nodiscard]] std::uint64_t received_bytes() const { return received_; }
+  // From now on, both ends may send frames and pings.
+  void make_two_way();
+  [[nodiscard]] bool is_two_way() const { return is_two_way_; }
+  [[nodiscard]] bool is_pinging() const { return is_two_way_ || (dialled_ && channel_ != kCall); }
+  // Delivers no further frame until resume(). `marker` is not 0.
+  void pause_at(std::uint64_t marker);
+  [[nodiscard]] std::uint64_t paused_at() const { return paused_at_; }  // 0: not paused
+  void resume();
 
   // Append the body to the string from begin_frame(), then call send_frame(). Requires is_ready().
   [[nodiscard]] std::string& begin_frame();
@@ -139,7 +160,7 @@ class Session final : public port::StreamHandler {
 
   // Ends the session, and closes the stream after the queued data. No callback follows.
   void end();
-  // On a dialled link, sends a ping every `ping_interval`, or every `idle_interval` while it sends
+  // If is_pinging(), sends a ping every `ping_interval`, or every `idle_interval` while it sends
   // nothing else. Returns the time since the last progress, that is, since a byte was received or a
   // queued byte was sent.
   [[nodiscard]] base::Duration tick(base::Instant now, base::Duration ping_interval,
@@ -194,6 +215,9 @@ class Session final : public port::StreamHandler {
   bool has_sent_ = false;      // a frame since the last ping
   std::uint64_t written_ = 0;  // total bytes
   std::uint64_t last_sent_ = 0;
+  std::uint64_t received_ = 0;
+  std::uint64_t connection_id_ = 0;
+  std::uint64_t paused_at_ = 0;
   base::Duration round_trip_;
   model::Incarnation incarnation_;
   model::NodeId peer_;
@@ -202,6 +226,8 @@ class Session final : public port::StreamHandler {
   std::uint8_t channel_ = kControl;
   State state_ = State::greeting;
   bool dialled_ = false;
+  bool can_share_ = false;
+  bool is_two_way_ = false;
 };
 
 }  // namespace ostraka::peer::internal

@@ -89,27 +89,30 @@ bool TransportImpl::may_queue(const Session& session, std::size_t bytes) const {
          (pending == 0 || pending + std::min(bytes, bound / 2) <= bound);
 }
 
-Session* TransportImpl::ready_session(model::NodeId to, Channel channel) {
+Session* TransportImpl::ready_session(model::NodeId to, Channel channel, std::size_t bytes) {
   Peer* peer = find(to);
   if (planted(base::PlantedBug::peer_one_connection)) {
     channel = Channel::bulk;
   }
-  return peer == nullptr || !peer->up ? nullptr : peer->out[static_cast<std::size_t>(channel)];
+  return peer == nullptr || !peer->up
+             ? nullptr
+             : &peer->sharing.route(static_cast<std::uint8_t>(channel), bytes);
 }
 
 bool TransportImpl::send(model::ShardId shard, const protocol::Message& message,
                          std::span<const base::Buffer> payloads) {
   OSTRAKA_ASSERT(payloads.size() == message.entries.size(), "one payload for each entry");
-  const bool bulk = !message.entries.empty() || message.after_entries;
-  Session* session = ready_session(message.to, bulk ? Channel::bulk : Channel::control);
-  if (session == nullptr) {
-    return false;
-  }
   std::size_t payload_bytes = 0;
   for (std::size_t i = 0; i < payloads.size(); ++i) {
     OSTRAKA_ASSERT(payloads[i].size() == message.entries[i].payload_bytes,
                    "a payload is as long as its entry says");
     payload_bytes += payloads[i].size();
+  }
+  const bool bulk = !message.entries.empty() || message.after_entries;
+  Session* session =
+      ready_session(message.to, bulk ? Channel::bulk : Channel::control, payload_bytes);
+  if (session == nullptr) {
+    return false;
   }
   std::string& out = session->begin_frame();
   codec::encode_message(message, out);
@@ -130,7 +133,7 @@ bool TransportImpl::send_frame(model::NodeId to, Channel channel, FrameType type
   if (to.is_none()) {
     return answer_call(shard.value(), type, body);
   }
-  Session* session = ready_session(to, channel);
+  Session* session = ready_session(to, channel, body.size());
   if (session == nullptr || !may_queue(*session, codec::kPeerFrameHeaderBytes + body.size())) {
     return false;
   }
@@ -215,10 +218,17 @@ void TransportImpl::on_ready(Session& session) {
   peer->member.incarnation = session.incarnation();
   if (!session.is_dialled()) {
     // A newer connection replaces the older connection, which may be half-open.
+    if (peer->sharing.is_sending()) {
+      link_failed(*peer, {base::ErrorCode::connection_closed, "the peer has reconnected"});
+    }
+    if (peer->sharing.is_receiving()) {
+      drop_input(*peer);
+    }
     Session*& in = peer->in[session.channel()];
     if (Session* older = std::exchange(in, &session); older != nullptr) {
       remove_session(*older);
     }
+    peer->sharing.offer(options_.self);
     dial_again_now(*peer);
     return;
   }
@@ -234,6 +244,7 @@ void TransportImpl::on_ready(Session& session) {
     if (peer->address == peer->member.peer_address) {
       peer->other.clear();
     }
+    peer->sharing.offer(options_.self);
     const model::NodeId id = peer->member.id;
     if (std::exchange(peer->is_disconnect_pending, false)) {
       handler_->on_disconnected(id, false);
@@ -244,7 +255,7 @@ void TransportImpl::on_ready(Session& session) {
 
 base::Status TransportImpl::on_frame(Session& session, codec::PeerFrameReader& frame) {
   const auto type = static_cast<FrameType>(frame.header().type);
-  if (session.is_dialled()) {
+  if (session.is_dialled() && !session.is_two_way()) {
     const CallNumber number = session.channel() == kCall ? calls_.call_of(session) : 0;
     if (number == 0) {
       return base::fail(base::ErrorCode::malformed, "peer frame against the direction");
@@ -262,6 +273,13 @@ base::Status TransportImpl::on_frame(Session& session, codec::PeerFrameReader& f
   handler_->on_frame(session.peer(), type, frame.header().shard, frame.body());
   return {};
 }
+
+base::Status TransportImpl::on_sharing_frame(Session& session, codec::SessionFrame type,
+                                             base::ByteView body) {
+  return peers_.at(session.peer()).sharing.on_frame(session, type, body);
+}
+
+void TransportImpl::on_input(Session& session) { peers_.at(session.peer()).sharing.on_input(); }
 
 base::Status TransportImpl::on_message(Session& session, codec::PeerFrameReader& frame) {
   received_.payloads.clear();
@@ -302,11 +320,17 @@ void TransportImpl::on_ended(Session& session, const base::Error& reason) {
     remove_session(session);
     return;
   }
-  if (session.is_dialled()) {
+  if (&session == peer->sharing.dialled_input()) {
+    peer->sharing.take_dialled_input();
+  }
+  if (&session == peer->out[session.channel()]) {
     link_failed(*peer, reason);  // removes both sessions of the link
     return;
   }
   if (Session*& in = peer->in[session.channel()]; in == &session) {
+    if (peer->sharing.is_sending()) {
+      link_failed(*peer, reason);
+    }
     in = nullptr;
   }
   remove_session(session);
@@ -342,7 +366,7 @@ void TransportImpl::tick() {
         session->tick(now, kPingInterval, may_idle ? idle : kPingInterval);
     // The other side of an accepted link pings, and may be idle.
     const base::Duration silence_max =
-        kSilenceMax + (session->is_dialled() ? base::Duration() : idle - kPingInterval);
+        kSilenceMax + (session->is_pinging() ? base::Duration() : idle - kPingInterval);
     const base::Duration age = now - session->since();
     const bool is_call = session->channel() == kCall && session->is_ready();
     if (!session->is_ready() ? age > kGreetingTimeout

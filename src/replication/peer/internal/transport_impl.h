@@ -2,7 +2,8 @@
 //
 // A link is the two connections that this node dialled to one peer, and is up once both have
 // completed the handshake. If either breaks, both are dropped, so the layer above sees one event. A
-// broken link is redialled immediately, and then with exponential backoff and jitter.
+// broken link is redialled immediately, and then with exponential backoff and jitter. While two
+// nodes share a connection (sharing.h), each link also depends on the peer's connections.
 //
 // Threads: one reactor. Sessions are owned here, by number. Callbacks of connection attempts find
 // the transport through a weak token, and the link by its generation.
@@ -12,6 +13,7 @@
 #include "replication/peer/internal/outgoing_calls.h"
 #include "replication/peer/internal/refusal_log.h"
 #include "replication/peer/internal/session.h"
+#include "replication/peer/internal/sharing.h"
 #include "replication/peer/transport.h"
 
 #include <array>
@@ -58,6 +60,7 @@ class TransportImpl final : public Transport, private SessionOwner, private Sess
     bool failed = false;
     std::array<Session*, 2> out = {};  // by channel; null: not dialled or still connecting
     std::array<Session*, 2> in = {};
+    Sharing sharing{out, in};
     std::unique_ptr<port::Timer> retry;
     std::uint64_t generation = 0;  // of the link; older connection attempts are dropped
     std::uint32_t failures = 0;
@@ -76,11 +79,12 @@ class TransportImpl final : public Transport, private SessionOwner, private Sess
   void on_dialled(model::NodeId id, std::uint8_t channel, std::uint64_t generation,
                   base::Result<std::unique_ptr<port::Stream>> stream);
   void drop_link(Peer& peer);
+  void drop_input(Peer& peer);
   void link_failed(Peer& peer, const base::Error& reason);
   void schedule_retry(Peer& peer);
   void dial_again_now(Peer& peer);
   [[nodiscard]] bool may_queue(const Session& session, std::size_t bytes) const;
-  [[nodiscard]] Session* ready_session(model::NodeId to, Channel channel);
+  [[nodiscard]] Session* ready_session(model::NodeId to, Channel channel, std::size_t bytes);
 
   // Lineage (replication/peer/lineage.h).
   base::Status on_offer(Session& session, const LineageOffer& offer) override;
@@ -93,6 +97,9 @@ class TransportImpl final : public Transport, private SessionOwner, private Sess
   std::optional<codec::RefuseReason> admit(Session& session) override;
   void on_ready(Session& session) override;
   base::Status on_frame(Session& session, codec::PeerFrameReader& frame) override;
+  base::Status on_sharing_frame(Session& session, codec::SessionFrame type,
+                                base::ByteView body) override;
+  void on_input(Session& session) override;
   void on_ended(Session& session, const base::Error& reason) override;
   void on_accepted(std::unique_ptr<port::Stream> stream);
   base::Status on_message(Session& session, codec::PeerFrameReader& frame);

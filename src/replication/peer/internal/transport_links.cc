@@ -61,11 +61,7 @@ void TransportImpl::set_members(std::span<const model::Member> members) {
       gone.push_back(peer.member.id);
     }
     drop_link(peer);
-    for (Session* session : peer.in) {
-      if (session != nullptr) {
-        remove_session(*session);
-      }
-    }
+    drop_input(peer);
     it = peers_.erase(it);
   }
   for (const model::Member& member : members) {
@@ -221,11 +217,7 @@ void TransportImpl::on_refused_as_duplicate(Session& session) {
 void TransportImpl::adopt(Peer& peer, const Sighting& process) {
   local_.keeper->remember(peer.member.id, process);
   peer.unconfirmed_at.reset();
-  for (Session*& earlier : peer.in) {
-    if (earlier != nullptr) {
-      remove_session(*std::exchange(earlier, nullptr));
-    }
-  }
+  drop_input(peer);
   for (Session* session : awaiting_confirmation()) {
     if (session->peer() == peer.member.id) {
       session->timeline() == process.point.timeline ? session->confirm() : remove_session(*session);
@@ -259,11 +251,23 @@ std::vector<Session*> TransportImpl::awaiting_confirmation() const {
 // Drops both connections of the link without notifying the handler.
 void TransportImpl::drop_link(Peer& peer) {
   ++peer.generation;
-  for (Session*& session : peer.out) {
-    if (session != nullptr) {
-      remove_session(*std::exchange(session, nullptr));
+  peer.sharing.stop_sending();
+  for (Session* session : std::exchange(peer.out, {})) {
+    if (session != nullptr && session != peer.sharing.dialled_input()) {
+      remove_session(*session);
     }
   }
+}
+
+// Drops all connections on which the peer sends. The link must be down.
+void TransportImpl::drop_input(Peer& peer) {
+  for (Session* session : {peer.in[kControl], peer.in[kBulk], peer.sharing.take_dialled_input()}) {
+    if (session != nullptr) {
+      remove_session(*session);
+    }
+  }
+  peer.in = {};
+  peer.sharing.stop_receiving();
 }
 
 void TransportImpl::link_failed(Peer& peer, const base::Error& reason) {
@@ -326,7 +330,8 @@ std::vector<PeerConnectionStatus> TransportImpl::status() const {
          executor_.now() - *peer.unconfirmed_at < kUnconfirmedCountsFor);
     one.address = peer.up ? peer.address : peer.member.peer_address;
     one.failure = peer.failed ? reason_of(peer.failure) : std::string();
-    for (const Session* session : peer.out) {
+    for (const Session* session :
+         {peer.out[kControl], peer.out[kBulk], peer.sharing.accepted_output()}) {
       one.queued_bytes += session != nullptr ? session->pending_bytes() : 0;
       one.sent_bytes += session != nullptr ? session->written_bytes() : 0;
     }
