@@ -12,6 +12,8 @@ namespace {
 
 constexpr std::size_t kShardsMax = 12;  // limit for random splits
 constexpr int kAgreed = 200;
+constexpr int kNotFound = 404;
+constexpr base::Duration kAgain = base::Duration::milliseconds(50);
 
 std::uint32_t number_of(const std::string& word) {
   std::uint32_t number = 0;
@@ -21,10 +23,17 @@ std::uint32_t number_of(const std::string& word) {
 
 void split(World& world, model::ShardId shard, const std::string& at, bool slots) {
   world.mark("split_asked");
+  // After a change of controller, a new shard may serve before the directory lists it.
+  const auto on_answer = [&world, shard, at, slots](const Operator::Answer& answer) {
+    if (answer.status == kNotFound && world.shard_inspector().watch().held().contains(shard)) {
+      world.scheduler().schedule(world.now() + kAgain, sim_ports::OwnerId{},
+                                 [&world, shard, at, slots] { split(world, shard, at, slots); });
+    }
+  };
   world.admin_operator().insist("shard/split",
                                 R"({"shard":)" + std::to_string(shard.value()) + R"(,"at":)" +
                                     (slots ? at : '"' + at + '"') + "}",
-                                [](const Operator::Answer&) {});
+                                on_answer);
 }
 
 // Splits at a point inside the shard, if a few random draws find such a point.
