@@ -362,12 +362,15 @@ TEST_F(TransportAdversary, EachReasonIsNamed) {
 }
 
 TEST_F(TransportAdversary, AMemberThatBreaksTheRulesIsThrownOut) {
-  const auto throws_out = [&](const std::function<std::string()>& build) {
+  const auto throws_out = [&](const std::function<std::string()>& build,
+                              std::uint64_t features = 0) {
     auto stranger = dial();
-    greet(*stranger);
+    greet(*stranger, [features](auto& hello) { hello.features = features; });
     ASSERT_EQ(answer_type, 242);
     send(*stranger, build());
+    const base::Instant sent = scheduler.now();
     expect_thrown_out(*stranger);
+    EXPECT_LT(scheduler.now() - sent, Duration::seconds(1)) << "not for its silence";
   };
   const auto frame = [&](std::uint8_t type, const std::string& body) {
     std::string wire;
@@ -386,6 +389,9 @@ TEST_F(TransportAdversary, AMemberThatBreaksTheRulesIsThrownOut) {
   throws_out([&] { return frame(241, "again"); });
   throws_out([&] { return frame(245, std::string(8, 'p')); });
   throws_out([&] { return frame(244, "short"); });
+  throws_out([&] { return frame(248, std::string(8, 'g')); });  // sharing was not negotiated
+  throws_out([&] { return frame(249, std::string(8, 'g') + '\1'); }, internal::kFeatureSharing);
+  throws_out([&] { return frame(250, "short"); }, internal::kFeatureSharing);
   throws_out([&] {
     std::string wire = frame(2, "x");
     wire[12] = 99;  // an unknown type
