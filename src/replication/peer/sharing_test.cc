@@ -110,6 +110,22 @@ TEST_F(SharingTest, NeitherChannelWaitsForABacklogOfTheOtherOnASlowLink) {
   }
 }
 
+TEST_F(SharingTest, ASharedConnectionOfALargeClusterIdlesAndStaysOpen) {
+  for (std::uint32_t id = 3; id <= 100; ++id) {
+    members.push_back({NodeId(id), model::Incarnation(id), host(id), host(id) + ":1"});
+  }
+  connect_pair();
+  a->transport->set_cluster_version(model::kClusterVersionNewest);
+  b->transport->set_cluster_version(model::kClusterVersionNewest);
+  run_for(Duration::seconds(6));  // sharing begins after a long silence
+  expect_sharing();
+  const std::uint64_t before = b->transport->status()[0].sent_bytes;
+  run_for(Duration::seconds(20));
+  constexpr std::uint64_t kPingBytes = codec::kPeerFrameHeaderBytes + 8;
+  EXPECT_LT(b->transport->status()[0].sent_bytes - before, 20 * kPingBytes);
+  EXPECT_EQ(a->seen.log + b->seen.log, "+2+1");
+}
+
 TEST_F(SharingTest, TheLossOfAnyConnectionIsReportedOnceToEachNode) {
   share();
   for (std::size_t i = 0; i < 8; ++i) {
