@@ -1,6 +1,6 @@
 // The transport between nodes: authenticated sessions, batching, reconnection with backoff, and
-// byte-bounded queues. Each peer has two connections: control (votes, heartbeats, acknowledgements,
-// requests) and bulk (entries, snapshots).
+// byte-bounded queues. Each peer has two channels: control (votes, heartbeats, acknowledgements,
+// requests) and bulk (entries, snapshots). Each has a connection, but small frames may share one.
 //
 // Messages to a peer on one channel arrive in order or not at all: a broken connection loses its
 // queue and calls on_disconnected. Frames are defined in codec/peer/peer_frame.h; payloads are

@@ -1,10 +1,10 @@
 // The leader's side of forwarding: executes the commands and reads that other nodes forward, and
 // returns the results in one frame per reactor turn and node.
 //
-// Replies use the control connection while their volume is low, so that they do not wait behind log
-// entries, and the bulk connection otherwise. They are matched by serial or identifier, so their
+// Replies use the control channel while their volume is low, so that they do not wait behind log
+// entries, and the bulk channel otherwise. They are matched by serial or identifier, so their
 // order does not matter. While a read waits for the disk, all replies to its node use the bulk
-// connection: the node then sees which replies have overtaken the read (read_path.h). If replies
+// channel: the node then sees which replies have overtaken the read (read_path.h). If replies
 // are lost to a broken connection or a full queue, the sender is notified and resends its requests.
 //
 // A read with kReadFollowsPrevious that overtakes its predecessor is repeated here, not answered.
