@@ -100,10 +100,20 @@ TEST(Bytes, AReaderThatFailedOnceStaysFailed) {
   EXPECT_FALSE(reader.finished());
 }
 
-TEST(Bytes, AVarintOverSixtyFourBitsIsRefused) {
-  Reader reader("\xff\xff\xff\xff\xff\xff\xff\xff\xff\x02");
-  static_cast<void>(reader.varint());
-  EXPECT_FALSE(reader.ok());
+TEST(Bytes, AVarintOverSixtyFourBitsOrWithoutAnEndIsRefused) {
+  const std::string nine(9, '\xff');
+  for (const std::string& input : {nine + "\x02", nine + "\x81\x01", nine, std::string()}) {
+    Reader number(input);
+    EXPECT_EQ(number.varint(), 0U);
+    EXPECT_FALSE(number.ok());
+    Reader bytes(input);
+    EXPECT_EQ(bytes.bytes(), "");
+    EXPECT_FALSE(bytes.ok());
+  }
+  const std::string largest = nine + "\x01z";
+  Reader reader(largest);
+  EXPECT_EQ(reader.varint(), ~std::uint64_t{0});
+  EXPECT_EQ(reader.rest(), "z");
 }
 
 TEST(Buffer, SlicesShareTheBlock) {

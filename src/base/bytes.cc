@@ -3,6 +3,14 @@
 #include "base/assert.h"
 
 namespace ostraka::base {
+namespace {
+
+// Requires count <= bytes.size(). With library assertions, remove_prefix() is a function call.
+ByteView after(ByteView bytes, std::size_t count) {
+  return {bytes.data() + count, bytes.size() - count};
+}
+
+}  // namespace
 
 Buffer Buffer::take(std::string bytes) {
   Buffer buffer;
@@ -37,18 +45,13 @@ std::uint64_t Reader::varint() {
   if (!in_.empty() && (in_.front() & 0x80) == 0) [[likely]] {
     return u8();
   }
+  constexpr std::size_t kBytesMax = 10;  // the last byte holds one bit
   std::uint64_t value = 0;
-  for (unsigned shift = 0; shift < 64; shift += 7) {
-    const std::uint8_t byte = u8();
-    if (!ok_) {
-      return 0;
-    }
-    if (shift == 63 && byte > 1) {
-      mark_bad();
-      return 0;
-    }
-    value |= static_cast<std::uint64_t>(byte & 0x7f) << shift;
-    if ((byte & 0x80) == 0) {
+  for (std::size_t i = 0; i < kBytesMax && i < in_.size(); ++i) {
+    const auto byte = static_cast<std::uint8_t>(in_[i]);
+    value |= static_cast<std::uint64_t>(byte & 0x7f) << (7 * i);
+    if (byte < 0x80 && (i + 1 < kBytesMax || byte <= 1)) {
+      in_ = after(in_, i + 1);
       return value;
     }
   }
@@ -61,18 +64,12 @@ ByteView Reader::raw(std::size_t count) {
     mark_bad();
     return {};
   }
-  const ByteView taken = in_.substr(0, count);
-  in_.remove_prefix(count);
+  const ByteView taken(in_.data(), count);
+  in_ = after(in_, count);
   return taken;
 }
 
-ByteView Reader::bytes() {
-  const std::uint64_t count = varint();
-  if (!ok_ || count > in_.size()) {
-    mark_bad();
-    return {};
-  }
-  return raw(static_cast<std::size_t>(count));
-}
+// A malformed length reads as 0.
+ByteView Reader::bytes() { return raw(varint()); }
 
 }  // namespace ostraka::base

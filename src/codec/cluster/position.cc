@@ -7,26 +7,33 @@
 namespace ostraka::codec {
 namespace {
 
-constexpr std::array<std::uint16_t, 256> make_crc_table() {
+// Entry [n][byte] is the CRC of that byte followed by n zero bytes.
+constexpr auto kCrcTables = [] {
   constexpr unsigned kPolynomial = 0x1021;
-  std::array<std::uint16_t, 256> table{};
-  for (unsigned byte = 0; byte < table.size(); ++byte) {
+  std::array<std::array<std::uint16_t, 256>, 4> tables{};
+  for (unsigned byte = 0; byte < 256; ++byte) {
     unsigned crc = byte << 8;
-    for (int bit = 0; bit < 8; ++bit) {
-      crc = (crc & 0x8000U) != 0 ? (crc << 1) ^ kPolynomial : crc << 1;
+    for (auto& table : tables) {
+      for (int bit = 0; bit < 8; ++bit) {
+        crc = (crc & 0x8000U) != 0 ? (crc << 1) ^ kPolynomial : crc << 1;
+      }
+      table[byte] = static_cast<std::uint16_t>(crc);
     }
-    table[byte] = static_cast<std::uint16_t>(crc);
   }
-  return table;
-}
+  return tables;
+}();
 
-constexpr std::array<std::uint16_t, 256> kCrcTable = make_crc_table();
-
+// Takes four bytes at a time ("slicing-by-4").
 std::uint16_t crc16(base::ByteView bytes) {
+  const auto part = [&bytes](std::size_t i, unsigned carried, std::size_t zeros) -> unsigned {
+    return kCrcTables[zeros][(static_cast<unsigned char>(bytes[i]) ^ carried) & 0xffU];
+  };
   unsigned crc = 0;
-  for (const char c : bytes) {
-    const unsigned index = (crc >> 8) ^ static_cast<unsigned char>(c);
-    crc = ((crc << 8) & 0xffffU) ^ kCrcTable[index & 0xffU];
+  for (; bytes.size() >= 4; bytes.remove_prefix(4)) {
+    crc = part(0, crc >> 8, 3) ^ part(1, crc, 2) ^ part(2, 0, 1) ^ part(3, 0, 0);
+  }
+  for (; !bytes.empty(); bytes.remove_prefix(1)) {
+    crc = ((crc << 8) & 0xffffU) ^ part(0, crc >> 8, 0);
   }
   return static_cast<std::uint16_t>(crc);
 }

@@ -22,6 +22,23 @@ TEST(Position, SlotsAreThoseOfRedisCluster) {
   EXPECT_EQ(hash_tag_of("foo{bar"), "foo{bar");
 }
 
+TEST(Position, SlotsOfAllLengthsMatchTheDefinitionOfTheCrc) {
+  std::string key;
+  unsigned crc = 0;
+  for (unsigned i = 0; i < 1024; ++i) {
+    const unsigned byte = (i * 37 + i / 256) % 256;
+    if (byte == '{') {
+      continue;
+    }
+    key.push_back(static_cast<char>(byte));
+    crc ^= byte << 8;
+    for (int bit = 0; bit < 8; ++bit) {
+      crc = (crc & 0x8000U) != 0 ? (crc << 1) ^ 0x1021U : crc << 1;
+    }
+    ASSERT_EQ(slot_of(key), crc % kSlots) << key.size();
+  }
+}
+
 TEST(Position, OrdersBySlotThenKey) {
   std::string position;
   append_position(position, Partition::slots, "foo");

@@ -155,6 +155,13 @@ TEST(Command, DamagedInputIsRefused) {
   EXPECT_EQ(error_of("\x01\xff\xff\xff\xff\x0f"), ErrorCode::malformed);
 }
 
+TEST(Command, AnyFieldThatIsAnnouncedButZeroIsRefused) {
+  for (unsigned field = 1; field < 256; field *= 2) {
+    const std::string command{1, 1, 1, static_cast<char>(field), 1, 0};
+    EXPECT_EQ(error_of(command), ErrorCode::malformed) << field;
+  }
+}
+
 TEST(Command, EveryPrefixIsRefused) {
   CommandBuilder builder;
   builder.add({.code = OpCode::copy, .key = "a", .key2 = "b"});

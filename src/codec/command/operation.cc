@@ -54,32 +54,39 @@ std::uint32_t read_u32(base::Reader& in) {
   return static_cast<std::uint32_t>(value);
 }
 
-void read_fields(base::Reader& in, unsigned fields, Operation& operation) {
+// False if a field is present but zero or empty, because the encoding is canonical.
+bool read_fields(base::Reader& in, unsigned fields, Operation& operation) {
   operation = Operation{.code = operation.code, .keyspace = model::KeyspaceId(read_u32(in))};
+  bool is_canonical = true;
+  const auto set = [&is_canonical]<typename T>(T& field, T value) {
+    field = value;
+    is_canonical &= value != T();
+  };
   if ((fields & kHasKeyspace2) != 0) {
-    operation.keyspace2 = model::KeyspaceId(read_u32(in));
+    set(operation.keyspace2, model::KeyspaceId(read_u32(in)));
   }
   if ((fields & kHasFlags) != 0) {
-    operation.flags = read_u32(in);
+    set(operation.flags, read_u32(in));
   }
   if ((fields & kHasNumber) != 0) {
-    operation.number = unzigzag(in.varint());
+    set(operation.number, unzigzag(in.varint()));
   }
   if ((fields & kHasNumber2) != 0) {
-    operation.number2 = unzigzag(in.varint());
+    set(operation.number2, unzigzag(in.varint()));
   }
   if ((fields & kHasExpiry) != 0) {
-    operation.expiry_ms = unzigzag(in.varint());
+    set(operation.expiry_ms, unzigzag(in.varint()));
   }
   if ((fields & kHasKey) != 0) {
-    operation.key = in.bytes();
+    set(operation.key, in.bytes());
   }
   if ((fields & kHasKey2) != 0) {
-    operation.key2 = in.bytes();
+    set(operation.key2, in.bytes());
   }
   if ((fields & kHasValue) != 0) {
-    operation.value = in.bytes();
+    set(operation.value, in.bytes());
   }
+  return is_canonical;
 }
 
 // Related op codes are consecutive.
@@ -215,9 +222,7 @@ base::Result<bool> CommandReader::next(Operation& operation) {
   // An external byte may match no enumerator. The enum has a fixed type, so the cast is defined.
   // NOLINTNEXTLINE(clang-analyzer-optin.core.EnumCastOutOfRange): see above
   operation.code = static_cast<OpCode>(code);
-  read_fields(in_, fields, operation);
-  // The encoding is canonical: a field that is present is not zero or empty.
-  if (!in_.ok() || fields_of(operation) != fields) {
+  if (!read_fields(in_, fields, operation) || !in_.ok()) {
     in_.mark_bad();
     return base::fail(base::ErrorCode::malformed, "command: operation");
   }
@@ -226,16 +231,15 @@ base::Result<bool> CommandReader::next(Operation& operation) {
 }
 
 model::KeyspaceId first_keyspace(base::ByteView command) {
-  // Fast path for every client command: both varints nearly always take one byte, because there are
-  // few operations and the keyspace is below 128.
+  // Fast path for every client command: the count nearly always takes one byte, and so does an
+  // unsharded keyspace.
   constexpr std::size_t kKeyspaceOffset = kCountOffset + 3;
   constexpr unsigned kMoreBytes = 0x80;
-  if (command.size() > kKeyspaceOffset) {
-    const auto count = static_cast<unsigned char>(command[kCountOffset]);
-    const auto keyspace = static_cast<unsigned char>(command[kKeyspaceOffset]);
-    if (((count | keyspace) & kMoreBytes) == 0) {
-      return model::KeyspaceId(keyspace);
-    }
+  if (command.size() > kKeyspaceOffset &&
+      static_cast<unsigned char>(command[kCountOffset]) < kMoreBytes) {
+    const auto first = static_cast<unsigned char>(command[kKeyspaceOffset]);
+    base::Reader in(command.substr(kKeyspaceOffset));
+    return model::KeyspaceId(first < kMoreBytes ? first : read_u32(in));
   }
   base::Reader in(command);
   in.u8();

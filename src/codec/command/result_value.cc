@@ -126,11 +126,12 @@ base::Result<bool> ResultReader::next(ResultValue& value) {
 }
 
 std::optional<ResultValue> sole_failure(base::ByteView results) {
+  if (!results.starts_with(static_cast<char>(ValueKind::failure))) {
+    return std::nullopt;
+  }
   ResultReader reader(results);
   ResultValue value;
-  const bool is_one =
-      reader.take(value) && value.kind == ValueKind::failure && reader.remaining() == 0;
-  return is_one ? std::optional(value) : std::nullopt;
+  return reader.take(value) && reader.remaining() == 0 ? std::optional(value) : std::nullopt;
 }
 
 base::Result<base::ByteView> take_value(base::ByteView& results) {

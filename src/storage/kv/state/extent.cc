@@ -114,8 +114,12 @@ bool Extent::holds_key(base::ByteView key) const {
     codec::append_position(position, bounds_->partition, key);
     return position >= bounds_->lower;
   }
-  if (!by_slot_) {
+  if (!by_slot_ || (bounds_->lower.empty() && bounds_->upper.empty())) {
     return bounds_->holds(key);
+  }
+  // The slot alone decides unless a bound lies inside a slot. This saves a copy of the key.
+  if (std::max(bounds_->lower.size(), bounds_->upper.size()) <= codec::kSlotBytes) {
+    return bounds_->holds(codec::slot_begin(codec::slot_of(key)));
   }
   std::string position;
   append_position(position, key);

@@ -3,6 +3,7 @@
 #include "codec/cluster/directory.h"
 #include "codec/cluster/position.h"
 #include "storage/kv/key_count.h"
+#include "storage/kv/state/extent.h"
 #include "storage/kv/test_world.h"
 #include "storage/versioned/key.h"
 
@@ -173,6 +174,28 @@ TEST_F(Shard, EveryKeyOfAnOperationAndEveryReadSetCheckIsCheckedAgainstTheBounds
   EXPECT_EQ(replica.run(away), "!wrong_shard");
   EXPECT_EQ(read({at(OpCode::get, "a"), at(OpCode::get, "z")}), "!wrong_shard");
   EXPECT_EQ(read({at(OpCode::get, "a"), at(OpCode::get, "b")}), "\"1\" nil");
+}
+
+TEST_F(Shard, BoundsMayLieBetweenSlotsOrInsideASlot) {
+  constexpr std::uint32_t kSlot = 12182;  // of the tag "foo"
+  const std::string inside = codec::slot_begin(kSlot) + "{foo}b";
+  const auto holds = [](const std::string& lower, const std::string& upper, const char* key) {
+    const StateMachineOptions options = learning();
+    Extent extent(options);
+    model::ShardBounds bounds = slots(0, 1);
+    bounds.lower = lower;
+    bounds.upper = upper;
+    extent.set_bounds(bounds);
+    return extent.holds(at(OpCode::get, key));
+  };
+  EXPECT_TRUE(holds("", "", "foo"));
+  EXPECT_TRUE(holds(codec::slot_begin(kSlot), codec::slot_begin(kSlot + 1), "foo"));
+  EXPECT_FALSE(holds("", codec::slot_begin(kSlot), "foo"));
+  EXPECT_FALSE(holds(codec::slot_begin(kSlot + 1), "", "foo"));
+  EXPECT_TRUE(holds("", inside, "{foo}a"));
+  EXPECT_FALSE(holds("", inside, "{foo}b"));
+  EXPECT_FALSE(holds(inside, "", "{foo}a"));
+  EXPECT_TRUE(holds(inside, "", "{foo}b"));
 }
 
 TEST_F(Shard, KeysAreStoredInTheOrderOfTheirSlots) {
