@@ -3,8 +3,8 @@
 #include "codec/command/operation.h"
 
 #include <algorithm>
+#include <array>
 #include <string>
-#include <vector>
 
 namespace ostraka::gateway::resp {
 namespace {
@@ -23,16 +23,12 @@ std::string request_of(const SlowCommand& command) {
   std::ranges::transform(name, name.begin(), [](char c) {
     return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
   });
-  std::vector<base::ByteView> args = {name};
   codec::CommandReader operations(slot->command.view());
   codec::Operation operation;
-  if (has_keys(spec) && operations.next(operation).value_or(false)) {
-    args.push_back(operation.key);
-    if (slot->id == CommandId::set) {
-      args.push_back(operation.value);
-    }
-  }
-  return slow_log_arguments(args);
+  const bool has_key = has_keys(spec) && operations.next(operation).value_or(false);
+  const std::array<base::ByteView, 3> args = {name, operation.key, operation.value};
+  const std::size_t count = slot->id == CommandId::set ? 3 : 2;
+  return slow_log_arguments(Arguments(args).first(has_key ? count : 1));
 }
 
 }  // namespace

@@ -1,7 +1,6 @@
 #include "gateway/resp/server/slow_log.h"
 
 #include "codec/resp/resp_parser.h"
-#include "codec/resp/resp_writer.h"
 #include "gateway/resp/server/redacted_arguments.h"
 
 #include <fmt/format.h>
@@ -20,27 +19,50 @@ std::size_t size_of(const SlowLog::Entry& entry) {
   return sizeof(entry) + entry.args.size() + entry.address.size() + entry.name.size();
 }
 
+// If there are too many arguments, a note takes the last place.
+std::size_t arguments_kept(std::size_t count) {
+  return count > kArgumentsMax ? kArgumentsMax - 1 : count;
+}
+
 }  // namespace
 
+// The number of arguments, then the full size and the first bytes of each kept argument.
 std::string slow_log_arguments(Arguments args) {
+  constexpr std::size_t kNumberBytesUsual = 2;
   const std::vector<base::ByteView> shown = redact_passwords(args);
-  const bool is_truncated = shown.size() > kArgumentsMax;
-  const std::size_t whole = is_truncated ? kArgumentsMax - 1 : shown.size();
-  std::string text;
-  codec::RespWriter writer(text, codec::RespProtocol::resp2);
-  writer.array(std::min(shown.size(), kArgumentsMax));
-  for (const base::ByteView word : Arguments(shown).first(whole)) {
-    if (word.size() > kArgumentBytesMax) {
-      writer.bulk(fmt::format("{}... ({} more bytes)", word.substr(0, kArgumentBytesMax),
-                              word.size() - kArgumentBytesMax));
+  const Arguments kept = Arguments(shown).first(arguments_kept(shown.size()));
+  std::size_t bytes = kNumberBytesUsual;
+  for (const base::ByteView word : kept) {
+    bytes += kNumberBytesUsual + std::min(word.size(), kArgumentBytesMax);
+  }
+  std::string packed;
+  packed.reserve(bytes);
+  base::Writer out(packed);
+  out.varint(shown.size());
+  for (const base::ByteView word : kept) {
+    out.varint(word.size());
+    out.raw(word.substr(0, kArgumentBytesMax));
+  }
+  return packed;
+}
+
+void write_slow_log_arguments(base::ByteView packed, codec::RespWriter& reply) {
+  base::Reader in(packed);
+  const std::size_t count = in.varint();
+  const std::size_t kept = arguments_kept(count);
+  reply.array(std::min(count, kArgumentsMax));
+  for (std::size_t i = 0; i < kept; ++i) {
+    const std::size_t size = in.varint();
+    const base::ByteView word = in.raw(std::min(size, kArgumentBytesMax));
+    if (size > word.size()) {
+      reply.bulk(fmt::format("{}... ({} more bytes)", word, size - word.size()));
     } else {
-      writer.bulk(word);
+      reply.bulk(word);
     }
   }
-  if (is_truncated) {
-    writer.bulk(fmt::format("... ({} more arguments)", shown.size() - whole));
+  if (count > kept) {
+    reply.bulk(fmt::format("... ({} more arguments)", count - kept));
   }
-  return text;
 }
 
 std::string SlowLogRequest::args() const {

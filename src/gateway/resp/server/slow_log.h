@@ -3,6 +3,7 @@
 // Threads: the server's reactor.
 #pragma once
 
+#include "codec/resp/resp_writer.h"
 #include "gateway/resp/command_table.h"
 
 #include <cstddef>
@@ -12,9 +13,11 @@
 
 namespace ostraka::gateway::resp {
 
-// The arguments as SLOWLOG GET returns them: at most 32 of at most 128 bytes each, with notes on
-// what was truncated, and without passwords. The encoding is valid in RESP2 and RESP3.
+// Packs what the log keeps of a request: at most 32 arguments of at most 128 bytes each, without
+// passwords. It formats nothing, because between regions every write is slow and few are read.
 [[nodiscard]] std::string slow_log_arguments(Arguments args);
+// Writes packed arguments as SLOWLOG GET returns them, with notes on what was truncated.
+void write_slow_log_arguments(base::ByteView packed, codec::RespWriter& reply);
 
 // A request that is kept until its reply, because only then is it known whether it was slow.
 class SlowLogRequest {

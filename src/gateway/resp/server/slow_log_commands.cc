@@ -23,7 +23,7 @@ void write_entry(const SlowLog::Entry& entry, RespWriter& reply) {
   reply.integer(static_cast<std::int64_t>(entry.id));
   reply.integer(entry.unix_seconds);
   reply.integer(entry.microseconds);
-  reply.out().append(entry.args);
+  write_slow_log_arguments(entry.args, reply);
   reply.bulk(entry.address);
   reply.bulk(entry.name);
 }
