@@ -105,6 +105,14 @@ constexpr Bits commands_on_collections() {
 
 constexpr Bits kCollections = commands_on_collections();
 
+constexpr Bits kSubcommands = [] {
+  Bits bits{};
+  for (std::size_t i = 0; i < kCommandCount; ++i) {
+    bits[i] = kCommands[i].name.find('|') != std::string_view::npos;
+  }
+  return bits;
+}();
+
 std::size_t index_of(CommandId id) { return static_cast<std::size_t>(id); }
 
 const CommandSpec* find_lower(std::string_view name) {
@@ -192,14 +200,13 @@ const CommandSpec* resolve_command(Arguments args) {
   return is_container(*spec) && args.size() > 1 ? find_subcommand(*spec, args[1]) : spec;
 }
 
-bool is_subcommand(const CommandSpec& spec) {
-  return spec.name.find('|') != std::string_view::npos;
-}
+bool is_subcommand(const CommandSpec& spec) { return kSubcommands[index_of(spec.id)]; }
 
 std::span<const CommandSpec> subcommands_of(const CommandSpec& container) {
   const std::size_t first = index_of(container.id) + 1;
   std::size_t end = first;
-  while (end < kCommandCount && kCommands[end].name.starts_with(container.name) &&
+  while (end < kCommandCount && kSubcommands[end] &&
+         kCommands[end].name.starts_with(container.name) &&
          kCommands[end].name.substr(container.name.size()).starts_with('|')) {
     ++end;
   }

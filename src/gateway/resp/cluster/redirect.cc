@@ -11,8 +11,11 @@ namespace ostraka::gateway::resp {
 
 std::string moved_redirect(const ServerContext& server, const ClientState& client,
                            const CommandSpec& spec, Arguments args, bool asking) {
+  if (server.options.cluster == nullptr || asking) {
+    return {};
+  }
   const KeyPositions keys = key_positions(spec, args);
-  if (server.options.cluster == nullptr || keys.first == 0 || asking) {
+  if (keys.first == 0) {
     return {};
   }
   const std::uint16_t slot = codec::slot_of(args[keys.first]);

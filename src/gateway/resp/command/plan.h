@@ -101,10 +101,12 @@ struct EncodeContext {
   codec::RespProtocol protocol;
   const auth::User* user;  // null inside a script, which carries its own permissions
   ScriptCache& scripts;    // this node's script cache
-  std::int64_t now_ms;     // approximate log time, for range checks of relative times
   std::uint64_t random;
   std::size_t value_bytes_max;
   std::int64_t writer;  // writer_of()
+
+  // The approximate log time, for range checks of times. It reads two clocks.
+  [[nodiscard]] std::int64_t now_ms() const;
 };
 
 // The output of an encoder: operations in `builder` and a Render mode, or an error reply.

@@ -35,10 +35,13 @@ EncodeContext make_encode_context(ServerContext& server, const ClientState& clie
           .protocol = client.protocol,
           .user = client.user.get(),
           .scripts = server.scripts,
-          .now_ms = server.router.log_time_now().as_milliseconds(),
           .random = is_drawing(id) ? server.prng.next() : 0,
           .value_bytes_max = server.options.connection.requests.bulk_bytes_max,
           .writer = writer_of(client)};
+}
+
+std::int64_t EncodeContext::now_ms() const {
+  return server.router.log_time_now().as_milliseconds();
 }
 
 std::int64_t writer_of(const ClientState& client) {

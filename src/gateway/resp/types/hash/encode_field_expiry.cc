@@ -65,7 +65,7 @@ class FieldCommand {
     const std::int64_t number = in_.integer();
     if (number < 0) {
       in_.fail("ERR invalid expire time, must be >= 0");
-    } else if (number > (kFieldTimeMax - (time.from_now ? context_.now_ms : 0)) / unit) {
+    } else if (number > (kFieldTimeMax - (time.from_now ? context_.now_ms() : 0)) / unit) {
       in_.fail(invalid_expire(spec_of(context_.command).name));
     } else {
       operation_.expiry_ms = number * unit;

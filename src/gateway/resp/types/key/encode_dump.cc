@@ -268,7 +268,7 @@ bool encode_restore(const EncodeContext& context, Arguments args, Plan& plan) {
     plan.render_as(Render::restored);
     return true;
   }
-  if (options.is_absolute && *ttl != 0 && *ttl <= context.now_ms) {
+  if (options.is_absolute && *ttl != 0 && *ttl <= context.now_ms()) {
     plan_expired_restore(context, args[1], options.replaces, plan);
     return true;
   }

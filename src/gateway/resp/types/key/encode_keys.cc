@@ -198,7 +198,7 @@ bool encode_expire(const EncodeContext& context, Arguments args, Plan& plan) {
       context.command == CommandId::expire || context.command == CommandId::pexpire;
   const auto deadline =
       expiry_from(*number, seconds ? TimeUnit::seconds : TimeUnit::milliseconds,
-                  relative ? TimeBase::relative : TimeBase::absolute, context.now_ms);
+                  relative ? TimeBase::relative : TimeBase::absolute, context.now_ms());
   if (!deadline) {
     return plan.fail(invalid_expire(spec_of(context.command).name));
   }

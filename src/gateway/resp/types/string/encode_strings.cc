@@ -36,7 +36,7 @@ std::optional<std::int64_t> read_expiry(const EncodeContext& context, base::Byte
     return std::nullopt;
   }
   const auto deadline =
-      *number <= 0 ? std::nullopt : expiry_from(*number, unit, base, context.now_ms);
+      *number <= 0 ? std::nullopt : expiry_from(*number, unit, base, context.now_ms());
   if (!deadline) {
     plan.fail(invalid_expire(name_of(context.command)));
   }

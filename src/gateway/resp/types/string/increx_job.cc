@@ -172,7 +172,7 @@ class Increx {
     const std::optional<std::int64_t> expiry_ms = expiry_from(
         *number, option.name.starts_with('e') ? TimeUnit::seconds : TimeUnit::milliseconds,
         is_relative ? TimeBase::relative : TimeBase::absolute,
-        make_encode_context(job->server, job->client, CommandId::increx).now_ms);
+        make_encode_context(job->server, job->client, CommandId::increx).now_ms());
     if (*number <= 0 || !expiry_ms.has_value()) {
       return invalid_expire("increx");
     }
