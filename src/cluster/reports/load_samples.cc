@@ -84,6 +84,20 @@ void LoadSample::note_key(base::ByteView key, model::Partition partition) {
   codec::append_position(place, partition, key);
 }
 
+bool LoadSample::is_draw_due(const model::ShardBounds& bounds, std::uint64_t shard_bytes) {
+  constexpr std::uint64_t kReportsPerDraw = 16;  // keys may change while the size does not
+  if (!has_drawn_within(bounds)) {
+    smallest_bytes_ = shard_bytes;
+    return true;
+  }
+  smallest_bytes_ = std::min(smallest_bytes_, shard_bytes);
+  if (shard_bytes > smallest_bytes_ + smallest_bytes_ / 4) {
+    smallest_bytes_ = shard_bytes;
+    renewed_at_draw_ = draws_;
+  }
+  return draws_ < renewed_at_draw_ + kDraws || ++skipped_draws_ % kReportsPerDraw == 0;
+}
+
 bool LoadSample::has_drawn_within(const model::ShardBounds& bounds) const {
   return draws_ >= kDraws && std::ranges::all_of(drawn_, [&bounds](const std::string& key) {
            return bounds.holds(key);

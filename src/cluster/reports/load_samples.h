@@ -37,6 +37,9 @@ class LoadSample {
   // Takes a uniformly drawn key of the shard. Such keys give the split point of a large, idle
   // shard.
   void note_key(base::ByteView key, model::Partition partition);
+  // Called with each report of a shard that is not about to be split. A draw costs many seeks, and
+  // only a manual split would use it, so most reports skip it unless the shard has grown.
+  [[nodiscard]] bool is_draw_due(const model::ShardBounds& bounds, std::uint64_t shard_bytes);
   // Whether enough keys of these bounds were drawn to find their middle.
   [[nodiscard]] bool has_drawn_within(const model::ShardBounds& bounds) const;
   // The position that halves the keys; none before there are enough draws.
@@ -68,6 +71,9 @@ class LoadSample {
   static constexpr std::size_t kDraws = 15;
   std::array<std::string, kDraws> drawn_;  // ring buffer of drawn positions
   std::size_t draws_ = 0;
+  std::size_t renewed_at_draw_ = 0;   // `draws_` when the replacement of all keys last began
+  std::uint64_t smallest_bytes_ = 0;  // of the shard since then
+  std::uint64_t skipped_draws_ = 0;
 };
 
 using LoadSamples = std::map<model::ShardId, LoadSample>;

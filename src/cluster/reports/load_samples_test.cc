@@ -106,6 +106,29 @@ TEST(LoadSample, AnIdleShardIsSplitByItsKeys) {
   EXPECT_EQ(sample.middle_of_keys(all(Partition::range)), "h");
 }
 
+TEST(LoadSample, KeysAreDrawnRarelyUnlessTheShardGrowsOrItsBoundsChange) {
+  LoadSample sample;
+  model::ShardBounds bounds = all(Partition::range);
+  const auto draws_in = [&](int reports, std::uint64_t bytes, const char* key) {
+    int draws = 0;
+    for (int i = 0; i < reports; ++i) {
+      if (sample.is_draw_due(bounds, bytes)) {
+        sample.note_key(key, Partition::range);
+        ++draws;
+      }
+    }
+    return draws;
+  };
+  EXPECT_EQ(draws_in(15, 1000, "m"), 15);
+  EXPECT_EQ(draws_in(64, 1250, "m"), 4);
+  EXPECT_EQ(draws_in(15 + 16, 1251, "t"), 15 + 1);
+  EXPECT_EQ(sample.middle_of_keys(bounds), "t");
+  bounds.upper = "t";
+  EXPECT_EQ(draws_in(15 + 16, 600, "c"), 15 + 1);
+  EXPECT_EQ(draws_in(16, 100, "c"), 1);
+  EXPECT_EQ(draws_in(15, 126, "d"), 15);
+}
+
 TEST(LoadSample, TagsAndSlotsAreNotSplit) {
   LoadSample sample;
   for (int i = 0; i < 40; ++i) {

@@ -157,7 +157,7 @@ std::vector<ShardReport> ShardReports::local_leader_reports(
   return reports;
 }
 
-// Draws one key per second, because fifteen draws at once would stall the reactor.
+// Draws at most one key per second, because fifteen draws at once would stall the reactor.
 bool ShardReports::measure(model::ShardId shard, ShardReport& report, bool draws) {
   kv::StateMachine& state = parts_.store.find(shard)->state_machine();
   const std::optional<model::ShardBounds>& bounds = state.bounds();
@@ -180,8 +180,9 @@ bool ShardReports::measure(model::ShardId shard, ShardReport& report, bool draws
   const bool is_large = bytes_max != 0 && report.bytes > bytes_max;
   // A draw from shared storage costs requests, so it waits until the shard must be split.
   const bool is_shared = state.shared_storage() != nullptr;
-  if (draws && report.bytes >= kDrawnFrom && (is_large || !is_shared) &&
-      !key_draws_.contains(shard)) {
+  const bool is_nearly_large = bytes_max != 0 && report.bytes > bytes_max - bytes_max / 4;
+  if (draws && report.bytes >= kDrawnFrom && !key_draws_.contains(shard) &&
+      (is_shared ? is_large : is_nearly_large || sample.is_draw_due(*bounds, report.bytes))) {
     draw_key(shard, base::hash64(report.split_at, ++draws_));
   }
   const bool awaits_draws = is_shared && is_large && !sample.has_drawn_within(*bounds);
