@@ -20,6 +20,7 @@ class MemoryRows final : public Rows {
   base::Result<bool> get(base::ByteView key, std::string& value) override {
     const auto found = rows_.find(key);
     if (found == rows_.end()) {
+      ++misses_;
       return false;
     }
     value = found->second;
@@ -62,6 +63,7 @@ class MemoryRows final : public Rows {
 
   [[nodiscard]] const Map& all() const { return rows_; }
   // Totals since construction.
+  [[nodiscard]] std::uint64_t misses() const { return misses_; }
   [[nodiscard]] std::uint64_t scans() const { return scans_; }
   [[nodiscard]] std::uint64_t rows_scanned() const { return rows_scanned_; }
   // The removed rows that scans would step over in a storage engine that has not compacted them.
@@ -71,6 +73,7 @@ class MemoryRows final : public Rows {
   Map rows_;
   std::set<std::string, std::less<>> removed_;
   std::uint64_t tombstones_passed_ = 0;
+  std::uint64_t misses_ = 0;
   std::uint64_t scans_ = 0;
   std::uint64_t rows_scanned_ = 0;
   bool is_scanning_ = false;

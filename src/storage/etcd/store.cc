@@ -232,6 +232,11 @@ base::Result<std::int64_t> revision_in_header_row(base::ByteView value) {
   return header.revision;
 }
 
+bool is_history_row(base::ByteView key) {
+  return key.starts_with(static_cast<char>(RowKind::change)) ||
+         key.starts_with(static_cast<char>(RowKind::replacement));
+}
+
 base::Result<Outcome> Store::execute(const Command& command, base::WallTime log_time) {
   StagedRows staged(rows_);
   Context context{.rows = staged, .limits = limits_, .now_ms = milliseconds_of(log_time)};

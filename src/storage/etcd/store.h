@@ -25,6 +25,9 @@ namespace ostraka::etcd {
 // The revision in the value of the row kHeaderRowKey. Errors: corruption, format_unknown.
 [[nodiscard]] base::Result<std::int64_t> revision_in_header_row(base::ByteView value);
 
+// Whether the row is a part of the history. Every write adds such rows, and few are read again.
+[[nodiscard]] bool is_history_row(base::ByteView key);
+
 // A Reply that owns its body.
 struct Outcome {
   Error error = Error::none;

@@ -313,6 +313,21 @@ TEST_F(EtcdStore, RefusesWhatItDoesNotKnow) {
   EXPECT_EQ(error(CommandKind::status), base::ErrorCode::corruption);
 }
 
+TEST(EtcdStagedRows, AnAbsentRowIsLookedUpOnceAndMayStillBeWritten) {
+  MemoryRows rows;
+  rows.put("b", "0");
+  StagedRows staged(rows);
+  std::string value;
+  EXPECT_EQ(staged.get("a", value), false);
+  EXPECT_EQ(staged.get("b", value), true);
+  EXPECT_EQ(staged.get("a", value), false);
+  EXPECT_EQ(rows.misses(), 1U);
+  staged.put("a", "1");
+  EXPECT_EQ(staged.get("a", value), true);
+  staged.commit();
+  EXPECT_EQ(staged.get("a", value), true);
+}
+
 TEST(EtcdStagedRows, ScansMergeStagedWritesInBothDirections) {
   MemoryRows rows;
   for (const char* key : {"b", "d", "f"}) {

@@ -14,6 +14,7 @@ constexpr std::uint8_t kHasNewValue = 2;
 constexpr std::uint8_t kRevisionContinues = 4;
 
 constexpr std::size_t kPositionBytes = 12;
+constexpr std::size_t kFieldsBytesUsual = 24;  // of a row, without its keys and values
 
 std::string with_position(std::string prefix, ChangePosition position) {
   append_ordered(prefix, static_cast<std::uint64_t>(position.revision));
@@ -38,6 +39,7 @@ std::string change_row_key(ChangePosition position) {
 // The length keeps a key's rows apart from those of a longer key with the same start.
 std::string replacement_row_key(base::ByteView key, ChangePosition position) {
   std::string prefix = row_key(RowKind::replacement);
+  prefix.reserve(kFieldsBytesUsual + key.size() + kPositionBytes);
   base::Writer(prefix).bytes(key);
   return with_position(std::move(prefix), position);
 }
@@ -90,6 +92,9 @@ base::Result<std::uint64_t> ChangeLog::append(ChangePosition position, const Cha
   }
   appended_ = position;
   appended_row_.clear();
+  appended_row_.reserve(kFieldsBytesUsual + change.key.size() +
+                        change.old_value.value_or("").size() +
+                        change.new_value.value_or("").size());
   base::Writer out(appended_row_);
   out.u8(static_cast<std::uint8_t>((change.old_value.has_value() ? kHasOldValue : 0) |
                                    (change.new_value.has_value() ? kHasNewValue : 0)));

@@ -8,7 +8,14 @@ namespace ostraka::etcd {
 base::Result<bool> StagedRows::get(base::ByteView key, std::string& value) {
   const auto staged = writes_.find(key);
   if (staged == writes_.end()) {
-    return base_.get(key, value);
+    if (absent_ == key) {
+      return false;
+    }
+    OSTRAKA_ASSIGN(const bool is_present, base_.get(key, value));
+    if (!is_present) {
+      absent_ = key;
+    }
+    return is_present;
   }
   if (staged->second.has_value()) {
     value = *staged->second;
@@ -70,6 +77,7 @@ void StagedRows::commit() {
     }
   }
   writes_.clear();
+  absent_.reset();
 }
 
 }  // namespace ostraka::etcd

@@ -28,6 +28,9 @@ class StagedRows final : public Rows {
  private:
   Rows& base_;
   std::map<std::string, std::optional<std::string>, std::less<>> writes_;  // none: removed
+  // The last row that `base_` did not have. No cache holds absent rows, and a transaction that
+  // creates a key reads it twice: to compare and to write.
+  std::optional<std::string> absent_;
 };
 
 }  // namespace ostraka::etcd

@@ -95,6 +95,25 @@ TEST_F(EtcdShard, WritesWakeTheHeadersWaiterAndNotifyNobodyElse) {
   EXPECT_EQ(watcher.count, 0);
 }
 
+TEST_F(EtcdShard, WritesFillTheRecordCacheWithKeysButNotWithTheirHistory) {
+  run(etcd_put("a"));
+  ASSERT_TRUE(shard.machine().write_out().has_value());
+  const auto misses_of = [this](const std::string& command) {
+    const std::uint64_t before = shard.machine().cache().misses;
+    std::string results;
+    EXPECT_TRUE(shard.machine().read(command, results));
+    return shard.machine().cache().misses - before;
+  };
+  const std::string changes =
+      etcd_command(CommandKind::read_changes, etcd::ChangesRequest{.key = "a", .revision = 2});
+  const std::uint64_t usual = misses_of(etcd_command(CommandKind::status, etcd::Empty()));
+  EXPECT_EQ(misses_of(etcd_command(CommandKind::read_txn,
+                                   etcd::testing::txn_of({}, {etcd::testing::get_op("a")}))),
+            usual);
+  EXPECT_EQ(misses_of(changes), usual + 1);
+  EXPECT_EQ(misses_of(changes), usual);
+}
+
 TEST_F(EtcdShard, OnlyAnEmptyShardWithItsWholeKeyspaceBecomesOne) {
   shard.run({.code = OpCode::set, .keyspace = kEtcdKeyspace, .key = etcd::kHeaderRowKey});
   EXPECT_GT(watcher.count, 0);

@@ -1,5 +1,6 @@
 #include "storage/kv/etcd/shard_rows.h"
 
+#include "storage/etcd/store.h"
 #include "storage/kv/change_log/recorder.h"
 #include "storage/kv/state/cursor.h"
 
@@ -50,6 +51,7 @@ void ShardRows::put(base::ByteView key, base::ByteView value) {
   KeyRecorder(keys_.state(), slot).put(value, 0);
   keys_.begin_string(slot);
   slot.value.assign(value);
+  slot.is_cold = etcd::is_history_row(key);
   keys_.written(slot, index_, 0);
 }
 

@@ -1,8 +1,9 @@
 // The etcd store's rows as string keys of a shard.
 //
 // The rows take the same path as other keys, so the write buffer, the record cache, old versions,
-// the change log and waiters all cover them. They raise no keyspace notifications and no
-// invalidations while this object exists. Threads: the shard's reactor.
+// the change log and waiters all cover them. Only a read puts a row of the history into the record
+// cache. The rows raise no keyspace notifications and no invalidations while this object exists.
+// Threads: the shard's reactor.
 #pragma once
 
 #include "model/ids.h"

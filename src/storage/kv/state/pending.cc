@@ -26,6 +26,7 @@ void Slot::reset() {
   present = false;
   dirty = false;
   emitted = false;
+  is_cold = false;
   stored_known = false;
   stored_present = false;
   stored_due_ms = 0;

@@ -26,6 +26,7 @@ struct Slot {
   bool present = false;       // a record exists; it may have expired
   bool dirty = false;         // differs from the engine
   bool emitted = false;       // the current content is in a batch not yet written
+  bool is_cold = false;       // unlikely to be read, so writing it does not fill the record cache
   // What the engine holds, or will hold once the batch is written. Unknown after a blind write.
   bool stored_known = false;
   bool stored_present = false;

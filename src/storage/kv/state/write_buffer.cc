@@ -158,7 +158,9 @@ void WriteBuffer::emit(Slot& slot) {
                               .expiry_ms = slot.expiry_ms},
                              slot.value);
     batch->put(port::Family::data, slot.key, record_);
-    if (!planted(base::PlantedBug::kv_cache_keeps_old)) {
+    if (slot.is_cold) {
+      cache.remove(slot.hash);
+    } else if (!planted(base::PlantedBug::kv_cache_keeps_old)) {
       cache.written(slot.key, slot.hash,
                     {.value = slot.value,
                      .expiry_ms = slot.expiry_ms,
