@@ -2,10 +2,22 @@
 
 #include "base/assert.h"
 
+#include <algorithm>
 #include <cstdint>
+#include <iterator>
 #include <utility>
 
 namespace ostraka::gateway::etcd_api::watch {
+namespace {
+
+bool is_single_key(const KeyRange& range) {
+  return range.end.size() == range.begin.size() + 1 && range.end.back() == '\0' &&
+         range.end.starts_with(range.begin);
+}
+
+bool has_lower_range(const WatcherGroup* a, const WatcherGroup* b) { return a->range < b->range; }
+
+}  // namespace
 
 struct RangeIndex::Node {
   using Tree = std::unique_ptr<Node>;
@@ -90,6 +102,15 @@ RangeIndex::RangeIndex() = default;
 RangeIndex::~RangeIndex() = default;
 
 WatcherGroup& RangeIndex::group_of(KeyRange range) {
+  if (is_single_key(range)) {
+    auto at = single_keys_.lower_bound(range.begin);
+    if (at == single_keys_.end() || at->first != range.begin) {
+      auto group = std::make_unique<WatcherGroup>(WatcherGroup{.range = std::move(range)});
+      const std::string_view key = group->range.begin;
+      at = single_keys_.emplace_hint(at, key, std::move(group));
+    }
+    return *at->second;
+  }
   for (Node* node = root_.get(); node != nullptr;
        node = range < node->group.range ? node->left.get() : node->right.get()) {
     if (node->group.range == range) {
@@ -106,12 +127,33 @@ WatcherGroup& RangeIndex::group_of(KeyRange range) {
   return group;
 }
 
-void RangeIndex::erase(const WatcherGroup& group) { Node::erase(root_, group); }
-
-void RangeIndex::find(const std::string& key, std::vector<WatcherGroup*>& found) const {
-  Node::find(root_.get(), key, found);
+void RangeIndex::erase(const WatcherGroup& group) {
+  if (!is_single_key(group.range)) {
+    Node::erase(root_, group);
+    return;
+  }
+  const auto at = single_keys_.find(group.range.begin);
+  OSTRAKA_ASSERT(at != single_keys_.end(), "the group is in the index");
+  single_keys_.erase(at);
 }
 
-void RangeIndex::list(std::vector<WatcherGroup*>& found) const { Node::list(root_.get(), found); }
+void RangeIndex::find(const std::string& key, std::vector<WatcherGroup*>& found) const {
+  const auto before = std::ssize(found);
+  Node::find(root_.get(), key, found);
+  if (const auto at = single_keys_.find(key); at != single_keys_.end()) {
+    WatcherGroup* const group = at->second.get();
+    found.insert(std::upper_bound(found.begin() + before, found.end(), group, has_lower_range),
+                 group);
+  }
+}
+
+void RangeIndex::list(std::vector<WatcherGroup*>& found) const {
+  const auto before = std::ssize(found);
+  Node::list(root_.get(), found);
+  for (const auto& [key, group] : single_keys_) {
+    found.push_back(group.get());
+  }
+  std::sort(found.begin() + before, found.end(), has_lower_range);
+}
 
 }  // namespace ostraka::gateway::etcd_api::watch

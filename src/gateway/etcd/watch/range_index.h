@@ -1,13 +1,16 @@
 // Finds the watched key ranges that contain a key, in logarithmic time per range found.
 //
-// An interval tree (Cormen et al., section 14.3), balanced as a treap. Threads: one reactor.
+// An interval tree (Cormen et al., section 14.3), balanced as a treap. Ranges of a single key are
+// in a plain map, which needs a quarter of the comparisons. Threads: one reactor.
 #pragma once
 
 #include "base/prng.h"
 #include "gateway/etcd/watch/watcher.h"
 
+#include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace ostraka::gateway::etcd_api::watch {
@@ -28,6 +31,8 @@ class RangeIndex {
 
  private:
   struct Node;
+  // Each key points into its group. Not a hash table, whose keys a client could make collide.
+  std::map<std::string_view, std::unique_ptr<WatcherGroup>> single_keys_;
   std::unique_ptr<Node> root_;
   base::Prng priorities_{1};  // independent of the keys, which clients choose
 };

@@ -25,7 +25,9 @@ TEST(RangeIndex, FindsExactlyTheRangesThatContainAKey) {
   RangeIndex index;
   std::set<KeyRange> model;
   for (int step = 0; step < 1500; ++step) {
-    const KeyRange range{.begin = any_key(), .end = prng.chance(1, 20) ? "" : any_key()};
+    const KeyRange range = prng.chance(1, 3) ? KeyRange::of(any_key(), "")
+                                             : KeyRange{.begin = any_key(),
+                                                        .end = prng.chance(1, 20) ? "" : any_key()};
     EXPECT_EQ(index.group_of(range).range, range);
     model.insert(range);
     if (model.size() > 40) {
@@ -44,6 +46,9 @@ TEST(RangeIndex, FindsExactlyTheRangesThatContainAKey) {
       }
     }
     ASSERT_EQ(next, found.end());
+    found.clear();
+    index.list(found);
+    ASSERT_TRUE(std::ranges::equal(found, model, {}, &WatcherGroup::range));
   }
 }
 
