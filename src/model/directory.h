@@ -78,8 +78,8 @@ struct KeyspaceRecord {
   std::uint8_t replicas = 3;        // replication factor; 1, 3 or 5 with consensus
   std::vector<std::string> spread;  // labels whose values differ between the replicas of a shard
   std::string prefer_leader = {};   // LABEL=VALUE of the preferred leader nodes; empty: any
-  std::uint64_t split_bytes = 256U << 20;  // split a shard above this size; 0 = never
-  std::uint64_t split_ops = 5'000;         // may split above this many per second; 0 = never
+  std::uint64_t split_bytes = 1U << 30;  // split a shard above this size; 0 = never
+  std::uint64_t split_ops = 5'000;       // may split above this many per second; 0 = never
   ReadRouting reads = ReadRouting::near;
   std::uint64_t history_ms = 0;      // MVCC retention
   std::uint64_t commit_wait_ms = 0;  // how long writes wait out clock skew

@@ -147,7 +147,7 @@ constexpr auto kTable = std::to_array<Setting>({
      .restore = Restore::at_creation,
      .standby = Standby::copied,
      .flag = flag("--split-bytes", {Type::size}),
-     .help = "Split a shard above this size; 0 = never (default: 256MB)",
+     .help = "Split a shard above this size; 0 = never (default: 1GB)",
      .alter_help = "Split a shard above this size, such as 256MB; 0 = never"},
     {.field = "split_ops",
      .value = number<&Record::split_ops, kSplitLimitMax>(Shown::always),
