@@ -19,6 +19,7 @@ ostraka_test(
     pace_test.cc
     port_disk.cc
     random_test.cc
+    reactor_read_test.cc
     read_fault_test.cc
     recovery_test.cc
     removed_keys_test.cc

@@ -53,6 +53,9 @@ class FickleFiles final : public rocksdb::FileSystemWrapper {
         : files(owner), file(std::move(target)) {}
     [[nodiscard]] std::optional<std::size_t> read_cached(std::uint64_t offset,
                                                          std::span<char> to) const override {
+      if (!engine_rocksdb::DiskWaitScope::current()->asks_page_cache()) {
+        return std::nullopt;
+      }
       rocksdb::Slice got;
       ++files.asked;
       if (files.prng_.chance(1, files.miss_one_in) ||

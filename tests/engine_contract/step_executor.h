@@ -10,7 +10,7 @@
 
 namespace ostraka::engine_test {
 
-class StepExecutor final : public port::Executor {
+class StepExecutor : public port::Executor {
  public:
   [[nodiscard]] base::Instant now() override { return now_; }
   [[nodiscard]] base::WallTime wall_now() override { return {}; }

@@ -133,7 +133,8 @@ class Run:
 def main() -> int:
     if not slow_disk_library():
         skip("OSTRAKA_SLOW_DISK_LIBRARY does not name the library that slows down reads")
-    with Cluster(3) as cluster:
+    # The library cannot slow down or count the reads that go through io_uring.
+    with Cluster(3, flags=("--log-io", "thread")) as cluster:
         cluster.start_all()
         cluster.wait_for_leader()
         load(cluster.nodes[0])

@@ -99,7 +99,7 @@ constexpr FlagRow kFlagRows[] = {
      "text, or json for one JSON object per line (default: text)"},
     {"log-io", &Flags::log_io,
      "I/O method for the write-ahead log: auto (io_uring if the kernel allows it, also for "
-     "sockets) or thread (no io_uring) (default: auto)"},
+     "sockets and uncached keys) or thread (no io_uring) (default: auto)"},
     {"lease-reads", &Flags::lease,
      "Leader lease reads: on or off. With off, every read is confirmed by a quorum; set it on all "
      "nodes if machines can be suspended without their clocks advancing (default: on)",

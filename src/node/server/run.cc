@@ -126,10 +126,15 @@ std::uint64_t files_wanted() {
   return node::Options{}.redis.clients_max + kOwnFiles;
 }
 
-// Tables get half of the spare files. With too few, reads reopen tables continually.
+// Direct reads open each table a second time.
+std::uint64_t files_for_direct_reads() {
+  return files_wanted() + static_cast<std::uint64_t>(engine_rocksdb::Options{}.open_files_max);
+}
+
+// Each further table takes two of the spare files. With too few, reads reopen tables continually.
 int open_tables_max(std::uint64_t file_limit) {
   constexpr std::uint64_t kMoreTablesMax = 16'128;  // 16,384 tables in all, about 1 TB
-  const std::uint64_t spare = file_limit - std::min(file_limit, files_wanted());
+  const std::uint64_t spare = file_limit - std::min(file_limit, files_for_direct_reads());
   return engine_rocksdb::Options{}.open_files_max +
          static_cast<int>(std::min(spare / 2, kMoreTablesMax));
 }
@@ -481,8 +486,10 @@ MemoryLimit prepare_process() {
 // Also raises the limit of open files.
 engine_rocksdb::Options engine_options(const Settings& settings, const MemoryLimit& memory,
                                        node::Log& log) {
+  const std::uint64_t file_limit = raise_file_limit(log);
   return {.cache_bytes = memory_sizes(settings, memory).block_cache_bytes,
-          .open_files_max = open_tables_max(raise_file_limit(log))};
+          .open_files_max = open_tables_max(file_limit),
+          .direct_reads = file_limit >= files_for_direct_reads()};
 }
 
 node::EngineFactory engine_factory(engine_rocksdb::Options options, port::ReactorGroup& reactors) {

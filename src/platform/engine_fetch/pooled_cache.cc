@@ -14,6 +14,8 @@ using Outcome = port::EngineFetch::Outcome;
 
 // A job reports its misses together, so a longer job delays its first miss for longer.
 constexpr std::size_t kMissesPerJobMax = 8;
+// A larger fetch would hold up the reactor's other reads, which do not take turns.
+constexpr std::size_t kMissesOnReactorMax = 16;
 
 struct Request {
   // Constant, and therefore safe to read on pool threads.
@@ -21,10 +23,16 @@ struct Request {
   std::size_t read_ahead_bytes = 0;
 
   port::Closure on_done;  // null once called or cancelled
-  std::size_t dispatched = 0;
   std::size_t finished = 0;
   bool has_failed = false;
   Outcome outcome = Outcome::pending;
+};
+
+// The misses [next, end) of a request.
+struct Misses {
+  std::shared_ptr<Request> request;
+  std::size_t next = 0;
+  std::size_t end = 0;
 };
 
 class Fetch final : public port::EngineFetch {
@@ -58,8 +66,12 @@ struct Job {
 
 class PooledCache::Queue : public std::enable_shared_from_this<Queue> {
  public:
-  Queue(port::Executor& executor, Lanes lanes, std::shared_ptr<const Reader> reader)
-      : executor_(executor), reader_(std::move(reader)) {
+  Queue(port::Executor& executor, const PooledCache& cache)
+      : executor_(executor),
+        reader_(cache.reader_),
+        reactor_reader_(cache.reactor_reader_),
+        files_(reactor_reader_ ? dynamic_cast<port::FileReader*>(&executor) : nullptr) {
+    const Lanes lanes = cache.lanes_;
     OSTRAKA_ASSERT(lanes.count > 0, "fetches need a lane");
     for (unsigned i = lanes.count; i > 0; --i) {
       idle_lanes_.push_back(lanes.first + i - 1);
@@ -67,9 +79,14 @@ class PooledCache::Queue : public std::enable_shared_from_this<Queue> {
   }
 
   void add(std::shared_ptr<Request> request) {
-    waiting_misses_ += request->misses.size();
-    waiting_.push_back(std::move(request));
-    post_dispatch();
+    const std::size_t count = request->misses.size();
+    if (files_ != nullptr && count <= kMissesOnReactorMax && files_->can_read()) {
+      for (std::size_t miss = 0; miss < count; ++miss) {
+        start_on_reactor({.request = request, .next = miss, .end = miss + 1});
+      }
+    } else {
+      leave_to_lanes({.request = std::move(request), .next = 0, .end = count});
+    }
   }
 
   void close() {
@@ -78,6 +95,23 @@ class PooledCache::Queue : public std::enable_shared_from_this<Queue> {
   }
 
  private:
+  void start_on_reactor(const Misses& one) {
+    auto done = [self = shared_from_this(), one](bool is_read) {
+      is_read ? self->finish_miss(*one.request, true) : self->leave_to_lanes(one);
+    };
+    if (!reactor_reader_(*files_, one.request->misses[one.next], std::move(done))) {
+      leave_to_lanes(one);
+    }
+  }
+
+  void leave_to_lanes(Misses misses) {
+    if (!is_closed_) {
+      waiting_misses_ += misses.end - misses.next;
+      waiting_.push_back(std::move(misses));
+      post_dispatch();
+    }
+  }
+
   void post_dispatch() {
     if (!waiting_.empty() && !idle_lanes_.empty() && !std::exchange(is_posted_, true)) {
       executor_.post_end_of_turn([self = shared_from_this()] { self->dispatch(); });
@@ -98,16 +132,16 @@ class PooledCache::Queue : public std::enable_shared_from_this<Queue> {
   [[nodiscard]] std::vector<JobItem> take(std::size_t count) {
     std::vector<JobItem> items;
     while (items.size() < count && !waiting_.empty()) {
-      std::shared_ptr<Request> request = std::move(waiting_.front());
+      Misses misses = std::move(waiting_.front());
       waiting_.pop_front();
-      if (request->on_done == nullptr) {
-        waiting_misses_ -= request->misses.size() - request->dispatched;
+      if (misses.request->on_done == nullptr) {
+        waiting_misses_ -= misses.end - misses.next;
         continue;
       }
       --waiting_misses_;
-      items.push_back({.request = request, .miss = request->dispatched++});
-      if (request->dispatched < request->misses.size()) {
-        waiting_.push_back(std::move(request));
+      items.push_back({.request = misses.request, .miss = misses.next++});
+      if (misses.next < misses.end) {
+        waiting_.push_back(std::move(misses));
       }
     }
     return items;
@@ -127,21 +161,25 @@ class PooledCache::Queue : public std::enable_shared_from_this<Queue> {
     idle_lanes_.push_back(lane);
     post_dispatch();
     for (const JobItem& item : job.items) {
-      Request& request = *item.request;
-      request.has_failed = request.has_failed || !item.is_read;
-      // A callback may cancel other fetches, or destroy the engine.
-      if (++request.finished == request.misses.size() && request.on_done != nullptr &&
-          !is_closed_) {
-        request.outcome = request.has_failed ? Outcome::failed : Outcome::fetched;
-        request.misses.clear();  // releases their snapshots
-        std::exchange(request.on_done, nullptr)();
-      }
+      finish_miss(*item.request, item.is_read);
+    }
+  }
+
+  void finish_miss(Request& request, bool is_read) const {
+    request.has_failed = request.has_failed || !is_read;
+    // A callback may cancel other fetches, or destroy the engine.
+    if (++request.finished == request.misses.size() && request.on_done != nullptr && !is_closed_) {
+      request.outcome = request.has_failed ? Outcome::failed : Outcome::fetched;
+      request.misses.clear();  // releases their snapshots
+      std::exchange(request.on_done, nullptr)();
     }
   }
 
   port::Executor& executor_;
   const std::shared_ptr<const Reader> reader_;
-  std::deque<std::shared_ptr<Request>> waiting_;  // with misses that no lane has taken
+  const ReactorReader reactor_reader_;
+  port::FileReader* const files_;  // null: only the lanes read
+  std::deque<Misses> waiting_;     // that no lane has taken
   std::size_t waiting_misses_ = 0;
   std::vector<unsigned> idle_lanes_;
   bool is_posted_ = false;
@@ -151,7 +189,7 @@ class PooledCache::Queue : public std::enable_shared_from_this<Queue> {
 class PooledCache::OfOtherReactor final : public port::EngineCache {
  public:
   OfOtherReactor(PooledCache& cache, port::Executor& executor)
-      : cache_(cache), queue_(std::make_shared<Queue>(executor, cache.lanes_, cache.reader_)) {}
+      : cache_(cache), queue_(std::make_shared<Queue>(executor, cache)) {}
   ~OfOtherReactor() override { queue_->close(); }
 
   std::unique_ptr<port::EngineFetch> fetch(port::EngineMisses misses, std::size_t read_ahead_bytes,
@@ -169,10 +207,12 @@ class PooledCache::OfOtherReactor final : public port::EngineCache {
   std::shared_ptr<Queue> queue_;
 };
 
-PooledCache::PooledCache(port::Executor& executor, Lanes lanes, Reader reader)
+PooledCache::PooledCache(port::Executor& executor, Lanes lanes, Reader reader,
+                         ReactorReader reactor_reader)
     : lanes_(lanes),
       reader_(std::make_shared<const Reader>(std::move(reader))),
-      queue_(std::make_shared<Queue>(executor, lanes, reader_)) {}
+      reactor_reader_(std::move(reactor_reader)),
+      queue_(std::make_shared<Queue>(executor, *this)) {}
 
 PooledCache::~PooledCache() { queue_->close(); }
 

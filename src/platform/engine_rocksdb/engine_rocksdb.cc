@@ -12,8 +12,6 @@
 #include "platform/engine_rocksdb/internal/tables.h"
 #include "platform/engine_write/deferred_write.h"
 
-#include <rocksdb/perf_context.h>
-
 #include <algorithm>
 #include <atomic>
 #include <optional>
@@ -30,21 +28,6 @@ const Snapshot* of_database(const port::EngineSnapshot* snapshot,
   return native != nullptr && native->database() == database ? native : nullptr;
 }
 
-// RocksDB counts these per thread anyway, whereas its Statistics would slow down every lookup.
-std::uint64_t index_reads_of_thread() {
-  const rocksdb::PerfContext& counts = *rocksdb::get_perf_context();
-  return counts.index_block_read_count + counts.filter_block_read_count;
-}
-
-// Returns whether there were any.
-bool add_index_reads(std::atomic<std::uint64_t>& total, std::uint64_t of_thread_before) {
-  const std::uint64_t added = index_reads_of_thread() - of_thread_before;
-  if (added != 0) {
-    total += added;
-  }
-  return added != 0;
-}
-
 }  // namespace
 
 RocksEngine::RocksEngine(Location location, port::Executor& executor, const Options& options)
@@ -54,15 +37,7 @@ RocksEngine::RocksEngine(Location location, port::Executor& executor, const Opti
       lifetime_token_(std::make_shared<LifetimeToken>(this)),
       shared_(std::make_shared<Shared>()),
       cache_(
-          executor, {.first = options.first_fetch_lane, .count = options.fetch_lanes},
-          [shared = shared_](const port::EngineMiss& miss, std::size_t read_ahead_bytes) {
-            const std::shared_ptr<Database> database = shared->database();
-            const std::uint64_t index_reads = index_reads_of_thread();
-            const bool fetched =
-                database != nullptr && fetch_into_cache(*database, miss, read_ahead_bytes);
-            add_index_reads(shared->index_reads, index_reads);
-            return fetched;
-          },
+          executor, options, [shared = shared_] { return shared->database(); },
           [this] { return has_tables(); }),
       retry_(executor.make_timer([this] {
         if (health_ == Health::failing) {
@@ -231,15 +206,18 @@ base::Result<bool> RocksEngine::get(port::Family family, base::ByteView key, std
   const rocksdb::ReadOptions& options = then.has_value() ? *then : now;
   rocksdb::Status status;
   const std::uint64_t index_reads = index_reads_of_thread();
-  if (!cache_.run_lookup([&] {
+  MissedBlock block;
+  if (!cache_.run_lookup(block, [&] {
         status = database_->db().Get(options, database_->handle(family), slice(key), &value);
       })) {
     return Cache::missed(
         {.family = family,
          .lower = std::string(key),
-         .snapshot = native == nullptr ? nullptr : snapshot_for_miss(database_, native->native())});
+         .snapshot = snapshot_for_miss(database_, native == nullptr ? nullptr : native->native(),
+                                       std::move(block))});
   }
-  if (add_index_reads(shared_->index_reads, index_reads)) {
+  if (const std::uint64_t added = index_reads_of_thread() - index_reads; added != 0) {
+    cache_.index_reads() += added;
     filling_lookups_ = kFillingLookups;
   } else if (filling > 0) {
     filling_lookups_ = filling - 1;
@@ -395,7 +373,7 @@ std::uint64_t RocksEngine::approximate_bytes(const port::FamilyRange& range) {
 port::EngineStats RocksEngine::stats() {
   port::EngineStats stats{.write_stalled = true, .epoch = epoch_, .damage = damage_->text()};
   stats.cache = cache_.counters();
-  stats.index_reads = shared_->index_reads;
+  stats.index_reads = cache_.index_reads();
   if (!usable()) {
     return stats;
   }

@@ -48,6 +48,8 @@ struct Options {
   // Tables kept open. Lower: reads reopen tables more often. Higher: fewer file descriptors are
   // left for clients.
   int open_files_max = 256;
+  // Lets cold reads bypass the page cache, which takes a second file descriptor per open table.
+  bool direct_reads = true;
   // Concurrent flushes and compactions. Higher: they keep up with more writes, and take more CPU
   // and disk bandwidth from the reactor and the log.
   int background_jobs = 2;

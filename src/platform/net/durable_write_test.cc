@@ -1,5 +1,6 @@
 // Tests of the real reactor's durable writes: the contract with io_uring, without it, and in a
-// sandbox that forbids it, and the handling of each kernel result.
+// sandbox that forbids it, and the handling of each kernel result. Also its file reads, which
+// share the ring.
 #include "platform/file/posix_file_system.h"
 #include "platform/net/network.h"
 #include "platform/net/reactor.h"
@@ -10,6 +11,7 @@
 #include <linux/audit.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -254,6 +256,58 @@ TEST_F(RingTest, DestroyingTheReactorWaitsForTheKernel) {
   EXPECT_EQ(got, "kept");
 }
 
+TEST_F(RingTest, ReadsAreBoundedAndSpreadOverTurns) {
+  if (!reactor->can_read()) {
+    GTEST_SKIP() << "the kernel is too old";
+  }
+  const int file = ::memfd_create("digits", MFD_CLOEXEC);
+  const base::ByteView digits = "0123456789";
+  ASSERT_EQ(::write(file, digits.data(), digits.size()), 10);
+  reactor->read(-1, 0, 1, [this](base::ByteView bytes) {
+    EXPECT_EQ(bytes, "");
+    ++ends;
+  });
+  int started = 1;
+  for (; reactor->can_read() && started < 10'000; ++started) {
+    const std::size_t offset = static_cast<std::size_t>(started) % digits.size();
+    reactor->read(file, offset, 3, [this, digits, offset](base::ByteView bytes) {
+      EXPECT_EQ(bytes, digits.substr(offset, 3));
+      ++ends;
+    });
+  }
+  EXPECT_EQ(started, 1024);
+  EXPECT_EQ(ends, 0);
+  int before = 0;
+  EXPECT_TRUE(reactor->run_until(
+      [&] {
+        EXPECT_LE(ends - std::exchange(before, ends), 32);
+        return ends == started;
+      },
+      kLimit));
+  EXPECT_EQ(reactor->stats().ring_reads, 1024U);
+  ::close(file);
+}
+
+// A read of the empty pipe stands for a disk that does not answer.
+TEST_F(RingTest, AReadHoldsUpNoWriteButTheDestructor) {
+  if (!reactor->can_read()) {
+    GTEST_SKIP() << "the kernel is too old";
+  }
+  reactor->read(pipe.ends[0], 0, 1, [](base::ByteView) { ADD_FAILURE() << "called back"; });
+  const Pipe other;
+  ScriptedFile file(other.ends[1]);
+  start(file, "x");
+  finish();
+  std::atomic<bool> answered = false;
+  std::thread disk([&] {
+    answered = true;
+    EXPECT_EQ(::write(pipe.ends[1], "x", 1), 1);
+  });
+  reactor.reset();
+  EXPECT_TRUE(answered);
+  disk.join();
+}
+
 // Makes a system call fail with EPERM on this thread and on the threads that it starts.
 bool forbid(int call) {
   std::array<sock_filter, 4> program = {
@@ -299,6 +353,16 @@ void expect_sockets_work(Reactor& reactor) {
   }
 }
 
+void expect_reads_are_given_up(Reactor& reactor) {
+  int waiting = 0;
+  for (; waiting < 100 && reactor.can_read(); ++waiting) {  // more than get a slot
+    reactor.read(-1, 0, 1, [&waiting](base::ByteView bytes) { waiting -= bytes.empty() ? 1 : 0; });
+  }
+  EXPECT_TRUE(reactor.run_until([&] { return waiting == 0; }, kLimit));
+  EXPECT_FALSE(reactor.can_read());
+  EXPECT_EQ(reactor.stats().ring_reads, 0U);
+}
+
 TEST(RingSandboxTest, AnySystemCallOfItMayBeForbidden) {
   bool skipped = false;
   for (const int call : {__NR_io_uring_setup, __NR_io_uring_enter}) {
@@ -327,6 +391,9 @@ TEST(RingSandboxTest, AnySystemCallOfItMayBeForbidden) {
       EXPECT_EQ(reactor.stats().ring_writes, 0U);
       EXPECT_EQ(file.results, "");
       expect_sockets_work(reactor);
+      Reactor reader;
+      static_cast<void>(reader.open_ring());
+      expect_reads_are_given_up(reader);
     }).join();
   }
   if (skipped) {

@@ -42,6 +42,10 @@ void append_reactor_metrics(std::span<const ReactorStats> reactors, base::Metric
                 r.ring_writes, labels);
   });
   each([&](const ReactorStats& r, const auto& labels) {
+    out.counter({"ostraka_reactor_ring_reads_total", "Reads of table blocks handed to io_uring."},
+                r.ring_reads, labels);
+  });
+  each([&](const ReactorStats& r, const auto& labels) {
     out.counter({"ostraka_reactor_connections_total",
                  "Client connections that the main event loop has handed to this event loop."},
                 r.connections, labels);

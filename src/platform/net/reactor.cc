@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <ctime>
+#include <optional>
 #include <span>
 #include <utility>
 
@@ -99,6 +100,15 @@ void Reactor::write_durably(unsigned lane, port::DurableWrite& write, port::Clos
   writes_.push_back({.lane = lane, .write = &write, .done = std::move(done)});
 }
 
+bool Reactor::can_read() const { return ring_ != nullptr && ring_->can_read(); }
+
+void Reactor::read(int descriptor, std::uint64_t offset, std::size_t size, OnRead done) {
+  assert_owner();
+  OSTRAKA_ASSERT(ring_ != nullptr, "file reads need a ring");
+  ring_->add_read(
+      {.descriptor = descriptor, .offset = offset, .size = size, .done = std::move(done)});
+}
+
 void Reactor::begin_writes() {
   for (QueuedWrite& queued : writes_) {
     if (ring_ != nullptr && ring_->submit(queued.lane, *queued.write, queued.done)) {
@@ -173,7 +183,8 @@ void Reactor::retire(std::unique_ptr<internal::PollHandler> object) {
 
 base::Duration Reactor::wait_limit(base::Instant wake_at) {
   if (!posted_.empty() || !end_of_turn_.empty() || !outputs_[0].empty() || !outputs_[1].empty() ||
-      !writes_.empty() || !retired_.empty() || !resumed_.empty() || !remote_.empty()) {
+      !writes_.empty() || !retired_.empty() || !resumed_.empty() || !remote_.empty() ||
+      (ring_ != nullptr && ring_->has_due_reads())) {
     return {};
   }
   const base::Instant next = std::min(wake_at, timers_.next_deadline());
@@ -190,7 +201,7 @@ void Reactor::turn(base::Instant wake_at) {
   turn_began_ = now();
   poller_.dispatch(socket_batch());
   run_resumed();
-  run_ended_writes();
+  run_ended_file_calls();
   run_remote();
   timers_.fire_due(turn_began_);
   run_posted();
@@ -215,18 +226,19 @@ void Reactor::run_resumed() {
 
 // Runs even if the poller reported no event. The kernel posts a completion by interrupting the
 // wait, and waiting again just for the event would cost one system call per write.
-void Reactor::run_ended_writes() {
+void Reactor::run_ended_file_calls() {
   if (ring_ == nullptr) {
     return;
   }
   for (unsigned left = ring_->ended(); left > 0; --left) {
-    internal::FileRing::Ended ended = ring_->take_ended();
-    if (ended.has_status) {
-      ended.done();
-    } else {
-      Executor::write_durably(ended.lane, *ended.write, std::move(ended.done));
+    std::optional<internal::FileRing::Ended> ended = ring_->take_ended();
+    if (ended.has_value() && ended->has_status) {
+      ended->done();
+    } else if (ended.has_value()) {
+      Executor::write_durably(ended->lane, *ended->write, std::move(ended->done));
     }
   }
+  ring_->finish_reads();
 }
 
 void Reactor::run_remote() {
@@ -263,6 +275,9 @@ void Reactor::end_turn() {
   // replies go last, so that they do not delay the disk.
   flush_outputs(outputs_[0]);
   begin_writes();
+  if (ring_ != nullptr) {
+    stats_.ring_reads += ring_->submit_reads();
+  }
   flush_outputs(outputs_[1]);
   retired_.clear();
 }

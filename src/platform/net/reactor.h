@@ -1,14 +1,14 @@
 // The real port::Executor: a single-threaded event loop on epoll.
 //
 // A turn waits for I/O (one epoll_pwait2) and then runs, in order: ready sockets, completed durable
-// writes, closures from other threads, due timers, posted closures, and end-of-turn closures
-// (repeated until none is left, up to a bound). It ends with one write to each socket that has
-// output. Closures posted by posted closures run in the next turn.
+// writes and file reads, closures from other threads, due timers, posted closures, and end-of-turn
+// closures (repeated until none is left, up to a bound). It ends with one write to each socket that
+// has output. Closures posted by posted closures run in the next turn.
 //
 // Threads: the thread that calls run() owns the reactor; outside run(), any single thread may use
-// it. Only post_remote() and stop() are thread-safe. The destructor waits for running blocking jobs
-// and durable writes, and then drops all pending closures without calling them. Timers and the
-// network must be destroyed first.
+// it. Only post_remote() and stop() are thread-safe. The destructor waits for running blocking
+// jobs, durable writes and file reads, and then drops all pending closures without calling them.
+// Timers and the network must be destroyed first.
 #pragma once
 
 #include "base/time.h"
@@ -18,9 +18,11 @@
 #include "platform/net/internal/signal_hook.h"
 #include "platform/net/internal/timer_heap.h"
 #include "port/executor.h"
+#include "port/file_reader.h"
 
 #include <array>
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -56,6 +58,7 @@ struct ReactorStats {
   base::Duration longest_turn;
   base::Duration busy;            // total duration of all turns, excluding waits
   std::uint64_t ring_writes = 0;  // durable writes completed through io_uring
+  std::uint64_t ring_reads = 0;   // file reads handed to io_uring
   std::uint64_t connections = 0;  // received from the main reactor; set by ReactorGroup
   std::uint64_t stops = 0;        // calls of Reactor::lend()
   base::Duration stopped;         // their total duration; not included in `busy`
@@ -66,7 +69,7 @@ struct ReactorOptions {
   base::Duration slow_turn = base::Duration::milliseconds(1);
 };
 
-class Reactor final : public port::Executor {
+class Reactor final : public port::Executor, public port::FileReader {
  public:
   explicit Reactor(ReactorOptions options = {});
   ~Reactor() override;
@@ -83,9 +86,12 @@ class Reactor final : public port::Executor {
   // io_uring after open_ring() if the file and the kernel allow it, and otherwise the lane's
   // thread.
   void write_durably(unsigned lane, port::DurableWrite& write, port::Closure done) override;
-  // Enables io_uring for durable writes and for socket I/O, which then takes two system calls per
-  // turn for any number of sockets. Errors: unsupported, with the system's reason. The reactor then
-  // continues with pool threads and one system call per socket.
+  // Only after open_ring(). The reads of a turn start together at its end.
+  [[nodiscard]] bool can_read() const override;
+  void read(int descriptor, std::uint64_t offset, std::size_t size, OnRead done) override;
+  // Enables io_uring for durable writes, file reads and socket I/O, which then takes two system
+  // calls per turn for any number of sockets. Errors: unsupported, with the system's reason. The
+  // reactor then continues with pool threads and one system call per socket.
   [[nodiscard]] base::Status open_ring();
 
   // Runs turns until stop().
@@ -123,7 +129,7 @@ class Reactor final : public port::Executor {
   [[nodiscard]] base::Duration wait_limit(base::Instant wake_at);
   void run_remote();
   void run_resumed();
-  void run_ended_writes();
+  void run_ended_file_calls();
   void run_posted();
   void end_turn();
   void flush_outputs(std::vector<internal::TurnOutput*>& outputs);

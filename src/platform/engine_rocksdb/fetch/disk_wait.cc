@@ -1,5 +1,7 @@
 #include "platform/engine_rocksdb/fetch/disk_wait.h"
 
+#include "port/file_reader.h"
+
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <sys/stat.h>
@@ -33,31 +35,31 @@ rocksdb::IOStatus file_error(const std::string& what, int error) {
 class PageCachedFile final : public CachedFile {
  public:
   // Takes over the descriptor.
-  PageCachedFile(int file, std::string path) : file_(file), path_(std::move(path)) {
+  PageCachedFile(int file, std::string path)
+      : open_(std::make_shared<const OpenFile>(file)), file_(file), path_(std::move(path)) {
     struct statfs volume{};
     is_in_memory_ = ::fstatfs(file_, &volume) == 0 && volume.f_type == TMPFS_MAGIC;
+    // Sets lacks_nowait_ before the first miss. A read beyond the end needs no disk.
+    char byte = 0;
+    std::ignore = read_page_cache(std::uint64_t{1} << 60, {&byte, 1});
   }
-  PageCachedFile(const PageCachedFile&) = delete;
-  PageCachedFile& operator=(const PageCachedFile&) = delete;
-  ~PageCachedFile() override { ::close(file_); }
 
   [[nodiscard]] std::optional<std::size_t> read_cached(std::uint64_t offset,
                                                        std::span<char> to) const override {
-    if (lacks_nowait_.load(std::memory_order_relaxed)) {
-      return std::nullopt;
+    DiskWaitScope* const scope = DiskWaitScope::current();
+    if (scope == nullptr) {
+      return read_page_cache(offset, to);
     }
-    const iovec piece{.iov_base = to.data(), .iov_len = to.size()};
-    const ssize_t got =
-        ::preadv2(file_, &piece, 1, static_cast<off_t>(offset), is_in_memory_ ? 0 : RWF_NOWAIT);
-    if (got < 0) {
-      if (errno == EOPNOTSUPP || errno == ENOSYS) {
-        lacks_nowait_.store(true, std::memory_order_relaxed);
-      }
-      return std::nullopt;  // a read that waits reports any real error
+    if (scope->read_fetched(*open_, offset, to)) {
+      return to.size();
     }
-    // A read also stops at the first page that is not cached.
-    const auto bytes = static_cast<std::size_t>(got);
-    return bytes == to.size() || is_end(offset + bytes) ? std::optional(bytes) : std::nullopt;
+    const std::optional<std::size_t> bytes =
+        scope->asks_page_cache() ? read_page_cache(offset, to) : std::nullopt;
+    // Without RWF_NOWAIT, io_uring would use the kernel's worker threads, which the log needs too.
+    if (!bytes.has_value() && !lacks_nowait_.load(std::memory_order_relaxed)) {
+      scope->note_missed_block({.file = open_, .offset = offset, .size = to.size()});
+    }
+    return bytes;
   }
 
   // NOLINTNEXTLINE(readability-function-size): the parameters are RocksDB's
@@ -104,12 +106,32 @@ class PageCachedFile final : public CachedFile {
   }
 
  private:
+  [[nodiscard]] std::optional<std::size_t> read_page_cache(std::uint64_t offset,
+                                                           std::span<char> to) const {
+    if (lacks_nowait_.load(std::memory_order_relaxed)) {
+      return std::nullopt;
+    }
+    const iovec piece{.iov_base = to.data(), .iov_len = to.size()};
+    const ssize_t got =
+        ::preadv2(file_, &piece, 1, static_cast<off_t>(offset), is_in_memory_ ? 0 : RWF_NOWAIT);
+    if (got < 0) {
+      if (errno == EOPNOTSUPP || errno == ENOSYS) {
+        lacks_nowait_.store(true, std::memory_order_relaxed);
+      }
+      return std::nullopt;  // a read that waits reports any real error
+    }
+    // A read also stops at the first page that is not cached.
+    const auto bytes = static_cast<std::size_t>(got);
+    return bytes == to.size() || is_end(offset + bytes) ? std::optional(bytes) : std::nullopt;
+  }
+
   [[nodiscard]] bool is_end(std::uint64_t offset) const {
     struct stat info{};
     return ::fstat(file_, &info) == 0 && std::cmp_greater_equal(offset, info.st_size);
   }
 
-  const int file_;
+  const std::shared_ptr<const OpenFile> open_;
+  const int file_;  // owned by open_
   const std::string path_;
   bool is_in_memory_ = false;
   mutable std::atomic<bool> lacks_nowait_ = false;  // the kernel or the file system
@@ -138,12 +160,49 @@ class PageCachedFiles final : public rocksdb::FileSystemWrapper {
 
 }  // namespace
 
-DiskWaitScope::DiskWaitScope(Wait wait)
-    : wait_(wait), outer_(std::exchange(disk_wait_scope, this)) {}
+OpenFile::~OpenFile() {
+  if (direct_.number != buffered_.number) {
+    ::close(direct_.number);
+  }
+  ::close(buffered_.number);
+}
+
+// Neither call needs the disk, because the file is open. Linux reports the alignment since 6.1.
+OpenFile::Descriptor OpenFile::direct() const {
+  std::call_once(direct_once_, [this] {
+    struct statx info{};
+    if (::statx(buffered_.number, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_DIOALIGN, &info) !=
+            0 ||
+        (info.stx_mask & STATX_DIOALIGN) == 0 || info.stx_dio_offset_align == 0 ||
+        std::max(info.stx_dio_offset_align, info.stx_dio_mem_align) >
+            port::FileReader::kBufferAlignment) {
+      return;
+    }
+    // Reopens the same file, even if it was renamed or deleted.
+    const std::string path = "/proc/self/fd/" + std::to_string(buffered_.number);
+    if (const int opened = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_DIRECT); opened >= 0) {
+      direct_ = {.number = opened, .alignment = info.stx_dio_offset_align};
+    }
+  });
+  return direct_;
+}
+
+DiskWaitScope::DiskWaitScope(Wait wait, const FetchedBlock* fetched)
+    : wait_(wait), fetched_(fetched), outer_(std::exchange(disk_wait_scope, this)) {}
 
 DiskWaitScope::~DiskWaitScope() { disk_wait_scope = outer_; }
 
 DiskWaitScope* DiskWaitScope::current() { return disk_wait_scope; }
+
+bool DiskWaitScope::read_fetched(const OpenFile& file, std::uint64_t offset,
+                                 std::span<char> to) const {
+  if (fetched_ == nullptr || fetched_->file != &file || fetched_->offset != offset ||
+      fetched_->bytes.size() != to.size()) {
+    return false;
+  }
+  std::ranges::copy(fetched_->bytes, to.begin());
+  return true;
+}
 
 rocksdb::IOStatus DiskWaitScope::need_disk() {
   needed_disk_ = true;

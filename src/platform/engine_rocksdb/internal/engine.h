@@ -74,7 +74,6 @@ class RocksEngine final : public port::Engine {
     // For replace_all(): whether a replacement is ready for the next reopening, and the outcome.
     bool replacement_is_ready = false;
     std::optional<base::Status> replaced;
-    std::atomic<std::uint64_t> index_reads = 0;
 
     [[nodiscard]] std::shared_ptr<Database> database() {
       const std::scoped_lock lock(mutex);

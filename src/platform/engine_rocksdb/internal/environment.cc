@@ -69,9 +69,8 @@ class NamedFile final : public rocksdb::FSRandomAccessFileOwnerWrapper {
     last_read = name_;
     rocksdb::IOStatus status;
     if (DiskWaitScope* const scope = DiskWaitScope::current(); scope != nullptr) {
-      const std::optional<std::size_t> bytes = cached_ == nullptr || !scope->asks_page_cache()
-                                                   ? std::nullopt
-                                                   : cached_->read_cached(offset, {scratch, size});
+      const std::optional<std::size_t> bytes =
+          cached_ == nullptr ? std::nullopt : cached_->read_cached(offset, {scratch, size});
       *result = rocksdb::Slice(scratch, bytes.value_or(0));
       if (bytes.has_value()) {
         scope->note_page_cache_hit();
