@@ -324,7 +324,12 @@ TEST_P(RocksCacheTest, AnIteratorSurvivesATableOfLevel0ThatCannotBeOpened) {
   engine_->flush([](const base::Status& status) { EXPECT_TRUE(status.has_value()); });
   executor_.run();
   files_->fails = true;
-  EXPECT_FALSE(engine_->iterate({.lower = key(0), .upper = key(kKeys)})->status().has_value());
+  {
+    const auto rows = engine_->iterate({.lower = key(0), .upper = key(kKeys)});
+    rows->seek_first();  // RocksDB 9.10 reports the error only now
+    EXPECT_FALSE(rows->valid());
+    EXPECT_FALSE(rows->status().has_value());
+  }
   files_->fails = false;
   EXPECT_GE(until_fetched([&] { scan(0, kKeys, true); }), 1);
 }

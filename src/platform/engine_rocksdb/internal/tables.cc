@@ -168,7 +168,13 @@ class Ingest {
     written_.push_back(path);
     OSTRAKA_TRY(to_status(writer.Open(path)));
     for (const auto& [lower, upper] : removed) {
-      OSTRAKA_TRY(to_status(writer.DeleteRange(lower, upper)));
+      // From 9.8 on, RocksDB compacts an ingested table at once if its only entry is a range
+      // tombstone. Each received replica would then rewrite level 0 and much of the next level.
+      const std::string second = std::min(lower + '\0', upper);
+      OSTRAKA_TRY(to_status(writer.DeleteRange(lower, second)));
+      if (second < upper) {
+        OSTRAKA_TRY(to_status(writer.DeleteRange(second, upper)));
+      }
     }
     if (change != nullptr) {
       for (const auto& [key, value] : change->keys) {
