@@ -53,6 +53,9 @@ class FickleFiles final : public rocksdb::FileSystemWrapper {
         : files(owner), file(std::move(target)) {}
     [[nodiscard]] std::optional<std::size_t> read_cached(std::uint64_t offset,
                                                          std::span<char> to) const override {
+      if (!engine_rocksdb::DiskWaitScope::current()->asks_page_cache()) {
+        return std::nullopt;
+      }
       rocksdb::Slice got;
       ++files.asked;
       if (files.prng_.chance(1, files.miss_one_in) ||
@@ -321,7 +324,12 @@ TEST_P(RocksCacheTest, AnIteratorSurvivesATableOfLevel0ThatCannotBeOpened) {
   engine_->flush([](const base::Status& status) { EXPECT_TRUE(status.has_value()); });
   executor_.run();
   files_->fails = true;
-  EXPECT_FALSE(engine_->iterate({.lower = key(0), .upper = key(kKeys)})->status().has_value());
+  {
+    const auto rows = engine_->iterate({.lower = key(0), .upper = key(kKeys)});
+    rows->seek_first();  // RocksDB 9.10 reports the error only now
+    EXPECT_FALSE(rows->valid());
+    EXPECT_FALSE(rows->status().has_value());
+  }
   files_->fails = false;
   EXPECT_GE(until_fetched([&] { scan(0, kKeys, true); }), 1);
 }
