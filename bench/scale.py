@@ -243,16 +243,18 @@ def draw_load(drawing: Any, x: float, load: str, rows: list[Report]) -> None:
         drawing.text(left - 6, place(0, rate)[1] + 4, f"{rate:,.0f}", "faint", "end")
     for nodes in sorted({row["nodes"] for row in rows}):
         drawing.text(place(nodes, 0)[0], top + height + 16, f"{nodes} nodes", "faint", "middle")
-    for name in TITLES:
+    label_y = 0.0  # the labels go from top to bottom, a line apart at least
+    for last in sorted((row for row in rows if row["nodes"] == most_nodes),
+                       key=lambda row: -float(row["rate"])):
+        name = last["system"]
         line = [row for row in rows if row["system"] == name]
         points = [place(row["nodes"], row["rate"]) for row in line]
         for at, y in points:
             drawing.add(f'<circle class="{name}" cx="{at:.1f}" cy="{y:.1f}" r="3"/>')
-        if points:
-            path = "L".join(f"{at:.1f},{y:.1f}" for at, y in points)
-            drawing.add(f'<path class="line-{name}" style="fill: none" d="M{path}"/>')
-            drawing.text(right + 8, points[-1][1] + 4,
-                         f"{statistics.median(line[-1]['ratios']):.1f} ×", name)
+        path = "L".join(f"{at:.1f},{y:.1f}" for at, y in points)
+        drawing.add(f'<path class="line-{name}" d="M{path}"/>')
+        label_y = max(points[-1][1] + 4, label_y + 14)
+        drawing.text(right + 8, label_y, f"{statistics.median(last['ratios']):.1f} ×", name)
 
 
 def chart(summary: list[Report], quota: float) -> str:

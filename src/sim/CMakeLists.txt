@@ -47,6 +47,7 @@ set(scenario_names
     leaderless_rebalancing
     leaderless_sloppy_quorums
     leaderless_strict_quorums
+    leaderless_substitutes
     leaderless_tombstones
     lease_connection_resets
     lease_promise
