@@ -123,6 +123,8 @@
   X(router, overtake_moved, "a command whose keys moved is overtaken by later commands")           \
   X(router, cleans_unasked, "write intents are dropped after their lease, whatever the outcome")   \
   X(router, forgets_early, "a decision is forgotten before all shards have heard of it")           \
+  X(router, forgets_by_part, "recovery takes one part's key for all keys of a parallel commit")    \
+  X(router, group_overtaken, "later commands start while a grouped pipeline is in flight")         \
   X(router, reads_unchecked, "a transaction's read set is not checked at commit")                  \
   X(router, snapshot_overwrites, "a snapshot transaction overwrites later writes")                 \
   X(router, write_does_not_wait, "a command is sent before the commit wait has passed")            \

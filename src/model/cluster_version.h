@@ -97,6 +97,8 @@ inline constexpr ClusterVersion kClusterVersionPermissions{6};
 inline constexpr ClusterVersion kClusterVersionSections{6};
 // Raft leaders may pause their heartbeats.
 inline constexpr ClusterVersion kClusterVersionHeartbeatPauses{6};
+// Only the first part of a parallel commit lists all keys.
+inline constexpr ClusterVersion kClusterVersionOneKeyList{6};
 // The highest version that this binary supports. Version 2 introduced the entry that raises the
 // version, larger entries and frames, and shards. Versions 3 to 6 introduced the features above.
 inline constexpr ClusterVersion kClusterVersionNewest{6};

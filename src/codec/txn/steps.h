@@ -51,8 +51,9 @@ struct LockStep {
 struct PrepareStep {
   model::KeyspaceId keyspace = {};
   base::ByteView name = {};
-  base::ByteView all_keys =
-      {};  // parallel commit only: the keys in all shards (append_qualified_key)
+  // Parallel commit only (append_qualified_key): the keys in all shards. A part other than the
+  // first may list just its participant key.
+  base::ByteView all_keys = {};
   std::int64_t extra_lease_ms = 0;
   bool results_were_seen = false;  // kResultsReturned
 

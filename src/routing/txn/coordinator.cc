@@ -34,6 +34,11 @@ std::shared_ptr<TxnAttempt> Coordinator::begin_attempt(base::Instant deadline) {
   return std::make_shared<TxnAttempt>(TxnAttempt{.id = std::move(id), .deadline = deadline});
 }
 
+bool Coordinator::has_version(model::ClusterVersion version) {
+  const kv::StateMachine* const meta_shard = shards.at(context.options.shard).state();
+  return meta_shard != nullptr && meta_shard->cluster_version() >= version;
+}
+
 std::int64_t Coordinator::next_priority() {
   constexpr std::int64_t kPrioritiesPerMs = 1000;
   last_priority_ = std::max(last_priority_ + 1, log_time_ms() * kPrioritiesPerMs);

@@ -9,6 +9,7 @@
 #include "codec/txn/mvcc.h"
 #include "codec/txn/steps.h"
 #include "codec/txn/transaction.h"
+#include "model/cluster_version.h"
 #include "port/task/task_group.h"
 #include "routing/router/sharded/async_calls.h"
 #include "routing/router/sharded/sharded_context.h"
@@ -50,6 +51,7 @@ class Coordinator {
 
   [[nodiscard]] std::shared_ptr<TxnAttempt> begin_attempt(base::Instant deadline);
   [[nodiscard]] std::int64_t log_time_ms() { return meta_shard_.log_time_now().as_milliseconds(); }
+  [[nodiscard]] bool has_version(model::ClusterVersion version);
   // The priority of a command that starts waiting now. Clock skew affects only fairness.
   [[nodiscard]] std::int64_t next_priority();
   // The log time by which an attempt that prepares now must commit.

@@ -111,8 +111,13 @@ void TxnRecovery::recover_all(kv::UnresolvedTxns unresolved_txns) {
     const auto name = codec::decode_txn_meta(encoded);
     if (Action action{.transaction = encoded, .kind = ActionKind::finish_commit};
         name.has_value() && in_progress_.insert(action).second) {
-      coordinator_.finish(*name, std::move(commit.keys), commit.timestamp,
-                          [this, action] { in_progress_.erase(action); });
+      const auto done = [this, action] { in_progress_.erase(action); };
+      if (commit.keys.size() < name->participant_keys.size() &&
+          !planted(base::PlantedBug::router_forgets_by_part)) {
+        tasks_.spawn(forget_after_first_part(*name), done);
+      } else {
+        coordinator_.finish(*name, std::move(commit.keys), commit.timestamp, done);
+      }
     }
   }
   for (const std::string& encoded : unresolved_txns.aborted) {
@@ -122,13 +127,13 @@ void TxnRecovery::recover_all(kv::UnresolvedTxns unresolved_txns) {
   }
 }
 
-port::Task<> TxnRecovery::check_and_resolve(codec::TxnMeta name,
-                                            std::vector<codec::QualifiedKey> keys) {
+port::Task<std::optional<codec::Resolution>> TxnRecovery::check_status(codec::TxnMeta name,
+                                                                       std::size_t count) {
   RoundRequest request{.deadline = coordinator_.background_deadline(),
                        .is_background_cleanup = true};
   std::deque<std::string> record_names;  // the operations point into these strings
   codec::TxnMeta record = name;
-  for (const std::string& primary_key : codec::record_keys_of(name)) {
+  for (const std::string& primary_key : codec::record_keys_of(name).first(count)) {
     record.primary_key.key = primary_key;
     const codec::CheckStatusStep step{
         .keyspace = name.primary_key.keyspace,
@@ -136,8 +141,22 @@ port::Task<> TxnRecovery::check_and_resolve(codec::TxnMeta name,
         .name = record_names.emplace_back(codec::encode_txn_meta(record))};
     request.operations.push_back(step.encode());
   }
+  co_return reported_resolution(co_await run_round(coordinator_, std::move(request)));
+}
+
+// The transaction has committed, so the first part was prepared. It reports `aborted` only after
+// its record was removed, and therefore after all keys were resolved.
+port::Task<> TxnRecovery::forget_after_first_part(codec::TxnMeta name) {
+  const std::optional<codec::Resolution> first = co_await check_status(name, 1);
+  if (first.has_value() && !first->commits) {
+    coordinator_.forget(name);
+  }
+}
+
+port::Task<> TxnRecovery::check_and_resolve(codec::TxnMeta name,
+                                            std::vector<codec::QualifiedKey> keys) {
   const std::optional<codec::Resolution> resolution =
-      reported_resolution(co_await run_round(coordinator_, std::move(request)));
+      co_await check_status(name, codec::record_keys_of(name).size());
   if (!resolution.has_value()) {
     co_return;
   }

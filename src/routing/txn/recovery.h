@@ -9,6 +9,7 @@
 //   all replies are `prepared`, the commit condition of commit/parallel_commit.h decides. Recovery
 //   then resolves the keys in its own shard.
 // - For a commit record, recovery resolves all keys that the record lists, and then removes it.
+//   A record that lists only its own participant key stays until the first part's record is gone.
 // - An abort record is removed after the transaction's commit deadline.
 //
 // Invariant: recovery reaches the same outcome as the coordinator and as recovery on any other
@@ -37,7 +38,9 @@
 #include "storage/kv/unresolved_txns.h"
 
 #include <compare>
+#include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -66,6 +69,9 @@ class TxnRecovery {
   void inspect_shards();
   void recover_all(kv::UnresolvedTxns unresolved_txns);
   port::Task<> check_and_resolve(codec::TxnMeta name, std::vector<codec::QualifiedKey> keys);
+  port::Task<> forget_after_first_part(codec::TxnMeta name);
+  // Sends status checks to the first `count` record keys; nullopt if they do not decide.
+  port::Task<std::optional<codec::Resolution>> check_status(codec::TxnMeta name, std::size_t count);
 
   Coordinator& coordinator_;
   std::set<model::ShardId> watched_;

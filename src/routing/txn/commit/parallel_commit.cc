@@ -14,9 +14,9 @@
 namespace ostraka::txn {
 namespace {
 
-// Every write intent stores the participant keys, and every shard stores a list of all keys. More
+// Every write intent stores the participant keys, and the first part a list of all keys. More
 // shards also make it more likely that one is unavailable and blocks the others.
-constexpr std::size_t kPartsMax = 8;
+constexpr std::size_t kPartsMax = 16;
 constexpr std::size_t kParticipantKeyBytesMax = 256;
 constexpr std::size_t kKeyListBytesMax = std::size_t{16} << 10;
 
@@ -102,9 +102,15 @@ class ParallelCommit : public std::enable_shared_from_this<ParallelCommit> {
     for (const codec::QualifiedKey& key : keys_) {
       attempt_->locked.erase(key);
     }
+    // The recovery of an older release takes any part's list for complete.
+    const bool lists_keys_once = coordinator_.has_version(model::kClusterVersionOneKeyList);
     for (std::size_t part = 0; part < parts_.size(); ++part) {
       name_.primary_key.key = name_.participant_keys[part];
       const std::string name = codec::encode_txn_meta(name_);
+      if (part > 0 && lists_keys_once) {
+        key_list_.clear();
+        codec::append_qualified_key(key_list_, name_.primary_key.keyspace, name_.primary_key.key);
+      }
       const codec::PrepareStep step{
           .keyspace = name_.primary_key.keyspace,
           .name = name,
@@ -205,7 +211,7 @@ class ParallelCommit : public std::enable_shared_from_this<ParallelCommit> {
   OnCommitted done_;
   const std::vector<Part> parts_;
   std::vector<codec::QualifiedKey> keys_;
-  const std::string key_list_;
+  std::string key_list_;
   codec::TxnMeta name_;
   std::vector<std::string> answers_;  // one per part
   std::size_t open_;

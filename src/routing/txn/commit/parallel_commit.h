@@ -14,7 +14,8 @@
 //   record, so the shard refuses a prepare that arrives later. After the commit deadline the shard
 //   refuses it without a record.
 // - Resolving a participant key as committed leaves a commit record. The records are removed only
-//   when all keys are resolved, so no remaining write intent can be mistaken for aborted.
+//   when all keys are resolved, so no remaining write intent can be mistaken for aborted. Only the
+//   first part lists all keys, so only its record lets recovery resolve them.
 // - The coordinator aborts only if a part is certain never to be prepared, or if the timestamps are
 //   too far apart.
 //
