@@ -155,6 +155,7 @@ ostraka_module(
     tests/etcd/etcd_keyspaces_test.cc
     tests/fixtures/host_ports_test.h
     tests/fixtures/copies_world_test.h
+    tests/fixtures/http_call_test.h
     tests/fixtures/increment_call_test.h
     tests/fixtures/keyspaces_world_test.h
     tests/leaderless/backup_test.cc
@@ -183,6 +184,7 @@ ostraka_module(
     tests/txn/parallel_commit_test.cc
     tests/txn/interactive_transactions_test.cc
     peers/peer_monitor_test.cc
+    tests/redis/grouped_pipelines_test.cc
     tests/redis/pipeline_order_test.cc
     tests/placement/replica_placement_test.cc
     tests/replication/read_spread_test.cc
@@ -229,4 +231,5 @@ ostraka_module(
        cluster/link
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TEST_DEPS storage/backup platform/sim_ports platform/engine_memory platform/lua platform/http2
+            platform/relay
   FUZZ node_input_fuzz.cc lifecycle/discovery_fuzz.cc)

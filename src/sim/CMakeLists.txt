@@ -94,6 +94,7 @@ set(scenario_names
     paxos_read_index
     paxos_snapshot_install
     paxos_transfer_lease
+    pipelines_grouped
     pipelines_leader_changes
     pipelines_resharding
     power_all
@@ -159,6 +160,7 @@ set(scenario_names
     txn_mixed_keyspaces
     txn_parallel_commit_failure
     txn_parallel_commit_late_prepare
+    txn_parallel_commit_records
     txn_pipeline_batches
     txn_pipelines
     txn_script_batches

@@ -51,6 +51,7 @@ class Clients:
         steps = [lambda: ledger.write(client, node), lambda: ledger.increment(client)]
         if keyspace.linearizable:
             steps += [lambda: self.register(rng, client, keyspace, process)] * 2
+            steps.append(lambda: self.pipelines(rng, client))
         if keyspace in (RANGES, SLOTS):
             steps += [lambda: self.transaction(rng, client, keyspace, process),
                       lambda: self.set_bit(rng, client, keyspace),
@@ -83,6 +84,23 @@ class Clients:
         value = reply.decode() if isinstance(reply, bytes) else None
         self.registers.add(process, "ok" if outcome == "ok" else "fail", "read", key, value)
         return outcome, reply
+
+    def pipelines(self, rng, client):
+        """Only SETs and then only GETs, which a node with several reactors groups by shard."""
+        number, stored = next(self.numbers), {}
+        for first in (0, 6):  # a connection's first pipeline is never grouped
+            writes = [(f"{rng.choice('chow')}:piped:{number}", b"%d" % value)
+                      for value in range(first, first + 6)]
+            stored.update(writes)
+            for commands, expected in (
+                    ([("SET", *write) for write in writes], ["OK"] * len(writes)),
+                    ([("GET", key) for key, _ in writes], [stored[key] for key, _ in writes])):
+                replies = client.pipeline(commands)
+                if errors := [reply for reply in replies if isinstance(reply, RedisError)]:
+                    return "info", errors[0]
+                if replies != expected:
+                    raise Violation(f"{commands} gave {replies} instead of {expected}")
+        return "ok", None
 
     def transaction(self, rng, client, keyspace, process):
         keys = sorted({self.key(rng, keyspace, "list") for _ in range(2)})

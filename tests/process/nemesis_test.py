@@ -119,7 +119,9 @@ class Run:
             return False
         # Released programs lack these flags, so the shared table of keyspaces does not have them.
         newer = {"ranges": ("--engine", "multi-paxos"),
-                 "slots": ("--split-tags", "--member-order", "redis")}
+                 "slots": ("--split-tags", "--member-order", "redis", "--pipeline-order",
+                           "per-key"),
+                 "chained": ("--pipeline-order", "per-key")}
         if self.cluster.store:
             shared = RANGES if self.cluster.seed % 2 else SLOTS
             newer[shared.name] += ("--storage", "shared", "--store", STORE_NAME)

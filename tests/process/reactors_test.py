@@ -80,6 +80,20 @@ def check_concurrent_clients(cluster: Cluster, tls_port: int) -> None:
     assert connections[0] == 0 and min(connections[1:]) >= 2, connections
 
 
+def check_grouped_pipelines(node: Node) -> None:
+    keys = [f"grouped{i}" for i in range(40)]
+    with node.client() as client:
+        client.select(SHARDED)
+        for key in keys:
+            client.insist("SET", key, key)
+
+        def is_grouped() -> bool:
+            assert client.pipeline([("GET", key) for key in keys]) == list(map(str.encode, keys))
+            return bool(re.search(r"\nostraka_redis_grouped_pipelines_total [1-9]",
+                                  node.get("/metrics")[1]))
+        wait_until(is_grouped, "a pipeline is grouped by shard")
+
+
 def check_clients_that_wait(node: Node, database: int) -> None:
     with node.client() as blocked, node.client() as subscriber, node.client() as client:
         blocked.select(database)
@@ -181,6 +195,7 @@ def main() -> None:
                 client.select(SHARDED)
                 client.insist("DBSIZE")  # every shard has a leader
         check_concurrent_clients(cluster, tls_port)
+        check_grouped_pipelines(node)
         check_clients_that_wait(node, 0)
         check_clients_that_wait(node, SHARDED)
         check_shards_that_change(cluster)

@@ -38,7 +38,7 @@ base::Status ReplicaShard::submit_commands(model::SessionId session, model::Seri
     return base::fail(base::ErrorCode::not_leader);
   }
   for (std::size_t i = 0; sampled != nullptr && i < commands.size(); ++i) {
-    samples_[shard_].note_write(commands[i], *sampled);
+    samples_[shard_].note(commands[i], *sampled);
   }
   if (proxy == nullptr) {
     return replica->submit_commands(session, first_serial, acknowledged, commands);

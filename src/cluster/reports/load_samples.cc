@@ -54,10 +54,11 @@ void LoadSample::keep(base::ByteView key, model::Partition partition) {
   codec::append_position(place, partition, key);
 }
 
-void LoadSample::note_write(base::ByteView command, model::Partition partition) {
-  codec::CommandReader reader(command);
+void LoadSample::note(base::ByteView command, model::Partition partition) {
   std::uint64_t keys = 0;
-  if (reader.operation_count() > 1) {
+  const bool has_one_operation = command.size() > 1 && command[1] == 1;
+  if (!has_one_operation) {
+    codec::CommandReader reader(command);
     for (codec::Operation operation; reader.next(operation).value_or(false);) {
       // Transaction steps and resharding traffic do not count as client load.
       if (operation.key.empty() || codec::is_txn_step(operation.code) ||
@@ -71,10 +72,10 @@ void LoadSample::note_write(base::ByteView command, model::Partition partition) 
       }
     }
   }
-  if (keys == 0) {
-    note(command, partition);
-  } else {
+  if (keys > 0) {
     extra_keys_ += keys - 1;
+  } else if (++seen_ % kSampleInterval == 0) {
+    take(command, partition);
   }
 }
 

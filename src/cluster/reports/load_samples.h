@@ -1,7 +1,7 @@
 // Samples the keys that are read and written in the shards led by this node, to choose split points
 // for busy shards.
 //
-// Costs a counter increment per command, and decodes one command in 64.
+// Costs a counter increment per key, and decodes one in 64 of the commands with one operation.
 // Threads: one reactor. Memory: a few kilobytes per busy shard.
 #pragma once
 
@@ -22,16 +22,10 @@ namespace ostraka::cluster {
 
 class LoadSample {
  public:
-  // Takes an encoded command for the shard.
-  void note(base::ByteView command, model::Partition partition) {
-    if (++seen_ % kSampleInterval == 0) {
-      take(command, partition);
-    }
-  }
-  // The same for a write. Each of its keys counts, because a run of pipelined writes arrives as
-  // one command.
-  void note_write(base::ByteView command, model::Partition partition);
-  // The keys beyond the first of each write, since the last call.
+  // Takes an encoded command for the shard. Each of its keys counts, because a pipeline may arrive
+  // as one command.
+  void note(base::ByteView command, model::Partition partition);
+  // The keys beyond the first of each command, since the last call.
   [[nodiscard]] std::uint64_t take_extra_key_count() { return std::exchange(extra_keys_, 0); }
 
   // Takes a uniformly drawn key of the shard. Such keys give the split point of a large, idle

@@ -46,7 +46,7 @@ TEST(LoadSample, CountsEveryKeyOfARunOfWrites) {
   const std::string run = builder.take();
   LoadSample sample;
   for (int i = 0; i < 1000; ++i) {
-    sample.note_write(run, Partition::range);
+    sample.note(run, Partition::range);
   }
   EXPECT_EQ(sample.hot_key(all(Partition::range)), "hot");
   EXPECT_EQ(sample.take_extra_key_count(), 4000U);

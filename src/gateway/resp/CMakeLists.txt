@@ -15,10 +15,12 @@ ostraka_module(
     connection/migration_retry.cc
     connection/multi_exec.cc
     connection/pause_check.cc
-    connection/prepared_requests.cc
     connection/push_sender.cc
     connection/slow_commands.cc
     connection/watched_keys.cc
+    prepared/grouped_pipeline.cc
+    prepared/prepared_requests.cc
+    prepared/shard_groups.cc
     pubsub/keyspace_notifications.cc
     pubsub/keyspace_notifier.cc
     tracking/tracking.cc
@@ -211,7 +213,6 @@ ostraka_module(
     connection/migration_retry.h
     connection/multi_exec.h
     connection/pause_check.h
-    connection/prepared_requests.h
     connection/push_sender.h
     connection/slow_commands.h
     connection/watched_keys.h
@@ -264,6 +265,9 @@ ostraka_module(
     client/pause.h
     connection/pipeline.h
     command/plan.h
+    prepared/grouped_pipeline.h
+    prepared/prepared_requests.h
+    prepared/shard_groups.h
     pubsub/publishing.h
     cluster/redirect.h
     acl/command_permissions.h
@@ -321,7 +325,6 @@ ostraka_module(
     server/monitor_test.cc
     command/local_test.cc
     pubsub/pubsub_test.cc
-    connection/prepared_requests_test.cc
     connection/retries_test.cc
     types/key/scan_test.cc
     script/script_test.cc
@@ -333,6 +336,7 @@ ostraka_module(
     types/string/string_limit_test.cc
     types/newer_commands_test.cc
     backup/sync_test.cc
+    prepared/prepared_requests_test.cc
     psync/snapshot_encoder_test.cc
     psync/timestamp_writer_test.cc
     scan/parallel_scan_test.cc

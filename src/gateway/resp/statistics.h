@@ -43,6 +43,7 @@ struct Statistics {
   std::uint64_t connections_dropped = 0;  // timeouts and output limits
   std::uint64_t connections_open = 0;
   std::uint64_t commands_in_flight = 0;
+  std::uint64_t grouped_pipelines = 0;
   std::uint64_t bytes_in = 0;
   std::uint64_t bytes_out = 0;
   std::uint64_t reads = 0;  // socket reads that delivered those bytes

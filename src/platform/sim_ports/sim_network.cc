@@ -280,7 +280,7 @@ void SimFabric::pump(const std::shared_ptr<Connection>& connection, int side) {
     }
     std::size_t count = std::min(from.unsent.size(), options_.window_bytes - outstanding);
     count = std::min(count, options_.chunk_bytes_max);
-    if (count > 1 && prng_.chance(1, 8)) {
+    if (cuts_writes_ && count > 1 && prng_.chance(1, 8)) {
       count = 1 + prng_.below(count);  // a partial frame
     }
     std::string piece = from.unsent.take(count);

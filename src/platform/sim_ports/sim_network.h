@@ -56,6 +56,8 @@ class SimFabric {
   void heal_one_way(const std::string& from, const std::string& to);
   void heal(const std::string& a, const std::string& b);
   void heal_all();
+  // Stops cutting the writes of a turn at random places.
+  void keep_writes_whole() { cuts_writes_ = false; }
   [[nodiscard]] bool is_partitioned(const std::string& from, const std::string& to) const;
   // Resets every connection between the two hosts.
   void reset_connections(const std::string& a, const std::string& b);
@@ -94,6 +96,7 @@ class SimFabric {
 
   SimScheduler& scheduler_;
   base::Prng prng_;
+  bool cuts_writes_ = true;
   SimNetworkOptions options_;
   std::map<std::string, ListenerEntry> listeners_;
   std::set<Link> partitions_;

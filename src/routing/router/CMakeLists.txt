@@ -41,6 +41,7 @@ ostraka_module(
     router.h
     session_progress.h
     shard.h
+    shard_boundaries.h
     shard_client.h
     shard_map.h
     sharded/shard_scan.h

@@ -137,6 +137,10 @@ const ShardMap& ClusterRouter::map() const { return impl_->context.map(); }
 
 void ClusterRouter::trust_map(bool is_trusted) { impl_->map_is_trusted = is_trusted; }
 
+std::shared_ptr<const ShardBoundaries> ClusterRouter::boundaries(model::KeyspaceId keyspace) {
+  return impl_->context.boundaries(keyspace);
+}
+
 bool ClusterRouter::knows_databases() const { return impl_->map_is_trusted; }
 
 void ClusterRouter::set_script_check(

@@ -19,6 +19,7 @@
 #include "model/shard.h"
 #include "routing/router/blocking/waiter.h"
 #include "routing/router/session_progress.h"
+#include "routing/router/shard_boundaries.h"
 
 #include <cstdint>
 #include <functional>
@@ -84,6 +85,9 @@ class Call {
   base::Instant deadline;
   // When the command arrived, if earlier than the submission. The commit wait counts from then.
   base::Instant began = base::Instant::never();
+  // Optional, from Router::boundaries(). The call goes only to this shard, and is not ordered with
+  // other calls. It fails with a definite error if a key has moved or is locked.
+  model::ShardId only_shard;
   // More input from the same client has arrived, so a write may wait for the end of the reactor
   // turn and be committed together with that input.
   bool is_followed = false;
@@ -183,6 +187,11 @@ class Router {
     return number < kDefaultDatabases
                ? std::optional(Database{.keyspace = model::KeyspaceId(number + 1)})
                : std::nullopt;
+  }
+  // Null if calls on this keyspace may not set `only_shard`.
+  [[nodiscard]] virtual std::shared_ptr<const ShardBoundaries> boundaries(
+      model::KeyspaceId /*keyspace*/) {
+    return nullptr;
   }
   // False just after a start, while databases may exist that this node does not know yet.
   [[nodiscard]] virtual bool knows_databases() const { return true; }

@@ -235,6 +235,12 @@ class Draw {
       line("workload tickets clients=6 keys=8 think_ms=400 clocks_differ={:d} databases={}",
            backs_up_ || has_streams_ || has_standby_, databases_.front());
     }
+    if (reactors_ > 1 && !databases_.empty() && latency_ms_ <= 40) {
+      line(
+          "workload rivals clients=2 keys=6 depth=6 bursts_percent=100 think_ms=400 "
+          "clocks_differ={:d} databases={}",
+          backs_up_ || has_streams_ || has_standby_, databases_.back());
+    }
     databases_.push_back(0);
     // A transaction takes several round trips. Over long links conflicts let too few commit for the
     // workloads' demand of progress.

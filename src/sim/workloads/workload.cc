@@ -359,7 +359,8 @@ std::unique_ptr<Workload> make_of_transactions(World& world, const std::string& 
         options.is_strict && options.clients <= 2 && options.databases.size() == 1;
     const std::uint32_t flush_one_in = may_flush ? take_count(rest, "flush_one_in", 0) : 0;
     return std::make_unique<internal::ContentionWorkload>(
-        world, std::move(options), depth, flush_one_in, take_count(rest, "scripts_percent", 0));
+        world, std::move(options), depth, flush_one_in, take_count(rest, "scripts_percent", 0),
+        take_count(rest, "bursts_percent", 0));
   }
   return make_mvcc_workload(world, name, rest);
 }

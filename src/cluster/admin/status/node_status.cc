@@ -287,6 +287,8 @@ void command_metrics(const gateway::resp::Statistics& redis, MetricsText& out) {
           redis.connections_refused);
   counter(out, "ostraka_redis_connections_cut_total", "Connections closed for exceeding a limit",
           redis.connections_dropped);
+  counter(out, "ostraka_redis_grouped_pipelines_total",
+          "Pipelines that ran with one call for each shard", redis.grouped_pipelines);
   counter(out, "ostraka_redis_error_replies_total", "Replies that are errors", redis.error_replies);
   counter(out, "ostraka_redis_bytes_in_total", "Bytes received from clients", redis.bytes_in);
   counter(out, "ostraka_redis_bytes_out_total", "Bytes sent to clients", redis.bytes_out);

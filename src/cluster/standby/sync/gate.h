@@ -76,6 +76,11 @@ class Gate final : public router::Router {
   [[nodiscard]] std::optional<router::Database> database(std::uint32_t number) const override {
     return router_.database(number);
   }
+  // A checked call is replaced by a proxy without `only_shard`.
+  [[nodiscard]] std::shared_ptr<const router::ShardBoundaries> boundaries(
+      model::KeyspaceId keyspace) override {
+    return is_open_ ? router_.boundaries(keyspace) : nullptr;
+  }
   [[nodiscard]] bool knows_databases() const override { return router_.knows_databases(); }
 
  private:

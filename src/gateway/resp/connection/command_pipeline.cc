@@ -32,13 +32,7 @@ router::Session& CommandPipeline::session_for(CommandId id) {
 }
 
 void CommandPipeline::submit(Slot& slot, base::Buffer command, bool read_only) {
-  slot.command = std::move(command);
-  slot.read_only = read_only;
-  slot.consistency = client_.consistency;
-  slot.began = slot.started;
-  slot.is_followed = request_.has_more_input;
-  slot.deadline = slot.started + server_.options.call_deadline;
-  client_.note_last(slot.id, slot);
+  prepare_call(slot, std::move(command), read_only);
   submitted_ = &slot;
   session_for(slot.id).submit(slot);
   submitted_ = nullptr;
@@ -228,11 +222,10 @@ void CommandPipeline::reply_in_order(std::string_view encoded_reply) {
   slot.done = true;
 }
 
-void CommandPipeline::account(CommandId id, base::Instant started, std::string_view reply,
-                              const Slot* slot) {
+base::Duration CommandPipeline::count_calls(CommandId id, base::Instant started,
+                                            std::size_t count) {
   CommandStatistics& statistics = server_.statistics.of(id);
-  ++statistics.calls;
-  statistics.failed += server_.statistics.count_error(reply) ? 1 : 0;
+  statistics.calls += count;
   if (statistics.latency_ns == nullptr) {
     statistics.latency_ns = std::make_unique<base::Histogram>();
   }
@@ -244,8 +237,14 @@ void CommandPipeline::account(CommandId id, base::Instant started, std::string_v
     counted = std::max(counted, server_.options.turn_began());
   }
   statistics.own_time = statistics.own_time + std::min(took, now - counted);
-  statistics.latency_ns->record(static_cast<std::uint64_t>(took.as_nanoseconds()));
-  if (took >= server_.options.slow_log_from || took >= server_.options.latency_event_from) {
+  statistics.latency_ns->record(static_cast<std::uint64_t>(took.as_nanoseconds()), count);
+  return took;
+}
+
+void CommandPipeline::account(CommandId id, base::Instant started, std::string_view reply,
+                              const Slot* slot) {
+  server_.statistics.of(id).failed += server_.statistics.count_error(reply) ? 1 : 0;
+  if (const base::Duration took = count_calls(id, started, 1); is_slow(took)) {
     note_slow_command(server_, client_,
                       {.id = id,
                        .took = took,

@@ -47,6 +47,7 @@ class CommandPipeline {
   [[nodiscard]] std::size_t expected_reply_bytes() const {
     return (pipeline_.size() + 1) * largest_reply_;
   }
+  [[nodiscard]] std::size_t largest_reply() const { return largest_reply_; }
   // The current request has passed all checks.
   void note_accepted(CommandId id) { window_.on_command(id, request_.bytes.size()); }
 
@@ -58,6 +59,16 @@ class CommandPipeline {
     slot.protocol = client_.protocol;
     slot.is_silent = client_.is_silent();
     return slot;
+  }
+  // Fills in the slot's call without submitting it.
+  void prepare_call(Slot& slot, base::Buffer&& command, bool read_only) {
+    slot.command = std::move(command);
+    slot.read_only = read_only;
+    slot.consistency = client_.consistency;
+    slot.began = slot.started;
+    slot.is_followed = request_.has_more_input;
+    slot.deadline = slot.started + server_.options.call_deadline;
+    client_.note_last(slot.id, slot);
   }
   void submit(Slot& slot, std::string command, bool read_only) {
     submit(slot, base::Buffer::take(std::move(command)), read_only);
@@ -79,7 +90,13 @@ class CommandPipeline {
 
   // Updates the statistics for a finished command. `slot` is null for the current request.
   void account(CommandId id, base::Instant started, std::string_view reply, const Slot* slot);
+  // The part of account() that needs no reply, for `count` commands. Returns their latency.
+  base::Duration count_calls(CommandId id, base::Instant started, std::size_t count);
+  [[nodiscard]] bool is_slow(base::Duration took) const {
+    return took >= server_.options.slow_log_from || took >= server_.options.latency_event_from;
+  }
 
+  [[nodiscard]] bool has_session() const { return session_ != nullptr; }
   [[nodiscard]] router::Session& session() { return *session_; }
   // The client's interactive transaction if the command belongs to it, otherwise session().
   [[nodiscard]] router::Session& session_for(CommandId id);

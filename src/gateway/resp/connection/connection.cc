@@ -1,5 +1,6 @@
 #include "gateway/resp/connection/connection.h"
 
+#include "base/planted_bug.h"
 #include "gateway/resp/acl/authentication.h"
 #include "gateway/resp/connection/pause_check.h"
 #include "gateway/resp/pubsub/publishing.h"
@@ -65,9 +66,40 @@ void Connection::start() {
   socket_.start(*this);
 }
 
-void Connection::offer_scanner() {
+void Connection::offer_scanner(std::shared_ptr<const router::ShardBoundaries> boundaries) {
+  grouped_by_ = boundaries == nullptr ? 0 : boundaries->number;
   scanned_for_ = client_.database.keyspace;
-  socket_.scan_input(make_request_scanner(server_.options.connection.requests, scanned_for_));
+  socket_.scan_input(make_request_scanner(server_.options.connection.requests, scanned_for_,
+                                          std::move(boundaries)));
+}
+
+// Called after an input with this many commands.
+void Connection::update_scanner(std::uint64_t commands) {
+  if (scanned_for_ != client_.database.keyspace) [[unlikely]] {
+    offer_scanner();
+  }
+  if (is_scanned_ && commands >= kGroupedRequestsMin && client_.database.is_sharded()) {
+    if (grouped_ == nullptr) {
+      grouped_ = std::make_unique<GroupedPipeline>(context(), pipeline_);
+    }
+    auto boundaries = grouped_->boundaries_for_scanner();
+    if (grouped_by_ != (boundaries == nullptr ? 0 : boundaries->number)) {
+      offer_scanner(std::move(boundaries));
+    }
+  }
+}
+
+void Connection::on_notes(std::uint64_t position, base::ByteView notes) {
+  is_scanned_ = true;
+  prepared_.add(position, notes);
+  if (awaits_groups()) {
+    grouped_->back_off();
+  }
+}
+
+bool Connection::awaits_groups() const {
+  return grouped_ != nullptr && grouped_->is_running() &&
+         !planted(base::PlantedBug::router_group_overtaken);
 }
 
 // The scanner does not apply the stricter limits of an unauthenticated client.
@@ -91,6 +123,7 @@ std::size_t Connection::on_bytes(base::ByteView bytes) {
   client_.last_active = server_.executor.now();
   std::size_t used = 0;
   std::uint32_t taken = 0;
+  const std::uint64_t commands_before = client_.commands;
   bool has_memory = true;
   request_memory_ = 0;
   while (can_take()) {
@@ -119,12 +152,12 @@ std::size_t Connection::on_bytes(base::ByteView bytes) {
       break;
     }
     request_.bytes = base::ByteView(bytes.data() + used, request_.size());
-    used += request_.bytes.size();
-    request_.has_more_input = used < bytes.size();
+    request_.has_more_input = used + request_.bytes.size() < bytes.size();
     ++taken;
     if (!request_.arguments().empty()) {
       take_request(request_.arguments());
     }
+    used += request_.bytes.size();  // a grouped pipeline has extended the request
     request_.next();
   }
   if (client_.close_after_reply) {
@@ -134,9 +167,7 @@ std::size_t Connection::on_bytes(base::ByteView bytes) {
   }
   socket_.end_input(bytes.size() - used, client_.last_active);
   consumed_ += used;
-  if (scanned_for_ != client_.database.keyspace) [[unlikely]] {
-    offer_scanner();
-  }
+  update_scanner(client_.commands - commands_before);
   if (dispatcher_.has_refused() && !socket_.is_reading_stopped()) {
     // The last reply and the close are sent together, so the client sees the close before it
     // retries.
@@ -168,7 +199,8 @@ void Connection::send(base::ByteView bytes) {
 
 bool Connection::can_take() const {
   if (!socket_.is_open() || client_.close_after_reply || jobs_.is_running() ||
-      blocking_.is_blocked() || !pipeline_.has_room() || share_->waits() || has_long_get()) {
+      blocking_.is_blocked() || !pipeline_.has_room() || share_->waits() || has_long_get() ||
+      awaits_groups()) {
     return false;
   }
   const std::size_t output = socket_.pending_bytes() + pipeline_.output().size();
@@ -404,6 +436,9 @@ void Connection::give_up() {
   blocking_.cancel();
   jobs_.drop_long_reply();
   pipeline_.close_session();  // its calls end as cancelled
+  if (grouped_ != nullptr) {
+    grouped_->finish_answered();
+  }
   client_.open.reset();
   if (socket_.is_open() && jobs_.is_running()) {
     jobs_.abandon({base::ErrorCode::cancelled, "the node is shutting down"});

@@ -17,6 +17,7 @@
 #include "gateway/resp/connection/long_gets.h"
 #include "gateway/resp/connection/migration_retry.h"
 #include "gateway/resp/connection/push_sender.h"
+#include "gateway/resp/prepared/grouped_pipeline.h"
 #include "gateway/resp/psync/replicas.h"
 #include "port/network.h"
 
@@ -74,9 +75,7 @@ class Connection final : public port::StreamHandler,
   void send_invalidation(std::optional<base::ByteView> key) { tracker_.send_invalidation(key); }
 
   std::size_t on_bytes(base::ByteView bytes) override;
-  void on_notes(std::uint64_t position, base::ByteView notes) override {
-    prepared_.add(position, notes);
-  }
+  void on_notes(std::uint64_t position, base::ByteView notes) override;
   void on_drained() override;
   void on_closed(const base::Error& reason) override;
   void on_complete(Slot& slot, const base::Result<base::ByteView>& results) override;
@@ -86,6 +85,7 @@ class Connection final : public port::StreamHandler,
 
  private:
   void end_slot(Slot& slot) override;
+  [[nodiscard]] bool start_grouped(CommandId id) override { return grouped_->start(id); }
   void resume_job() override;
   void flush() override;
   void close_if_requested() override;
@@ -97,7 +97,9 @@ class Connection final : public port::StreamHandler,
   [[nodiscard]] bool can_take() const;
   [[nodiscard]] bool has_long_get() const { return long_gets_ != nullptr && long_gets_->is_busy(); }
   [[nodiscard]] bool take_long_get(Slot& slot, base::ByteView results);
-  void offer_scanner();
+  [[nodiscard]] bool awaits_groups() const;
+  void offer_scanner(std::shared_ptr<const router::ShardBoundaries> boundaries = {});
+  void update_scanner(std::uint64_t commands);
   [[nodiscard]] codec::RespRequestParser::Status read_request(base::ByteView bytes,
                                                               std::size_t offset);
   [[nodiscard]] bool reserve_request(std::size_t held);
@@ -121,13 +123,16 @@ class Connection final : public port::StreamHandler,
   PreparedRequests prepared_;
   std::uint64_t consumed_ = 0;      // the stream position of the presented input
   model::KeyspaceId scanned_for_;   // the keyspace of the latest scanner
+  std::uint64_t grouped_by_ = 0;    // the number of its ShardBoundaries, if any
+  bool is_scanned_ = false;         // the socket is on another reactor
   bool is_paused_ = false;          // the next request waits for the end of a pause
   std::size_t request_memory_ = 0;  // needed by a request that has not arrived completely
   base::Instant users_deadline_ = base::Instant::never();  // of a wait for the node's users
   // Each part refers only to members that are declared before it.
   CommandPipeline pipeline_;
-  std::optional<MemoryShare> share_;     // reset when the connection closes
-  std::unique_ptr<LongGets> long_gets_;  // null until needed, to keep idle connections small
+  std::optional<MemoryShare> share_;          // reset when the connection closes
+  std::unique_ptr<LongGets> long_gets_;       // null until needed, to keep idle connections small
+  std::unique_ptr<GroupedPipeline> grouped_;  // likewise
   JobRunner jobs_;
   BlockingState blocking_;
   PushSender pushes_;

@@ -8,7 +8,7 @@
 #include "gateway/resp/connection/client_socket.h"
 #include "gateway/resp/connection/client_state.h"
 #include "gateway/resp/connection/pipeline.h"
-#include "gateway/resp/connection/prepared_requests.h"
+#include "gateway/resp/prepared/prepared_requests.h"
 #include "gateway/resp/server/server_context.h"
 
 #include <memory>
@@ -32,6 +32,7 @@ struct CurrentRequest {
     if (is_prepared()) {
       prepared.spec = nullptr;
       prepared.command = {};
+      prepared.groups = {};
     }
   }
 
@@ -47,6 +48,8 @@ class ConnectionHost : public SlotOwner, public std::enable_shared_from_this<Con
  public:
   // The reply of the slot is written: sends the replies that are ready and continues reading.
   virtual void end_slot(Slot& slot) = 0;
+  // See GroupedPipeline::start().
+  [[nodiscard]] virtual bool start_grouped(CommandId id) = 0;
   // The call of the running job has completed.
   virtual void resume_job() = 0;
   // Passes the output to the stream. The connection may have ended afterwards.

@@ -416,6 +416,9 @@ void Dispatcher::execute_plan(const CommandSpec& spec, EncodeFunction encode, Ar
   }
   const base::Instant started = client_.last_active;  // when it was read
   if (is_encoded(spec, encode)) {
+    if (!request_.prepared.groups.empty() && host_.start_grouped(spec.id)) {
+      return;
+    }
     Slot& slot = pipeline_.begin_slot(spec.id);
     slot.render = Render::value;
     slot.operations = 1;

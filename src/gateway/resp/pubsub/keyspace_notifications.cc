@@ -103,8 +103,12 @@ void publish_event(Channels& channels, Audience audience, std::uint32_t database
   }
 }
 
+bool publishes_misses(const Channels& channels) {
+  return (wanted_kinds(channels.key_events()) & bit(EventKind::missed)) != 0;
+}
+
 void publish_missed_events(Channels& channels, std::uint32_t database, base::ByteView command) {
-  if ((wanted_kinds(channels.key_events()) & bit(EventKind::missed)) == 0) {
+  if (!publishes_misses(channels)) {
     return;
   }
   codec::CommandReader reader(command);

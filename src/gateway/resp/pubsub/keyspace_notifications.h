@@ -31,6 +31,7 @@ inline constexpr EventClasses kKeyeventChannel = 1U << 15U;  // E, __keyevent@N_
 enum class Audience : std::uint8_t { here, everywhere };
 void publish_event(Channels& channels, Audience audience, std::uint32_t database,
                    const kv::KeyEvent& event);
+[[nodiscard]] bool publishes_misses(const Channels& channels);
 // Publishes `keymiss` for a read command that asked for a string value and found no key.
 void publish_missed_events(Channels& channels, std::uint32_t database, base::ByteView command);
 

@@ -26,7 +26,8 @@ ClusterSession::~ClusterSession() {
 
 // For unsharded databases, the only overhead is one inspection of the command.
 void ClusterSession::submit(Call& call) {
-  const bool is_mixed = services_.context.has_keyspaces() && mixes_keyspaces(call.command.view());
+  const bool is_mixed = services_.context.has_keyspaces() && call.only_shard.is_none() &&
+                        mixes_keyspaces(call.command.view());
   if (held_.empty() && ((!is_mixed && !has_passed_mixed_) || may_pass(is_mixed))) [[likely]] {
     pass_on(call, is_mixed);
     return;

@@ -90,7 +90,8 @@ void OrderedSession::submit(Call& call) {
 
 OrderedSession::Phase OrderedSession::phase_of(const Call& call) {
   const base::ByteView command = call.command.view();
-  if (!uses_ordered_keyspace(context_.map(), command)) {
+  if (call.only_shard.is_none() ? !uses_ordered_keyspace(context_.map(), command)
+                                : !is_ordered(context_.map(), codec::first_keyspace(command))) {
     return {};
   }
   if (call.read_only) {
@@ -224,6 +225,7 @@ void OrderedSession::start_single(Call& call, base::Instant deadline) {
   proxy.single = &call;
   proxy.is_write_run = false;
   proxy.command = call.command;
+  proxy.only_shard = call.only_shard;
   proxy.read_only = call.read_only;
   proxy.consistency = call.consistency;
   proxy.deadline = deadline;
@@ -236,6 +238,7 @@ void OrderedSession::start_run(std::size_t length) {
   OSTRAKA_ASSERT(active_.empty() && length <= queue_.size(), "a run of writes is in flight alone");
   Proxy& proxy = take_proxy();
   proxy.single = nullptr;
+  proxy.only_shard = {};
   proxy.is_write_run =
       !codec::is_only(queue_.front().call->command.view(), codec::OpCode::run_script);
   proxy.read_only = false;

@@ -37,6 +37,7 @@ ShardedContext::ShardedContext(port::Executor& executor_ref, ShardRouters& route
 void ShardedContext::set_map(std::shared_ptr<ShardMap> now) {
   const std::shared_ptr<ShardMap> before = std::exchange(map_, std::move(now));
   routers.set_replica_map(*map_);
+  boundaries_.clear();  // a pipeline order may have changed
   if (!has_same_boundaries(*before, *map_)) {
     on_boundaries_changed(*before);
   }
@@ -59,10 +60,35 @@ void ShardedContext::patch_map(ShardMapPatch patch) {
 // `before` needs only the shards that may have ended.
 void ShardedContext::on_boundaries_changed(const ShardMap& before) {
   ++map_generation_;
+  boundaries_.clear();
   routers.set_map(before, *map_);
   if (!scheduled_sessions_.empty()) {
     schedule_pass();
   }
+}
+
+std::shared_ptr<const ShardBoundaries> ShardedContext::boundaries(model::KeyspaceId keyspace) {
+  if (const auto known = boundaries_.find(keyspace); known != boundaries_.end()) {
+    return known->second;
+  }
+  const model::KeyspaceRecord* const record = map_->keyspace(keyspace);
+  const std::span<const model::ShardRecord> shards = map_->shards(keyspace);
+  // With shared storage, a cached key must not wait for the object store because of another key.
+  if (record == nullptr || record->api == model::KeyspaceApi::etcd || shards.empty() ||
+      shards.size() > ShardBoundaries::kShardsMax || !record->store.empty()) {
+    return nullptr;
+  }
+  ShardBoundaries made{
+      .number = ++boundaries_made_,
+      .partition = record->partition,
+      .orders_writes = model::pipeline_order_of(*record) == model::PipelineOrder::connection};
+  for (const model::ShardRecord& shard : shards) {
+    if (!made.shards.empty()) {
+      made.split_points.push_back(shard.bounds.lower);
+    }
+    made.shards.push_back(shard.id);
+  }
+  return boundaries_[keyspace] = std::make_shared<const ShardBoundaries>(std::move(made));
 }
 
 void ShardedContext::stop() {

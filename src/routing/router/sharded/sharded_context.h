@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <vector>
 
@@ -37,6 +38,8 @@ class ShardedContext {
   [[nodiscard]] bool has_keyspaces() const { return !map_->directory().keyspaces.empty(); }
   // Incremented whenever keys may have moved to another shard.
   [[nodiscard]] std::uint64_t map_generation() const { return map_generation_; }
+  // See Router::boundaries().
+  [[nodiscard]] std::shared_ptr<const ShardBoundaries> boundaries(model::KeyspaceId keyspace);
   [[nodiscard]] bool stopped() const { return stopped_; }
   // Ends all calls.
   void stop();
@@ -64,6 +67,8 @@ class ShardedContext {
 
   std::shared_ptr<ShardMap> map_ = std::make_shared<ShardMap>();
   std::uint64_t map_generation_ = 1;
+  std::map<model::KeyspaceId, std::shared_ptr<const ShardBoundaries>> boundaries_;  // of `map_`
+  std::uint64_t boundaries_made_ = 0;
   bool stopped_ = false;
   std::vector<ShardedSession*> scheduled_sessions_;  // null: the session was destroyed
   bool is_pass_scheduled_ = false;

@@ -30,6 +30,16 @@ bool may_be_done(const base::Result<base::ByteView>& results) {
          base::certainty_of(results.error().code) == base::Certainty::indefinite;
 }
 
+base::Result<CommandRoute> route_of(ShardedContext& context, const Call& call) {
+  if (call.only_shard.is_none()) {
+    return context.finder.find(context.map(), call.command.view());
+  }
+  if (context.map().shard(call.only_shard) == nullptr) {
+    return base::fail(base::ErrorCode::stale_epoch);
+  }
+  return CommandRoute{.shard = call.only_shard};
+}
+
 // Follower reads are not atomic across shards anyway. They need a transaction only if one operation
 // uses several keys, or if a session must not see an effect without its cause.
 bool needs_transaction(const Call& call, const CommandRoute& route) {
@@ -166,8 +176,7 @@ bool ShardedSession::is_settled() const {
 
 void ShardedSession::start(RoutedCall& routed, bool in_turn) {
   routed.map_generation = context_.map_generation();
-  const base::Result<CommandRoute> route =
-      context_.finder.find(context_.map(), routed.call->command.view());
+  const base::Result<CommandRoute> route = route_of(context_, *routed.call);
   if (!route.has_value()) {
     fail(routed, route.error());
     return;
@@ -202,7 +211,7 @@ void ShardedSession::start(RoutedCall& routed, bool in_turn) {
 
 // The call could not be routed. If the error is retryable, the next map may locate its keys.
 void ShardedSession::fail(RoutedCall& routed, const base::Error& error) {
-  if (base::is_retryable(error.code)) {
+  if (base::is_retryable(error.code) && routed.call->only_shard.is_none()) {
     requeue(routed);
   } else {
     end(routed, error);
@@ -271,7 +280,10 @@ void ShardedSession::on_answer(ShardCall& part, const base::Result<base::ByteVie
     return;
   }
   routed.sent = false;
-  if (is_lock_conflict) {
+  if ((is_lock_conflict || is_requeued) && !routed.call->only_shard.is_none()) {
+    finish(routed,
+           base::fail(is_lock_conflict ? base::ErrorCode::conflict : base::ErrorCode::stale_epoch));
+  } else if (is_lock_conflict) {
     retry_after_conflict(routed);
   } else if (is_requeued) {
     requeue(routed);

@@ -16,11 +16,13 @@ constexpr const char* kAppendGetSetScript =
 }  // namespace
 
 ContentionWorkload::ContentionWorkload(World& world, CrossShardOptions options, std::uint32_t depth,
-                                       std::uint32_t flush_one_in, std::uint32_t scripts_percent)
+                                       std::uint32_t flush_one_in, std::uint32_t scripts_percent,
+                                       std::uint32_t bursts_percent)
     : CrossShardWorkload(world, "own", std::move(options)),
       depth_(depth),
       flush_one_in_(flush_one_in),
       scripts_percent_(scripts_percent),
+      bursts_percent_(bursts_percent),
       owners_(options_.clients + 1) {}
 
 ContentionWorkload::Key ContentionWorkload::key_of(std::size_t owner, std::size_t place) const {
@@ -33,7 +35,29 @@ void ContentionWorkload::act(std::size_t at) {
     return;
   }
   owners_[at].open = depth_;
-  trickle(at, depth_);
+  if (bursts_percent_ != 0 && prng_.chance(bursts_percent_, 100)) {
+    send_burst(at);
+  } else {
+    trickle(at, depth_);
+  }
+}
+
+// Only GETs or only SETs, which a node with several reactors groups by shard. Sometimes another
+// command follows before their replies.
+void ContentionWorkload::send_burst(std::size_t at) {
+  const bool writes = prng_.chance(1, 2);
+  if (prng_.chance(1, 6)) {
+    ++owners_[at].open;
+    const auto gap = base::Duration::microseconds(prng_.between(1, kRivalGapUsMax));
+    client(at).executor().run_at(world_.now() + gap, [this, at] { trickle(at, 1); });
+  }
+  for (std::uint32_t i = 0; i < depth_; ++i) {
+    const Key key = key_of(at, prng_.below(options_.keys));
+    const Command command =
+        writes ? Command{key.database, {"SET", key.name, std::to_string(++values_) + ","}}
+               : Command{key.database, {"GET", key.name}};
+    ask(at, command, [this, at, command](const Reply& reply) { on_reply(at, {command}, reply); });
+  }
 }
 
 void ContentionWorkload::claim(std::size_t at) {

@@ -18,7 +18,8 @@ namespace ostraka::sim::internal {
 class ContentionWorkload final : public CrossShardWorkload {
  public:
   ContentionWorkload(World& world, CrossShardOptions options, std::uint32_t depth,
-                     std::uint32_t flush_one_in, std::uint32_t scripts_percent);
+                     std::uint32_t flush_one_in, std::uint32_t scripts_percent,
+                     std::uint32_t bursts_percent);
 
  private:
   struct Owner {
@@ -33,6 +34,7 @@ class ContentionWorkload final : public CrossShardWorkload {
 
   [[nodiscard]] Key key_of(std::size_t owner, std::size_t place) const;
   void claim(std::size_t at);
+  void send_burst(std::size_t at);
   void trickle(std::size_t at, std::uint32_t left);
   void send_one(std::size_t at);
   // Each of `steps` is a GET, SET, APPEND or FLUSHDB. `reply` has a part for each step, unless a
@@ -44,6 +46,7 @@ class ContentionWorkload final : public CrossShardWorkload {
   const std::uint32_t depth_;
   const std::uint32_t flush_one_in_;
   const std::uint32_t scripts_percent_;
+  const std::uint32_t bursts_percent_;
   std::vector<Owner> owners_;  // by client; unused for rivals
   std::uint64_t values_ = 0;
 };

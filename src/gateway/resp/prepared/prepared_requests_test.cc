@@ -1,5 +1,5 @@
 // Requests that another reactor has prepared must behave exactly like requests parsed in place.
-#include "gateway/resp/connection/prepared_requests.h"
+#include "gateway/resp/prepared/prepared_requests.h"
 
 #include "base/prng.h"
 #include "gateway/resp/testing/test_world.h"

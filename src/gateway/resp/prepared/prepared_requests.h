@@ -6,6 +6,9 @@
 // connection uses a note only if its own next request starts at exactly that position, and parses
 // any request without a note itself. All checks of a command still run on the connection.
 //
+// A piece that consists only of plain GETs, or only of plain SETs, may instead get one note, which
+// also has its requests grouped by shard (grouped_pipeline.h).
+//
 // Threads: the scanner runs on any reactor, and PreparedRequests on the server's reactor.
 #pragma once
 
@@ -14,17 +17,20 @@
 #include "gateway/resp/command_table.h"
 #include "model/ids.h"
 #include "port/network.h"
+#include "routing/router/shard_boundaries.h"
 
 #include <cstddef>
 #include <cstdint>
 #include <list>
+#include <memory>
 #include <vector>
 
 namespace ostraka::gateway::resp {
 
-// Operations are encoded for `keyspace`.
-[[nodiscard]] port::InputScanner make_request_scanner(const codec::RespLimits& limits,
-                                                      model::KeyspaceId keyspace);
+// Operations are encoded for `keyspace`. Pipelines are grouped only if it has `boundaries`.
+[[nodiscard]] port::InputScanner make_request_scanner(
+    const codec::RespLimits& limits, model::KeyspaceId keyspace,
+    std::shared_ptr<const router::ShardBoundaries> boundaries = {});
 
 struct PreparedRequest {
   const CommandSpec* spec = nullptr;  // of the first argument; null: there is no such request
@@ -34,6 +40,8 @@ struct PreparedRequest {
   // Empty if the scanner has not encoded the request.
   base::Buffer command;
   model::KeyspaceId keyspace;
+  base::Buffer groups;         // the encoded ShardGroups of the pipeline that it begins, if any
+  std::size_t input_size = 0;  // of the presented input, from this request on
 };
 
 class PreparedRequests {
