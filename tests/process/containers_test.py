@@ -237,6 +237,10 @@ def check_values():
         done = subprocess.run(["helm", "template", CHART, *values], capture_output=True, text=True,
                               check=False)
         assert done.returncode != 0 and complaint in done.stderr, (values, done.stderr)
+    for value, automatic in (("replicas=3", ["cache", "block-cache"]), ("resources=null", []),
+                             ("extraArgs={--cache-mb=9}", ["block-cache"])):
+        text = run("helm", "template", CHART, *valid, f"--set={value}")
+        assert re.findall(r"- --([\w-]+)-mb=auto", text) == automatic, value
 
 
 def check_tls_ports():

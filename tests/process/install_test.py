@@ -61,7 +61,7 @@ def main():
         settings = only(root, "ostraka.toml").read_text()
         offered = "\n".join(line[1:] for line in settings.splitlines()
                             if line.startswith("#") and " = " in line and line[1] != " ")
-        keys = tomllib.loads(offered)
+        keys = {**tomllib.loads(offered), **tomllib.loads(settings)}
         known = run(program, "server", "--help").stdout
         assert keys and all(f"--{key}" in known for key in keys), keys
     print("ok")

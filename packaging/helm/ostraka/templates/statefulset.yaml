@@ -91,6 +91,14 @@ spec:
             - --redis=0.0.0.0:6379
             - --http=0.0.0.0:8379
             {{- end }}
+            {{- /* Without a limit, `auto` would follow the memory of the whole machine. */}}
+            {{- if dig "limits" "memory" "" (.Values.resources | default dict) }}
+            {{- range list "--cache-mb" "--block-cache-mb" }}
+            {{- if not (contains . (join " " $.Values.extraArgs)) }}
+            - {{ . }}=auto
+            {{- end }}
+            {{- end }}
+            {{- end }}
             {{- range .Values.extraArgs }}
             - {{ . | quote }}
             {{- end }}
