@@ -134,7 +134,7 @@ def incremental(args: argparse.Namespace, system: Any, folder: str) -> None:
 def measure(args: argparse.Namespace, folder: str) -> None:
     with shards.cluster(args) as system:
         if args.db != 0:
-            system.create_keyspace(args.db, 6, *shards.NEVER_CUT)
+            system.create_keyspace(args.db, 6)
         load(args, system, "--load", "--pipeline", 16)
         settle(system)
         if args.incremental:

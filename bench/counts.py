@@ -4,6 +4,7 @@ bench/README.md. The CPU times and rates need an idle machine; the counts vary l
 
   shards     SET on three nodes, in each of --shards
   pipelines  pipelined SET in six shards, with uniform and with zipfian keys
+  orders     pipelined SET with uniform keys in both pipeline orders, in each of --shards
   splits     the shards of a default keyspace after an even, saturating load
   large      GET of 100-byte keys from the page cache of a restarted node, at each of --data-mb
 
@@ -94,6 +95,16 @@ def measure_pipelines(args: argparse.Namespace) -> Iterator[Report]:
                    **count(system, DATABASE, args.seconds, *PIPELINED, "--distribution", keys)}
 
 
+def measure_orders(args: argparse.Namespace) -> Iterator[Report]:
+    for number in args.shards:
+        for order in ("connection", "per-key"):
+            with shards.cluster(args) as system:
+                system.create_keyspace(DATABASE, number, *shards.NEVER_CUT, "--pipeline-order",
+                                       order)
+                yield {"load": f"pipelined SET, {number} shards, {order}",
+                       **count(system, DATABASE, args.seconds, *PIPELINED)}
+
+
 def measure_splits(args: argparse.Namespace) -> Iterator[Report]:
     with shards.cluster(args) as system:
         system.create_keyspace(DATABASE, DEFAULT_SHARDS)
@@ -128,8 +139,8 @@ def measure_large(args: argparse.Namespace) -> Iterator[Report]:
             yield {"load": f"GET, {megabytes} MB", **row}
 
 
-CASES = {"shards": measure_shards, "pipelines": measure_pipelines, "splits": measure_splits,
-         "large": measure_large}
+CASES = {"shards": measure_shards, "pipelines": measure_pipelines, "orders": measure_orders,
+         "splits": measure_splits, "large": measure_large}
 
 
 def line_of(row: Report) -> str:
@@ -148,7 +159,7 @@ def main() -> None:
     parser.add_argument("--split-seconds", type=shards.above_zero(float), default=60,
                         help="duration of the load of `splits` (60)")
     parser.add_argument("--shards", type=shards.above_zero(int), nargs="+", default=[1, 6, 64],
-                        metavar="N", help="for `shards` (1 6 64)")
+                        metavar="N", help="for `shards` and `orders` (1 6 64)")
     parser.add_argument("--data-mb", type=shards.above_zero(int), nargs="+", default=[1000, 10_000],
                         metavar="MB", help="for `large`; must fit in the page cache (1000 10000)")
     parser.add_argument("--json", metavar="FILE", help="also write the rows to this file")

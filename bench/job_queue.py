@@ -145,7 +145,7 @@ def main() -> None:
     parser.add_argument("--data", metavar="FOLDER", help="on the disk that is to be measured")
     args = parser.parse_args()
     with shards.cluster(args) as system:
-        system.create_keyspace(shards.DATABASE, SHARDS, *shards.NEVER_CUT)
+        system.create_keyspace(shards.DATABASE, SHARDS)
         time.sleep(2)  # until each node's clients may select it
         for shape in args.shape or SHAPES:
             rounds = [[measure(system, database, shape, number, args.jobs)

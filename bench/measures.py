@@ -31,7 +31,7 @@ QUICK = dict(clusters=[(4, 4)], keys=5000, seconds=0.5, faults=2)
 @contextlib.contextmanager
 def loaded(args: argparse.Namespace, nodes: int, count: int) -> Iterator[Any]:
     with shards.cluster(args, nodes, flags=("--dead-after", str(DEAD_AFTER_SECONDS))) as system:
-        system.create_keyspace(DATABASE, count, *shards.NEVER_CUT)
+        system.create_keyspace(DATABASE, count)
         shards.end(shards.begin(system.ports, DATABASE, "--load", "--pipeline", 4, keys=args.keys))
         yield system
 

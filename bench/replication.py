@@ -29,7 +29,7 @@ ONE_SHARD = ("--partition", "slots", "--shards", "1")
 LEADERLESS = ("--replication", "leaderless")
 PRIMARY_BACKUP = ("--replication", "primary-backup", *ONE_SHARD)
 KEYSPACES = {
-    "consensus": shards.NEVER_CUT,  # else as it comes: two shards for each node
+    "consensus": (),  # two shards for each node
     "consensus-one-shard": (*ONE_SHARD, *shards.NEVER_CUT),
     "leaderless-1-1": (*LEADERLESS, "--read", "1", "--write", "1"),
     "leaderless-2-2": (*LEADERLESS, "--read", "2", "--write", "2"),

@@ -42,7 +42,7 @@ def timed(args: argparse.Namespace, system: Any, title: str, *words: object) -> 
 
 def create_keyspace(args: argparse.Namespace, system: Any) -> None:
     if args.db != 0:
-        system.create_keyspace(args.db, SHARDS, *shards.NEVER_CUT)
+        system.create_keyspace(args.db, SHARDS)
         time.sleep(1)  # until each node's clients may select it
 
 

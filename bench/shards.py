@@ -51,7 +51,7 @@ QUIESCE_SECONDS = 3
 # A client's cost is per system call, so it sends many small commands with each.
 CHEAP_CLIENT = ("--clients", 8, "--pipeline", 128, "--value-size", 16)
 REDIS_REQUESTS = 50_000  # for each of --seconds; redis-benchmark takes no duration
-QUICK = dict(seconds=0.3, rounds=1, keys=5000, shards=[6])
+QUICK = dict(seconds=0.3, rounds=1, keys=5000, shards=[6], reactors=[2])
 LOADS = {"GET, 1 client": ("--clients", 1, "--read-ratio", 1),
          "GET, 64 clients": ("--read-ratio", 1), "SET, 1 client": ("--clients", 1),
          "SET, 64 clients": ()}
@@ -148,10 +148,14 @@ def turn_lines(names: list[str], rounds: list[dict[str, Report]]) -> list[str]:
         is_known = "client_us" in rounds[0][name]
         return f" (client {median(name, 'client_us'):.1f})" if is_known else ""
 
+    def busiest(name: str) -> str:
+        is_known = "busiest" in rounds[0][name]
+        return f"; busiest thread {median(name, 'busiest'):.0%}" if is_known else ""
+
     return [f"  {name}: {median(name, 'rate'):,.0f}/s, p50 {median(name, 'p50_ms'):.2f} ms, "
             f"{median(name, 'cpu_us'):.1f} CPU-µs{client(name)}; rate against the first "
             f"{against_first(name, 'rate')}, p50 {against_first(name, 'p50_ms')}, "
-            f"CPU {against_first(name, 'cpu_us')}" for name in names]
+            f"CPU {against_first(name, 'cpu_us')}{busiest(name)}" for name in names]
 
 
 def in_turn(args: argparse.Namespace, title: str, ways: dict[str, Callable[[], Report]]) -> None:
@@ -269,13 +273,16 @@ def window(args: argparse.Namespace) -> None:
               f"{statistics.quantiles(missing_ms, n=100)[-1]:.1f}, longest {max(missing_ms):.1f}")
 
 
-def running_seconds(system: Any) -> list[float]:
-    """Of each node, finer than the ticks of cpu_seconds()."""
+def thread_seconds(pid: int) -> dict[str, float]:
+    """The CPU time of each thread, finer than the ticks of cpu_seconds()."""
     def of_thread(path: str) -> float:
         with open(path, encoding="ascii") as counters:
             return int(counters.read().split()[0]) / 1e9
-    return [sum(map(of_thread, glob.glob(f"/proc/{process.pid}/task/*/schedstat")))
-            for process in system.processes]
+    return {path: of_thread(path) for path in glob.glob(f"/proc/{pid}/task/*/schedstat")}
+
+
+def running_seconds(system: Any) -> list[float]:
+    return [sum(thread_seconds(process.pid).values()) for process in system.processes]
 
 
 def idle(args: argparse.Namespace) -> None:
@@ -371,22 +378,36 @@ def builds(args: argparse.Namespace) -> None:
             in_turn(args, f"SET in {count:,} shard(s), 64 clients at all nodes", ways)
 
 
+def with_busiest_thread(node: Any, load: Callable[[], Report]) -> Callable[[], Report]:
+    def run() -> Report:
+        pid = node.processes[0].pid
+        before, report = thread_seconds(pid), load()
+        used = [now - before.get(thread, 0) for thread, now in thread_seconds(pid).items()]
+        return {**report, "busiest": max(used) / sum(used)}
+    return run
+
+
 def reactors(args: argparse.Namespace) -> None:
-    """The pipeline order is per key, or each pipeline would be a transaction over all shards."""
+    def compare(title: str, *flags: object) -> None:
+        in_turn(args, title, {
+            f"{count} reactor(s)": with_busiest_thread(node, spread_load(args, node, node.ports,
+                                                                         *flags))
+            for count, node in nodes.items()})
+
     with contextlib.ExitStack() as stack:
         nodes = {}
-        for count in (1, args.reactors):
+        for count in (1, *args.reactors):
             nodes[count] = stack.enter_context(cluster(args, 1, flags=("--reactors", str(count))))
-            fill(args, nodes[count], max(REACTOR_SHARDS, args.reactors), "--pipeline-order",
-                 "per-key")
+            fill(args, nodes[count], max(REACTOR_SHARDS, *args.reactors))
             end(begin(nodes[count].ports, DATABASE, "--load", *CHEAP_CLIENT, keys=args.keys))
         for clients, flags in (("8 clients with 128 in flight each", CHEAP_CLIENT),
                                ("64 clients", ("--value-size", 16))):
             for title, reads in (("GET", 1), ("SET", 0)):
-                in_turn(args, f"{title}, {clients}", {
-                    f"{count} reactor(s)": spread_load(args, node, node.ports, "--read-ratio",
-                                                       reads, *flags)
-                    for count, node in nodes.items()})
+                compare(f"{title}, {clients}", "--read-ratio", reads, *flags)
+        for node in nodes.values():
+            reshape.Operator(node).order("keyspace", "alter", systems.KEYSPACE, "--pipeline-order",
+                                         "per-key")
+        compare("SET, 8 clients with 128 in flight each, pipeline order per-key", *CHEAP_CLIENT)
 
 
 def read_csv(text: str) -> Report:
@@ -395,11 +416,11 @@ def read_csv(text: str) -> Report:
 
 
 def redis_benchmark(args: argparse.Namespace, system: Any, database: int,
-                    test: str) -> Callable[[], Report]:
+                    test: str, depth: int) -> Callable[[], Report]:
     def run() -> Report:
         requests, before = int(REDIS_REQUESTS * args.seconds), sum(system.cpu_seconds())
         words = ("-h", "127.0.0.1", "-p", system.ports[system.leader()], "--dbnum", database, "-t",
-                 test, "-c", 64, "-d", 256, "-r", args.keys, "-n", requests, "--csv")
+                 test, "-c", 64, "-d", 256, "-r", args.keys, "-n", requests, "-P", depth, "--csv")
         done = subprocess.run([systems.peer_program("redis-benchmark"), *map(str, words)],
                               capture_output=True, text=True, check=False)
         if done.returncode != 0:  # it stops at the first error reply
@@ -419,7 +440,7 @@ def redis(args: argparse.Namespace) -> None:
         peer.start()
         stack.callback(peer.stop)
         nodes = stack.enter_context(cluster(args))
-        nodes.create_keyspace(DATABASE, 6, *NEVER_CUT)
+        nodes.create_keyspace(DATABASE, 6)
         targets = {peer.version(): (peer, 0), "database 0, at its leader": (nodes, 0),
                    "6 shards, at one node": (nodes, DATABASE)}
         for system, database in targets.values():
@@ -430,9 +451,9 @@ def redis(args: argparse.Namespace) -> None:
                     client.sendall(commands.encode("SELECT", database) +
                                    commands.encode("MSET", *pairs))
                     commands.expect(client, b"+OK\r\n+OK\r\n")
-        for test in ("set", "get"):
-            in_turn(args, f"{test.upper()}, 64 clients", {
-                name: redis_benchmark(args, system, database, test)
+        for test, depth in (("set", 1), ("get", 1), ("set", 16)):
+            in_turn(args, f"{test.upper()}, 64 clients with {depth} in flight each", {
+                name: redis_benchmark(args, system, database, test, depth)
                 for name, (system, database) in targets.items()})
 
 
@@ -453,13 +474,13 @@ def main() -> None:
                         help=f"cpu, builds, reactors, redis: the number of keys ({KEYS})")
     parser.add_argument("--shards", type=count, nargs="+", default=[6, 64, 1024],
                         help="cpu, builds: the shard counts to measure (6 64 1024)")
-    parser.add_argument("--reactors", type=count, default=2,
-                        help="reactors: the number to compare with one (2)")
+    parser.add_argument("--reactors", type=count, nargs="+", default=[2, 4],
+                        help="reactors: the numbers to compare with one (2 4)")
     add_common_options(parser)
     if parser.parse_args().quick:
         parser.set_defaults(**QUICK)
     args = parser.parse_args()
-    if args.reactors == 1:
+    if 1 in args.reactors:
         parser.error("--reactors must be at least 2")
     systems.use_programs(args)
     for name in args.figures:

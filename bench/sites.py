@@ -13,9 +13,9 @@ proxies that delay each direction by half of the round trip.
 import argparse
 import contextlib
 import socket
-import statistics
 import sys
 import time
+from collections.abc import Callable
 from typing import Any
 
 import figure_flags
@@ -87,14 +87,16 @@ class Sites(contextlib.ExitStack):
 
 def rate(args: argparse.Namespace, sites: Sites) -> None:
     sites.set_cut(True)
-    rates: dict[int, list[float]] = {CONSENSUS_DATABASE: [], shards.DATABASE: []}
-    for _ in range(args.rounds):
-        for database, measured in rates.items():
-            load = shards.begin(sites.systems["a"].ports, database, "--duration", args.seconds)
-            measured.append(shards.end(load)["throughput"])
+    system = sites.systems["a"]
+
+    def load(database: int, size: int) -> Callable[[], shards.Report]:
+        return lambda: shards.measure(system, lambda: [
+            shards.begin(system.ports, database, "--duration", args.seconds, "--value-size", size)])
+
+    for size in (16, 256):
+        shards.in_turn(args, f"SET of {size} bytes", {"consensus": load(CONSENSUS_DATABASE, size),
+                                                      "multi-leader": load(shards.DATABASE, size)})
     sites.set_cut(False)
-    consensus, shared = (statistics.median(measured) for measured in rates.values())
-    print(f"SET: {shared:,.0f}/s against {consensus:,.0f}/s, a ratio of {shared / consensus:.2f}")
 
 
 def lag(args: argparse.Namespace, sites: Sites) -> None:

@@ -36,6 +36,7 @@ MEBIBYTE = 1 << 20
 BLOCK_CACHE_MB = 64  # of the storage engine, beside --cache-mb
 PAGE_BYTES = 4096
 CLIENTS = 64
+CACHED_KEYS = 2000
 EVICT_SECONDS = 0.05
 PROBE_SECONDS = 0.001
 CACHED_SHARE_MAX = 0.1
@@ -187,6 +188,17 @@ def cold_line(row: Report) -> str:
             "{idle_p99_ms:.2f} ms").format(**row)
 
 
+def cold_against_cached(args: argparse.Namespace, system: Any, row: Report, seed: int) -> Report:
+    """A saturated reactor queues every read, so the p99 is also taken at half of the capacity."""
+    reads = ("--read-ratio", 1, "--duration", args.seconds, "--seed", seed)
+    load = begin(system, 0, key_count(args), *reads, "--rate", round(row["rate"] / 2))
+    half_ms = cached_p99_ms(system, 0.9 * args.seconds)
+    shards.end(load, finds_all=True)
+    cached = shards.measure(system, lambda: [begin(system, 0, CACHED_KEYS, *reads)], finds_all=True)
+    return {"half_ratio": half_ms / row["idle_p99_ms"],
+            "cpu_ratio": row["cpu_us"] / cached["cpu_us"]}
+
+
 def cold(args: argparse.Namespace) -> list[Report]:
     rounds = []
     with loaded(args) as system, without_page_cache(system.folder):
@@ -204,9 +216,12 @@ def cold(args: argparse.Namespace) -> list[Report]:
             busy_ms = cached_p99_ms(system, 0.85 * args.seconds)
             report = shards.end(load, finds_all=True)
             rounds.append(judge_cold(report, since(system, before), disk, idle_ms, busy_ms))
+            rounds[-1].update(cold_against_cached(args, system, rounds[-1], args.rounds + number))
             print(f"round {number}: {cold_line(rounds[-1])}", flush=True)
     medians = {name: statistics.median(row[name] for row in rounds) for name in rounds[0]}
     print(f"median: {cold_line(medians)}")
+    print("{cpu_ratio:.1f} times the CPU time of a cached GET; at half of that rate, a cached "
+          "key's p99 is {half_ratio:.1f} times its idle value".format(**medians))
     return rounds
 
 
@@ -217,7 +232,7 @@ def ycsb(args: argparse.Namespace) -> list[Report]:
         cuts = [f"k{keys * i // YCSB_SHARDS:015}" for i in range(1, YCSB_SHARDS)]
         operator = reshape.Operator(system)
         operator.order("keyspace", "create", systems.KEYSPACE, "--db", shards.DATABASE,
-                       "--partition", "range", *shards.NEVER_CUT, "--split-at", *cuts)
+                       "--partition", "range", "--split-at", *cuts)
         operator.wait(lambda: all(system.keyspace(i) for i in range(args.nodes)))
 
     with loaded(args, shards.DATABASE, create) as system, contextlib.ExitStack() as stack:

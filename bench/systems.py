@@ -371,7 +371,7 @@ class Sharded(Ostraka):
     replicated = has_leader = transfers = False  # the rows about one leader do not apply
 
     def set_up(self) -> None:
-        self.create_keyspace(DATABASE, 6, *NEVER_CUT)
+        self.create_keyspace(DATABASE, 6)
 
 
 class Etcd(System):
