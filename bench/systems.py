@@ -252,6 +252,11 @@ class System:
         return self._total(self.member_elections, max) if self.replicated else None
 
     def stop(self):
+        if "LLVM_PROFILE_FILE" in os.environ:  # a killed process would write no profile
+            for process in self.processes:
+                process.terminate()
+            for process in self.processes:
+                process.wait(START_SECONDS)
         for process in self.processes:
             process.kill()  # a stopped one as well
         for process in self.processes:
