@@ -371,7 +371,7 @@ class Zab(Ostraka):
 
 
 class Sharded(Ostraka):
-    settings = f"a keyspace of six shards, which are not split; {Ostraka.settings}, at all nodes"
+    settings = f"a keyspace of six shards; {Ostraka.settings}, at all nodes"
     load_flags = ("--db", str(DATABASE))
     replicated = has_leader = transfers = False  # the rows about one leader do not apply
 
