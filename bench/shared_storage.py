@@ -69,6 +69,7 @@ def cluster(args: argparse.Namespace, shard_count: int, *flags: str) -> Iterator
             admin(system, "store", "add", "cold", f"s3://{s3_server.BUCKET}/bench")
             system.create_keyspace(shards.DATABASE, shard_count, *shards.NEVER_CUT, *SHARED,
                                    "--replicas", str(args.nodes))
+            time.sleep(1)  # until each node's clients may select it
             yield system
 
 
