@@ -468,7 +468,8 @@ def main() -> None:
     parser.add_argument("figures", nargs="+", choices=FIGURES)
     parser.add_argument("--seconds", type=above_zero(float), default=2, help="of each load (2)")
     parser.add_argument("--rounds", type=count, default=5, help="in which loads take turns (5)")
-    parser.add_argument("--against", metavar="PROGRAM", action="append", type=os.path.abspath,
+    parser.add_argument("--against", metavar="PROGRAM", action="append",
+                        type=lambda path: os.path.abspath(path),
                         help="busy, builds: another build of `ostraka`; builds takes several")
     parser.add_argument("--keys", type=count, default=KEYS,
                         help=f"cpu, builds, reactors, redis: the number of keys ({KEYS})")
