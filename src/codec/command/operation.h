@@ -80,9 +80,14 @@ class CommandBuilder {
 // The keyspace of the first operation, in constant time. None if the command is empty.
 [[nodiscard]] model::KeyspaceId first_keyspace(base::ByteView command);
 
+// Judges by the command's first bytes.
+[[nodiscard]] constexpr bool has_one_operation(base::ByteView command) {
+  return command.size() > 1 && command[1] == 1;
+}
+
 // Whether the command consists of only this operation, judging by its first bytes.
 [[nodiscard]] constexpr bool is_only(base::ByteView command, OpCode code) {
-  return command.size() > 2 && command[1] == 1 &&
+  return command.size() > 2 && has_one_operation(command) &&
          static_cast<std::uint8_t>(command[2]) == static_cast<std::uint8_t>(code);
 }
 

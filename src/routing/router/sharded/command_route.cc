@@ -153,7 +153,7 @@ bool have_common_key(base::ByteView command, base::ByteView other) {
 }
 
 bool mixes_keyspaces(base::ByteView command) {
-  const bool is_one = command.size() > 1 && command[1] == 1;
+  const bool is_one = codec::has_one_operation(command);
   if (is_one && !codec::is_only(command, OpCode::copy) &&
       !codec::is_only(command, OpCode::run_script) &&
       !codec::is_only(command, OpCode::swap_keyspaces)) {

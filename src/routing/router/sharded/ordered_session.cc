@@ -29,8 +29,7 @@ bool uses_ordered_keyspace(const ShardMap& map, base::ByteView command) {
   if (is_ordered(map, codec::first_keyspace(command))) {
     return true;
   }
-  const bool has_one_operation = command.size() > 1 && command[1] == 1;
-  if (has_one_operation && !codec::is_only(command, codec::OpCode::copy) &&
+  if (codec::has_one_operation(command) && !codec::is_only(command, codec::OpCode::copy) &&
       !codec::is_only(command, codec::OpCode::swap_keyspaces)) {
     return false;
   }
