@@ -20,8 +20,7 @@ def main():
         single, uniform, zipfian, even, large = json.load(result)["rows"]
     assert single["entries"] < 0.4, f"the commands of several nodes do not share entries: {single}"
     assert zipfian["entries"] < 5 * uniform["entries"], f"pipelines abort each other: {zipfian}"
-    # Saturated nodes can still split a few shards. Splitting by --split-ops alone doubles them.
-    assert even["shards"] < 12, f"an even load has split all shards: {even}"
+    assert even["shards"] == 6, f"an even load has split shards: {even}"
     assert large["read_bytes"] < 30_000, f"a GET reads whole indexes: {large}"
     print("ok")
 

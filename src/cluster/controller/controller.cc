@@ -125,10 +125,18 @@ void Controller::work(const ReadDirectory& now) {
   carry_out(now, steps);
 }
 
+// Uses the latest reports instead of the averages. An average takes several seconds to follow a new
+// load or a split, and longer for some shards than for others, so even loads would seem uneven.
 void Controller::mark_hot_shards(placement::ClusterInfo& cluster_info) {
+  std::vector<double> loads;
+  loads.reserve(cluster_info.shards.size());
+  for (const placement::ShardInfo& shard : cluster_info.shards) {
+    const ShardReport* const report = report_of(shard.id);
+    loads.push_back(report == nullptr ? 0 : static_cast<double>(report->operations));
+  }
   const base::Instant now = parts_.executor.now();
   const std::map<model::ShardId, base::Instant> before = std::exchange(hot_since_, {});
-  for (const model::ShardId shard : placement::hot_shards(cluster_info, parts_.reactors)) {
+  for (const model::ShardId shard : placement::hot_shards(cluster_info, loads, parts_.reactors)) {
     const auto known = before.find(shard);
     hot_since_[shard] = known == before.end() ? now : known->second;
   }

@@ -1,4 +1,5 @@
 // Which shards a split by load would help.
+#include "base/assert.h"
 #include "cluster/placement/internal/cluster_model.h"
 #include "cluster/placement/placement.h"
 
@@ -13,8 +14,6 @@ namespace {
 // fluctuations, and the effect of a few popular keys.
 constexpr double kHotFactor = 1.25;
 
-double operations_of(const ShardInfo& shard) { return shard.reads + shard.writes; }
-
 std::size_t count_leading_nodes(Cluster& cluster, const Policy& policy) {
   return static_cast<std::size_t>(
       std::ranges::count_if(cluster.places(), [&](const NodeLoad& node) {
@@ -24,10 +23,12 @@ std::size_t count_leading_nodes(Cluster& cluster, const Policy& policy) {
 
 }  // namespace
 
-std::vector<model::ShardId> hot_shards(const ClusterInfo& cluster_info, std::size_t reactors) {
+std::vector<model::ShardId> hot_shards(const ClusterInfo& cluster_info,
+                                       std::span<const double> loads, std::size_t reactors) {
+  OSTRAKA_ASSERT(loads.size() == cluster_info.shards.size(), "one load for each shard");
   std::map<model::KeyspaceId, double> totals;
-  for (const ShardInfo& shard : cluster_info.shards) {
-    totals[shard.keyspace] += operations_of(shard);
+  for (std::size_t i = 0; i < loads.size(); ++i) {
+    totals[cluster_info.shards[i].keyspace] += loads[i];
   }
   // The main reactor runs shards only if it is the only one.
   const std::size_t shards_per_node = std::max(kShardsPerNode + 1, reactors) - 1;
@@ -44,9 +45,10 @@ std::vector<model::ShardId> hot_shards(const ClusterInfo& cluster_info, std::siz
     const std::size_t nodes = count_leading_nodes(*cluster, *cluster->policy_of(keyspace.id));
     const double share = totals[keyspace.id] /
                          static_cast<double>(std::max<std::size_t>(nodes, 1) * shards_per_node);
-    for (const ShardInfo& shard : cluster_info.shards) {
+    for (std::size_t i = 0; i < loads.size(); ++i) {
+      const ShardInfo& shard = cluster_info.shards[i];
       if (shard.keyspace == keyspace.id && !shard.changing &&
-          operations_of(shard) > std::max(limit, kHotFactor * share)) {
+          loads[i] > std::max(limit, kHotFactor * share)) {
         hot.push_back(shard.id);
       }
     }

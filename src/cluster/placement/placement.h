@@ -16,6 +16,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -72,8 +73,10 @@ struct Plan {
 // The shards that a split by load would help: those above their keyspace's `split_ops` that have
 // clearly more than an even share of its load. A share is for one reactor of a node that may lead
 // them, with at least kShardsPerNode shares per node. More shards would only take more log entries.
-// Excludes shards that are changing, whose load is being measured anew.
+// Excludes shards that are changing, whose load is being measured anew. `loads` has the operations
+// per second of each shard in `cluster_info`.
 [[nodiscard]] std::vector<model::ShardId> hot_shards(const ClusterInfo& cluster_info,
+                                                     std::span<const double> loads,
                                                      std::size_t reactors);
 
 // Chooses the founders of new shards, spread over the nodes; the first in each list leads. With too

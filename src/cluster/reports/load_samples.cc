@@ -34,6 +34,14 @@ std::optional<std::string> most_even_cut(const std::vector<base::ByteView>& held
 
 }  // namespace
 
+// Takes one key of each interval, at a varying position. With a fixed position, a client that
+// repeats a pipeline of 2, 4 or 16 keys would seem to use only one of them.
+bool LoadSample::is_next_sampled() {
+  constexpr std::uint64_t kGoldenRatio = 0x9e37'79b9'7f4a'7c15;  // Fibonacci hashing
+  const std::uint64_t position = (seen_ / kSampleInterval * kGoldenRatio) >> 32;
+  return seen_++ % kSampleInterval == position % kSampleInterval;
+}
+
 void LoadSample::take(base::ByteView command, model::Partition partition) {
   codec::CommandReader reader(command);
   codec::Operation operation;
@@ -56,8 +64,7 @@ void LoadSample::keep(base::ByteView key, model::Partition partition) {
 
 void LoadSample::note(base::ByteView command, model::Partition partition) {
   std::uint64_t keys = 0;
-  const bool has_one_operation = command.size() > 1 && command[1] == 1;
-  if (!has_one_operation) {
+  if (!codec::has_one_operation(command)) {
     codec::CommandReader reader(command);
     for (codec::Operation operation; reader.next(operation).value_or(false);) {
       // Transaction steps and resharding traffic do not count as client load.
@@ -67,14 +74,14 @@ void LoadSample::note(base::ByteView command, model::Partition partition) {
         continue;
       }
       ++keys;
-      if (++seen_ % kSampleInterval == 0) {
+      if (is_next_sampled()) {
         keep(operation.key, partition);
       }
     }
   }
   if (keys > 0) {
     extra_keys_ += keys - 1;
-  } else if (++seen_ % kSampleInterval == 0) {
+  } else if (is_next_sampled()) {
     take(command, partition);
   }
 }

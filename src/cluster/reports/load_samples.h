@@ -1,7 +1,7 @@
 // Samples the keys that are read and written in the shards led by this node, to choose split points
 // for busy shards.
 //
-// Costs a counter increment per key, and decodes one in 64 of the commands with one operation.
+// Costs a few instructions per key, and decodes one in 64 of the commands with one operation.
 // Threads: one reactor. Memory: a few kilobytes per busy shard.
 #pragma once
 
@@ -52,6 +52,7 @@ class LoadSample {
   static constexpr std::uint64_t kSampleInterval = 64;
   static constexpr std::size_t kSamplesMax = 128;
 
+  [[nodiscard]] bool is_next_sampled();
   void take(base::ByteView command, model::Partition partition);
   void keep(base::ByteView key, model::Partition partition);
   // Sorted; empty while there are too few samples.

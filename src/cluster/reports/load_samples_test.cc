@@ -6,6 +6,7 @@
 
 #include <gtest/gtest.h>
 
+#include <optional>
 #include <string>
 
 namespace ostraka::cluster {
@@ -37,6 +38,20 @@ TEST(LoadSample, HalvesTheLoadAndNotTheKeys) {
   EXPECT_EQ(sample.middle(all(Partition::range)), "x4");
 }
 
+TEST(LoadSample, SeesEveryKeyOfAClientThatRepeatsAPipeline) {
+  codec::CommandBuilder builder;
+  for (const char* key : {"a", "b", "c", "d"}) {
+    builder.add({.code = codec::OpCode::get, .keyspace = model::kPartitionedFirst, .key = key});
+  }
+  const std::string pipeline = builder.take();
+  LoadSample sample;
+  for (int i = 0; i < 4000; ++i) {
+    sample.note(pipeline, Partition::range);
+  }
+  EXPECT_EQ(sample.hot_key(all(Partition::range)), std::nullopt);
+  EXPECT_EQ(sample.middle(all(Partition::range)), "c");
+}
+
 TEST(LoadSample, CountsEveryKeyOfARunOfWrites) {
   codec::CommandBuilder builder;
   builder.add({.code = codec::OpCode::prepare, .keyspace = model::kPartitionedFirst});
@@ -51,6 +66,17 @@ TEST(LoadSample, CountsEveryKeyOfARunOfWrites) {
   EXPECT_EQ(sample.hot_key(all(Partition::range)), "hot");
   EXPECT_EQ(sample.take_extra_key_count(), 4000U);
   EXPECT_EQ(sample.take_extra_key_count(), 0U);
+}
+
+TEST(LoadSample, CountsEveryKeyOfARead) {
+  codec::CommandBuilder builder;
+  for (const char* key : {"a", "b", "c"}) {
+    builder.add({.code = codec::OpCode::get, .keyspace = model::kPartitionedFirst, .key = key});
+  }
+  LoadSample sample;
+  sample.note(builder.take(), Partition::range);
+  ask(sample, "a", Partition::range, 1);
+  EXPECT_EQ(sample.take_extra_key_count(), 2U);
 }
 
 TEST(LoadSample, SeesTheKeyAfterTheRoutersPrefix) {
