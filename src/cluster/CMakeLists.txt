@@ -183,6 +183,7 @@ ostraka_module(
     membership/removal_guard.h
     membership/replacement_guard.h
   TESTS
+    agent/lost_write_report_test.cc
     agent/replica_retention_test.cc
     consistency/check_verdict_test.cc
     controller/lost_shards_test.cc

@@ -4,6 +4,11 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <vector>
+
 namespace ostraka::node::testing {
 namespace {
 
@@ -53,9 +58,9 @@ class StoreRecovery : public StoresWorld {
     ASSERT_TRUE(gaps_.deferred.empty());
     wait(5);
   }
-  Objects::node_type take_table_of_key0() {
+  Objects::node_type take_table_of(const char* key) {
     return old_->objects().extract(std::ranges::find_if(
-        old_->objects(), [](const auto& object) { return object.second.contains("key0"); }));
+        old_->objects(), [key](const auto& object) { return object.second.contains(key); }));
   }
   // Older releases refuse any directory that has this file.
   bool bars_older_releases(std::size_t index) {
@@ -120,7 +125,7 @@ TEST_F(StoreRecovery, AnOlderContributionDoesNotReplaceAWaitingReplica) {
 TEST_F(StoreRecovery, NoWriteIsLostIfAMissingTableReturns) {
   write_log_tails();
   crash_all();
-  auto table = take_table_of_key0();
+  auto table = take_table_of("key0");
   ASSERT_NO_FATAL_FAILURE(recover_and_boot(0));
   expect_all(kLocal, 0, 1);
   wait(5);
@@ -133,12 +138,55 @@ TEST_F(StoreRecovery, TheOperatorCanGiveUpTheWritesToALostTable) {
   write_log_tails();
   const std::string shard = shared_shard();
   crash_all();
-  take_table_of_key0();
+  take_table_of("key0");
   ASSERT_NO_FATAL_FAILURE(recover_and_boot(0));
   wait(5);
   order("shard/recover", R"({"skip_unreadable":[)" + shard + "]}");
   expect_all(kShared, 0, 2, /*first=*/1);
   EXPECT_EQ(add(0, kShared, "key0", 0), std::nullopt) << "an error, and not a missing key";
+}
+
+TEST_F(StoreRecovery, SkippingAWriteKeepsTheWritesOfOtherNodesInItsEntry) {
+  boot_cluster(3);
+  create_shared(0);
+  const model::ShardId shard = std::ranges::max(pieces(0));
+  const auto count_entries = [&] {
+    return machines_[0]->node->store()->find(shard)->counters().entries_applied;
+  };
+  for (std::size_t node = 0; node < 3; ++node) {
+    ASSERT_EQ(add(node, kShared, "session", 0), 0);
+  }
+  scheduler_.run_until(scheduler_.now() + Duration::milliseconds(100));
+  const std::uint64_t entries = count_entries();
+  std::vector<std::unique_ptr<router::Session>> sessions;
+  std::vector<std::unique_ptr<IncrementCall>> calls;
+  const auto submit = [&](std::size_t node, const std::string& key) {
+    router::Router& router = *machines_[node]->node->router();
+    calls.push_back(increment(*sessions.emplace_back(router.open_session()), *machines_[node], key,
+                              1, router.database(kShared)->keyspace));
+  };
+  for (std::size_t i = 0; i < kKeys; ++i) {
+    submit(i % 3, "key" + std::to_string(i));
+    // The leader has more writes in flight than arrive, so the forwarded writes wait for one entry.
+    for (std::size_t node = 0; node < 3; ++node) {
+      if (machines_[node]->node->store()->find(shard)->leads()) {
+        submit(node, "session");
+      }
+    }
+  }
+  ASSERT_TRUE(run_until(
+      [&] { return std::ranges::all_of(calls, [](const auto& call) { return call->ok; }); }));
+  ASSERT_LT(count_entries() - entries, 3U) << "two nodes share an entry";
+  scheduler_.run_until(scheduler_.now() + Duration::milliseconds(50));
+  sessions.clear();
+  crash_all();
+  for (const char* key : {"key0", "key1", "key2"}) {
+    take_table_of(key);
+  }
+  ASSERT_NO_FATAL_FAILURE(recover_and_boot(0));
+  wait(5);
+  order("shard/recover", R"({"skip_unreadable":[)" + std::to_string(shard.value()) + "]}");
+  expect_all(kShared, 0, 2, /*first=*/3);
 }
 
 // n1 restarts during the outage, so it stores the later entries without applying them.
@@ -234,7 +282,7 @@ TEST_F(StoreRecovery, ShardRecoverContinuesWhenAMissingTableReturns) {
   remove(2);
   remove(1);
   crash_all();
-  auto table = take_table_of_key0();
+  auto table = take_table_of("key0");
   boot(0);
   wait(5);
   order("shard/recover", R"({"recover":true,"force":true})");
