@@ -11,7 +11,9 @@ bench/README.md. The CPU times and rates need an idle machine; the counts vary l
 Exit codes: 0 done, 1 a measurement is void or failed, 2 usage.
 """
 import argparse
+import contextlib
 import glob
+import mmap
 import re
 import signal
 import subprocess
@@ -35,6 +37,8 @@ DEFAULT_SHARDS = 6
 PIPELINED = ("--clients", 18, "--pipeline", 16)
 LONG_KEY = "k" * 84 + "__key__"
 LARGE_VALUE_BYTES = 1000
+FETCHES_MAX = 0.05
+MAP_LOCKED = 0x2000  # Linux; the module mmap does not name it
 QUICK = dict(seconds=1, split_seconds=5, shards=[6], data_mb=[60])
 
 
@@ -112,11 +116,19 @@ def measure_splits(args: argparse.Namespace) -> Iterator[Report]:
                **count(system, DATABASE, args.split_seconds, *PIPELINED, "--read-ratio", 1)}
 
 
-def fill_page_cache(folder: str) -> None:
-    for path in glob.glob(f"{folder}/d1/engine/*.sst"):
-        with open(path, "rb") as table:
-            while table.read(1 << 20):
-                pass
+@contextlib.contextmanager
+def tables_in_page_cache(folder: str) -> Iterator[None]:
+    """Locks the pages if it may, because some virtual machines drop unused pages within seconds."""
+    with contextlib.ExitStack() as maps:
+        for path in glob.glob(f"{folder}/d1/engine/*.sst"):
+            with open(path, "rb") as table:
+                try:
+                    maps.enter_context(mmap.mmap(table.fileno(), 0, mmap.MAP_SHARED | MAP_LOCKED,
+                                                 mmap.PROT_READ))
+                except OSError:
+                    while table.read(1 << 20):
+                        pass
+        yield
 
 
 def measure_large(args: argparse.Namespace) -> Iterator[Report]:
@@ -131,9 +143,11 @@ def measure_large(args: argparse.Namespace) -> Iterator[Report]:
             if not args.quick:
                 system.rest()
             system.end(0, signal.SIGTERM)
-            fill_page_cache(system.folder)
-            system.restart(0)
-            row = count(system, 0, args.seconds, "--command", f"GET {LONG_KEY}", keys=keys)
+            with tables_in_page_cache(system.folder):
+                system.restart(0)
+                row = count(system, 0, args.seconds, "--command", f"GET {LONG_KEY}", keys=keys)
+            if row["fetches"] > FETCHES_MAX and not args.quick:
+                sys.exit(f"VOID: {row['fetches']:.0%} of the reads missed the page cache")
             if row["read_bytes"] < LARGE_VALUE_BYTES / 4:
                 sys.exit(f"VOID: a GET read only {row['read_bytes']:.0f} bytes from the tables")
             yield {"load": f"GET, {megabytes} MB", **row}

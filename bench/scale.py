@@ -11,9 +11,11 @@ Exit codes: 0 done, 1 a measurement is void or failed, 2 usage.
 import argparse
 import collections
 import contextlib
+import itertools
 import os
 import pathlib
 import statistics
+import subprocess
 import sys
 import tempfile
 import time
@@ -109,15 +111,17 @@ class Cluster:
     """A filled cluster under its quotas. `clients` has, for each of its TITLES, the ports, the
     database and the flags of a load."""
 
+    numbers = itertools.count()
+
     def __init__(self, stack: contextlib.ExitStack, args: argparse.Namespace, nodes: int,
                  is_redis: bool) -> None:
         self.args, self.nodes, self.is_redis = args, nodes, is_redis
         self.keys = args.keys_per_node * nodes
-        self.quotas = [stack.enter_context(Quota(f"{is_redis:d}-{nodes}-{i}", args))
-                       for i in range(nodes)]
+        self.quotas = [stack.enter_context(Quota(str(next(self.numbers)), args))
+                       for _ in range(nodes)]
         self.clients: dict[str, tuple[list[int], int, tuple[str, ...]]] = {}
         self.system: Any = self.start_redis(stack) if is_redis else self.start_ostraka(stack)
-        self.run(next(iter(self.clients)), "--load")
+        shards.end(self.begin(next(iter(self.clients)), nodes, "--load"))
         for i, quota in enumerate(self.quotas):
             quota.limit([process.pid for process in self.system.processes[i::nodes]])
 
@@ -143,11 +147,17 @@ class Cluster:
         self.clients["ostraka"] = (direct, 0, ("--cluster",))
         return system
 
-    def run(self, name: str, *flags: object) -> Report:
+    def begin(self, name: str, nodes: int, *flags: object) -> subprocess.Popen[str]:
+        """One program with the clients of that many nodes."""
         ports, database, routing = self.clients[name]
-        clients = self.args.clients_per_node * self.nodes
-        return shards.end(shards.begin(ports, database, "--clients", clients, *routing, *flags,
-                                       keys=self.keys), finds_all=True)
+        clients = self.args.clients_per_node * nodes
+        return shards.begin(ports, database, "--clients", clients, *routing, *flags, keys=self.keys)
+
+    def begin_load(self, name: str, load: str) -> list[subprocess.Popen[str]]:
+        """A larger cluster gets more client programs, because one would delay its own clients."""
+        programs = self.nodes // min(self.args.nodes)
+        return [self.begin(name, len(range(i, self.nodes, programs)), "--seed", i + 1, "--duration",
+                           self.args.seconds, "--read-ratio", LOADS[load]) for i in range(programs)]
 
     def totals(self) -> dict[str, float]:
         own = ({"cpu_us": sum(self.system.cpu_seconds()) * 1e6} if self.is_redis
@@ -161,29 +171,44 @@ class Cluster:
                     if "role:master" in self.system.ask(i, "INFO replication")}
         return {(shard["id"], shard["leader"]) for shard in reshape.Operator(self.system).shards()}
 
-    def measure(self, name: str, load: str) -> Report:
+    def measure(self, name: str, load: str, neighbours: list["Cluster"]) -> Report:
+        """The neighbours get the same load meanwhile."""
         leaders, before = self.leaders(), self.totals()
-        report = self.run(name, "--duration", self.args.seconds, "--read-ratio", LOADS[load])
+        own = self.begin_load(name, load)
+        others = [each for cluster in neighbours for each in cluster.begin_load(name, load)]
+        reports = [shards.end(each, finds_all=True) for each in own + others][:len(own)]
         used = {field: value - before[field] for field, value in self.totals().items()}
-        quota_us = report["seconds"] * 1e6 * self.args.quota * self.nodes
-        return {"system": name, "load": load, "nodes": self.nodes, "rate": report["throughput"],
+        quota_us = reports[0]["seconds"] * 1e6 * self.args.quota * self.nodes
+        operations = sum(report["operations"] for report in reports)
+        return {"system": name, "load": load, "nodes": self.nodes,
+                "rate": sum(report["throughput"] for report in reports),
                 "quota_used": used["cpu_us"] / quota_us,
                 "new_leaders": len(self.leaders() - leaders),
                 "throttled": used["nr_throttled"] / max(used["nr_periods"], 1),
-                "client_cores": report["throughput"] * report["client_cpu_us_per_op"] / 1e6,
-                **{field: used[field] / report["operations"]
+                "client_cores": sum(report["throughput"] * report["client_cpu_us_per_op"]
+                                    for report in reports) / 1e6,
+                **{field: used[field] / operations
                    for field in ("cpu_us", "entries", "packets") if field in used}}
 
 
 def measure(args: argparse.Namespace, is_redis: bool) -> Iterator[Report]:
-    """All sizes run at the same time and take turns, because the machine's speed drifts."""
+    """All sizes run at the same time and take turns, because the machine's speed drifts. A node
+    is slower when more processes share its core's caches, so further clusters of the smallest size
+    keep the number of busy nodes equal."""
+    def count_neighbours(nodes: int) -> int:
+        return int(max(args.nodes) - nodes) // int(min(args.nodes))
+
     with contextlib.ExitStack() as stack:
         clusters = [Cluster(stack, args, nodes, is_redis) for nodes in args.nodes]
+        neighbours = [Cluster(stack, args, min(args.nodes), is_redis)
+                      for _ in range(count_neighbours(min(args.nodes)))]
         for number in range(args.rounds):
             print(f"round {number + 1} of {args.rounds}", file=sys.stderr, flush=True)
             for name in (name for name in clusters[0].clients if name in args.systems):
                 for load in LOADS:
-                    yield from (cluster.measure(name, load) for cluster in clusters)
+                    for cluster in clusters:
+                        yield cluster.measure(name, load,
+                                              neighbours[:count_neighbours(cluster.nodes)])
 
 
 def summarize(rows: list[Report]) -> list[Report]:
