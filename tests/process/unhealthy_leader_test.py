@@ -127,6 +127,10 @@ def rot(cluster):
     path = flip_in_largest_table(victim)
     victim.start()
     cluster.wait_until_whole()
+    # After a stall of the machine's disk, no node would be fit to take over from the victim.
+    wait_until(lambda: all(each["disk"] == "ok" for node in cluster.nodes
+                           for each in node.status()["nodes"] if each["name"] == node.name),
+               "no disk is slow")
     cluster.nodes[0].post("/admin/leader/transfer", {"to": victim.name})
     check(victim, expected)
     wait_until(lambda: "ostraka_data_replaced_total 1" in victim.get("/metrics")[1],
