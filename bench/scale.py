@@ -111,13 +111,13 @@ class Cluster:
     """A filled cluster under its quotas. `clients` has, for each of its TITLES, the ports, the
     database and the flags of a load."""
 
-    numbers = itertools.count()
+    cgroup_ids = itertools.count()  # shared by all clusters, whose cgroups need distinct names
 
     def __init__(self, stack: contextlib.ExitStack, args: argparse.Namespace, nodes: int,
                  is_redis: bool) -> None:
         self.args, self.nodes, self.is_redis = args, nodes, is_redis
         self.keys = args.keys_per_node * nodes
-        self.quotas = [stack.enter_context(Quota(str(next(self.numbers)), args))
+        self.quotas = [stack.enter_context(Quota(str(next(self.cgroup_ids)), args))
                        for _ in range(nodes)]
         self.clients: dict[str, tuple[list[int], int, tuple[str, ...]]] = {}
         self.system: Any = self.start_redis(stack) if is_redis else self.start_ostraka(stack)
@@ -156,8 +156,10 @@ class Cluster:
     def begin_load(self, name: str, load: str) -> list[subprocess.Popen[str]]:
         """A larger cluster gets more client programs, because one would delay its own clients."""
         programs = self.nodes // min(self.args.nodes)
-        return [self.begin(name, len(range(i, self.nodes, programs)), "--seed", i + 1, "--duration",
-                           self.args.seconds, "--read-ratio", LOADS[load]) for i in range(programs)]
+        nodes_per_program = [(self.nodes + i) // programs for i in range(programs)]
+        return [self.begin(name, nodes, "--seed", seed, "--duration", self.args.seconds,
+                           "--read-ratio", LOADS[load])
+                for seed, nodes in enumerate(nodes_per_program, 1)]
 
     def totals(self) -> dict[str, float]:
         own = ({"cpu_us": sum(self.system.cpu_seconds()) * 1e6} if self.is_redis
