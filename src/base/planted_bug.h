@@ -163,6 +163,8 @@
   X(standby, coalesces_changes, "a standby records only the last change of a key in each batch")   \
   X(store, recovers_checkpoint_only, "an unsafe recovery drops the log after the checkpoint")      \
   X(kv, restores_newest, "a restore to an earlier time returns the newest version of a key")       \
+  X(appointed, rules_recorded_early, "stronger rules are recorded before a backup has caught up")  \
+  X(node, opens_undrained, "a migration's target opens before the last source shard is drained")   \
   X(sim, seed_by_address, "runs of one seed differ from process to process")                       \
   X(sim, next_version, "no bug: a node of the next version, with an entry type that others lack")
 

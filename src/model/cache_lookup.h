@@ -12,7 +12,7 @@
 namespace ostraka::model {
 
 // Databases 0 to 15 keep their limit when they are resharded. Any other limit belongs to the
-// keyspace, whose ID is never reused, so a new keyspace cannot inherit it.
+// keyspace's origin, whose ID is never reused, so a new keyspace cannot inherit it.
 inline constexpr std::uint32_t kDatabasesWithOwnLimit = 16;
 
 [[nodiscard]] constexpr CacheId cache_id_of_database(std::uint32_t database) {
@@ -20,14 +20,16 @@ inline constexpr std::uint32_t kDatabasesWithOwnLimit = 16;
 }
 
 [[nodiscard]] inline CacheId cache_id_of(const KeyspaceRecord& keyspace) {
-  return keyspace.database < kDatabasesWithOwnLimit ? cache_id_of_database(keyspace.database)
-                                                    : CacheId{keyspace.id};
+  const std::uint32_t database = database_of(keyspace);
+  return database < kDatabasesWithOwnLimit ? cache_id_of_database(database)
+                                           : CacheId{origin_of(keyspace)};
 }
 
 // The keyspace that holds or is receiving the database. Null: it is unsharded, or was dropped.
 [[nodiscard]] inline const KeyspaceRecord* keyspace_of(const Directory& directory, CacheId id) {
-  const auto found = std::ranges::find_if(
-      directory.keyspaces, [id](const KeyspaceRecord& each) { return cache_id_of(each) == id; });
+  const auto found = std::ranges::find_if(directory.keyspaces, [id](const KeyspaceRecord& each) {
+    return cache_id_of(each) == id && !is_hidden(each);
+  });
   return found == directory.keyspaces.end() ? nullptr : &*found;
 }
 

@@ -99,6 +99,8 @@ inline constexpr ClusterVersion kClusterVersionSections{6};
 inline constexpr ClusterVersion kClusterVersionHeartbeatPauses{6};
 // Only the first part of a parallel commit lists all keys.
 inline constexpr ClusterVersion kClusterVersionOneKeyList{6};
+// A keyspace can change its replication, storage and partitioning, or be replaced, while it serves.
+inline constexpr ClusterVersion kClusterVersionKeyspaceChanges{6};
 // The highest version that this binary supports. Version 2 introduced the entry that raises the
 // version, larger entries and frames, and shards. Versions 3 to 6 introduced the features above.
 inline constexpr ClusterVersion kClusterVersionNewest{6};

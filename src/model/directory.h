@@ -38,14 +38,33 @@ enum class ReadRouting : std::uint8_t {
   zone = 8,     // the local replica, otherwise one in this node's zone, otherwise the leader
 };
 
-// The resharding phase of one of databases 0 to 15, which moves between the meta shard and its own
-// keyspace. The values are stored; never reuse one.
+// A keyspace's part in a migration, which copies a database between two keyspaces, or between a
+// keyspace and the meta shard (docs/design/0020). The values are stored; never reuse one.
 enum class MigrationPhase : std::uint8_t {
   serving = 0,       // no migration in progress
-  filling = 1,       // clients use the meta shard, from which the keys are copied
-  taking_over = 2,   // clients wait while the last changes are copied
-  emptying = 3,      // clients use the keyspace, from which the keys are copied
-  handing_back = 4,  // clients wait while the last changes are copied back
+  filling = 1,       // the target: the keys are copied into it
+  taking_over = 2,   // the target: clients wait while the last changes are copied
+  emptying = 3,      // the source: clients use it, and its keys are copied
+  handing_back = 4,  // the source: clients wait while the last changes are copied
+  // These three are closed to clients, and need cluster version 6.
+  retired = 5,   // a former source; backups can still read its old versions
+  vacated = 6,   // a former source; only its change log remains
+  replaced = 7,  // by another keyspace's data; it keeps its keys until it is dropped
+};
+
+// Set in the database number of a keyspace that clients cannot select: a target while its source is
+// a keyspace, and a former source. The other bits are the number of the database that it is for.
+inline constexpr std::uint32_t kHiddenDatabase = 0x8000'0000U;
+
+// What links the keyspaces that hold one database in turn. Needs cluster version 6.
+struct Succession {
+  KeyspaceId target = {};   // of the migration that empties this keyspace; none: the meta shard
+  KeyspaceId origin = {};   // see origin_of()
+  KeyspaceId lineage = {};  // see lineage_of()
+  // A former source: the cutover's timestamp. Later writes are in the target.
+  std::int64_t closed_at = 0;
+  bool continues_unsharded = false;  // its change stream continues the stream in the meta shard
+  friend bool operator==(const Succession&, const Succession&) = default;
 };
 
 // The commit wait counts against a command's five-second timeout.
@@ -100,8 +119,35 @@ struct KeyspaceRecord {
   Sites sites = {};                                 // multi-leader only
   std::string store =
       {};  // the object store of its tables, fixed at creation; empty: local storage
+  Succession succession = {};
   friend bool operator==(const KeyspaceRecord&, const KeyspaceRecord&) = default;
 };
+
+[[nodiscard]] constexpr bool is_hidden(const KeyspaceRecord& keyspace) {
+  return (keyspace.database & kHiddenDatabase) != 0;
+}
+
+// The database that the keyspace serves or, if it is hidden, belongs to.
+[[nodiscard]] constexpr std::uint32_t database_of(const KeyspaceRecord& keyspace) {
+  return keyspace.database & ~kHiddenDatabase;
+}
+
+// Whether the keyspace is the source or the target of a migration that has not switched yet.
+[[nodiscard]] constexpr bool is_migrating(const KeyspaceRecord& keyspace) {
+  return keyspace.phase != MigrationPhase::serving && keyspace.phase < MigrationPhase::retired;
+}
+
+// Identifies the database, until it is dropped. Connections, consumer groups and the size limit
+// belong to it.
+[[nodiscard]] constexpr KeyspaceId origin_of(const KeyspaceRecord& keyspace) {
+  return keyspace.succession.origin.is_none() ? keyspace.id : keyspace.succession.origin;
+}
+
+// Identifies the database's history of changes: a migration keeps it, and a replacement starts a
+// new history. A standby knows the keyspace by this ID.
+[[nodiscard]] constexpr KeyspaceId lineage_of(const KeyspaceRecord& keyspace) {
+  return keyspace.succession.lineage.is_none() ? keyspace.id : keyspace.succession.lineage;
+}
 
 // Never `implied`.
 [[nodiscard]] constexpr PipelineOrder pipeline_order_of(const KeyspaceRecord& keyspace) {

@@ -14,7 +14,8 @@
 //
 // Every request is alone in its command, and addresses the shard that holds `position`; an
 // unsharded database has the empty position. Any request may fail with wrong_shard (the router
-// retries) or with fence_closed (the database is being resharded, or has moved). All need
+// retries) or with fence_closed (the database is being switched to another keyspace, or has moved;
+// its rows can still be read). All need
 // model::kClusterVersionChangeStreams. The conventions are those of codec/txn/steps.h.
 //
 // Format: docs/formats/changes.md. Design: docs/design/0037. Threads: pure functions.
@@ -98,11 +99,18 @@ void write_change_log_status(const ChangeLogStatus& status, ResultWriter& out);
 
 // A read, which a quiesced shard can serve. Reply: a ChangeLogStatus, also without a stream.
 struct ChangeLogStatusStep {
+  static constexpr std::uint32_t kPassesFence = 2;
   model::KeyspaceId keyspace = {};
   base::ByteView position = {};
+  // Also asks the closed source of a migration, from cluster version 6 on. A reader must not
+  // advance by that answer, because the later changes are in the target.
+  bool passes_fence = false;
 
   [[nodiscard]] Operation encode() const {
-    return {.code = OpCode::change_log_status, .keyspace = keyspace, .key = position};
+    return {.code = OpCode::change_log_status,
+            .keyspace = keyspace,
+            .flags = passes_fence ? kPassesFence : 0,
+            .key = position};
   }
 };
 

@@ -32,6 +32,33 @@ constexpr std::uint8_t kRedisOrderFlag = 2;
 constexpr std::uint8_t kKeyspaceWithSites = 10;
 // Since cluster version 5: has the name of an object store in place of the sites.
 constexpr std::uint8_t kKeyspaceWithStore = 11;
+// Since cluster version 6: adds the succession and the phases of former sources. The name of the
+// store may be empty.
+constexpr std::uint8_t kKeyspaceWithSuccession = 12;
+
+void write_succession(const model::Succession& succession, base::Writer& writer) {
+  writer.varint(succession.target.value());
+  writer.varint(succession.origin.value());
+  writer.varint(succession.lineage.value());
+  writer.i64(succession.closed_at);
+  writer.u8(succession.continues_unsharded ? 1 : 0);
+}
+
+model::Succession read_succession(base::Reader& in) {
+  const auto id_or_none = [&in] {
+    const std::uint64_t number = in.varint();
+    const model::KeyspaceId id(static_cast<model::KeyspaceId::rep>(number));
+    if (id.value() != number || (!id.is_none() && !model::is_partitioned(id))) {
+      in.mark_bad();
+    }
+    return id;
+  };
+  return {.target = id_or_none(),
+          .origin = id_or_none(),
+          .lineage = id_or_none(),
+          .closed_at = in.i64(),
+          .continues_unsharded = read_choice_up_to(in, std::uint8_t{1}) != 0};
+}
 
 void write_zone_counts(const model::ZoneCounts& counts, base::Writer& writer) {
   writer.varint(counts.size());
@@ -69,12 +96,18 @@ void read_sites_or_store(base::Reader& in, std::uint8_t version, model::Keyspace
     if (record.store.empty()) {
       in.mark_bad();
     }
+  } else if (version == kKeyspaceWithSuccession) {
+    record.store = in.bytes();
+    record.succession = read_succession(in);
   }
 }
 
 // The lowest format that can express the record, so that older members can read as much as
 // possible.
 std::uint8_t format_of_keyspace(const model::KeyspaceRecord& record) {
+  if (record.succession != model::Succession() || record.phase >= model::MigrationPhase::retired) {
+    return kKeyspaceWithSuccession;
+  }
   if (!record.store.empty()) {
     return kKeyspaceWithStore;
   }
@@ -111,7 +144,7 @@ std::uint8_t format_of_keyspace(const model::KeyspaceRecord& record) {
 }  // namespace
 
 bool is_keyspace_format(std::uint8_t version) {
-  return version >= kDirectoryFormat && version <= kKeyspaceWithStore;
+  return version >= kDirectoryFormat && version <= kKeyspaceWithSuccession;
 }
 
 model::Partition to_partition(std::uint8_t partition, base::Reader& in) {
@@ -163,7 +196,9 @@ void read_keyspace(base::Reader& in, std::uint8_t version, model::KeyspaceRecord
   }
   if (version >= kKeyspaceWithHistory) {
     record.history_ms = in.varint();
-    record.phase = read_choice_up_to(in, model::MigrationPhase::handing_back);
+    record.phase = read_choice_up_to(in, version >= kKeyspaceWithSuccession
+                                             ? model::MigrationPhase::replaced
+                                             : model::MigrationPhase::handing_back);
     record.progress = in.bytes();
   }
   if (version >= kKeyspaceWithCommitWait) {
@@ -252,8 +287,11 @@ std::string encode(const model::KeyspaceRecord& record) {
     }
     if (version == kKeyspaceWithSites) {
       wire::append(record.sites, sites_layout, writer.out());
-    } else if (version == kKeyspaceWithStore) {
+    } else if (version >= kKeyspaceWithStore) {
       writer.bytes(record.store);
+    }
+    if (version == kKeyspaceWithSuccession) {
+      write_succession(record.succession, writer);
     }
     writer.u8(has_replication ? 1 : 0);
   }

@@ -3,10 +3,18 @@
 #include "codec/command/result_array.h"
 #include "codec/txn/transaction.h"
 
+#include <algorithm>
+#include <array>
+
 namespace ostraka::codec {
 namespace {
 
 constexpr std::uint8_t kProgressFormat = 1;
+// Since cluster version 6, and only if the members that it adds are set.
+constexpr std::uint8_t kProgressWithOptions = 2;
+
+constexpr std::size_t kFenceReportFields = 7;
+constexpr std::size_t kLongFenceReportFields = 11;
 
 bool is_fence_state(std::int64_t number) {
   return number >= 0 && number <= static_cast<std::int64_t>(FenceState::filling);
@@ -20,6 +28,11 @@ std::string set_fence_command(model::KeyspaceId keyspace, base::ByteView positio
   base::Writer writer(rest);
   writer.varint(order.attempt);
   writer.i64(order.timestamp);
+  if (order.continuity != FenceContinuity::restarts) {
+    writer.u8(static_cast<std::uint8_t>(order.continuity));
+    writer.i64(order.log_end);
+    writer.i64(order.held_ms);
+  }
   const Operation operation{.code = OpCode::set_fence,
                             .keyspace = keyspace,
                             .flags = static_cast<std::uint32_t>(order.state),
@@ -33,22 +46,28 @@ std::string set_fence_command(model::KeyspaceId keyspace, base::ByteView positio
 
 std::optional<FenceRequest> read_fence_request(const Operation& set_fence) {
   base::Reader in(set_fence.value);
-  const std::uint64_t attempt = in.varint();
-  const std::int64_t timestamp = in.i64();
-  if (!in.finished() || !is_fence_state(set_fence.flags) || set_fence.number < 0 ||
-      set_fence.number2 < 0) {
-    return std::nullopt;
+  FenceRequest order{.state = static_cast<FenceState>(set_fence.flags),
+                     .epoch = static_cast<std::uint64_t>(set_fence.number),
+                     .attempt = in.varint(),
+                     .round = static_cast<std::uint64_t>(set_fence.number2),
+                     .log_time_ms = set_fence.expiry_ms,
+                     .timestamp = in.i64()};
+  if (in.remaining() > 0) {
+    order.continuity = static_cast<FenceContinuity>(in.u8());
+    order.log_end = in.i64();
+    order.held_ms = in.i64();
+    if (order.continuity != FenceContinuity::continues &&
+        order.continuity != FenceContinuity::replaces) {
+      in.mark_bad();
+    }
   }
-  return FenceRequest{.state = static_cast<FenceState>(set_fence.flags),
-                      .epoch = static_cast<std::uint64_t>(set_fence.number),
-                      .attempt = attempt,
-                      .round = static_cast<std::uint64_t>(set_fence.number2),
-                      .log_time_ms = set_fence.expiry_ms,
-                      .timestamp = timestamp};
+  const bool is_valid = in.finished() && is_fence_state(set_fence.flags) && set_fence.number >= 0 &&
+                        set_fence.number2 >= 0;
+  return is_valid ? std::optional(order) : std::nullopt;
 }
 
-void write_fence_report(const FenceReport& report, ResultWriter& out) {
-  out.array(7);
+void write_fence_report(const FenceReport& report, FenceContinuity asked, ResultWriter& out) {
+  out.array(asked == FenceContinuity::restarts ? kFenceReportFields : kLongFenceReportFields);
   out.bytes(report.upper);
   out.integer(static_cast<std::int64_t>(report.state));
   out.integer(static_cast<std::int64_t>(report.round));
@@ -56,21 +75,39 @@ void write_fence_report(const FenceReport& report, ResultWriter& out) {
   out.integer(report.is_drained ? 1 : 0);
   out.integer(report.log_time_ms);
   out.integer(report.timestamp);
+  if (asked != FenceContinuity::restarts) {
+    out.integer(report.log_end);
+    out.integer(report.has_changes ? 1 : 0);
+    out.integer(report.history_since);
+    out.integer(report.held_ms);
+  }
 }
 
 std::optional<FenceReport> read_fence_report(base::ByteView result) {
-  const auto fields = read_array<7>(result);
-  if (!fields.has_value() || !is_fence_state((*fields)[1].integer)) {
+  std::array<ResultValue, kLongFenceReportFields> fields;
+  if (const auto all = read_array<kLongFenceReportFields>(result)) {
+    fields = *all;
+  } else if (const auto first = read_array<kFenceReportFields>(result)) {
+    std::ranges::copy(*first, fields.begin());
+  } else {
     return std::nullopt;
   }
-  const auto& [upper, state, round, spoiled, drained, time, timestamp] = *fields;
+  const auto& [upper, state, round, spoiled, drained, time, timestamp, log_end, has_changes, since,
+               held] = fields;
+  if (!is_fence_state(state.integer)) {
+    return std::nullopt;
+  }
   return FenceReport{.upper = std::string(upper.bytes),
                      .state = static_cast<FenceState>(state.integer),
                      .round = static_cast<std::uint64_t>(round.integer),
                      .is_invalidated = spoiled.integer != 0,
                      .is_drained = drained.integer != 0,
                      .log_time_ms = time.integer,
-                     .timestamp = timestamp.integer};
+                     .timestamp = timestamp.integer,
+                     .log_end = log_end.integer,
+                     .has_changes = has_changes.integer != 0,
+                     .history_since = since.integer,
+                     .held_ms = held.integer};
 }
 
 std::string export_chunks_command(model::KeyspaceId keyspace, base::ByteView position,
@@ -134,7 +171,8 @@ std::optional<MigrationPage> read_migration_page(base::ByteView result) {
 std::string encode_progress(const MigrationProgress& progress) {
   std::string encoded;
   base::Writer out(encoded);
-  out.u8(kProgressFormat);
+  const bool has_options = progress.bytes_per_second != 0 || progress.is_replacement;
+  out.u8(has_options ? kProgressWithOptions : kProgressFormat);
   out.varint(progress.epoch);
   out.varint(progress.attempt);
   out.u8(progress.is_rolled_back ? 1 : 0);
@@ -143,6 +181,10 @@ std::string encode_progress(const MigrationProgress& progress) {
   out.bytes(progress.cursor);
   out.varint(progress.keys);
   out.varint(progress.bytes);
+  if (has_options) {
+    out.varint(progress.bytes_per_second);
+    out.u8(progress.is_replacement ? 1 : 0);
+  }
   return encoded;
 }
 
@@ -157,8 +199,13 @@ std::optional<MigrationProgress> decode_progress(base::ByteView encoded) {
                              .cursor = std::string(in.bytes()),
                              .keys = in.varint(),
                              .bytes = in.varint()};
-  return in.finished() && format == kProgressFormat ? std::optional(std::move(progress))
-                                                    : std::nullopt;
+  if (format == kProgressWithOptions) {
+    progress.bytes_per_second = in.varint();
+    progress.is_replacement = in.u8() != 0;
+  } else if (format != kProgressFormat) {
+    in.mark_bad();
+  }
+  return in.finished() ? std::optional(std::move(progress)) : std::nullopt;
 }
 
 }  // namespace ostraka::codec

@@ -25,6 +25,14 @@ enum class FenceState : std::uint8_t {
   filling = 4,  // clients are refused, nothing expires, and chunks are imported
 };
 
+// What becomes of the change stream and the MVCC history when a target opens. The numbers are
+// stored and are never reused.
+enum class FenceContinuity : std::uint8_t {
+  restarts = 0,   // both start again
+  continues = 1,  // both continue where the source's end; deleting the keys records no change
+  replaces = 2,   // both start again, in a keyspace that keeps its own keys and may be closed
+};
+
 struct FenceRequest {
   FenceState state = FenceState::open;
   std::uint64_t epoch = 0;    // of the migration; a lower epoch is fenced out
@@ -34,6 +42,10 @@ struct FenceRequest {
   std::uint64_t round = 0;
   std::int64_t log_time_ms = 0;  // of the source when it was closed
   std::int64_t timestamp = 0;    // likewise
+  // The members below need cluster version 6, and are sent unless this one is `restarts`.
+  FenceContinuity continuity = FenceContinuity::restarts;
+  std::int64_t log_end = 0;  // the highest of the source's reports; 0 if a report has none
+  std::int64_t held_ms = 0;  // likewise the highest
 };
 // Builds the encoded command.
 [[nodiscard]] std::string set_fence_command(model::KeyspaceId keyspace, base::ByteView position,
@@ -49,8 +61,13 @@ struct FenceReport {
   bool is_drained = false;
   std::int64_t log_time_ms = 0;
   std::int64_t timestamp = 0;
+  // The members below are sent unless the request's continuity is `restarts`.
+  std::int64_t log_end = 0;        // no change is later, or missing later; 0: there is no stream
+  bool has_changes = false;        // retention has not dropped all of them yet
+  std::int64_t history_since = 0;  // the earliest readable timestamp; 0: no history is retained
+  std::int64_t held_ms = 0;        // how long readers, such as backups, still retain the history
 };
-void write_fence_report(const FenceReport& report, ResultWriter& out);
+void write_fence_report(const FenceReport& report, FenceContinuity asked, ResultWriter& out);
 // nullopt for any other result. A nil result means that a later migration has taken over.
 [[nodiscard]] std::optional<FenceReport> read_fence_report(base::ByteView result);
 
@@ -99,6 +116,9 @@ struct MigrationProgress {
   std::string cursor = {};
   std::uint64_t keys = 0;   // copied in pass 0
   std::uint64_t bytes = 0;  // copied in all passes
+  // These need cluster version 6.
+  std::uint64_t bytes_per_second = 0;  // limits pass 0; 0: the default
+  bool is_replacement = false;         // nothing is copied, and the target keeps its own keys
   friend bool operator==(const MigrationProgress&, const MigrationProgress&) = default;
 };
 [[nodiscard]] std::string encode_progress(const MigrationProgress& progress);

@@ -12,6 +12,7 @@
 #include "routing/router/transaction_layer.h"
 #include "storage/kv/unresolved_txns.h"
 
+#include <algorithm>
 #include <set>
 #include <string>
 #include <utility>
@@ -209,13 +210,26 @@ std::optional<Database> ClusterRouter::database(std::uint32_t number) const {
                      .partition = record->partition,
                      .is_etcd = record->api == model::KeyspaceApi::etcd};
   if (record != nullptr && !model::descriptor_of(record->replication).has_shards) {
-    return Database{.keyspace = record->id, .partition = model::Partition::ring};
+    return Database{
+        .keyspace = record->id, .partition = model::Partition::ring, .origin = record->id};
   }
   if (found.has_value()) {
     found->is_migration_pending =
         phase == MigrationPhase::taking_over || phase == MigrationPhase::handing_back;
+    found->origin = number < kDefaultDatabases ? model::KeyspaceId() : origin_of(*record);
   }
   return found;
+}
+
+std::vector<std::uint32_t> ClusterRouter::created_databases() const {
+  std::vector<std::uint32_t> numbers;
+  for (const model::KeyspaceRecord& record : map().directory().keyspaces) {
+    if (record.database >= kDefaultDatabases && !is_hidden(record)) {
+      numbers.push_back(record.database);
+    }
+  }
+  std::ranges::sort(numbers);
+  return numbers;
 }
 
 void ClusterRouter::on_result(model::ShardId shard, model::SessionId session, model::Serial serial,

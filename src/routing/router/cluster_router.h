@@ -89,6 +89,7 @@ class ClusterRouter final : public Router, public replica::SessionListener {
   [[nodiscard]] bool refuse_write() override;
   [[nodiscard]] bool ready() const override;
   [[nodiscard]] std::optional<Database> database(std::uint32_t number) const override;
+  [[nodiscard]] std::vector<std::uint32_t> created_databases() const override;
   [[nodiscard]] std::shared_ptr<const ShardBoundaries> boundaries(
       model::KeyspaceId keyspace) override;
   [[nodiscard]] bool knows_databases() const override;

@@ -26,6 +26,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace ostraka::router {
 
@@ -105,8 +106,11 @@ class Call {
 struct Database {
   model::KeyspaceId keyspace;
   model::Partition partition = model::Partition::unsharded;
-  bool is_migration_pending = false;  // databases 0 to 15: the migration fence may refuse new calls
+  bool is_migration_pending = false;  // the migration fence may refuse new calls
   bool is_etcd = false;               // accepts only the commands of codec/etcd/command.h
+  // Stays when the database moves to another keyspace, but not when its number is reused. None for
+  // databases 0 to 15, which cannot be dropped.
+  model::KeyspaceId origin = {};
 };
 
 // Databases 0 to 15 always exist, and are unsharded until they are resharded. Higher numbers exist
@@ -188,6 +192,8 @@ class Router {
                ? std::optional(Database{.keyspace = model::KeyspaceId(number + 1)})
                : std::nullopt;
   }
+  // The numbers from kDefaultDatabases upwards that are in use, ascending.
+  [[nodiscard]] virtual std::vector<std::uint32_t> created_databases() const { return {}; }
   // Null if calls on this keyspace may not set `only_shard`.
   [[nodiscard]] virtual std::shared_ptr<const ShardBoundaries> boundaries(
       model::KeyspaceId /*keyspace*/) {

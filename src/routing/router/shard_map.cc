@@ -15,7 +15,9 @@ ShardMap::ShardMap(model::Directory directory) : directory_(std::move(directory)
   }
   std::ranges::sort(by_id_);
   for (std::size_t i = 0; i < directory_.keyspaces.size(); ++i) {
-    databases_.emplace(directory_.keyspaces[i].database, i);
+    if (!is_hidden(directory_.keyspaces[i])) {
+      databases_.emplace(directory_.keyspaces[i].database, i);
+    }
     has_commit_waits_ |= directory_.keyspaces[i].commit_wait_ms != 0;
     has_etcd_keyspaces_ |= directory_.keyspaces[i].api == model::KeyspaceApi::etcd;
   }
@@ -76,7 +78,7 @@ const model::KeyspaceRecord* ShardMap::database(std::uint32_t number) const {
 
 const model::KeyspaceRecord* ShardMap::named(std::string_view name) const {
   const auto at = std::ranges::find(directory_.keyspaces, name, &model::KeyspaceRecord::name);
-  return at == directory_.keyspaces.end() ? nullptr : &*at;
+  return at == directory_.keyspaces.end() || is_hidden(*at) ? nullptr : &*at;
 }
 
 std::span<const model::ShardRecord> ShardMap::shards(model::KeyspaceId keyspace) const {

@@ -33,7 +33,8 @@ class ShardMap {
   // Copies what changes along with the shards: the operator's orders and the next identifier.
   void copy_orders(const model::Directory& directory);
 
-  // Null if not found. Pointers are valid until the map changes.
+  // Null if not found. Pointers are valid until the map changes. Only keyspace() finds a hidden
+  // keyspace.
   [[nodiscard]] const model::KeyspaceRecord* keyspace(model::KeyspaceId id) const;
   [[nodiscard]] const model::KeyspaceRecord* database(std::uint32_t number) const;
   [[nodiscard]] const model::KeyspaceRecord* named(std::string_view name) const;

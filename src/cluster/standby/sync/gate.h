@@ -76,6 +76,9 @@ class Gate final : public router::Router {
   [[nodiscard]] std::optional<router::Database> database(std::uint32_t number) const override {
     return router_.database(number);
   }
+  [[nodiscard]] std::vector<std::uint32_t> created_databases() const override {
+    return router_.created_databases();
+  }
   // A checked call is replaced by a proxy without `only_shard`.
   [[nodiscard]] std::shared_ptr<const router::ShardBoundaries> boundaries(
       model::KeyspaceId keyspace) override {

@@ -115,6 +115,14 @@ void ChangeLog::restart(model::KeyspaceId keyspace) {
   }
 }
 
+// The meta shard may still have rows of an earlier time in which it held the database.
+void ChangeLog::continue_after(model::KeyspaceId keyspace, codec::Timestamp log_end) {
+  if (const auto found = streams_.find(keyspace); found != streams_.end()) {
+    found->second.complete_after = std::max(log_end, found->second.latest_change);
+    is_dirty_ = true;
+  }
+}
+
 void ChangeLog::interrupt(model::KeyspaceId keyspace) {
   if (const auto found = streams_.find(keyspace); found != streams_.end()) {
     found->second.complete_after = std::max(found->second.complete_after, state_.mvcc.now());

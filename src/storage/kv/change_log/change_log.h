@@ -8,8 +8,8 @@
 // - Restart, failover, snapshot, split or merge: the rows are stored and moved like keys.
 // - A change cannot be recorded in order: `complete_after` rises past it, so that a reader gets
 //   cursor_too_old instead of a gap. The causes are a transaction without a timestamp, an entry
-//   above kEntryChangeBytesMax, unsafe recovery, resharding of a database, and a merge with a shard
-//   that has no stream.
+//   above kEntryChangeBytesMax, unsafe recovery, the replacement of a keyspace, and a merge with a
+//   shard that has no stream.
 //
 // Design: docs/design/0037; format: docs/formats/changes.md. Threads: the shard's reactor.
 #pragma once
@@ -78,6 +78,9 @@ class ChangeLog {
   void interrupt_all();
   // The same for one keyspace. Also advances the clock, so that the very next write is recorded.
   void restart(model::KeyspaceId keyspace);
+  // The keyspace opens as the target of a migration, whose source's log ends at `log_end`. No
+  // client has written since, so the stream is complete from there.
+  void continue_after(model::KeyspaceId keyspace, codec::Timestamp log_end);
   // Unsafe recovery of the meta shard.
   void note_lost_writes();
 

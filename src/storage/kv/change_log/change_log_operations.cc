@@ -46,7 +46,8 @@ base::Status read_changes(const ShardState& state, const codec::Operation& opera
     out.failure(Failure::no_change_stream);
   } else if (step->after < codec::ChangeRowId::end_of(status.complete_after)) {
     out.failure(Failure::cursor_too_old);
-  } else if (step->until > status.resolved()) {
+  } else if (step->until > status.resolved() && !state.meta.extent.is_fenced(step->keyspace)) {
+    // A closed source is read up to a frontier of its target, which its own clock may not reach.
     out.failure(Failure::not_closed);
   } else {
     std::string rows;
@@ -95,6 +96,14 @@ void write_change_log(ShardState& state, const codec::Operation& operation,
   codec::write_change_log_status(change_log_status_of(state, operation.keyspace), out);
 }
 
+// The target of a migration opens at the clock that the source had when it closed. A reader that
+// advanced beyond it in the source would miss the target's first changes.
+bool passes_migration_fence(const codec::Operation& operation) {
+  return operation.code == OpCode::retain_changes || operation.code == OpCode::read_changes ||
+         (operation.code == OpCode::change_log_status &&
+          (operation.flags & codec::ChangeLogStatusStep::kPassesFence) != 0);
+}
+
 }  // namespace
 
 codec::ChangeLogStatus change_log_status_of(const ShardState& state, model::KeyspaceId keyspace) {
@@ -115,9 +124,7 @@ codec::ChangeLogStatus change_log_status_of(const ShardState& state, model::Keys
 
 base::Status perform_change_log_operation(ShardState& state, const codec::Operation& operation,
                                           codec::ResultWriter& out) {
-  // The target of a migration opens at the clock that the source had when it closed. A reader that
-  // advanced beyond it in the source would not notice that the target's stream starts there.
-  if (operation.code != OpCode::retain_changes && state.meta.extent.is_fenced(operation.keyspace)) {
+  if (state.meta.extent.is_fenced(operation.keyspace) && !passes_migration_fence(operation)) {
     out.failure(Failure::fence_closed);
   } else if (operation.code == OpCode::read_changes) {
     return read_changes(state, operation, out);

@@ -123,18 +123,22 @@ base::Status KeyOperations::persist(const Operation& operation, model::LogIndex 
 
 void KeyOperations::flush_keyspace(const Operation& operation, Writer& out) {
   record_flush(state_, operation.keyspace);
+  remove_all(operation.keyspace);
+  out.ok();
+}
+
+void KeyOperations::remove_all(model::KeyspaceId keyspace) {
   if (state_.meta.extent.bounds().has_value()) {
     state_.remove_all_keys();
-    state_.fences.note_emptied(operation.keyspace);
+    state_.fences.note_emptied(keyspace);
   } else {
     state_.save_old_keyspaces();
-    state_.keyspaces.flush(state_.shard, operation.keyspace, *state_.buffer.batch);
+    state_.keyspaces.flush(state_.shard, keyspace, *state_.buffer.batch);
   }
-  state_.caches.on_keys_replaced(operation.keyspace, /*is_empty=*/true);
+  state_.caches.on_keys_replaced(keyspace, /*is_empty=*/true);
   state_.note_removals();
   state_.awaited.note_all();  // wakes consumers that are blocked on the flushed streams
   state_.changes.note_all();
-  out.ok();
 }
 
 void KeyOperations::swap_keyspaces(const Operation& operation, model::LogIndex index, Writer& out) {

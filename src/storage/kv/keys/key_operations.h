@@ -41,6 +41,8 @@ class KeyOperations {
   [[nodiscard]] base::Status remove_expired(const Operation& operation, model::LogIndex index,
                                             Writer& out);
   void flush_keyspace(const Operation& operation, Writer& out);
+  // A flush that the change stream does not show.
+  void remove_all(model::KeyspaceId keyspace);
   void swap_keyspaces(const Operation& operation, model::LogIndex index, Writer& out);
 
  private:

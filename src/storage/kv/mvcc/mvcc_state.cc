@@ -64,6 +64,14 @@ std::int64_t MvccState::held_ms(base::WallTime log_time) const {
   return std::max<Timestamp>(left, 0) / codec::kTimestampsPerMs;
 }
 
+std::int64_t MvccState::longest_hold_ms() const {
+  Timestamp until = holds_.empty() ? log_ : std::max(log_, holds_.back().until);
+  for (const auto& [owner, hold] : owned_) {
+    until = std::max(until, hold.until);
+  }
+  return (until - log_) / codec::kTimestampsPerMs;
+}
+
 void MvccState::set_retention(std::int64_t ms) {
   retention_ms_ = span_of(ms) / codec::kTimestampsPerMs;
   is_dirty_ = true;
@@ -116,6 +124,13 @@ void MvccState::add_hold(const RetentionHold& added) {
 void MvccState::reset_history() {
   if (is_retained()) {
     since_ = std::max<Timestamp>(now_, 1);
+    is_dirty_ = true;
+  }
+}
+
+void MvccState::reset_history_to(Timestamp timestamp) {
+  if (is_retained()) {
+    since_ = std::clamp<Timestamp>(timestamp, 1, std::max<Timestamp>(now_, 1));
     is_dirty_ = true;
   }
 }

@@ -60,12 +60,16 @@ class MvccState {
   [[nodiscard]] std::int64_t retention_ms() const { return retention_ms_; }
   // How long after this log time readers' holds will still retain history.
   [[nodiscard]] std::int64_t held_ms(base::WallTime log_time) const;
+  // The same, including the holds that have an owner.
+  [[nodiscard]] std::int64_t longest_hold_ms() const;
   void set_retention(std::int64_t ms);
   // Retains the existing history from `from` on (0: now) for `ms`. A hold with an `owner` replaces
   // that owner's previous hold, so `ms` = 0 releases it.
   void hold(Timestamp from, std::int64_t ms, std::uint64_t owner = 0);
   // Keys changed without writing old versions, so earlier timestamps become unreadable.
   void reset_history();
+  // The same, if the keys have had their present values since `timestamp`.
+  void reset_history_to(Timestamp timestamp);
   // Merges the clock and the retention of an absorbed neighbour.
   void absorb(const MvccState& other, base::WallTime log_time);
 

@@ -2,6 +2,7 @@
 
 #include "codec/cluster/migration_fence.h"
 #include "codec/txn/transaction.h"
+#include "storage/kv/change_log/recorder.h"
 
 #include <algorithm>
 #include <limits>
@@ -9,10 +10,19 @@
 namespace ostraka::kv {
 namespace {
 
+using codec::FenceContinuity;
 using codec::FenceState;
 
-// A closed fence never serves the same keys again, and an opened fence accepts no more chunks.
+bool opens_as_replacement(const codec::FenceRequest& order) {
+  return order.state == FenceState::open && order.continuity == FenceContinuity::replaces;
+}
+
+// A closed fence serves the same keys again only if an operator reverts a replacement. An opened
+// fence accepts no more chunks.
 FenceState state_after(const MigrationFence& fence, const codec::FenceRequest& order) {
+  if (opens_as_replacement(order) && fence.state == FenceState::closed) {
+    return FenceState::open;
+  }
   const bool is_closed_state =
       fence.state == FenceState::closed || fence.state == FenceState::vacated;
   if (order.state == FenceState::filling) {
@@ -52,18 +62,57 @@ void begin_round(ShardState& state, model::KeyspaceId keyspace, const MigrationF
   }
 }
 
-void open_filled(ShardState& state, model::KeyspaceId keyspace, const codec::FenceRequest& order) {
+void reach_clocks_of_source(ShardState& state, const codec::FenceRequest& order) {
   // Keys that had expired in the source must not reappear.
   state.meta.applied.log_time =
       std::max(state.meta.applied.log_time, base::WallTime::from_milliseconds(order.log_time_ms));
   state.begin_timestamp();
-  state.mvcc.reach(MvccState::bounded(order.timestamp) +
-                   1);  // after the transactions that the keyspace contains
+  // After the transactions that the keyspace contains.
+  state.mvcc.reach(MvccState::bounded(order.timestamp) + 1);
   state.write_at(state.mvcc.now());
-  state.mvcc.reset_history();  // imported chunks leave no old versions
-  state.change_log.restart(keyspace);
+}
+
+// Imported chunks leave no old versions and no changes. A shard that went through unsafe recovery
+// may lack chunks, so it does not continue the source's history.
+void open_target(ShardState& state, model::KeyspaceId keyspace, const codec::FenceRequest& order,
+                 bool is_intact) {
+  const bool continues = order.continuity == FenceContinuity::continues && is_intact;
+  if (order.held_ms > 0) {
+    state.mvcc.hold(order.timestamp, order.held_ms);  // for a continuous backup
+  }
+  // The other databases of the meta shard have no versions before its history began.
+  const codec::Timestamp earliest = state.meta.extent.bounds().has_value() ? 0 : state.mvcc.since();
+  state.mvcc.reset_history_to(continues ? std::max(earliest, order.timestamp) : state.mvcc.now());
+  if (continues && order.log_end > 0) {
+    state.change_log.continue_after(keyspace, MvccState::bounded(order.log_end));
+    state.lineage.forget_until(MvccState::bounded(order.timestamp));
+  } else {
+    state.change_log.restart(keyspace);
+  }
   state.note_removals();
   state.awaited.note_all();
+}
+
+codec::FenceReport report_of(const ShardState& state, model::KeyspaceId keyspace,
+                             const MigrationFence& fence) {
+  const std::int64_t log_time_ms = state.meta.applied.log_time.as_milliseconds();
+  const std::int64_t drained_until_ms = fence.state == FenceState::leaving
+                                            ? log_time_ms - codec::kLockLeaseMs
+                                            : std::numeric_limits<std::int64_t>::max();
+  const auto& bounds = state.meta.extent.bounds();
+  const ChangeStreamState* const stream = state.change_log.find(keyspace);
+  return {
+      .upper = bounds.has_value() ? bounds->upper : std::string(),
+      .state = fence.state,
+      .round = fence.round,
+      .is_invalidated = state.fences.is_invalidated(keyspace, fence),
+      .is_drained = is_drained(state, drained_until_ms),
+      .log_time_ms = log_time_ms,
+      .timestamp = state.mvcc.now(),
+      .log_end = stream == nullptr ? 0 : std::max(stream->latest_change, stream->complete_after),
+      .has_changes = stream != nullptr && stream->latest_change > stream->complete_after,
+      .history_since = state.mvcc.since(),
+      .held_ms = state.mvcc.longest_hold_ms()};
 }
 
 }  // namespace
@@ -95,28 +144,23 @@ base::Status FenceOperations::set_fence(const Operation& operation, bool in_scri
   }
   if ((fence.state == FenceState::filling && is_restart && !is_first) ||
       (fence.state == FenceState::vacated && before.state != fence.state)) {
-    std::string result;
-    Writer dropped(result);
-    key_operations_.flush_keyspace({.code = codec::OpCode::flush_keyspace, .keyspace = keyspace},
-                                   dropped);
+    if (order->continuity == FenceContinuity::restarts) {
+      record_flush(state_, keyspace);
+    }
+    key_operations_.remove_all(keyspace);
   }
-  if (fence.state == FenceState::open && before.state == FenceState::filling) {
-    open_filled(state_, keyspace, *order);
+  const bool opens = fence.state == FenceState::open &&
+                     (before.state == FenceState::filling || opens_as_replacement(*order));
+  // A run that finishes a switch has a later cutover timestamp than the run that opened the shard.
+  if (opens ||
+      (order->state == FenceState::open && order->continuity != FenceContinuity::restarts)) {
+    reach_clocks_of_source(state_, *order);
   }
-  state_.fences.set(keyspace, fence);
-  const std::int64_t log_time_ms = state_.meta.applied.log_time.as_milliseconds();
-  const std::int64_t drained_until_ms = fence.state == FenceState::leaving
-                                            ? log_time_ms - codec::kLockLeaseMs
-                                            : std::numeric_limits<std::int64_t>::max();
-  const auto& bounds = state_.meta.extent.bounds();
-  codec::write_fence_report({.upper = bounds.has_value() ? bounds->upper : std::string(),
-                             .state = fence.state,
-                             .round = fence.round,
-                             .is_invalidated = state_.fences.is_invalidated(keyspace, fence),
-                             .is_drained = is_drained(state_, drained_until_ms),
-                             .log_time_ms = log_time_ms,
-                             .timestamp = state_.mvcc.now()},
-                            out);
+  if (opens) {
+    open_target(state_, keyspace, *order, !fence.is_invalidated);
+  }
+  state_.fences.set(keyspace, fence, opens_as_replacement(*order));
+  codec::write_fence_report(report_of(state_, keyspace, fence), order->continuity, out);
   return {};
 }
 

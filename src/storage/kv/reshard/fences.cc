@@ -74,12 +74,14 @@ const MigrationFence* MigrationFences::find(model::KeyspaceId keyspace) const {
   return found == fences_.end() ? nullptr : &found->second;
 }
 
-void MigrationFences::set(model::KeyspaceId keyspace, const MigrationFence& fence) {
+void MigrationFences::set(model::KeyspaceId keyspace, const MigrationFence& fence,
+                          bool may_reopen) {
   if (const MigrationFence* const before = find(keyspace)) {
     OSTRAKA_ASSERT(fence.epoch >= before->epoch,
                    "a migration fence never returns to an older epoch");
-    OSTRAKA_ASSERT(!fence.admits_clients() || (before->state != codec::FenceState::closed &&
-                                               before->state != codec::FenceState::vacated),
+    OSTRAKA_ASSERT(!fence.admits_clients() || may_reopen ||
+                       (before->state != codec::FenceState::closed &&
+                        before->state != codec::FenceState::vacated),
                    "a closed source serves again only after it was refilled");
   }
   fences_[keyspace] = fence;

@@ -1,4 +1,4 @@
-// Migration fences: the shard's side of resharding one of databases 0 to 15 while it serves.
+// Migration fences: the shard's side of moving a database to another keyspace while it serves.
 //
 // A migration copies the keys from a source to a target. The source's fence goes from open through
 // leaving (serves clients, and each write leaves a dirty mark) and closed (refuses clients) to
@@ -61,8 +61,8 @@ class MigrationFences {
   [[nodiscard]] base::Status load();
   // Null if the keyspace never had a fence.
   [[nodiscard]] const MigrationFence* find(model::KeyspaceId keyspace) const;
-  // Writes to the batch immediately.
-  void set(model::KeyspaceId keyspace, const MigrationFence& fence);
+  // Writes to the batch immediately. Only a replacement `may_reopen` a closed fence.
+  void set(model::KeyspaceId keyspace, const MigrationFence& fence, bool may_reopen = false);
   // The entry of the last set().
   [[nodiscard]] model::LogIndex changed_at() const { return changed_at_; }
   // Dirty marks do not record a flush or a swap, so either invalidates the attempt.

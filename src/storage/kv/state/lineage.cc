@@ -72,6 +72,14 @@ void ShardLineage::include(codec::Timestamp timestamp) {
   }
 }
 
+void ShardLineage::forget_until(codec::Timestamp timestamp) {
+  if (!empty()) {
+    stored_.forgotten_upto =
+        std::max(stored_.forgotten_upto, static_cast<std::uint64_t>(timestamp));
+    put(state_.shard);
+  }
+}
+
 base::Status ShardLineage::absorb(model::ShardId right) {
   if (empty()) {
     return {};

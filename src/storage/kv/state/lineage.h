@@ -33,6 +33,8 @@ class ShardLineage {
   void branch(base::WallTime log_time);
   // A transaction may commit at a timestamp that this shard's clock has skipped.
   void include(codec::Timestamp timestamp);
+  // The shard continues the history of other shards, whose timelines it does not know.
+  void forget_until(codec::Timestamp timestamp);
   // Adds the timelines of a frozen neighbour. Requires the merged clock. Errors: as load().
   [[nodiscard]] base::Status absorb(model::ShardId right);
 
