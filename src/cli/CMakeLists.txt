@@ -8,6 +8,7 @@ ostraka_module(
     changes/initial_keys.cc
     changes/upserts.cc
     data/bench_command.cc
+    admin/change_preview.cc
     admin/cluster_commands.cc
     commands.cc
     help/completion_command.cc
@@ -106,6 +107,7 @@ ostraka_module(
     demo/demo_etcd.h
     demo/demo_load.h
     demo/demo_shards.h
+    admin/change_preview.h
     admin/keyspace_alter.h
     admin/keyspace_flags.h
     admin/keyspace_report.h

@@ -179,6 +179,7 @@ void KeyspaceChanges::declare_alter() {
   flags.declare("member_order")->needs(partition);
   alter_->add_flag("--no-wait", no_wait_, "Start resharding and return without waiting")
       ->needs(partition);
+  preview_.declare(*alter_);
   flags.declare_remaining();
   alter_->footer(
       "Omitted settings are unchanged. Replicas are added and removed online, a few at a time.\n"
@@ -250,6 +251,9 @@ int KeyspaceChanges::alter() {
   if (body.contains("spread")) {
     const auto labels = body["spread"].get<std::string>();
     body["spread"] = labels.empty() ? std::vector<std::string>() : CLI::detail::split(labels, ',');
+  }
+  if (const std::optional<int> code = preview_.review(endpoint_, "/admin/keyspace/alter", body)) {
+    return *code;
   }
   if (body.contains("partition")) {
     return migrate_database(endpoint_, body, !no_wait_);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cli/admin/admin_client.h"
+#include "cli/admin/change_preview.h"
 #include "cli/admin/keyspace_flags.h"
 
 #include <CLI/CLI.hpp>
@@ -26,6 +27,7 @@ class KeyspaceChanges {
   std::optional<KeyspaceFlags> flags_;
   std::optional<std::string> new_name_;
   bool no_wait_ = false;
+  ChangePreview preview_;
   CLI::App* show_ = nullptr;
   CLI::App* alter_ = nullptr;
 };

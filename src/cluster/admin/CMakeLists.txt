@@ -6,6 +6,7 @@ ostraka_module(
     api/admin_api.cc
     api/database_requests.cc
     api/keyspace_changes.cc
+    api/keyspace_preview.cc
     api/keyspace_requests.cc
     api/node_requests.cc
     api/request_context.cc
@@ -45,6 +46,7 @@ ostraka_module(
     api/database_requests.h
     api/handlers.h
     api/keyspace_changes.h
+    api/keyspace_preview.h
     api/request_context.h
     api/retention.h
     api/standby_guard.h

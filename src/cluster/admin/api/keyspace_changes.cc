@@ -47,6 +47,19 @@ base::Result<cluster::CacheChange> take_cache_change(Json& fields) {
   return change;
 }
 
+// Removes the field.
+base::Result<bool> take_flag(Json& fields, const char* field) {
+  if (!fields.contains(field)) {
+    return false;
+  }
+  const Json value = fields[field];
+  fields.erase(field);
+  if (!value.is_boolean()) {
+    return cluster::invalid_field(fmt::format("'{}' must be true or false", field));
+  }
+  return value.get<bool>();
+}
+
 // A value that the database already has is accepted for any kind of keyspace.
 base::Status check_size_limit(const RequestContext& context, const KeyspaceRequest& request,
                               const model::KeyspaceRecord& record,
@@ -155,8 +168,10 @@ KeyspacePlan unsharded_database(const RequestContext& context, std::uint32_t dat
   KeyspacePlan plan{.record = {}, .view = view_of_unsharded(database)};
   plan.record.database = database;
   plan.record.partition = model::Partition::unsharded;
-  plan.record.history_ms = static_cast<std::uint64_t>(
-      context.parts().store.find(model::kMetaShard)->state_machine().history_ms());
+  replica::Replica& meta_shard = *context.parts().store.find(model::kMetaShard);
+  plan.record.replicas =
+      static_cast<std::uint8_t>(meta_shard.protocol().configuration().voters.size());
+  plan.record.history_ms = static_cast<std::uint64_t>(meta_shard.state_machine().history_ms());
   return plan;
 }
 
@@ -193,8 +208,43 @@ base::Result<KeyspacePlan> plan_reshard(const RequestContext& context,
   if (!change.empty()) {
     OSTRAKA_TRY(check_may_reshard(directory));
   }
-  return KeyspacePlan{
-      .record = *record, .view = definition_of(*record), .change = std::move(change)};
+  KeyspacePlan plan{.record = *record, .view = definition_of(*record), .change = std::move(change)};
+  if (request.fields["partition"] == "whole") {
+    plan.after = unsharded_database(context, database).record;
+  }
+  return plan;
+}
+
+base::Result<KeyspacePlan> plan_for_existing(const RequestContext& context,
+                                             const KeyspaceRequest& request,
+                                             model::Directory& directory) {
+  const std::optional<std::uint32_t> database = default_database_named(directory, request.name);
+  if (database.has_value() && request.reshards()) {
+    return plan_reshard(context, request, *database, directory);
+  }
+  if (const model::KeyspaceRecord* const keyspace = find_keyspace(directory, request.name)) {
+    return plan_alter(context, request, *keyspace, directory);
+  }
+  if (database.has_value()) {
+    return plan_alter_unsharded(context, request, *database, directory);
+  }
+  return not_found_error("keyspace", request.name);
+}
+
+// The record by which clients are served now.
+base::Result<model::KeyspaceRecord> current_record(const RequestContext& context,
+                                                   const std::string& name,
+                                                   const model::Directory& directory) {
+  const model::KeyspaceRecord* const keyspace = find_keyspace(directory, name);
+  const std::optional<std::uint32_t> database = default_database_named(directory, name);
+  if (database.has_value() &&
+      (keyspace == nullptr || keyspace->phase == model::MigrationPhase::filling)) {
+    return unsharded_database(context, *database).record;
+  }
+  if (keyspace == nullptr) {
+    return not_found_error("keyspace", name);
+  }
+  return *keyspace;
 }
 
 // The directory keeps the records of removed nodes, so the members select among them.
@@ -231,6 +281,10 @@ base::Result<KeyspaceRequest> parse_keyspace_request(const std::string& body, bo
                           .fields = Json::parse(body, keep, /*allow_exceptions=*/false),
                           .creates = creates};
   request.name = cluster::text_field(request.fields, "name").value_or("");
+  if (!creates) {
+    OSTRAKA_ASSIGN(request.is_dry_run, take_flag(request.fields, "dry_run"));
+    OSTRAKA_ASSIGN(request.is_confirmed, take_flag(request.fields, "confirm"));
+  }
   if (request.sets(kLimitField) || request.sets(kPolicyField)) {
     OSTRAKA_ASSIGN(request.size_limit, take_cache_change(request.fields));
     if (request.reshards()) {
@@ -248,17 +302,12 @@ base::Result<KeyspacePlan> plan_change(const RequestContext& context,
   if (request.creates) {
     return plan_create(context, request, directory);
   }
-  const std::optional<std::uint32_t> database = default_database_named(directory, request.name);
-  if (database.has_value() && request.reshards()) {
-    return plan_reshard(context, request, *database, directory);
+  OSTRAKA_ASSIGN(model::KeyspaceRecord current, current_record(context, request.name, directory));
+  OSTRAKA_ASSIGN(KeyspacePlan plan, plan_for_existing(context, request, directory));
+  if (!plan.before.has_value()) {
+    plan.before = std::move(current);
   }
-  if (const model::KeyspaceRecord* const keyspace = find_keyspace(directory, request.name)) {
-    return plan_alter(context, request, *keyspace, directory);
-  }
-  if (database.has_value()) {
-    return plan_alter_unsharded(context, request, *database, directory);
-  }
-  return not_found_error("keyspace", request.name);
+  return plan;
 }
 
 base::Result<KeyspacePlan> plan_show(const RequestContext& context, const std::string& name,

@@ -18,9 +18,11 @@ namespace ostraka::admin {
 
 struct KeyspaceRequest {
   std::string name;
-  nlohmann::ordered_json fields = {};  // without those of the size limit
+  nlohmann::ordered_json fields = {};  // without the size limit, "dry_run" and "confirm"
   std::optional<cluster::CacheChange> size_limit = {};
   bool creates = false;
+  bool is_dry_run = false;
+  bool is_confirmed = false;  // the change may weaken a guarantee
 
   [[nodiscard]] bool sets(const char* field) const { return fields.contains(field); }
   [[nodiscard]] bool reshards() const { return !creates && sets("partition"); }
@@ -32,6 +34,11 @@ struct KeyspacePlan {
   nlohmann::ordered_json view;  // the reply, without what the shards report
   cluster::DirectoryChange change = {};
   std::vector<model::ShardId> new_shards = {};
+  // What keyspace_preview.h compares. Unless the request creates a keyspace, plan_change() sets
+  // `before` to the current record if a planner has not. `after` is needed only if `record` does
+  // not describe the keyspace at the end of the change.
+  std::optional<model::KeyspaceRecord> before = {};
+  std::optional<model::KeyspaceRecord> after = {};
 };
 
 // `name` may be the number of a database from 0 to 15. Null for an unsharded database.

@@ -3,6 +3,7 @@
 #include "cluster/admin/api/database_requests.h"
 #include "cluster/admin/api/handlers.h"
 #include "cluster/admin/api/keyspace_changes.h"
+#include "cluster/admin/api/keyspace_preview.h"
 #include "cluster/admin/api/retention.h"
 #include "cluster/admin/api/standby_guard.h"
 #include "cluster/admin/views/keyspace_view.h"
@@ -46,8 +47,11 @@ port::Task<base::Result<KeyspacePlan>> plan_and_write(RequestContext* context,
                                                       const KeyspaceRequest* request,
                                                       cluster::ReadDirectory now) {
   OSTRAKA_CO_ASSIGN(KeyspacePlan plan, plan_change(*context, *request, now.directory));
-  if (plan.change.empty()) {
+  if (plan.change.empty() || request->is_dry_run) {
     co_return plan;
+  }
+  if (!request->creates) {
+    OSTRAKA_CO_TRY(check_confirmed(*request, plan));
   }
   const base::Instant leaders_deadline = context->now() + kLeadersLimit;
   if (request->reshards()) {
@@ -113,6 +117,9 @@ port::Task<Reply> change_keyspace(RequestContext* context, std::string body, boo
                     parse_keyspace_request(body, creates, context->version()));
   OSTRAKA_CO_ASSIGN(KeyspacePlan plan,
                     co_await context->attempt(std::bind_front(plan_and_write, context, &request)));
+  if (request.is_dry_run) {
+    co_return cluster::to_text(preview_of(plan));
+  }
   if (plan.record.partition == model::Partition::unsharded) {
     OSTRAKA_CO_TRY(co_await write_unsharded_retention(context, &request, plan.record, deadline));
   }

@@ -108,6 +108,22 @@ Json definition_of(const model::KeyspaceRecord& keyspace) {
   return definition;
 }
 
+Json view_of_guarantees(const model::KeyspaceRecord& keyspace, int voters) {
+  const Guarantees promises = guarantees_of(keyspace, voters);
+  model::KeyspaceRecord as_it_is = keyspace;
+  as_it_is.replicas = static_cast<std::uint8_t>(voters);
+  Json view{{"write", promises.write},
+            {"read", promises.read},
+            {"session", session_guarantee(as_it_is)},
+            {"loss", promises.loss},
+            {"outage", promises.outage}};
+  if (keyspace.api == model::KeyspaceApi::etcd) {  // it has neither READONLY nor sessions
+    view["read"] = "the latest write (linearizable); serializable reads may be stale";
+    view.erase("session");
+  }
+  return view;
+}
+
 std::vector<std::string> problems_of(const placement::ShardInfo& shard,
                                      const model::KeyspaceRecord& keyspace,
                                      const placement::ClusterInfo& cluster_info,
@@ -208,18 +224,7 @@ Json view_of(const model::KeyspaceRecord& keyspace, const model::Directory& dire
     cluster::add_problems(shard, cluster_info, name_of, shards.back()["troubles"]);
   }
   Json view = definition_of(keyspace);
-  const Guarantees promises = guarantees_of(keyspace, fewest_voters);
-  model::KeyspaceRecord as_it_is = keyspace;
-  as_it_is.replicas = static_cast<std::uint8_t>(fewest_voters);
-  view["promises"] = {{"write", promises.write},
-                      {"read", promises.read},
-                      {"session", session_guarantee(as_it_is)},
-                      {"loss", promises.loss},
-                      {"outage", promises.outage}};
-  if (keyspace.api == model::KeyspaceApi::etcd) {  // it has neither READONLY nor sessions
-    view["promises"]["read"] = "the latest write (linearizable); serializable reads may be stale";
-    view["promises"].erase("session");
-  }
+  view["promises"] = view_of_guarantees(keyspace, fewest_voters);
   view["bytes"] = bytes;
   view["operations"] = operations;
   view["shards"] = std::move(shards);

@@ -23,6 +23,9 @@ using NameOfNode = std::function<std::string(model::NodeId)>;
 [[nodiscard]] nlohmann::ordered_json view_of_unsharded(std::uint32_t database);
 // The keyspace's definition, with its progress if it is being resharded.
 [[nodiscard]] nlohmann::ordered_json definition_of(const model::KeyspaceRecord& keyspace);
+// The guarantees as texts, if the keyspace's smallest shard, or its ring, has `voters` voters.
+[[nodiscard]] nlohmann::ordered_json view_of_guarantees(const model::KeyspaceRecord& keyspace,
+                                                        int voters);
 
 // The shard's problems, such as "no leader: n2 and n3 do not answer"; empty if it is healthy.
 [[nodiscard]] std::vector<std::string> problems_of(const placement::ShardInfo& shard,

@@ -130,7 +130,62 @@ Guarantees with_other_sites(Guarantees local, const model::Sites& sites) {
   return local;
 }
 
+// The guarantees in a form that can be compared between replication kinds.
+struct Strength {
+  int copies = 1;        // that have an acknowledged write while all replicas are up
+  int least_copies = 1;  // whichever replicas are down
+  bool survives_failover = true;
+  bool reads_latest = true;
+};
+
+Strength strength_of(const model::KeyspaceRecord& keyspace) {
+  const model::Replication& chosen = keyspace.replication;
+  const int replicas = keyspace.replicas;
+  switch (chosen.kind) {
+    case model::ReplicationKind::primary_backup: {
+      if (chosen.mode == model::BackupMode::performance) {
+        return {.survives_failover = false};
+      }
+      const int copies = static_cast<int>(model::backups_wanted(chosen, keyspace.replicas)) + 1;
+      return {.copies = copies,
+              .least_copies = chosen.mode == model::BackupMode::protection ? copies : 1};
+    }
+    case model::ReplicationKind::chain:
+      return {.copies = replicas};
+    case model::ReplicationKind::leaderless:
+      return {.copies = chosen.write_quorum,
+              .least_copies = chosen.write_quorum,
+              .reads_latest = chosen.read_quorum + chosen.write_quorum > replicas};
+    case model::ReplicationKind::consensus:
+      break;
+  }
+  return {.copies = replicas / 2 + 1, .least_copies = replicas / 2 + 1};
+}
+
 }  // namespace
+
+std::vector<std::string> weakened_guarantees(const model::KeyspaceRecord& before,
+                                             const model::KeyspaceRecord& after) {
+  const Strength was = strength_of(before);
+  const Strength is = strength_of(after);
+  std::vector<std::string> losses;
+  if (is.copies < was.copies) {
+    losses.push_back(fmt::format("a write is acknowledged with {} instead of {}",
+                                 describe_replica_count(is.copies), was.copies));
+  }
+  if (is.least_copies < std::min(was.least_copies, is.copies)) {
+    losses.push_back(
+        fmt::format("while replicas are down, a write can be acknowledged with {} instead of {}",
+                    describe_replica_count(is.least_copies), was.least_copies));
+  }
+  if (was.survives_failover && !is.survives_failover) {
+    losses.emplace_back("a failover can lose acknowledged writes");
+  }
+  if (was.reads_latest && !is.reads_latest) {
+    losses.emplace_back("a read can miss an acknowledged write, because R + W <= N");
+  }
+  return losses;
+}
 
 std::string session_guarantee(const model::KeyspaceRecord& keyspace) {
   const model::Replication& chosen = keyspace.replication;

@@ -6,6 +6,7 @@
 #include "model/directory.h"
 
 #include <string>
+#include <vector>
 
 namespace ostraka::admin {
 
@@ -22,5 +23,10 @@ struct Guarantees {
 [[nodiscard]] Guarantees guarantees_of(const model::KeyspaceRecord& keyspace, int voters);
 // The guarantee that a client gets after OSTRAKA.SESSION.
 [[nodiscard]] std::string session_guarantee(const model::KeyspaceRecord& keyspace);
+
+// One sentence for each guarantee of durability or consistency that `before` gives and `after` does
+// not. Availability is not compared: every stronger durability costs some.
+[[nodiscard]] std::vector<std::string> weakened_guarantees(const model::KeyspaceRecord& before,
+                                                           const model::KeyspaceRecord& after);
 
 }  // namespace ostraka::admin

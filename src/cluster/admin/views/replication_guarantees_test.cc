@@ -172,5 +172,44 @@ TEST(ReplicationGuarantees, AreThoseOfTheShardWithTheFewestVoters) {
   }
 }
 
+struct Weakening {
+  const char* from_kind;
+  const char* from;
+  const char* to_kind;
+  const char* to;
+  std::vector<std::string> loses;
+};
+
+TEST(ReplicationGuarantees, WeakerGuaranteesAreNamed) {
+  const char* const backup = "primary-backup";
+  const char* const available = R"(,"mode":"availability")";
+  const char* const fast = R"(,"mode":"performance")";
+  const std::string one_copy = "a write is acknowledged with 1 copy instead of 2";
+  const std::string alone =
+      "while replicas are down, a write can be acknowledged with 1 copy instead of 2";
+  const std::string stale = "a read can miss an acknowledged write, because R + W <= N";
+  const std::vector<Weakening> cases{
+      {"consensus", "", "chain", "", {alone}},
+      {"consensus", "", backup, "", {}},
+      {"consensus", "", backup, available, {alone}},
+      {"consensus", "", "consensus", R"(,"replicas":1)", {one_copy}},
+      {"chain", "", "consensus", "", {"a write is acknowledged with 2 copies instead of 3"}},
+      {"chain", R"(,"replicas":2)", backup, available, {}},
+      {backup, "", backup, available, {alone}},
+      {backup, available, backup, "", {}},
+      {backup, available, backup, fast, {one_copy, "a failover can lose acknowledged writes"}},
+      {backup, fast, backup, available, {}},
+      {backup, R"(,"replicas":3,"sync":1)", backup, R"(,"replicas":3)", {}},
+      {"leaderless", "", "leaderless", R"(,"read_quorum":1,"write_quorum":3)", {}},
+      {"leaderless", "", "leaderless", R"(,"read_quorum":1)", {stale}},
+      {"leaderless", "", "leaderless", R"(,"read_quorum":3,"write_quorum":1)", {one_copy}}};
+  for (const Weakening& each : cases) {
+    EXPECT_EQ(weakened_guarantees(record_replicated_by(each.from_kind, each.from),
+                                  record_replicated_by(each.to_kind, each.to)),
+              each.loses)
+        << each.from_kind << each.from << " to " << each.to_kind << each.to;
+  }
+}
+
 }  // namespace
 }  // namespace ostraka::admin

@@ -45,6 +45,36 @@ TEST_F(KeyspacesTest, ReplicasFollowTheReplicationFactor) {
   expect_filled(3, 17, 20);
 }
 
+TEST_F(KeyspacesTest, ADryRunComparesTheGuaranteesAndChangesNothing) {
+  start_cluster();
+  create(R"("name":"orders","database":17,"partition":"range")");
+  const auto dry_run = [this](const std::string& fields) {
+    return post(0, "keyspace/alter", R"({"dry_run":true,)" + fields + "}");
+  };
+  const auto show = [this](const std::string& name) {
+    return post(0, "keyspace/show", R"({"name":")" + name + R"("})");
+  };
+  const std::string fewer = dry_run(R"("name":"orders","replicas":1,"maxmemory":1000000)");
+  EXPECT_TRUE(says(fewer, "2 of 3 copies have it on disk")) << fewer;
+  EXPECT_TRUE(says(fewer, "the only copy has it on disk"));
+  EXPECT_TRUE(says(fewer, R"("weakens":["a write is acknowledged with 1 copy instead of 2"])"));
+  EXPECT_TRUE(says(fewer, R"("needs_confirmation":false)"));
+  EXPECT_TRUE(says(show("orders"), R"("replicas":3)"));
+  EXPECT_FALSE(says(show("orders"), "maxmemory"));
+
+  EXPECT_TRUE(says(dry_run(R"("name":"0","history_ms":60000)"), R"("weakens":[])"));
+  const std::string chain = dry_run(R"("name":"0","partition":"slots","replication":"chain")");
+  EXPECT_TRUE(says(chain, "while replicas are down")) << chain;
+  EXPECT_TRUE(says(chain, R"("needs_confirmation":false)"));
+  EXPECT_TRUE(says(show("0"), R"("partition":"whole","history_ms":0)")) << show("0");
+
+  EXPECT_TRUE(says(dry_run(R"("name":"orders","replicas":2)"), "1, 3 or 5"));
+  EXPECT_TRUE(says(post(0, "keyspace/alter", R"({"name":"orders","replicas":1,"dry_run":1})"),
+                   "'dry_run' must be true or false"));
+  EXPECT_TRUE(says(post(0, "keyspace/create", R"({"name":"a","database":18,"dry_run":true})"),
+                   "'dry_run' is no field"));
+}
+
 TEST_F(KeyspacesTest, WhatIsWrongWithAKeyspaceIsSaid) {
   start_cluster();
   create(R"("name":"orders","database":17,"partition":"range")");

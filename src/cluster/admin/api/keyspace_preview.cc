@@ -1,0 +1,69 @@
+#include "cluster/admin/api/keyspace_preview.h"
+
+#include "base/assert.h"
+#include "cluster/admin/views/keyspace_view.h"
+#include "cluster/admin/views/replication_guarantees.h"
+#include "cluster/keyspace_settings/settings.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <string>
+#include <vector>
+
+namespace ostraka::admin {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+const model::KeyspaceRecord& before_of(const KeyspacePlan& plan) {
+  OSTRAKA_ASSERT(plan.before.has_value(), "the plan changes an existing keyspace");
+  return *plan.before;
+}
+
+const model::KeyspaceRecord& after_of(const KeyspacePlan& plan) {
+  return plan.after.has_value() ? *plan.after : plan.record;
+}
+
+bool is_unsharded(const model::KeyspaceRecord& record) {
+  return record.partition == model::Partition::unsharded;
+}
+
+// Scripts for earlier releases change the replication factor and reshard databases 0 to 15, and
+// confirm nothing.
+bool needs_confirmation(const model::KeyspaceRecord& before, const model::KeyspaceRecord& after) {
+  const bool is_exempt = is_unsharded(before) || is_unsharded(after) ||
+                         (before.id == after.id && before.replication == after.replication);
+  return !is_exempt && !weakened_guarantees(before, after).empty();
+}
+
+Json settings_and_guarantees(const model::KeyspaceRecord& record) {
+  Json view = is_unsharded(record) ? view_of_unsharded(record.database)
+                                   : cluster::keyspace_settings::view_of(record);
+  view["promises"] = view_of_guarantees(record, record.replicas);
+  return view;
+}
+
+}  // namespace
+
+Json preview_of(const KeyspacePlan& plan) {
+  Json view = plan.view;
+  view["dry_run"] = true;
+  view["before"] = settings_and_guarantees(before_of(plan));
+  view["after"] = settings_and_guarantees(after_of(plan));
+  view["weakens"] = weakened_guarantees(before_of(plan), after_of(plan));
+  view["needs_confirmation"] = needs_confirmation(before_of(plan), after_of(plan));
+  return view;
+}
+
+base::Status check_confirmed(const KeyspaceRequest& request, const KeyspacePlan& plan) {
+  if (request.is_confirmed || !needs_confirmation(before_of(plan), after_of(plan))) {
+    return {};
+  }
+  return base::fail(
+      base::ErrorCode::invalid_argument,
+      fmt::format("the change weakens a guarantee: {}; to accept that, set 'confirm' to true",
+                  fmt::join(weakened_guarantees(before_of(plan), after_of(plan)), "; ")));
+}
+
+}  // namespace ostraka::admin
