@@ -34,6 +34,7 @@ ostraka_module(
     controller/manual_placement.cc
     controller/stuck_replicas.cc
     controller/unsafe_recovery.cc
+    directory/conversion_definition.cc
     directory/directory_access.cc
     directory/directory_checkpoints.cc
     directory/key_text.cc
@@ -62,7 +63,10 @@ ostraka_module(
     membership/voter_controller.cc
     membership/voter_plan.cc
     membership/wildcard_address.cc
+    migration/copy_pass.cc
+    migration/fence_broadcast.cc
     migration/migration_manager.cc
+    migration/migration_records.cc
     migration/migration_run.cc
     rate_limited_log.cc
     reports/load_samples.cc
@@ -120,6 +124,7 @@ ostraka_module(
     controller/stuck_replicas.h
     controller/unsafe_recovery.h
     directory/definition_fields.h
+    directory/conversion_definition.h
     directory/directory_access.h
     directory/directory_checkpoints.h
     directory/key_text.h
@@ -150,7 +155,10 @@ ostraka_module(
     membership/voter_controller.h
     membership/voter_plan.h
     membership/wildcard_address.h
+    migration/copy_pass.h
+    migration/fence_broadcast.h
     migration/migration_manager.h
+    migration/migration_records.h
     migration/migration_run.h
     process_info.h
     rate_limited_log.h

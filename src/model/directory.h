@@ -64,6 +64,7 @@ struct Succession {
   // A former source: the cutover's timestamp. Later writes are in the target.
   std::int64_t closed_at = 0;
   bool continues_unsharded = false;  // its change stream continues the stream in the meta shard
+  bool is_repartitioned = false;     // its key order differs from that of its origin
   friend bool operator==(const Succession&, const Succession&) = default;
 };
 

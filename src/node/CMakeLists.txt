@@ -128,6 +128,7 @@ ostraka_module(
     tests/replication/replication_engine_test.cc
     tests/replication/follower_reads_test.cc
     tests/resharding/unavailability_test.cc
+    tests/standby/follow_conversions_test.cc
     tests/standby/follow_data_test.cc
     tests/standby/follow_faults_test.cc
     tests/standby/follow_keyspaces_test.cc
@@ -154,6 +155,7 @@ ostraka_module(
     tests/admin/lost_replies_test.cc
     tests/etcd/etcd_keyspaces_test.cc
     tests/fixtures/host_ports_test.h
+    tests/fixtures/conversions_test.h
     tests/fixtures/copies_world_test.h
     tests/fixtures/http_call_test.h
     tests/fixtures/increment_call_test.h
@@ -175,6 +177,7 @@ ostraka_module(
     tests/membership/discovery_test.cc
     tests/membership/lagging_leader_test.cc
     tests/membership/membership_test.cc
+    tests/resharding/conversion_test.cc
     tests/resharding/merge_clients_test.cc
     tests/resharding/merge_recovery_test.cc
     tests/resharding/merge_test.cc
@@ -218,6 +221,7 @@ ostraka_module(
     tests/membership/survivor_test.cc
     tests/stores/cold_store_test.cc
     tests/stores/shared_split_test.cc
+    tests/stores/storage_conversion_test.cc
     tests/stores/store_changes_test.cc
     tests/stores/store_recovery_test.cc
     tests/stores/stores_world_test.h

@@ -17,6 +17,8 @@ set(scenario_names
     cold_reads
     cold_transactions
     conditional_strings
+    conversion_random_faults
+    conversion_standby
     damage_moves
     damage_repair
     damage_resharding

@@ -5,9 +5,9 @@ import os
 import pathlib
 import sys
 import tempfile
-import time
 
-from backups import ask, create_keyspace, empty, enable_changes, restore, running
+from backups import (ask, create_keyspace, empty, enable_changes, moment_after_writes, restore,
+                     running)
 from harness import Cluster, Redis, wait_until
 from program import USAGE, begin, end, order, run
 
@@ -84,13 +84,6 @@ def check_continuous_archive(folder):
             for database in (0, 17):
                 assert ask(node, database, ("GET", "k"), ("HLEN", "h")) == state, (database, state)
             empty(node, 0, 17)
-
-
-def moment_after_writes():
-    """A millisecond that is later than all earlier writes, and earlier than all later ones."""
-    at_ms = time.time_ns() // 1_000_000 + 2
-    wait_until(lambda: time.time_ns() // 1_000_000 > at_ms + 1, "the clock advances")
-    return at_ms
 
 
 def check_password_and_failures(top):

@@ -1,6 +1,7 @@
 """Helpers for the `ostraka backup` tests: running the tool, and clusters that support backups."""
 
 import contextlib
+import time
 
 from harness import Cluster, RedisError, wait_until
 from program import begin, tool
@@ -66,6 +67,13 @@ def wait_for_backups(cluster):
         with node.client() as client:
             return client.pipeline([("OSTRAKA.BACKUP", "HISTORY")]) == [0]
     wait_until(lambda: all(map(knows, cluster.nodes)), "the cluster version has backups")
+
+
+def moment_after_writes():
+    """A millisecond that is later than all earlier writes, and earlier than all later ones."""
+    at_ms = time.time_ns() // 1_000_000 + 2
+    wait_until(lambda: time.time_ns() // 1_000_000 > at_ms + 1, "the clock advances")
+    return at_ms
 
 
 def empty(node, *databases):

@@ -13,7 +13,7 @@ from nemesis_users import UserChanges
 from program import UNREACHABLE
 
 OPERATIONS = ("split", "merge", "reshard", "move", "pin", "transfer", "drain", "join", "remove",
-              "rotate", "users",
+              "rotate", "users", "convert",
               "promote", "alter", "cut", "drop", "backup", "restore", "timeouts", "zones")
 MEMBERS_MIN, MEMBERS_MAX = 3, 5
 SHARDS_MAX = 8  # of one keyspace
@@ -164,6 +164,16 @@ class Operator:
         change = rng.choice([("--replicas", 1), ("--replicas", 3), ("--replicas", 5),
                              ("--history", rng.choice(["1m", "off"]))])
         return self.order(rng, "keyspace", "alter", rng.choice([RANGES, SLOTS]).name, *change)
+
+    def convert(self, rng):
+        """Copies a keyspace into new shards, and sometimes cancels that."""
+        name = rng.choice([RANGES, SLOTS]).name
+        change = rng.choice([("--engine", "raft"), ("--engine", "zab"), ("--engine", "multi-paxos"),
+                             ("--split-tags",), ("--split-tags=false",)])
+        done = self.order(rng, "keyspace", "alter", name, *change, "--yes", "--no-wait")
+        if done and rng.random() < 0.25:
+            self.order(rng, "keyspace", "alter", name, "--cancel", "--no-wait")
+        return done
 
     def timeouts(self, rng: random.Random) -> bool:
         return bool(self.order(rng, "cluster", "set", "--lease", rng.choice(["250ms", "600ms"])))

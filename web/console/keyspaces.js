@@ -36,7 +36,7 @@ function keyspaceCard(keyspace) {
           "info"),
         badge(plural(keyspace.replicas, "replica")), badge(keyspace.partition),
         keyspace.led < shards && badge(`${shards - keyspace.led} without a leader`, "critical"),
-        move && badge(`resharding to ${move.to}: ${move.step}, ${plural(move.keys, "key")}`,
+        move && badge(`moving to ${move.to}: ${move.step}, ${plural(move.keys, "key")}`,
           "moving")),
       row(shards > 0 && [note(`${bytes(keyspace.bytes)} · ${count(keyspace.operations)} ops/s`),
         h("a", {href: `#shards/keyspace=${name}`}, plural(shards, "shard"))],

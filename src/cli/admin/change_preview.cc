@@ -30,6 +30,12 @@ void print_preview(const Json& preview) {
                                              : "unsharded");
     print_guarantees(keyspace);
   }
+  if (const Json space = preview.value("space", Json()); space.is_object()) {
+    constexpr double kMega = 1 << 20;
+    fmt::print(
+        "the copy needs about {:.1f} MB on the nodes' disks and {:.1f} MB in an object store\n",
+        space.value("disk_bytes", 0.0) / kMega, space.value("store_bytes", 0.0) / kMega);
+  }
   print_each(stdout, preview, "weakens", "weaker: ");
   print_each(stdout, preview, "shortcomings", "");
   fmt::print("dry run: nothing was changed\n");

@@ -4,9 +4,11 @@
 #include "cli/admin/resharding.h"
 #include "cli/commands.h"
 #include "cli/terminal/printable.h"
+#include "cluster/keyspace_settings/settings.h"
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 namespace ostraka::cli {
@@ -76,11 +78,13 @@ void print_definition(const Json& keyspace) {
     print_etcd_definition(keyspace);
     return;
   }
-  fmt::print("{}: {}, clients use SELECT {}\n", cell(keyspace, "name"), cell(keyspace, "partition"),
-             cell(keyspace, "database"));
+  fmt::print("{}: {}, {}\n", cell(keyspace, "name"), cell(keyspace, "partition"),
+             keyspace.contains("hidden") ? cell(keyspace, "hidden")
+                                         : "clients use SELECT " + cell(keyspace, "database"));
   if (keyspace.contains("move")) {
     fmt::print("{}\n", migration_text(keyspace));
   }
+  print_hidden_keyspaces(keyspace);
   if (cell(keyspace, "partition") != "ring") {
     print_history(keyspace);
     print_change_stream(keyspace);
@@ -148,7 +152,9 @@ void KeyspaceChanges::declare(CLI::App& keyspace) {
   show_ = keyspace.add_subcommand("show",
                                   "Show a keyspace's guarantees, shards, size, load and problems");
   alter_ = keyspace.add_subcommand("alter", "Change a keyspace online");
-  for (CLI::App* each : {show_, alter_}) {
+  replace_ = keyspace.add_subcommand(
+      "replace", "Serve another keyspace's data under this keyspace's name and number");
+  for (CLI::App* each : {show_, alter_, replace_}) {
     each->add_option("name,--name", name_,
                      "Keyspace name, or the number of a database from 0 to 15")
         ->required();
@@ -156,6 +162,30 @@ void KeyspaceChanges::declare(CLI::App& keyspace) {
   }
   show_->footer("Example: ostraka keyspace show sessions");
   declare_alter();
+  declare_replace();
+}
+
+void KeyspaceChanges::declare_replace() {
+  replace_->add_option("--with", replacement_, "Keyspace whose data replaces it")->required();
+  preview_.declare(*replace_);
+  replace_->footer(
+      "Nothing is copied, and clients stay connected. The replaced data is kept, closed, under a\n"
+      "new name: drop it to free its space, or name it in --with to undo the replacement.\n"
+      "Cursors of the change stream expire, and a standby copies the keyspace again.\n"
+      "Exit codes: 0 success, 1 rejected, 3 no server or leader, 4 outcome unknown.\n"
+      "Example: ostraka keyspace replace orders --with orders-restored");
+}
+
+int KeyspaceChanges::replace() {
+  constexpr const char* kPath = "/admin/keyspace/replace";
+  Json body{{"name", name_}, {"with", replacement_}};
+  if (const std::optional<int> code = preview_.review(endpoint_, kPath, body)) {
+    return *code;
+  }
+  Json answer;
+  const int code = ask(endpoint_, {.method = "POST", .path = kPath, .body = to_body(body)}, answer);
+  return code == kExitOk ? follow_migration(endpoint_, body, std::move(answer), /*waits=*/true)
+                         : code;
 }
 
 void KeyspaceChanges::declare_alter() {
@@ -177,20 +207,25 @@ void KeyspaceChanges::declare_alter() {
   flags.declare("shards");
   flags.declare("split_at");
   flags.declare("member_order")->needs(partition);
-  alter_->add_flag("--no-wait", no_wait_, "Start resharding and return without waiting")
-      ->needs(partition);
+  alter_->add_flag("--no-wait", no_wait_, "Start the copy and return without waiting");
+  alter_->add_flag("--cancel", cancels_, "Cancel the running copy, unless its cutover has begun");
+  alter_->add_option("--copy-rate", copy_rate_, "Copy at most this much per second (default: 64MB)")
+      ->transform(CLI::AsSizeValue(/*kb_is_1000=*/false));
   preview_.declare(*alter_);
   flags.declare_remaining();
   alter_->footer(
       "Omitted settings are unchanged. Replicas are added and removed online, a few at a time.\n"
       "Databases 0 to 15 share one history retention: ostraka keyspace alter 0 --history 1h\n"
-      "Resharding copies the database online; clients pause briefly at the cutover. To cancel\n"
-      "before the cutover, set --partition back to its previous value.\n"
+      "--partition, --shards, --split-at, --split-tags, --replication, --engine and --storage "
+      "copy\n"
+      "the keyspace into new shards while it serves; clients pause briefly at the cutover.\n"
       "Exit codes: 0 success, 1 rejected, 3 no server or leader, 4 outcome unknown.\n"
       "Examples:\n"
       "  ostraka keyspace alter sessions --replicas 5 --spread zone\n"
       "  ostraka keyspace alter orders --changes 24h\n"
       "  ostraka keyspace alter 1 --maxmemory 2gb --maxmemory-policy allkeys-lru\n"
+      "  ostraka keyspace alter orders --storage shared --store cold --dry-run\n"
+      "  ostraka keyspace alter orders --replication chain --shards 64\n"
       "  ostraka keyspace alter 0 --partition range\n"
       "  ostraka keyspace alter 0 --partition whole");
 }
@@ -198,6 +233,9 @@ void KeyspaceChanges::declare_alter() {
 int KeyspaceChanges::run() {
   if (alter_->parsed()) {
     return alter();
+  }
+  if (replace_->parsed()) {
+    return replace();
   }
   Json answer;
   const int code =
@@ -248,6 +286,12 @@ int KeyspaceChanges::alter() {
   if (new_name_.has_value()) {
     body["new_name"] = *new_name_;
   }
+  if (copy_rate_.has_value()) {
+    body["copy_rate"] = *copy_rate_;
+  }
+  if (cancels_) {
+    body["cancel"] = true;
+  }
   if (body.contains("spread")) {
     const auto labels = body["spread"].get<std::string>();
     body["spread"] = labels.empty() ? std::vector<std::string>() : CLI::detail::split(labels, ',');
@@ -255,13 +299,18 @@ int KeyspaceChanges::alter() {
   if (const std::optional<int> code = preview_.review(endpoint_, "/admin/keyspace/alter", body)) {
     return *code;
   }
-  if (body.contains("partition")) {
-    return migrate_database(endpoint_, body, !no_wait_);
-  }
   Json answer;
   const int code =
       ask(endpoint_, {.method = "POST", .path = "/admin/keyspace/alter", .body = to_body(body)},
           answer);
+  const auto fields = body.items();
+  const bool migrates =
+      cancels_ || std::any_of(fields.begin(), fields.end(), [](const auto& field) {
+        return cluster::keyspace_settings::changes_by_copy(field.key());
+      });
+  if (code == kExitOk && migrates && (answer.contains("move") || body.contains("partition"))) {
+    return follow_migration(endpoint_, body, std::move(answer), !no_wait_);
+  }
   if (code == kExitOk && endpoint_.json) {
     fmt::print("{}\n", answer.dump());
   } else if (code == kExitOk) {

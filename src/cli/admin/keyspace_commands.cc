@@ -3,6 +3,7 @@
 #include "cli/admin/keyspace_alter.h"
 #include "cli/admin/keyspace_flags.h"
 #include "cli/admin/keyspace_report.h"
+#include "cli/admin/resharding.h"
 #include "cli/admin/shard_moves.h"
 #include "cli/admin/shard_recover.h"
 #include "cli/admin/shard_verify.h"
@@ -52,7 +53,11 @@ int show_list(const AdminEndpoint& endpoint, const char* what, std::vector<const
     }
   }
   if (endpoint.json) {
-    fmt::print("{}\n", Json{{what, rows}}.dump());
+    Json all{{what, rows}};
+    if (answer.contains("hidden_keyspaces")) {
+      all["hidden_keyspaces"] = answer["hidden_keyspaces"];
+    }
+    fmt::print("{}\n", all.dump());
     return kExitOk;
   }
   if (std::ranges::any_of(rows, [](const Json& row) { return row.contains("api"); })) {
@@ -62,6 +67,7 @@ int show_list(const AdminEndpoint& endpoint, const char* what, std::vector<const
     }
   }
   print_table(flat(std::move(rows)), columns);
+  print_hidden_keyspaces(answer);
   return kExitOk;
 }
 

@@ -113,8 +113,8 @@ struct FlagBinder {
   }
 
   CLI::Option* boolean() {
-    const auto given = std::make_shared<bool>();
-    value = [given] { return *given ? Json(true) : Json(); };
+    const auto given = std::make_shared<std::optional<bool>>();
+    value = [given] { return given->has_value() ? Json(**given) : Json(); };
     return app.add_flag(names, *given, help);
   }
 
@@ -185,8 +185,7 @@ CLI::Option* KeyspaceFlags::declare(std::string_view field, std::optional<Argume
       {.app = app_, .names = setting->flag.names, .help = help, .value = values_[setting->field]},
       type.has_value() ? Argument{.type = *type} : setting->flag.argument);
   if (setting->flag.section == cluster::keyspace_settings::HelpSection::replication) {
-    option->group(alters ? "Replication; except for --sites, only with --partition"
-                         : "Replication");
+    option->group("Replication");
   }
   return option;
 }

@@ -16,6 +16,7 @@ using Json = nlohmann::ordered_json;
 constexpr std::chrono::milliseconds kMovePollInterval{100};
 // Consecutive failed polls. An election causes several of them.
 constexpr int kMoveFailedPollsMax = 300;
+constexpr unsigned kNumberedDatabases = 16;
 
 constexpr const char* kShardingNotice =
     "Clients keep running and pause briefly at the cutover. After the cutover:\n"
@@ -26,11 +27,13 @@ constexpr const char* kShardingNotice =
 constexpr const char* kUnshardingNotice =
     "Clients keep running and pause briefly at the cutover. Every node needs space for the whole "
     "database.\n";
+constexpr const char* kCopyNotice =
+    "Clients keep running and pause briefly at the cutover. --cancel abandons the copy until "
+    "then.\n";
 constexpr const char* kSwitchChanges =
     "At the cutover, WATCH and interactive transactions fail once, client-side caches are "
     "invalidated,\n"
-    "and SCAN restarts if either layout is sharded by slots. Resharding continues if you stop this "
-    "command.\n";
+    "and SCAN restarts if the key order changes. The change continues if you stop this command.\n";
 
 Answer look_at(const AdminEndpoint& endpoint, const std::string& name) {
   return request_quietly(
@@ -38,8 +41,17 @@ Answer look_at(const AdminEndpoint& endpoint, const std::string& name) {
       {.method = "POST", .path = "/admin/keyspace/show", .body = to_body({{"name", name}})});
 }
 
-int follow_move(const AdminEndpoint& endpoint, Json keyspace, const std::string& wanted) {
+// The field of the final description that shows whether the migration has happened.
+struct Outcome {
+  const char* field = "partition";
+  std::string value;
+};
+
+int follow_move(const AdminEndpoint& endpoint, Json keyspace, const Outcome& wanted) {
   const std::string number = cell(keyspace, "database");
+  // Only databases 0 to 15 can be named by number, and only they can lose their name.
+  const std::string name =
+      keyspace.value("database", 0U) < kNumberedDatabases ? number : cell(keyspace, "name");
   std::string shown;
   for (int failed_attempts = 0; keyspace.contains("move");) {
     if (std::string text = migration_text(keyspace); text != shown && !endpoint.json) {
@@ -48,7 +60,7 @@ int follow_move(const AdminEndpoint& endpoint, Json keyspace, const std::string&
       shown = std::move(text);
     }
     std::this_thread::sleep_for(kMovePollInterval);
-    Answer answer = look_at(endpoint, number);
+    Answer answer = look_at(endpoint, name);
     // Another keyspace may have this number as its name.
     if (answer.code == kExitOk && cell(answer.json, "database") != number) {
       answer = look_at(endpoint, cell(keyspace, "name"));
@@ -58,12 +70,15 @@ int follow_move(const AdminEndpoint& endpoint, Json keyspace, const std::string&
       keyspace = std::move(answer.json);
     } else if (failed_attempts > kMoveFailedPollsMax || answer.code == kExitFailed) {
       print_error(fmt::format("{}; resharding continues: see 'ostraka keyspace show {}'",
-                              answer.error_message, number));
+                              answer.error_message, name));
       return kExitUnknown;
     }
   }
   fmt::print("{}\n", endpoint.json ? keyspace.dump() : database_line(keyspace));
-  if (cell(keyspace, "partition") != wanted) {
+  if (!endpoint.json) {
+    print_hidden_keyspaces(keyspace);
+  }
+  if (cell(keyspace, wanted.field) != wanted.value) {
     print_error("the resharding was cancelled by another request");
     return kExitFailed;
   }
@@ -92,24 +107,27 @@ std::string database_line(const Json& keyspace) {
                            cell(keyspace, "name"));
 }
 
-int migrate_database(const AdminEndpoint& endpoint, const Json& order, bool waits) {
-  const std::string wanted = cell(order, "partition");
-  Json keyspace;
-  const int code =
-      ask(endpoint, {.method = "POST", .path = "/admin/keyspace/alter", .body = to_body(order)},
-          keyspace);
-  if (code != kExitOk) {
-    return code;
+void print_hidden_keyspaces(const Json& view) {
+  for (const Json& keyspace : view.value("hidden_keyspaces", Json::array())) {
+    fmt::print("{}: {}\n", cell(keyspace, "name"), cell(keyspace, "hidden"));
   }
-  const bool moves = keyspace.contains("move");
-  if (moves && !endpoint.json && cell(keyspace["move"], "step") == "copying") {
-    const char* const unordered =
-        cell(keyspace, "pipeline_order") == "connection" ? "reads" : "commands";
-    fmt::print("{}{}",
-               wanted == "whole" ? kUnshardingNotice : fmt::format(kShardingNotice, unordered),
-               kSwitchChanges);
+}
+
+int follow_migration(const AdminEndpoint& endpoint, const Json& order, Json keyspace, bool waits) {
+  const Json move = keyspace.value("move", Json::object());
+  Outcome wanted{.value = cell(move.empty() ? keyspace : move, move.empty() ? "partition" : "to")};
+  std::string notice = kUnshardingNotice;
+  if (move.contains("target_id")) {
+    wanted = {.field = "id", .value = cell(move, "target_id")};
+    notice = kCopyNotice;
+  } else if (order.value("partition", Json()) != "whole") {
+    notice = fmt::format(kShardingNotice,
+                         cell(keyspace, "pipeline_order") == "connection" ? "reads" : "commands");
   }
-  if (waits || !moves) {
+  if (!endpoint.json && cell(move, "step") == "copying") {
+    fmt::print("{}{}", notice, kSwitchChanges);
+  }
+  if (waits || move.empty()) {
     return follow_move(endpoint, std::move(keyspace), wanted);
   }
   fmt::print("{}\n", endpoint.json ? keyspace.dump() : migration_text(keyspace));

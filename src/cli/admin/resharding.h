@@ -15,9 +15,13 @@ namespace ostraka::cli {
 // One line that says where the database is stored.
 [[nodiscard]] std::string database_line(const nlohmann::ordered_json& keyspace);
 
-// Sends the request `order`, which has the field `partition`. With `waits`, polls until the
-// resharding ends. Returns the exit code.
-[[nodiscard]] int migrate_database(const AdminEndpoint& endpoint,
-                                   const nlohmann::ordered_json& order, bool waits);
+// One line for each keyspace in the field "hidden_keyspaces".
+void print_hidden_keyspaces(const nlohmann::ordered_json& view);
+
+// `keyspace` is the reply to the request `order`, which concerns a migration. With `waits`, polls
+// until the migration ends. Returns the exit code.
+[[nodiscard]] int follow_migration(const AdminEndpoint& endpoint,
+                                   const nlohmann::ordered_json& order,
+                                   nlohmann::ordered_json keyspace, bool waits);
 
 }  // namespace ostraka::cli

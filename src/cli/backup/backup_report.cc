@@ -24,7 +24,7 @@ nlohmann::ordered_json point_as_json(const backup::Folder& folder, const backup:
       continue;
     }
     parts.push_back({{"keyspace", is_meta_shard ? Json() : Json(part.keyspace.name)},
-                     {"database", is_meta_shard ? Json() : Json(part.keyspace.database)},
+                     {"database", is_meta_shard ? Json() : Json(database_of(part.keyspace))},
                      {"since_ms", part.since / codec::kTimestampsPerMs}});
     if (backup::is_leaderless(part.keyspace)) {
       parts.back()["since_ms"] = nullptr;

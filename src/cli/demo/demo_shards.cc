@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <stop_token>
 #include <string_view>
 #include <thread>
 
@@ -92,6 +93,46 @@ bool is_healthy_without(const DemoNode& node, const std::string& lost) {
   });
 }
 
+// A client increments a counter until the new shards serve. Each reply shows that no earlier
+// increment was lost.
+bool convert_under_load(const DemoNode& node, const Say& say) {
+  auto client = client::RedisClient::connect(node.redis, {}, kRequestLimit);
+  if (!client.has_value() || !client->call({"SELECT", kDatabase}).has_value()) {
+    say("  the client could not connect");
+    return false;
+  }
+  const auto request = [&node](const char* what, const char* fields) {
+    return ask(node, {.method = "POST",
+                      .path = std::string("/admin/keyspace/") + what,
+                      .body = fmt::format(R"({{"name":"users"{}}})", fields)});
+  };
+  std::int64_t increments = 0;
+  bool is_correct = true;
+  Clock::duration longest{};
+  std::jthread load([&](const std::stop_token& stop) {
+    while (is_correct && (!stop.stop_requested() || increments == 0)) {
+      const Clock::time_point sent = Clock::now();
+      const base::Result<client::Reply> reply = client->call({"INCR", "visits"});
+      longest = std::max(longest, Clock::now() - sent);
+      is_correct = reply.has_value() && reply->integer == ++increments;
+    }
+  });
+  const bool is_converted =
+      request("alter", R"(,"replication":"chain","shards":4,"confirm":true)").is_object() &&
+      wait_for([&] {
+        const Json shown = request("show", "");
+        return shown.is_object() && shown.value("replication", "") == "chain";
+      });
+  load.request_stop();
+  load.join();
+  say(is_converted && is_correct
+          ? fmt::format(
+                "  {} increments on one connection, none lost or refused; the slowest took {} ms",
+                increments, std::chrono::duration_cast<std::chrono::milliseconds>(longest).count())
+          : "  the keyspace was not converted, or an increment failed");
+  return is_converted && is_correct;
+}
+
 }  // namespace
 
 bool run_shard_demo(DemoCluster& cluster, const Say& say) {
@@ -129,6 +170,11 @@ bool run_shard_demo(DemoCluster& cluster, const Say& say) {
     return false;
   }
   show(first, say);
+
+  say("9. Changing the keyspace to chain replication with 4 shards, while a client writes");
+  if (!convert_under_load(first, say)) {
+    return false;
+  }
   const std::uint32_t found = run_records(cluster.nodes().back(), "GET");
   say(fmt::format("  {} of {} records of the keyspace found, read through {}", found, written,
                   cluster.nodes().back().name));

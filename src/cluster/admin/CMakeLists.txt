@@ -4,6 +4,7 @@ ostraka_module(
   SOURCES
     api/access_requests.cc
     api/admin_api.cc
+    api/conversion_requests.cc
     api/database_requests.cc
     api/keyspace_changes.cc
     api/keyspace_preview.cc
@@ -43,6 +44,7 @@ ostraka_module(
     views/replication_guarantees.h
     views/standby_view.h
   INTERNAL_HEADERS
+    api/conversion_requests.h
     api/database_requests.h
     api/handlers.h
     api/keyspace_changes.h

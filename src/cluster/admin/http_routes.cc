@@ -93,6 +93,7 @@ void add_keyspace_routes(gateway::http::Server& server, const RouteTargets& node
                              Route{"POST", "keyspace/drop"},
                              Route{"POST", "keyspace/show"},
                              Route{"POST", "keyspace/alter"},
+                             Route{"POST", "keyspace/replace"},
                              Route{"POST", "node/change"},
                              Route{"POST", "shard/split"},
                              Route{"POST", "shard/merge"},

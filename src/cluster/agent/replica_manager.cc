@@ -253,13 +253,14 @@ std::vector<model::ShardId> ReplicaManager::stateless() const {
   return shards;
 }
 
-// The shards of a database that was unsharded reject all commands. If they were deleted at once,
+// The shards of a migration's source reject all commands. If they were deleted at once,
 // commands already in their logs would end with an unknown outcome instead of a rejection.
 void ReplicaManager::note_closed(const model::Directory& next) {
   const base::Instant now = parts_.executor.now();
   std::erase_if(closed_, [now](const auto& each) { return each.second <= now; });
   for (const model::KeyspaceRecord& keyspace : directory_.keyspaces) {
-    if (keyspace.database >= router::kDefaultDatabases ||
+    if ((keyspace.database >= router::kDefaultDatabases &&
+         keyspace.phase == model::MigrationPhase::serving) ||
         std::ranges::find(next.keyspaces, keyspace.id, &model::KeyspaceRecord::id) !=
             next.keyspaces.end()) {
       continue;

@@ -8,6 +8,7 @@
 #include "codec/txn/transaction.h"
 #include "replication/replica/replica.h"
 
+#include <algorithm>
 #include <map>
 #include <utility>
 
@@ -57,6 +58,18 @@ class RetentionSetting final : public ShardSetting {
       wanted[keyspace.id] = {.history_ms = static_cast<std::int64_t>(keyspace.history_ms),
                              .changes_ms = static_cast<std::int64_t>(keyspace.changes_ms),
                              .database = keyspace.database};
+    }
+    // A hidden keyspace retains what its database does, so that shortening that frees its space
+    // too.
+    for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
+      const auto owner = is_hidden(keyspace)
+                             ? std::ranges::find(directory.keyspaces, database_of(keyspace),
+                                                 &model::KeyspaceRecord::database)
+                             : directory.keyspaces.end();
+      if (owner != directory.keyspaces.end()) {
+        wanted[keyspace.id].history_ms = wanted[owner->id].history_ms;
+        wanted[keyspace.id].changes_ms = wanted[owner->id].changes_ms;
+      }
     }
     if (wanted != wanted_) {
       wanted_ = std::move(wanted);

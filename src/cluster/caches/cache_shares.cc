@@ -33,13 +33,18 @@ LimitedShards limited_shards(const store::Store& store, const model::Directory& 
     if (const model::KeyspaceId own = record.id.keyspace; !model::is_partitioned(own)) {
       add_if_led(model::kMetaShard, {own, own.value() - 1, record});
     }
-    if (const model::KeyspaceRecord* keyspace = model::keyspace_of(directory, record.id)) {
-      const CacheLayout layout = cache_layout_of(directory, *keyspace);
+    for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
+      // The target of a migration needs its share when it opens.
+      if (model::cache_id_of(keyspace) != record.id ||
+          (is_hidden(keyspace) && keyspace.phase != model::MigrationPhase::filling)) {
+        continue;
+      }
+      const CacheLayout layout = cache_layout_of(directory, keyspace);
       const auto shards = std::ranges::equal_range(
-          directory.shards, keyspace->id, {},
+          directory.shards, keyspace.id, {},
           [](const model::ShardRecord& each) { return each.bounds.keyspace; });
       for (const model::ShardRecord& shard : shards) {
-        add_if_led(shard.id, {keyspace->id, keyspace->database, record, layout});
+        add_if_led(shard.id, {keyspace.id, keyspace.database, record, layout});
       }
     }
   }

@@ -12,6 +12,7 @@ namespace {
 
 // Short, because the clients of a migrating database wait for the next change of the directory.
 constexpr base::Duration kMigrationPoll = base::Duration::milliseconds(4);
+constexpr base::Duration kReleasePoll = base::Duration::milliseconds(250);
 
 }  // namespace
 
@@ -49,7 +50,11 @@ ControlPlane::ControlPlane(const Parts& parts)
       migrations_({.executor = parts.executor,
                    .router = parts.agent.router(),
                    .directory = parts.agent.directory(),
-                   .log = parts.agent.log()}),
+                   .log = parts.agent.log(),
+                   .cluster_version =
+                       [&store = parts.store] {
+                         return store.find(model::kMetaShard)->cluster_version();
+                       }}),
       migration_timer_(parts.executor.make_timer([this] { poll_migrations(); })) {}
 
 void ControlPlane::start_controller(AdminService& admin) {
@@ -98,6 +103,11 @@ void ControlPlane::stop() {
 void ControlPlane::on_routed() {
   if (is_migrating()) {
     migration_timer_->arm(parts_.executor.now() + kMigrationPoll);
+  } else if (std::ranges::any_of(directory().keyspaces, awaits_release)) {
+    // Frequent changes of the routes must not postpone the poll.
+    const base::Instant now = parts_.executor.now();
+    release_poll_at_ = release_poll_at_ > now ? release_poll_at_ : now + kReleasePoll;
+    migration_timer_->arm(release_poll_at_);
   }
 }
 
@@ -122,9 +132,7 @@ void ControlPlane::poll_migrations() {
   replica::Replica* meta_shard = parts_.store.find(model::kMetaShard);
   parts_.agent.refresh_routes();
   migrations_.tick(meta_shard != nullptr && meta_shard->leads());
-  if (is_migrating()) {
-    migration_timer_->arm(parts_.executor.now() + kMigrationPoll);
-  }
+  on_routed();
 }
 
 }  // namespace ostraka::cluster

@@ -70,6 +70,7 @@ class ControlPlane {
   RingController rings_;
   MigrationManager migrations_;
   std::unique_ptr<port::Timer> migration_timer_;
+  base::Instant release_poll_at_;
   bool is_stopped_ = false;
 };
 

@@ -94,6 +94,12 @@ const Setting* find(std::string_view field) {
   return found == table().end() ? nullptr : &*found;
 }
 
+bool changes_by_copy(std::string_view field) {
+  const Setting* const setting = find(field);
+  return setting != nullptr && setting->fixed != nullptr &&
+         std::string_view(setting->fixed) == kByCopy;
+}
+
 base::Status check_alterable(const Json& fields, const Record& record) {
   for (const Setting& setting : table()) {
     // For a field of another replication kind, check_applicable() has the more useful message.

@@ -16,6 +16,7 @@ namespace ostraka::cluster::keyspace_settings {
 // Null for an unknown field.
 [[nodiscard]] const Setting* find(std::string_view field);
 
+[[nodiscard]] bool changes_by_copy(std::string_view field);
 [[nodiscard]] base::Status check_alterable(const Json& fields, const Record& record);
 // These two require the record's API, replication kind and sites.
 [[nodiscard]] base::Status check_applicable(const Json& fields, const Record& record);

@@ -106,12 +106,15 @@ struct Flag {
   HelpSection section;
 };
 
+// Setting::fixed of a setting that a migration into new shards can change.
+inline constexpr const char* kByCopy = "that needs a copy into new shards";
+
 struct Setting {
   const char* field;
   Value value;
   Kinds kinds;
   const char* not_for_etcd;  // why an etcd keyspace cannot have another value; null: it can
-  const char* fixed;         // why it cannot be altered; null: it can
+  const char* fixed;         // why it cannot be altered in place; null: it can
   Since since;
   Restore restore;
   Standby standby;

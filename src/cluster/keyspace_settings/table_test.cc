@@ -2,6 +2,8 @@
 // against real clusters.
 #include "cluster/keyspace_settings/table.h"
 
+#include "cluster/keyspace_settings/settings.h"
+
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
@@ -18,11 +20,13 @@ std::string manual_line(const Setting& setting) {
   constexpr std::array kRestore{"at creation", "after loading", "no"};
   constexpr std::array kStandby{"followed", "overridable", "copied", "own", "absent"};
   const std::string_view names = setting.flag.names;
-  return fmt::format("| `{}` | `{}` | {} | {} | {} | {} | {} |\n", setting.field,
-                     names.substr(0, names.find(',')), setting.fixed == nullptr ? "yes" : "no",
-                     setting.since.version.value(),
-                     kRestore.at(std::to_underlying(setting.restore)),
-                     kStandby.at(std::to_underlying(setting.standby)), setting.help);
+  return fmt::format(
+      "| `{}` | `{}` | {} | {} | {} | {} | {} |\n", setting.field, names.substr(0, names.find(',')),
+      setting.fixed == nullptr         ? "yes"
+      : changes_by_copy(setting.field) ? "by copy"
+                                       : "no",
+      setting.since.version.value(), kRestore.at(std::to_underlying(setting.restore)),
+      kStandby.at(std::to_underlying(setting.standby)), setting.help);
 }
 
 TEST(KeyspaceSettings, TheManualHasEveryRow) {

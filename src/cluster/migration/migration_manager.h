@@ -1,5 +1,5 @@
-// Online resharding: on the leader of the meta shard, runs the migration of each of databases 0
-// to 15 that the directory shows as migrating into its own shards or back (docs/design/0020).
+// On the leader of the meta shard, runs each migration that the directory shows, and releases the
+// sources of finished migrations (docs/design/0020).
 //
 // It keeps no state that the next leader needs.
 // Threads: one reactor.
@@ -13,12 +13,13 @@
 #include "port/task/task_group.h"
 
 #include <map>
+#include <utility>
 
 namespace ostraka::cluster {
 
 class MigrationManager {
  public:
-  explicit MigrationManager(const MigrationParts& parts) : parts_(parts) {}
+  explicit MigrationManager(MigrationParts parts) : parts_(std::move(parts)) {}
 
   // Called frequently. Uses the router's map, which may be stale; a run reads the directory itself.
   void tick(bool leads);
@@ -37,6 +38,8 @@ class MigrationManager {
   std::map<model::KeyspaceId, Move> moves_;
 };
 
+// The source of a finished migration, which is dropped once nothing needs it.
+[[nodiscard]] bool awaits_release(const model::KeyspaceRecord& keyspace);
 // Whether the shard may be split or merged now. Errors: busy.
 [[nodiscard]] base::Status check_fences(const model::Directory& directory, model::ShardId shard,
                                         bool merges);

@@ -1,28 +1,29 @@
 #include "cluster/migration/migration_run.h"
 
 #include "base/assert.h"
+#include "base/planted_bug.h"
 #include "base/result.h"
 #include "base/time.h"
+#include "cluster/directory/change_stream_definition.h"
+#include "cluster/migration/copy_pass.h"
+#include "cluster/migration/fence_broadcast.h"
+#include "cluster/migration/migration_records.h"
 #include "codec/cluster/migration_fence.h"
-#include "codec/cluster/position.h"
-#include "port/task/combine.h"
+#include "port/task/task_group.h"
 #include "port/task/wait.h"
-#include "routing/router/shard_client.h"
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <cstdint>
 #include <limits>
-#include <map>
 #include <optional>
 #include <string>
 #include <utility>
-#include <vector>
 
 namespace ostraka::cluster {
 namespace {
 
+using codec::FenceContinuity;
 using codec::FenceState;
 using model::MigrationPhase;
 
@@ -35,43 +36,13 @@ constexpr unsigned kStalledPassesMax = 3;
 // Time for a heartbeat, a gateway's directory poll, and the commands in flight by then.
 constexpr base::Duration kGatewaysHold = base::Duration::milliseconds(70);
 constexpr base::Duration kDrainPollInterval = base::Duration::milliseconds(10);
-constexpr base::Duration kMigrationCallLimit = base::Duration::seconds(5);
-constexpr std::uint32_t kChunkBytes = std::uint32_t{256} << 10;
-constexpr std::size_t kFencesAtOnce = 64;
-// Retry delay when a target shard is splitting or overloaded.
-constexpr base::Duration kPutAgain = base::Duration::milliseconds(20);
-constexpr unsigned kPutAttemptsMax = 250;
-
-base::Error outdated() {
-  return {base::ErrorCode::stale_epoch, "another run has taken over, or the database was emptied"};
-}
-
-// The combined fence state of all shards of a keyspace.
-struct MigrationFences {
-  void add(const codec::FenceReport& report) {
-    is_any_open = is_any_open || report.state == FenceState::open;
-    is_any_invalidated = is_any_invalidated || report.is_invalidated;
-    are_drained = are_drained && report.is_drained;
-    round = std::max(round, report.round);
-    log_time_ms = std::max(log_time_ms, report.log_time_ms);
-    timestamp = std::max(timestamp, report.timestamp);
-  }
-
-  bool is_any_open = false;
-  bool is_any_invalidated = false;
-  bool are_drained = true;
-  std::uint64_t round = 0;
-  std::int64_t log_time_ms = 0;
-  std::int64_t timestamp = 0;
-};
+constexpr base::Duration kRecordingPollInterval = base::Duration::milliseconds(50);
+constexpr unsigned kDirectoryAttemptsMax = std::numeric_limits<unsigned>::max();
 
 class MigrationRun {
  public:
-  MigrationRun(const MigrationParts& parts, const model::KeyspaceRecord& keyspace)
-      : parts_(parts),
-        sharded_(keyspace.id),
-        database_(keyspace.database),
-        partition_(keyspace.partition) {}
+  MigrationRun(MigrationParts parts, const model::KeyspaceRecord& keyspace)
+      : parts_(std::move(parts)), id_(keyspace.id), database_(keyspace.database) {}
 
   port::Task<base::Status> run();
   [[nodiscard]] bool has_copied() const { return has_copied_; }
@@ -80,7 +51,8 @@ class MigrationRun {
   }
 
  private:
-  enum class Writing : std::uint8_t { claim, progress, end, drop };
+  // What becomes of the record that carries the progress.
+  enum class Writing : std::uint8_t { claim, progress, retire, end, drop };
 
   // These four return false if the copy was invalidated.
   port::Task<base::Result<bool>> copy();
@@ -88,58 +60,70 @@ class MigrationRun {
   port::Task<base::Result<bool>> close_and_copy_rest();
   port::Task<base::Result<bool>> check_target();
 
+  port::Task<base::Status> close_source();
+  port::Task<base::Status> switch_over();
   port::Task<base::Status> vacate_meta_shard();
   port::Task<base::Status> roll_back();
   port::Task<base::Status> restart_copy();
   port::Task<base::Result<std::uint64_t>> copy_pass();
-  port::Task<base::Status> put_page(std::vector<codec::MigrationChunk> pieces);
-  [[nodiscard]] std::vector<port::Task<base::Result<std::string>>> import_calls(
-      const std::vector<codec::MigrationChunk>& pieces) const;
-  port::Task<base::Result<MigrationFences>> fence_source(std::uint64_t round);
-  port::Task<base::Result<MigrationFences>> set_fences(model::KeyspaceId keyspace, FenceState state,
-                                                       std::uint64_t round);
+  port::Task<base::Status> fence_source(std::uint64_t round);
+  port::Task<base::Result<KeyspaceFences>> set_fences(model::KeyspaceId keyspace, FenceState state,
+                                                      std::uint64_t round);
   port::Task<base::Status> write(Writing what);
-  [[nodiscard]] base::Result<DirectoryChange> change_of(const ReadDirectory& now, Writing what);
+  [[nodiscard]] base::Result<DirectoryChange> change_of(ReadDirectory& now, Writing what);
 
-  [[nodiscard]] model::KeyspaceId meta_shard() const { return model::KeyspaceId(database_ + 1); }
-  [[nodiscard]] model::KeyspaceId source() const {
-    return targets_meta_shard(phase_) ? sharded_ : meta_shard();
-  }
+  [[nodiscard]] model::KeyspaceId meta_shard() const { return unsharded_keyspace_of(database_); }
+  [[nodiscard]] model::KeyspaceId source() const { return is_source(phase_) ? id_ : meta_shard(); }
   [[nodiscard]] model::KeyspaceId target() const {
-    return targets_meta_shard(phase_) ? meta_shard() : sharded_;
+    if (!is_source(phase_)) {
+      return id_;
+    }
+    return other_keyspace_.is_none() ? meta_shard() : other_keyspace_;
+  }
+  [[nodiscard]] bool continues_stream() const {
+    return continuity_ == FenceContinuity::continues && source_.do_all_record;
   }
 
   const MigrationParts parts_;
-  const router::ShardClient shards_{parts_.router};
-  const model::KeyspaceId sharded_;
+  const model::KeyspaceId id_;
   const std::uint32_t database_;
-  const model::Partition partition_;
+  model::KeyspaceId other_keyspace_;  // the target, if both sides are sharded
   MigrationPhase phase_ = MigrationPhase::serving;
+  FenceContinuity continuity_ = FenceContinuity::restarts;
   codec::MigrationProgress progress_;
-  base::Instant written_at_;
   base::Instant switching_since_;
-  std::int64_t source_time_ms_ = 0;
-  std::int64_t source_timestamp_ = 0;
+  KeyspaceFences source_;  // its latest reports, which fence requests pass on to the target
+  bool does_target_record_ = false;
   bool has_copied_ = false;
 };
 
 port::Task<base::Status> MigrationRun::run() {
   OSTRAKA_CO_TRY(co_await write(Writing::claim));
   switching_since_ = parts_.executor.now();
+  if (parts_.cluster_version() >= model::kClusterVersionKeyspaceChanges) {
+    continuity_ = progress_.is_replacement ? FenceContinuity::replaces : FenceContinuity::continues;
+  }
   if (phase_ == MigrationPhase::serving) {
     co_return co_await vacate_meta_shard();
   }
   if (progress_.is_rolled_back) {
     co_return co_await roll_back();
   }
-  OSTRAKA_CO_ASSIGN(const bool is_complete, co_await copy());
-  if (!is_complete) {
-    co_return co_await restart_copy();
+  if (progress_.is_replacement) {
+    OSTRAKA_CO_TRY(co_await close_source());
+    co_return co_await switch_over();
   }
+  OSTRAKA_CO_ASSIGN(const bool is_complete, co_await copy());
+  co_return co_await (is_complete ? switch_over() : restart_copy());
+}
+
+port::Task<base::Status> MigrationRun::switch_over() {
   OSTRAKA_CO_TRY(co_await set_fences(target(), FenceState::open, 0));
-  if (targets_meta_shard(phase_)) {
-    log_progress("it is in the meta shard again");
-    co_return co_await write(Writing::drop);
+  if (is_source(phase_)) {
+    log_progress(other_keyspace_.is_none() ? "it is in the meta shard again"
+                                           : "it is served by its new shards");
+    co_return co_await write(continuity_ == FenceContinuity::restarts ? Writing::drop
+                                                                      : Writing::retire);
   }
   log_progress("it is served by its shards");
   phase_ = MigrationPhase::serving;
@@ -147,13 +131,13 @@ port::Task<base::Status> MigrationRun::run() {
   co_return co_await vacate_meta_shard();
 }
 
-// Earlier runs are fenced off before anything is read, so the target receives pieces in the order
+// Earlier runs are fenced off before anything is read, so the target receives chunks in the order
 // in which they were read. The fences may show more progress than the directory.
 port::Task<base::Result<bool>> MigrationRun::copy() {
-  OSTRAKA_CO_ASSIGN(const MigrationFences from, co_await fence_source(1));
-  const bool has_begun = from.round > 1 || !progress_.position.empty() ||
+  OSTRAKA_CO_TRY(co_await fence_source(1));
+  const bool has_begun = source_.round > 1 || !progress_.position.empty() ||
                          !progress_.cursor.empty() || progress_.pass > 0;
-  OSTRAKA_CO_ASSIGN(const MigrationFences to,
+  OSTRAKA_CO_ASSIGN(const KeyspaceFences to,
                     co_await set_fences(target(), FenceState::filling, has_begun ? 1 : 0));
   if (to.is_any_open) {
     co_return true;  // an earlier run has completed the copy
@@ -161,13 +145,13 @@ port::Task<base::Result<bool>> MigrationRun::copy() {
   if (to.is_any_invalidated) {
     co_return false;
   }
-  if (from.round > progress_.pass + 1) {
-    progress_.pass = from.round - 1;
+  if (source_.round > progress_.pass + 1) {
+    progress_.pass = source_.round - 1;
     progress_.position.clear();
     progress_.cursor.clear();
   }
-  log_progress(targets_meta_shard(phase_) ? "it is being copied to the meta shard"
-                                          : "it is being copied to shards of its own");
+  log_progress(target() == meta_shard() ? "it is being copied to the meta shard"
+                                        : "it is being copied to new shards");
   OSTRAKA_CO_ASSIGN(const bool has_caught_up, co_await catch_up());
   if (!has_caught_up) {
     co_return false;
@@ -182,8 +166,8 @@ port::Task<base::Result<bool>> MigrationRun::catch_up() {
   unsigned stalled_passes = 0;  // those that were not much smaller than the previous one
   while (true) {
     // Later writes are left to the next pass.
-    OSTRAKA_CO_ASSIGN(const MigrationFences from, co_await fence_source(progress_.pass + 1));
-    if (from.is_any_invalidated) {
+    OSTRAKA_CO_TRY(co_await fence_source(progress_.pass + 1));
+    if (source_.is_any_invalidated) {
       co_return false;
     }
     OSTRAKA_CO_ASSIGN(const std::uint64_t bytes, co_await copy_pass());
@@ -196,7 +180,7 @@ port::Task<base::Result<bool>> MigrationRun::catch_up() {
     if (is_switching(phase_)) {
       co_return true;
     }
-    if (!from.are_drained) {
+    if (!source_.are_drained) {
       // A source transaction is overdue. If closed now, the database would be unavailable until
       // that transaction's other shard returns.
       co_await port::delay(kProgressEvery);
@@ -207,222 +191,143 @@ port::Task<base::Result<bool>> MigrationRun::catch_up() {
     if (!is_intact) {
       co_return false;
     }
-    phase_ =
-        targets_meta_shard(phase_) ? MigrationPhase::handing_back : MigrationPhase::taking_over;
+    if (continues_stream() && !does_target_record_) {
+      // A shard that began to record after it opened would leave a gap in the stream.
+      co_await port::delay(kRecordingPollInterval);
+      OSTRAKA_CO_TRY(co_await write(Writing::progress));
+      continue;
+    }
+    phase_ = is_source(phase_) ? MigrationPhase::handing_back : MigrationPhase::taking_over;
     OSTRAKA_CO_TRY(co_await write(Writing::progress));
     switching_since_ = parts_.executor.now();
   }
 }
 
 // Once all source shards are closed and drained, their data no longer changes.
-port::Task<base::Result<bool>> MigrationRun::close_and_copy_rest() {
+port::Task<base::Status> MigrationRun::close_source() {
   OSTRAKA_ASSERT(is_switching(phase_) && !progress_.is_rolled_back,
                  "the source closes only when the move can no longer be cancelled");
-  OSTRAKA_ASSERT(progress_.pass > 0 && progress_.position.empty() && progress_.cursor.empty(),
-                 "the last pass follows a complete pass, and starts at the first key");
   co_await port::delay_until(switching_since_ + kGatewaysHold);
   while (true) {
-    OSTRAKA_CO_ASSIGN(const MigrationFences closed,
-                      co_await set_fences(source(), FenceState::closed, progress_.pass));
-    if (closed.are_drained) {
-      break;
+    OSTRAKA_CO_ASSIGN(source_, co_await set_fences(source(), FenceState::closed, progress_.pass));
+    if (source_.are_drained || planted(base::PlantedBug::node_opens_undrained)) {
+      co_return {};
     }
     co_await port::delay(kDrainPollInterval);
   }
-  OSTRAKA_CO_ASSIGN(const MigrationFences from, co_await fence_source(progress_.pass + 1));
-  if (from.is_any_invalidated) {
+}
+
+port::Task<base::Result<bool>> MigrationRun::close_and_copy_rest() {
+  OSTRAKA_ASSERT(progress_.pass > 0 && progress_.position.empty() && progress_.cursor.empty(),
+                 "the last pass follows a complete pass, and starts at the first key");
+  OSTRAKA_CO_TRY(co_await close_source());
+  OSTRAKA_CO_TRY(co_await fence_source(progress_.pass + 1));
+  if (source_.is_any_invalidated) {
     co_return false;
   }
   OSTRAKA_CO_TRY(co_await copy_pass());
   co_return co_await check_target();
 }
 
-// A shard that went through unsafe recovery may lack pieces that no mark would resend.
+// A shard that went through unsafe recovery may lack chunks that no mark would resend.
 port::Task<base::Result<bool>> MigrationRun::check_target() {
-  OSTRAKA_CO_ASSIGN(const MigrationFences to,
-                    co_await set_fences(target(), FenceState::filling, 1));
+  OSTRAKA_CO_ASSIGN(const KeyspaceFences to, co_await set_fences(target(), FenceState::filling, 1));
+  does_target_record_ = to.do_all_record;
   co_return !to.is_any_invalidated;
 }
 
 port::Task<base::Status> MigrationRun::vacate_meta_shard() {
   OSTRAKA_ASSERT(
-      phase_ == MigrationPhase::serving || (targets_meta_shard(phase_) && progress_.is_rolled_back),
+      phase_ == MigrationPhase::serving || (target() == meta_shard() && progress_.is_rolled_back),
       "the meta shard drops a database only when its own shards serve it");
   OSTRAKA_CO_TRY(co_await set_fences(meta_shard(), FenceState::vacated, 0));
-  phase_ = MigrationPhase::serving;
   co_return co_await write(Writing::end);
 }
 
 port::Task<base::Status> MigrationRun::roll_back() {
   log_progress("the migration was cancelled");
   OSTRAKA_CO_TRY(co_await set_fences(source(), FenceState::open, 0));
-  if (targets_meta_shard(phase_)) {
+  if (target() == meta_shard()) {
     co_return co_await vacate_meta_shard();
   }
-  co_return co_await write(Writing::drop);
+  co_return co_await write(is_source(phase_) ? Writing::end : Writing::drop);
 }
 
 // The next run does the copying; its epoch identifies the new attempt.
 port::Task<base::Status> MigrationRun::restart_copy() {
   log_progress(
-      targets_meta_shard(phase_)
+      is_source(phase_)
           ? "it was emptied meanwhile, or a shard recovered: the copy begins again"
           : "it was emptied or swapped meanwhile, or a shard recovered: the copy begins again");
   has_copied_ = true;
-  progress_ = {.epoch = progress_.epoch};
+  progress_ = {.epoch = progress_.epoch, .bytes_per_second = progress_.bytes_per_second};
   co_return co_await write(Writing::progress);
 }
 
-// Copies the rest of the current pass, and returns its size in bytes.
+// Copies the rest of the current pass, and returns its size in bytes. Only pass 0 is paced: later
+// passes must outrun the writes.
 port::Task<base::Result<std::uint64_t>> MigrationRun::copy_pass() {
-  std::uint64_t bytes = 0;
-  while (true) {
-    const base::Instant requested_at = parts_.executor.now();
-    std::string command = codec::export_chunks_command(source(), progress_.position,
-                                                       {.epoch = progress_.epoch,
-                                                        .pass = progress_.pass,
-                                                        .bytes = kChunkBytes,
-                                                        .cursor = progress_.cursor});
-    OSTRAKA_CO_ASSIGN(
-        const std::string answer,
-        co_await shards_.read(std::move(command), requested_at + kMigrationCallLimit));
-    std::optional<codec::MigrationPage> page = codec::read_migration_page(answer);
-    if (!page.has_value()) {
-      co_return std::unexpected(outdated());
-    }
-    OSTRAKA_CO_TRY(co_await put_page(std::move(page->pieces)));
-
-    has_copied_ = true;
-    bytes += answer.size();
-    progress_.bytes += answer.size();
-    progress_.keys += progress_.pass == 0 ? page->keys : 0;
-    progress_.cursor = page->cursor;
-    if (page->cursor.empty()) {
-      progress_.position = page->upper;
-    }
-    if (page->cursor.empty() && page->upper.empty()) {
-      co_return bytes;
-    }
-    const base::Instant now = parts_.executor.now();
-    if (now - written_at_ >= kProgressEvery) {
+  const std::uint64_t bytes_before = progress_.bytes;
+  std::optional<base::Result<std::uint64_t>> copied;
+  port::Condition ended;
+  port::TaskGroup pass(parts_.executor);
+  pass.spawn(run_copy_pass(&parts_.router,
+                           {.source = source(),
+                            .target = target(),
+                            .lower_bounds = source_.lower_bounds,
+                            .is_paced = progress_.pass == 0 && !is_switching(phase_)},
+                           &progress_),
+             [&copied, &ended](base::Result<std::uint64_t> bytes) {
+               copied = std::move(bytes);
+               ended.notify_all();
+             });
+  while (!copied.has_value()) {
+    co_await ended.wait(parts_.executor.now() + kProgressEvery);
+    has_copied_ = has_copied_ || progress_.bytes != bytes_before;
+    if (!copied.has_value()) {
       OSTRAKA_CO_TRY(co_await write(Writing::progress));
-    } else if (progress_.pass == 0 && !is_switching(phase_)) {
-      // Pass 0 idles half of the time, for the clients. Later passes must outpace the writes.
-      co_await port::delay(now - requested_at);
     }
   }
+  progress_.position.clear();
+  progress_.cursor.clear();
+  co_return *std::move(copied);
 }
 
-// If a shard refuses its pieces, the whole page is resent, which is harmless for the other shards.
-// A write with an unknown outcome could still arrive after a later page, so it ends the run.
-port::Task<base::Status> MigrationRun::put_page(std::vector<codec::MigrationChunk> pieces) {
-  for (unsigned attempts = 0;; ++attempts) {
-    const auto answers = co_await port::all(import_calls(pieces));
-    bool is_stored = true;
-    for (const base::Result<std::string>& answer : answers) {
-      if (answer.has_value() &&
-          answer->find_first_not_of(static_cast<char>(codec::ValueKind::ok)) != std::string::npos) {
-        co_return std::unexpected(outdated());
-      }
-      if (!answer.has_value() &&
-          (base::certainty_of(answer.error().code) != base::Certainty::definite ||
-           attempts == kPutAttemptsMax)) {
-        co_return std::unexpected(answer.error());
-      }
-      is_stored = is_stored && answer.has_value();
-    }
-    if (is_stored) {
-      co_return {};
-    }
-    co_await port::delay(kPutAgain);
-  }
+port::Task<base::Status> MigrationRun::fence_source(std::uint64_t round) {
+  OSTRAKA_CO_ASSIGN(source_, co_await set_fences(source(), FenceState::leaving, round));
+  co_return {};
 }
 
-// One command per target shard, which keeps the pieces of each key in order.
-std::vector<port::Task<base::Result<std::string>>> MigrationRun::import_calls(
-    const std::vector<codec::MigrationChunk>& pieces) const {
-  std::map<model::ShardId, codec::CommandBuilder> commands;
-  std::string position;
-  for (const codec::MigrationChunk& piece : pieces) {
-    position.clear();
-    codec::append_position(position, partition_, piece.key);
-    const model::ShardRecord* const shard = parts_.router.map().find(target(), position);
-    commands[shard == nullptr ? model::kMetaShard : shard->id].add(
-        codec::import_chunk_operation(target(), progress_.epoch, piece));
-  }
-  std::vector<port::Task<base::Result<std::string>>> calls;
-  calls.reserve(commands.size());
-  for (auto& [shard, command] : commands) {
-    calls.push_back(shards_.write(command.take(), parts_.executor.now() + kMigrationCallLimit));
-  }
-  return calls;
-}
-
-// Also notes the source's clocks, which later fence requests pass on to the target.
-port::Task<base::Result<MigrationFences>> MigrationRun::fence_source(std::uint64_t round) {
-  OSTRAKA_CO_ASSIGN(const MigrationFences from,
-                    co_await set_fences(source(), FenceState::leaving, round));
-  source_time_ms_ = from.log_time_ms;
-  source_timestamp_ = from.timestamp;
-  co_return from;
-}
-
-port::Task<base::Result<MigrationFences>> MigrationRun::set_fences(model::KeyspaceId keyspace,
-                                                                   FenceState state,
-                                                                   std::uint64_t round) {
+port::Task<base::Result<KeyspaceFences>> MigrationRun::set_fences(model::KeyspaceId keyspace,
+                                                                  FenceState state,
+                                                                  std::uint64_t round) {
   OSTRAKA_ASSERT(progress_.epoch != 0 && progress_.attempt != 0,
                  "a run records its epoch in the directory before it changes a migration fence");
-  const codec::FenceRequest order{.state = state,
-                                  .epoch = progress_.epoch,
-                                  .attempt = progress_.attempt,
-                                  .round = round,
-                                  .log_time_ms = source_time_ms_,
-                                  .timestamp = source_timestamp_};
-  const std::string command = codec::set_fence_command(keyspace, {}, order);
-  codec::Operation operation;
-  OSTRAKA_CO_TRY(codec::CommandReader(command).next(operation));
-  const auto at_position = [&operation](model::KeyspaceId, base::ByteView position) {
-    operation.key = position;
-    return operation;
-  };
-  MigrationFences fences;
-  const auto add_report = [&fences](model::KeyspaceId,
-                                    base::ByteView answer) -> base::Result<router::ShardReply> {
-    const std::optional<codec::FenceReport> report = codec::read_fence_report(answer);
-    if (!report.has_value()) {
-      return std::unexpected(outdated());
-    }
-    fences.add(*report);
-    return router::ShardReply{.upper = std::string(report->upper)};
-  };
-  OSTRAKA_CO_TRY(co_await shards_.call_all({.keyspaces = {keyspace},
-                                            .encode = at_position,
-                                            .read = add_report,
-                                            .call_timeout = kMigrationCallLimit,
-                                            .in_flight_max = kFencesAtOnce,
-                                            .retries_errors = false}));
-  // A broadcast skips a dropped keyspace, which must not count as fenced.
-  if (parts_.router.map().was_dropped(keyspace)) {
-    co_return std::unexpected(outdated());
-  }
-  co_return fences;
+  return broadcast_fence(&parts_.router, keyspace,
+                         {.state = state,
+                          .epoch = progress_.epoch,
+                          .attempt = progress_.attempt,
+                          .round = round,
+                          .log_time_ms = source_.log_time_ms,
+                          .timestamp = source_.timestamp,
+                          .continuity = continuity_,
+                          .log_end = continues_stream() ? source_.log_end : 0,
+                          .leases = source_.leases});
 }
 
 port::Task<base::Status> MigrationRun::write(Writing what) {
-  const auto edit = [this, what](const ReadDirectory& now) { return change_of(now, what); };
-  OSTRAKA_CO_TRY(co_await parts_.directory.update(edit, std::numeric_limits<unsigned>::max()));
-  written_at_ = parts_.executor.now();
+  const auto edit = [this, what](ReadDirectory& now) { return change_of(now, what); };
+  OSTRAKA_CO_TRY(co_await parts_.directory.update(edit, kDirectoryAttemptsMax));
   co_await port::yield();  // the meta shard may still be applying the change
   co_return {};
 }
 
 // Only one writer can succeed for each directory version, so the version is a unique epoch that is
 // higher than all earlier ones.
-base::Result<DirectoryChange> MigrationRun::change_of(const ReadDirectory& now, Writing what) {
-  const auto found =
-      std::ranges::find(now.directory.keyspaces, sharded_, &model::KeyspaceRecord::id);
-  if (found == now.directory.keyspaces.end() || found->progress.empty()) {
-    return std::unexpected(outdated());
+base::Result<DirectoryChange> MigrationRun::change_of(ReadDirectory& now, Writing what) {
+  const model::KeyspaceRecord* const found = record_with_id(now.directory, id_);
+  if (found == nullptr || found->progress.empty()) {
+    return std::unexpected(outdated_migration());
   }
   const std::optional<codec::MigrationProgress> stored = codec::decode_progress(found->progress);
   if (!stored.has_value()) {
@@ -430,40 +335,97 @@ base::Result<DirectoryChange> MigrationRun::change_of(const ReadDirectory& now, 
   }
   if (what == Writing::claim) {
     phase_ = found->phase;
+    other_keyspace_ = found->succession.target;
     progress_ = *stored;
     progress_.epoch = now.version;
     progress_.attempt = stored->attempt == 0 ? now.version : stored->attempt;
   } else if (stored->epoch != progress_.epoch) {
-    return std::unexpected(outdated());
+    return std::unexpected(outdated_migration());
+  }
+  if (what == Writing::retire) {
+    return switch_to_target(now.directory, *found, source_.timestamp, progress_.is_replacement);
   }
   DirectoryChange change;
-  if (what != Writing::drop) {
-    model::KeyspaceRecord record = *found;
-    record.phase = phase_;
-    record.progress = what == Writing::end ? std::string() : codec::encode_progress(progress_);
-    change.put(record);
+  if (what == Writing::drop) {
+    OSTRAKA_ASSERT(is_source(phase_) != progress_.is_rolled_back && other_keyspace_.is_none(),
+                   "a database's shards are dropped only when the meta shard serves it");
+    remove_keyspace(now.directory, *found, change);
     return change;
   }
-  OSTRAKA_ASSERT(targets_meta_shard(phase_) != progress_.is_rolled_back,
-                 "a database's shards are dropped only when the meta shard serves it");
-  change.remove(sharded_);
-  for (const model::ShardRecord& shard : now.directory.shards) {
-    if (shard.bounds.keyspace == sharded_) {
-      change.remove(shard.id);
+  model::KeyspaceRecord record = *found;
+  if (found->phase == MigrationPhase::taking_over && phase_ == MigrationPhase::serving) {
+    record.succession.continues_unsharded = continues_stream();
+  }
+  record.phase = what == Writing::end ? MigrationPhase::serving : phase_;
+  record.progress = what == Writing::end ? std::string() : codec::encode_progress(progress_);
+  if (what == Writing::end && is_converting(record)) {
+    OSTRAKA_ASSERT(progress_.is_rolled_back, "only a cancellation drops the target");
+    remove_keyspace(now.directory,
+                    *record_with_id(now.directory, std::exchange(record.succession.target, {})),
+                    change);
+  }
+  change.put(record);
+  return change;
+}
+
+// Nothing reopens a retired keyspace, so its requests need no epoch from the directory.
+port::Task<base::Result<KeyspaceFences>> fence_former_source(router::ClusterRouter* router,
+                                                             model::KeyspaceId keyspace,
+                                                             FenceState state) {
+  constexpr auto kLastEpoch = std::uint64_t{std::numeric_limits<std::int64_t>::max()};
+  return broadcast_fence(router, keyspace,
+                         {.state = state,
+                          .epoch = kLastEpoch,
+                          .attempt = kLastEpoch,
+                          .continuity = FenceContinuity::continues});
+}
+
+port::Task<base::Result<bool>> release(const MigrationParts* parts,
+                                       const model::KeyspaceRecord* keyspace) {
+  const model::KeyspaceId id = keyspace->id;
+  if (keyspace->phase == MigrationPhase::retired) {
+    OSTRAKA_CO_ASSIGN(const KeyspaceFences closed,
+                      co_await fence_former_source(&parts->router, id, FenceState::closed));
+    if (closed.history_since <= keyspace->succession.closed_at) {
+      co_return false;
     }
   }
-  return change;
+  OSTRAKA_CO_ASSIGN(const KeyspaceFences vacated,
+                    co_await fence_former_source(&parts->router, id, FenceState::vacated));
+  if (vacated.has_changes && keyspace->phase == MigrationPhase::vacated) {
+    co_return false;
+  }
+  const auto edit = [id, &vacated](ReadDirectory& now) -> base::Result<DirectoryChange> {
+    DirectoryChange change;
+    const model::KeyspaceRecord* const found = record_with_id(now.directory, id);
+    if (found != nullptr && vacated.has_changes) {
+      model::KeyspaceRecord record = *found;
+      record.phase = MigrationPhase::vacated;
+      change.put(record);
+    } else if (found != nullptr) {
+      remove_keyspace(now.directory, *found, change);
+    }
+    return change;
+  };
+  OSTRAKA_CO_TRY(co_await parts->directory.update(edit));
+  co_return true;
 }
 
 }  // namespace
 
 port::Task<bool> run_migration(MigrationParts parts, model::KeyspaceRecord keyspace) {
-  MigrationRun run(parts, keyspace);
+  MigrationRun run(std::move(parts), keyspace);
   if (const base::Status status = co_await run.run(); !status.has_value()) {
     run.log_progress("its migration was interrupted and will resume: " +
                      status.error().to_string());
   }
   co_return run.has_copied();
+}
+
+port::Task<bool> release_source(MigrationParts parts, model::KeyspaceRecord keyspace) {
+  const base::Result<bool> has_changed = co_await release(&parts, &keyspace);
+  co_await port::yield();  // the meta shard may still be applying the change
+  co_return has_changed.value_or(false);
 }
 
 }  // namespace ostraka::cluster

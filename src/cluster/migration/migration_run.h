@@ -1,5 +1,5 @@
-// One run of the online resharding protocol, which copies a database from the meta shard to its own
-// shards, or back, while the database serves clients (docs/design/0020).
+// One run of the migration protocol, which copies a database into another keyspace, or between a
+// keyspace and the meta shard, while the database serves clients (docs/design/0020).
 //
 // Invariant: the source and the target never serve at the same time, and the target opens only with
 // every acknowledged write. A replicated migration fence in each shard enforces this, whatever a
@@ -11,7 +11,11 @@
 // 3. Catch up: each later pass copies the marked keys, until a pass is small or stops shrinking.
 // 4. Close: the phase changes, gateways hold new commands, and the source fences close. When
 //    prepared transactions have drained, a last pass copies the rest.
-// 5. Switch: the target fences open, and the source data is dropped.
+// 5. Switch: the target fences open, and the target gets the database's name and number.
+// 6. Release: the source deletes its keys once no backup can read them, and is dropped once its
+//    change log has expired.
+//
+// A replacement has only the steps 1, 4 and 5, and copies nothing.
 //
 // A run ends at its first failure and never retries a call whose outcome is unknown. The next run,
 // possibly on a new leader, resumes from the directory and the fences, and its higher epoch shuts
@@ -24,30 +28,27 @@
 
 #include "cluster/directory/directory_access.h"
 #include "cluster/log.h"
+#include "model/cluster_version.h"
 #include "model/directory.h"
 #include "port/executor.h"
 #include "port/task/task.h"
 #include "routing/router/cluster_router.h"
 
-namespace ostraka::cluster {
+#include <functional>
 
-[[nodiscard]] inline bool targets_meta_shard(model::MigrationPhase phase) {
-  return phase == model::MigrationPhase::emptying || phase == model::MigrationPhase::handing_back;
-}
-// Gateways hold client commands, and the migration can no longer be cancelled.
-[[nodiscard]] inline bool is_switching(model::MigrationPhase phase) {
-  return phase == model::MigrationPhase::taking_over ||
-         phase == model::MigrationPhase::handing_back;
-}
+namespace ostraka::cluster {
 
 struct MigrationParts {
   port::Executor& executor;
   router::ClusterRouter& router;
   DirectoryAccess& directory;
   Log& log;
+  std::function<model::ClusterVersion()> cluster_version;
 };
 
 // Returns whether the run has copied a page or restarted the copy. It logs its failure.
 port::Task<bool> run_migration(MigrationParts parts, model::KeyspaceRecord keyspace);
+// One attempt at step 6 for a retired or vacated keyspace. Returns whether its record has changed.
+port::Task<bool> release_source(MigrationParts parts, model::KeyspaceRecord keyspace);
 
 }  // namespace ostraka::cluster

@@ -143,4 +143,10 @@ std::vector<std::vector<model::NodeId>> place(const ClusterInfo& cluster_info,
   return all;
 }
 
+std::optional<std::uint64_t> room_of(const NodeInfo& node) {
+  const std::uint64_t size = node.disk_used + node.disk_free;
+  const auto usable = static_cast<std::uint64_t>(kDiskFull * static_cast<double>(size));
+  return size == 0 ? std::nullopt : std::optional(usable - std::min(usable, node.disk_used));
+}
+
 }  // namespace ostraka::placement

@@ -16,6 +16,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -85,6 +86,9 @@ struct Plan {
 [[nodiscard]] std::vector<std::vector<model::NodeId>> place(const ClusterInfo& cluster_info,
                                                             const model::KeyspaceRecord& record,
                                                             std::size_t shards);
+
+// The space that the node can fill before it counts as full; nothing if its disk is unknown.
+[[nodiscard]] std::optional<std::uint64_t> room_of(const NodeInfo& node);
 
 // Why a step would be unsafe for the shard in its current state; empty if it is safe. The planner
 // does not use it: it is for callers that execute possibly stale steps, and for tests.

@@ -109,11 +109,12 @@ std::optional<std::uint32_t> own_chunk_database(const model::Directory& director
 
 base::Status check_holds_no_store(const model::Directory& directory, std::uint32_t database,
                                   DatabaseChange change) {
-  const char* const action = change == DatabaseChange::drop    ? "be dropped"
-                             : change == DatabaseChange::flush ? "be flushed or swapped"
-                                                               : "evict keys";
+  const char* const action = change == DatabaseChange::drop       ? "be dropped"
+                             : change == DatabaseChange::flush    ? "be flushed or swapped"
+                             : change == DatabaseChange::eviction ? "evict keys"
+                                                                  : "use shared storage itself";
   for (const auto& [name, store] : directory.stores.by_name) {
-    if (change != DatabaseChange::eviction &&
+    if (change < DatabaseChange::eviction &&
         std::ranges::count(directory.keyspaces, name, &model::KeyspaceRecord::store) == 0) {
       continue;
     }

@@ -41,7 +41,7 @@ struct ChunkStorePath {
 // before cluster version 6, any database with the number in the URL is taken to hold them.
 [[nodiscard]] std::optional<std::uint32_t> own_chunk_database(
     const model::Directory& directory, const model::ObjectStoreRecord& store);
-enum class DatabaseChange : std::uint8_t { drop, eviction, flush };
+enum class DatabaseChange : std::uint8_t { drop, flush, eviction, shared_storage };
 // Errors: invalid_argument if that would destroy the tables of a store in this database.
 [[nodiscard]] base::Status check_holds_no_store(const model::Directory& directory,
                                                 std::uint32_t database, DatabaseChange change);

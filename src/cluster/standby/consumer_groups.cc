@@ -91,7 +91,9 @@ GroupStates group_states_of(const model::Directory& directory,
     for (const model::KeyspaceId id : keyspaces_of_part(directory, part)) {
       const auto record = std::ranges::find(directory.keyspaces, id, &model::KeyspaceRecord::id);
       if (record != directory.keyspaces.end()) {
-        states.try_emplace(id, changes::Keyspace{.id = id, .database = record->database});
+        states.try_emplace(
+            id, changes::Keyspace{
+                    .id = id, .database = record->database, .origin = origin_of(*record)});
       } else if (id.value() <= router::kDefaultDatabases) {
         states.try_emplace(id, changes::Keyspace{.id = id, .database = id.value() - 1});
       }

@@ -2,6 +2,7 @@
 
 #include "cluster/directory/change_stream_definition.h"
 #include "cluster/keyspace_settings/settings.h"
+#include "cluster/migration/migration_records.h"
 #include "model/primary_config.h"
 #include "model/replication_descriptor.h"
 #include "routing/router/router.h"
@@ -25,11 +26,36 @@ model::KeyspaceRecord with_followed_settings(model::KeyspaceRecord local,
 std::vector<model::KeyspaceId> parts_of(const model::Directory& directory) {
   std::vector<model::KeyspaceId> parts{kMetaPart};
   for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
-    if (can_be_followed(keyspace)) {
+    if (can_be_followed(keyspace) && !is_hidden(keyspace)) {
       parts.push_back(keyspace.id);
     }
   }
   return parts;
+}
+
+std::vector<model::KeyspaceId> recording_parts_of(const model::Directory& directory) {
+  std::vector<model::KeyspaceId> parts = parts_of(directory);
+  for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
+    if (is_hidden(keyspace) && is_migrating(keyspace)) {
+      parts.push_back(keyspace.id);
+    }
+  }
+  return parts;
+}
+
+model::KeyspaceId lineage_of_part(const model::Directory& directory, model::KeyspaceId part) {
+  const model::KeyspaceRecord* const record = cluster::record_with_id(directory, part);
+  return record == nullptr ? part : lineage_of(*record);
+}
+
+model::KeyspaceId part_with_lineage(const model::Directory& directory, model::KeyspaceId lineage) {
+  if (!model::is_partitioned(lineage)) {
+    return lineage;
+  }
+  const auto found = std::ranges::find_if(directory.keyspaces, [lineage](const auto& each) {
+    return lineage_of(each) == lineage && !is_hidden(each);
+  });
+  return found == directory.keyspaces.end() ? model::KeyspaceId() : found->id;
 }
 
 std::vector<std::string> unfollowed_keyspaces(const model::Directory& directory) {

@@ -1,5 +1,7 @@
 // The units of standby replication. A part is the client data of the meta shard, or one sharded
-// keyspace that has a change stream. A part is named by its keyspace. Threads: pure functions.
+// keyspace that has a change stream. A cluster names its own parts by their keyspaces. A standby
+// names the parts of its primary by their lineages, so it does not notice a migration between
+// keyspaces. Threads: pure functions.
 #pragma once
 
 #include "model/directory.h"
@@ -20,6 +22,14 @@ inline constexpr model::KeyspaceId kMetaPart{1};
                                                            const model::KeyspaceRecord& source);
 // Ascending, so kMetaPart is first.
 [[nodiscard]] std::vector<model::KeyspaceId> parts_of(const model::Directory& directory);
+// The parts, and the targets of migrations, which must record changes as soon as they open.
+[[nodiscard]] std::vector<model::KeyspaceId> recording_parts_of(const model::Directory& directory);
+// The name of a part, or of one of its keyspaces, in the messages to a standby.
+[[nodiscard]] model::KeyspaceId lineage_of_part(const model::Directory& directory,
+                                                model::KeyspaceId part);
+// The inverse. None if the keyspace was dropped or replaced, or is not known yet.
+[[nodiscard]] model::KeyspaceId part_with_lineage(const model::Directory& directory,
+                                                  model::KeyspaceId lineage);
 // The names of the keyspaces that cannot be followed.
 [[nodiscard]] std::vector<std::string> unfollowed_keyspaces(const model::Directory& directory);
 // The keyspaces that hold the data of a part. Those of kMetaPart exclude resharded databases.

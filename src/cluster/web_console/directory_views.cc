@@ -74,7 +74,7 @@ Json size_limits_json(const model::Directory& directory) {
     ids[database] = model::cache_id_of_database(database);
   }
   for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
-    ids[keyspace.database] = model::cache_id_of(keyspace);
+    ids[database_of(keyspace)] = model::cache_id_of(keyspace);
   }
   Json limits = Json::array();
   for (const auto& [database, id] : ids) {
@@ -93,7 +93,9 @@ std::string directory_json(const LocalView& view) {
   std::map<model::KeyspaceId, KeyspaceTotals> totals = totals_of(view);
   Json keyspaces = Json::array();
   for (const model::KeyspaceRecord& keyspace : view.directory.keyspaces) {
-    keyspaces.push_back(keyspace_json(keyspace, totals[keyspace.id], view.members));
+    if (!is_hidden(keyspace)) {
+      keyspaces.push_back(keyspace_json(keyspace, totals[keyspace.id], view.members));
+    }
   }
   Json nodes = Json::array();
   for (const model::NodeRecord& node : view.directory.nodes) {

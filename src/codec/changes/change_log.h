@@ -114,6 +114,14 @@ struct ChangeLogStatusStep {
   }
 };
 
+// The target of a migration opens at the clock that the source had when it closed. A reader that
+// advanced beyond it in the source would miss the target's first changes.
+[[nodiscard]] inline bool passes_migration_fence(const Operation& step) {
+  return step.code == OpCode::retain_changes || step.code == OpCode::read_changes ||
+         (step.code == OpCode::change_log_status &&
+          (step.flags & ChangeLogStatusStep::kPassesFence) != 0);
+}
+
 // A write that advances the shard's clock past `timestamp`. Reply: a ChangeLogStatus. Failure:
 // clocks_differ, if the timestamp is more than kTimestampSkewMax ahead.
 struct CloseTimestampStep {

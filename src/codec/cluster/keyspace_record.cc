@@ -42,6 +42,7 @@ void write_succession(const model::Succession& succession, base::Writer& writer)
   writer.varint(succession.lineage.value());
   writer.i64(succession.closed_at);
   writer.u8(succession.continues_unsharded ? 1 : 0);
+  writer.u8(succession.is_repartitioned ? 1 : 0);
 }
 
 model::Succession read_succession(base::Reader& in) {
@@ -57,7 +58,8 @@ model::Succession read_succession(base::Reader& in) {
           .origin = id_or_none(),
           .lineage = id_or_none(),
           .closed_at = in.i64(),
-          .continues_unsharded = read_choice_up_to(in, std::uint8_t{1}) != 0};
+          .continues_unsharded = read_choice_up_to(in, std::uint8_t{1}) != 0,
+          .is_repartitioned = read_choice_up_to(in, std::uint8_t{1}) != 0};
 }
 
 void write_zone_counts(const model::ZoneCounts& counts, base::Writer& writer) {

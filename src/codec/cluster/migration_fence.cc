@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 namespace ostraka::codec {
 namespace {
@@ -20,6 +21,26 @@ bool is_fence_state(std::int64_t number) {
   return number >= 0 && number <= static_cast<std::int64_t>(FenceState::filling);
 }
 
+std::string encode_leases(const HistoryLeases& leases) {
+  std::string encoded;
+  base::Writer out(encoded);
+  for (const auto& [owner, ms] : leases) {
+    out.u64(owner);
+    out.i64(ms);
+  }
+  return encoded;
+}
+
+// To the end of the input.
+HistoryLeases read_leases(base::Reader& in) {
+  HistoryLeases leases;
+  while (in.ok() && in.remaining() > 0) {
+    const std::uint64_t owner = in.u64();
+    leases[owner] = in.i64();
+  }
+  return leases;
+}
+
 }  // namespace
 
 std::string set_fence_command(model::KeyspaceId keyspace, base::ByteView position,
@@ -31,7 +52,7 @@ std::string set_fence_command(model::KeyspaceId keyspace, base::ByteView positio
   if (order.continuity != FenceContinuity::restarts) {
     writer.u8(static_cast<std::uint8_t>(order.continuity));
     writer.i64(order.log_end);
-    writer.i64(order.held_ms);
+    writer.raw(encode_leases(order.leases));
   }
   const Operation operation{.code = OpCode::set_fence,
                             .keyspace = keyspace,
@@ -55,7 +76,7 @@ std::optional<FenceRequest> read_fence_request(const Operation& set_fence) {
   if (in.remaining() > 0) {
     order.continuity = static_cast<FenceContinuity>(in.u8());
     order.log_end = in.i64();
-    order.held_ms = in.i64();
+    order.leases = read_leases(in);
     if (order.continuity != FenceContinuity::continues &&
         order.continuity != FenceContinuity::replaces) {
       in.mark_bad();
@@ -63,7 +84,7 @@ std::optional<FenceRequest> read_fence_request(const Operation& set_fence) {
   }
   const bool is_valid = in.finished() && is_fence_state(set_fence.flags) && set_fence.number >= 0 &&
                         set_fence.number2 >= 0;
-  return is_valid ? std::optional(order) : std::nullopt;
+  return is_valid ? std::optional(std::move(order)) : std::nullopt;
 }
 
 void write_fence_report(const FenceReport& report, FenceContinuity asked, ResultWriter& out) {
@@ -79,7 +100,7 @@ void write_fence_report(const FenceReport& report, FenceContinuity asked, Result
     out.integer(report.log_end);
     out.integer(report.has_changes ? 1 : 0);
     out.integer(report.history_since);
-    out.integer(report.held_ms);
+    out.bytes(encode_leases(report.leases));
   }
 }
 
@@ -94,7 +115,9 @@ std::optional<FenceReport> read_fence_report(base::ByteView result) {
   }
   const auto& [upper, state, round, spoiled, drained, time, timestamp, log_end, has_changes, since,
                held] = fields;
-  if (!is_fence_state(state.integer)) {
+  base::Reader encoded_leases(held.bytes);
+  HistoryLeases leases = read_leases(encoded_leases);
+  if (!is_fence_state(state.integer) || !encoded_leases.finished()) {
     return std::nullopt;
   }
   return FenceReport{.upper = std::string(upper.bytes),
@@ -107,7 +130,7 @@ std::optional<FenceReport> read_fence_report(base::ByteView result) {
                      .log_end = log_end.integer,
                      .has_changes = has_changes.integer != 0,
                      .history_since = since.integer,
-                     .held_ms = held.integer};
+                     .leases = std::move(leases)};
 }
 
 std::string export_chunks_command(model::KeyspaceId keyspace, base::ByteView position,

@@ -10,6 +10,7 @@
 #include "codec/command/result_value.h"
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -33,6 +34,9 @@ enum class FenceContinuity : std::uint8_t {
   replaces = 2,   // both start again, in a keyspace that keeps its own keys and may be closed
 };
 
+// For how many more ms each named reader, such as a continuous backup, retains the MVCC history.
+using HistoryLeases = std::map<std::uint64_t, std::int64_t>;
+
 struct FenceRequest {
   FenceState state = FenceState::open;
   std::uint64_t epoch = 0;    // of the migration; a lower epoch is fenced out
@@ -44,8 +48,8 @@ struct FenceRequest {
   std::int64_t timestamp = 0;    // likewise
   // The members below need cluster version 6, and are sent unless this one is `restarts`.
   FenceContinuity continuity = FenceContinuity::restarts;
-  std::int64_t log_end = 0;  // the highest of the source's reports; 0 if a report has none
-  std::int64_t held_ms = 0;  // likewise the highest
+  std::int64_t log_end = 0;   // the highest of the source's reports; 0 if a report has none
+  HistoryLeases leases = {};  // of the source, which the target takes over
 };
 // Builds the encoded command.
 [[nodiscard]] std::string set_fence_command(model::KeyspaceId keyspace, base::ByteView position,
@@ -65,7 +69,7 @@ struct FenceReport {
   std::int64_t log_end = 0;        // no change is later, or missing later; 0: there is no stream
   bool has_changes = false;        // retention has not dropped all of them yet
   std::int64_t history_since = 0;  // the earliest readable timestamp; 0: no history is retained
-  std::int64_t held_ms = 0;        // how long readers, such as backups, still retain the history
+  HistoryLeases leases = {};
 };
 void write_fence_report(const FenceReport& report, FenceContinuity asked, ResultWriter& out);
 // nullopt for any other result. A nil result means that a later migration has taken over.

@@ -77,9 +77,6 @@ class Server::Impl final : public ConnectionOwner {
   void on_unmuted() const { context_.pause.on_over(); }
 
   void refresh_databases() {
-    if (context_.options.cluster != nullptr) {
-      return;  // a cluster address selects its keyspace by name, not by number
-    }
     const DatabaseMigrations::MigrationEvent news =
         context_.moves.detect_changes(context_.router, context_.executor.now());
     if (news == DatabaseMigrations::MigrationEvent::none) {

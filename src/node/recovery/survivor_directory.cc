@@ -127,7 +127,7 @@ std::vector<KeyspaceSurvey> survey_keyspaces(const model::Directory& directory,
   for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
     KeyspaceSurvey& survey = surveys.emplace_back();
     survey.name = keyspace.name;
-    survey.database = keyspace.database;
+    survey.database = database_of(keyspace);
     survey.replication = keyspace.replication;
     const base::Result<leaderless::Layout> layout = leaderless::decode_layout(keyspace.ring);
     const std::set<model::NodeId> others =

@@ -189,6 +189,9 @@ void RedisFrontEnd::on_routed(bool is_migrating) {
   if (server_ != nullptr) {
     server_->refresh_databases();
   }
+  for (const ClusterAddress& address : cluster_addresses_) {
+    address.server->refresh_databases();
+  }
 }
 
 void RedisFrontEnd::tick() {

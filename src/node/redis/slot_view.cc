@@ -46,7 +46,8 @@ const model::KeyspaceRecord* SlotView::record() const {
   const auto& keyspaces = parts_.router.map().directory().keyspaces;
   const auto at = std::ranges::find(keyspaces, parts_.keyspace, &model::KeyspaceRecord::name);
   const bool has_slots = at != keyspaces.end() && at->partition == model::Partition::slots &&
-                         model::descriptor_of(at->replication).has_shards;
+                         model::descriptor_of(at->replication).has_shards && !is_hidden(*at) &&
+                         at->phase != model::MigrationPhase::filling;
   return has_slots ? &*at : nullptr;
 }
 

@@ -5,6 +5,7 @@ ostraka_module(
     internal/requests.cc
     internal/row_merge.cc
     internal/tracker.cc
+    earlier_logs.cc
     lineage_check.cc
     merged_reader.cc
     reader.cc
@@ -12,6 +13,7 @@ ostraka_module(
     streams.cc
   HEADERS
     change_id.h
+    earlier_logs.h
     lineage_check.h
     merged_reader.h
     merged_row.h

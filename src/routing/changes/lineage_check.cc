@@ -11,26 +11,39 @@
 namespace ostraka::changes {
 namespace {
 
+port::Task<base::Result<bool>> is_in_lineage(Requests* requests, model::KeyspaceId keyspace,
+                                             codec::Timestamp timestamp) {
+  std::string position;
+  do {
+    const codec::ReadLineageStep step{.keyspace = keyspace, .position = position};
+    OSTRAKA_CO_ASSIGN(const std::string results, co_await requests->call(step.encode()));
+    const std::optional<codec::LineageReply> shard = codec::read_lineage_reply(results);
+    if (!shard.has_value() || (!shard->upper.empty() && shard->upper <= position)) {
+      co_return base::fail(base::ErrorCode::malformed, "the lineage of a shard");
+    }
+    // The start of the log is the only cursor that no clock has shown.
+    if (timestamp == shard->complete_after ||
+        codec::ancestry_at(shard->lineage, timestamp) != model::Ancestry::diverged) {
+      co_return true;
+    }
+    position = shard->upper;
+  } while (!position.empty());
+  co_return false;
+}
+
 port::Task<base::Status> find_in_lineages(Requests* requests, LineageCheck::Cursor cursor) {
   OSTRAKA_ASSERT(!cursor.keyspaces.empty(), "a cursor is refused only after shards were asked");
-  for (const model::KeyspaceId keyspace : cursor.keyspaces) {
-    std::string position;
-    do {
-      const codec::ReadLineageStep step{.keyspace = keyspace, .position = position};
-      const port::Completion<base::Result<std::string>> reply;
-      requests->send(step.encode(), reply.callback());
-      OSTRAKA_CO_ASSIGN(const std::string results, co_await reply);
-      const std::optional<codec::LineageReply> shard = codec::read_lineage_reply(results);
-      if (!shard.has_value() || (!shard->upper.empty() && shard->upper <= position)) {
-        co_return base::fail(base::ErrorCode::malformed, "the lineage of a shard");
-      }
-      // The start of the log is the only cursor that no clock has shown.
-      if (cursor.timestamp == shard->complete_after ||
-          codec::ancestry_at(shard->lineage, cursor.timestamp) != model::Ancestry::diverged) {
-        co_return {};
-      }
-      position = shard->upper;
-    } while (!position.empty());
+  for (auto next = cursor.keyspaces.begin(); next != cursor.keyspaces.end();) {
+    const base::Result<bool> is_found =
+        co_await is_in_lineage(requests, holder_of(requests->shards(), *next), cursor.timestamp);
+    if (!is_found.has_value() && is_found.error().code == base::ErrorCode::database_moves) {
+      continue;
+    }
+    OSTRAKA_CO_TRY(is_found);
+    if (*is_found) {
+      co_return {};
+    }
+    ++next;
   }
   co_return base::fail(base::ErrorCode::history_diverged);
 }

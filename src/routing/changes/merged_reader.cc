@@ -46,7 +46,11 @@ base::Result<bool> MergedReader::begin_merge() {
   const codec::Timestamp finished = position_.finished_timestamp();
   for (const AnchorRange& range : tracker_->view()->ranges) {
     if (std::max(finished, keyspaces_.at(range.keyspace)) < range.complete_after) {
-      return base::fail(base::ErrorCode::cursor_too_old);
+      if (!tracker_->view()->lacks_earlier_logs) {
+        return base::fail(base::ErrorCode::cursor_too_old);
+      }
+      tracker_->find_earlier_logs();
+      return false;
     }
   }
   if (finished >= tracker_->view()->frontier) {

@@ -83,6 +83,10 @@ bool Reader::find_start() {
       (start_.kind == Start::Kind::resume && !lineage_verdict_.has_value())) {
     return false;
   }
+  if (start_.kind == Start::Kind::oldest && tracker_->view()->lacks_earlier_logs) {
+    tracker_->find_earlier_logs();
+    return false;
+  }
   switch (start_.kind) {
     case Start::Kind::after:
     case Start::Kind::resume:
@@ -139,6 +143,7 @@ base::Result<std::optional<Progress>> Reader::on_error(const base::Error& error)
   merge_.reset();
   row_left_ = 0;
   position_.reset();
+  tracker_->forget_earlier_logs();
   barrier_ = tracker_->make_barrier();
   return Progress::loading;
 }
@@ -147,6 +152,10 @@ base::Result<std::optional<Progress>> Reader::next_row(const Limits& limits) {
   if (merge_ == nullptr) {
     const View& view = *tracker_->view();
     const codec::Timestamp finished = position_->finished_timestamp();
+    if (finished < view.complete_after && view.lacks_earlier_logs) {
+      tracker_->find_earlier_logs();
+      return Progress::loading;
+    }
     if (finished < view.complete_after) {
       return on_error({base::ErrorCode::cursor_too_old, {}});
     }

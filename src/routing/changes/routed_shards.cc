@@ -3,6 +3,9 @@
 #include "codec/resp/resp_number.h"
 #include "model/shard.h"
 
+#include <algorithm>
+#include <iterator>
+#include <numeric>
 #include <optional>
 
 namespace ostraka::changes {
@@ -47,43 +50,68 @@ base::Result<Keyspace> RoutedShards::named(std::string_view name) {
   return keyspace(database->keyspace);
 }
 
+std::optional<RoutedShards::Database> RoutedShards::database_of(model::KeyspaceId id) const {
+  if (!model::is_partitioned(id)) {
+    return Database{.number = id.value() - 1};
+  }
+  const std::vector<model::KeyspaceRecord>& all = router_.map().directory().keyspaces;
+  const model::KeyspaceRecord* record = router_.map().keyspace(id);
+  if (record == nullptr) {
+    const auto heir = std::ranges::find(all, id, model::lineage_of);
+    record = heir == all.end() ? nullptr : &*heir;
+  }
+  if (record != nullptr && is_hidden(*record) && is_migrating(*record)) {
+    return std::nullopt;  // it is about to replace the database, whose changes are not its own
+  }
+  if (record != nullptr) {
+    const std::uint32_t number = model::database_of(*record);
+    return Database{
+        .number = number,
+        .origin = number < router::kDefaultDatabases ? model::KeyspaceId() : origin_of(*record)};
+  }
+  const auto seen = seen_.find(id);
+  return seen == seen_.end() ? std::nullopt : std::optional(seen->second);
+}
+
 base::Result<Keyspace> RoutedShards::keyspace(model::KeyspaceId id) {
   if (id == model::kFunctionKeyspace) {
     return Keyspace{.id = id, .name = "functions"};
   }
-  Keyspace found{.id = id, .database = id.value() - 1, .name = std::to_string(id.value() - 1)};
-  if (model::is_partitioned(id)) {
-    const model::KeyspaceRecord* const record = router_.map().keyspace(id);
-    if (record == nullptr) {
-      return of_default_databases_.contains(id)
-                 ? base::fail(base::ErrorCode::cursor_too_old, "the database was resharded")
-                 : base::fail(base::ErrorCode::not_found, "the keyspace was dropped");
-    }
-    if (record->database < router::kDefaultDatabases) {
-      of_default_databases_.insert(id);
-    }
-    found = {.id = id,
-             .database = record->database,
-             .name = record->name,
-             .declares_stream = record->changes_ms != 0,
-             .needs_real_time = record->commit_wait_ms != 0 || record->sites.is_multi_leader()};
+  const std::optional<Database> database = database_of(id);
+  const std::optional<router::Database> serving =
+      database.has_value() ? router_.database(database->number) : std::nullopt;
+  if (!serving.has_value() || serving->origin != database->origin) {
+    return base::fail(base::ErrorCode::not_found, "the keyspace was dropped");
   }
-  const std::optional<router::Database> serving = router_.database(found.database);
-  if (!serving.has_value() || serving->keyspace != id) {
-    return base::fail(base::ErrorCode::cursor_too_old, "the database was resharded");
+  Keyspace found{.id = serving->keyspace,
+                 .database = database->number,
+                 .name = std::to_string(database->number),
+                 .origin = database->origin};
+  if (const model::KeyspaceRecord* const record = router_.map().keyspace(found.id)) {
+    seen_[found.id] = *database;
+    found.name = record->name;
+    found.declares_stream = record->changes_ms != 0;
+    found.needs_real_time = record->commit_wait_ms != 0 || record->sites.is_multi_leader();
+    if (record->succession.continues_unsharded) {
+      found.predecessors.emplace_back(found.database + 1);
+    }
+  }
+  for (const model::KeyspaceRecord& record : router_.map().directory().keyspaces) {
+    if (record.database == (found.database | model::kHiddenDatabase) &&
+        (record.phase == model::MigrationPhase::retired ||
+         record.phase == model::MigrationPhase::vacated)) {
+      found.predecessors.push_back(record.id);
+      seen_[record.id] = *database;
+    }
   }
   return found;
 }
 
 std::vector<std::uint32_t> RoutedShards::databases() {
-  std::set<std::uint32_t> numbers;
-  for (std::uint32_t number = 0; number < router::kDefaultDatabases; ++number) {
-    numbers.insert(number);
-  }
-  for (const model::KeyspaceRecord& record : router_.map().directory().keyspaces) {
-    numbers.insert(record.database);
-  }
-  return {numbers.begin(), numbers.end()};
+  std::vector<std::uint32_t> numbers(router::kDefaultDatabases);
+  std::iota(numbers.begin(), numbers.end(), 0U);
+  std::ranges::copy(router_.created_databases(), std::back_inserter(numbers));
+  return numbers;
 }
 
 std::vector<std::string> RoutedShards::lower_bounds(model::KeyspaceId keyspace) {

@@ -11,7 +11,8 @@
 #include "routing/router/shard_client.h"
 
 #include <functional>
-#include <set>
+#include <map>
+#include <optional>
 #include <utility>
 
 namespace ostraka::changes {
@@ -39,14 +40,21 @@ class RoutedShards final : public Shards {
   void ask(codec::CommandBuilder request, OnResults done) override;
 
  private:
+  struct Database {
+    std::uint32_t number = 0;
+    model::KeyspaceId origin = {};  // none for databases 0 to 15
+  };
+
+  [[nodiscard]] std::optional<Database> database_of(model::KeyspaceId id) const;
+
   port::Executor& executor_;
   router::ClusterRouter& router_;
   std::function<model::ClusterVersion()> cluster_version_;
   const router::ShardClient client_;
   codec::LogRowKind wanted_rows_ = codec::LogRowKind::changes;
-  // The sharded keyspaces that were seen serving one of databases 0 to 15. The directory forgets
-  // such a keyspace when its database is resharded, just as it forgets a dropped keyspace.
-  std::set<model::KeyspaceId> of_default_databases_;
+  // The databases of the keyspaces that readers have used. The directory forgets the source of a
+  // migration, just as it forgets a dropped keyspace.
+  std::map<model::KeyspaceId, Database> seen_;
   port::TaskGroup calls_{executor_};
 };
 

@@ -28,7 +28,7 @@ struct Keyspace {
   bool declares_stream = false;
   // Its timestamps must follow real time, so its idle shards are not closed ahead.
   bool needs_real_time = false;
-  model::KeyspaceId origin = {};  // see model::origin_of(); none: `id`
+  model::KeyspaceId origin = {};  // see model::origin_of(); none for databases 0 to 15
   // The closed keyspaces that held the database before, and may have its earlier changes.
   std::vector<model::KeyspaceId> predecessors = {};
 };
@@ -47,8 +47,7 @@ class Shards {
   // have a stream).
   [[nodiscard]] virtual base::Result<Keyspace> named(std::string_view name) = 0;
   // The keyspace that now holds the database which `id` holds or once held. `id` may also be a
-  // lineage (model::lineage_of()). Errors: not_found (it was dropped); cursor_too_old (the database
-  // continues in a keyspace that this node cannot find).
+  // lineage (model::lineage_of()). Error: not_found (it was dropped).
   [[nodiscard]] virtual base::Result<Keyspace> keyspace(model::KeyspaceId id) = 0;
   // The numbers of all databases, ascending, whatever their kind.
   [[nodiscard]] virtual std::vector<std::uint32_t> databases() { return {}; }

@@ -22,8 +22,14 @@ std::unique_ptr<Reader> Streams::open(const Keyspace& keyspace, Start start) {
     return reader;
   }
   std::erase_if(trackers_, [](const auto& each) { return each.second.expired(); });
-  std::shared_ptr<Tracker> tracker = trackers_[keyspace.id].lock();
-  if (tracker == nullptr || tracker->error().has_value()) {
+  // A tracker follows its database through migrations, and is then still stored under the old ID.
+  const model::KeyspaceId holder = holder_of(shards_, keyspace.id);
+  const auto running = std::ranges::find_if(trackers_, [this, holder](const auto& each) {
+    const std::shared_ptr<Tracker> tracker = each.second.lock();
+    return holder_of(shards_, tracker->keyspace()) == holder && !tracker->error().has_value();
+  });
+  std::shared_ptr<Tracker> tracker = running == trackers_.end() ? nullptr : running->second.lock();
+  if (tracker == nullptr) {
     tracker = std::make_shared<Tracker>(executor_, shards_, keyspace);
     trackers_[keyspace.id] = tracker;
   }

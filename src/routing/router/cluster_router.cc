@@ -217,6 +217,7 @@ std::optional<Database> ClusterRouter::database(std::uint32_t number) const {
     found->is_migration_pending =
         phase == MigrationPhase::taking_over || phase == MigrationPhase::handing_back;
     found->origin = number < kDefaultDatabases ? model::KeyspaceId() : origin_of(*record);
+    found->is_repartitioned = record != nullptr && record->succession.is_repartitioned;
   }
   return found;
 }

@@ -111,6 +111,7 @@ struct Database {
   // Stays when the database moves to another keyspace, but not when its number is reused. None for
   // databases 0 to 15, which cannot be dropped.
   model::KeyspaceId origin = {};
+  bool is_repartitioned = false;  // its key order differs from that of its origin
 };
 
 // Databases 0 to 15 always exist, and are unsharded until they are resharded. Higher numbers exist

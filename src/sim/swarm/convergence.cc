@@ -93,10 +93,10 @@ std::uint32_t voters_wanted(const model::KeyspaceRecord& keyspace, std::size_t n
 std::string misplaced_replicas(World& world, const model::Directory& directory) {
   world.shard_inspector().allow_voter_changes();
   for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
-    if (keyspace.phase != model::MigrationPhase::serving) {
-      return fmt::format("database {} is still being resharded", keyspace.database);
+    if (is_migrating(keyspace)) {
+      return fmt::format("database {} is still being resharded", database_of(keyspace));
     }
-    if (model::descriptor_of(keyspace.replication).has_shards) {
+    if (model::descriptor_of(keyspace.replication).has_shards && !is_hidden(keyspace)) {
       world.shard_inspector().expect(keyspace.database,
                                      voters_wanted(keyspace, world.present().size()));
     }
@@ -118,7 +118,8 @@ std::string misplaced_replicas(World& world, const model::Directory& directory) 
 // The zones were drawn without regard to the nodes, so they may admit no placement, and no merge.
 std::string remove_zone_settings(World& world) {
   for (const model::KeyspaceRecord& keyspace : directory_at(world, world.leader()).keyspaces) {
-    if (!keyspace.read_replicas.empty() || !keyspace.zone_replicas.empty()) {
+    if ((!keyspace.read_replicas.empty() || !keyspace.zone_replicas.empty()) &&
+        !is_hidden(keyspace)) {
       send_command(world, "zones", "keyspace/alter",
                    fmt::format(R"({{"name":"{}","read_replicas":{{}},"zone_replicas":{{}}}})",
                                keyspace.name));
@@ -250,7 +251,7 @@ void probe_all_keys(World& world) {
     if (model::cache_record_of(directory, model::cache_id_of(keyspace)).limit.bytes != 0) {
       caches.insert(keyspace.database);
     }
-    if (keyspace.api == model::KeyspaceApi::redis) {
+    if (keyspace.api == model::KeyspaceApi::redis && !is_hidden(keyspace)) {
       has_shards[keyspace.database] = model::descriptor_of(keyspace.replication).has_shards;
     }
   }

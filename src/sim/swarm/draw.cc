@@ -57,6 +57,7 @@ class Draw {
         reactors_(draw_reactors(seed)),
         pauses_heartbeats_(base::Prng(seed ^ 0x7061757365).chance(1, 3)),
         has_tickets_(base::Prng(seed ^ 0x7469636b657473).chance(1, 5)),
+        converts_(base::Prng(seed ^ 0x636f6e76657274).chance(1, 2)),
         model_prng_(seed ^ 0x6d6f64656c),
         has_long_lists_(model_prng_.chance(1, 3)),
         has_sentinels_(model_prng_.chance(1, 4)),
@@ -88,7 +89,8 @@ class Draw {
     if (prng_.chance(1, kSitesOneIn)) {
       sites();
     }
-    if (backs_up_ && text_.contains("workload backups") && prng_.chance(1, 2)) {
+    // That workload compares its restore with a historical read, which a conversion ends.
+    if (backs_up_ && text_.contains("workload backups") && prng_.chance(1, 2) && !converts_) {
       restore();
     }
     line("options {} table_bytes={}\nrun {}", options_, table_bytes(), kRunMs);
@@ -353,6 +355,9 @@ class Draw {
     if (kinds.empty()) {
       kinds = {"split", "merge"};
     }
+    if (converts_) {
+      kinds.insert(kinds.end(), 1 + (kinds.size() / 8), "convert");
+    }
     line("operator 1000 {} every {} {}", kRunMs, one_of({300, 800, 2000}), fmt::join(kinds, ","));
   }
 
@@ -386,6 +391,7 @@ class Draw {
   std::int64_t reactors_;
   bool pauses_heartbeats_;
   bool has_tickets_;
+  bool converts_;          // the operator copies keyspaces into new shards
   base::Prng model_prng_;  // separate, so that the other choices of a seed do not depend on it
   bool has_long_lists_;
   bool has_sentinels_;

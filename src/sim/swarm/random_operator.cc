@@ -42,6 +42,7 @@ RandomOperator::RandomOperator(World& world)
           {"create", [this] { create(); }},
           {"drop", [this] { drop(); }},
           {"reshard", [this] { reshard(); }},
+          {"convert", [this] { convert(); }},
           // Only the search for lost shards: a recovery may discard acknowledged writes by design.
           {"recover", [this] { send_command(world_, "recover", "shard/recover", "{}"); }},
       } {}
@@ -201,6 +202,38 @@ void RandomOperator::reshard() {
   send_command(world_, "reshard", "keyspace/alter",
                fmt::format(R"({{"name":"0","partition":{}}})",
                            partitions.at(prng_.below(partitions.size() - (loses_data_ ? 1 : 0)))));
+}
+
+// Copies a keyspace into new shards, or cancels the copy that is running.
+void RandomOperator::convert() {
+  std::vector<model::KeyspaceRecord> keyspaces = directory_.keyspaces;
+  std::erase_if(keyspaces, model::is_hidden);
+  if (keyspaces.empty() || directory_.shards.size() >= 2 * kShardRecordsMax) {
+    return;
+  }
+  const model::KeyspaceRecord& keyspace = keyspaces[prng_.below(keyspaces.size())];
+  const auto send = [&world = world_, name = keyspace.name](const char* command,
+                                                            std::string_view fields) {
+    send_command(world, command, "keyspace/alter",
+                 fmt::format(R"({{"name":"{}","confirm":true,{}}})", name, fields));
+  };
+  // The last two may acknowledge a write that only one node has.
+  constexpr std::array<std::string_view, 8> kChanges{
+      R"("partition":"range","split_at":["register3","register6"])",
+      R"("partition":"slots","shards":2)",
+      R"("replication":"consensus","replicas":3,"engine":"zab","split_tags":true)",
+      R"("replication":"consensus","replicas":3,"engine":"multi-paxos")",
+      R"("replication":"consensus","replicas":3,"storage":"shared","store":"cold")",
+      R"("storage":"local")",
+      R"("replication":"chain","replicas":3,"storage":"local")",
+      R"("replication":"primary-backup","mode":"availability","replicas":3,"storage":"local")"};
+  world_.mark("conversion_requested");
+  send("convert", kChanges.at(prng_.below(kChanges.size() - (loses_data_ ? 2 : 0))));
+  if (prng_.chance(1, 4)) {
+    world_.scheduler().schedule(world_.now() + Duration::milliseconds(prng_.between(10, 400)),
+                                sim_ports::OwnerId{},
+                                [send] { send("cancel", R"("cancel":true)"); });
+  }
 }
 
 void RandomOperator::change_settings() {

@@ -42,6 +42,7 @@ class RandomOperator {
   void create();
   void drop();
   void reshard();
+  void convert();
   void label();
   void change_settings();
   void place_by_zone();

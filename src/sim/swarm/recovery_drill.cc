@@ -28,7 +28,7 @@ class RecoveryDrill {
         world.machine(nodes_.front()).node()->router()->map().directory();
     databases_[0];
     for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
-      if (keyspace.api == model::KeyspaceApi::redis &&
+      if (keyspace.api == model::KeyspaceApi::redis && !is_hidden(keyspace) &&
           model::descriptor_of(keyspace.replication).has_shards &&
           model::cache_record_of(directory, model::cache_id_of(keyspace)).limit.bytes == 0) {
         databases_[keyspace.database].is_shared = !keyspace.store.empty();

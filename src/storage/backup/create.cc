@@ -190,8 +190,7 @@ class BackupRun {
       return std::pair(is_leaderless(each), each.id);
     });
     for (model::KeyspaceRecord& keyspace : keyspaces) {
-      if (is_serving_keys(keyspace) &&
-          (selected_.empty() || std::ranges::binary_search(selected_, keyspace.name))) {
+      if (is_serving_keys(keyspace) && is_selected(keyspace)) {
         parts.push_back({.keyspace = std::move(keyspace)});
       }
     }
@@ -249,6 +248,37 @@ class BackupRun {
     }
   }
 
+  // After a migration or a replacement, only the former keyspace has the versions before the
+  // cutover.
+  base::Status add_former_keyspaces(codec::Timestamp from) {
+    OSTRAKA_ASSIGN(auto keyspaces, source_.keyspaces(point_.timestamp));
+    for (model::KeyspaceRecord& keyspace : keyspaces) {
+      Part part{.keyspace = std::move(keyspace)};
+      const codec::Timestamp closed_at = part.keyspace.succession.closed_at;
+      if ((part.keyspace.phase != model::MigrationPhase::retired &&
+           part.keyspace.phase != model::MigrationPhase::replaced) ||
+          closed_at < from || !has_old_versions(part) || !is_selected(as_served(part.keyspace))) {
+        continue;
+      }
+      const std::vector<RetentionHold> hold{{part.keyspace.id, from}};
+      OSTRAKA_ASSIGN(const auto kept, source_.renew(point_.timestamp, hold));
+      part.since = std::max(kept.front().since, from);
+      if (part.since > closed_at) {
+        source_.release_holds(point_.timestamp, hold);
+        continue;
+      }
+      const auto place = std::ranges::find_if(point_.parts, [&part](const Part& other) {
+        return is_leaderless(other.keyspace) || other.keyspace.id > part.keyspace.id;
+      });
+      point_.parts.insert(place, std::move(part));
+    }
+    return {};
+  }
+
+  [[nodiscard]] bool is_selected(const model::KeyspaceRecord& keyspace) const {
+    return selected_.empty() || std::ranges::binary_search(selected_, keyspace.name);
+  }
+
   base::Status begin() {
     point_ = empty_point();
     const Manifest* const before =
@@ -279,6 +309,7 @@ class BackupRun {
                                   : point_.timestamp;
     }
     OSTRAKA_TRY(renew());
+    OSTRAKA_TRY(add_former_keyspaces(from));
     if (options_.continuous_ms > 0 && before != nullptr) {
       report_gaps(*before);
     }

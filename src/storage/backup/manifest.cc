@@ -153,7 +153,16 @@ std::string format_timestamp(codec::Timestamp timestamp) {
 std::string name_of(const model::KeyspaceRecord& keyspace) {
   return keyspace.id == kMetaShardPart
              ? "databases 0 to 15"
-             : fmt::format("keyspace '{}' (database {})", keyspace.name, keyspace.database);
+             : fmt::format("keyspace '{}' (database {})", keyspace.name, database_of(keyspace));
+}
+
+model::KeyspaceRecord as_served(model::KeyspaceRecord keyspace) {
+  if (is_hidden(keyspace)) {
+    keyspace.name = keyspace.name.substr(0, keyspace.name.rfind('~'));
+    keyspace.database = database_of(keyspace);
+    keyspace.phase = model::MigrationPhase::serving;
+  }
+  return keyspace;
 }
 
 std::string partial_read_warning(const Part& part) {

@@ -35,11 +35,15 @@ inline constexpr std::size_t kRowKinds =
   return keyspace.replication.kind == model::ReplicationKind::leaderless;
 }
 
-// Whether clients are served from this keyspace rather than from its database in the meta shard.
+// Whether clients are served from this keyspace rather than from the meta shard or another
+// keyspace.
 [[nodiscard]] inline bool is_serving_keys(const model::KeyspaceRecord& keyspace) {
-  return keyspace.phase != model::MigrationPhase::filling &&
+  return !is_hidden(keyspace) && keyspace.phase != model::MigrationPhase::filling &&
          keyspace.phase != model::MigrationPhase::taking_over;
 }
+
+// The record with the name and number under which a hidden keyspace served. Others are unchanged.
+[[nodiscard]] model::KeyspaceRecord as_served(model::KeyspaceRecord keyspace);
 
 struct RowsFile {
   std::uint32_t number = 0;  // within its point, from 1

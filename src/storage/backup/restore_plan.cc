@@ -47,6 +47,17 @@ RestoredDatabase keyspace_as_of(const model::KeyspaceRecord& keyspace,
   return restored;
 }
 
+// The keyspace that had the database at the timestamp, if another has taken over since. The
+// directory may be that of a later time.
+const model::KeyspaceRecord* former_keyspace_at(const Manifest& point, std::uint32_t database,
+                                                codec::Timestamp timestamp) {
+  const auto found = std::ranges::find_if(point.parts, [&](const Part& part) {
+    return part.keyspace.database == (database | model::kHiddenDatabase) &&
+           part.since <= timestamp && timestamp <= part.keyspace.succession.closed_at;
+  });
+  return found == point.parts.end() ? nullptr : &found->keyspace;
+}
+
 using ByDatabase = std::map<std::uint32_t, RestoredDatabase>;
 
 base::Result<ByDatabase> choose_databases(ByDatabase all, const RestoreRequest& restore_request) {
@@ -162,8 +173,14 @@ base::Result<std::vector<RestoredDatabase>> plan_restore(const Manifest& point,
       all[keyspace.database] = keyspace_as_of(keyspace, directory);
     }
   }
-  OSTRAKA_ASSIGN(ByDatabase chosen, choose_databases(std::move(all), restore_request));
   const codec::Timestamp timestamp = timestamp_of(point, restore_request);
+  for (auto& [database, restored] : all) {
+    if (const model::KeyspaceRecord* const former =
+            former_keyspace_at(point, database, timestamp)) {
+      restored = keyspace_as_of(as_served(*former), directory);
+    }
+  }
+  OSTRAKA_ASSIGN(ByDatabase chosen, choose_databases(std::move(all), restore_request));
   std::vector<RestoredDatabase> plan;
   std::set<std::string> lacks;
   for (auto& [database, restored] : chosen) {

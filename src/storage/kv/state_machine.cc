@@ -409,6 +409,15 @@ std::uint64_t StateMachine::state_hash() {
   return *hash;
 }
 
+std::uint64_t StateMachine::approximate_bytes(model::KeyspaceId keyspace) {
+  port::FamilyRange keys{.family = port::Family::data, .lower = {}, .upper = {}};
+  versioned::append_prefix(keys.lower, impl_->state.prefix(keyspace));
+  versioned::append_prefix_end(keys.upper, impl_->state.prefix(keyspace));
+  port::FamilyRange elements = keys;
+  elements.family = kElementFamily;
+  return engine().approximate_bytes(keys) + engine().approximate_bytes(elements);
+}
+
 std::vector<port::FamilyRange> StateMachine::ranges() const {
   const Extent& extent = impl_->state.meta.extent;
   if (extent.bounds().has_value() && !extent.stored().empty()) {

@@ -209,6 +209,8 @@ class StateMachine {
   // requires that the engine accepts writes.
   [[nodiscard]] std::uint64_t state_hash();
 
+  // The engine's estimate for the keys of one unsharded database.
+  [[nodiscard]] std::uint64_t approximate_bytes(model::KeyspaceId keyspace);
   // The engine ranges that a snapshot covers. A shard without bounds has no data ranges, so the
   // installer of a snapshot must add ranges_of() for the snapshot's bounds.
   [[nodiscard]] std::vector<port::FamilyRange> ranges() const;

@@ -21,6 +21,8 @@ async function order(what) {
 export const killLeader = () => order("kill");
 // Resolves when the node has caught up.
 export const restartLeader = () => order("restart");
+// Resolves when `keyspace alter 0` with these flags has finished.
+export const convert = (flags) => order(flags);
 
 // A minimal load balancer: each connection goes to the first of these nodes that accepts it, and
 // breaks when that node fails. `reached` holds the nodes that have accepted a connection.

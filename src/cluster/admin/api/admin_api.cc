@@ -57,6 +57,9 @@ port::Task<Reply> run_request(RequestContext* context, std::string what, std::st
   if (what == "keyspace/alter") {
     co_return co_await alter_keyspace(context, std::move(body));
   }
+  if (what == "keyspace/replace") {
+    co_return co_await replace_keyspace(context, std::move(body));
+  }
   if (what == "keyspace/show") {
     co_return co_await show_keyspace(context, std::move(body));
   }

@@ -3,7 +3,7 @@
 #include "cluster/directory/change_stream_definition.h"
 #include "cluster/directory/keyspace_definition.h"
 #include "cluster/directory/primary_backup_shards.h"
-#include "cluster/migration/migration_run.h"
+#include "cluster/migration/migration_records.h"
 #include "cluster/version_check.h"
 #include "codec/cluster/migration_fence.h"
 #include "model/replication_descriptor.h"
@@ -26,17 +26,23 @@ std::unexpected<base::Error> wrong_order(std::string text) {
 
 // Directs a database that already has a record towards the partitioning `wanted`. Repeating the
 // current order has no effect.
-base::Status turn_to(const std::string& wanted, model::KeyspaceRecord& record) {
+base::Status turn_to(const std::string& wanted, std::uint64_t copy_rate,
+                     model::KeyspaceRecord& record) {
   const bool wants_meta_shard = wanted == "whole";
-  if (!wants_meta_shard && wanted != cluster::text_of(record.partition)) {
+  if (cluster::is_converting(record)) {
     return wrong_order(
-        fmt::format("database {} is sharded by {}: unshard it first (partition 'whole'), then "
-                    "shard it the other way",
-                    record.database, cluster::text_of(record.partition)));
+        fmt::format("another change of database {0} is running: wait for it, or run 'ostraka "
+                    "keyspace alter {0} --cancel'",
+                    record.database));
+  }
+  if (!wants_meta_shard && wanted != cluster::text_of(record.partition)) {
+    return wrong_order(fmt::format(
+        "database {} is being moved to or from shards by {}: try again when that is done",
+        record.database, cluster::text_of(record.partition)));
   }
   const bool is_rolled_back =
       codec::decode_progress(record.progress).value_or(codec::MigrationProgress()).is_rolled_back;
-  if (wants_meta_shard == (cluster::targets_meta_shard(record.phase) != is_rolled_back)) {
+  if (wants_meta_shard == (cluster::is_source(record.phase) != is_rolled_back)) {
     return {};
   }
   if (cluster::is_switching(record.phase)) {
@@ -47,7 +53,8 @@ base::Status turn_to(const std::string& wanted, model::KeyspaceRecord& record) {
   }
   const bool begins = record.phase == MigrationPhase::serving;
   record.phase = begins ? MigrationPhase::emptying : record.phase;
-  record.progress = codec::encode_progress({.is_rolled_back = !begins && !is_rolled_back});
+  record.progress = codec::encode_progress(
+      {.is_rolled_back = !begins && !is_rolled_back, .bytes_per_second = copy_rate});
   return {};
 }
 
@@ -73,12 +80,11 @@ base::Result<cluster::KeyspaceDefinition> definition_for(Json order, std::uint32
   }
   definition.record.database = database;
   definition.record.phase = MigrationPhase::filling;
-  definition.record.progress = codec::encode_progress({});
   return definition;
 }
 
 base::Result<model::KeyspaceRecord> plan_sharding(const RequestContext& context, const Json& order,
-                                                  std::uint32_t database,
+                                                  std::uint32_t database, std::uint64_t copy_rate,
                                                   model::Directory& directory,
                                                   cluster::DirectoryChange& change) {
   const RequestContext::Parts& parts = context.parts();
@@ -87,6 +93,7 @@ base::Result<model::KeyspaceRecord> plan_sharding(const RequestContext& context,
                                        "sharding databases 0 to 15 needs"));
   OSTRAKA_ASSIGN(cluster::KeyspaceDefinition definition,
                  definition_for(order, database, parts.store.members().size()));
+  definition.record.progress = codec::encode_progress({.bytes_per_second = copy_rate});
   OSTRAKA_TRY(cluster::adapt_to_version(definition.record, context.version(), /*is_new=*/true));
   if (definition.record.replication.kind != model::ReplicationKind::consensus &&
       meta_shard.cluster_version() < model::kClusterVersionZones) {
@@ -135,7 +142,7 @@ std::optional<std::uint32_t> default_database_named(const model::Directory& dire
 
 base::Result<std::optional<model::KeyspaceRecord>> plan_migration(
     const RequestContext& context, const Json& order, std::uint32_t database,
-    model::Directory& directory, cluster::DirectoryChange& change) {
+    std::uint64_t copy_rate, model::Directory& directory, cluster::DirectoryChange& change) {
   const Json partition = order.value("partition", Json());
   if (partition != "range" && partition != "slots" && partition != "whole") {
     return wrong_order("'partition' must be 'range', 'slots' or 'whole'");
@@ -152,10 +159,10 @@ base::Result<std::optional<model::KeyspaceRecord>> plan_migration(
     if (partition == "whole") {
       return std::nullopt;
     }
-    return plan_sharding(context, order, database, directory, change);
+    return plan_sharding(context, order, database, copy_rate, directory, change);
   }
   model::KeyspaceRecord record = *found;
-  OSTRAKA_TRY(turn_to(partition.get<std::string>(), record));
+  OSTRAKA_TRY(turn_to(partition.get<std::string>(), copy_rate, record));
   if (order.size() > 2 && record.phase != MigrationPhase::filling &&
       record.phase != MigrationPhase::taking_over) {
     return wrong_order(fmt::format(

@@ -23,6 +23,6 @@ namespace ostraka::admin {
 // Returns the database's record; none if it is unsharded and stays so.
 [[nodiscard]] base::Result<std::optional<model::KeyspaceRecord>> plan_migration(
     const RequestContext& context, const nlohmann::ordered_json& order, std::uint32_t database,
-    model::Directory& directory, cluster::DirectoryChange& change);
+    std::uint64_t copy_rate, model::Directory& directory, cluster::DirectoryChange& change);
 
 }  // namespace ostraka::admin

@@ -47,6 +47,7 @@ ChangeHandler recover_shard;
 // These also wait for the shards, and therefore access the directory themselves.
 port::Task<Reply> create_keyspace(RequestContext* context, std::string body);
 port::Task<Reply> alter_keyspace(RequestContext* context, std::string body);
+port::Task<Reply> replace_keyspace(RequestContext* context, std::string body);
 port::Task<Reply> show_keyspace(RequestContext* context, std::string body);
 
 // The requests under /admin/standby, and the control requests of the paired cluster.

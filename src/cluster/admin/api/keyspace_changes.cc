@@ -1,5 +1,6 @@
 #include "cluster/admin/api/keyspace_changes.h"
 
+#include "cluster/admin/api/conversion_requests.h"
 #include "cluster/admin/api/database_requests.h"
 #include "cluster/admin/api/standby_guard.h"
 #include "cluster/admin/views/keyspace_view.h"
@@ -8,7 +9,9 @@
 #include "cluster/directory/primary_backup_shards.h"
 #include "cluster/directory/sites_definition.h"
 #include "cluster/keyspace_settings/settings.h"
+#include "cluster/migration/migration_records.h"
 #include "cluster/shared_storage/store_definition.h"
+#include "cluster/version_check.h"
 #include "codec/command/cache_text.h"
 #include "model/cache_lookup.h"
 #include "model/replication_descriptor.h"
@@ -58,6 +61,27 @@ base::Result<bool> take_flag(Json& fields, const char* field) {
     return cluster::invalid_field(fmt::format("'{}' must be true or false", field));
   }
   return value.get<bool>();
+}
+
+base::Status take_migration_options(KeyspaceRequest& request, model::ClusterVersion version) {
+  constexpr std::uint64_t kCopyRateMin = 1024;
+  constexpr std::uint64_t kCopyRateMax = std::uint64_t{1} << 40;
+  if (request.sets("copy_rate")) {
+    OSTRAKA_TRY(cluster::require_version(version, model::kClusterVersionKeyspaceChanges,
+                                         "'copy_rate' needs"));
+    OSTRAKA_ASSIGN(request.copy_rate, cluster::number_field(request.fields, "copy_rate", 0,
+                                                            kCopyRateMin, kCopyRateMax));
+    request.fields.erase("copy_rate");
+    if (!request.reshards()) {
+      return cluster::invalid_field(
+          "'copy_rate' applies only to a change that copies the keyspace");
+    }
+  }
+  OSTRAKA_ASSIGN(request.cancels, take_flag(request.fields, "cancel"));
+  if (request.cancels && request.fields.size() > 1) {
+    return cluster::invalid_field("'cancel' takes no settings");
+  }
+  return {};
 }
 
 // A value that the database already has is accepted for any kind of keyspace.
@@ -137,6 +161,17 @@ base::Result<KeyspacePlan> plan_create(const RequestContext& context,
   return plan_to_add(cluster::add_keyspace(directory, definition, members), members.front().size());
 }
 
+// The target of a running copy takes over only some of the source's settings.
+base::Status check_reaches_target(model::KeyspaceRecord before,
+                                  const model::KeyspaceRecord& after) {
+  cluster::keyspace_settings::copy(cluster::keyspace_settings::Standby::followed, after, before);
+  if (!cluster::is_converting(before) || before == after) {
+    return {};
+  }
+  return cluster::invalid_field(fmt::format(
+      "'{}' is being copied into new shards: change this setting afterwards", before.name));
+}
+
 // The view has the settings that the current nodes cannot satisfy.
 base::Result<KeyspacePlan> plan_alter(const RequestContext& context, const KeyspaceRequest& request,
                                       const model::KeyspaceRecord& before,
@@ -152,6 +187,7 @@ base::Result<KeyspacePlan> plan_alter(const RequestContext& context, const Keysp
   OSTRAKA_TRY(cluster::check_sites(directory, after));
   OSTRAKA_TRY(cluster::adapt_to_version(after, context.version(), /*is_new=*/false));
   OSTRAKA_TRY(check_may_alter(directory, before, after));
+  OSTRAKA_TRY(check_reaches_target(before, after));
   KeyspacePlan plan{.record = after, .view = definition_of(after)};
   plan.change.put(after);
   if (after.changes_ms < before.changes_ms || after.history_ms < before.history_ms) {
@@ -199,9 +235,11 @@ base::Result<KeyspacePlan> plan_alter_unsharded(const RequestContext& context,
 base::Result<KeyspacePlan> plan_reshard(const RequestContext& context,
                                         const KeyspaceRequest& request, std::uint32_t database,
                                         model::Directory& directory) {
+  const model::KeyspaceRecord* const existing = find_keyspace(directory, request.name);
+  const bool begins = existing == nullptr || !is_migrating(*existing);
   cluster::DirectoryChange change;
-  OSTRAKA_ASSIGN(const auto record,
-                 plan_migration(context, request.fields, database, directory, change));
+  OSTRAKA_ASSIGN(const auto record, plan_migration(context, request.fields, database,
+                                                   request.copy_rate, directory, change));
   if (!record.has_value()) {
     return unsharded_database(context, database);
   }
@@ -212,18 +250,64 @@ base::Result<KeyspacePlan> plan_reshard(const RequestContext& context,
   if (request.fields["partition"] == "whole") {
     plan.after = unsharded_database(context, database).record;
   }
+  if (begins) {
+    OSTRAKA_TRY(
+        check_space(context, directory,
+                    existing == nullptr ? unsharded_database(context, database).record : *existing,
+                    plan.after.value_or(*record), plan));
+  }
   return plan;
+}
+
+base::Result<KeyspacePlan> plan_for_sharded(const RequestContext& context, KeyspaceRequest request,
+                                            const model::KeyspaceRecord& keyspace,
+                                            model::Directory& directory) {
+  if (is_hidden(keyspace)) {
+    return cluster::invalid_field(
+        fmt::format("'{}' does not serve clients, and cannot be changed", keyspace.name));
+  }
+  if (request.cancels) {
+    return plan_cancellation(keyspace);
+  }
+  if (request.replacement.has_value()) {
+    return plan_replacement(context, request, keyspace, directory);
+  }
+  if (request.reshards()) {
+    OSTRAKA_ASSIGN(std::optional<KeyspacePlan> plan,
+                   plan_conversion(context, request, keyspace, directory));
+    if (plan.has_value()) {
+      return *std::move(plan);
+    }
+    for (const Json fields = request.fields; const auto& [field, value] : fields.items()) {
+      if (cluster::keyspace_settings::changes_by_copy(field)) {
+        request.fields.erase(field);
+      }
+    }
+    if (request.fields.size() == 1) {
+      return KeyspacePlan{.record = keyspace, .view = definition_of(keyspace)};
+    }
+  }
+  return plan_alter(context, request, keyspace, directory);
 }
 
 base::Result<KeyspacePlan> plan_for_existing(const RequestContext& context,
                                              const KeyspaceRequest& request,
                                              model::Directory& directory) {
   const std::optional<std::uint32_t> database = default_database_named(directory, request.name);
-  if (database.has_value() && request.reshards()) {
+  const model::KeyspaceRecord* const keyspace = find_keyspace(directory, request.name);
+  const bool involves_meta_shard =
+      keyspace == nullptr || (is_migrating(*keyspace) && !cluster::is_converting(*keyspace)) ||
+      request.fields.value("partition", Json()) == "whole";
+  if (database.has_value() && request.sets("partition") && involves_meta_shard) {
     return plan_reshard(context, request, *database, directory);
   }
-  if (const model::KeyspaceRecord* const keyspace = find_keyspace(directory, request.name)) {
-    return plan_alter(context, request, *keyspace, directory);
+  if (keyspace != nullptr) {
+    return plan_for_sharded(context, request, *keyspace, directory);
+  }
+  if (database.has_value() && (request.cancels || request.replacement.has_value())) {
+    return cluster::invalid_field(fmt::format(
+        "database {} is unsharded{}", *database,
+        request.cancels ? ", and is not being copied" : ": shard it before you replace it"));
   }
   if (database.has_value()) {
     return plan_alter_unsharded(context, request, *database, directory);
@@ -263,6 +347,14 @@ Json etcd_urls_of(const std::string& keyspace, const model::Directory& directory
 
 }  // namespace
 
+bool KeyspaceRequest::reshards() const {
+  const auto names = fields.items();
+  return !creates && (cancels || replacement.has_value() ||
+                      std::any_of(names.begin(), names.end(), [](const auto& each) {
+                        return cluster::keyspace_settings::changes_by_copy(each.key());
+                      }));
+}
+
 const model::KeyspaceRecord* find_keyspace(const model::Directory& directory,
                                            const std::string& name) {
   const std::optional<std::uint32_t> number = default_database_named(directory, name);
@@ -284,6 +376,7 @@ base::Result<KeyspaceRequest> parse_keyspace_request(const std::string& body, bo
   if (!creates) {
     OSTRAKA_ASSIGN(request.is_dry_run, take_flag(request.fields, "dry_run"));
     OSTRAKA_ASSIGN(request.is_confirmed, take_flag(request.fields, "confirm"));
+    OSTRAKA_TRY(take_migration_options(request, version));
   }
   if (request.sets(kLimitField) || request.sets(kPolicyField)) {
     OSTRAKA_ASSIGN(request.size_limit, take_cache_change(request.fields));
@@ -293,6 +386,18 @@ base::Result<KeyspaceRequest> parse_keyspace_request(const std::string& body, bo
     }
   }
   OSTRAKA_TRY(cluster::keyspace_settings::check_request_version(request.fields, version));
+  return request;
+}
+
+base::Result<KeyspaceRequest> parse_replace_request(const std::string& body,
+                                                    model::ClusterVersion version) {
+  OSTRAKA_ASSIGN(KeyspaceRequest request, parse_keyspace_request(body, /*creates=*/false, version));
+  if (!request.sets("with") || request.fields.size() != 2 || request.cancels ||
+      request.size_limit.has_value()) {
+    return cluster::invalid_field("a replacement takes 'name' and 'with', and no settings");
+  }
+  OSTRAKA_ASSIGN(request.replacement, cluster::text_field(request.fields, "with"));
+  request.fields.erase("with");
   return request;
 }
 
@@ -324,6 +429,12 @@ base::Result<KeyspacePlan> plan_show(const RequestContext& context, const std::s
                       parts.controller.cluster_info_of(directory),
                       std::bind_front(&RequestContext::name_of, &context));
   parts.rings.add_to_keyspace(*keyspace, view);
+  for (const model::KeyspaceRecord& other : directory.keyspaces) {
+    if (other.database == (keyspace->database | model::kHiddenDatabase) &&
+        other.id != keyspace->id) {
+      view["hidden_keyspaces"].push_back(definition_of(other));
+    }
+  }
   if (keyspace->api == model::KeyspaceApi::etcd) {
     view["etcd_urls"] = etcd_urls_of(keyspace->name, directory, parts.store.members());
   }

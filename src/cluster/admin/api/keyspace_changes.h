@@ -18,14 +18,18 @@ namespace ostraka::admin {
 
 struct KeyspaceRequest {
   std::string name;
-  nlohmann::ordered_json fields = {};  // without the size limit, "dry_run" and "confirm"
+  nlohmann::ordered_json fields = {};  // without those of the members below
   std::optional<cluster::CacheChange> size_limit = {};
   bool creates = false;
   bool is_dry_run = false;
-  bool is_confirmed = false;  // the change may weaken a guarantee
+  bool is_confirmed = false;                    // the change may weaken a guarantee
+  bool cancels = false;                         // the running migration
+  std::uint64_t copy_rate = 0;                  // in bytes per second; 0: the default
+  std::optional<std::string> replacement = {};  // the field "with" of keyspace/replace
 
   [[nodiscard]] bool sets(const char* field) const { return fields.contains(field); }
-  [[nodiscard]] bool reshards() const { return !creates && sets("partition"); }
+  // Whether it concerns a migration.
+  [[nodiscard]] bool reshards() const;
 };
 
 struct KeyspacePlan {
@@ -49,7 +53,11 @@ struct KeyspacePlan {
                                                                    bool creates,
                                                                    model::ClusterVersion version);
 
-// For keyspace/create and keyspace/alter. Allocates identifiers from `directory`.
+// A request of keyspace/replace.
+[[nodiscard]] base::Result<KeyspaceRequest> parse_replace_request(const std::string& body,
+                                                                  model::ClusterVersion version);
+
+// For keyspace/create, keyspace/alter and keyspace/replace. Allocates identifiers from `directory`.
 [[nodiscard]] base::Result<KeyspacePlan> plan_change(const RequestContext& context,
                                                      const KeyspaceRequest& request,
                                                      model::Directory& directory);

@@ -8,6 +8,7 @@
 #include "cluster/admin/api/standby_guard.h"
 #include "cluster/admin/views/keyspace_view.h"
 #include "cluster/json_text.h"
+#include "cluster/migration/migration_records.h"
 #include "cluster/shared_storage/store_definition.h"
 #include "cluster/standby/service.h"
 #include "codec/command/cache_text.h"
@@ -111,10 +112,9 @@ port::Task<Reply> await_and_render(RequestContext* context, const KeyspaceReques
   co_return cluster::to_text(plan.view);
 }
 
-port::Task<Reply> change_keyspace(RequestContext* context, std::string body, bool creates) {
+port::Task<Reply> change_keyspace(RequestContext* context, base::Result<KeyspaceRequest> parsed) {
   const base::Instant deadline = context->now() + kKeyspaceRequestLimit;
-  OSTRAKA_CO_ASSIGN(const KeyspaceRequest request,
-                    parse_keyspace_request(body, creates, context->version()));
+  OSTRAKA_CO_ASSIGN(const KeyspaceRequest request, std::move(parsed));
   OSTRAKA_CO_ASSIGN(KeyspacePlan plan,
                     co_await context->attempt(std::bind_front(plan_and_write, context, &request)));
   if (request.is_dry_run) {
@@ -143,11 +143,17 @@ port::Task<> remove_change_groups(RequestContext* context, changes::Keyspace dro
 port::Task<Reply> create_keyspace(RequestContext* context, std::string body) {
   OSTRAKA_CO_TRY(co_await port::completion<base::Result<bool>>(
       [&](const auto& done) { context->parts().standby.refresh_inventory(done); }));
-  co_return co_await change_keyspace(context, std::move(body), /*creates=*/true);
+  co_return co_await change_keyspace(
+      context, parse_keyspace_request(body, /*creates=*/true, context->version()));
 }
 
 port::Task<Reply> alter_keyspace(RequestContext* context, std::string body) {
-  return change_keyspace(context, std::move(body), /*creates=*/false);
+  co_return co_await change_keyspace(
+      context, parse_keyspace_request(body, /*creates=*/false, context->version()));
+}
+
+port::Task<Reply> replace_keyspace(RequestContext* context, std::string body) {
+  co_return co_await change_keyspace(context, parse_replace_request(body, context->version()));
 }
 
 port::Task<Reply> show_keyspace(RequestContext* context, std::string body) {
@@ -172,34 +178,32 @@ port::Task<Reply> drop_keyspace(RequestContext* context, std::string body,
     co_return not_found_error("keyspace", name);
   }
   OSTRAKA_CO_TRY(check_may_drop(now.directory, *keyspace));
+  if (is_hidden(*keyspace) && is_migrating(*keyspace)) {
+    co_return base::fail(base::ErrorCode::invalid_argument,
+                         fmt::format("'{}' is the target of a running change: cancel that with "
+                                     "'ostraka keyspace alter --cancel'",
+                                     name));
+  }
   OSTRAKA_CO_TRY(cluster::check_holds_no_store(now.directory, keyspace->database,
                                                cluster::DatabaseChange::drop));
+  const changes::Keyspace dropped{
+      .id = keyspace->id, .database = keyspace->database, .origin = origin_of(*keyspace)};
+  const bool is_database = !is_hidden(*keyspace);
+  const auto shards = std::ranges::count(now.directory.shards, keyspace->id,
+                                         [](const auto& shard) { return shard.bounds.keyspace; });
   cluster::DirectoryChange change;
-  const changes::Keyspace dropped{.id = keyspace->id, .database = keyspace->database};
-  change.set_frees_space();
-  change.remove(keyspace->id);
-  if (cluster::note_dropped(*keyspace, now.directory.stores)) {
-    change.put(now.directory.stores);
-  }
-  if (const model::CacheId cache = model::cache_id_of(*keyspace);
-      model::cache_record_of(now.directory, cache).version != 0) {
-    change.remove(cache);
-  }
-  std::size_t shards = 0;
-  for (const model::ShardRecord& shard : now.directory.shards) {
-    if (shard.bounds.keyspace == keyspace->id) {
-      change.remove(shard.id);
-      ++shards;
-    }
-  }
+  (is_database ? cluster::remove_database : cluster::remove_keyspace)(now.directory, *keyspace,
+                                                                      change);
   OSTRAKA_CO_TRY(co_await context->parts().directory.change(std::move(now), std::move(change)));
-  context->tasks().spawn(remove_change_groups(context, dropped));
+  if (is_database) {
+    context->tasks().spawn(remove_change_groups(context, dropped));
+  }
   co_return cluster::to_text(Json{{"dropped", name}, {"shards", shards}});
 }
 
 Reply list_keyspaces(const RequestContext& context, const model::Directory& directory) {
   const RequestContext::Parts& parts = context.parts();
-  Json list = Json::array();
+  Json view{{"keyspaces", Json::array()}};
   for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
     std::size_t shards = 0;
     std::size_t led = 0;
@@ -222,9 +226,9 @@ Reply list_keyspaces(const RequestContext& context, const model::Directory& dire
       row["moving"] =
           fmt::format("to {}: {}", row["move"].value("to", ""), row["move"].value("step", ""));
     }
-    list.push_back(std::move(row));
+    view[is_hidden(keyspace) ? "hidden_keyspaces" : "keyspaces"].push_back(std::move(row));
   }
-  return cluster::to_text(Json{{"keyspaces", std::move(list)}});
+  return cluster::to_text(view);
 }
 
 }  // namespace ostraka::admin

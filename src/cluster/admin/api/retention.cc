@@ -31,12 +31,10 @@ struct StatusPoll {
 };
 
 model::KeyspaceId serving_keyspace(router::Router& router, const model::KeyspaceRecord& record) {
-  if (record.database >= router::kDefaultDatabases) {
-    return record.id;
-  }
   const auto database = router.database(record.database);
-  return database.has_value() ? database->keyspace
-                              : cluster::unsharded_keyspace_of(record.database);
+  const bool follows = record.database < router::kDefaultDatabases ||
+                       (database.has_value() && database->origin == origin_of(record));
+  return follows ? database->keyspace : record.id;
 }
 
 // Asks one shard at a time, until it has the setting. Returns false at the deadline.

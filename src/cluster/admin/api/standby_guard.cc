@@ -29,8 +29,9 @@ base::Status check_may_create(const model::Directory& directory) {
 // A keyspace that is not followed belongs to this cluster alone.
 base::Status check_may_drop(const model::Directory& directory,
                             const model::KeyspaceRecord& keyspace) {
-  return standby::can_be_followed(keyspace) ? require_primary(directory, "drop the keyspace")
-                                            : base::Status();
+  return standby::can_be_followed(keyspace) && !is_hidden(keyspace)
+             ? require_primary(directory, "drop the keyspace")
+             : base::Status();
 }
 
 base::Status check_may_alter(const model::Directory& directory, const model::KeyspaceRecord& before,
@@ -42,6 +43,10 @@ base::Status check_may_alter(const model::Directory& directory, const model::Key
 
 base::Status check_may_alter_unsharded(const model::Directory& directory) {
   return require_primary(directory, "change this setting");
+}
+
+base::Status check_may_convert(const model::Directory& directory) {
+  return require_primary(directory, "copy or replace the keyspace");
 }
 
 base::Status check_may_reshard(const model::Directory& directory) {

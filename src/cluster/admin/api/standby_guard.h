@@ -20,6 +20,8 @@ namespace ostraka::admin {
 [[nodiscard]] base::Status check_may_alter_unsharded(const model::Directory& directory);
 // For one of the databases 0 to 15. Errors: invalid_argument.
 [[nodiscard]] base::Status check_may_reshard(const model::Directory& directory);
+// A migration between two keyspaces. The standby's copy keeps its layout.
+[[nodiscard]] base::Status check_may_convert(const model::Directory& directory);
 
 // Refuses a new keyspace that the standby could not create. If it has no database number, it gets
 // one that is free in both clusters. Errors: already_exists, invalid_argument.

@@ -5,7 +5,7 @@
 #include "cluster/directory/keyspace_definition.h"
 #include "cluster/directory/primary_backup_shards.h"
 #include "cluster/keyspace_settings/settings.h"
-#include "cluster/migration/migration_run.h"
+#include "cluster/migration/migration_records.h"
 #include "cluster/placement/overview.h"
 #include "codec/cluster/migration_fence.h"
 #include "codec/cluster/position.h"
@@ -44,13 +44,31 @@ Json view_of_move(const model::KeyspaceRecord& keyspace, const codec::MigrationP
   } else if (cluster::is_switching(keyspace.phase)) {
     step = "switching";
   }
+  const bool is_converting = cluster::is_converting(keyspace);
   const bool ends_unsharded =
-      cluster::targets_meta_shard(keyspace.phase) != progress.is_rolled_back;
-  return {
+      !is_converting && cluster::is_source(keyspace.phase) != progress.is_rolled_back;
+  Json move{
       {"to", cluster::text_of(ends_unsharded ? model::Partition::unsharded : keyspace.partition)},
       {"step", step},
       {"keys", progress.keys},
       {"bytes", progress.bytes}};
+  if (is_converting && !progress.is_rolled_back) {
+    move["to"] = progress.is_replacement ? "its replacement" : "new shards";
+    move["target_id"] = keyspace.succession.target.value();
+  }
+  return move;
+}
+
+const char* why_hidden(const model::KeyspaceRecord& keyspace) {
+  if (is_migrating(keyspace)) {
+    return "new shards that do not serve yet";
+  }
+  if (keyspace.phase == model::MigrationPhase::replaced) {
+    return "replaced data, kept until you drop it";
+  }
+  return keyspace.phase == model::MigrationPhase::retired
+             ? "former shards, kept for backups and for the history retention"
+             : "former shards, kept for their part of the change stream";
 }
 
 // None for a keyspace without a ring.
@@ -102,6 +120,13 @@ Json view_of_unsharded(std::uint32_t database) {
 
 Json definition_of(const model::KeyspaceRecord& keyspace) {
   Json definition = cluster::keyspace_settings::view_of(keyspace);
+  if (keyspace.succession != model::Succession() || is_hidden(keyspace)) {
+    definition["id"] = keyspace.id.value();
+  }
+  if (is_hidden(keyspace)) {
+    definition["database"] = database_of(keyspace);
+    definition["hidden"] = why_hidden(keyspace);
+  }
   if (const auto progress = codec::decode_progress(keyspace.progress); progress.has_value()) {
     definition["move"] = view_of_move(keyspace, *progress);
   }

@@ -71,7 +71,8 @@ void add_witness_problems(const std::vector<model::Member>& members,
   std::vector<std::uint32_t> unsharded;
   for (std::uint32_t database = 0; database < router::kDefaultDatabases; ++database) {
     if (std::ranges::none_of(directory.keyspaces, [database](const model::KeyspaceRecord& each) {
-          return each.database == database && each.phase == model::MigrationPhase::serving;
+          return each.database == database && (each.phase == model::MigrationPhase::serving ||
+                                               !each.succession.target.is_none());
         })) {
       unsharded.push_back(database);
     }

@@ -1,10 +1,9 @@
 #include "cluster/standby/follow/drop_keyspaces.h"
 
 #include "cluster/directory/change_stream_definition.h"
-#include "cluster/shared_storage/store_definition.h"
+#include "cluster/migration/migration_records.h"
 #include "codec/cluster/migration_fence.h"
 #include "gateway/resp/changes/group_state.h"
-#include "model/cache_lookup.h"
 #include "model/cluster_version.h"
 #include "routing/router/router.h"
 
@@ -20,29 +19,17 @@ std::string drop_keyspaces_command(const cluster::ReadDirectory& now,
   };
   std::vector<model::KeyspaceId> reopened;
   std::vector<changes::Keyspace> streams;
-  model::StoresRecord stores = now.directory.stores;
+  model::Directory directory = now.directory;
   for (const model::KeyspaceRecord& keyspace : now.directory.keyspaces) {
-    if (is_dropped(keyspace.id)) {
-      change.set_frees_space();
-      change.remove(keyspace.id);
-      cluster::note_dropped(keyspace, stores);
-      if (keyspace.database < router::kDefaultDatabases) {
-        reopened.push_back(cluster::unsharded_keyspace_of(keyspace.database));
-      } else {
-        streams.push_back({.id = keyspace.id, .database = keyspace.database});
-        if (const model::CacheId cache = model::cache_id_of(keyspace);
-            model::cache_record_of(now.directory, cache).version != 0) {
-          change.remove(cache);
-        }
-      }
+    if (!is_dropped(keyspace.id)) {
+      continue;
     }
-  }
-  if (stores != now.directory.stores) {
-    change.put(stores);
-  }
-  for (const model::ShardRecord& shard : now.directory.shards) {
-    if (is_dropped(shard.bounds.keyspace)) {
-      change.remove(shard.id);
+    cluster::remove_database(directory, keyspace, change);
+    if (keyspace.database < router::kDefaultDatabases) {
+      reopened.push_back(cluster::unsharded_keyspace_of(keyspace.database));
+    } else {
+      streams.push_back(
+          {.id = keyspace.id, .database = keyspace.database, .origin = origin_of(keyspace)});
     }
   }
   const std::string removal = cluster::change_command(now, change, model::kClusterVersionStandby);

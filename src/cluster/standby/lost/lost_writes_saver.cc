@@ -5,6 +5,7 @@
 #include "codec/changes/change_log.h"
 #include "codec/standby/export_changes.h"
 #include "port/task/wait.h"
+#include "routing/changes/earlier_logs.h"
 #include "routing/changes/merged_reader.h"
 #include "routing/changes/routed_shards.h"
 #include "routing/router/shard_client.h"
@@ -55,7 +56,9 @@ port::Task<base::Result<RetainedLogs>> find_retained_logs(router::ShardClient cl
       .keyspaces = std::move(keyspaces),
       .encode =
           [](model::KeyspaceId keyspace, base::ByteView position) {
-            return codec::ChangeLogStatusStep{.keyspace = keyspace, .position = position}.encode();
+            return codec::ChangeLogStatusStep{
+                .keyspace = keyspace, .position = position, .passes_fence = true}
+                .encode();
           },
       .read = [&logs](model::KeyspaceId keyspace,
                       base::ByteView results) -> base::Result<router::ShardReply> {
@@ -72,6 +75,22 @@ port::Task<base::Result<RetainedLogs>> find_retained_logs(router::ShardClient cl
   OSTRAKA_CO_TRY(co_await client.call_all(std::move(request)));
   blocker->clear();
   co_return logs;
+}
+
+// The standby may lack changes from before a migration.
+port::Task<base::Status> add_earlier_logs(const Host* host, RetainedLogs* logs) {
+  changes::RoutedShards shards(host->executor, host->router, host->cluster_version);
+  for (auto& [keyspace, log] : *logs) {
+    OSTRAKA_CO_ASSIGN(const changes::Keyspace holder, shards.keyspace(keyspace));
+    OSTRAKA_CO_ASSIGN(const std::vector<changes::EarlierLog> all,
+                      co_await changes::survey_earlier_logs(&shards, holder.predecessors));
+    for (const changes::EarlierLog& earlier : changes::logs_leading_to(log.complete_after, all)) {
+      log.complete_after = earlier.complete_after;
+      log.latest_change = std::max(log.latest_change, earlier.end);
+    }
+  }
+  co_await port::yield();  // the shards may be on the stack
+  co_return {};
 }
 
 // Nothing once the reader has passed `until`.
@@ -214,15 +233,17 @@ port::Task<base::Result<LostWrites>> save_lost_writes(const Host* host, model::D
   std::vector<model::KeyspaceId> followed;
   std::vector<model::KeyspaceId> missing;
   for (const model::KeyspaceId part : parts_of(directory)) {
-    const bool is_followed = part == kMetaPart || std::ranges::count(takeover.old_parts, part) > 0;
+    const bool is_followed =
+        part == kMetaPart ||
+        std::ranges::count(takeover.old_parts, lineage_of_part(directory, part)) > 0;
     for (const model::KeyspaceId keyspace : keyspaces_of_part(directory, part)) {
       names[keyspace] = lost_keyspace_name(directory, keyspace);
       (is_followed ? followed : missing).push_back(keyspace);
     }
   }
   const router::ShardClient client(host->router);
-  OSTRAKA_CO_ASSIGN(const RetainedLogs logs,
-                    co_await find_retained_logs(client, followed, blocker));
+  OSTRAKA_CO_ASSIGN(RetainedLogs logs, co_await find_retained_logs(client, followed, blocker));
+  OSTRAKA_CO_TRY(co_await add_earlier_logs(host, &logs));
   LostWrites lost{.node = host->self, .incomplete_because = why_incomplete(takeover, logs, names)};
 
   LostFile file(*host);

@@ -46,7 +46,7 @@ port::Task<> keep_parts_open(Run* run, std::set<model::KeyspaceId> covered,
       run->tasks.spawn(run->commit(restart_run));
     }
     std::vector<model::KeyspaceId> added;
-    for (const model::KeyspaceId part : parts_of(directory)) {
+    for (const model::KeyspaceId part : recording_parts_of(directory)) {
       if (covered.insert(part).second) {
         added.push_back(part);
       }
@@ -94,7 +94,7 @@ port::Task<> hand_over_and_watch(Run* run) {
 
 void start_primary_role(Run& run, const model::Directory& directory) {
   const RoleRecord& record = run.record;
-  const std::vector<model::KeyspaceId> parts = parts_of(directory);
+  const std::vector<model::KeyspaceId> parts = recording_parts_of(directory);
   run.peer.emplace(run.host, record.pairing.peer_addresses);
   if (record.is_paired() || record.state.is_opening) {
     run.tasks.spawn(open_parts(&run, parts, /*are_all=*/true));

@@ -1,6 +1,7 @@
 #include "cluster/standby/roles/transitions.h"
 
 #include "base/bytes.h"
+#include "cluster/migration/migration_records.h"
 #include "cluster/standby/operations.h"
 #include "cluster/standby/parts.h"
 #include "cluster/standby/roles/inventory.h"
@@ -67,13 +68,23 @@ base::Status check_may_follow(const RoleRecord& record) {
 
 base::Status check_not_resharding(const model::Directory& directory, const char* cluster) {
   for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
-    if (keyspace.phase != model::MigrationPhase::serving || !keyspace.progress.empty()) {
+    if (!keyspace.progress.empty()) {
       return base::fail(base::ErrorCode::busy,
                         fmt::format("{} is resharding database {}: try again when that is done",
                                     cluster, keyspace.database));
     }
   }
   return {};
+}
+
+// A standby writes to the keyspaces that it has at the switchover.
+base::Status check_not_converting(const model::Directory& directory) {
+  const auto found = std::ranges::find_if(directory.keyspaces, cluster::is_converting);
+  if (found == directory.keyspaces.end()) {
+    return {};
+  }
+  return refuse_step(fmt::format(
+      "the primary is changing the keyspace '{}': try again when that is done", found->name));
 }
 
 base::Status check_new_pair(const Draft& draft, const ControlRequest& request, bool is_restoring) {
@@ -273,6 +284,7 @@ base::Status demote(Draft& draft, const ControlRequest& request) {
     return base::fail(base::ErrorCode::busy, "the primary is leaving synchronous mode");
   }
   OSTRAKA_TRY(check_stores_are_external(draft.directory, "the primary"));
+  OSTRAKA_TRY(check_not_converting(draft.directory));
   record.role = ClusterRole::demoting;
   reset_role_state(record);  // the request shows that the standby has had the handover
   record.state.attempt = request.attempt;
@@ -287,7 +299,7 @@ base::Status take_over(Draft& draft, std::uint64_t attempt, codec::Timestamp tim
   Takeover takeover{.timestamp = timestamp, .applied = draft.progress.applied};
   for (const PartMapping& part : draft.progress.visible_parts()) {
     takeover.old_parts.push_back(part.source);
-    takeover.new_parts.push_back(part.local);
+    takeover.new_parts.push_back(lineage_of_part(draft.directory, part.local));
   }
   record.role = ClusterRole::primary;
   record.pairing.pair = next_term(record.pairing.pair);
@@ -322,7 +334,8 @@ base::Status accept_handover(Draft& draft, const ControlRequest& request,
   std::vector<PartMapping> mapping;
   mapping.reserve(takeover.old_parts.size());
   for (std::size_t i = 0; i < takeover.old_parts.size(); ++i) {
-    mapping.push_back({.source = takeover.new_parts[i], .local = takeover.old_parts[i]});
+    mapping.push_back({.source = takeover.new_parts[i],
+                       .local = part_with_lineage(draft.directory, takeover.old_parts[i])});
   }
   std::ranges::sort(mapping, {}, &PartMapping::source);
   record.role = ClusterRole::standby;

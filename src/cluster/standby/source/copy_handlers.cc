@@ -97,8 +97,34 @@ struct CopyCursor {
   }
 };
 
+// A copy stays in the keyspace that served the part at its timestamp. Its lease keeps that keyspace
+// from being released after a migration.
+port::Task<base::Result<model::KeyspaceId>> copied_keyspace(
+    const Source::Dependencies* dependencies, const CopyRequest* request) {
+  if (!model::is_partitioned(request->part)) {
+    co_return request->part;
+  }
+  if (!request->cursor.empty()) {
+    const model::KeyspaceId begun(base::Reader(request->cursor).u32());
+    const model::KeyspaceRecord* const record = dependencies->router.map().keyspace(begun);
+    if (record != nullptr && lineage_of(*record) == request->part) {
+      co_return begun;
+    }
+  }
+  // This node's directory may lack the migration.
+  OSTRAKA_CO_ASSIGN(const cluster::ReadDirectory now, co_await dependencies->directory.read());
+  for (const model::KeyspaceRecord& record : now.directory.keyspaces) {
+    if (lineage_of(record) == request->part &&
+        (!is_hidden(record) || request->timestamp <= record.succession.closed_at)) {
+      co_return record.id;
+    }
+  }
+  co_return base::fail(base::ErrorCode::not_found, "the primary has dropped the keyspace");
+}
+
 // Reads at least one page.
 port::Task<base::Result<CopyReply>> read_copy_pages(const Source::Dependencies* dependencies,
+                                                    model::KeyspaceId part,
                                                     codec::Timestamp timestamp, CopyCursor cursor,
                                                     base::Instant reply_at) {
   OSTRAKA_ASSERT(!cursor.keyspaces.empty(), "a part has at least one keyspace");
@@ -118,8 +144,10 @@ port::Task<base::Result<CopyReply>> read_copy_pages(const Source::Dependencies* 
       co_return std::unexpected(copy_error_of(results));
     }
     if (!page->changes.empty()) {
-      OSTRAKA_CO_ASSIGN(const std::size_t count, append_to_segments(reply.segments, step.keyspace,
-                                                                    timestamp, page->changes));
+      OSTRAKA_CO_ASSIGN(
+          const std::size_t count,
+          append_to_segments(reply.segments, model::is_partitioned(part) ? part : step.keyspace,
+                             timestamp, page->changes));
       changes += count;
       bytes += page->changes.size();
     }
@@ -138,6 +166,7 @@ port::Task<base::Result<CopyReply>> read_copy_pages(const Source::Dependencies* 
 // what the standby has applied, because the standby would never pull the changes in between.
 port::Task<base::Result<std::string>> begin_copy(const Source::Dependencies* dependencies,
                                                  BeginCopyRequest request, std::string* blocker) {
+  request.part = part_with_lineage(dependencies->router.map().directory(), request.part);
   router::Broadcast closing =
       closing_broadcast({request.part}, request.after, why_copy_cannot_begin);
   closing.on_repeat = [blocker](std::string reason) { *blocker = std::move(reason); };
@@ -150,20 +179,24 @@ port::Task<base::Result<std::string>> begin_copy(const Source::Dependencies* dep
 port::Task<base::Result<std::string>> continue_copy(const Source::Dependencies* dependencies,
                                                     CopyRequest request) {
   const base::Instant reply_at = dependencies->executor.now() + kCopyReplyTime;
-  CopyCursor cursor{.keyspaces =
-                        keyspaces_of_part(dependencies->router.map().directory(), request.part)};
-  OSTRAKA_CO_TRY(cursor.seek(request.cursor));
+  OSTRAKA_CO_ASSIGN(const model::KeyspaceId holder,
+                    co_await copied_keyspace(dependencies, &request));
+  CopyCursor cursor{.keyspaces = keyspaces_of_part(dependencies->router.map().directory(), holder)};
+  if (const base::Status found = cursor.seek(request.cursor); !found.has_value()) {
+    co_return holder == request.part ? std::unexpected(found.error())
+                                     : base::fail(base::ErrorCode::past_is_gone);
+  }
   if (request.lease == LeaseAction::release) {
-    OSTRAKA_CO_TRY(co_await set_copy_lease(dependencies, request.part, request.timestamp, 0));
+    OSTRAKA_CO_TRY(co_await set_copy_lease(dependencies, holder, request.timestamp, 0));
     co_return encode(CopyReply());
   }
   if (request.lease == LeaseAction::renew) {
     // If the versions are gone, the page fails.
-    OSTRAKA_CO_TRY(
-        co_await set_copy_lease(dependencies, request.part, request.timestamp, kCopyLeaseMs));
+    OSTRAKA_CO_TRY(co_await set_copy_lease(dependencies, holder, request.timestamp, kCopyLeaseMs));
   }
-  OSTRAKA_CO_ASSIGN(const CopyReply reply, co_await read_copy_pages(dependencies, request.timestamp,
-                                                                    std::move(cursor), reply_at));
+  OSTRAKA_CO_ASSIGN(const CopyReply reply,
+                    co_await read_copy_pages(dependencies, request.part, request.timestamp,
+                                             std::move(cursor), reply_at));
   co_return encode(reply);
 }
 

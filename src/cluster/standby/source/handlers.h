@@ -18,6 +18,8 @@ namespace ostraka::standby {
                                                         PairId pair);
 // Errors: not_found (it was dropped); stale_epoch (the map is too old); invalid_argument.
 [[nodiscard]] base::Status check_part_exists(const router::ShardMap& map, model::KeyspaceId part);
+// Whether the keyspace with this lineage was dropped or replaced.
+[[nodiscard]] bool is_part_gone(const model::Directory& directory, model::KeyspaceId part);
 
 // Each returns the encoded reply. The caller limits their time; `blocker` then says what the
 // handler was waiting for, and may be empty.

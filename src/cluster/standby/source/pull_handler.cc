@@ -1,4 +1,5 @@
 // Answers a pull: waits for changes, collects a bounded batch, and then reads the directory.
+#include "cluster/migration/migration_records.h"
 #include "cluster/standby/parts.h"
 #include "cluster/standby/roles/role_state.h"
 #include "cluster/standby/source/handlers.h"
@@ -9,6 +10,7 @@
 #include "routing/router/shard_client.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace ostraka::standby {
@@ -43,14 +45,21 @@ Catalog catalog_of(const model::Directory& directory, model::KeyspaceId known_be
   Catalog catalog{.next_keyspace = directory.next_keyspace,
                   .unfollowed = unfollowed_keyspaces(directory)};
   for (const model::KeyspaceRecord& record : directory.keyspaces) {
-    if (!can_be_followed(record)) {
+    if (!can_be_followed(record) || is_hidden(record)) {
       continue;
     }
-    catalog.keyspaces.push_back({.record = record});
-    if (record.id >= known_below && record.partition == model::Partition::range) {
-      catalog.keyspaces.back().split_points = split_points_of(directory, record.id);
+    FollowedKeyspace& followed = catalog.keyspaces.emplace_back(FollowedKeyspace{.record = record});
+    followed.record.id = lineage_of(record);
+    if (cluster::is_converting(record)) {
+      followed.record.phase = model::MigrationPhase::serving;
+      followed.record.progress.clear();
+    }
+    followed.record.succession = {};  // a standby of an older release could not read it
+    if (followed.record.id >= known_below && record.partition == model::Partition::range) {
+      followed.split_points = split_points_of(directory, record.id);
     }
   }
+  std::ranges::sort(catalog.keyspaces, {}, [](const auto& each) { return each.record.id; });
   return catalog;
 }
 
@@ -94,8 +103,11 @@ class Pull {
     if (!collected.has_value() && collected.error().code == base::ErrorCode::stale_epoch) {
       OSTRAKA_CO_TRY(co_await check_no_part_is_lost());
     }
+    if (!collected.has_value() && collected.error().code == base::ErrorCode::cursor_too_old) {
+      OSTRAKA_CO_TRY(co_await check_no_part_was_replaced());
+    }
     OSTRAKA_CO_TRY(collected);
-    if (lacks_part_ && request_.parts.contains(kMetaPart)) {
+    if (!gone_parts_.empty() && request_.parts.contains(kMetaPart)) {
       OSTRAKA_CO_TRY(co_await check_meta_log());
     }
     OSTRAKA_CO_ASSIGN(UnshardedSettings settings, co_await read_settings());
@@ -140,8 +152,8 @@ class Pull {
     const router::ShardMap& map = dependencies_.router.map();
     changes::KeyspaceStarts keyspaces;
     for (const auto& [part, copied_at] : request_.parts) {
-      if (map.was_dropped(part)) {
-        lacks_part_ = true;
+      if (is_part_gone(map.directory(), part)) {
+        gone_parts_.insert(part);
         continue;
       }
       OSTRAKA_TRY(check_part_exists(map, part));
@@ -193,6 +205,18 @@ class Pull {
     const base::Result<cluster::ReadDirectory> now = co_await dependencies_.directory.read();
     if (now.has_value() && request_.parts.rbegin()->first >= now->directory.next_keyspace) {
       co_return base::fail(base::ErrorCode::history_diverged);
+    }
+    co_return {};
+  }
+
+  // A replacement restarts change logs, which would stop the standby. The next pull leaves the part
+  // out, so that the standby copies only that keyspace again.
+  port::Task<base::Status> check_no_part_was_replaced() {
+    OSTRAKA_CO_ASSIGN(const cluster::ReadDirectory now, co_await dependencies_.directory.read());
+    for (const auto& [part, copied_at] : request_.parts) {
+      if (is_part_gone(now.directory, part) && !gone_parts_.contains(part)) {
+        co_return base::fail(base::ErrorCode::stale_epoch, "a keyspace was replaced");
+      }
     }
     co_return {};
   }
@@ -249,8 +273,13 @@ class Pull {
   }
 
   port::Task<base::Result<SourceGroups>> read_groups(const model::Directory* directory) {
-    GroupStates states = group_states_of(*directory, parts_of(*directory));
-    std::erase_if(states, [this](const auto& each) { return !has_stream(each.first); });
+    GroupStates states;
+    for (const auto& [keyspace, state] : group_states_of(*directory, parts_of(*directory))) {
+      if (const model::KeyspaceId lineage = lineage_of_part(*directory, keyspace);
+          has_stream(lineage)) {
+        states.try_emplace(lineage, state);
+      }
+    }
     if (states.empty()) {
       co_return SourceGroups();
     }
@@ -268,7 +297,7 @@ class Pull {
   const base::Instant arrived_at_ = dependencies_.executor.now();
   const router::ShardClient client_{dependencies_.router};
   PullReply reply_{.position = request_.after};
-  bool lacks_part_ = false;  // of those that the standby follows
+  std::set<model::KeyspaceId> gone_parts_;  // of those that the standby follows
   std::size_t bytes_ = 0;
   std::size_t changes_ = 0;
 };

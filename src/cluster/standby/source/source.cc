@@ -1,5 +1,6 @@
 #include "cluster/standby/source/source.h"
 
+#include "cluster/migration/migration_records.h"
 #include "cluster/standby/parts.h"
 #include "cluster/standby/source/handlers.h"
 #include "cluster/standby/source/messages.h"
@@ -31,22 +32,27 @@ base::Result<Pairing> pairing_for_standby(const model::Directory& directory, Pai
                       "the other cluster is not the primary of this term");
   }
   for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
-    if (keyspace.phase != model::MigrationPhase::serving) {
+    if (is_migrating(keyspace) && !is_hidden(keyspace) && !cluster::is_converting(keyspace)) {
       return base::fail(base::ErrorCode::database_moves, "the primary is resharding a database");
     }
   }
   return pairing;
 }
 
+bool is_part_gone(const model::Directory& directory, model::KeyspaceId part) {
+  return part < directory.next_keyspace && part_with_lineage(directory, part).is_none();
+}
+
 base::Status check_part_exists(const router::ShardMap& map, model::KeyspaceId part) {
-  const model::KeyspaceRecord* const record = map.keyspace(part);
+  const model::KeyspaceRecord* const record =
+      map.keyspace(part_with_lineage(map.directory(), part));
   if (part == kMetaPart || (record != nullptr && can_be_followed(*record))) {
     return {};
   }
   if (record != nullptr) {
     return base::fail(base::ErrorCode::invalid_argument, "the keyspace has no change stream");
   }
-  return map.was_dropped(part)
+  return is_part_gone(map.directory(), part)
              ? base::fail(base::ErrorCode::not_found, "the primary has dropped the keyspace")
              : base::fail(base::ErrorCode::stale_epoch, "a node of the primary lacks a keyspace");
 }

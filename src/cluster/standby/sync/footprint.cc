@@ -94,6 +94,7 @@ void Footprint::add_everything(const model::Directory& directory) {
     for (const model::KeyspaceId keyspace : keyspaces_of_part(directory, part)) {
       ranges_.insert({.keyspace = keyspace});
     }
+    last_lineage_ = std::max(last_lineage_, lineage_of_part(directory, part));
   }
 }
 
@@ -104,6 +105,7 @@ void Footprint::add_key(const router::ShardMap& map, model::KeyspaceId keyspace,
   }
   const model::ShardRecord* shard = nullptr;
   if (const model::KeyspaceRecord* const record = map.keyspace(keyspace)) {
+    last_lineage_ = std::max(last_lineage_, lineage_of(*record));
     std::string position;
     codec::append_position(position, record->partition, key);
     shard = map.find(keyspace, position);
@@ -119,11 +121,12 @@ void Footprint::add_key(const router::ShardMap& map, model::KeyspaceId keyspace,
 void Footprint::add_keyspace(const router::ShardMap& map, model::KeyspaceId keyspace) {
   if (must_be_confirmed(map, keyspace)) {
     ranges_.insert({.keyspace = keyspace});
+    last_lineage_ = std::max(last_lineage_, lineage_of_part(map.directory(), part_of(keyspace)));
   }
 }
 
 model::KeyspaceId Footprint::last_part() const {
-  model::KeyspaceId last;
+  model::KeyspaceId last = last_lineage_;
   for (const PositionRange& range : ranges_) {
     last = std::max(last, part_of(range.keyspace));
   }

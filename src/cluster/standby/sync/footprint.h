@@ -57,6 +57,8 @@ class Footprint {
   void add_key(const router::ShardMap& map, model::KeyspaceId keyspace, base::ByteView key);
 
   std::set<PositionRange> ranges_;
+  model::KeyspaceId
+      last_lineage_;  // a replacement is new to the standby, whatever its keyspace's ID
 };
 
 }  // namespace ostraka::standby

@@ -61,8 +61,8 @@ void TimestampQuery::proceed() {
     Question question = std::move(unsent_.front());
     unsent_.pop_front();
     codec::CommandBuilder command;
-    command.add(codec::ChangeLogStatusStep{.keyspace = question.range.keyspace,
-                                           .position = question.range.lower}
+    command.add(codec::ChangeLogStatusStep{
+        .keyspace = question.range.keyspace, .position = question.range.lower, .passes_fence = true}
                     .encode());
     calls_.spawn(
         cluster_.client().call(std::move(command),

@@ -20,7 +20,7 @@ codec::Operation on_group_key(OpCode code, base::ByteView key) {
 
 GroupState::GroupState(const changes::Keyspace& keyspace) {
   const model::KeyspaceId owner =
-      keyspace.database < kDatabases ? keyspace_of(keyspace.database) : keyspace.id;
+      keyspace.database < kDatabases ? keyspace_of(keyspace.database) : keyspace.origin;
   stream_key_ = "groups:" + std::to_string(owner.value());
   counter_key_ = "moves:" + std::to_string(owner.value());
 }

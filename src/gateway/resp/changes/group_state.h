@@ -39,7 +39,7 @@ class GroupState {
   };
 
   // The groups of databases 0 to 15 survive resharding. Those of other keyspaces belong to the
-  // keyspace's ID, so a new keyspace with the same name or number starts without groups.
+  // keyspace's origin, so a new keyspace with the same name or number starts without groups.
   explicit GroupState(const changes::Keyspace& keyspace);
 
   // The first result is that of `operation`, applied to the groups.

@@ -100,7 +100,7 @@ bool MigrationRetry::waits_for_switch(Arguments args) const {
   const CommandSpec* const spec = resolve_command(args);
   return spec != nullptr &&
          (may_use_other_databases(spec->id) ||
-          (spec->scope != Scope::local && server_.moves.holds(client_.database.number, now)));
+          (spec->scope != Scope::local && server_.moves.holds(client_.database.keyspace, now)));
 }
 
 void MigrationRetry::on_databases_changed() {
@@ -137,7 +137,7 @@ void MigrationRetry::park_job(base::ByteView command, const base::Error& error) 
 // An interactive transaction has read the old keyspace, so its client must start it again.
 bool MigrationRetry::park(Slot& slot, base::ByteView command, base::Instant deadline) {
   const base::Instant now = server_.executor.now();
-  if (server_.options.cluster != nullptr || client_.open != nullptr || now >= deadline) {
+  if (client_.open != nullptr || now >= deadline) {
     return false;
   }
   if (parked_timer_ == nullptr) {

@@ -1,5 +1,4 @@
-// Transparent retry of commands while one of databases 0 to 15 migrates to another keyspace (online
-// resharding, docs/design/0020).
+// Transparent retry of commands while a database migrates to another keyspace (docs/design/0020).
 //
 // A command that the old keyspace rejects has had no effect. It is parked: its slot stays in the
 // pipeline, and once no call is in flight the command is sent to the new keyspace.
@@ -9,7 +8,7 @@
 //
 // The client gets the migration error instead if a later command that cannot be repeated has
 // overtaken the parked command, if the deadline passes, if the command cannot be relocated (such as
-// a scan), or if it belongs to an interactive transaction or a Redis Cluster address.
+// a scan), or if it belongs to an interactive transaction.
 //
 // Threads: the server's reactor.
 #pragma once

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 namespace ostraka::gateway::resp {
 namespace {
@@ -18,10 +19,11 @@ constexpr base::Duration kHoldMax = base::Duration::seconds(2);
 constexpr std::size_t kNumbersKept = 1024;
 
 model::KeyspaceId place_now(const ServerContext& server, model::KeyspaceId keyspace) {
-  const std::optional<std::uint32_t> number = server.moves.number_of(keyspace);
-  return number.has_value() && server.options.cluster == nullptr
-             ? current_database(server, {.number = *number}).keyspace
-             : keyspace;
+  const std::optional<std::uint32_t> number = model::is_partitioned(keyspace)
+                                                  ? server.moves.former_database_of(keyspace)
+                                                  : database_of(keyspace);
+  const auto now = number.has_value() ? server.router.database(*number) : std::nullopt;
+  return now.has_value() ? now->keyspace : keyspace;
 }
 
 // Relocates a script request. Returns false if it is malformed or has watched keys.
@@ -46,51 +48,57 @@ bool add_relocated_script(const ServerContext& server, codec::Operation script,
 
 DatabaseMigrations::MigrationEvent DatabaseMigrations::detect_changes(const router::Router& router,
                                                                       base::Instant now) {
-  MigrationEvent news = MigrationEvent::none;
-  for (std::uint32_t number = 0; number < locations_.size(); ++number) {
-    Location& place = locations_[number];
+  std::vector<std::uint32_t> numbers = router.created_databases();
+  for (std::uint32_t number = 0; number < router::kDefaultDatabases; ++number) {
+    numbers.push_back(number);
+    locations_.try_emplace(number, Location{.keyspace = keyspace_of(number), .origin = {}});
+  }
+  const std::uint64_t count_before = count_;
+  const std::map<std::uint32_t, Location> before = std::exchange(locations_, {});
+  std::map<model::KeyspaceId, base::Instant> held_until;
+  for (const std::uint32_t number : numbers) {
     const router::Database database = router.database(number).value_or(router::Database());
-    const model::KeyspaceId sharded_keyspace =
-        model::is_partitioned(database.keyspace) ? database.keyspace : model::KeyspaceId();
-    if (database.is_migration_pending != place.held_until.has_value()) {
-      place.held_until =
-          database.is_migration_pending ? std::optional(now + kHoldMax) : std::nullopt;
-      news = std::max(news, MigrationEvent::hold_changed);
+    locations_[number] = {.keyspace = database.keyspace, .origin = database.origin};
+    if (database.is_migration_pending) {
+      const auto known = held_until_.find(database.keyspace);
+      held_until[database.keyspace] = known == held_until_.end() ? now + kHoldMax : known->second;
     }
-    if (std::exchange(place.sharded_keyspace, sharded_keyspace) != sharded_keyspace) {
+    const auto earlier = before.find(number);
+    if (earlier == before.end() || earlier->second.origin != database.origin) {
+      std::erase_if(former_, [number](const auto& each) { return each.second == number; });
+    } else if (earlier->second.keyspace != database.keyspace) {
+      former_[earlier->second.keyspace] = number;
       ++count_;
-      news = MigrationEvent::location_changed;
-    }
-    if (!sharded_keyspace.is_none()) {
-      numbers_[sharded_keyspace] = number;
     }
   }
-  while (numbers_.size() > kNumbersKept) {
-    numbers_.erase(numbers_.begin());
+  while (former_.size() > kNumbersKept) {
+    former_.erase(former_.begin());
   }
-  return news;
+  const bool has_other_holds = std::exchange(held_until_, held_until) != held_until;
+  if (count_ != count_before) {
+    return MigrationEvent::location_changed;
+  }
+  return has_other_holds ? MigrationEvent::hold_changed : MigrationEvent::none;
 }
 
 bool DatabaseMigrations::is_any_sharded() const {
-  return std::ranges::any_of(
-      locations_, [](const Location& place) { return !place.sharded_keyspace.is_none(); });
+  return std::any_of(locations_.begin(), locations_.lower_bound(router::kDefaultDatabases),
+                     [](const auto& each) { return model::is_partitioned(each.second.keyspace); });
 }
 
-bool DatabaseMigrations::holds(std::uint32_t database, base::Instant now) const {
-  return database < locations_.size() && now < locations_[database].held_until.value_or(now);
+bool DatabaseMigrations::holds(model::KeyspaceId keyspace, base::Instant now) const {
+  const auto found = held_until_.find(keyspace);
+  return found != held_until_.end() && now < found->second;
 }
 
 bool DatabaseMigrations::holds_any(base::Instant now) const {
-  return std::ranges::any_of(
-      locations_, [now](const Location& place) { return now < place.held_until.value_or(now); });
+  return std::ranges::any_of(held_until_, [now](const auto& each) { return now < each.second; });
 }
 
-std::optional<std::uint32_t> DatabaseMigrations::number_of(model::KeyspaceId keyspace) const {
-  if (!model::is_partitioned(keyspace)) {
-    return database_of(keyspace);
-  }
-  const auto found = numbers_.find(keyspace);
-  return found == numbers_.end() ? std::nullopt : std::optional(found->second);
+std::optional<std::uint32_t> DatabaseMigrations::former_database_of(
+    model::KeyspaceId keyspace) const {
+  const auto found = former_.find(keyspace);
+  return found == former_.end() ? std::nullopt : std::optional(found->second);
 }
 
 bool has_moved(const ServerContext& server, model::KeyspaceId keyspace) {

@@ -83,8 +83,9 @@ void select(const DatabaseChoice& choice, ClientState& client, codec::RespWriter
 
 SelectedDatabase current_database(const ServerContext& server, const SelectedDatabase& chosen) {
   if (server.options.cluster == nullptr) {
-    const auto now =
-        chosen.number < kDatabases ? server.router.database(chosen.number) : std::nullopt;
+    const bool follows = chosen.number < kDatabases ||
+                         server.moves.former_database_of(chosen.keyspace) == chosen.number;
+    const auto now = follows ? server.router.database(chosen.number) : std::nullopt;
     return now ? SelectedDatabase{.number = chosen.number,
                                   .keyspace = now->keyspace,
                                   .partition = now->partition,

@@ -16,8 +16,8 @@ namespace ostraka::gateway::resp {
 using DatabaseChoice = std::expected<SelectedDatabase, std::string_view>;
 [[nodiscard]] DatabaseChoice choose_database(const ServerContext& server, base::ByteView word);
 
-// The current keyspace for databases 0 to 15 and for the database of a Redis Cluster address. Any
-// other selection is returned unchanged.
+// The keyspace to which the database has migrated, or that of a Redis Cluster address. The
+// selection of a dropped keyspace is returned unchanged.
 [[nodiscard]] SelectedDatabase current_database(const ServerContext& server,
                                                 const SelectedDatabase& chosen);
 

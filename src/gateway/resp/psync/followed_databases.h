@@ -32,7 +32,8 @@ struct FollowedDatabase {
   std::uint32_t target = 0;  // the replica's number for it
 
   friend bool operator==(const FollowedDatabase& a, const FollowedDatabase& b) {
-    return a.keyspace.id == b.keyspace.id && a.target == b.target;
+    return a.keyspace.database == b.keyspace.database && a.keyspace.origin == b.keyspace.origin &&
+           a.target == b.target;
   }
 };
 // One sharded keyspace, or unsharded databases, which share a clock.

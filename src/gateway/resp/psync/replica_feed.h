@@ -7,7 +7,7 @@
 // - A shard is unavailable: the feed waits, and keeps sending heartbeats.
 // - The connection is lost: the replica continues at its offset if it returns to this node, and
 //   otherwise gets a new copy.
-// - The changes cannot be continued (an expired cursor, resharding), the selection means other
+// - The changes cannot be continued (an expired cursor), the selection means other
 //   databases than before, or the user has lost a permission: the feed disconnects and forgets its
 //   offsets. The replica then gets a new copy, or a refusal that says why.
 //

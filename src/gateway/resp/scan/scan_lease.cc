@@ -66,8 +66,8 @@ JobTask<ScanPlan> plan_by_sizes(JobContext* job, codec::ScanToken scan, std::siz
                                 std::int64_t lease_ms) {
   const base::Instant began = job->server.executor.now();
   OSTRAKA_CO_ASSIGN(auto shard_ends, co_await choose_scan_timestamp(job, &scan));
-  if (scan.database < kDatabases) {
-    // The other requests pass a migration fence. If this node has missed a resharding, they would
+  if (!job->server.router.database(scan.database).value_or(router::Database()).is_etcd) {
+    // The other requests pass a migration fence. If this node has missed a migration, they would
     // find the old keyspace empty. An ordinary read is refused there, and restarts the command.
     job->call.add({.code = codec::OpCode::exists, .keyspace = scan.keyspace});
     OSTRAKA_CO_TRY(co_await submit_scan_call(job, kPlanLostHistory));

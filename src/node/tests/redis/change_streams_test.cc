@@ -7,8 +7,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <map>
+#include <ranges>
 #include <set>
 #include <string>
 #include <vector>
@@ -252,37 +254,68 @@ TEST_F(ChangeStreamTest, ErrorsAndStatusNameTheShardThatHoldsTheStreamBack) {
             HasSubstr(R"("warnings":["the change stream of lone lags by)"), HasSubstr(holdup)));
 }
 
-TEST_F(ChangeStreamTest, AnUnshardedDatabaseHasAStreamUntilItIsResharded) {
+TEST_F(ChangeStreamTest, TheStreamOfAnUnshardedDatabaseContinuesThroughResharding) {
   retain("0", 3'600'000);
   pipeline(0, {"SELECT 1", "SET other 1", "SELECT 0", "SET k 1"});
-  EXPECT_THAT(read(1, "XRANGE ostraka:changes:0 - +", "key"), ElementsAre("k"));
-  const std::string cursor = read(1, "XRANGE ostraka:changes:0 - +", "id").back();
-  block(1, "XREAD BLOCK 0 STREAMS ostraka:changes:0 " + cursor);
-  ASSERT_TRUE(order_move("slots"));
-  ASSERT_TRUE(await_end_of_move());
-  EXPECT_THAT(answers(1, 1).front(), StartsWith("-CURSOREXPIRED"));
-  EXPECT_THAT(say(2, "XREAD STREAMS ostraka:changes:0 " + cursor), StartsWith("-CURSOREXPIRED"));
-  ASSERT_EQ(say(0, "SET later 1"), "OK");
-  EXPECT_THAT(read(2, "XREAD STREAMS ostraka:changes:0 0", "key"), ElementsAre("later"));
+  const std::string first = read(1, "XRANGE ostraka:changes:0 - +", "id").back();
+  Lines later;
+  for (const char* partition : {"slots", "range", "whole"}) {
+    block(1, "XREAD BLOCK 0 STREAMS ostraka:changes:0 $");
+    ASSERT_TRUE(order_move(partition));
+    ASSERT_TRUE(await_end_of_move());
+    ASSERT_EQ(say(0, fmt::format("SET {} 1", later.emplace_back(partition))), "OK");
+    EXPECT_THAT(answers(1, 1).front(), HasSubstr("op put key " + later.back()));
+    if (later.back() != "whole") {  // the meta shard's log starts again
+      EXPECT_EQ(read(2, "XREAD STREAMS ostraka:changes:0 " + first, "key"), later);
+    }
+  }
+  EXPECT_EQ(read(2, "XRANGE ostraka:changes:0 - +", "key"), later);
 }
 
-TEST_F(ChangeStreamTest, AReadDuringAReshardingSucceedsOrFindsItsCursorExpired) {
-  retain("0", 3'600'000);
-  ASSERT_EQ(say(0, "SELECT 0"), "OK");
-  for (const char* partition : {"range", "whole"}) {
-    set_keys("k");
-    const std::string cursor = read(1, "XRANGE ostraka:changes:0 - +", "id").back();
-    block(1, "XREAD BLOCK 0 STREAMS ostraka:changes:0 " + cursor);
-    ASSERT_TRUE(order_move(partition));
-    std::string reply;
-    ASSERT_TRUE(run_until([&] {
-      reply = say(0, "XREAD STREAMS ostraka:changes:0 " + cursor);
-      return reply.starts_with("-") && !reply.starts_with("-TRYAGAIN");
-    }));
-    EXPECT_THAT(reply, StartsWith("-CURSOREXPIRED")) << partition;
-    ASSERT_TRUE(await_end_of_move());
-    EXPECT_THAT(answers(1, 1).front(), StartsWith("-CURSOREXPIRED")) << partition;
+TEST_F(ChangeStreamTest, ChangesKeepTheirIdsAndTheirOrderThroughConversions) {
+  ASSERT_EQ(tell(0, "XGROUP CREATE @ g 0"), "OK");
+  Lines keys;
+  Lines ids;
+  for (const char* fields : kConversions) {
+    ASSERT_EQ(say(0, "MSET a 1 d 1"), "OK");
+    keys.insert(keys.end(), {"a", "d"});
+    const Lines now = read(1, "XRANGE @ - +", "id");
+    ASSERT_EQ(now.size(), keys.size());
+    EXPECT_TRUE(std::ranges::equal(ids, now | std::views::take(ids.size())));
+    ids = now;
+    convert(fields);
   }
+  convert(R"("split_at":["x"])");  // a keyspace in between has no change of its own
+  convert(R"("split_at":["y"])");
+  EXPECT_EQ(read(2, "XREAD STREAMS @ 0", "id"), ids);
+  EXPECT_EQ(read(0, "XREAD STREAMS @ " + ids[2], "id"), Lines(ids.begin() + 3, ids.end()));
+  EXPECT_EQ(read(1, "XREADGROUP GROUP g c STREAMS @ >", "id"), ids);
+}
+
+TEST_F(ChangeStreamTest, AnIdleCursorOutlivesTheFormerShards) {
+  retain("o", 10'000);
+  set_keys("ab");
+  const Lines ids = read(1, "XRANGE @ - +", "id");
+  convert(R"("partition":"slots")");
+  ASSERT_TRUE(
+      run_until([this] { return map().directory().keyspaces.size() == 1; }, Duration::seconds(90)));
+  set_keys("c");
+  EXPECT_THAT(read(2, "XREAD STREAMS @ " + ids[1], "key"), ElementsAre("c"));
+  EXPECT_THAT(tell(2, "XREAD STREAMS @ " + ids[0]), StartsWith("-CURSOREXPIRED"));
+}
+
+TEST_F(ChangeStreamTest, AReplacementExpiresEveryCursor) {
+  create(R"("name":"restored","database":18,"changes_ms":3600000)");
+  set_keys("a");
+  const std::string cursor = read(1, "XRANGE @ - +", "id").back();
+  block(1, "XREAD BLOCK 0 STREAMS @ " + cursor);
+  ASSERT_THAT(post(0, "keyspace/replace", change_of("o", R"("with":"restored")")),
+              HasSubstr(" 200 "));
+  await_conversion();
+  EXPECT_THAT(answers(1, 1).front(), StartsWith("-CURSOREXPIRED"));
+  EXPECT_THAT(tell(2, "XREAD STREAMS @ " + cursor), StartsWith("-CURSOREXPIRED"));
+  set_keys("b");
+  EXPECT_THAT(read(2, "XREAD STREAMS @ 0", "key"), ElementsAre("b"));
 }
 
 TEST_F(ChangeStreamTest, AKeyspaceIsAlsoNamedByItsDatabaseNumber) {

@@ -107,7 +107,6 @@ TEST_F(Resharding, FlushallEmptiesItAndUnshardedOnlyCommandsAreRefused) {
   EXPECT_THAT(pipeline(0, {"REPLCONF rdb-only 1 capa eof", "SYNC"}),
               ElementsAre("OK", HasSubstr("ostraka export")));
   EXPECT_THAT(post(0, "keyspace/drop", R"({"name":"db0"})"), HasSubstr("cannot be dropped"));
-  EXPECT_THAT(order("slots"), HasSubstr("unshard it first"));
   EXPECT_THAT(pipeline(0, {"FLUSHALL", "DBSIZE", "SELECT 0", "DBSIZE"}),
               ElementsAre("OK", "0", "OK", "0"));
 }

@@ -24,17 +24,29 @@ std::optional<base::Error> error_of_first(base::ByteView results) {
   return first.has_value() ? codec::change_log_error_of(*first) : first.error();
 }
 
+port::Task<base::Result<std::string>> await_reply(
+    port::Completion<base::Result<std::string>> reply) {
+  co_return co_await reply;
+}
+
 }  // namespace
 
 void Requests::send(std::span<const codec::Operation> operations, Shards::OnResults done) {
   Pending pending{.command = {},
                   .keyspace = operations.front().keyspace,
                   .position = std::string(operations.front().key),
-                  .sent_at = executor_.now()};
+                  .sent_at = executor_.now(),
+                  .passes_fence = codec::passes_migration_fence(operations.front())};
   for (const codec::Operation& operation : operations) {
     pending.command.add(operation);
   }
   tasks_.spawn(repeat_until_answered(std::move(pending)), std::move(done));
+}
+
+port::Task<base::Result<std::string>> Requests::call(const codec::Operation& operation) {
+  port::Completion<base::Result<std::string>> reply;
+  send(operation, reply.callback());
+  return await_reply(std::move(reply));
 }
 
 port::Task<base::Result<std::string>> Requests::repeat_until_answered(Pending request) {
@@ -49,10 +61,14 @@ port::Task<base::Result<std::string>> Requests::repeat_until_answered(Pending re
       pending_.erase(pending);
       co_return results;
     }
-    // The shards of a resharded database would refuse the request forever.
-    if (const base::Result<Keyspace> keyspace = shards_.keyspace(pending->keyspace);
-        !keyspace.has_value()) {
-      error = keyspace.error();
+    // The source of a migration would refuse the request forever.
+    const bool is_final = !pending->passes_fence || error->code == base::ErrorCode::not_found ||
+                          error->code == base::ErrorCode::database_moves;
+    const base::Result<Keyspace> holder = shards_.keyspace(pending->keyspace);
+    if (!holder.has_value() || (holder->id != pending->keyspace && is_final)) {
+      pending_.erase(pending);
+      co_return holder.has_value() ? base::fail(base::ErrorCode::database_moves)
+                                   : std::unexpected(holder.error());
     }
     if (!base::is_retryable_if_idempotent(error->code) || is_cluster_closed(error->code)) {
       pending_.erase(pending);

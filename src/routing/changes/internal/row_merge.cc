@@ -27,10 +27,14 @@ RowMerge::RowMerge(const Tracker& tracker, MergedRowId after, const KeyspaceStar
       requests_(tracker.executor(), tracker.shards()) {
   for (const AnchorRange& range : tracker.view()->ranges) {
     const auto found = starts.find(range.keyspace);
-    const codec::Timestamp start = found == starts.end() ? 0 : found->second;
+    const codec::Timestamp start =
+        std::max(range.starts_after, found == starts.end() ? 0 : found->second);
     if (range.latest_change > std::max(start, after_.finished_timestamp()) && start < until_) {
-      unread_.push_back(&sources_.emplace_back(Source{
-          .keyspace = range.keyspace, .start = start, .lower = range.lower, .upper = range.upper}));
+      unread_.push_back(&sources_.emplace_back(Source{.keyspace = range.keyspace,
+                                                      .stored_in = range.stored_in,
+                                                      .start = start,
+                                                      .lower = range.lower,
+                                                      .upper = range.upper}));
     }
   }
   read_pages();
@@ -78,7 +82,7 @@ void RowMerge::read_pages() {
     // Half of the share leaves room for the row by which a page exceeds its size.
     const std::size_t share = std::min(budget_bytes_ / sources_.size() / 2, kPageBytesMax);
     const codec::ReadChangesStep step{
-        .keyspace = source.keyspace,
+        .keyspace = source.stored_in,
         .position = source.lower,
         .end = source.upper,
         .after = cursor_of(source),
@@ -104,7 +108,12 @@ void RowMerge::read_pages() {
 }
 
 base::Status RowMerge::take_page(Source& source, const base::Result<std::string>& results) {
-  OSTRAKA_TRY(results.has_value() ? base::Status() : std::unexpected(results.error()));
+  if (!results.has_value()) {
+    // The source of a migration is dropped once all its rows have expired.
+    return results.error().code == base::ErrorCode::database_moves
+               ? base::fail(base::ErrorCode::cursor_too_old)
+               : std::unexpected(results.error());
+  }
   const std::optional<codec::ChangePage> page = codec::read_change_page(*results);
   if (!page.has_value() || (!page->status.upper.empty() && page->status.upper <= source.lower)) {
     return base::fail(base::ErrorCode::malformed, "a page of a shard's change log");
@@ -112,6 +121,7 @@ base::Status RowMerge::take_page(Source& source, const base::Result<std::string>
   const std::string& upper = page->status.upper;
   if (!upper.empty() && (source.upper.empty() || upper < source.upper)) {
     unread_.push_back(&sources_.emplace_back(Source{.keyspace = source.keyspace,
+                                                    .stored_in = source.stored_in,
                                                     .start = source.start,
                                                     .lower = upper,
                                                     .upper = source.upper}));

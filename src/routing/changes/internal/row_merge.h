@@ -48,6 +48,7 @@ class RowMerge {
  private:
   struct Source {
     model::KeyspaceId keyspace;
+    model::KeyspaceId stored_in;
     codec::Timestamp start = 0;
     std::string lower;
     std::string upper;

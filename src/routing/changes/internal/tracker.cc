@@ -45,29 +45,61 @@ bool has_wanted_rows(Shards& shards, const codec::ChangeLogStatus& status) {
 
 }  // namespace
 
-Tracker::Tracker(port::Executor& executor, Shards& shards, Keyspace keyspace)
+Tracker::Tracker(port::Executor& executor, Shards& shards, const Keyspace& keyspace)
+    : Tracker(executor, shards, std::vector{keyspace.id}) {
+  keyspaces_.front().name = keyspace.name;
+  awaits_recording_ = false;
+}
+
+Tracker::Tracker(port::Executor& executor, Shards& shards, std::vector<model::KeyspaceId> keyspaces)
     : executor_(executor),
       shards_(shards),
-      keyspaces_{std::move(keyspace)},
+      given_(std::move(keyspaces)),
       requests_(executor, shards),
       timer_(executor.make_timer([this] { begin_round(); })),
       created_at_(executor.now()) {
-  if (!model::is_partitioned(keyspaces_.front().id)) {
-    unsharded_.try_emplace(keyspaces_.front().id);
+  for (const model::KeyspaceId id : given_) {
+    keyspaces_.push_back({.id = holder_of(shards_, id)});
   }
-  timer_->arm(executor.now());
+  follow_keyspaces();
 }
 
-Tracker::Tracker(port::Executor& executor, Shards& shards,
-                 const std::vector<model::KeyspaceId>& keyspaces)
-    : Tracker(executor, shards, Keyspace{.id = keyspaces.at(0)}) {
-  awaits_recording_ = true;
-  for (const model::KeyspaceId id : keyspaces | std::views::drop(1)) {
-    keyspaces_.push_back({.id = id});
-    if (!model::is_partitioned(id)) {
-      unsharded_.try_emplace(id);
+// Starts the rounds anew. The view stays, because its rows can still be read.
+void Tracker::follow_keyspaces() {
+  unsharded_.clear();
+  for (const Keyspace& keyspace : keyspaces_) {
+    if (!model::is_partitioned(keyspace.id)) {
+      unsharded_.try_emplace(keyspace.id);
     }
   }
+  has_migrated_ = false;
+  last_survey_.clear();
+  is_closing_round_ = false;
+  forget_earlier_logs();
+  timer_->arm(executor_.now());
+}
+
+void Tracker::find_earlier_logs() {
+  if (!earlier_logs_.has_value() && earlier_survey_.empty()) {
+    earlier_survey_.spawn(survey_predecessors());
+  }
+}
+
+void Tracker::forget_earlier_logs() {
+  earlier_survey_.cancel();
+  earlier_logs_.reset();
+}
+
+port::Task<> Tracker::survey_predecessors() {
+  const std::vector<Keyspace> keyspaces = keyspaces_;
+  std::map<model::KeyspaceId, std::vector<EarlierLog>> found;
+  for (const Keyspace& keyspace : keyspaces) {
+    // A failure leaves the cursors before the migration expired.
+    found[keyspace.id] = (co_await survey_earlier_logs(&shards_, keyspace.predecessors))
+                             .value_or(std::vector<EarlierLog>());
+  }
+  earlier_logs_ = std::move(found);
+  wake();
 }
 
 void Tracker::subscribe(const std::shared_ptr<Listener>& listener) {
@@ -160,8 +192,15 @@ void Tracker::on_status(const Place& place, const base::Result<std::string>& res
   if (error_.has_value()) {
     return;
   }
-  if (!results.has_value()) {
+  if (!results.has_value() && results.error().code != base::ErrorCode::database_moves) {
     fail(results.error());
+    return;
+  }
+  has_migrated_ = has_migrated_ || !results.has_value();
+  if (has_migrated_) {
+    if (requests_.unanswered() == 0) {
+      end_round();
+    }
     return;
   }
   const std::optional<ChangeLogStatus> status = model::is_partitioned(place.first)
@@ -198,7 +237,9 @@ std::optional<ChangeLogStatus> Tracker::combine_unsharded(base::ByteView results
 
 base::Status Tracker::refresh_keyspaces() {
   for (Keyspace& keyspace : keyspaces_) {
-    OSTRAKA_ASSIGN(keyspace, shards_.keyspace(keyspace.id));
+    const model::KeyspaceId before = keyspace.id;
+    OSTRAKA_ASSIGN(keyspace, shards_.keyspace(before));
+    has_migrated_ = has_migrated_ || keyspace.id != before;
   }
   return {};
 }
@@ -207,6 +248,10 @@ void Tracker::end_round() {
   last_survey_ = std::exchange(survey_, {});
   if (const base::Status exists = refresh_keyspaces(); !exists.has_value()) {
     fail(exists.error());
+    return;
+  }
+  if (has_migrated_) {
+    follow_keyspaces();
     return;
   }
   Timestamp resolved = std::numeric_limits<Timestamp>::max();
@@ -228,7 +273,8 @@ void Tracker::end_round() {
   }
   bool has_news = false;
   if (candidate_.has_value()) {
-    has_news = !view_.has_value() || *candidate_ > view_->frontier;
+    has_news = !view_.has_value() || *candidate_ > view_->frontier ||
+               (view_->lacks_earlier_logs && earlier_logs_.has_value());
     publish();
   }
   candidate_ = std::max(candidate_.value_or(0), resolved);
@@ -249,11 +295,11 @@ void Tracker::publish() {
   for (auto each = last_survey_.begin(); each != last_survey_.end(); ++each) {
     const auto& [place, status] = *each;
     const auto next = std::next(each);
-    view.complete_after = std::max(view.complete_after, status.complete_after);
     latest_change = std::max(latest_change, status.latest_change);
     if (model::is_partitioned(place.first)) {  // the next keyspace starts at the empty position
       view.ranges.push_back(
-          {.keyspace = place.first,
+          {.keyspace = {},
+           .stored_in = place.first,
            .lower = place.second,
            .upper = next == last_survey_.end() ? std::string() : next->first.second,
            .latest_change = status.latest_change,
@@ -261,12 +307,14 @@ void Tracker::publish() {
     }
   }
   for (const auto& [keyspace, status] : unsharded_) {
-    view.ranges.push_back({.keyspace = keyspace,
+    view.ranges.push_back({.keyspace = {},
+                           .stored_in = keyspace,
                            .lower = {},
                            .upper = {},
                            .latest_change = status.latest_change,
                            .complete_after = status.complete_after});
   }
+  add_earlier_logs(view);
   if (lag_probe_.has_value() && lag_probe_->latest_change <= view.frontier) {
     caught_up_at_ = std::exchange(lag_probe_, std::nullopt)->began;
   }
@@ -277,6 +325,42 @@ void Tracker::publish() {
     lag_probe_ = LagProbe{.began = round_began_, .latest_change = latest_change};
   }
   view_ = std::move(view);
+}
+
+void Tracker::add_earlier_logs(View& view) const {
+  std::map<model::KeyspaceId, std::vector<AnchorRange>> by_holder;
+  for (AnchorRange& range : std::exchange(view.ranges, {})) {
+    by_holder[range.stored_in].push_back(std::move(range));
+  }
+  for (std::size_t i = 0; i < given_.size(); ++i) {
+    const Keyspace& holder = keyspaces_[i];
+    std::vector<AnchorRange>& ranges = by_holder[holder.id];
+    Timestamp start =
+        std::ranges::max(ranges | std::views::transform(&AnchorRange::complete_after));
+    view.lacks_earlier_logs |= !holder.predecessors.empty() && !earlier_logs_.has_value();
+    const std::vector<EarlierLog> logs = earlier_logs_.has_value()
+                                             ? logs_leading_to(start, earlier_logs_->at(holder.id))
+                                             : std::vector<EarlierLog>();
+    const Timestamp own_start = logs.empty() ? 0 : start;
+    for (AnchorRange& range : ranges) {
+      range.starts_after = own_start;
+    }
+    for (const EarlierLog& log : logs) {
+      start = log.complete_after;
+      ranges.push_back({.keyspace = {},
+                        .stored_in = log.keyspace,
+                        .lower = {},
+                        .upper = {},
+                        .latest_change = log.end,
+                        .starts_after = start});
+    }
+    for (AnchorRange& range : ranges) {
+      range.keyspace = given_[i];
+      range.complete_after = start;
+      view.ranges.push_back(std::move(range));
+    }
+    view.complete_after = std::max(view.complete_after, start);
+  }
 }
 
 // Returns whether a barrier was reached.

@@ -16,6 +16,8 @@
 // - A shard splits or merges: each reported upper bound is asked too, so a round covers every
 //   position however stale the shard map is.
 // - A transaction is pending: the candidate stays before it until it is resolved.
+// - The database migrates: its source refuses the round, which is repeated in the target. The
+//   target's changes are later than any frontier that the source has allowed.
 // - The stream or the keyspace is removed: the tracker stops with error().
 //
 // Design: docs/design/0037. Threads: one reactor. Owned by the shared_ptrs of its readers.
@@ -25,6 +27,8 @@
 #include "base/time.h"
 #include "codec/changes/change_log.h"
 #include "port/executor.h"
+#include "port/task/task_group.h"
+#include "routing/changes/earlier_logs.h"
 #include "routing/changes/internal/requests.h"
 #include "routing/changes/shards.h"
 #include "routing/changes/stream_status.h"
@@ -41,17 +45,21 @@
 namespace ostraka::changes {
 
 struct AnchorRange {
-  model::KeyspaceId keyspace;
+  model::KeyspaceId keyspace;   // as the tracker was given it
+  model::KeyspaceId stored_in;  // differs after a migration
   std::string lower;
   std::string upper;  // exclusive; empty: the end of the keyspace
   codec::Timestamp latest_change = 0;
-  codec::Timestamp complete_after = 0;
+  codec::Timestamp complete_after = 0;  // together with the earlier logs
+  codec::Timestamp starts_after = 0;    // the earlier changes are in an earlier log
 };
 
 struct View {
   codec::Timestamp frontier = 0;
   codec::Timestamp complete_after = 0;  // earlier changes may be missing
   std::vector<AnchorRange> ranges = {};
+  // Closed keyspaces may have earlier changes; see Tracker::find_earlier_logs().
+  bool lacks_earlier_logs = false;
 };
 
 // Is reached when the frontier covers the changes that were acknowledged before its creation.
@@ -67,10 +75,9 @@ class Tracker : public std::enable_shared_from_this<Tracker> {
  public:
   using Listener = std::function<void()>;
 
-  Tracker(port::Executor& executor, Shards& shards, Keyspace keyspace);
+  Tracker(port::Executor& executor, Shards& shards, const Keyspace& keyspace);
   // This tracker waits for a shard that records no changes, whatever the directory declares.
-  Tracker(port::Executor& executor, Shards& shards,
-          const std::vector<model::KeyspaceId>& keyspaces);
+  Tracker(port::Executor& executor, Shards& shards, std::vector<model::KeyspaceId> keyspaces);
 
   [[nodiscard]] port::Executor& executor() const { return executor_; }
   [[nodiscard]] Shards& shards() const { return shards_; }
@@ -89,6 +96,11 @@ class Tracker : public std::enable_shared_from_this<Tracker> {
   [[nodiscard]] std::shared_ptr<const Barrier> make_barrier();
   // Raises the frontier to `timestamp`, once the clock of some shard has reached it.
   void advance_to(codec::Timestamp timestamp);
+  // A later view will include the logs from before the keyspaces' migrations. They are surveyed
+  // only on demand, so that a reader that has passed them does not depend on their shards.
+  void find_earlier_logs();
+  // Retention has trimmed them since the survey.
+  void forget_earlier_logs();
 
  private:
   // A keyspace and a position. The first unsharded keyspace stands for all of them.
@@ -108,8 +120,11 @@ class Tracker : public std::enable_shared_from_this<Tracker> {
   void on_status(const Place& place, const base::Result<std::string>& results);
   [[nodiscard]] std::optional<codec::ChangeLogStatus> combine_unsharded(base::ByteView results);
   [[nodiscard]] base::Status refresh_keyspaces();
+  void follow_keyspaces();
   void end_round();
   void publish();
+  void add_earlier_logs(View& view) const;
+  port::Task<> survey_predecessors();
   [[nodiscard]] bool advance_barriers();
   [[nodiscard]] codec::Timestamp demand(bool includes_pending,
                                         std::optional<codec::Timestamp> if_ahead = {}) const;
@@ -120,8 +135,11 @@ class Tracker : public std::enable_shared_from_this<Tracker> {
 
   port::Executor& executor_;
   Shards& shards_;
-  std::vector<Keyspace> keyspaces_;
-  bool awaits_recording_ = false;
+  const std::vector<model::KeyspaceId> given_;
+  std::vector<Keyspace> keyspaces_;  // those that hold the databases of `given_` now
+  bool has_migrated_ = false;        // during the round in progress
+  std::optional<std::map<model::KeyspaceId, std::vector<EarlierLog>>> earlier_logs_;  // by holder
+  bool awaits_recording_ = true;
   std::map<model::KeyspaceId, codec::ChangeLogStatus> unsharded_;  // the meta shard's last answer
   Requests requests_;
   std::unique_ptr<port::Timer> timer_;
@@ -147,6 +165,7 @@ class Tracker : public std::enable_shared_from_this<Tracker> {
   const base::Instant created_at_;
   std::optional<base::Instant> caught_up_at_;
   std::optional<LagProbe> lag_probe_;
+  port::TaskGroup earlier_survey_{executor_};
 };
 
 }  // namespace ostraka::changes

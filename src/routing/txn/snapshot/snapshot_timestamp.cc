@@ -158,7 +158,13 @@ port::Task<router::Answer> choose_snapshot_timestamp(Coordinator* coordinator,
   std::vector<codec::Operation> retain;
   retain.reserve(operations.size());
   for (const codec::Operation& each : operations) {
-    retain.push_back(codec::ChooseTimestampStep::decode(each).retention().encode());
+    const auto step = codec::ChooseTimestampStep::decode(each);
+    // Its fence would refuse the lock forever. The backup lists the keyspaces again.
+    if (const auto* const record = coordinator->context.map().keyspace(each.keyspace);
+        !step.only_renews && record != nullptr && is_hidden(*record)) {
+      co_return base::fail(base::ErrorCode::not_found, "the database has moved to new shards");
+    }
+    retain.push_back(step.retention().encode());
   }
   OSTRAKA_CO_ASSIGN(
       const MvccStatuses statuses,

@@ -113,7 +113,8 @@ base::Result<ClusterContents> read_contents(World& cluster) {
   ClusterContents contents;
   std::set<std::uint32_t> databases{0, 1, 2};
   for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
-    if (!has_change_stream(keyspace.replication) || keyspace.sites.is_multi_leader()) {
+    if (!has_change_stream(keyspace.replication) || keyspace.sites.is_multi_leader() ||
+        is_hidden(keyspace)) {
       continue;
     }
     contents[{keyspace.database, ""}] = keyspace.name + " with ";

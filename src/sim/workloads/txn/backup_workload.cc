@@ -18,17 +18,14 @@ constexpr std::int64_t kListingPauseMsMax = 100;
 
 }  // namespace
 
-std::string BackupWorkload::keyspace_id(std::size_t database) const {
-  return std::to_string(
-      keyspace_of({.database = options_.databases[database], .name = {}}).value());
-}
-
 void BackupWorkload::fix(std::size_t at) {
   Command command{0, {"OSTRAKA.BACKUP", "FIX", kLeaseMs}};
-  for (std::size_t database = 0; database < options_.databases.size(); ++database) {
-    command.words.insert(command.words.end(), {keyspace_id(database), "0"});
+  std::vector<std::string> keyspaces;
+  for (const std::uint32_t database : options_.databases) {
+    keyspaces.push_back(std::to_string(keyspace_of({.database = database, .name = {}}).value()));
+    command.words.insert(command.words.end(), {keyspaces.back(), "0"});
   }
-  ask(at, command, [this, at, before = links()](const Reply& reply) {
+  ask(at, command, [this, at, keyspaces, before = links()](const Reply& reply) {
     if (reply.outcome != Outcome::ok) {
       next(at);
       return;
@@ -37,14 +34,16 @@ void BackupWorkload::fix(std::size_t at) {
               .links_min = before,
               .links_max = links() + 1,
               .rounds = std::vector<std::uint64_t>(options_.keys)};
-    read_page(at, at_database(std::move(look), previous_[at], 0));
+    read_page(at, at_database(keyspaces, std::move(look), previous_[at], 0));
   });
 }
 
-BackupWorkload::Backup BackupWorkload::at_database(Look look, Look base, std::size_t database) {
+BackupWorkload::Backup BackupWorkload::at_database(std::vector<std::string> keyspaces, Look look,
+                                                   Look base, std::size_t database) {
   const codec::Timestamp after =
       base.timestamp != 0 && base.timestamp < look.timestamp ? look.timestamp : 0;
-  return {.look = std::move(look),
+  return {.keyspaces = std::move(keyspaces),
+          .look = std::move(look),
           .base = std::move(base),
           .database = database,
           .changes_after = after};
@@ -53,7 +52,7 @@ BackupWorkload::Backup BackupWorkload::at_database(Look look, Look base, std::si
 BackupWorkload::Command BackupWorkload::next_request(const Backup& backup) const {
   const bool lists = backup.changes_after != 0;
   Command command{0,
-                  {"OSTRAKA.BACKUP", lists ? "CHANGES" : "ROWS", keyspace_id(backup.database),
+                  {"OSTRAKA.BACKUP", lists ? "CHANGES" : "ROWS", backup.keyspaces[backup.database],
                    std::to_string(backup.look.timestamp),
                    std::to_string(lists ? backup.changes_after : backup.look.timestamp),
                    backup.position, backup.cursor}};
@@ -85,7 +84,8 @@ void BackupWorkload::read_page(std::size_t at, Backup backup) {
 
 bool BackupWorkload::add_page(Backup& backup, base::ByteView page) {
   if (backup.changes_after != 0 ? add_changed_keys(backup, page) : add_rows(backup, page)) {
-    backup = at_database(std::move(backup.look), std::move(backup.base), backup.database + 1);
+    backup = at_database(std::move(backup.keyspaces), std::move(backup.look),
+                         std::move(backup.base), backup.database + 1);
   }
   return backup.database == options_.databases.size();
 }

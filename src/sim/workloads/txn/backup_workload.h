@@ -25,6 +25,7 @@ class BackupWorkload final : public SequentialWriteWorkload {
 
  private:
   struct Backup {
+    std::vector<std::string> keyspaces;  // the IDs at its timestamp, by database
     Look look;
     Look base;                 // the reader's previous backup; its timestamp is 0 if there is none
     std::size_t database = 0;  // index into the options' databases
@@ -45,8 +46,8 @@ class BackupWorkload final : public SequentialWriteWorkload {
   // Both return whether the current database is complete.
   [[nodiscard]] bool add_changed_keys(Backup& backup, base::ByteView page);
   [[nodiscard]] bool add_rows(Backup& backup, base::ByteView page);
-  [[nodiscard]] static Backup at_database(Look look, Look base, std::size_t database);
-  [[nodiscard]] std::string keyspace_id(std::size_t database) const;
+  [[nodiscard]] static Backup at_database(std::vector<std::string> keyspaces, Look look, Look base,
+                                          std::size_t database);
 
   std::map<std::size_t, Look> previous_;  // by client
 };

@@ -41,9 +41,6 @@ CrossShardWorkload::CrossShardWorkload(World& world, std::string kind, CrossShar
     lanes_[i].client =
         std::make_unique<Client>(world, unique_key(std::to_string(i + 1)), prng_.next());
   }
-  for (const std::uint32_t database : options_.databases) {
-    keyspaces_[database] = world.shard_inspector().keyspace(database).value_or(model::KeyspaceId());
-  }
 }
 
 void CrossShardWorkload::start() {
@@ -183,8 +180,12 @@ void CrossShardWorkload::send(std::size_t at, const std::vector<std::string>& wo
             lanes_[at].got_tryagain && reply.text.starts_with("EXECABORT") && !is_final_;
         lanes_[at].got_tryagain =
             name != "EXEC" && (lanes_[at].got_tryagain || reply.text.starts_with("TRYAGAIN"));
+        // Backups and parallel scans name a keyspace by its ID, and start again after a cutover.
+        const bool has_moved = name.starts_with("OSTRAKA.") &&
+                               world_.marks().contains("conversion_requested") &&
+                               reply.text.contains(base::text_of(base::ErrorCode::not_found));
         const bool may_fail =
-            is_aborted_by_refusal ||
+            is_aborted_by_refusal || has_moved ||
             (is_of_clocks ? options_.clocks_differ
                           : !options_.is_strict && !is_final_ && !is_refused_for_good(reply)) ||
             ((lanes_[at].reads_history || has_lost_history) && is_about_time(reply)) ||
@@ -360,7 +361,7 @@ void CrossShardWorkload::ask_router(codec::CommandBuilder command, Machine::OnRe
 }
 
 model::KeyspaceId CrossShardWorkload::keyspace_of(const Key& key) const {
-  return keyspaces_.at(key.database);
+  return world_.shard_inspector().keyspace(key.database).value_or(model::KeyspaceId());
 }
 
 std::int64_t CrossShardWorkload::true_ms() const {

@@ -117,7 +117,6 @@ class CrossShardWorkload : public ClientWorkload {
   void send(std::size_t at, const std::vector<std::string>& words, Client::OnReply then);
 
   std::vector<Lane> lanes_;  // the last lane is c1
-  std::map<std::uint32_t, model::KeyspaceId> keyspaces_;
   std::string ordered_node_;
   OrderState order_state_ = OrderState::none;
   OrderState last_of_ordered_ = OrderState::none;

@@ -76,9 +76,10 @@ void ScannedBankWorkload::on_page(std::size_t at, const std::shared_ptr<Audit>& 
                                [this, at, audit] { read_page(at, audit); });
 }
 
-// A shard has no history from before an unsafe recovery.
+// A shard has no history from before an unsafe recovery or a conversion.
 bool ScannedBankWorkload::may_expire() const {
-  return world_.marks().contains("operator_recover_lost");
+  return world_.marks().contains("operator_recover_lost") ||
+         world_.marks().contains("conversion_requested");
 }
 
 void ScannedBankWorkload::check(const Audit& audit) {

@@ -96,14 +96,6 @@ void write_change_log(ShardState& state, const codec::Operation& operation,
   codec::write_change_log_status(change_log_status_of(state, operation.keyspace), out);
 }
 
-// The target of a migration opens at the clock that the source had when it closed. A reader that
-// advanced beyond it in the source would miss the target's first changes.
-bool passes_migration_fence(const codec::Operation& operation) {
-  return operation.code == OpCode::retain_changes || operation.code == OpCode::read_changes ||
-         (operation.code == OpCode::change_log_status &&
-          (operation.flags & codec::ChangeLogStatusStep::kPassesFence) != 0);
-}
-
 }  // namespace
 
 codec::ChangeLogStatus change_log_status_of(const ShardState& state, model::KeyspaceId keyspace) {
@@ -124,7 +116,8 @@ codec::ChangeLogStatus change_log_status_of(const ShardState& state, model::Keys
 
 base::Status perform_change_log_operation(ShardState& state, const codec::Operation& operation,
                                           codec::ResultWriter& out) {
-  if (state.meta.extent.is_fenced(operation.keyspace) && !passes_migration_fence(operation)) {
+  if (state.meta.extent.is_fenced(operation.keyspace) &&
+      !codec::passes_migration_fence(operation)) {
     out.failure(Failure::fence_closed);
   } else if (operation.code == OpCode::read_changes) {
     return read_changes(state, operation, out);

@@ -12,6 +12,7 @@
 
 #include <optional>
 #include <string>
+#include <utility>
 
 namespace ostraka::kv {
 namespace {
@@ -86,7 +87,11 @@ class ChangedKeysPage {
     std::string storage;
     std::string results;
     codec::ResultWriter to_results(results);
-    OSTRAKA_TRY(perform_change_log_operation(state_, read.encode(storage), to_results));
+    if (has_migrated_since(read)) {
+      to_results.failure(codec::Failure::fence_closed);
+    } else {
+      OSTRAKA_TRY(perform_change_log_operation(state_, read.encode(storage), to_results));
+    }
     reply_.gap = gap_in(results);
     const std::optional<codec::ChangePage> page = codec::read_change_page(results);
     if (!page.has_value() && reply_.gap == ChangeGap::none) {
@@ -114,6 +119,13 @@ class ChangedKeysPage {
   }
 
  private:
+  // A stream continues through a migration, which writes and deletes rows without any change.
+  [[nodiscard]] bool has_migrated_since(const codec::ReadChangesStep& read) const {
+    return state_.meta.extent.is_fenced(read.keyspace) ||
+           (state_.fences.find(read.keyspace) != nullptr && !state_.lineage.empty() &&
+            std::cmp_less_equal(read.after.timestamp, state_.lineage.current().forgotten_upto));
+  }
+
   base::Status add(const codec::ChangeRow& row) {
     reply_.changes += row.count;
     reply_.bytes += row.changes.size();

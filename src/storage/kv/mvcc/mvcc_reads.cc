@@ -121,7 +121,11 @@ bool MvccReads::admits(std::span<const codec::Operation> operations,
   const codec::Timestamp after =
       is_of_rows ? codec::MvccRowsStep::decode(first).old_versions_after : 0;
   const codec::Timestamp earliest = after > 0 ? std::min(after, timestamp) : timestamp;
-  const bool is_closed = timestamp < state_.mvcc.now() ||
+  // The closed source of a migration takes no more writes, whatever its clock says.
+  const MigrationFence* const fence = state_.fences.find(first.keyspace);
+  const bool is_final = state_.meta.extent.bounds().has_value() && fence != nullptr &&
+                        fence->state == codec::FenceState::closed;
+  const bool is_closed = timestamp < state_.mvcc.now() || is_final ||
                          (planted(base::PlantedBug::kv_read_time_forgotten) &&
                           timestamp < MvccState::timestamp_of(state_.log_time_of_read()));
   const auto any = [operations](auto is) { return std::ranges::any_of(operations, is); };

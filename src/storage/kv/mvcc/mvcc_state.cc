@@ -64,12 +64,12 @@ std::int64_t MvccState::held_ms(base::WallTime log_time) const {
   return std::max<Timestamp>(left, 0) / codec::kTimestampsPerMs;
 }
 
-std::int64_t MvccState::longest_hold_ms() const {
-  Timestamp until = holds_.empty() ? log_ : std::max(log_, holds_.back().until);
+std::map<std::uint64_t, std::int64_t> MvccState::leases() const {
+  std::map<std::uint64_t, std::int64_t> remaining;
   for (const auto& [owner, hold] : owned_) {
-    until = std::max(until, hold.until);
+    remaining[owner] = (hold.until - log_) / codec::kTimestampsPerMs;
   }
-  return (until - log_) / codec::kTimestampsPerMs;
+  return remaining;
 }
 
 void MvccState::set_retention(std::int64_t ms) {

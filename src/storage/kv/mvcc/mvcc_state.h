@@ -60,8 +60,8 @@ class MvccState {
   [[nodiscard]] std::int64_t retention_ms() const { return retention_ms_; }
   // How long after this log time readers' holds will still retain history.
   [[nodiscard]] std::int64_t held_ms(base::WallTime log_time) const;
-  // The same, including the holds that have an owner.
-  [[nodiscard]] std::int64_t longest_hold_ms() const;
+  // The remaining ms of each hold that has an owner.
+  [[nodiscard]] std::map<std::uint64_t, std::int64_t> leases() const;
   void set_retention(std::int64_t ms);
   // Retains the existing history from `from` on (0: now) for `ms`. A hold with an `owner` replaces
   // that owner's previous hold, so `ms` = 0 releases it.

@@ -77,13 +77,17 @@ void reach_clocks_of_source(ShardState& state, const codec::FenceRequest& order)
 void open_target(ShardState& state, model::KeyspaceId keyspace, const codec::FenceRequest& order,
                  bool is_intact) {
   const bool continues = order.continuity == FenceContinuity::continues && is_intact;
-  if (order.held_ms > 0) {
-    state.mvcc.hold(order.timestamp, order.held_ms);  // for a continuous backup
+  // The meta shard is a part of every backup, and has its own leases.
+  if (state.meta.extent.bounds().has_value()) {
+    for (const auto& [owner, ms] : order.leases) {
+      state.mvcc.hold(order.timestamp, ms, owner);
+    }
   }
   // The other databases of the meta shard have no versions before its history began.
   const codec::Timestamp earliest = state.meta.extent.bounds().has_value() ? 0 : state.mvcc.since();
   state.mvcc.reset_history_to(continues ? std::max(earliest, order.timestamp) : state.mvcc.now());
-  if (continues && order.log_end > 0) {
+  // Backups recognise the migration by the lineage.
+  if (continues && order.log_end > 0 && !state.lineage.empty()) {
     state.change_log.continue_after(keyspace, MvccState::bounded(order.log_end));
     state.lineage.forget_until(MvccState::bounded(order.timestamp));
   } else {
@@ -112,7 +116,7 @@ codec::FenceReport report_of(const ShardState& state, model::KeyspaceId keyspace
       .log_end = stream == nullptr ? 0 : std::max(stream->latest_change, stream->complete_after),
       .has_changes = stream != nullptr && stream->latest_change > stream->complete_after,
       .history_since = state.mvcc.since(),
-      .held_ms = state.mvcc.longest_hold_ms()};
+      .leases = state.mvcc.leases()};
 }
 
 }  // namespace

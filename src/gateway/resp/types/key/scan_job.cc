@@ -97,12 +97,14 @@ struct KeyPage {
   std::optional<std::string> separator;  // where the next page begins; none at the end
 };
 
-// Resharding changes the key order of databases 0 to 15. Obfuscating the cursors of the slot
-// order makes a cursor from the other order fail instead of skipping keys.
+// A migration can change the key order. Obfuscating the cursors of the order that the database did
+// not begin with makes a cursor from the other order fail instead of skipping keys.
 std::uint64_t in_own_order(const ServerContext& server, const SelectedDatabase& database,
                            std::uint64_t cursor) {
-  const bool differs = database.partition == model::Partition::slots &&
-                       database.number < kDatabases && server.options.cluster == nullptr;
+  const bool differs =
+      database.number < kDatabases
+          ? database.partition == model::Partition::slots && server.options.cluster == nullptr
+          : server.router.database(database.number).value_or(router::Database()).is_repartitioned;
   return differs ? obfuscate_cursor(cursor) : cursor;
 }
 

@@ -1,0 +1,54 @@
+// The directory's view of a migration: who its source and target are, and the changes of the
+// records at its end (docs/design/0020).
+//
+// The record that has the database's name and number carries the migration's progress. It is the
+// source's record, or the target's record if the source is the meta shard. Threads: pure functions.
+#pragma once
+
+#include "cluster/directory/directory_access.h"
+#include "model/directory.h"
+
+#include <cstdint>
+
+namespace ostraka::cluster {
+
+[[nodiscard]] inline bool is_source(model::MigrationPhase phase) {
+  return phase == model::MigrationPhase::emptying || phase == model::MigrationPhase::handing_back;
+}
+// Gateways hold client commands, and the migration can no longer be cancelled.
+[[nodiscard]] inline bool is_switching(model::MigrationPhase phase) {
+  return phase == model::MigrationPhase::taking_over ||
+         phase == model::MigrationPhase::handing_back;
+}
+// Whether the keyspace is being copied into another keyspace, or replaced by it.
+[[nodiscard]] inline bool is_converting(const model::KeyspaceRecord& keyspace) {
+  return !keyspace.succession.target.is_none();
+}
+
+// Null if there is none.
+[[nodiscard]] const model::KeyspaceRecord* record_with_id(const model::Directory& directory,
+                                                          model::KeyspaceId keyspace);
+
+// Makes `keyspace` a hidden keyspace of the database that `owner` serves. Its name gets a character
+// that the name of no other keyspace has.
+[[nodiscard]] model::KeyspaceRecord hidden_for(const model::KeyspaceRecord& owner,
+                                               model::KeyspaceRecord keyspace,
+                                               model::MigrationPhase phase);
+
+// Hides the source, and gives its name and number to the target unless that is the meta shard.
+[[nodiscard]] DirectoryChange switch_to_target(const model::Directory& directory,
+                                               const model::KeyspaceRecord& source,
+                                               std::int64_t timestamp, bool is_replacement);
+
+// Removes the keyspace and its shards, and lets the collector delete its tables. It updates
+// `directory.stores`, so that one change can remove several keyspaces.
+void remove_keyspace(model::Directory& directory, const model::KeyspaceRecord& keyspace,
+                     DirectoryChange& change);
+// Removes the hidden keyspaces of the database.
+void remove_hidden_keyspaces(model::Directory& directory, std::uint32_t database,
+                             DirectoryChange& change);
+// Removes a keyspace that clients can select, with its hidden keyspaces and its size limit.
+void remove_database(model::Directory& directory, const model::KeyspaceRecord& keyspace,
+                     DirectoryChange& change);
+
+}  // namespace ostraka::cluster
