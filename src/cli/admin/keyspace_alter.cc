@@ -260,8 +260,13 @@ int KeyspaceChanges::run() {
   const Json shards = answer.value("shards", Json::array());
   if (cell(answer, "partition") == "ring") {
     fmt::print("\n");
-    print_table(answer.value("ring", Json::object()).value("nodes", Json::array()),
-                {"node", "place", "weight", "gossip", "answers", "hands_off"});
+    Json nodes = answer.value("ring", Json::object()).value("nodes", Json::array());
+    for (Json& node : nodes) {
+      if (node.contains("share")) {  // nodes of older releases report none
+        node["share"] = fmt::format("{:.1f}%", 100 * node.value("share", 0.0));
+      }
+    }
+    print_table(nodes, {"node", "place", "weight", "share", "gossip", "answers", "hands_off"});
     fmt::print("\n");
     print_troubles(answer);
     return code;

@@ -2,6 +2,7 @@
 
 #include "cluster/json_text.h"
 #include "routing/leaderless/membership/owners.h"
+#include "routing/leaderless/repair/merkle_tree.h"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -154,8 +155,10 @@ base::Result<std::size_t> RingController::init_keyspace(model::KeyspaceRecord& k
         base::ErrorCode::too_large,
         fmt::format("a cluster has at most {} leaderless keyspaces", leaderless::kKeyspacesMax));
   }
-  const Layout layout =
-      leaderless::settled(leaderless::plan_layout({}, candidates(directory), keyspace));
+  Layout layout;
+  layout.is_balanced = parts_.store.find(model::kMetaShard)->cluster_version() >=
+                       leaderless::kClusterVersionBalancedRings;
+  layout = leaderless::settled(leaderless::plan_layout(layout, candidates(directory), keyspace));
   const std::size_t nodes = layout.nodes(layout.now).size();
   const std::size_t needed =
       std::max(keyspace.replication.read_quorum, keyspace.replication.write_quorum);
@@ -212,6 +215,9 @@ void RingController::add_to_keyspace(const model::KeyspaceRecord& keyspace,
   }
   const auto now = ring->layout.nodes(ring->layout.now);
   const auto next = ring->layout.nodes(ring->layout.next);
+  auto partitions = parts_.service.partitions_by_node(keyspace.id);
+  const auto replicas =
+      static_cast<double>(leaderless::kPartitions * ring->layout.width(ring->layout.now));
   nlohmann::ordered_json nodes = nlohmann::ordered_json::array();
   for (const model::Member& member : parts_.store.members()) {
     const auto state = parts_.service.state_of(keyspace.id, member.id);
@@ -219,6 +225,8 @@ void RingController::add_to_keyspace(const model::KeyspaceRecord& keyspace,
     nodes.push_back({{"node", member.name},
                      {"place", place_on_ring(now.contains(member.id), next.contains(member.id))},
                      {"weight", next.contains(member.id) ? next.at(member.id).weight : 0},
+                     {"partitions", partitions[member.id]},
+                     {"share", static_cast<double>(partitions[member.id]) / replicas},
                      {"gossip", parts_.service.gossip_of(member.id)},
                      {"answers", answers},
                      {"hands_off", state.has_value() && state->has_hints}});
@@ -229,6 +237,7 @@ void RingController::add_to_keyspace(const model::KeyspaceRecord& keyspace,
   }
   view["ring"] = {{"epoch", ring->layout.epoch},
                   {"changing", ring->layout.is_changing()},
+                  {"balanced", ring->layout.is_balanced},
                   {"nodes", std::move(nodes)}};
   if (const auto window = parts_.service.loss_window(keyspace.id); window.has_value()) {
     std::vector<std::string> unmeasured;

@@ -28,6 +28,7 @@ ostraka_module(
     repair/merkle_tree.cc
     messages.cc
     membership/owners.cc
+    membership/partition_table.cc
     requests/quorum.cc
     record.cc
     membership/report.cc
@@ -56,6 +57,7 @@ ostraka_module(
     requests/coordinator.h
     backup/backup_scanner.h
     membership/gossip.h
+    membership/partition_table.h
     repair/hinted_handoff.h
     storage/journal.h
     storage/record_cache.h

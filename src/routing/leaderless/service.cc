@@ -382,6 +382,12 @@ Status Service::status() const {
   return status;
 }
 
+std::map<model::NodeId, std::size_t> Service::partitions_by_node(model::KeyspaceId keyspace) const {
+  const Keyspace* const known = impl_->context.find(keyspace);
+  return known == nullptr ? std::map<model::NodeId, std::size_t>()
+                          : known->owners.partitions_by_node();
+}
+
 std::optional<LossWindow> Service::loss_window(model::KeyspaceId keyspace) const {
   Context& context = impl_->context;
   const Keyspace* const known = context.find(keyspace);

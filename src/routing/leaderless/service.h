@@ -84,6 +84,9 @@ class Service final : public router::KeyspaceServer {
   [[nodiscard]] Status status() const;
   // nullopt unless the keyspace uses last-writer-wins.
   [[nodiscard]] std::optional<LossWindow> loss_window(model::KeyspaceId keyspace) const;
+  // How many partitions each node owns now. Empty if the keyspace is unknown.
+  [[nodiscard]] std::map<model::NodeId, std::size_t> partitions_by_node(
+      model::KeyspaceId keyspace) const;
   // For tests and the simulator: the hash of this node's records in each partition, and whether the
   // node is an owner. Empty if the keyspace is unknown.
   struct PartitionState {

@@ -2,6 +2,8 @@
 
 #include "base/wire.h"
 #include "protocol/ring/ring.h"
+#include "routing/leaderless/membership/partition_table.h"
+#include "routing/leaderless/repair/merkle_tree.h"
 
 #include <algorithm>
 #include <utility>
@@ -12,6 +14,7 @@ namespace {
 using RingNodes = std::map<model::NodeId, RingStep>;
 
 constexpr std::uint8_t kLayoutFormat = 1;
+constexpr std::uint8_t kBalancedLayoutFormat = 2;
 constexpr std::size_t kTotalWeightMax =
     protocol::ring::kTokensMax / protocol::ring::kTokensPerWeight;
 
@@ -76,6 +79,47 @@ bool is_possible(const Layout& layout) {
          layout.next.replicas > 0 && std::ranges::is_sorted(layout.declared_dead);
 }
 
+// Whether every partition has the right number of distinct owners, all of them on the ring.
+bool has_valid_owners(const Layout& layout, const RingShape& shape) {
+  const RingNodes nodes = layout.nodes(shape);
+  const std::size_t width = layout.width(shape);
+  if (shape.owners.size() != kPartitions * width) {
+    return false;
+  }
+  for (std::size_t i = 0; i < shape.owners.size(); ++i) {
+    const auto earlier = std::span(shape.owners).subspan(i - i % width, i % width);
+    if (!nodes.contains(shape.owners[i]) || std::ranges::count(earlier, shape.owners[i]) != 0) {
+      return false;
+    }
+  }
+  return true;
+}
+
+// The table of `planned.next`. A shape that was planned before keeps its table, or every tick of
+// the controller would start a change.
+PartitionTable next_owners(const Layout& planned, const RingShape& planned_before) {
+  for (const RingShape* const known : {&planned.now, &planned_before}) {
+    if (known->steps == planned.next.steps && known->replicas == planned.next.replicas &&
+        known->spread == planned.next.spread) {
+      return known->owners;
+    }
+  }
+  return balanced_table(planned);
+}
+
+void owners_layout(wire::Io& io, Layout& m) {
+  io.list(m.now.owners, wire::kVarint);
+  bool is_changing = !io.is_decoding() && m.is_changing();
+  io.u8(is_changing);
+  if (is_changing) {
+    io.list(m.next.owners, wire::kVarint);
+  } else if (io.is_decoding()) {
+    m.next.owners = m.now.owners;
+  }
+  io.check(!io.is_decoding() ||
+           (is_possible(m) && has_valid_owners(m, m.now) && has_valid_owners(m, m.next)));
+}
+
 void ring_shape_layout(wire::Io& io, RingShape& m) {
   io.varint(m.steps);
   io.u8(m.replicas);
@@ -89,7 +133,11 @@ void ring_step_layout(wire::Io& io, RingStep& m) {
 }
 
 void ring_layout(wire::Io& io, Layout& m) {
-  io.format(kLayoutFormat);
+  const std::uint8_t format = io.format(m.is_balanced ? kBalancedLayoutFormat : kLayoutFormat,
+                                        {kLayoutFormat, kBalancedLayoutFormat});
+  if (io.is_decoding()) {
+    m.is_balanced = format == kBalancedLayoutFormat;
+  }
   io.varint(m.epoch);
   io.list(m.steps, ring_step_layout);
   ring_shape_layout(io, m.now);
@@ -97,6 +145,9 @@ void ring_layout(wire::Io& io, Layout& m) {
   io.list(m.declared_dead, wire::kU32);
   io.list(m.removed, wire::kU32);
   io.check(!io.is_decoding() || is_possible(m));
+  if (m.is_balanced) {
+    owners_layout(io, m);
+  }
 }
 
 void definition_layout(wire::Io& io, Definition& m) {
@@ -122,6 +173,10 @@ RingNodes Layout::nodes(const RingShape& shape) const {
   return all;
 }
 
+std::size_t Layout::width(const RingShape& shape) const {
+  return std::min<std::size_t>(shape.replicas, nodes(shape).size());
+}
+
 Layout plan_layout(const Layout& layout, std::span<const Candidate> members,
                    const model::KeyspaceRecord& keyspace) {
   const RingNodes there = layout.nodes(layout.next);
@@ -141,6 +196,9 @@ Layout plan_layout(const Layout& layout, std::span<const Candidate> members,
     }
   }
   planned.next = {planned.steps.size(), keyspace.replicas, labels_to_spread(keyspace)};
+  if (planned.is_balanced) {
+    planned.next.owners = next_owners(planned, layout.next);
+  }
   planned.declared_dead.clear();
   for (const Candidate& member : members) {
     if (planned.is_changing() && stays_declared_dead(member, layout)) {

@@ -23,6 +23,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "model/cluster_version.h"
 #include "model/directory.h"
 #include "model/ids.h"
 #include "model/replication.h"
@@ -37,6 +38,10 @@
 namespace ostraka::leaderless {
 
 inline constexpr std::uint32_t kWeightMax = 16;
+// A new ring stores a balanced partition table.
+inline constexpr model::ClusterVersion kClusterVersionBalancedRings{6};
+
+using PartitionTable = std::vector<model::NodeId>;  // see partition_table.h
 
 // A node joins, changes or, with weight 0, leaves.
 struct RingStep {
@@ -50,6 +55,7 @@ struct RingShape {
   std::size_t steps = 0;  // length of the history prefix that applies
   std::uint8_t replicas = 0;
   std::vector<std::string> spread = {};
+  PartitionTable owners = {};  // empty unless the layout is balanced
   friend bool operator==(const RingShape&, const RingShape&) = default;
 };
 
@@ -61,11 +67,16 @@ struct Layout {
   // Nodes that the change does not wait for; sorted.
   std::vector<model::NodeId> declared_dead;  // members that may still serve the previous epoch
   std::vector<model::NodeId> removed;
+  // Whether the shapes store their owners. Otherwise the owners follow from the ring alone. Set
+  // when the keyspace is created.
+  bool is_balanced = false;
   friend bool operator==(const Layout&, const Layout&) = default;
 
   [[nodiscard]] bool is_changing() const { return now != next; }
   // The nodes with a non-zero weight.
   [[nodiscard]] std::map<model::NodeId, RingStep> nodes(const RingShape& shape) const;
+  // The number of owners of each partition.
+  [[nodiscard]] std::size_t width(const RingShape& shape) const;
 };
 
 // A member of the cluster.

@@ -1,6 +1,6 @@
 #include "routing/leaderless/membership/owners.h"
 
-#include "base/assert.h"
+#include "routing/leaderless/membership/partition_table.h"
 #include "routing/leaderless/repair/merkle_tree.h"
 
 #include <algorithm>
@@ -8,24 +8,6 @@
 
 namespace ostraka::leaderless {
 namespace {
-
-// For each spread label, how many of the chosen nodes have the same value as `node`.
-std::vector<std::size_t> clashes_of(model::NodeId node, Nodes chosen,
-                                    const std::map<model::NodeId, RingStep>& steps,
-                                    const std::vector<std::string>& spread) {
-  std::vector<std::size_t> clashes;
-  const std::map<std::string, std::string>& own = steps.at(node).labels;
-  for (const std::string& label : spread) {
-    const auto value = own.find(label);
-    const auto shares = [&](model::NodeId other) {
-      const std::map<std::string, std::string>& theirs = steps.at(other).labels;
-      const auto their_value = theirs.find(label);
-      return value != own.end() && their_value != theirs.end() && *their_value == *value;
-    };
-    clashes.push_back(static_cast<std::size_t>(std::ranges::count_if(chosen, shares)));
-  }
-  return clashes;
-}
 
 std::size_t may_be_left_out(const Definition& definition, std::size_t owners) {
   const std::size_t read = definition.read_quorum;
@@ -39,7 +21,7 @@ bool is_among(Nodes nodes, model::NodeId node) {
   return std::ranges::find(nodes, node) != nodes.end();
 }
 
-Owners::Owners(const Layout& layout) {
+Owners::Owners(const Layout& layout) : ring_(empty_ring(layout)) {
   for (std::size_t i = 0; i < layout.steps.size(); ++i) {
     const RingStep& step = layout.steps[i];
     ring_.set_weight(step.node, step.weight);
@@ -54,23 +36,16 @@ Owners::Owners(const Layout& layout) {
 }
 
 Owners::Table Owners::make_table(const Layout& layout, const RingShape& shape) const {
-  const std::map<model::NodeId, RingStep> steps = layout.nodes(shape);
-  const bool has_labels =
-      std::ranges::any_of(steps, [](const auto& each) { return !each.second.labels.empty(); });
-  Table table{.width = std::min<std::size_t>(shape.replicas, steps.size()), .nodes = {}};
-  for (std::uint32_t partition = 0; partition < kPartitions; ++partition) {
-    std::vector<model::NodeId> left = preference(partition);
-    OSTRAKA_ASSERT(left.size() >= table.width, "the ring has a distinct node for each replica");
-    for (std::size_t count = 0; count < table.width; ++count) {
-      const auto clashes = [&](model::NodeId node) {
-        return clashes_of(node, Nodes(table.nodes).last(count), steps, shape.spread);
-      };
-      const auto best = has_labels ? std::ranges::min_element(left, {}, clashes) : left.begin();
-      table.nodes.push_back(*best);
-      left.erase(best);
-    }
+  return {.width = layout.width(shape),
+          .nodes = layout.is_balanced ? shape.owners : table_from_ring(layout, shape, ring_)};
+}
+
+std::map<model::NodeId, std::size_t> Owners::partitions_by_node() const {
+  std::map<model::NodeId, std::size_t> counts;
+  for (const model::NodeId node : now_.nodes) {
+    ++counts[node];
   }
-  return table;
+  return counts;
 }
 
 std::vector<model::NodeId> Owners::all(std::uint32_t partition) const {
@@ -81,8 +56,7 @@ std::vector<model::NodeId> Owners::all(std::uint32_t partition) const {
 }
 
 std::vector<model::NodeId> Owners::preference(std::uint32_t partition) const {
-  return ring_.preference(std::uint64_t{partition} << (64 - kPartitionBits),
-                          ring_.weights().size());
+  return preference_of(ring_, partition);
 }
 
 std::string_view Owners::zone_of(model::NodeId node) const {

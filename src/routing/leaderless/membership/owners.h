@@ -1,5 +1,4 @@
-// The owners of each partition in a layout: the first nodes of the ring's preference list that
-// differ in the keyspace's spread labels.
+// The owners of each partition in a layout, as partition_table.h assigns them.
 //
 // Threads: an immutable value.
 #pragma once
@@ -36,6 +35,8 @@ class Owners {
   }
   // Whether the node is on the ring after the current change.
   [[nodiscard]] bool stays(model::NodeId node) const { return ring_.weights().contains(node); }
+  // How many partitions each node owns now.
+  [[nodiscard]] std::map<model::NodeId, std::size_t> partitions_by_node() const;
   // The union of now() and next().
   [[nodiscard]] std::vector<model::NodeId> all(std::uint32_t partition) const;
   // All nodes of the ring, in the order in which they serve as fallback replicas.
