@@ -117,6 +117,7 @@ ostraka_module(
     tests/resharding/split_tags_test.cc
     tests/placement/large_cluster_test.cc
     tests/redis/client_sessions_test.cc
+    tests/redis/keyspace_address_test.cc
     tests/redis/redis_cluster_address_test.cc
     tests/txn/commit_wait_test.cc
     tests/replication/consistency_checks_test.cc
@@ -164,6 +165,7 @@ ostraka_module(
     tests/leaderless/faults_test.cc
     tests/leaderless/gossip_test.cc
     tests/leaderless/guarantees_test.cc
+    tests/leaderless/ring_shares_test.cc
     tests/leaderless/members_test.cc
     tests/leaderless/leaderless_test.cc
     tests/multi_leader/expiry_test.cc

@@ -45,15 +45,16 @@ struct Environment {
   port::Network* secure_network = nullptr;         // TLS for clients; null: no TLS
   port::Network* peer_network = nullptr;           // to the other nodes; null: `network`
   port::Network* redis_cluster_network = nullptr;  // for Options::redis_cluster; null: `network`
-  port::Network* etcd_network = nullptr;           // TLS with ALPN for etcd; null: `network`
-  port::Network* standby_network = nullptr;        // TLS to the paired cluster; null: `network`
-  port::Network* lock_network = nullptr;           // TLS to an https failover lock; null: no TLS
-  port::Http2* http2 = nullptr;                    // required if there is an etcd listener
-  port::Secrets* secrets = nullptr;                // likewise; outlives the executor
-  port::ReactorGroup* reactors = nullptr;          // `executor` is its main reactor; null: alone
-  port::FileSystem* audit_files = nullptr;         // the audit log's directory; null: no audit log
-  web_console::BackupRunner* backups = nullptr;    // null: the console cannot create backups
-  tables::OpenStore open_store = {};               // null: shared storage does not work
+  port::Network* redis_keyspace_network = nullptr;  // likewise for Options::redis_keyspace
+  port::Network* etcd_network = nullptr;            // TLS with ALPN for etcd; null: `network`
+  port::Network* standby_network = nullptr;         // TLS to the paired cluster; null: `network`
+  port::Network* lock_network = nullptr;            // TLS to an https failover lock; null: no TLS
+  port::Http2* http2 = nullptr;                     // required if there is an etcd listener
+  port::Secrets* secrets = nullptr;                 // likewise; outlives the executor
+  port::ReactorGroup* reactors = nullptr;           // `executor` is its main reactor; null: alone
+  port::FileSystem* audit_files = nullptr;          // the audit log's directory; null: no audit log
+  web_console::BackupRunner* backups = nullptr;     // null: the console cannot create backups
+  tables::OpenStore open_store = {};                // null: shared storage does not work
   [[nodiscard]] port::Network& to_peers() const {
     return peer_network == nullptr ? network : *peer_network;
   }

@@ -93,6 +93,8 @@ struct Options {
   std::map<std::string, std::string> redis_cluster;
   // Keyspace name -> the address advertised to those clients; absent: the listen address.
   std::map<std::string, std::string> advertise_redis_cluster;
+  // Keyspace name or database number -> HOST:PORT on which that keyspace is database 0.
+  std::map<std::string, std::string> redis_keyspace;
   std::vector<std::string> sentinel_names;  // the master names for Sentinel clients; empty: off
   std::string sentinel_announce;  // HOST[:PORT] for those clients; empty: the listen address
   std::string flags_json = "{}";  // for GET /admin/flags; holds no secret
@@ -122,7 +124,8 @@ struct Addresses {
   std::string http;
   std::string redis_tls;
   std::string http_tls;
-  std::map<std::string, std::string> etcd = {};  // keyspace name -> HOST:PORT
+  std::map<std::string, std::string> etcd = {};            // keyspace name -> HOST:PORT
+  std::map<std::string, std::string> redis_keyspace = {};  // likewise
 };
 
 class NodeListener {

@@ -68,23 +68,27 @@ def check_tls():
         node, folder = cluster.nodes[0], pathlib.Path(cluster.folder)
         authority = Authority(folder, "ca")
         own = authority.issue("n1", "DNS:n1", purpose="serverAuth")
-        secure, port = free_ports(2)
+        secure, port, keyspace = free_ports(3)
         node.flags += ["--redis-tls", f"127.0.0.1:{secure}", "--redis-cluster",
                        f"s=127.0.0.1:{port}", "--tls-cert-file", str(own.cert),
-                       "--tls-key-file", str(own.key)]
+                       "--tls-key-file", str(own.key),
+                       "--redis-keyspace", f"k=127.0.0.1:{keyspace}"]
         new, old = Caller(None), Caller(None, ssl.TLSVersion.TLSv1_2)
         node.start()
         assert answers_ping(port, new) and answers_ping(port, old) and answers_ping(port)
+        assert answers_ping(keyspace, new) and answers_ping(keyspace)
         burst = [Redis(port) for _ in range(300)]  # more than may wait for their first byte
         assert all(client.call("PING") == "PONG" for client in burst)
         node.kill()
 
         (folder / "openssl.cnf").write_text(ONLY_TLS_1_3)
         node.prefix = ["env", f"OPENSSL_CONF={folder / 'openssl.cnf'}"]
-        node.flags += ["--redis-cluster-tls", "on", "--peer-tls", "on",
+        node.flags += ["--redis-cluster-tls", "on", "--redis-keyspace-tls", "on",
+                       "--peer-tls", "on",
                        "--tls-ca-cert-file", str(authority.cert), "--tls-auth-clients", "optional"]
         node.start()
         assert answers_ping(port, new) and not answers_ping(port)
+        assert answers_ping(keyspace, new) and not answers_ping(keyspace)
         assert answers_ping(secure, new) and not answers_ping(secure, old)
         expect_line(node, node.log_start, "lacks clientAuth")
         assert not answers_ping(secure, Caller(own))

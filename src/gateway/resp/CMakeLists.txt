@@ -38,6 +38,7 @@ ostraka_module(
     types/key/cursor_cache.cc
     database/database_migrations.cc
     database/databases.cc
+    database/keyspace_address.cc
     types/stream/dump_stream.cc
     types/bitmap/encode_bitmap.cc
     blocking/encode_blocking.cc
@@ -229,6 +230,7 @@ ostraka_module(
     types/key/cursor_cache.h
     database/database_migrations.h
     database/databases.h
+    database/keyspace_address.h
     types/stream/dump_stream.h
     command/encoders.h
     command/errors.h

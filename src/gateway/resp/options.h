@@ -13,6 +13,7 @@
 #include <functional>
 #include <limits>
 #include <memory>
+#include <optional>
 #include <string>
 
 namespace ostraka::changes {
@@ -94,10 +95,19 @@ struct EncodingLimits {
   std::int64_t zset_value = 64;
 };
 
+// The keyspace that is the only database of an address (database/keyspace_address.h).
+struct AddressKeyspace {
+  // Its database number; nullopt while the node knows no such keyspace.
+  std::function<std::optional<std::uint32_t>()> database;
+  std::string missing_error = {};  // the reply while it does not exist
+};
+
 struct Options {
   // Makes this a Redis Cluster address, with one keyspace. Must outlive the server. Null: an
   // ordinary address, with numbered databases.
   const ClusterView* cluster = nullptr;
+  // Makes this a keyspace address. Excludes `cluster`.
+  std::optional<AddressKeyspace> keyspace = {};
   // What SENTINEL reports. Must outlive the server. Null: SENTINEL is refused.
   const SentinelView* sentinel = nullptr;
   // The script interpreter. Must outlive the server. Null: scripts are disabled.
@@ -162,6 +172,10 @@ struct Options {
   base::Duration latency_event_from = kNeverSlow;
   EncodingLimits encoding_limits;
   std::uint64_t seed = 1;  // RANDOMKEY
+
+  [[nodiscard]] bool serves_one_keyspace() const {
+    return cluster != nullptr || keyspace.has_value();
+  }
 };
 
 }  // namespace ostraka::gateway::resp

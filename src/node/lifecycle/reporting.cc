@@ -57,6 +57,7 @@ admin::NodeFacts Reporting::node_facts() const {
   facts.http_tls_address = where.http_tls;
   facts.sentinel_announce = node_.options.sentinel_announce;
   facts.etcd_addresses = where.etcd;
+  facts.redis_keyspace_addresses = where.redis_keyspace;
   facts.process = node_.environment.process.sample();
   facts.free_disk_bytes = node_.environment.files.free_bytes().value_or(0);
   if (parts.store == nullptr) {

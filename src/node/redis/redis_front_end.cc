@@ -4,12 +4,33 @@
 #include "gateway/resp/script/script_runner.h"
 #include "node/client_listeners.h"
 
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
 #include <functional>
 #include <map>
 #include <optional>
+#include <system_error>
 #include <utility>
 
 namespace ostraka::node {
+namespace {
+
+std::optional<std::uint32_t> database_named(const model::Directory& directory,
+                                            const std::string& name) {
+  const auto found = std::ranges::find(directory.keyspaces, name, &model::KeyspaceRecord::name);
+  if (found != directory.keyspaces.end()) {
+    return found->database;
+  }
+  std::uint32_t number = 0;
+  const char* const end = name.data() + name.size();
+  const auto [rest, error] = std::from_chars(name.data(), end, number);
+  const bool is_number = error == std::errc() && rest == end;
+  return is_number && number < gateway::resp::kDatabases ? std::optional(number) : std::nullopt;
+}
+
+}  // namespace
 
 void RedisFrontEnd::attach_to_store(StoreHooks& hooks) {
   open_scripts();
@@ -96,29 +117,54 @@ base::Status RedisFrontEnd::open() {
                                                     info_);
   OSTRAKA_TRY(listen_for_clients(environment, *server_, node_.options.redis_listen,
                                  node_.options.redis_tls_listen, tls_address_));
+  OSTRAKA_TRY(open_keyspace_addresses());
   return open_cluster_addresses();
 }
 
-base::Status RedisFrontEnd::open_cluster_addresses() {
+base::Status RedisFrontEnd::open_extra(ExtraAddress address, gateway::resp::Options options,
+                                       port::Network* network, const std::string& listens) {
   const Environment& environment = node_.environment;
+  address.server = std::make_unique<gateway::resp::Server>(
+      environment.executor, environment.network, node_.parts.standby->gate(), std::move(options),
+      info_);
+  gateway::resp::Server& server = *extra_addresses_.emplace_back(std::move(address)).server;
+  OSTRAKA_TRY(server.listen(network == nullptr ? environment.network : *network, listens));
+  return {};
+}
+
+base::Status RedisFrontEnd::open_keyspace_addresses() {
+  for (const auto& [keyspace, listens] : node_.options.redis_keyspace) {
+    gateway::resp::Options redis = server_options();
+    redis.keyspace = {
+        .database =
+            [this, name = keyspace] {
+              return database_named(node_.parts.router()->map().directory(), name);
+            },
+        .missing_error = fmt::format("ERR this address serves the keyspace '{}', which does not "
+                                     "exist: create it with 'ostraka keyspace create'",
+                                     keyspace)};
+    OSTRAKA_TRY(open_extra({.keyspace = keyspace}, std::move(redis),
+                           node_.environment.redis_keyspace_network, listens));
+  }
+  return {};
+}
+
+base::Status RedisFrontEnd::open_cluster_addresses() {
   Components& parts = node_.parts;
   std::map<std::string, std::string> reached;
   for (const auto& [keyspace, listens] : node_.options.redis_cluster) {
     gateway::resp::Options redis = server_options();
     const std::map<std::string, std::string>& given = node_.options.advertise_redis_cluster;
     reached[keyspace] = given.contains(keyspace) ? given.at(keyspace) : node_.reached_at(listens);
-    ClusterAddress& opened = cluster_addresses_.emplace_back();
-    opened.view = std::make_unique<SlotView>(SlotView::Parts{.router = parts.agent->router(),
-                                                             .reports = parts.agent->reports(),
-                                                             .store = *parts.store,
-                                                             .self = node_.identity.node,
-                                                             .keyspace = keyspace,
-                                                             .address = reached[keyspace]});
-    redis.cluster = opened.view.get();
-    opened.server = std::make_unique<gateway::resp::Server>(
-        environment.executor, environment.network, parts.standby->gate(), std::move(redis), info_);
-    port::Network* const own = environment.redis_cluster_network;
-    OSTRAKA_TRY(opened.server->listen(own == nullptr ? environment.network : *own, listens));
+    auto view = std::make_unique<SlotView>(SlotView::Parts{.router = parts.agent->router(),
+                                                           .reports = parts.agent->reports(),
+                                                           .store = *parts.store,
+                                                           .self = node_.identity.node,
+                                                           .keyspace = keyspace,
+                                                           .address = reached[keyspace]});
+    redis.cluster = view.get();
+    OSTRAKA_TRY(open_extra({.keyspace = keyspace, .view = std::move(view)}, std::move(redis),
+                           node_.environment.redis_cluster_network, listens));
   }
   parts.agent->announce(std::move(reached));
   return {};
@@ -129,14 +175,21 @@ void RedisFrontEnd::drain(base::Instant deadline, std::move_only_function<void()
     on_drained();
     return;
   }
-  for (const ClusterAddress& address : cluster_addresses_) {
-    address.server->drain(deadline, [] {});
+  on_drained_ = std::move(on_drained);
+  draining_ = extra_addresses_.size() + 1;
+  const auto one_less = [this] {
+    if (--draining_ == 0) {
+      std::exchange(on_drained_, nullptr)();
+    }
+  };
+  for (const ExtraAddress& address : extra_addresses_) {
+    address.server->drain(deadline, one_less);
   }
-  server_->drain(deadline, std::move(on_drained));
+  server_->drain(deadline, one_less);
 }
 
 void RedisFrontEnd::close() {
-  cluster_addresses_.clear();
+  extra_addresses_.clear();
   server_.reset();
   sentinel_.reset();
   caches_.reset();
@@ -151,7 +204,7 @@ void RedisFrontEnd::retire() {
   if (server_ != nullptr) {
     server_->retire();
   }
-  for (const ClusterAddress& address : cluster_addresses_) {
+  for (const ExtraAddress& address : extra_addresses_) {
     address.server->retire();
   }
 }
@@ -160,7 +213,7 @@ void RedisFrontEnd::change_password(const std::string& password) {
   if (server_ != nullptr) {
     server_->change_password(password);
   }
-  for (const ClusterAddress& address : cluster_addresses_) {
+  for (const ExtraAddress& address : extra_addresses_) {
     address.server->change_password(password);
   }
 }
@@ -189,7 +242,7 @@ void RedisFrontEnd::on_routed(bool is_migrating) {
   if (server_ != nullptr) {
     server_->refresh_databases();
   }
-  for (const ClusterAddress& address : cluster_addresses_) {
+  for (const ExtraAddress& address : extra_addresses_) {
     address.server->refresh_databases();
   }
 }
@@ -212,7 +265,7 @@ void RedisFrontEnd::resume_subscriptions() {
   if (server_ != nullptr) {
     server_->on_unmuted();
   }
-  for (const ClusterAddress& address : cluster_addresses_) {
+  for (const ExtraAddress& address : extra_addresses_) {
     address.server->on_unmuted();
   }
 }
@@ -229,7 +282,7 @@ void RedisFrontEnd::end_forbidden_waits() {
     return;
   }
   server_->end_forbidden_waits();
-  for (const ClusterAddress& address : cluster_addresses_) {
+  for (const ExtraAddress& address : extra_addresses_) {
     address.server->end_forbidden_waits();
   }
 }
@@ -239,6 +292,11 @@ void RedisFrontEnd::add_addresses(Addresses& addresses) const {
     addresses.redis = server_->address();
   }
   addresses.redis_tls = tls_address_;
+  for (const ExtraAddress& address : extra_addresses_) {
+    if (address.view == nullptr) {
+      addresses.redis_keyspace[address.keyspace] = address.server->address();
+    }
+  }
 }
 
 void RedisFrontEnd::add_facts(admin::NodeFacts& facts) const {

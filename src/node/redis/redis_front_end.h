@@ -18,6 +18,7 @@
 #include "routing/changes/routed_shards.h"
 #include "routing/changes/streams.h"
 
+#include <cstddef>
 #include <functional>
 #include <memory>
 #include <string>
@@ -54,10 +55,11 @@ class RedisFrontEnd final : public FrontEnd {
   }
 
  private:
-  // An address that serves one keyspace to Redis Cluster clients.
-  struct ClusterAddress {
-    std::unique_ptr<SlotView> view;
-    std::unique_ptr<gateway::resp::Server> server;
+  // An address that serves one keyspace as database 0.
+  struct ExtraAddress {
+    std::string keyspace;
+    std::unique_ptr<SlotView> view = {};  // null unless it is for Redis Cluster clients
+    std::unique_ptr<gateway::resp::Server> server = {};
   };
 
   void open_scripts();
@@ -66,6 +68,10 @@ class RedisFrontEnd final : public FrontEnd {
   void resume_subscriptions();
   [[nodiscard]] gateway::resp::Options server_options();
   [[nodiscard]] base::Status open_cluster_addresses();
+  [[nodiscard]] base::Status open_keyspace_addresses();
+  // `network` is null for plaintext.
+  [[nodiscard]] base::Status open_extra(ExtraAddress address, gateway::resp::Options options,
+                                        port::Network* network, const std::string& listens);
 
   NodeContext& node_;
   RedisServerInfo info_;
@@ -81,9 +87,11 @@ class RedisFrontEnd final : public FrontEnd {
   std::unique_ptr<SentinelMonitor> sentinel_;  // null without --sentinel-name
   std::unique_ptr<NodeCaches> caches_;
   std::unique_ptr<gateway::resp::Server> server_;  // null before open()
-  std::vector<ClusterAddress> cluster_addresses_;
-  std::string tls_address_;  // empty: no TLS listener
-  bool can_read_ = true;     // as of the last tick, according to standby replication
+  std::vector<ExtraAddress> extra_addresses_;
+  std::move_only_function<void()> on_drained_;
+  std::size_t draining_ = 0;  // servers that have not drained yet
+  std::string tls_address_;   // empty: no TLS listener
+  bool can_read_ = true;      // as of the last tick, according to standby replication
 };
 
 }  // namespace ostraka::node

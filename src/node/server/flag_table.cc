@@ -65,6 +65,9 @@ constexpr FlagRow kFlagRows[] = {
     {"redis-cluster-tls", &Flags::redis_cluster_tls,
      "TLS on the --redis-cluster addresses: on, both (TLS and plaintext) or off (default: follows "
      "--redis and --redis-tls)"},
+    {"redis-keyspace-tls", &Flags::redis_keyspace_tls,
+     "TLS on the --redis-keyspace addresses: on, both (TLS and plaintext) or off (default: follows "
+     "--redis and --redis-tls)"},
     {"etcd-tls", &Flags::etcd_tls,
      "TLS on the --etcd addresses: on, both (TLS and plaintext) or off (default: follows --redis "
      "and --redis-tls)"},
@@ -132,6 +135,10 @@ constexpr FlagRow kFlagRows[] = {
     {"label", &Flags::label,
      "Locality labels of this node, such as zone=a,host=m7; a shard's replicas are spread across "
      "their values"},
+    {"redis-keyspace", &Flags::redis_keyspace,
+     "KEYSPACE=HOST:PORT,…: listen addresses on which a keyspace is database 0, for Redis clients "
+     "that cannot select a database; repeatable (default: none)",
+     FlagForm::list},
     {"redis-cluster", &Flags::redis_cluster,
      "KEYSPACE=HOST:PORT,…: listen addresses for Redis Cluster clients, one per keyspace sharded "
      "by slots"},

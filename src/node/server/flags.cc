@@ -224,15 +224,26 @@ base::Status resolve_advertised_clients(const Flags& flags, Settings& out) {
   return {};
 }
 
+base::Result<std::map<std::string, std::string>> parse_addresses(
+    const char* flag, const std::optional<std::string>& given) {
+  OSTRAKA_ASSIGN(auto addresses,
+                 parse_pairs(flag, given.value_or(""),
+                             "KEYSPACE=HOST:PORT (example: sessions=127.0.0.1:6380)"));
+  for (const auto& [keyspace, address] : addresses) {
+    OSTRAKA_TRY(check_address(flag, address));
+  }
+  return addresses;
+}
+
 base::Status resolve_placement(const Flags& flags, Settings& out) {
   OSTRAKA_ASSIGN(out.labels, parse_pairs("label", flags.label.value_or(""),
                                          "LABEL=VALUE (example: zone=a,host=m7)"));
   OSTRAKA_TRY(cluster::capacity_in(out.labels));
-  OSTRAKA_ASSIGN(out.redis_cluster,
-                 parse_pairs("redis-cluster", flags.redis_cluster.value_or(""),
-                             "KEYSPACE=HOST:PORT (example: sessions=127.0.0.1:6380)"));
-  for (const auto& [keyspace, address] : out.redis_cluster) {
-    OSTRAKA_TRY(check_address("redis-cluster", address));
+  OSTRAKA_ASSIGN(out.redis_cluster, parse_addresses("redis-cluster", flags.redis_cluster));
+  OSTRAKA_ASSIGN(out.redis_keyspace, parse_addresses("redis-keyspace", flags.redis_keyspace));
+  if (std::cmp_less(out.redis_keyspace.size(),
+                    std::ranges::count(flags.redis_keyspace.value_or(""), '='))) {
+    return std::unexpected(bad("--redis-keyspace names a keyspace twice: give it one address"));
   }
   OSTRAKA_TRY(resolve_advertised_clients(flags, out));
   OSTRAKA_TRY(resolve_backups(flags, out));
@@ -347,6 +358,9 @@ std::vector<Listening> listening(const Settings& settings) {
                              {"http-tls", &settings.tls.http}};
   for (const auto& [keyspace, address] : settings.etcd) {
     all.push_back({"etcd", &address});
+  }
+  for (const auto& [keyspace, address] : settings.redis_keyspace) {
+    all.push_back({"redis-keyspace", &address});
   }
   std::erase_if(all, [&settings](const Listening& one) {
     return one.address->empty() && one.address != &settings.peer;

@@ -43,6 +43,7 @@ struct Flags {
   std::optional<std::string> tls_auth_clients = {};
   std::optional<std::string> peer_tls = {};
   std::optional<std::string> redis_cluster_tls = {};
+  std::optional<std::string> redis_keyspace_tls = {};
   std::optional<std::int64_t> reactors = {};
   std::optional<std::string> requirepass = {};
   std::optional<std::string> requirepass_file = {};
@@ -81,7 +82,8 @@ struct Flags {
   std::optional<std::int64_t> store_backlog_mb = {};
   std::optional<std::string> store_flush_after = {};
   std::optional<std::string> store_collect_every = {};
-  std::optional<std::string> redis_cluster = {};  // NAME=HOST:PORT,…
+  std::optional<std::string> redis_keyspace = {};  // NAME=HOST:PORT,…
+  std::optional<std::string> redis_cluster = {};   // NAME=HOST:PORT,…
   std::optional<std::string> advertise_redis_cluster = {};
   std::optional<std::string> etcd = {};            // [NAME=]HOST:PORT,…
   std::optional<std::string> advertise_etcd = {};  // [NAME=]URL,…
@@ -114,6 +116,7 @@ struct TlsSettings {
   tls::PeerVerification client_verification = tls::PeerVerification::none;
   TlsMode peers = TlsMode::off;
   TlsMode redis_cluster = TlsMode::off;
+  TlsMode redis_keyspace = TlsMode::off;
   TlsMode etcd = TlsMode::off;
   std::string standby_ca_cert_file = {};  // empty: the link to the paired cluster is plaintext
   std::string lock_ca_cert_file = {};     // empty: the failover lock cannot use HTTPS
@@ -121,7 +124,7 @@ struct TlsSettings {
   // Whether a listener uses TLS.
   [[nodiscard]] bool is_enabled() const {
     return !redis.empty() || !http.empty() || peers != TlsMode::off ||
-           redis_cluster != TlsMode::off || etcd != TlsMode::off;
+           redis_cluster != TlsMode::off || redis_keyspace != TlsMode::off || etcd != TlsMode::off;
   }
 };
 
@@ -187,6 +190,7 @@ struct Settings {
   std::optional<base::Duration> dead_after;        // absent: the default
   std::map<std::string, std::string> redis_cluster;
   std::map<std::string, std::string> advertise_redis_cluster = {};
+  std::map<std::string, std::string> redis_keyspace = {};
   std::map<std::string, std::string> etcd = {};               // keyspace -> HOST:PORT
   std::map<std::string, std::string> advertise_etcd = {};     // keyspace -> URL
   std::optional<base::Duration> etcd_progress_interval = {};  // absent: the default

@@ -246,6 +246,12 @@ TEST(Flags, AClusterVersionWaitsForMinutesOrForEver) {
   EXPECT_NE(refusal({.redis_cluster = "s=here"}).find("HOST:PORT"), std::string::npos);
   EXPECT_EQ(resolve_flags({.redis_cluster = "s=127.0.0.1:1"})->redis_cluster.at("s"),
             "127.0.0.1:1");
+  EXPECT_NE(refusal({.redis_keyspace = "s=here"}).find("HOST:PORT"), std::string::npos);
+  EXPECT_NE(refusal({.redis_keyspace = "s=127.0.0.1:1,s=127.0.0.1:2"}).find("twice"),
+            std::string::npos);
+  EXPECT_EQ(
+      resolve_flags({.redis_keyspace = "s=127.0.0.1:1,t=127.0.0.1:2"})->redis_keyspace.at("t"),
+      "127.0.0.1:2");
   const auto advertising = [](const char* pairs) {
     return Flags{.redis_cluster = "s=127.0.0.1:1", .advertise_redis_cluster = pairs};
   };

@@ -264,6 +264,9 @@ class Listener final : public node::NodeListener {
                                         {"http with TLS", &addresses.http_tls}}) {
       where += address->empty() ? "" : fmt::format("{} {}, ", what, *address);
     }
+    for (const auto& [keyspace, address] : addresses.redis_keyspace) {
+      where += fmt::format("redis-keyspace {}={}, ", keyspace, address);
+    }
     for (const auto& [keyspace, address] : addresses.etcd) {
       where += fmt::format("etcd {}={}, ", keyspace, address);
     }
@@ -338,6 +341,7 @@ node::Options node_options(const RunOptions& options, Secrets secrets, const Mem
   out.raise_version_after = settings.raise_version_after;
   out.labels = settings.labels;
   out.redis_cluster = settings.redis_cluster;
+  out.redis_keyspace = settings.redis_keyspace;
   out.advertise_redis_cluster = settings.advertise_redis_cluster;
   out.etcd.listen = settings.etcd;
   out.etcd.advertise = settings.advertise_etcd;

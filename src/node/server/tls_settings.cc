@@ -69,12 +69,14 @@ base::Status resolve_peer_tls(const Flags& flags, TlsSettings& out) {
   return {};
 }
 
-// A keyspace has one Redis Cluster or etcd address. By default it serves the clients that the
+// A keyspace has one address of each kind. By default it serves the clients that the
 // ordinary addresses serve, so that closing the plaintext address leaves no other one open.
 base::Status resolve_keyspace_tls(const Flags& flags, Settings& out) {
   const char* const usual = out.tls.redis.empty() ? "off" : out.redis.empty() ? "on" : "both";
   OSTRAKA_ASSIGN(out.tls.redis_cluster,
                  parse_tls_mode("redis-cluster-tls", flags.redis_cluster_tls.value_or(usual)));
+  OSTRAKA_ASSIGN(out.tls.redis_keyspace,
+                 parse_tls_mode("redis-keyspace-tls", flags.redis_keyspace_tls.value_or(usual)));
   OSTRAKA_ASSIGN(out.tls.etcd, parse_tls_mode("etcd-tls", flags.etcd_tls.value_or(usual)));
   return {};
 }

@@ -342,6 +342,29 @@ Json warnings_about(const Json& nodes) {
   return warnings;
 }
 
+void add_addresses(const NodeFacts& facts, Json& out) {
+  out["redis"] = facts.redis_address;
+  out["http"] = facts.http_address;
+  if (!facts.redis_tls_address.empty()) {
+    out["redis_tls"] = facts.redis_tls_address;
+  }
+  if (!facts.http_tls_address.empty()) {
+    out["http_tls"] = facts.http_tls_address;
+  }
+  if (!facts.sentinel_announce.empty()) {
+    out["sentinel_announce"] = facts.sentinel_announce;
+  }
+  // One text, because cluster_status_json() drops nested values.
+  for (const auto& [keyspace, address] : facts.redis_keyspace_addresses) {
+    const std::string before = out.value("redis_keyspace", "");
+    out["redis_keyspace"] =
+        fmt::format("{}{}{}={}", before, before.empty() ? "" : ",", keyspace, address);
+  }
+  if (!facts.etcd_addresses.empty()) {
+    out["etcd"] = facts.etcd_addresses;
+  }
+}
+
 }  // namespace
 
 std::string role_text(const replica::Status& status) {
@@ -417,20 +440,7 @@ std::string local_status_json(const NodeFacts& facts) {
   if (!facts.waiting_for.empty()) {
     out["waiting_for"] = facts.waiting_for;
   }
-  out["redis"] = facts.redis_address;
-  out["http"] = facts.http_address;
-  if (!facts.redis_tls_address.empty()) {
-    out["redis_tls"] = facts.redis_tls_address;
-  }
-  if (!facts.http_tls_address.empty()) {
-    out["http_tls"] = facts.http_tls_address;
-  }
-  if (!facts.sentinel_announce.empty()) {
-    out["sentinel_announce"] = facts.sentinel_announce;
-  }
-  if (!facts.etcd_addresses.empty()) {
-    out["etcd"] = facts.etcd_addresses;
-  }
+  add_addresses(facts, out);
   out["disk_free_bytes"] = facts.free_disk_bytes;
   out["uptime_seconds"] = static_cast<std::uint64_t>(facts.uptime_seconds);
   return cluster::to_text(out);

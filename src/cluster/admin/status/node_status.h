@@ -41,6 +41,7 @@ struct NodeFacts {
   std::string http_tls_address;
   std::string sentinel_announce = {};                 // as node::Options::sentinel_announce
   std::map<std::string, std::string> etcd_addresses;  // by keyspace
+  std::map<std::string, std::string> redis_keyspace_addresses;  // likewise
   double uptime_seconds = 0;
   std::optional<replica::Status> replica;  // of the meta shard
   std::optional<ReplicaCounters> counts;   // of all current and former local replicas

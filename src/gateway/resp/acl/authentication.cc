@@ -19,7 +19,7 @@ namespace {
 void note(ServerContext& server, const ClientState& client, auth::AclLogEntry denial) {
   denial.context = client.transaction.active ? "multi" : "toplevel";
   denial.at = server.executor.now();
-  denial.client = describe_client(client, denial.at);
+  denial.client = describe_client(server, client, denial.at);
   server.acl_log.add(std::move(denial));
 }
 
@@ -165,11 +165,12 @@ bool may_read_all_keys(const ClientState& client) {
 std::string select_permission_error(ServerContext& server, const ClientState& client,
                                     std::uint32_t database) {
   const std::string number = std::to_string(database);
-  const bool is_selected = database == client.database.number;
+  // At a Redis Cluster address the number is always 0, whatever the keyspace.
+  const bool is_selected = server.options.cluster == nullptr && database == client.database.number;
   if (!client.user->has_all_databases) {
     const DatabaseChoice choice = is_selected
                                       ? DatabaseChoice(current_database(server, client.database))
-                                      : choose_database(server, number);
+                                      : find_database(server, database);
     if (!choice.has_value() || !may_use_database(server, *client.user, *choice)) {
       return deny(server, client,
                   {.any = true, .right = auth::Permission::database, .object = number});

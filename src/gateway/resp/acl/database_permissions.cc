@@ -57,6 +57,9 @@ bool may_use_database(const ServerContext& server, const auth::User& user,
   if (const std::optional<KeyspaceNames> names = server.info.names_of(database.keyspace)) {
     return auth::may_use_database(user, names->database, names->name);
   }
+  if (server.options.keyspace.has_value() && database.keyspace.is_none()) {
+    return true;  // nothing is selected, and the command fails with the reason
+  }
   // At a Redis Cluster address the number is always 0, whatever the keyspace.
   return server.options.cluster == nullptr ? auth::may_use_database(user, database.number, {})
                                            : user.has_all_databases;

@@ -38,7 +38,7 @@ std::string_view refusal_of_sync(const ServerContext& server, const ClientState&
     return "ERR one of databases 0 to 15 is cut into shards, and no node has all keys: use "
            "`ostraka export` or `ostraka backup`";
   }
-  if (server.options.cluster != nullptr || client.database.is_sharded()) {
+  if (server.options.serves_one_keyspace() || client.database.is_sharded()) {
     return "ERR a dump has databases 0 to 15 only: read a keyspace in shards with SCAN and DUMP";
   }
   if (server.dumps >= kDumpsMax) {

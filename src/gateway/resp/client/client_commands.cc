@@ -4,6 +4,7 @@
 #include "gateway/resp/blocking/blocked_command.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/local.h"
+#include "gateway/resp/database/keyspace_address.h"
 
 #include <fmt/format.h>
 
@@ -113,7 +114,8 @@ std::string unknown_client_type(base::ByteView name) {
   return fmt::format("ERR Unknown client type '{}'", name);
 }
 
-std::string describe_client(const ClientState& client, base::Instant now) {
+std::string describe_client(const ServerContext& server, const ClientState& client,
+                            base::Instant now) {
   const auto seconds = [now](base::Instant since) {
     return (now - since).as_milliseconds() / 1000;
   };
@@ -123,7 +125,7 @@ std::string describe_client(const ClientState& client, base::Instant now) {
       "id={} addr={} laddr={} fd=0 name={} age={} idle={} flags={} db={} sub={} psub={} "
       "ssub={} multi={}",
       client.id, client.address, client.local_address, client.name, seconds(client.connected_at),
-      seconds(client.last_active), flags_text(client), client.database.number,
+      seconds(client.last_active), flags_text(client), shown_database(server, client),
       client.subscriptions.of(codec::ChannelKind::channel).size(),
       client.subscriptions.of(codec::ChannelKind::pattern).size(),
       client.subscriptions.of(codec::ChannelKind::shard).size(), queued);
@@ -151,7 +153,8 @@ void answer_client_id(LocalContext& context, Arguments /*words*/, RespWriter& re
 }
 
 void answer_client_info(LocalContext& context, Arguments /*words*/, RespWriter& reply) {
-  reply.verbatim(describe_client(context.client, context.server.executor.now()) + "\n");
+  reply.verbatim(describe_client(context.server, context.client, context.server.executor.now()) +
+                 "\n");
 }
 
 void answer_client_list(LocalContext& context, Arguments args, RespWriter& reply) {
@@ -168,7 +171,7 @@ void answer_client_list(LocalContext& context, Arguments args, RespWriter& reply
         filter.type.value_or(type_of(client)) == type_of(client) &&
         (!filter.by_id || std::ranges::find(filter.ids, client.id) != filter.ids.end());
     if (wanted) {
-      lines += describe_client(client, now) + "\n";
+      lines += describe_client(context.server, client, now) + "\n";
     }
   });
   reply.verbatim(lines);

@@ -6,6 +6,7 @@
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/local.h"
 #include "gateway/resp/database/databases.h"
+#include "gateway/resp/database/keyspace_address.h"
 #include "gateway/resp/psync/followed_databases.h"
 #include "gateway/resp/pubsub/publishing.h"
 
@@ -161,6 +162,7 @@ void answer_reset(LocalContext& context, Arguments /*words*/, RespWriter& reply)
   end_tracking(context);
   context.server.monitors.remove(context.client);
   context.client.reset();
+  select_address_keyspace(context.server, context.client);
   become_default_user(context.server, context.client);
   RespWriter(reply.out(), context.client.protocol).simple("RESET");
 }

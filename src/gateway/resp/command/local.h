@@ -144,7 +144,8 @@ enum class ClientType : std::uint8_t { normal, pubsub, master, replica };
 [[nodiscard]] ClientType type_of(const ClientState& client);
 [[nodiscard]] std::optional<ClientType> client_type_named(base::ByteView name);
 [[nodiscard]] std::string unknown_client_type(base::ByteView name);
-[[nodiscard]] std::string describe_client(const ClientState& client, base::Instant now);
+[[nodiscard]] std::string describe_client(const ServerContext& server, const ClientState& client,
+                                          base::Instant now);
 // The server mode that HELLO and INFO report.
 [[nodiscard]] inline std::string_view mode_of(const Options& options) {
   return options.cluster == nullptr ? "standalone" : "cluster";

@@ -3,6 +3,7 @@
 #include "base/planted_bug.h"
 #include "gateway/resp/acl/authentication.h"
 #include "gateway/resp/connection/pause_check.h"
+#include "gateway/resp/database/keyspace_address.h"
 #include "gateway/resp/pubsub/publishing.h"
 
 #include <algorithm>
@@ -36,6 +37,7 @@ Connection::Connection(ServerContext& server, SlotPool& pool, ConnectionOwner& o
   client_.address = socket_.peer_address();
   client_.local_address = server_.address;
   become_default_user(server_, client_);
+  select_address_keyspace(server_, client_);
   client_.subscriptions.listener = &pushes_;
   client_.subscriptions.listener->uses_tls = socket_.uses_tls();
   client_.watcher = &pushes_;

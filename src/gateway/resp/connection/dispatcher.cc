@@ -12,6 +12,7 @@
 #include "gateway/resp/consistency/leaderless_commands.h"
 #include "gateway/resp/database/colocation.h"
 #include "gateway/resp/database/databases.h"
+#include "gateway/resp/database/keyspace_address.h"
 #include "gateway/resp/etcd/etcd_commands.h"
 #include "gateway/resp/pubsub/publishing.h"
 #include "gateway/resp/txn/interactive_commands.h"
@@ -115,6 +116,9 @@ void Dispatcher::dispatch(Arguments args) {
         nullptr,
         "TRYAGAIN this node was removed from the cluster: nothing was done, ask another node");
     return;
+  }
+  if (server_.options.keyspace.has_value()) {
+    follow_address_keyspace(server_, client_);
   }
   const CommandSpec* spec = look_up(args);
   if (spec == nullptr || (client_.open != nullptr && !interactive_txn_allows(*spec)) ||
@@ -255,7 +259,7 @@ bool Dispatcher::accepts(const CommandSpec& spec, Arguments args) {
     }
   }
   if (client_.database.is_suspended && needs_database(client_, spec)) [[unlikely]] {
-    pipeline_.reject(&spec, text::kNoDatabase);
+    pipeline_.reject(&spec, suspension_error(server_));
     return false;
   }
   const bool asking = std::exchange(client_.asking, false) || spec.id == CommandId::restore_asking;
@@ -320,7 +324,7 @@ bool Dispatcher::feed_monitors(const CommandSpec& spec, Arguments args) {
     server_.monitors.remove(client_);  // the client expects the reply, not a MONITOR line
   }
   const base::WallTime now = server_.executor.wall_now();
-  std::uint32_t database = client_.database.number;
+  std::uint32_t database = shown_database(server_, client_);
   if (spec.id == CommandId::exec && !client_.transaction.dirty) {
     for (const QueuedCommand& queued : client_.transaction.queue) {
       const std::vector<base::ByteView> queued_arguments(queued.args.begin(), queued.args.end());

@@ -100,7 +100,7 @@ std::string transaction_error(const ServerContext& server, const ClientState& cl
     if (keys.first == 0) {
       const bool is_first_sixteen =
           queued.id == CommandId::swapdb ||
-          (queued.id == CommandId::flushall && server.options.cluster == nullptr);
+          (queued.id == CommandId::flushall && !server.options.serves_one_keyspace());
       const SelectedDatabase all = is_first_sixteen ? SelectedDatabase() : database;
       if (all.is_sharded()) {
         return refuse_by_name(spec);

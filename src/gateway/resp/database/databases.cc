@@ -3,6 +3,7 @@
 #include "codec/resp/resp_number.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/consistency/leaderless_commands.h"
+#include "gateway/resp/database/keyspace_address.h"
 #include "gateway/resp/etcd/etcd_commands.h"
 
 #include <fmt/format.h>
@@ -10,6 +11,30 @@
 #include <limits>
 
 namespace ostraka::gateway::resp {
+namespace {
+
+// Scripts from a keyspace address carry a flag that older leaders reject.
+constexpr model::ClusterVersion kClusterVersionKeyspaceAddresses{6};
+
+// The keyspace may be in the part of the log that a restarted node has not applied yet.
+std::unexpected<std::string_view> not_found(const ServerContext& server, std::string_view error) {
+  const bool is_certain = server.router.knows_databases() && !server.info.is_catching_up();
+  return std::unexpected(is_certain ? error : text::kDatabaseEarly);
+}
+
+DatabaseChoice find_address_keyspace(const ServerContext& server) {
+  const std::optional<std::uint32_t> number = server.options.keyspace->database();
+  if (!number || !server.router.database(*number)) {
+    return not_found(server, server.options.keyspace->missing_error);
+  }
+  if (server.info.cluster_version() < kClusterVersionKeyspaceAddresses) {
+    return std::unexpected(
+        version_error(server, "ERR --redis-keyspace needs cluster version 6: upgrade every node"));
+  }
+  return find_database(server, *number);
+}
+
+}  // namespace
 
 DatabaseChoice choose_database(const ServerContext& server, base::ByteView word) {
   const auto number = codec::parse_resp_integer(word);
@@ -20,17 +45,21 @@ DatabaseChoice choose_database(const ServerContext& server, base::ByteView word)
     return *number == 0 ? DatabaseChoice(current_database(server, {}))
                         : std::unexpected(text::kNoSelect);
   }
+  if (server.options.keyspace.has_value()) {
+    return *number == 0 ? find_address_keyspace(server) : std::unexpected(text::kDatabase);
+  }
   if (*number < 0 || *number > std::numeric_limits<std::uint32_t>::max()) {
     return std::unexpected(text::kDatabase);
   }
-  const auto index = static_cast<std::uint32_t>(*number);
-  const auto database = server.router.database(index);
+  return find_database(server, static_cast<std::uint32_t>(*number));
+}
+
+DatabaseChoice find_database(const ServerContext& server, std::uint32_t number) {
+  const auto database = server.router.database(number);
   if (!database) {
-    // The keyspace may be in the part of the log that a restarted node has not applied yet.
-    const bool is_certain = server.router.knows_databases() && !server.info.is_catching_up();
-    return std::unexpected(is_certain ? text::kDatabase : text::kDatabaseEarly);
+    return not_found(server, text::kDatabase);
   }
-  return SelectedDatabase{.number = index,
+  return SelectedDatabase{.number = number,
                           .keyspace = database->keyspace,
                           .partition = database->partition,
                           .is_etcd = database->is_etcd};
@@ -47,7 +76,7 @@ std::string_view check_selects_of_transaction(const ServerContext& server, Clien
   for (const QueuedCommand& queued : client.transaction.queue) {
     if (queued.id != CommandId::select) {
       if (is_suspended && refusal.empty() && spec_of(queued.id).scope != Scope::local) {
-        refusal = text::kNoDatabase;
+        refusal = suspension_error(server);
       }
       continue;
     }

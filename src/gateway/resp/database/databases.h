@@ -15,6 +15,8 @@ namespace ostraka::gateway::resp {
 // The database that an argument names, or the error reply.
 using DatabaseChoice = std::expected<SelectedDatabase, std::string_view>;
 [[nodiscard]] DatabaseChoice choose_database(const ServerContext& server, base::ByteView word);
+// The database with this number, as an ordinary address counts them.
+[[nodiscard]] DatabaseChoice find_database(const ServerContext& server, std::uint32_t number);
 
 // The keyspace to which the database has migrated, or that of a Redis Cluster address. The
 // selection of a dropped keyspace is returned unchanged.

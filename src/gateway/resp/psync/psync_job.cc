@@ -29,6 +29,9 @@ std::string refusal_of_psync(ServerContext& server, const ClientState& client) {
   if (server.options.cluster != nullptr) {
     return refused("follow a node's --redis address, not its Redis Cluster address");
   }
+  if (server.options.keyspace.has_value()) {
+    return refused("follow a node's --redis address, not a --redis-keyspace address");
+  }
   if (server.options.changes == nullptr) {
     return refused("this server has no change streams");
   }

@@ -3,8 +3,11 @@
 #include "base/assert.h"
 #include "base/glob.h"
 #include "gateway/resp/cluster/cluster_view.h"
+#include "gateway/resp/options.h"
 
 #include <algorithm>
+#include <charconv>
+#include <system_error>
 
 namespace ostraka::gateway::resp {
 
@@ -73,6 +76,7 @@ void Channels::subscribe(ChannelKind kind, base::ByteView name, ChannelListener&
   ++local_subscriptions_;
   ask_to_unmute();  // EXEC may run a SUBSCRIBE that was queued before the node muted itself
   has_cluster_listeners_ = has_cluster_listeners_ || listener.cluster != nullptr;
+  has_keyspace_listeners_ = has_keyspace_listeners_ || listener.keyspace != nullptr;
   notify(kind, name, there);
 }
 
@@ -117,16 +121,39 @@ std::uint64_t Channels::deliver_to(const codec::PublishedMessage& message, const
 // through deliver_to_cluster(). Notifications of other databases reach clients of that address only
 // by an exact channel subscription.
 std::uint64_t Channels::deliver_locally(const codec::PublishedMessage& message) {
-  const base::ByteView database = has_cluster_listeners_ ? database_part_of(message) : "";
+  const base::ByteView database =
+      has_cluster_listeners_ || has_keyspace_listeners_ ? database_part_of(message) : "";
+  if (has_keyspace_listeners_ && !database.empty()) {
+    deliver_as_database_zero(message, database);
+  }
   return deliver_to(message, [database](const ChannelListener& listener, bool by_pattern) {
-    return listener.cluster == nullptr || database.empty() ||
-           (!by_pattern && !database.starts_with("0__"));
+    return database.empty() ||
+           (listener.keyspace == nullptr &&
+            (listener.cluster == nullptr || (!by_pattern && !database.starts_with("0__"))));
   });
+}
+
+// The clients of a keyspace address get the notifications of that keyspace only.
+void Channels::deliver_as_database_zero(const codec::PublishedMessage& message,
+                                        base::ByteView database) {
+  std::uint32_t number = 0;
+  const char* const end = database.data() + database.size();
+  const auto [rest, error] = std::from_chars(database.data(), end, number);
+  if (error != std::errc()) {
+    return;
+  }
+  std::string name(message.channel.data(), database.data());
+  name.append("0").append(rest, end);
+  deliver_to({.channel = name, .message = message.message},
+             [number](const ChannelListener& listener, bool /*by_pattern*/) {
+               return listener.keyspace != nullptr && listener.keyspace->database() == number;
+             });
 }
 
 void Channels::deliver_sentinel_event(const codec::PublishedMessage& message, bool uses_tls) {
   deliver_to(message, [uses_tls](const ChannelListener& listener, bool /*by_pattern*/) {
-    return listener.cluster == nullptr && listener.uses_tls == uses_tls;
+    return listener.cluster == nullptr && listener.keyspace == nullptr &&
+           listener.uses_tls == uses_tls;
   });
 }
 

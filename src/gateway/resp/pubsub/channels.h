@@ -26,6 +26,7 @@
 namespace ostraka::gateway::resp {
 
 class ClusterView;
+struct AddressKeyspace;
 
 // A message with its RESP encodings, each built on first use.
 class ChannelMessage {
@@ -54,6 +55,7 @@ class ChannelListener {
 
   // Set for a client of a Redis Cluster address, which gets different keyspace notifications.
   const ClusterView* cluster = nullptr;
+  const AddressKeyspace* keyspace = nullptr;  // likewise, for a keyspace address
   bool uses_tls = false;  // Sentinel names different ports to clients with and without TLS
 };
 
@@ -151,6 +153,7 @@ class Channels {
   template <class Wants>
   std::uint64_t deliver_to(const codec::PublishedMessage& message, const Wants& wants);
   [[nodiscard]] std::uint64_t deliver_locally(const codec::PublishedMessage& message);
+  void deliver_as_database_zero(const codec::PublishedMessage& message, base::ByteView database);
 
   std::array<Names, codec::kChannelKinds> names_;
   std::map<model::NodeId, RemoteSubscribers> remote_;
@@ -159,6 +162,7 @@ class Channels {
   std::uint64_t key_events_ = 0;  // the time of the change in ms, above the 16 setting bits
   ChannelPeers* peers_ = nullptr;
   bool has_cluster_listeners_ = false;
+  bool has_keyspace_listeners_ = false;
   bool is_muted_ = false;
   std::size_t local_subscriptions_ = 0;
 };

@@ -77,6 +77,8 @@ void answer_subscribe(LocalContext& context, Arguments args, RespWriter& reply) 
   const Family& family = family_of(args[0]);
   Subscriptions& subscriptions = context.client.subscriptions;
   subscriptions.listener->cluster = context.server.options.cluster;
+  const std::optional<AddressKeyspace>& keyspace = context.server.options.keyspace;
+  subscriptions.listener->keyspace = keyspace.has_value() ? &*keyspace : nullptr;
   const ConnectionLimits& limits = context.server.options.connection;
   for (const base::ByteView name : args.subspan(1)) {
     if (!subscriptions.of(family.kind).contains(name)) {

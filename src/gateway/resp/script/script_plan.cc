@@ -177,6 +177,7 @@ bool add_step(const EncodeContext& context, ScriptStep step, base::ByteView key,
   step.database = database_of(context);
   ScriptRequest request{.protocol = context.protocol,
                         .has_one_database = context.server.options.cluster != nullptr,
+                        .is_from_keyspace_address = context.server.options.keyspace.has_value(),
                         .permissions = permissions,
                         .once = once};
   request.steps.push_back(std::move(step));

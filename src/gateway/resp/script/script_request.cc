@@ -11,8 +11,10 @@ constexpr std::uint8_t kResp3 = 1;
 constexpr std::uint8_t kOneDatabase = 2;
 constexpr std::uint8_t kTransaction = 4;
 constexpr std::uint8_t kPermissions = 8;
-constexpr std::uint8_t kOnce = 16;  // since cluster version 5
-constexpr std::uint8_t kRequestFlags = kResp3 | kOneDatabase | kTransaction | kPermissions | kOnce;
+constexpr std::uint8_t kOnce = 16;             // since cluster version 5
+constexpr std::uint8_t kKeyspaceAddress = 32;  // since cluster version 6
+constexpr std::uint8_t kRequestFlags =
+    kResp3 | kOneDatabase | kTransaction | kPermissions | kOnce | kKeyspaceAddress;
 constexpr std::uint8_t kScript = 1;
 constexpr std::uint8_t kReadOnly = 2;
 constexpr std::uint8_t kFunction = 4;
@@ -109,6 +111,7 @@ std::string encode_script_request(const ScriptRequest& request) {
   const bool is_resp3 = request.protocol == codec::RespProtocol::resp3;
   out.u8(static_cast<std::uint8_t>(
       (is_resp3 ? kResp3 : 0) | (request.has_one_database ? kOneDatabase : 0) |
+      (request.is_from_keyspace_address ? kKeyspaceAddress : 0) |
       (request.is_transaction ? kTransaction : 0) |
       (request.permissions.empty() ? 0 : kPermissions) | (request.once.has_value() ? kOnce : 0)));
   if (!request.permissions.empty()) {
@@ -141,6 +144,7 @@ base::Result<ScriptRequest> decode_script_request(base::ByteView encoded) {
   request.protocol =
       (flags & kResp3) != 0 ? codec::RespProtocol::resp3 : codec::RespProtocol::resp2;
   request.has_one_database = (flags & kOneDatabase) != 0;
+  request.is_from_keyspace_address = (flags & kKeyspaceAddress) != 0;
   request.is_transaction = (flags & kTransaction) != 0;
   if ((flags & kPermissions) != 0) {
     request.permissions = in.bytes();

@@ -50,6 +50,8 @@ struct IdempotencyKey {
 struct ScriptRequest {
   codec::RespProtocol protocol = codec::RespProtocol::resp2;
   bool has_one_database = false;  // a Redis Cluster address: SELECT is not allowed
+  // A keyspace address: the database of the steps is the only one, and is known as 0.
+  bool is_from_keyspace_address = false;
   // If true, the answer has the format of script_answer.h; otherwise it is the reply itself.
   bool is_transaction = false;
   // The permissions of the client's user (permissions_of()), which apply to the commands that

@@ -46,6 +46,15 @@ bool quotes_cross_database_command(base::ByteView text) {
   return false;
 }
 
+std::optional<AddressKeyspace> address_keyspace_of(const ScriptRequest& request) {
+  if (!request.is_from_keyspace_address || request.steps.empty()) {
+    return std::nullopt;
+  }
+  return AddressKeyspace{
+      .database = [number = request.steps.front().database.number] { return number; },
+      .missing_error = "ERR the keyspace of this address does not exist"};
+}
+
 // The router that a script's commands see. It supplies the time and metadata, but runs no calls.
 class TimeOfState final : public router::Router {
  public:
@@ -149,6 +158,7 @@ class ScriptRunner::Run final : public port::ScriptRun {
       return true;
     }
     shared_.time.has_one_database = request_->has_one_database;
+    shared_.server.options.keyspace = address_keyspace_of(*request_);
     if (!has_begun_ && !are_watched_keys_unchanged()) {
       return !client_.is_waiting();
     }

@@ -80,6 +80,7 @@ class ScriptedTransaction {
     const std::string permissions = script_permissions(job->server, job->client.user.get());
     ScriptRequest request{.protocol = job->client.protocol,
                           .has_one_database = job->server.options.cluster != nullptr,
+                          .is_from_keyspace_address = job->server.options.keyspace.has_value(),
                           .is_transaction = true,
                           .permissions = permissions};
     for (const WatchedKey& watched : txn_.watched) {

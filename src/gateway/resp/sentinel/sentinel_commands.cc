@@ -125,6 +125,8 @@ void answer_sentinel(LocalContext& context, Arguments args, codec::RespWriter& r
   if (options.sentinel == nullptr) {
     reply.error(options.cluster != nullptr
                     ? "ERR use a node's --redis address, not its Redis Cluster address"
+                : options.keyspace.has_value()
+                    ? "ERR use a node's --redis address, not a --redis-keyspace address"
                     : "ERR Sentinel support is off: start the nodes with --sentinel-name");
     return;
   }

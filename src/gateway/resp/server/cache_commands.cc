@@ -3,6 +3,7 @@
 #include "codec/command/cache_text.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/database/databases.h"
+#include "gateway/resp/database/keyspace_address.h"
 
 #include <cstdint>
 #include <utility>
@@ -102,7 +103,7 @@ JobTask<> run_config_set(JobContext* job, Arguments args) {
     }
   }
   if (job->client.database.is_suspended) {
-    co_return reject(text::kNoDatabase);
+    co_return reject(suspension_error(job->server));
   }
   port::Completion<base::Status> changed;
   job->server.options.caches->change(selected_keyspace(job->server, job->client), values.bytes,

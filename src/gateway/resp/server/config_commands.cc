@@ -129,7 +129,9 @@ constexpr Setting kSettings[] = {
     // Each shard serves requests regardless of the others.
     {"cluster-require-full-coverage", [](const ServerContext&) { return std::string("no"); },
      nullptr},
-    {"databases", [](const ServerContext&) { return number(kDatabases); }, nullptr},
+    {"databases",
+     [](const ServerContext& s) { return number(s.options.keyspace.has_value() ? 1 : kDatabases); },
+     nullptr},
     encoding_limits<&EncodingLimits::hash_entries>("hash-max-listpack-entries"),
     encoding_limits<&EncodingLimits::hash_value>("hash-max-listpack-value"),
     encoding_limits<&EncodingLimits::hash_entries>("hash-max-ziplist-entries"),

@@ -208,7 +208,11 @@ void write_keyspace(const InfoInput& in, Out out) {
   if (in.server.options.cluster != nullptr) {
     return;  // a cluster address has no numbered databases
   }
-  const std::vector<DatabaseFacts> databases = in.server.info.databases();
+  std::vector<DatabaseFacts> databases = in.server.info.databases();
+  if (const auto& keyspace = in.server.options.keyspace; keyspace.has_value()) {
+    const std::size_t number = keyspace->database().value_or(kDatabases);
+    databases = {number < databases.size() ? databases[number] : DatabaseFacts()};
+  }
   for (std::size_t i = 0; i < databases.size(); ++i) {
     const DatabaseFacts& database = databases[i];
     if (database.keys > 0) {

@@ -113,6 +113,7 @@ void Encryption::open(std::size_t client_bytes) {
     for_clients_ = for_clients(TlsMode::on, client_verification);
   }
   for_redis_cluster_ = for_clients(settings_.redis_cluster, client_verification);
+  for_redis_keyspace_ = for_clients(settings_.redis_keyspace, client_verification);
   tls::NetworkOptions with_http2 = client_verification;
   with_http2.application_protocols = {"h2", "http/1.1"};  // gRPC clients insist on ALPN
   for_etcd_ = for_clients(settings_.etcd, with_http2);
@@ -135,6 +136,7 @@ void Encryption::add_networks(node::Environment& environment) const {
   environment.secure_network = for_clients_.get();
   environment.peer_network = for_peers_ == nullptr ? &reactors_.network() : for_peers_.get();
   environment.redis_cluster_network = for_redis_cluster_.get();
+  environment.redis_keyspace_network = for_redis_keyspace_.get();
   environment.etcd_network = for_etcd_.get();
   environment.standby_network = for_standby_.get();
   environment.lock_network = for_lock_.get();

@@ -55,6 +55,7 @@ class Encryption {
   tls::Credentials lock_credentials_;
   std::unique_ptr<port::Network> for_clients_;
   std::unique_ptr<port::Network> for_redis_cluster_;
+  std::unique_ptr<port::Network> for_redis_keyspace_;
   std::unique_ptr<port::Network> for_etcd_;
   std::unique_ptr<port::Network> for_peers_;
   std::unique_ptr<port::Network> for_standby_;

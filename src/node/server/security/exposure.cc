@@ -49,6 +49,10 @@ std::vector<ExposedAddress> exposed_addresses(const Settings& settings) {
     add(Service::redis, "redis-cluster", address,
         checks_clients && tls.redis_cluster == TlsMode::on);
   }
+  for (const auto& [keyspace, address] : settings.redis_keyspace) {
+    add(Service::redis, "redis-keyspace", address,
+        checks_clients && tls.redis_keyspace == TlsMode::on);
+  }
   for (const auto& [keyspace, address] : settings.etcd) {
     add(Service::etcd, "etcd", address, checks_clients && tls.etcd == TlsMode::on);
   }

@@ -89,6 +89,18 @@ TEST(Exposure, ClientCertificatesProtectAClusterAddressOnlyWithoutPlaintext) {
   EXPECT_THAT(verdict(flags, kOpen), is_refused_as_open());
 }
 
+TEST(Exposure, ClientCertificatesProtectAKeyspaceAddressOnlyWithoutPlaintext) {
+  Flags flags{.redis = "off",
+              .redis_tls = kEverywhere,
+              .tls_cert_file = "c",
+              .tls_key_file = "k",
+              .tls_ca_cert_file = "a",
+              .redis_keyspace = "s=0.0.0.0:6380"};
+  EXPECT_THAT(verdict(flags, kOpen), is_warned_as_open());
+  flags.redis_keyspace_tls = "both";
+  EXPECT_THAT(verdict(flags, kOpen), is_refused_as_open());
+}
+
 TEST(Exposure, AnUnknownCommandIsNamed) {
   EXPECT_THAT(verdict({}, "user default on >p +@all -flushal"),
               AllOf(StartsWith("warning"), HasSubstr("-flushal")));

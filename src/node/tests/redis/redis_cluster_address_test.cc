@@ -77,6 +77,23 @@ TEST_F(ClusterAddresses, EachEventOfAShardedDatabaseZeroComesOnce) {
   expect_each_expiry_once("0");
 }
 
+TEST_F(ClusterAddresses, AChangeStreamNeedsThePermissionForItsOwnKeyspace) {
+  begin("sessions");
+  create(kSessions);
+  ASSERT_EQ(say(connect(0), "ACL SETUSER app on >p ~* +@all keyspace=sessions"), "OK");
+  for (const std::string name : {"0", "sessions"}) {
+    ASSERT_THAT(post(0, "keyspace/alter", R"({"changes_ms":60000,"name":")" + name + R"("})"),
+                HasSubstr(" 200 "));
+  }
+  wait(Duration::seconds(3));
+  ASSERT_EQ(say(0, "AUTH app p"), "OK");
+  const auto read = [this](const std::string& name) {
+    return pipeline(0, {"ASKING", "XRANGE ostraka:changes:" + name + " - +"}).back();
+  };
+  EXPECT_THAT(read("0"), HasSubstr("NOPERM"));
+  EXPECT_EQ(read("sessions"), "");
+}
+
 TEST_F(ClusterAddresses, ADeadNodeIsShownAsFailedAndARemovedOneNotAtAll) {
   begin("sessions");
   create(kSessions);

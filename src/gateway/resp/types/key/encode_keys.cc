@@ -305,7 +305,7 @@ bool encode_flush(const EncodeContext& context, Arguments args, Plan& plan) {
     return plan.fail(text::kSyntax);
   }
   std::vector<model::KeyspaceId> keyspaces;
-  if (context.command == CommandId::flushdb || context.server.options.cluster != nullptr) {
+  if (context.command == CommandId::flushdb || context.server.options.serves_one_keyspace()) {
     keyspaces.push_back(context.keyspace);
   } else {
     for (std::uint32_t database = 0; database < kDatabases; ++database) {
