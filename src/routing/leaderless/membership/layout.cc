@@ -109,9 +109,9 @@ PartitionTable next_owners(const Layout& planned, const RingShape& planned_befor
 
 void owners_layout(wire::Io& io, Layout& m) {
   io.list(m.now.owners, wire::kVarint);
-  bool is_changing = !io.is_decoding() && m.is_changing();
-  io.u8(is_changing);
-  if (is_changing) {
+  bool differs = m.now.owners != m.next.owners;
+  io.u8(differs);
+  if (differs) {
     io.list(m.next.owners, wire::kVarint);
   } else if (io.is_decoding()) {
     m.next.owners = m.now.owners;
