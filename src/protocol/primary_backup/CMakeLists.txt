@@ -9,6 +9,7 @@ ostraka_module(
           step_flow.cc
           step_primary.cc
           step_reads.cc
+          step_rules.cc
           step_failover.cc
   HEADERS primary_backup.h invariants.h probe.h state.h types.h
   DEPS base model protocol/core

@@ -1,5 +1,7 @@
 #include "protocol/primary_backup/invariants.h"
 
+#include "model/wanted_rules.h"
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -36,12 +38,21 @@ void Invariants::observe_wiped(model::NodeId node) {
 }
 
 void Invariants::observe_primary_config(const model::PrimaryConfig& primary_config) {
+  if (model::is_offer(primary_config)) {
+    return;
+  }
   if (primary_backup_.try_emplace(primary_config.epoch, primary_config.primary).first->second !=
       primary_config.primary) {
     violated(fmt::format("A1: epoch {} is given twice", primary_config.epoch.value()));
   }
   if (newest_ && primary_config.serial <= newest_->serial) {
     return;
+  }
+  if (newest_ && primary_config.serial == newest_->serial + 1 &&
+      model::is_stronger(primary_config.rules, newest_->rules, newest_->members.voters.size()) &&
+      primary_config.backups.size() < primary_config.backups_wanted()) {
+    violated(fmt::format("A6: appointment {} has stronger rules, but not their backups",
+                         primary_config.serial));
   }
   newest_ = primary_config;
   for (auto& [id, node] : nodes_) {
@@ -86,8 +97,11 @@ void Invariants::observe_state(model::NodeId node, const ProtocolStatus& status,
   } else {
     end_lease(node);
   }
-  const bool may_be_ahead =
-      !newest_ || model::has_mode(newest_->rules, model::BackupMode::performance);
+  // After performance mode, a replica may still hold lost writes, but the primary does not.
+  const bool may_be_ahead = !newest_ ||
+                            model::has_mode(newest_->rules, model::BackupMode::performance) ||
+                            (!newest_->ends_of.is_none() &&
+                             (status.role != Role::leader || status.term != newest_->epoch));
   note_stable(node, may_be_ahead ? status.stable : status.commit);
 }
 

@@ -7,6 +7,7 @@
 //   A3  each node that the newest configuration names has all stable entries on its disk
 //   A4  in protection mode there are as many such nodes as the keyspace requires
 //   A5  the node that begins the newest epoch has all stable entries
+//   A6  stronger rules are recorded together with the backups that they require
 //
 // Reads and leases are checked as for all engines (C1, T1), against the stable index.
 // Threads: none.

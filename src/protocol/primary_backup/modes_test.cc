@@ -213,6 +213,128 @@ TEST_F(Modes, TwoThatHaveLostEachOtherDoNotDeposeEachOtherAllTheTime) {
   EXPECT_TRUE(writes(cluster_->leader()));
 }
 
+class Rules : public Modes {
+ protected:
+  const model::Replication& recorded() { return cluster_->primary_config().rules; }
+  bool changes_to(std::uint32_t primary, const model::Replication& rules) {
+    cluster_->want_rules(primary, rules);
+    return run_until([&] { return recorded() == rules; });
+  }
+};
+
+TEST_F(Rules, StrongerRulesWaitForTheirBackupWhileTheShardServes) {
+  for (const model::Replication& weak : {availability(300), kPerformance}) {
+    start(weak, 2);
+    cluster_->crash(2);
+    run(1000);
+    cluster_->want_rules(1, protection());
+    run(2000);
+    ASSERT_TRUE(writes(1));
+    EXPECT_EQ(recorded(), weak);
+    const model::LogIndex acknowledged = status(1).commit;
+    cluster_->restart(2);
+    ASSERT_TRUE(run_until([&] { return recorded() == protection(); }));
+    cluster_->crash(1);
+    EXPECT_GE(status(2).durable_index, acknowledged);
+    EXPECT_TRUE(run_until([&] { return cluster_->leader() == 2; }));
+    EXPECT_EQ(cluster_->violation().value_or(""), "");
+  }
+}
+
+TEST_F(Rules, WeakerRulesAreFollowedOnlyOnceTheyAreRecorded) {
+  start(protection(), 2);
+  cluster_->crash(2);
+  cluster_->set_directory(false);
+  cluster_->want_rules(1, kPerformance);
+  EXPECT_FALSE(writes(1));
+  run(1000);
+  EXPECT_FALSE(writes(1));
+  cluster_->set_directory(true);
+  run(1000);
+  EXPECT_EQ(recorded(), kPerformance);
+  EXPECT_TRUE(writes(1));
+}
+
+TEST_F(Rules, TheNumberOfSynchronousBackupsRisesAndFalls) {
+  start(protection(1), 3);
+  ASSERT_TRUE(changes_to(1, protection(2)));
+  EXPECT_EQ(named(), (Nodes{1, 2, 3}));
+  cluster_->crash(2);
+  run(1000);
+  ASSERT_FALSE(writes(1));
+  ASSERT_TRUE(changes_to(1, protection(1)));
+  EXPECT_EQ(named(), (Nodes{1, 3}));
+  run(200);
+  EXPECT_TRUE(writes(1));
+}
+
+TEST_F(Rules, ARequestForWithdrawnRulesIsNotRecorded) {
+  start(protection(), 2);
+  cluster_->set_directory(false);
+  cluster_->want_rules(1, kPerformance);
+  cluster_->want_rules(1, protection());
+  const std::uint64_t serial = cluster_->primary_config().serial;
+  cluster_->set_directory(true);
+  ASSERT_TRUE(run_until([&] { return cluster_->primary_config().serial > serial; }));
+  EXPECT_EQ(recorded(), protection());
+  run(200);
+  EXPECT_TRUE(changes_to(1, availability(300))) << "the old request has ended";
+}
+
+TEST_F(Rules, AReplicaWithLostWritesIsFoundAfterPerformanceModeHasEnded) {
+  start(kPerformance, 3);
+  run(100);
+  isolate(1);
+  ASSERT_TRUE(writes(1));
+  cluster_->crash(1);
+  cluster_->heal();
+  run(1500);
+  ASSERT_TRUE(changes_to(2, protection(1)));
+  run(200);
+  cluster_->transfer(2, 3);
+  run(500);
+  ASSERT_EQ(cluster_->leader(), 3U);
+  cluster_->restart(1);
+  run(1000);
+  EXPECT_EQ(cluster_->counters().diverged, 1U);
+  run(2000);
+  EXPECT_EQ(cluster_->node_of(1).state_hash, cluster_->node_of(2).state_hash);
+}
+
+TEST_F(Rules, AWriteThatWasNeverAcknowledgedIsNotReportedAsLost) {
+  start(kPerformance, 3);
+  ASSERT_TRUE(changes_to(1, availability(300)));
+  run(200);
+  isolate(1);
+  ASSERT_FALSE(writes(1));
+  cluster_->crash(1);
+  cluster_->heal();
+  run(2000);
+  ASSERT_TRUE(changes_to(2, kPerformance));
+  run(200);
+  cluster_->restart(1);
+  run(2000);
+  EXPECT_EQ(cluster_->counters().diverged, 0U);
+  EXPECT_EQ(named(), (Nodes{2, 3, 1}));
+}
+
+TEST_F(Rules, EpochsBeforePerformanceModeLostNothing) {
+  start(availability(300), 3);
+  run(100);
+  cluster_->compact(3, 0);
+  cluster_->crash(3);
+  run(1000);
+  cluster_->transfer(1, 2);
+  run(500);
+  ASSERT_TRUE(writes(2));
+  cluster_->compact(2, 0);
+  ASSERT_TRUE(changes_to(2, kPerformance));
+  cluster_->restart(3);
+  run(2000);
+  EXPECT_EQ(cluster_->counters().diverged, 0U);
+  EXPECT_EQ(named(), (Nodes{2, 1, 3}));
+}
+
 TEST_F(Modes, PerformanceAnswersAheadAndFindsOutWhatWasLost) {
   start(kPerformance, 3);
   run(100);
@@ -293,7 +415,7 @@ TEST_F(Modes, PerformanceInheritsNoEpochEndsFromAPrimaryThatNeverRecordedItsOwn)
 
 TEST_F(Modes, EntriesGoAlongTheChainAndTheTailCommitsFirst) {
   start(kChain, 3);
-  cluster_->enable_log();
+
   cluster_->hold(3, 1, static_cast<std::uint8_t>(MessageKind::append_ack));
   cluster_->hold(3, 1, static_cast<std::uint8_t>(MessageKind::heartbeat_ack));
   const model::LogIndex index = propose(1).index;

@@ -20,6 +20,8 @@
 // - The meta shard is unavailable: reads and writes continue, but configuration changes wait.
 // - Failover in performance mode: writes that were not stable may be lost. A replica that applied
 //   them has diverged and is replaced (ProtocolStatus::diverged_after).
+// - The primary fails while the rules change: the recorded rules hold, and the next primary starts
+//   the change again (step_rules.cc).
 //
 // Threads: none. Owns the log's metadata, but no payloads. Errors: failed requests are reported in
 // Effects::failed; an invalid message only sets Effects::message_refused.
@@ -97,6 +99,9 @@ class PrimaryBackup final : public Protocol {
     return known_ != nullptr && known_->rules.kind == model::ReplicationKind::chain;
   }
   [[nodiscard]] model::LogIndex durable() const { return durability_.log.index(); }
+  [[nodiscard]] bool is_hard_state_durable() const {
+    return durability_.writes.is_durable(durability_.hard_state);
+  }
 
   // step_failover.cc
   void on(const PrimaryConfigKnown& event);
@@ -122,8 +127,9 @@ class PrimaryBackup final : public Protocol {
   void take_peers();
   void settle_change();
   void reconsider();
-  void choose_joiners(const model::Configuration& members);
-  [[nodiscard]] std::vector<model::NodeId> next_backups(const model::Configuration& members) const;
+  void choose_joiners(const model::Configuration& members, std::size_t wanted);
+  [[nodiscard]] std::vector<model::NodeId> next_backups(const model::Configuration& members,
+                                                        std::size_t wanted) const;
   [[nodiscard]] bool is_ready_for(const model::Configuration& members,
                                   const std::vector<model::NodeId>& backups) const;
   [[nodiscard]] bool is_absent(const Peer& peer) const;
@@ -137,6 +143,14 @@ class PrimaryBackup final : public Protocol {
   void request_config(model::PrimaryConfig next);
   [[nodiscard]] Peer* find(model::NodeId id);
   [[nodiscard]] const Peer* find(model::NodeId id) const;
+
+  // step_rules.cc
+  void take_wanted_rules(const model::Replication& wanted);
+  [[nodiscard]] const model::Replication& wanted_rules() const;
+  [[nodiscard]] bool wants_stronger_rules() const;
+  void hold_commits(bool is_preparing);
+  [[nodiscard]] bool is_ready_for_stronger_rules(const std::vector<model::NodeId>& backups) const;
+  [[nodiscard]] bool commits_early() const;
 
   // step_primary.cc
   void on(const Propose& event);
@@ -196,6 +210,7 @@ class PrimaryBackup final : public Protocol {
   Effects* out_ = nullptr;  // during a step only
 
   // second_term: the last epoch in which this node acknowledged writes before its backups had them.
+  // None once its shard has left performance mode under this node.
   HardState hard_;
   Log log_;
   Durability durability_;

@@ -1,5 +1,6 @@
 // The tests common to all engines: the conformance suite, random schedules and planted bugs.
 // OSTRAKA_SEEDS=N runs more schedules; OSTRAKA_SEED=N prints one.
+#include "base/planted_bug.h"
 #include "protocol/primary_backup/probe.h"
 #include "protocol/primary_backup/testing/rules.h"
 #include "protocol/testing/conformance.h"
@@ -50,6 +51,34 @@ INSTANTIATE_TEST_SUITE_P(PrimaryBackup, Schedules,
                                            Kind{"performance", kPerformance},
                                            Kind{"chain", kChain}),
                          [](const auto& tested) { return std::string(tested.param.name); });
+
+// Stops at the first violation.
+testing::RunResult runs_with_changing_rules(std::uint64_t seeds) {
+  testing::RunResult sum;
+  for (std::uint64_t seed = testing::kFirstRulesSeed;
+       seed < testing::kFirstRulesSeed + seeds && !sum.violation; ++seed) {
+    const testing::RunResult run =
+        testing::random_run(probe(seed % 2 == 0 ? kPerformance : protection(1)), seed,
+                            seed == testing::wanted_number("OSTRAKA_SEED"));
+    sum.counters += run.counters;
+    if (run.violation) {
+      sum.violation = "seed " + std::to_string(seed) + ": " + *run.violation;
+    }
+  }
+  return sum;
+}
+
+TEST(ChangingRules, KeepTheInvariantsAndEndInProgress) {
+  const testing::RunResult sum = runs_with_changing_rules(
+      testing::wanted_number("OSTRAKA_SEEDS").value_or(base::testing::seeds_tried(300, 30)));
+  ASSERT_EQ(sum.violation.value_or(""), "");
+  EXPECT_GT(sum.counters.diverged, 0U);
+}
+
+TEST(ChangingRules, RecordingThemEarlyIsCaught) {
+  const base::PlantBug bug(base::PlantedBug::appointed_rules_recorded_early);
+  EXPECT_TRUE(runs_with_changing_rules(30).violation.has_value());
+}
 
 TEST(PrimaryBackupConformance, HoldsWhereItsPromisesApply) {
   struct Conforming {

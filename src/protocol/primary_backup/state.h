@@ -104,6 +104,9 @@ struct Leading {
   base::Instant direct_until;    // bypass the chain until then, after a message loss
   // Performance mode: entries that are committed only once they are stable.
   Ring<model::LogIndex> commit_barriers;
+  model::LogIndex early_after;  // nothing is committed early until this entry is stable
+  bool holds_commits = false;   // the shard is leaving performance mode
+  std::optional<model::Replication> wanted_rules;  // those of the keyspace, once they are offered
 };
 
 // A backup's state for one epoch.

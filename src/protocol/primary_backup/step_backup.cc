@@ -28,13 +28,20 @@ void PrimaryBackup::note_primary_contact(const Message& message) {
     following_.matches_primary = true;
     return;
   }
-  if (known_ == nullptr || known_->ends_of != hard_.term) {
+  if (known_ == nullptr || (acks_before_commit() ? known_->ends_of : known_->epoch) != hard_.term) {
+    return;
+  }
+  // The shard has left performance mode. Only epochs before `ends_of` have lost anything.
+  if (!acks_before_commit() &&
+      (known_->names(self_) || log_.term_at(acknowledged) >= known_->ends_of)) {
+    following_.matches_primary = true;
     return;
   }
   const model::LogIndex kept = kept_by_primary(acknowledged);
   following_.matches_primary = kept == acknowledged;
   // Until the epoch has a stable entry, another primary with a longer log may still take over.
-  if (kept != acknowledged && (message.flags & kFlagEpochStable) != 0 && !known_->names(self_)) {
+  const bool is_final = !acks_before_commit() || (message.flags & kFlagEpochStable) != 0;
+  if (kept != acknowledged && is_final && !known_->names(self_)) {
     facts_.diverged_after = kept;
   }
 }
@@ -48,8 +55,7 @@ void PrimaryBackup::compare_as_outsider() {
                          find_member(members.learners, self_) != nullptr;
   // If the configuration is older than this log, its epoch ends say nothing about the log.
   const bool is_covered = log_.term_at(log_.last()) < known_->ends_of;
-  if (!acks_before_commit() || is_member || !is_covered || following_.matches_primary ||
-      installing_) {
+  if (is_member || !is_covered || following_.matches_primary || installing_) {
     return;
   }
   const model::LogIndex acknowledged = acknowledged_index();

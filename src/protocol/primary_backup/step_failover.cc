@@ -6,6 +6,7 @@
 // repeated. In a transfer the old primary stops leading before it requests the target's epoch, so
 // the target need not wait for the promise.
 #include "base/planted_bug.h"
+#include "model/wanted_rules.h"
 #include "protocol/core/membership.h"
 #include "protocol/primary_backup/primary_backup.h"
 
@@ -36,6 +37,10 @@ model::PrimaryConfig next_epoch_of(const model::PrimaryConfig& now, model::NodeI
 
 void PrimaryBackup::on(const PrimaryConfigKnown& event) {
   const std::shared_ptr<const model::PrimaryConfig>& update = event.primary_config;
+  if (model::is_offer(*update)) {
+    take_wanted_rules(update->rules);
+    return;
+  }
   if (facts_.log_lost || (known_ != nullptr && update->serial <= known_->serial)) {
     return;
   }
@@ -45,6 +50,9 @@ void PrimaryBackup::on(const PrimaryConfigKnown& event) {
   }
   if (known_ == nullptr || known_->members != update->members) {
     out_->configuration = {update, &update->members};
+  }
+  if (leads_ && !acks_before_commit()) {
+    leading_.early_after = log_.last();  // these entries have no commit barriers
   }
   known_ = update;
   asked_.reset();
@@ -193,6 +201,7 @@ void PrimaryBackup::begin_leading() {
   leads_ = true;
   leading_.since = now_;
   leading_.first_of_epoch = log_.last().next();
+  leading_.early_after = leading_.first_of_epoch;
   // In performance mode, entries applied in an earlier epoch need not be stable, so unstable bytes
   // may be counted from the start of the log.
   stable_ = acks_before_commit() ? stable_ : commit_;

@@ -141,9 +141,8 @@ void PrimaryBackup::send_along_chain() {
 
 // A peer that no acknowledgement waits for gets entries in larger batches.
 bool PrimaryBackup::may_wait(const Peer& peer) {
-  const bool is_awaited =
-      (peer.is_in_sync || peer.joining_since) &&
-      (!acks_before_commit() || !is_settled() || !leading_.commit_barriers.empty());
+  const bool is_awaited = (peer.is_in_sync || peer.joining_since) &&
+                          (!commits_early() || !leading_.commit_barriers.empty());
   // A higher value takes less from a primary that shares disks or CPUs with its backups, but a
   // failover loses more writes.
   constexpr int kIntervalsAhead = 3;

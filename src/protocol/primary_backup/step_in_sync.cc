@@ -153,8 +153,7 @@ bool PrimaryBackup::has_caught_up(const Peer& peer) const {
 }
 
 // Under load a peer catches up only if commits wait for it, so they do for a limited time.
-void PrimaryBackup::choose_joiners(const model::Configuration& members) {
-  const std::size_t wanted = model::backups_wanted(known_->rules, members.voters.size());
+void PrimaryBackup::choose_joiners(const model::Configuration& members, std::size_t wanted) {
   const auto can_serve = [&](const Peer& peer) {
     return is_voter(members, peer.id) && !is_failing(peer);
   };
@@ -190,8 +189,8 @@ void PrimaryBackup::choose_joiners(const model::Configuration& members) {
 }
 
 // Remaining backups keep their order and new backups go last: a chain grows at its tail.
-std::vector<model::NodeId> PrimaryBackup::next_backups(const model::Configuration& members) const {
-  const std::size_t wanted = model::backups_wanted(known_->rules, members.voters.size());
+std::vector<model::NodeId> PrimaryBackup::next_backups(const model::Configuration& members,
+                                                       std::size_t wanted) const {
   std::vector<model::NodeId> next;
   std::ranges::copy_if(known_->backups, std::back_inserter(next),
                        [&members](model::NodeId backup) { return is_voter(members, backup); });
@@ -209,6 +208,7 @@ std::vector<model::NodeId> PrimaryBackup::next_backups(const model::Configuratio
       std::erase(next, peer.id);
     }
   }
+  next.resize(std::min(next.size(), wanted));
   return next;
 }
 
@@ -242,20 +242,33 @@ void PrimaryBackup::reconsider() {
   if (asked_ != nullptr || transfer_.is_under_way()) {
     return;
   }
+  // Weaker rules go first, because a membership change may be impossible under the old rules.
+  // Stronger rules go last, because they may need the new members.
+  const bool weakens = wanted_rules() != known_->rules && !wants_stronger_rules();
   // A removed replica detects lost writes from the epoch ends, so they must be final first.
-  const bool changes = leading_.change && (!acks_before_commit() || is_settled());
+  const bool changes = leading_.change && !weakens && (!acks_before_commit() || is_settled());
+  const bool strengthens = wants_stronger_rules() && !changes;
   // NOLINTNEXTLINE(clang-analyzer-core.NullDereference): a primary knows its configuration
   const model::Configuration& members =
       leading_.change && changes ? *leading_.change->target : known_->members;
-  choose_joiners(members);
-  std::vector<model::NodeId> backups = next_backups(members);
-  const bool owes_ends = acks_before_commit() && known_->ends_of != hard_.term;
-  if (changes ? !is_ready_for(members, backups) : backups == known_->backups && !owes_ends) {
+  const std::size_t wanted =
+      std::max(weakens ? 0 : model::backups_wanted(known_->rules, members.voters.size()),
+               model::backups_wanted(wanted_rules(), members.voters.size()));
+  choose_joiners(members, wanted);
+  hold_commits(strengthens);
+  std::vector<model::NodeId> backups = next_backups(members, wanted);
+  const bool adopts = weakens || (strengthens && is_ready_for_stronger_rules(backups));
+  const model::Replication& rules = adopts ? wanted_rules() : known_->rules;
+  const bool owes_ends =
+      model::has_mode(rules, model::BackupMode::performance) && known_->ends_of != hard_.term;
+  if (changes ? !is_ready_for(members, backups)
+              : backups == known_->backups && !owes_ends && !adopts) {
     return;
   }
   model::PrimaryConfig next = *known_;
   next.backups = std::move(backups);
   next.members = members;
+  next.rules = rules;
   if (owes_ends) {
     next.ends_of = hard_.term;
     next.ends = epoch_ends();
@@ -278,6 +291,14 @@ std::vector<model::EpochEnd> PrimaryBackup::epoch_ends() const {
   }
   std::ranges::copy_if(known_->ends, std::back_inserter(ends),
                        [this](const model::EpochEnd& end) { return end.epoch < log_.base_term(); });
+  // No end was recorded for the epochs outside performance mode. They lost nothing that was
+  // applied, so an upper bound is enough.
+  for (model::Term epoch = log_.base_term();
+       !acks_before_commit() && epoch > std::max(known_->ends_of, model::Term(1)) &&
+       log_.base_term().value() - epoch.value() < model::kEpochEndsMax;) {
+    epoch = epoch.prev();
+    ends.push_back({epoch, log_.base()});
+  }
   std::ranges::sort(ends, {}, &model::EpochEnd::epoch);
   if (ends.size() > model::kEpochEndsMax) {
     ends.erase(ends.begin(), ends.end() - model::kEpochEndsMax);

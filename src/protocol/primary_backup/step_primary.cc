@@ -90,7 +90,7 @@ void PrimaryBackup::on_append_ack(const Message& message) {
       peer->log.begin_replicate(now_, settings_);
     }
   }
-  if (peer->joining_since || leading_.lacks_backups) {
+  if (peer->joining_since || leading_.lacks_backups || leading_.holds_commits) {
     reconsider();
   }
   proceed();
@@ -127,14 +127,15 @@ void PrimaryBackup::on_heartbeat_ack(const Message& message) {
   if (log.is_overdue(message.context, now_)) {
     send_probe(*peer);
   }
-  if (peer->joining_since || leading_.lacks_backups) {
+  if (peer->joining_since || leading_.lacks_backups || leading_.holds_commits) {
     reconsider();
   }
   proceed();
 }
 
 std::uint8_t PrimaryBackup::epoch_flags() const {
-  return static_cast<std::uint8_t>((acks_before_commit() ? kFlagAcksEarly : 0) |
+  const bool may_have_lost = acks_before_commit() || !known_->ends_of.is_none();
+  return static_cast<std::uint8_t>((may_have_lost ? kFlagAcksEarly : 0) |
                                    (is_settled() ? kFlagEpochStable : 0));
 }
 
@@ -169,12 +170,12 @@ void PrimaryBackup::advance_commit() {
     stable_ = held;
     commit_ = std::max(commit_, held);
   }
-  if (!acks_before_commit() || !is_settled()) {
-    return;
-  }
   Ring<model::LogIndex>& commit_barriers = leading_.commit_barriers;
   while (!commit_barriers.empty() && commit_barriers.front() <= stable_) {
     commit_barriers.pop_front();
+  }
+  if (!commits_early()) {
+    return;
   }
   const bool passes = commit_barriers.empty() || planted(base::PlantedBug::appointed_steps_ahead);
   commit_ =

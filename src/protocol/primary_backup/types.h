@@ -27,7 +27,8 @@ enum class MessageKind : std::uint8_t {
 };
 
 // Message::flags.
-// append, heartbeat: this shard's primaries acknowledge an entry before the backups have it.
+// append, heartbeat: this shard's primaries acknowledge an entry before the backups have it, or an
+// earlier primary did.
 inline constexpr std::uint8_t kFlagAcksEarly = 1;
 // append, heartbeat: an entry of this epoch is stable, so entries not in this log are lost for
 // good.

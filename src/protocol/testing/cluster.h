@@ -174,6 +174,8 @@ class Cluster {
   // The directory, for primary-backup engines (cluster_directory.cc). It is as slow and lossy as
   // the network. A node that is partitioned from all other nodes cannot reach it.
   void set_directory(bool answers) { directory_answers_ = answers; }
+  // Sets the keyspace's rules, and offers them to this node.
+  void want_rules(std::uint32_t node, const model::Replication& rules);
   // As TimerFired::may_pause_heartbeats, for all nodes.
   void allow_pauses(bool allows) { allows_pauses_ = allows; }
   [[nodiscard]] const model::PrimaryConfig& primary_config() const {
@@ -258,6 +260,7 @@ class Cluster {
   // Every configuration that was recorded.
   std::vector<std::shared_ptr<const model::PrimaryConfig>> primary_configs_;
   std::vector<DirectoryPacket> directory_packets_;
+  model::Replication wanted_rules_;
   bool directory_answers_ = true;
   bool allows_pauses_ = false;
   std::set<std::pair<std::uint32_t, std::uint32_t>> partitions_;

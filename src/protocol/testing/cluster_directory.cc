@@ -1,12 +1,14 @@
 // The simulated directory for primary-backup engines: one register that is updated by
 // compare-and-swap on the serial, and whose updates reach the nodes late.
 #include "model/replication_descriptor.h"
+#include "model/wanted_rules.h"
 #include "protocol/testing/cluster.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <memory>
+#include <utility>
 
 namespace ostraka::protocol::testing {
 namespace {
@@ -25,6 +27,14 @@ void Cluster::found_directory() {
       std::make_shared<const model::PrimaryConfig>(model::initial_primary_config(
           engine().rules, nodes_.front().disk.snapshot.configuration->voters)));
   invariants_->observe_primary_config(primary_config());
+}
+
+void Cluster::want_rules(std::uint32_t node, const model::Replication& rules) {
+  wanted_rules_ = rules;
+  say(fmt::format("{}: is offered mode {} with {} backups", node, std::to_underlying(rules.mode),
+                  rules.synchronous));
+  step(node_of(node),
+       PrimaryConfigKnown{std::make_shared<const model::PrimaryConfig>(model::offer_of(rules))});
 }
 
 bool Cluster::reaches_directory(model::NodeId node) const {
@@ -74,7 +84,8 @@ bool Cluster::run_directory() {
     return true;
   }
   if (packet.primary_config->serial == primary_config().serial + 1) {
-    primary_configs_.push_back(packet.primary_config);
+    primary_configs_.push_back(std::make_shared<const model::PrimaryConfig>(
+        model::config_to_record(primary_config(), *packet.primary_config, wanted_rules_)));
     invariants_->observe_primary_config(primary_config());
     std::string text =
         fmt::format("appointment {}: epoch {}, {}", primary_config().serial,

@@ -45,6 +45,7 @@ class Driver {
       : prng_(seed * 0x9e3779b97f4a7c15ULL + 1),
         focus_(seed >= kFirstMoveSeed ? Focus::moves : static_cast<Focus>(seed % 3)),
         has_pauses_(seed >= kFirstPauseSeed && seed < kFirstMoveSeed),
+        changes_rules_(seed >= kFirstRulesSeed && seed < kFirstPauseSeed),
         options_(options_of(engine, seed, prng_)),
         voters_(options_.voters),
         cluster_(options_) {
@@ -86,6 +87,9 @@ class Driver {
   void act() {
     if (is_primary_backup() && prng_.chance(1, 8)) {
       cluster_.set_directory(prng_.chance(3, 4));
+    }
+    if (changes_rules_ && prng_.chance(1, 6)) {
+      change_rules();
     }
     if (has_pauses_ && prng_.chance(1, 8)) {
       cluster_.allow_pauses(prng_.chance(3, 4));
@@ -138,6 +142,16 @@ class Driver {
         cluster_.restart(id);
       }
     }
+  }
+
+  void change_rules() {
+    model::Replication rules{.kind = model::ReplicationKind::primary_backup,
+                             .mode = static_cast<model::BackupMode>(prng_.below(3))};
+    if (rules.mode != model::BackupMode::performance) {
+      rules.synchronous = static_cast<std::uint8_t>(prng_.below(3));
+    }
+    rules.alone_after_ms = rules.mode == model::BackupMode::availability ? 300 : 0;
+    cluster_.want_rules(leader_or_any(), rules);
   }
 
   void crash_or_restart() {
@@ -357,6 +371,7 @@ class Driver {
   base::Prng prng_;
   const Focus focus_;
   const bool has_pauses_;
+  bool changes_rules_;
   const ClusterOptions options_;
   const std::uint32_t voters_;
   bool over_ = false;

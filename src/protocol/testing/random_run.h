@@ -11,6 +11,8 @@
 
 namespace ostraka::protocol::testing {
 
+// In the seeds from here to kFirstPauseSeed, the rules of a primary-backup shard change at random.
+inline constexpr std::uint64_t kFirstRulesSeed = 250'000'000;
 // In the seeds from here to kFirstMoveSeed, leaders may pause their heartbeats at random times.
 inline constexpr std::uint64_t kFirstPauseSeed = 500'000'000;
 // The seeds from here on concentrate on interrupted changes of the voters. They require an engine
