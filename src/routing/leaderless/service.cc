@@ -330,6 +330,7 @@ std::optional<NodeState> Service::state_of(model::KeyspaceId keyspace, model::No
   }
   const auto witness = known->peer_stability.find(node);
   return NodeState{.epoch = found->second.epoch,
+                   .is_filled = found->second.is_filled,
                    .has_hints = found->second.has_hints,
                    .is_listed = found->second.is_listed,
                    .denies_hints = witness != known->peer_stability.end() &&

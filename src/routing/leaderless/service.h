@@ -30,6 +30,7 @@ inline constexpr std::size_t kKeyspacesMax = 64;
 // What gossip reports about a node for one keyspace.
 struct NodeState {
   std::uint64_t epoch = 0;
+  bool is_filled = false;  // it has the data that the change of this epoch requires
   bool has_hints = false;
   bool is_listed = false;  // its clients can select the keyspace
   // First-hand: within the last second, the node reported no hints and this node's epoch.

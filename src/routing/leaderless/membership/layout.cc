@@ -25,6 +25,10 @@ std::vector<std::string> labels_to_spread(const model::KeyspaceRecord& keyspace)
   return labels;
 }
 
+Quorums quorums_of(const model::Replication& replication) {
+  return {.read = replication.read_quorum, .write = replication.write_quorum};
+}
+
 RingStep step_of(const Candidate& member, const model::KeyspaceRecord& keyspace) {
   RingStep step = member.step;
   step.weight = std::clamp(step.weight, 1U, kWeightMax);
@@ -132,6 +136,12 @@ void ring_step_layout(wire::Io& io, RingStep& m) {
   io.list(m.labels, wire::kBytes, wire::kBytes);
 }
 
+void quorums_layout(wire::Io& io, Quorums& m) {
+  io.u8(m.read);
+  io.u8(m.write);
+  io.check(m.read != 0 && m.write != 0);
+}
+
 void ring_layout(wire::Io& io, Layout& m) {
   const std::uint8_t format = io.format(m.is_balanced ? kBalancedLayoutFormat : kLayoutFormat,
                                         {kLayoutFormat, kBalancedLayoutFormat});
@@ -147,6 +157,10 @@ void ring_layout(wire::Io& io, Layout& m) {
   io.check(!io.is_decoding() || is_possible(m));
   if (m.is_balanced) {
     owners_layout(io, m);
+  }
+  if (io.has_more(m.quorums_now != Quorums())) {  // these must stay last
+    quorums_layout(io, m.quorums_now);
+    quorums_layout(io, m.quorums_next);
   }
 }
 
@@ -199,6 +213,9 @@ Layout plan_layout(const Layout& layout, std::span<const Candidate> members,
   if (planned.is_balanced) {
     planned.next.owners = next_owners(planned, layout.next);
   }
+  if (layout.quorums_now != Quorums()) {
+    planned.quorums_next = quorums_of(keyspace.replication);
+  }
   planned.declared_dead.clear();
   for (const Candidate& member : members) {
     if (planned.is_changing() && stays_declared_dead(member, layout)) {
@@ -220,8 +237,16 @@ Layout plan_layout(const Layout& layout, std::span<const Candidate> members,
 Layout settled(Layout layout) {
   ++layout.epoch;
   layout.now = layout.next;
+  layout.quorums_now = layout.quorums_next;
   layout.declared_dead.clear();
   layout.removed.clear();
+  return layout;
+}
+
+Layout with_own_quorums(Layout layout, const model::Replication& in_force) {
+  if (layout.quorums_now == Quorums()) {
+    layout.quorums_now = layout.quorums_next = quorums_of(in_force);
+  }
   return layout;
 }
 
@@ -241,9 +266,11 @@ base::Result<Definition> decode_definition(base::ByteView bytes) {
 
 base::Result<Definition> parse_definition(const model::KeyspaceRecord& keyspace) {
   OSTRAKA_ASSIGN(Layout layout, decode_layout(keyspace.ring));
+  const Quorums in_force =
+      layout.quorums_now != Quorums() ? layout.quorums_now : quorums_of(keyspace.replication);
   return Definition{.id = keyspace.id,
-                    .read_quorum = keyspace.replication.read_quorum,
-                    .write_quorum = keyspace.replication.write_quorum,
+                    .read_quorum = in_force.read,
+                    .write_quorum = in_force.write,
                     .conflicts = keyspace.replication.conflicts,
                     .layout = std::move(layout)};
 }

@@ -17,6 +17,9 @@
 // removed. Owners that are declared dead are skipped only while they cannot form a quorum, because
 // they may still serve the old epoch behind a network partition.
 //
+// A change of the quorums takes the same two steps, with or without new owners. Rounds need the old
+// and the new quorum, until every owner has fetched the records of all others.
+//
 // Design: docs/design/0022. Format: docs/formats/leaderless.md. Threads: value types and pure
 // functions.
 #pragma once
@@ -59,11 +62,26 @@ struct RingShape {
   friend bool operator==(const RingShape&, const RingShape&) = default;
 };
 
+struct Quorums {
+  std::uint8_t read = 0;
+  std::uint8_t write = 0;
+  friend bool operator==(const Quorums&, const Quorums&) = default;
+};
+
+// The default quorum of a read or a write, among the current owners and among the next owners.
+struct UsualQuorum {
+  std::size_t now = 0;
+  std::size_t next = 0;
+};
+
 struct Layout {
   std::uint64_t epoch = 0;
   std::vector<RingStep> steps;
   RingShape now;
   RingShape next;
+  // Zero until the quorums are first altered; those of the keyspace's record are then in force.
+  Quorums quorums_now;
+  Quorums quorums_next;
   // Nodes that the change does not wait for; sorted.
   std::vector<model::NodeId> declared_dead;  // members that may still serve the previous epoch
   std::vector<model::NodeId> removed;
@@ -72,7 +90,7 @@ struct Layout {
   bool is_balanced = false;
   friend bool operator==(const Layout&, const Layout&) = default;
 
-  [[nodiscard]] bool is_changing() const { return now != next; }
+  [[nodiscard]] bool is_changing() const { return now != next || quorums_now != quorums_next; }
   // The nodes with a non-zero weight.
   [[nodiscard]] std::map<model::NodeId, RingStep> nodes(const RingShape& shape) const;
   // The number of owners of each partition.
@@ -94,6 +112,9 @@ struct Candidate {
                                  const model::KeyspaceRecord& keyspace);
 // The layout once the new owners have all their data.
 [[nodiscard]] Layout settled(Layout layout);
+// Keeps `in_force` in force, unless the layout has its own quorums already, so that the keyspace's
+// record can get other quorums. Needs model::kClusterVersionKeyspaceChanges.
+[[nodiscard]] Layout with_own_quorums(Layout layout, const model::Replication& in_force);
 
 [[nodiscard]] std::string encode(const Layout& layout);
 // Errors: malformed, format_unknown.
@@ -102,11 +123,19 @@ struct Candidate {
 // Everything that a node needs to know about a keyspace.
 struct Definition {
   model::KeyspaceId id;
-  std::uint8_t read_quorum = 0;
+  std::uint8_t read_quorum = 0;  // these two are in force
   std::uint8_t write_quorum = 0;
   model::ConflictRule conflicts = model::ConflictRule::siblings;
   Layout layout;
   friend bool operator==(const Definition&, const Definition&) = default;
+
+  [[nodiscard]] UsualQuorum reads() const {
+    return {read_quorum, layout.quorums_next.read != 0 ? layout.quorums_next.read : read_quorum};
+  }
+  [[nodiscard]] UsualQuorum writes() const {
+    return {write_quorum,
+            layout.quorums_next.write != 0 ? layout.quorums_next.write : write_quorum};
+  }
 };
 
 [[nodiscard]] std::string encode(const Definition& definition);

@@ -15,6 +15,14 @@ std::size_t may_be_left_out(const Definition& definition, std::size_t owners) {
   return read + write > owners ? std::min({owners / 2, read - 1, write - 1}) : owners / 2;
 }
 
+// A lower read quorum needs the earlier writes on more owners. Any other change needs every owner
+// to have left the old epoch, which a repair round proves. A lower write quorum alone needs
+// neither, so it can restore the service while an owner is down.
+bool quorums_need_repair(const Layout& layout) {
+  return layout.quorums_next.read != layout.quorums_now.read ||
+         layout.quorums_next.write > layout.quorums_now.write;
+}
+
 }  // namespace
 
 bool is_among(Nodes nodes, model::NodeId node) {
@@ -69,7 +77,9 @@ bool is_filled(const Definition& definition, const Owners& owners, model::NodeId
   for (std::uint32_t partition = 0; partition < kPartitions; ++partition) {
     const Nodes before = owners.now(partition);
     const Nodes after = owners.next(partition);
-    if (!is_among(after, self) || (is_among(before, self) && after.size() >= before.size())) {
+    const bool has_enough = is_among(before, self) && after.size() >= before.size() &&
+                            !quorums_need_repair(definition.layout);
+    if (!is_among(after, self) || has_enough) {
       continue;
     }
     std::size_t left_out = 0;

@@ -63,8 +63,8 @@ class Owners {
 };
 
 // Whether `self` has fetched from the current owners all partitions that it will gain, or will
-// share with fewer replicas. Owners that are declared dead are skipped only if they cannot form a
-// quorum among themselves.
+// share with fewer replicas, or will serve with other quorums. Owners that are declared dead are
+// skipped only if they cannot form a quorum among themselves.
 [[nodiscard]] bool is_filled(const Definition& definition, const Owners& owners, model::NodeId self,
                              const std::set<model::NodeId>& taken_from);
 

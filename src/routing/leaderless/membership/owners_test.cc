@@ -253,6 +253,33 @@ TEST_F(RingBalance, AnotherReplicationFactorCopiesOnlyTheNewReplicas) {
   EXPECT_LE(part_moved(change()), 0.01);
 }
 
+TEST_F(LeaderlessRing, NewQuorumsAreInForceOnlyAfterEveryOwnerHasRepaired) {
+  keyspace_.replication = {.read_quorum = 2, .write_quorum = 2};
+  found(3);
+  const Layout before = layout_ = with_own_quorums(layout_, keyspace_.replication);
+  const auto definition = [this] {
+    keyspace_.ring = encode(layout_);
+    return parse_definition(keyspace_).value_or(Definition());
+  };
+  keyspace_.replication = {.read_quorum = 1, .write_quorum = 3};
+  EXPECT_EQ(definition().reads().next, 2U) << "the epoch has not changed";
+  layout_ = plan();
+  EXPECT_EQ(layout_.epoch, before.epoch + 1);
+  EXPECT_EQ(definition().layout, layout_);
+  EXPECT_EQ(definition().reads().now, 2U);
+  EXPECT_EQ(definition().writes().next, 3U);
+  EXPECT_FALSE(has_all(1, {NodeId(2)}));
+  EXPECT_TRUE(has_all(1, {NodeId(2), NodeId(3)}));
+  layout_ = settled(layout_);
+  EXPECT_EQ(definition().read_quorum, 1);
+  EXPECT_EQ(plan(), layout_);
+
+  keyspace_.replication.write_quorum = 2;
+  layout_ = plan();
+  EXPECT_TRUE(layout_.is_changing());
+  EXPECT_TRUE(has_all(1, {})) << "a lower write quorum waits for nobody";
+}
+
 TEST_F(LeaderlessRing, ReplicasAreInDifferentZones) {
   keyspace_.spread = {"zone"};
   found(7);

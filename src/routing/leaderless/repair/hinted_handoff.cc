@@ -175,9 +175,9 @@ void HintedHandoff::conclude(const Offer& over) {
   if (keyspace == nullptr || keyspace->epoch() != over.epoch) {
     return;
   }
-  const std::size_t quorum = keyspace->definition.write_quorum;
-  if (!is_safe_with(over.taken_by, keyspace->owners.now(over.partition), quorum) ||
-      !is_safe_with(over.taken_by, keyspace->owners.next(over.partition), quorum)) {
+  const UsualQuorum quorum = keyspace->definition.writes();
+  if (!is_safe_with(over.taken_by, keyspace->owners.now(over.partition), quorum.now) ||
+      !is_safe_with(over.taken_by, keyspace->owners.next(over.partition), quorum.next)) {
     pass_.has_remaining = true;
     return;
   }

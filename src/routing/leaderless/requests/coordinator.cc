@@ -188,7 +188,7 @@ void Coordinator::begin_reading(At at, const Keyspace& keyspace) {
   }
   run.quorum.start_round(keyspace.owners, run.partition,
                          run.floor.has_value() ? router::ConsistencyLevel::all : run.request.level,
-                         keyspace.definition.read_quorum, context_.self());
+                         keyspace.definition.reads(), context_.self());
   if (!run.request.grantor.is_none()) {
     request_lease(at, keyspace);
   }
@@ -200,10 +200,9 @@ void Coordinator::begin_storing(At at, const Keyspace& keyspace) {
   Run& run = at->second;
   OSTRAKA_ASSERT(run.phase > Phase::reading, "a record is read before it is stored");
   const Definition& definition = keyspace.definition;
-  run.quorum.start_round(
-      keyspace.owners, run.partition, run.request.level,
-      run.phase == Phase::writing ? definition.write_quorum : definition.read_quorum,
-      context_.self());
+  run.quorum.start_round(keyspace.owners, run.partition, run.request.level,
+                         run.phase == Phase::writing ? definition.writes() : definition.reads(),
+                         context_.self());
   advance(at);
 }
 
@@ -389,12 +388,14 @@ void Coordinator::on_read(At at, Keyspace& keyspace, router::QuorumAcks reached)
 
 // Checked before the write is made, while the error can still be definite.
 base::Status Coordinator::check_write_quorum(const Run& run, const Keyspace& keyspace) const {
-  if (keyspace.definition.write_quorum <= keyspace.definition.read_quorum && run.unable.empty()) {
+  const UsualQuorum reads = keyspace.definition.reads();
+  const UsualQuorum writes = keyspace.definition.writes();
+  if (writes.now <= reads.now && writes.next <= reads.next && run.unable.empty()) {
     return {};
   }
   Run dry_run{.request = {}, .on_done = {}, .partition = run.partition};
-  dry_run.quorum.start_round(keyspace.owners, run.partition, run.request.level,
-                             keyspace.definition.write_quorum, context_.self());
+  dry_run.quorum.start_round(keyspace.owners, run.partition, run.request.level, writes,
+                             context_.self());
   for (Participant& participant : dry_run.quorum.participants()) {
     participant.answer =
         is_among(run.unable, participant.node) ? Answer::refused : participant.answer;

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
 namespace ostraka::leaderless {
 namespace {
@@ -30,12 +31,14 @@ std::size_t needed_of(std::size_t owners, router::ConsistencyLevel level, std::s
 }  // namespace
 
 void Quorum::start_round(const Owners& owners, std::uint32_t partition,
-                         router::ConsistencyLevel level, std::size_t usual, model::NodeId self) {
+                         router::ConsistencyLevel level, UsualQuorum usual, model::NodeId self) {
   participants_.clear();
   groups_ = 0;
   is_sloppy_ = level == router::ConsistencyLevel::usual || level == router::ConsistencyLevel::one;
   const bool has_next = !planted(base::PlantedBug::leaderless_old_owners_only);
-  for (Nodes group : {owners.now(partition), has_next ? owners.next(partition) : Nodes()}) {
+  for (auto [group, quorum] :
+       {std::pair(owners.now(partition), usual.now),
+        std::pair(has_next ? owners.next(partition) : Nodes(), usual.next)}) {
     std::vector<model::NodeId> near;
     if (level == router::ConsistencyLevel::local_quorum) {
       std::ranges::copy_if(group, std::back_inserter(near), [&](model::NodeId node) {
@@ -44,7 +47,7 @@ void Quorum::start_round(const Owners& owners, std::uint32_t partition,
       group = near;
     }
     if (!group.empty()) {
-      add_group(group, needed_of(group.size(), level, usual));
+      add_group(group, needed_of(group.size(), level, quorum));
     }
   }
   if (groups_ == 0) {

@@ -49,7 +49,7 @@ class Quorum {
  public:
   // Starts a round that `self` coordinates at this level. `usual` is the keyspace's default quorum.
   void start_round(const Owners& owners, std::uint32_t partition, router::ConsistencyLevel level,
-                   std::size_t usual, model::NodeId self);
+                   UsualQuorum usual, model::NodeId self);
   void add_fallback_replica(model::NodeId node);
 
   [[nodiscard]] bool is_sloppy() const { return is_sloppy_; }

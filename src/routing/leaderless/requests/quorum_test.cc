@@ -25,7 +25,7 @@ Quorum quorum_of(ConsistencyLevel level, bool changes = false) {
     layout = plan_layout(layout, members, {});
   }
   Quorum quorum;
-  quorum.start_round(Owners(layout), kPartitions - 1, level, 2, NodeId(1));
+  quorum.start_round(Owners(layout), kPartitions - 1, level, {2, 2}, NodeId(1));
   return quorum;
 }
 
