@@ -29,6 +29,7 @@ ostraka_module(
     store/store_url.cc
     backup/etcd_loader.cc
     backup/etcd_revisions.cc
+    admin/replication_change.cc
     admin/resharding.cc
     demo/demo_cluster.cc
     demo/demo_data.cc
@@ -101,6 +102,7 @@ ostraka_module(
     data/import_etcd.h
     data/load_endpoints.h
     data/omitted_keyspaces.h
+    admin/replication_change.h
     admin/resharding.h
     demo/demo_cluster.h
     demo/demo_data.h

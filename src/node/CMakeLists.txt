@@ -105,6 +105,7 @@ ostraka_module(
     tests/membership/fork_test.cc
     tests/replication/primary_backup_recovery_test.cc
     tests/replication/primary_backup_test.cc
+    tests/replication/rule_changes_test.cc
     tests/txn/batches_test.cc
     tests/txn/pipeline_batches_test.cc
     tests/redis/pubsub_test.cc
@@ -167,6 +168,7 @@ ostraka_module(
     tests/leaderless/guarantees_test.cc
     tests/leaderless/ring_shares_test.cc
     tests/leaderless/members_test.cc
+    tests/leaderless/quorum_changes_test.cc
     tests/leaderless/leaderless_test.cc
     tests/multi_leader/expiry_test.cc
     tests/multi_leader/links_test.cc

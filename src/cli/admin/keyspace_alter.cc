@@ -1,6 +1,7 @@
 #include "cli/admin/keyspace_alter.h"
 
 #include "cli/admin/keyspace_report.h"
+#include "cli/admin/replication_change.h"
 #include "cli/admin/resharding.h"
 #include "cli/commands.h"
 #include "cli/terminal/printable.h"
@@ -95,6 +96,9 @@ void print_definition(const Json& keyspace) {
     return;
   }
   fmt::print("replication: {}\n", replication_cell(keyspace));
+  if (keyspace.contains("replication_change")) {
+    fmt::print("  {}\n", replication_change_text(keyspace));
+  }
   if (keyspace.contains("sites")) {
     fmt::print("sites: {}; this is {}; 'ostraka site status' shows the lag\n",
                console::printable(list_text(keyspace["sites"])), cell(keyspace, "site"));
@@ -222,6 +226,8 @@ void KeyspaceChanges::declare_alter() {
       "Exit codes: 0 success, 1 rejected, 3 no server or leader, 4 outcome unknown.\n"
       "Examples:\n"
       "  ostraka keyspace alter sessions --replicas 5 --spread zone\n"
+      "  ostraka keyspace alter audit --mode protection --sync-backups 1\n"
+      "  ostraka keyspace alter carts --write-quorum 3 --read-quorum 1 --dry-run\n"
       "  ostraka keyspace alter orders --changes 24h\n"
       "  ostraka keyspace alter 1 --maxmemory 2gb --maxmemory-policy allkeys-lru\n"
       "  ostraka keyspace alter orders --storage shared --store cold --dry-run\n"
@@ -305,7 +311,7 @@ int KeyspaceChanges::alter() {
     return *code;
   }
   Json answer;
-  const int code =
+  int code =
       ask(endpoint_, {.method = "POST", .path = "/admin/keyspace/alter", .body = to_body(body)},
           answer);
   const auto fields = body.items();
@@ -315,6 +321,9 @@ int KeyspaceChanges::alter() {
       });
   if (code == kExitOk && migrates && (answer.contains("move") || body.contains("partition"))) {
     return follow_migration(endpoint_, body, std::move(answer), !no_wait_);
+  }
+  if (code == kExitOk) {
+    code = await_replication(endpoint_, answer);
   }
   if (code == kExitOk && endpoint_.json) {
     fmt::print("{}\n", answer.dump());

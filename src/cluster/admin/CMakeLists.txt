@@ -10,6 +10,7 @@ ostraka_module(
     api/keyspace_preview.cc
     api/keyspace_requests.cc
     api/node_requests.cc
+    api/replication_change.cc
     api/request_context.cc
     api/retention.cc
     api/settings_requests.cc
@@ -49,6 +50,7 @@ ostraka_module(
     api/handlers.h
     api/keyspace_changes.h
     api/keyspace_preview.h
+    api/replication_change.h
     api/request_context.h
     api/retention.h
     api/standby_guard.h

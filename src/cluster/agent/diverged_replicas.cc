@@ -28,7 +28,7 @@ void DivergedReplicas::check_shards(const std::vector<model::ShardId>& shards) {
   }
   for (const model::ShardId shard : shards) {
     const replica::Replica* copy = parts_.store.find(shard);
-    if (copy == nullptr || !copy->protocol().acks_before_commit() || !copy->leader().is_none()) {
+    if (copy == nullptr || !copy->leader().is_none()) {
       continue;
     }
     const protocol::ProtocolStatus status = copy->protocol().status();

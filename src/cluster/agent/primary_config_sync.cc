@@ -1,6 +1,7 @@
 #include "cluster/agent/primary_config_sync.h"
 
 #include "cluster/controller/unsafe_recovery.h"
+#include "model/wanted_rules.h"
 #include "port/task/wait.h"
 #include "replication/replica_store/recovery/keyspace_shard_salvage.h"
 
@@ -9,6 +10,7 @@
 #include <algorithm>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace ostraka::cluster {
 namespace {
@@ -27,6 +29,13 @@ void PrimaryConfigSync::stop() {
 void PrimaryConfigSync::on_directory(const model::Directory& directory) {
   std::erase_if(known_,
                 [this](const auto& each) { return parts_.store.find(each.first) == nullptr; });
+  offers_.clear();
+  for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
+    if (keyspace.replication.kind == model::ReplicationKind::primary_backup) {
+      offers_[keyspace.id] =
+          std::make_shared<const model::PrimaryConfig>(model::offer_of(keyspace.replication));
+    }
+  }
   for (const model::ShardRecord& shard : directory.shards) {
     on_shard(shard);
   }
@@ -37,23 +46,28 @@ void PrimaryConfigSync::on_shard(const model::ShardRecord& shard) {
       (parts_.store.find(shard.id) != nullptr ||
        std::ranges::find(shard.replica_nodes, parts_.self, &model::ReplicaNode::node) !=
            shard.replica_nodes.end())) {
-    learn(shard.id, shard.primary_config);
+    learn(shard);
   }
 }
 
-void PrimaryConfigSync::learn(model::ShardId shard, const Shared& primary_config) {
-  Shared& known = known_[shard];
-  if (known == nullptr || known->serial < primary_config->serial) {
-    known = primary_config;
+void PrimaryConfigSync::learn(const model::ShardRecord& shard) {
+  KnownShard& known = known_[shard.id];
+  if (known.primary_config == nullptr ||
+      known.primary_config->serial < shard.primary_config->serial) {
+    known = {.primary_config = shard.primary_config, .keyspace = shard.bounds.keyspace};
   }
 }
 
 void PrimaryConfigSync::notify_replicas() {
-  for (const auto& [shard, primary_config] : known_) {
+  for (const auto& [shard, known] : known_) {
     // A salvaged replica must not act on a configuration of the old cluster.
     if (replica::Replica* copy = parts_.store.find(shard);
         copy != nullptr && !store::is_salvaged(copy->state_machine())) {
-      copy->set_primary_config(primary_config, *this);
+      copy->set_primary_config(known.primary_config, *this);
+      if (const auto offer = offers_.find(known.keyspace);
+          offer != offers_.end() && copy->leads()) {
+        copy->set_primary_config(offer->second, *this);
+      }
     }
   }
 }
@@ -61,7 +75,7 @@ void PrimaryConfigSync::notify_replicas() {
 std::vector<model::ShardId> PrimaryConfigSync::shards() const {
   std::vector<model::ShardId> shards;
   shards.reserve(known_.size());
-  for (const auto& [shard, primary_config] : known_) {
+  for (const auto& [shard, known] : known_) {
     shards.push_back(shard);
   }
   return shards;
@@ -97,14 +111,19 @@ port::Task<> PrimaryConfigSync::record_batch() {
   on_directory(now->directory);
   const std::map<model::ShardId, ConfigRequest> wishes = std::exchange(config_requests_, {});
   std::map<model::ShardId, ConfigRequest> due;
+  std::vector<model::ShardRecord> records;
   DirectoryChange change;
   for (const model::ShardRecord& shard : now->directory.shards) {
     const auto wish = wishes.find(shard.id);
     if (wish != wishes.end() && shard.primary_config && !is_recovered(now->directory, shard.id) &&
         wish->second.primary_config->serial == shard.primary_config->serial + 1 &&
         parts_.executor.now() - wish->second.at <= kConfigRequestAgeMax) {
-      model::ShardRecord next = shard;
-      next.primary_config = {wish->second.primary_config};
+      const auto offer = offers_.find(shard.bounds.keyspace);
+      const model::PrimaryConfig& wanted =
+          offer != offers_.end() ? *offer->second : *shard.primary_config;
+      model::ShardRecord& next = records.emplace_back(shard);
+      next.primary_config = {std::make_shared<const model::PrimaryConfig>(model::config_to_record(
+          *shard.primary_config, *wish->second.primary_config, wanted.rules))};
       change.put(next);
       due.insert(*wish);
     }
@@ -114,9 +133,9 @@ port::Task<> PrimaryConfigSync::record_batch() {
   }
   const base::Status status = co_await parts_.directory.change(*std::move(now), std::move(change));
   if (status.has_value()) {
-    for (const auto& [shard, wish] : due) {
-      learn(shard, wish.primary_config);
-      log_config(shard, *wish.primary_config);
+    for (const model::ShardRecord& shard : records) {
+      learn(shard);
+      log_config(shard.id, *shard.primary_config);
     }
   } else if (status.error().code == base::ErrorCode::stale_epoch) {
     config_requests_.merge(due);  // an unrelated record has changed: retry

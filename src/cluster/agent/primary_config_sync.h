@@ -1,7 +1,8 @@
 // Connects the local primary-backup replicas to the directory, which stores their configurations.
 // It passes each replica its recorded PrimaryConfig, and commits a requested configuration only if
 // the record that the request was based on is still current. Simultaneous requests, as after a node
-// failure, are batched into one directory change.
+// failure, are batched into one directory change. It also offers each primary the rules that its
+// keyspace wants (model/wanted_rules.h).
 //
 // It makes no decisions and does not retry: a replica repeats its request for as long as it wants
 // the change.
@@ -49,6 +50,10 @@ class PrimaryConfigSync final : public replica::PrimaryConfigAuthority {
 
  private:
   using Shared = std::shared_ptr<const model::PrimaryConfig>;
+  struct KnownShard {
+    Shared primary_config;  // the newest
+    model::KeyspaceId keyspace;
+  };
   struct ConfigRequest {
     Shared primary_config;
     base::Instant at;
@@ -56,11 +61,12 @@ class PrimaryConfigSync final : public replica::PrimaryConfigAuthority {
 
   port::Task<> serve_requests();
   port::Task<> record_batch();
-  void learn(model::ShardId shard, const Shared& primary_config);
+  void learn(const model::ShardRecord& shard);
   void log_config(model::ShardId shard, const model::PrimaryConfig& recorded) const;
 
   Parts parts_;
-  std::map<model::ShardId, Shared> known_;  // the newest configuration of each shard
+  std::map<model::ShardId, KnownShard> known_;
+  std::map<model::KeyspaceId, Shared> offers_;
   std::map<model::ShardId, ConfigRequest> config_requests_;
   bool is_stopped_ = false;
   port::TaskGroup tasks_{parts_.executor};

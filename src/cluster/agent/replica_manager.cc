@@ -61,8 +61,7 @@ bool has(const std::vector<model::ReplicaNode>& replica_nodes, const model::Repl
 // diverged before its deletion is due: the directory that suspended it also gave it the current
 // primary-backup configuration.
 bool holds_lost_writes(const replica::Replica* copy) {
-  return copy != nullptr && copy->protocol().acks_before_commit() &&
-         copy->protocol().status().diverged_after.has_value();
+  return copy != nullptr && copy->protocol().status().diverged_after.has_value();
 }
 
 }  // namespace

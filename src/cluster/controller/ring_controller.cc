@@ -140,9 +140,13 @@ DirectoryChange RingController::change_rings(const model::Directory& directory) 
   DirectoryChange change;
   for (const model::KeyspaceRecord& keyspace : next_steps(directory)) {
     const Layout layout = leaderless::decode_layout(keyspace.ring).value_or(Layout());
-    parts_.log.write(LogLevel::info, fmt::format("keyspace {}: its ring {} {} nodes", keyspace.name,
-                                                 layout.is_changing() ? "will have" : "has",
-                                                 layout.nodes(layout.next).size()));
+    const leaderless::Quorums next = layout.quorums_next;
+    const std::string quorums =
+        next == leaderless::Quorums() ? "" : fmt::format(" and R={} W={}", next.read, next.write);
+    parts_.log.write(LogLevel::info,
+                     fmt::format("keyspace {}: its ring {} {} nodes{}", keyspace.name,
+                                 layout.is_changing() ? "will have" : "has",
+                                 layout.nodes(layout.next).size(), quorums));
     change.put(keyspace);
   }
   return change;
@@ -180,6 +184,27 @@ bool RingController::is_known_to_all(model::KeyspaceId keyspace) const {
     return !parts_.service.is_live(member.id) ||
            parts_.service.state_of(keyspace, member.id).value_or(leaderless::NodeState()).is_listed;
   });
+}
+
+std::optional<ChangeProgress> RingController::quorum_progress(
+    const model::KeyspaceRecord& keyspace) const {
+  const Layout layout = leaderless::with_own_quorums(
+      leaderless::decode_layout(keyspace.ring).value_or(Layout()), keyspace.replication);
+  const leaderless::Quorums wanted{.read = keyspace.replication.read_quorum,
+                                   .write = keyspace.replication.write_quorum};
+  if (layout.quorums_now == wanted && layout.quorums_next == wanted) {
+    return std::nullopt;
+  }
+  ChangeProgress progress;
+  for (const auto& [node, step] : layout.nodes(layout.next)) {
+    const auto state = parts_.service.state_of(keyspace.id, node);
+    ++progress.total;
+    if (layout.quorums_next == wanted && state.has_value() && state->epoch == layout.epoch &&
+        state->is_filled) {
+      ++progress.done;
+    }
+  }
+  return progress;
 }
 
 bool RingController::may_hold(const Candidate& member, const Definition& keyspace) const {

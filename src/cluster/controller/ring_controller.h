@@ -24,6 +24,7 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -33,6 +34,11 @@ namespace ostraka::cluster {
 // which nodes the connected node can reach. This puts that node's view into the ring table.
 [[nodiscard]] std::string with_local_view(std::string answer, const store::Store& store,
                                           const leaderless::Service& service);
+
+struct ChangeProgress {
+  std::size_t done = 0;
+  std::size_t total = 0;
+};
 
 class RingController {
  public:
@@ -58,6 +64,9 @@ class RingController {
                                                         model::Directory& directory) const;
   // Whether clients can select the keyspace on every live node.
   [[nodiscard]] bool is_known_to_all(model::KeyspaceId keyspace) const;
+  // How many owners are ready for the keyspace's quorums. None if these are in force.
+  [[nodiscard]] std::optional<ChangeProgress> quorum_progress(
+      const model::KeyspaceRecord& keyspace) const;
   // Why the member must not be removed, and the remedy; empty if its removal loses no data.
   [[nodiscard]] std::string removal_obstacle(const model::Member& member,
                                              const model::Directory& directory) const;

@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <vector>
 
 namespace ostraka::cluster {
@@ -61,6 +62,35 @@ bool is_member_of(const model::ShardRecord& shard, model::NodeId node) {
   return shard.primary_config &&
          (protocol::find_member(shard.primary_config->members.voters, node) != nullptr ||
           protocol::find_member(shard.primary_config->members.learners, node) != nullptr);
+}
+
+model::Replication rules_in_force(const model::KeyspaceRecord& keyspace,
+                                  std::span<const model::ShardRecord> shards) {
+  std::optional<model::Replication> weakest;
+  for (const model::ShardRecord& shard : shards) {
+    if (shard.bounds.keyspace != keyspace.id || !shard.primary_config) {
+      continue;
+    }
+    const model::Replication& rules = shard.primary_config->rules;
+    model::Replication both = weakest.value_or(rules);
+    if (model::backups_wanted(rules, keyspace.replicas) <
+        model::backups_wanted(both, keyspace.replicas)) {
+      both.synchronous = rules.synchronous;
+    }
+    if (rules.mode > both.mode) {
+      both.mode = rules.mode;
+      both.alone_after_ms = rules.alone_after_ms;
+    }
+    weakest = both;
+  }
+  return weakest.value_or(keyspace.replication);
+}
+
+bool may_lose_writes(const model::KeyspaceRecord& keyspace,
+                     std::span<const model::ShardRecord> shards) {
+  return keyspace.replication.kind == model::ReplicationKind::primary_backup &&
+         std::max(keyspace.replication.mode, rules_in_force(keyspace, shards).mode) ==
+             model::BackupMode::performance;
 }
 
 base::Status check_never_splits(const model::KeyspaceRecord& keyspace) {

@@ -12,6 +12,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -22,6 +23,14 @@ namespace ostraka::cluster {
 void init_primary_config(const model::Replication& rules, model::ShardRecord& shard);
 // According to the shard's PrimaryConfig; false for other kinds of shard.
 [[nodiscard]] bool is_member_of(const model::ShardRecord& shard, model::NodeId node);
+
+// The weakest rules that a shard of the keyspace has recorded. They differ from the keyspace's own
+// while these are being changed. `shards` may include those of other keyspaces.
+[[nodiscard]] model::Replication rules_in_force(const model::KeyspaceRecord& keyspace,
+                                                std::span<const model::ShardRecord> shards);
+// Whether the keyspace is in performance mode, or a shard has yet to leave it.
+[[nodiscard]] bool may_lose_writes(const model::KeyspaceRecord& keyspace,
+                                   std::span<const model::ShardRecord> shards);
 
 // Errors: invalid_argument (the keyspace would split by size or load).
 [[nodiscard]] base::Status check_never_splits(const model::KeyspaceRecord& keyspace);

@@ -43,13 +43,16 @@ bool votes(const placement::ShardInfo& shard, model::NodeId node) {
   });
 }
 
-std::string need_of_primary_backup(const Removal& removal, const model::ShardRecord& record) {
+std::string need_of_primary_backup(const Removal& removal, const model::ShardRecord& record,
+                                   const model::Replication& wanted) {
   const auto stays = [&removal](model::NodeId node) { return removal.staying.contains(node); };
   const model::PrimaryConfig& primary_config = *record.primary_config;
   // An in-sync replica may have asked to continue alone just before it fell silent. That request
   // can still commit after this check, and the removal would then take the only complete replica.
+  // While the rules change, a shard in protection mode may drop backups too.
   if (removal.is_silent && primary_config.names(removal.member.id) &&
-      !model::has_mode(primary_config.rules, model::BackupMode::protection)) {
+      !(model::has_mode(primary_config.rules, model::BackupMode::protection) &&
+        primary_config.rules == wanted)) {
     return fmt::format("'{}' is still an in-sync replica of shard {}", removal.member.name,
                        record.id.value());
   }
@@ -128,7 +131,7 @@ std::string shard_dependency(const model::Member& member, const model::Directory
       continue;
     }
     std::string need = listed.front()->primary_config
-                           ? need_of_primary_backup(removal, *listed.front())
+                           ? need_of_primary_backup(removal, *listed.front(), keyspace->replication)
                            : need_of_consensus(removal, shard, keyspace->replicas);
     if (!need.empty()) {
       return need;

@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "cluster/admin/status/node_status.h"
+#include "cluster/directory/primary_backup_shards.h"
 #include "cluster/membership/members.h"
 #include "cluster/shared_storage/store_definition.h"
 #include "node/redis/meta_shard_dump.h"
@@ -160,8 +161,15 @@ std::optional<model::Replication> RedisServerInfo::replication_of(model::Keyspac
   if (!model::is_partitioned(keyspace)) {
     return model::Replication();
   }
-  const model::KeyspaceRecord* const record = node_.parts.router()->map().keyspace(keyspace);
-  return record == nullptr ? std::nullopt : std::optional(record->replication);
+  const router::ShardMap& map = node_.parts.router()->map();
+  const model::KeyspaceRecord* const record = map.keyspace(keyspace);
+  if (record == nullptr) {
+    return std::nullopt;
+  }
+  // A shard may have taken on a weaker wanted mode before this node learns of it.
+  model::Replication weakest = cluster::rules_in_force(*record, map.shards(keyspace));
+  weakest.mode = std::max(weakest.mode, record->replication.mode);
+  return weakest;
 }
 
 std::optional<gateway::resp::KeyspaceNames> RedisServerInfo::names_of(model::KeyspaceId keyspace) {

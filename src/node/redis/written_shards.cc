@@ -53,8 +53,7 @@ class WrittenShards final : public gateway::resp::WriteTracker {
     }
     for (const auto& [shard, written] : primary_backup_) {
       if (const model::ShardRecord* const record = map().shard(shard)) {
-        fewest =
-            std::min(fewest, std::max(written.replicas, guaranteed_by(*record->primary_config)));
+        fewest = std::min(fewest, std::max(written.replicas, guaranteed_by(*record, written)));
       }
     }
     const replica::Replica* const meta_shard = node_.replica();
@@ -102,6 +101,8 @@ class WrittenShards final : public gateway::resp::WriteTracker {
     // yet.
     std::optional<model::LogIndex> end = {};
     model::Term end_term = {};
+    // The weakest mode that the shard may have had during these writes.
+    model::BackupMode mode = model::BackupMode::protection;
     std::uint32_t replicas = 0;  // known to have all of them
     bool is_complete = false;    // the primary has no other replicas
     bool may_be_lost = false;    // by a failover in mode `performance`
@@ -179,7 +180,17 @@ class WrittenShards final : public gateway::resp::WriteTracker {
           here != nullptr && here->leads() && shard.primary_config->primary != node_.identity.node;
       epoch = is_deposed ? model::Term() : shard.primary_config->epoch;
     }
-    written = {.epoch = epoch, .write = writes_};
+    const model::BackupMode mode = weakest_mode(shard, written.replicas > 0 ? Written() : written);
+    written = {.epoch = epoch, .write = writes_, .mode = mode};
+  }
+
+  // The mode can change after a write. A shard may also have taken on a weaker wanted mode before
+  // this node learns of it.
+  [[nodiscard]] model::BackupMode weakest_mode(const model::ShardRecord& shard,
+                                               const Written& written) const {
+    const model::KeyspaceRecord* const keyspace = map().keyspace(shard.bounds.keyspace);
+    return std::max({written.mode, shard.primary_config->rules.mode,
+                     keyspace != nullptr ? keyspace->replication.mode : written.mode});
   }
 
   void forget_merged_shards() {
@@ -212,14 +223,18 @@ class WrittenShards final : public gateway::resp::WriteTracker {
 
   // The count that holds without asking the primary. If the primary can be asked, the local
   // directory is not trusted, because it may not yet show that a backup was dropped.
-  [[nodiscard]] std::uint32_t guaranteed_by(const model::PrimaryConfig& primary_config) const {
-    if (model::has_mode(primary_config.rules, model::BackupMode::performance)) {
+  [[nodiscard]] std::uint32_t guaranteed_by(const model::ShardRecord& shard,
+                                            const Written& written) const {
+    const model::PrimaryConfig& primary_config = *shard.primary_config;
+    const model::BackupMode mode = weakest_mode(shard, written);
+    if (mode == model::BackupMode::performance) {
       return 0;
     }
     if (!can_ask()) {
       return static_cast<std::uint32_t>(primary_config.backups.size());
     }
-    return model::has_mode(primary_config.rules, model::BackupMode::protection) ? 1 : 0;
+    const bool is_chain = primary_config.rules.kind == model::ReplicationKind::chain;
+    return mode == model::BackupMode::protection && !is_chain ? 1 : 0;
   }
 
   [[nodiscard]] static bool is_settled(const Written& written, std::int64_t wanted) {
@@ -264,9 +279,8 @@ class WrittenShards final : public gateway::resp::WriteTracker {
     const model::ShardRecord* const record = map().shard(shard);
     Written& written = primary_backup_.at(shard);
     // The log of a later primary says nothing about writes that only its predecessor had.
-    if (record == nullptr ||
-        (model::has_mode(record->primary_config->rules, model::BackupMode::performance) &&
-         progress.term != written.epoch)) {
+    if (record == nullptr || (weakest_mode(*record, written) == model::BackupMode::performance &&
+                              progress.term != written.epoch)) {
       written.may_be_lost = written.replicas == 0;
       written.is_complete = true;
       return;

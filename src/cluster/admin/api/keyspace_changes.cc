@@ -2,6 +2,7 @@
 
 #include "cluster/admin/api/conversion_requests.h"
 #include "cluster/admin/api/database_requests.h"
+#include "cluster/admin/api/replication_change.h"
 #include "cluster/admin/api/standby_guard.h"
 #include "cluster/admin/views/keyspace_view.h"
 #include "cluster/directory/definition_fields.h"
@@ -187,6 +188,7 @@ base::Result<KeyspacePlan> plan_alter(const RequestContext& context, const Keysp
   OSTRAKA_TRY(cluster::check_sites(directory, after));
   OSTRAKA_TRY(cluster::adapt_to_version(after, context.version(), /*is_new=*/false));
   OSTRAKA_TRY(check_may_alter(directory, before, after));
+  OSTRAKA_TRY(plan_replication_change(context, directory, before, after));
   OSTRAKA_TRY(check_reaches_target(before, after));
   KeyspacePlan plan{.record = after, .view = definition_of(after)};
   plan.change.put(after);
@@ -429,6 +431,7 @@ base::Result<KeyspacePlan> plan_show(const RequestContext& context, const std::s
                       parts.controller.cluster_info_of(directory),
                       std::bind_front(&RequestContext::name_of, &context));
   parts.rings.add_to_keyspace(*keyspace, view);
+  add_replication_change(context, directory, *keyspace, view);
   for (const model::KeyspaceRecord& other : directory.keyspaces) {
     if (other.database == (keyspace->database | model::kHiddenDatabase) &&
         other.id != keyspace->id) {

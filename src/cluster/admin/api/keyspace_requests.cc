@@ -4,6 +4,7 @@
 #include "cluster/admin/api/handlers.h"
 #include "cluster/admin/api/keyspace_changes.h"
 #include "cluster/admin/api/keyspace_preview.h"
+#include "cluster/admin/api/replication_change.h"
 #include "cluster/admin/api/retention.h"
 #include "cluster/admin/api/standby_guard.h"
 #include "cluster/admin/views/keyspace_view.h"
@@ -108,6 +109,7 @@ port::Task<Reply> await_and_render(RequestContext* context, const KeyspaceReques
                                    KeyspacePlan plan, base::Instant deadline) {
   co_await await_history(context, request, &plan, deadline);
   co_await await_change_stream(context, request, &plan, deadline);
+  co_await await_replication(context, request, &plan, deadline);
   co_await add_size_limit(context, request, &plan);
   co_return cluster::to_text(plan.view);
 }

@@ -133,6 +133,21 @@ Json definition_of(const model::KeyspaceRecord& keyspace) {
   return definition;
 }
 
+model::KeyspaceRecord as_in_force(model::KeyspaceRecord keyspace,
+                                  const model::Directory& directory) {
+  if (const auto ring = leaderless::parse_definition(keyspace); ring.has_value()) {
+    keyspace.replication.read_quorum = ring->read_quorum;
+    keyspace.replication.write_quorum = ring->write_quorum;
+    // The old quorums belong to the old replication factor.
+    keyspace.replicas = ring->layout.quorums_now == ring->layout.quorums_next
+                            ? keyspace.replicas
+                            : ring->layout.now.replicas;
+  } else {
+    keyspace.replication = cluster::rules_in_force(keyspace, directory.shards);
+  }
+  return keyspace;
+}
+
 Json view_of_guarantees(const model::KeyspaceRecord& keyspace, int voters) {
   const Guarantees promises = guarantees_of(keyspace, voters);
   model::KeyspaceRecord as_it_is = keyspace;
@@ -249,7 +264,7 @@ Json view_of(const model::KeyspaceRecord& keyspace, const model::Directory& dire
     cluster::add_problems(shard, cluster_info, name_of, shards.back()["troubles"]);
   }
   Json view = definition_of(keyspace);
-  view["promises"] = view_of_guarantees(keyspace, fewest_voters);
+  view["promises"] = view_of_guarantees(as_in_force(keyspace, directory), fewest_voters);
   view["bytes"] = bytes;
   view["operations"] = operations;
   view["shards"] = std::move(shards);

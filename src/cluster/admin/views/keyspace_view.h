@@ -23,6 +23,9 @@ using NameOfNode = std::function<std::string(model::NodeId)>;
 [[nodiscard]] nlohmann::ordered_json view_of_unsharded(std::uint32_t database);
 // The keyspace's definition, with its progress if it is being resharded.
 [[nodiscard]] nlohmann::ordered_json definition_of(const model::KeyspaceRecord& keyspace);
+// The keyspace with the rules or quorums that are in force, while others are wanted.
+[[nodiscard]] model::KeyspaceRecord as_in_force(model::KeyspaceRecord keyspace,
+                                                const model::Directory& directory);
 // The guarantees as texts, if the keyspace's smallest shard, or its ring, has `voters` voters.
 [[nodiscard]] nlohmann::ordered_json view_of_guarantees(const model::KeyspaceRecord& keyspace,
                                                         int voters);

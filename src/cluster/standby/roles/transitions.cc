@@ -1,6 +1,7 @@
 #include "cluster/standby/roles/transitions.h"
 
 #include "base/bytes.h"
+#include "cluster/directory/primary_backup_shards.h"
 #include "cluster/migration/migration_records.h"
 #include "cluster/standby/operations.h"
 #include "cluster/standby/parts.h"
@@ -113,6 +114,12 @@ base::Status check_new_pair(const Draft& draft, const ControlRequest& request, b
                       "restore'");
   }
   const std::vector<std::string> unfollowed = unfollowed_keyspaces(draft.directory);
+  for (const model::KeyspaceRecord& keyspace : draft.directory.keyspaces) {
+    if (can_be_followed(keyspace) && cluster::may_lose_writes(keyspace, draft.directory.shards)) {
+      return refuse_step(fmt::format(
+          "keyspace '{}' is still leaving performance mode: try again later", keyspace.name));
+    }
+  }
   if (!unfollowed.empty() && !request.follow.skips_unsupported) {
     return refuse_step(fmt::format(
         "leaderless, multi-leader and performance-mode keyspaces cannot be replicated: {}. "

@@ -179,6 +179,23 @@ TEST_F(PairingTest, RefusesChangesThatWouldMakeTheCopiesDiffer) {
   }
 }
 
+TEST_F(PairingTest, NoKeyspaceEntersOrLeavesPerformanceMode) {
+  start_pair(1);
+  const auto create = [this](const std::string& mode, int database) {
+    return post("a1", "keyspace/create",
+                R"({"replication":"primary-backup","shards":1,"name":")" + mode + R"(","mode":")" +
+                    mode + R"(","database":)" + std::to_string(database) + "}");
+  };
+  ASSERT_TRUE(is_ok(create("availability", 40)));
+  ASSERT_TRUE(is_ok(create("performance", 41)));
+  for (const char* body : {R"({"name":"availability","mode":"performance","confirm":true})",
+                           R"({"name":"performance","mode":"availability"})"}) {
+    EXPECT_THAT(post("a1", "keyspace/alter", body), HasSubstr("paired with a standby"));
+  }
+  EXPECT_THAT(post("a1", "keyspace/alter", R"({"name":"availability","alone_after_ms":500})"),
+              HasSubstr(R"("replication_in_force":true)"));
+}
+
 TEST_F(PairingTest, TheDefaultEtcdKeyspaceIsNoDataAndIsNotCreatedOnAStandby) {
   bool serves_etcd = true;
   start_cluster("a", 1);
