@@ -46,6 +46,7 @@ set(scenario_names
     large_values_heartbeats
     large_values_slow_links
     last_writer_skew
+    leaderless_quorum_changes
     leaderless_rebalancing
     leaderless_sloppy_quorums
     leaderless_strict_quorums
@@ -104,6 +105,7 @@ set(scenario_names
     primary_backup_performance
     primary_backup_protection
     primary_backup_replacement
+    primary_backup_rule_changes
     queues
     queues_alive
     raft_old_term_commit

@@ -122,6 +122,10 @@ class Disasters:
         """All nodes but one are lost. After `ostraka recover` the survivor serves every keyspace
         of which it held all shards. Returns those keyspaces."""
         self.prepare(rng, 3)
+        # One node alone could not serve in protection mode.
+        self.checks.wait(lambda: self.cluster.admin(
+            self.cluster.any_member(rng), "keyspace", "alter", "mirrored", "--mode", "availability",
+            "--yes")[0], "mirrored is in availability mode")
         # A new controller lists a node that has left a shard for a while, with its outdated data.
         self.checks.wait(lambda: [s for s in self.checks.listed("shards") if len(s["copies"]) > 3],
                          "no shard lists a former replica")

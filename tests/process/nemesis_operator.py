@@ -13,7 +13,7 @@ from nemesis_users import UserChanges
 from program import UNREACHABLE
 
 OPERATIONS = ("split", "merge", "reshard", "move", "pin", "transfer", "drain", "join", "remove",
-              "rotate", "users", "convert",
+              "rotate", "users", "convert", "rules", "protect",
               "promote", "alter", "cut", "drop", "backup", "restore", "timeouts", "zones")
 MEMBERS_MIN, MEMBERS_MAX = 3, 5
 SHARDS_MAX = 8  # of one keyspace
@@ -37,7 +37,7 @@ class Operator:
         self.databases = itertools.count(30)
         self.user_changes = UserChanges(cluster)
         self.backups = []   # folder, and when the backup began
-        self.restored = []  # ledgers of the keyspaces that were dropped and restored
+        self.restored = []  # ledgers of the temporary keyspaces that must keep their writes
 
     def order(self, rng, *words):
         """Like a person, it tries another node when one has no leader or does not answer."""
@@ -175,6 +175,32 @@ class Operator:
             self.order(rng, "keyspace", "alter", name, "--cancel", "--no-wait")
         return done
 
+    def rules(self, rng):
+        """Keeps what the clients check: no failover loses a write, and quorums overlap."""
+        read, write = rng.choice([(2, 2), (1, 3), (3, 1)])
+        change = rng.choice([
+            ("mirrored", "--mode", rng.choice(["protection", "availability"]),
+             "--sync-backups", rng.choice([0, 1])),
+            ("ring", "--read-quorum", read, "--write-quorum", write),
+            ("loose", "--read-quorum", rng.choice([1, 2]), "--write-quorum", rng.choice([1, 2]))])
+        return self.order(rng, "keyspace", "alter", *change, "--yes")
+
+    def protect(self, rng):
+        """A keyspace leaves performance mode. Writes after the command's success must survive."""
+        database = next(self.databases)
+        name = f"temporary{database}"
+        if not self.order(rng, "keyspace", "create", name, "--db", database, "--shards", 1,
+                          "--replication", "primary-backup", "--replicas", 3,
+                          "--mode", "performance"):
+            return False
+        if not self.order(rng, "keyspace", "alter", name, "--mode", "availability"):
+            self.order(rng, "keyspace", "drop", name, "--yes")
+            return False
+        ledger = Ledger(Keyspace(name, database, (), True))
+        self.write_some(rng, ledger)
+        self.restored.append(ledger)
+        return True
+
     def timeouts(self, rng: random.Random) -> bool:
         return bool(self.order(rng, "cluster", "set", "--lease", rng.choice(["250ms", "600ms"])))
 
@@ -202,15 +228,18 @@ class Operator:
         if not self.order(rng, "keyspace", "create", ledger.keyspace.name, "--db", database,
                           *flags):
             return None
+        self.write_some(rng, ledger)
+        return ledger
+
+    def write_some(self, rng, ledger):
         for _ in range(10):
             node = self.cluster.any_member(rng)
             try:
-                with connect(node, database) as client:
+                with connect(node, ledger.keyspace.database) as client:
                     if all(ledger.write(client, node)[0] == "ok" for _ in range(10)):
                         break
             except (OSError, RedisError):
                 time.sleep(0.2)
-        return ledger
 
     def drop(self, rng):
         ledger = self.temporary_keyspace(rng, rng.choice(KEYSPACES[1:]).flags)

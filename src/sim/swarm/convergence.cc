@@ -3,6 +3,7 @@
 #include "model/cache_lookup.h"
 #include "model/labels.h"
 #include "model/replication_descriptor.h"
+#include "routing/leaderless/membership/layout.h"
 #include "sim/client.h"
 #include "sim/operator.h"
 
@@ -90,11 +91,26 @@ std::uint32_t voters_wanted(const model::KeyspaceRecord& keyspace, std::size_t n
                                                                                      : most - 1;
 }
 
+bool has_settings_in_force(const model::KeyspaceRecord& keyspace,
+                           const model::Directory& directory) {
+  if (const auto ring = leaderless::parse_definition(keyspace); ring.has_value()) {
+    return ring->read_quorum == keyspace.replication.read_quorum &&
+           ring->write_quorum == keyspace.replication.write_quorum;
+  }
+  return std::ranges::all_of(directory.shards, [&keyspace](const model::ShardRecord& shard) {
+    return shard.bounds.keyspace != keyspace.id || !shard.primary_config ||
+           shard.primary_config->rules == keyspace.replication;
+  });
+}
+
 std::string misplaced_replicas(World& world, const model::Directory& directory) {
   world.shard_inspector().allow_voter_changes();
   for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
     if (is_migrating(keyspace)) {
       return fmt::format("database {} is still being resharded", database_of(keyspace));
+    }
+    if (!has_settings_in_force(keyspace, directory)) {
+      return fmt::format("the rules or quorums of database {} are not in force", keyspace.database);
     }
     if (model::descriptor_of(keyspace.replication).has_shards && !is_hidden(keyspace)) {
       world.shard_inspector().expect(keyspace.database,

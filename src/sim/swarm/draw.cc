@@ -346,7 +346,7 @@ class Draw {
     std::vector<std::string_view> kinds =
         some_of({"split", "split",   "merge",   "merge",  "move",     "transfer", "pin",   "unpin",
                  "drain", "label",   "join",    "remove", "promote",  "leader",   "alter", "create",
-                 "drop",  "reshard", "recover", "verify", "settings", "zones",    "users"},
+                 "drop",  "reshard", "recover", "verify", "settings", "zones",    "users", "rules"},
                 one_of({30U, 50U, 80U}));
     if (loses_data_) {
       const auto loss = one_of<std::string_view>({"lose", "spoil"});

@@ -1,6 +1,7 @@
 #include "sim/swarm/random_operator.h"
 
 #include "codec/cluster/position.h"
+#include "model/replication_names.h"
 
 #include <fmt/format.h>
 
@@ -39,6 +40,7 @@ RandomOperator::RandomOperator(World& world)
           {"zones", [this] { place_by_zone(); }},
           {"users", [this] { users_.change(); }},
           {"alter", [this] { alter(); }},
+          {"rules", [this] { change_rules(); }},
           {"create", [this] { create(); }},
           {"drop", [this] { drop(); }},
           {"reshard", [this] { reshard(); }},
@@ -176,6 +178,44 @@ void RandomOperator::alter() {
   send_command(
       world_, "alter", "keyspace/alter",
       fmt::format(R"({{"name":"{}",{}}})", keyspace.name, changes.at(prng_.below(changes.size()))));
+}
+
+// Keeps the guarantees that the keyspace's workloads check: no failover loses a write unless the
+// keyspace started in performance mode, and quorums that overlapped at first still overlap. The
+// engine's invariants check each shard against the rules that are recorded at the time.
+void RandomOperator::change_rules() {
+  std::vector<model::KeyspaceRecord> keyspaces = directory_.keyspaces;
+  std::erase_if(keyspaces, [](const model::KeyspaceRecord& each) {
+    return each.replication.kind != model::ReplicationKind::primary_backup &&
+           each.replication.kind != model::ReplicationKind::leaderless;
+  });
+  if (keyspaces.empty()) {
+    return;
+  }
+  const model::KeyspaceRecord& keyspace = keyspaces[prng_.below(keyspaces.size())];
+  const model::Replication& first =
+      first_rules_.try_emplace(keyspace.id, keyspace.replication).first->second;
+  // A cluster keeps three nodes, so that every change can come into force.
+  const std::int64_t copies = std::min<std::int64_t>(keyspace.replicas, 3);
+  std::string fields;
+  if (first.kind == model::ReplicationKind::leaderless) {
+    const bool overlaps = first.read_quorum + first.write_quorum > copies;
+    const std::int64_t read = prng_.between(overlaps ? copies / 2 + 1 : 1, copies);
+    fields = fmt::format(R"("read_quorum":{},"write_quorum":{})", read,
+                         prng_.between(overlaps ? copies + 1 - read : 1, copies));
+  } else {
+    const auto mode = static_cast<model::BackupMode>(
+        prng_.below(first.mode == model::BackupMode::performance ? 3 : 2));
+    fields = fmt::format(R"("mode":"{}")", model::name_of(mode));
+    if (mode != model::BackupMode::performance) {
+      fields += fmt::format(R"(,"sync":{})", prng_.between(0, copies - 1));
+    }
+    if (mode == model::BackupMode::availability) {
+      fields += fmt::format(R"(,"alone_after_ms":{})", prng_.between(300, 1000));
+    }
+  }
+  send_command(world_, "rules", "keyspace/alter",
+               fmt::format(R"({{"name":"{}","confirm":true,{}}})", keyspace.name, fields));
 }
 
 void RandomOperator::create() {

@@ -39,6 +39,7 @@ class RandomOperator {
   void split(const model::ShardRecord& shard);
   void move(const model::ShardRecord& shard, bool pins);
   void alter();
+  void change_rules();
   void create();
   void drop();
   void reshard();
@@ -57,6 +58,8 @@ class RandomOperator {
   std::map<std::string, std::function<void()>> commands_;
   RandomFaults plan_;
   model::Directory directory_;  // one node's view at the last burst
+  // The settings that each keyspace started with, whose guarantees its workloads check.
+  std::map<model::KeyspaceId, model::Replication> first_rules_;
   bool loses_data_ = false;
   bool stopped_ = false;
 };
