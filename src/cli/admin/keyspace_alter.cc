@@ -314,6 +314,9 @@ int KeyspaceChanges::alter() {
   int code =
       ask(endpoint_, {.method = "POST", .path = "/admin/keyspace/alter", .body = to_body(body)},
           answer);
+  if (code == kExitOk) {
+    code = await_replication(endpoint_, answer);
+  }
   const auto fields = body.items();
   const bool migrates =
       cancels_ || std::any_of(fields.begin(), fields.end(), [](const auto& field) {
@@ -321,9 +324,6 @@ int KeyspaceChanges::alter() {
       });
   if (code == kExitOk && migrates && (answer.contains("move") || body.contains("partition"))) {
     return follow_migration(endpoint_, body, std::move(answer), !no_wait_);
-  }
-  if (code == kExitOk) {
-    code = await_replication(endpoint_, answer);
   }
   if (code == kExitOk && endpoint_.json) {
     fmt::print("{}\n", answer.dump());

@@ -1,6 +1,7 @@
 #include "cluster/directory/conversion_definition.h"
 
 #include "cluster/directory/definition_fields.h"
+#include "cluster/directory/primary_backup_shards.h"
 #include "cluster/keyspace_settings/settings.h"
 #include "codec/cluster/position.h"
 #include "model/replication_descriptor.h"
@@ -95,15 +96,7 @@ base::Status check_may_migrate(const model::Directory& directory,
   if (const char* const kind = fixed_kind_of(keyspace)) {
     return refuse_kind(kind);
   }
-  const auto may_lose_writes = [](const model::Replication& rules) {
-    return model::has_mode(rules, model::BackupMode::performance);
-  };
-  // The shards adopt a new mode one by one.
-  if (may_lose_writes(keyspace.replication) ||
-      std::ranges::any_of(directory.shards, [&](const model::ShardRecord& shard) {
-        return shard.bounds.keyspace == keyspace.id && shard.primary_config &&
-               may_lose_writes(shard.primary_config->rules);
-      })) {
+  if (may_lose_writes(keyspace, directory.shards)) {
     return invalid_field(
         "a failover in performance mode could undo the cutover: make this change in another mode, "
         "and change 'mode' separately");

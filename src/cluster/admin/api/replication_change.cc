@@ -138,7 +138,8 @@ port::Task<> await_replication(RequestContext* context, const KeyspaceRequest* r
                                KeyspacePlan* plan, base::Instant deadline) {
   const auto is_set = [request](const char* field) { return request->sets(field); };
   // A copy creates its shards with the settings.
-  if (request->creates || request->reshards() || std::ranges::none_of(kFieldsInPlace, is_set)) {
+  const bool copies = request->reshards() && plan->view.contains("move");
+  if (request->creates || copies || std::ranges::none_of(kFieldsInPlace, is_set)) {
     co_return;
   }
   deadline = std::min(deadline, context->now() + kReplicationWaitLimit);

@@ -148,6 +148,20 @@ TEST_F(RuleChanges, PerformanceModeAndChangeStreamsExcludeEachOther) {
   EXPECT_THAT(alter(R"("mode":"performance","confirm":true)"), HasSubstr("with a change stream"));
 }
 
+TEST_F(RuleChanges, PerformanceModeAndCopiesExcludeEachOther) {
+  create_audit("performance");
+  machines_[backup_]->crash();
+  ASSERT_TRUE(run_until([this] { return shown().contains("alone"); }));
+  // The kind is unchanged, so this is no copy.
+  ASSERT_THAT(alter(R"("replication":"primary-backup","mode":"availability")"),
+              HasSubstr(R"("replication_in_force":false)"));
+  EXPECT_THAT(alter(R"("partition":"slots")"), HasSubstr("a failover in performance mode"));
+  start(backup_, member());
+  ASSERT_TRUE(run_until([this] { return alter(R"("partition":"slots")").contains(" 200 "); }));
+  EXPECT_THAT(alter(R"("mode":"performance","confirm":true)"),
+              HasSubstr("cannot enter performance mode while it is being copied"));
+}
+
 TEST_F(RuleChanges, DatabasesZeroToFifteenNeverEnterPerformanceMode) {
   ASSERT_THAT(post(0, "keyspace/alter",
                    R"({"name":"0","partition":"range","replication":"primary-backup"})"),
