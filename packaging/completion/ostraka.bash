@@ -73,8 +73,8 @@ _ostraka() {
     'fork') words='--cluster-name --data-dir --encryption-key-file --help' ;;
     'get') words='--any --cacert --cert --consistency --db --endpoint --help --key --password --password-file --tls --user' ;;
     'put') words='--cacert --cert --db --endpoint --expire-ms --help --key --password --password-file --tls --user' ;;
-    'del') words='--cacert --cert --db --endpoint --help --key --password --password-file --tls --user' ;;
-    'scan') words='--any --cacert --cert --consistency --db --endpoint --help --key --lease --limit --password --password-file --plan --raw --renew --tls --user --values --wait-timeout' ;;
+    'del') words='--cacert --cert --db --endpoint --help --key --password --password-file --prefix --tls --user' ;;
+    'scan') words='--any --cacert --cert --consistency --db --endpoint --from --help --key --lease --limit --password --password-file --plan --raw --renew --reverse --tls --to --user --values --wait-timeout' ;;
     'txn') words='--at --cacert --cert --db --endpoint --help --key --locking --password --password-file --readonly --snapshot --tls --user' ;;
     'changes') words='--cacert --cert --endpoint --format --from --help --initial --key --keyed --lease --password --password-file --tls --until-now --user --wait-timeout' ;;
     'backup') words='--help create list prune restore verify' ;;

@@ -86,4 +86,21 @@ bool glob_matches(ByteView pattern, ByteView text, LetterCase letters) {
   return at == pattern.size();
 }
 
+std::string glob_prefix(ByteView pattern) {
+  std::string prefix;
+  for (std::size_t at = 0; at < pattern.size() && !ByteView("*?[").contains(pattern[at]); ++at) {
+    at += pattern[at] == '\\' && at + 1 < pattern.size() ? 1 : 0;
+    prefix.push_back(pattern[at]);
+  }
+  return prefix;
+}
+
+std::string prefix_end(ByteView prefix) {
+  std::string end(prefix.substr(0, prefix.find_last_not_of('\xff') + 1));
+  if (!end.empty()) {
+    end.back() = static_cast<char>(static_cast<unsigned char>(end.back()) + 1);
+  }
+  return end;
+}
+
 }  // namespace ostraka::base

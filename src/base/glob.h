@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 
 #include <cstdint>
+#include <string>
 
 namespace ostraka::base {
 
@@ -15,5 +16,10 @@ enum class LetterCase : std::uint8_t { exact, ignored };
 
 [[nodiscard]] bool glob_matches(ByteView pattern, ByteView text,
                                 LetterCase letters = LetterCase::exact);
+
+// The bytes with which every text that matches the pattern begins, without their escapes.
+[[nodiscard]] std::string glob_prefix(ByteView pattern);
+// The exclusive upper bound of the texts that begin with `prefix`; empty if there is none.
+[[nodiscard]] std::string prefix_end(ByteView prefix);
 
 }  // namespace ostraka::base

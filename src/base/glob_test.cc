@@ -88,5 +88,21 @@ TEST(Glob, ManyStarsTakePolynomialTime) {
   EXPECT_FALSE(glob_matches(pattern + "b", std::string(5000, 'a')));
 }
 
+TEST(Glob, ThePrefixEndsAtTheFirstWildcardAndLosesItsEscapes) {
+  EXPECT_EQ(glob_prefix("user:42:*:name"), "user:42:");
+  EXPECT_EQ(glob_prefix("a?b"), "a");
+  EXPECT_EQ(glob_prefix("a[bc]"), "a");
+  EXPECT_EQ(glob_prefix("*a"), "");
+  EXPECT_EQ(glob_prefix(R"(a\*\\\b*)"), R"(a*\b)");
+  EXPECT_EQ(glob_prefix(R"(a]\)"), R"(a]\)");
+}
+
+TEST(Glob, TheEndOfAPrefixCarries) {
+  EXPECT_EQ(prefix_end("a:"), "a;");
+  EXPECT_EQ(prefix_end("a\xff\xff"), "b");
+  EXPECT_EQ(prefix_end("\xff"), "");
+  EXPECT_EQ(prefix_end(""), "");
+}
+
 }  // namespace
 }  // namespace ostraka::base

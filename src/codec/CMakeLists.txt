@@ -94,6 +94,7 @@ ostraka_module(
     command/result_value.h
     types/score.h
     leaderless/siblings.h
+    command/scan_flags.h
     command/script_flags.h
     command/script_stop.h
     types/stream.h

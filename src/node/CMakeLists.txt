@@ -109,6 +109,7 @@ ostraka_module(
     tests/txn/batches_test.cc
     tests/txn/pipeline_batches_test.cc
     tests/redis/pubsub_test.cc
+    tests/redis/ranges_test.cc
     tests/redis/caches_test.cc
     tests/redis/idempotency_test.cc
     tests/regions/round_trips_test.cc

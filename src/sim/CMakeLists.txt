@@ -114,6 +114,7 @@ set(scenario_names
     resharding_no_faults
     resharding_random_faults
     restore_to_time
+    ranges_shard_changes
     scans_shard_changes
     scripts
     sentinel_discovery

@@ -62,22 +62,25 @@ TEST_F(RemovedKeys, AScanWithGapsMeetsEveryKeyAndNoStepIsLong) {
     }
     ASSERT_TRUE(rig_->engine().write(*batch).has_value());
   }
-  const auto iter = rig_->engine().iterate(
-      {.family = port::Family::data, .lower = "1", .upper = {}, .yields_at_tombstones = true});
-  std::set<std::string> found;
-  std::string last;
-  take_passed_marks();
-  for (iter->seek_first(); iter->valid(); iter->next()) {
-    EXPECT_LT(take_passed_marks(), 1100U);
-    ASSERT_GT(iter->key(), last);
-    last = iter->key();
-    ASSERT_NE(iter->is_in_tombstone_run(), kept.contains(last)) << last;
-    if (!iter->is_in_tombstone_run()) {
-      found.insert(last);
+  for (const bool forward : {true, false}) {
+    const auto iter = rig_->engine().iterate(
+        {.family = port::Family::data, .lower = "1", .upper = "2", .yields_at_tombstones = true});
+    std::set<std::string> found;
+    std::string last = forward ? "0" : "2";
+    take_passed_marks();
+    for (forward ? iter->seek_first() : iter->seek_last(); iter->valid();
+         forward ? iter->next() : iter->prev()) {
+      EXPECT_LT(take_passed_marks(), 1100U);
+      ASSERT_TRUE(forward ? iter->key() > last : iter->key() < last);
+      last = iter->key();
+      ASSERT_NE(iter->is_in_tombstone_run(), kept.contains(last)) << last;
+      if (!iter->is_in_tombstone_run()) {
+        found.insert(last);
+      }
     }
+    EXPECT_TRUE(iter->status().has_value());
+    EXPECT_EQ(found, kept);
   }
-  EXPECT_TRUE(iter->status().has_value());
-  EXPECT_EQ(found, kept);
 }
 
 TEST_F(RemovedKeys, AScanBesideARemovedRangeDoesNotGoThroughIt) {

@@ -183,6 +183,9 @@ def checks(cluster, stack):
         returns(b"v", "OSTRAKA.BEGIN; SET i v; OSTRAKA.COMMIT; GET i")]
     yield "Scripts", [returns(b"7", "EVAL redis.call('SET',KEYS[1],7) 1 lua; GET lua")]
     yield "Leases", [check_lease]
+    yield "Key ranges", [
+        returns([None, [b"{r}2", b"{r}1"]], "SET {r}1 v; SET {r}2 v; OSTRAKA.RANGE [{r} ({r~ REV"),
+        returns([None, 1], "SET {d}1 v; OSTRAKA.DELRANGE [{d} ({d~")]
     yield "Parallel scans", [check_parallel_scan]
     yield "Historical reads", [check_history]
     yield "Change stream", [check_change_stream]

@@ -25,6 +25,7 @@ from nemesis_disasters import DISASTERS, Disasters
 from nemesis_etcd import EtcdWorkload
 from nemesis_faults import FAULTS, Faults
 from nemesis_operator import OPERATIONS, Operator
+from nemesis_ranges import RangeClient
 from nemesis_redis import PROGRAM as REDIS_SERVER, RedisReplica
 from nemesis_retries import RetryingClient
 from nemesis_sentinel import SentinelClient
@@ -91,6 +92,7 @@ class Run:
         self.replicas = [RedisReplica(bank) for bank in self.banks if options.has_redis]
         self.retrying = RetryingClient(cluster, self.checks)
         self.cache = CacheClient(cluster, self.checks)
+        self.ranges = RangeClient(cluster, self.checks)
         self.tasks = Tasks()
 
     def fork(self):
@@ -141,6 +143,7 @@ class Run:
         self.tasks.start("export", self.clients.export, self.fork(), self.ending)
         self.tasks.start("retrying client", self.retrying.run, self.fork(), self.ending)
         self.tasks.start("cache client", self.cache.run, self.fork(), self.ending)
+        self.tasks.start("range client", self.ranges.run, self.fork(), self.ending)
         self.tasks.start("Sentinel client", self.sentinel.run, self.fork(), self.ending)
         for bank in self.banks:
             name = bank.keyspace.name
@@ -204,6 +207,7 @@ class Run:
             self.check_banks()
             self.retrying.check(self.fork())
             self.cache.check(self.fork())
+            self.ranges.check(self.fork())
             self.sentinel.check(self.fork())
             self.operator.user_changes.check()
             if self.site:

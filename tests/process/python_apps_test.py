@@ -4,7 +4,7 @@ whose leader is killed. No job is lost or run twice, and no limit is exceeded.
 The clients use the two surviving nodes. These libraries guarantee nothing for a broken connection,
 even with Redis: a job popped for it is lost. So the one RQ worker that loses its node is running a
 job at that time, not fetching. scripts_test.py, queues_test.py and node_apps_test.py have more
-clients on the killed node.
+clients on the killed node. django-redis deletes by pattern without scanning the database.
 """
 
 import concurrent.futures
@@ -24,12 +24,15 @@ from harness import Cluster, die_with_parent, wait_until
 from redis_py import missing, redis
 
 try:
+    import django.conf
+    import django.core.cache
+    import django_redis
     import limits
     import rq
 
     import celery_app
 except ImportError as error:
-    missing(f"python3-{error.name}")
+    missing(f"python3-{error.name}".replace("_", "-"))
 
 PATIENCE = 60  # seconds
 CLIENTS = 4
@@ -167,9 +170,25 @@ def check_lock(urls, kill, _folder):
     return f"lock: {CLIENTS * turns} holders, one at a time"
 
 
+def check_django_cache(node):
+    """By default, `delete_pattern` asks SCAN for ten keys at a time."""
+    django.conf.settings.configure(CACHES={"default": {
+        "BACKEND": "django_redis.cache.RedisCache",
+        "LOCATION": f"redis://127.0.0.1:{node.redis}/1"}})
+    cache = django.core.cache.cache
+    others = [f"{kind}:{number}" for kind in ("page", "view") for number in range(2500)]
+    cache.set_many(dict.fromkeys([*others, *(f"user:42:{number}" for number in range(25))], "v"))
+    assert cache.delete_pattern("user:42:*") == 25
+    client = django_redis.get_redis_connection()
+    scans = client.info("commandstats")["cmdstat_scan"]["calls"]
+    assert scans < 10 and client.dbsize() == len(others), scans
+    return f"django-redis: 25 keys among {len(others)} deleted with {scans} calls of SCAN"
+
+
 def main():
     with Cluster(3) as cluster:
         cluster.start_all()
+        print(" ", check_django_cache(cluster.wait_for_leader()), flush=True)
         for check in (check_celery, check_rq, check_rate_limiter, check_lock):
             leader = cluster.wait_for_leader()
             urls = [f"redis://127.0.0.1:{n.redis}" for n in cluster.nodes if n is not leader]

@@ -21,6 +21,8 @@ EXCUSED = {
     "function|kill": "the same",
     "ostraka.backup": "Redis has none: tests/process/backup_test.py",
     "ostraka.scan": "Redis has none: tests/process/parallel_scan_test.py",
+    "ostraka.range": "Redis has none: tests/process/ranges_test.py",
+    "ostraka.delrange": "the same",
     "ostraka.consistency": "Redis has none: tests/process/leaderless_test.py",
     "ostraka.get": "the same",
     "ostraka.put": "the same",

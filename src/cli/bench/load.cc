@@ -83,9 +83,6 @@ class Load final : public internal::ConnectionUser {
     for (const std::string& endpoint : options_.endpoints) {
       report_.endpoints.push_back({.endpoint = endpoint});
     }
-    if (options_.ycsb == YcsbWorkload::e) {
-      OSTRAKA_ASSIGN(cursors_, internal::collect_cursors(options_, poll_));
-    }
     OSTRAKA_TRY(watchers_.start(poll_));
     OSTRAKA_TRY(connect_all());
     start_ = now_ns();
@@ -415,8 +412,7 @@ class Load final : public internal::ConnectionUser {
     } else if (request.kind == RequestKind::insert) {
       codec.encode_create(slot, key, value_, out);
     } else if (request.kind == RequestKind::scan) {
-      record.scan.start(slot, cursors_[request.key % cursors_.size()], request.scan_length, codec,
-                        out);
+      record.scan.start(slot, key, request.scan_length, codec, out);
     } else if (request.kind == RequestKind::update || record.has_read) {
       record.stamp = ages_.has_value() ? ages_->stamp(value_, now_) : 0;
       if (options_.watchers > 0) {
@@ -556,7 +552,6 @@ class Load final : public internal::ConnectionUser {
   internal::Poll poll_;
   internal::ReadBack read_back_;
   bool is_reading_back_ = false;
-  std::vector<std::string> cursors_;      // where scans start
   std::optional<internal::Pacer> pacer_;  // set during an open-loop run
   internal::Timeline timeline_;
   std::optional<internal::ReadStaleness> ages_;

@@ -1,4 +1,5 @@
 // The subcommands `get`, `put`, `del` and `scan`, which use the Redis protocol of any node.
+#include "base/glob.h"
 #include "cli/client/redis_client.h"
 #include "cli/commands.h"
 #include "cli/flags/number_validators.h"
@@ -15,6 +16,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -130,6 +132,29 @@ class DataCommand : public Command {
     return kExitOk;
   }
 
+  // Repeats OSTRAKA.RANGE or OSTRAKA.DELRANGE until its range ends or `has_enough()`. Each reply
+  // replaces the word at `bound`, and `take` gets its result and returns an exit code.
+  int call_for_range(std::vector<std::string> words, std::size_t bound, bool writes,
+                     const std::function<int(const client::Reply&)>& take,
+                     const std::function<bool()>& has_enough = {}) {
+    for (;;) {
+      client::Reply page;
+      if (const int code = call({words.begin(), words.end()}, writes, page); code != kExitOk) {
+        return code;
+      }
+      if (page.items.size() != 2) {
+        print_error("malformed reply to " + words.front());
+        return kExitFailed;
+      }
+      if (const int code = take(page.items[1]); code != kExitOk ||
+                                                page.items[0].kind == client::Reply::Kind::nil ||
+                                                (has_enough && has_enough())) {
+        return code;
+      }
+      words[bound] = page.items[0].text;
+    }
+  }
+
   client::RedisClient client_;
   RedisFlags server_;
   unsigned database_ = 0;
@@ -215,14 +240,27 @@ class DelCommand final : public DataCommand {
  public:
   CLI::App* declare(CLI::App& root) override {
     CLI::App* app = root.add_subcommand("del", "Delete keys and print the number deleted");
-    app->add_option("KEYS", keys_, "The keys")->required();
+    CLI::Option* keys = app->add_option("KEYS", keys_, "The keys");
+    app->add_option("--prefix", prefix_, "Delete all keys that begin with this text, in batches")
+        ->excludes(keys);
     declare_common(*app);
-    app->footer(std::string(kCodes) + "Example: ostraka del greeting farewell");
+    app->footer(
+        "--prefix is not atomic. Unless the exit code is 0, keys may remain: run it again.\n" +
+        std::string(kCodes) +
+        "Examples:\n  ostraka del greeting farewell\n  ostraka del --prefix session:");
     return app;
   }
   int run() override {
+    // An empty prefix, as from an unset shell variable, would delete the whole database.
+    if (keys_.empty() && prefix_.empty()) {
+      print_error("KEYS is required, or a --prefix that is not empty");
+      return kExitUsage;
+    }
     if (const int code = open(); code != kExitOk) {
       return code;
+    }
+    if (keys_.empty()) {
+      return delete_prefix();
     }
     std::vector<std::string_view> words{"DEL"};
     words.insert(words.end(), keys_.begin(), keys_.end());
@@ -235,7 +273,25 @@ class DelCommand final : public DataCommand {
   }
 
  private:
+  int delete_prefix() {
+    const std::string end = base::prefix_end(prefix_);
+    std::int64_t deleted = 0;
+    const int code =
+        call_for_range({"OSTRAKA.DELRANGE", "[" + prefix_, end.empty() ? "+" : "(" + end}, 1, true,
+                       [&deleted](const client::Reply& count) {
+                         deleted += count.integer;
+                         return kExitOk;
+                       });
+    if (code == kExitOk) {
+      fmt::print("{}\n", deleted);
+    } else if (deleted > 0) {
+      print_error(fmt::format("stopped after {} deleted keys; others may remain", deleted));
+    }
+    return code;
+  }
+
   std::vector<std::string> keys_;
+  std::string prefix_;
 };
 
 class ScanCommand final : public DataCommand {
@@ -245,6 +301,9 @@ class ScanCommand final : public DataCommand {
     app_ = app;
     app->add_option("PATTERN", pattern_,
                     "Glob pattern (default: *), or a token from --plan to print its part");
+    app->add_option("--from", from_, "List the keys in order, from this key on");
+    app->add_option("--to", to_, "List the keys in order, up to but excluding this key");
+    app->add_flag("--reverse", is_reverse_, "List the keys in descending order");
     app->add_option("--limit", limit_, "Maximum number of keys")->check(positive_number());
     app->add_flag("--values", values_, "Also print each value, separated by a tab");
     app->add_flag("--raw", is_raw_, "Do not escape control characters and invalid UTF-8");
@@ -266,6 +325,7 @@ class ScanCommand final : public DataCommand {
         "key once, as of one timestamp. A leaderless keyspace has no common timestamp.\n" +
         std::string(kCodes) +
         "Examples:\n  ostraka scan 'user:*' --limit 100\n  ostraka scan --values\n"
+        "  ostraka scan --from log:2026-01 --to log:2026-02 --reverse --limit 10\n"
         "  ostraka scan --plan 8 --db 17 > tokens\n"
         "  ostraka scan \"$(head -n 1 tokens)\" > first.jsonl");
     return app;
@@ -275,6 +335,12 @@ class ScanCommand final : public DataCommand {
     const bool has_token = (pattern_.starts_with(codec::kScanTokenPrefix) &&
                             pattern_.find_first_of("*?[") == std::string::npos) ||
                            codec::is_cut_scan_token(pattern_);
+    if (app_->count("--from") + app_->count("--to") > 0 || is_reverse_) {
+      return rejects("--from, --to or --reverse",
+                     {"PATTERN", "--plan", "--lease", "--renew", "--wait-timeout"})
+                 ? kExitUsage
+                 : list_range();
+    }
     if (parts_ != 0) {
       return rejects("--plan", {"PATTERN", "--renew"}) ? kExitUsage : run_parallel();
     }
@@ -361,6 +427,44 @@ class ScanCommand final : public DataCommand {
     return kExitOk;
   }
 
+  int list_range() {
+    if (const int code = open(); code != kExitOk) {
+      return code;
+    }
+    constexpr std::uint64_t kPageKeys = 1000;
+    std::uint64_t left = limit_ == 0 ? UINT64_MAX : limit_;
+    std::vector<std::string> words{"OSTRAKA.RANGE", "[" + from_,
+                                   app_->count("--to") > 0 ? "(" + to_ : "+", "LIMIT",
+                                   std::to_string(std::min(left, kPageKeys))};
+    if (is_reverse_) {
+      words.emplace_back("REV");
+    }
+    if (values_) {
+      words.emplace_back("WITHVALUES");
+    }
+    const auto print_page = [&](const client::Reply& page) {
+      std::string lines;
+      for (auto entry = page.items.begin(); entry != page.items.end() && left > 0;
+           ++entry, --left) {
+        lines += line_of(*entry);
+      }
+      const base::Status written = write_to_stdout(lines);
+      return written.has_value() ? kExitOk : report_scan_error(written.error());
+    };
+    return call_for_range(std::move(words), is_reverse_ ? 2 : 1, false, print_page,
+                          [&left] { return left == 0; });
+  }
+
+  // An entry is a key, or a key with its type and value. A key without a value has no tab.
+  [[nodiscard]] std::string line_of(const client::Reply& entry) const {
+    if (entry.items.size() != 3) {
+      return shown(entry.text) + '\n';
+    }
+    const client::Reply& value = entry.items[2];
+    return shown(entry.items[0].text) +
+           (value.kind == client::Reply::Kind::nil ? "" : '\t' + shown(value.text)) + '\n';
+  }
+
   [[nodiscard]] std::string shown(const std::string& text) const {
     return is_raw_ ? text : console::printable(text);
   }
@@ -380,6 +484,9 @@ class ScanCommand final : public DataCommand {
 
   const CLI::App* app_ = nullptr;
   std::string pattern_ = "*";
+  std::string from_;
+  std::string to_;
+  bool is_reverse_ = false;
   std::size_t parts_ = 0;
   std::string lease_ = "1h";
   std::uint32_t wait_seconds_ = 60;

@@ -95,6 +95,7 @@ ostraka_module(
     psync/timestamp_writer.cc
     scan/parallel_scan_job.cc
     scan/part_planner.cc
+    scan/range_job.cc
     scan/scan_lease.cc
     scan/scan_read.cc
     standby/standby_job.cc
@@ -238,6 +239,7 @@ ostraka_module(
     etcd/etcd_job.h
     scan/part_planner.h
     scan/parallel_scan.h
+    scan/range_job.h
     types/type_names.h
     types/string/float_text.h
     server/cache_commands.h
@@ -344,6 +346,7 @@ ostraka_module(
     scan/parallel_scan_test.cc
     standby/standby_job_test.cc
     scan/part_planner_test.cc
+    scan/range_job_test.cc
     testing/test_shards.cc
     testing/test_shards.h
     testing/test_world.cc

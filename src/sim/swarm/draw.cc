@@ -215,7 +215,8 @@ class Draw {
     const std::string_view workload = one_of<std::string_view>(
         {"registers clients=3 keys=10 think_ms=200", "registers clients=3 keys=10 think_ms=200",
          "counters clients=2 keys=6 think_ms=200 scripts_percent=20 once_percent=30",
-         "lists clients=2 keys=3 think_ms=200", "pipelines clients=1 gap_ms=150 padding=36840"});
+         "lists clients=2 keys=3 think_ms=200", "pipelines clients=1 gap_ms=150 padding=36840",
+         "walks clients=2 keys=12 think_ms=200 ranges=1 flush_one_in=30"});
     line("workload {} database={}", workload, database);
   }
 

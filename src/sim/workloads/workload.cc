@@ -126,6 +126,7 @@ internal::PipelineOptions pipeline_options(Parameters& rest) {
 internal::ScanOptions scan_options(Parameters& rest) {
   internal::ScanOptions options;
   options.flush_one_in = take_count(rest, "flush_one_in", 0);
+  options.ranges = take_count(rest, "ranges", 0) != 0;
   options.clients = take_count(rest, "clients", options.clients);
   options.keys = take_count(rest, "keys", options.keys);
   options.database = take_count(rest, "database", 0);

@@ -204,6 +204,24 @@ TEST_P(LayeredEngineModel, BehavesLikeASortedMap) {
 
 INSTANTIATE_TEST_SUITE_P(Seeds, LayeredEngineModel, ::testing::Values(1, 2, 3, 4));
 
+TEST(LayeredEngine, AScanStopsInARunOfTombstonesInBothDirections) {
+  SharedShard shard({.disk_cache_bytes = 0});
+  shard.fill(2500);
+  shard.write([](port::WriteBatch& batch) {
+    for (int i = 0; i < 2500; ++i) {
+      batch.remove(Family::data, fmt::format("k{:04}", i));
+    }
+  });
+  for (const bool is_forward : {true, false}) {
+    EXPECT_TRUE(shard.read([&] {
+      const auto it =
+          shard.engine.iterate({.lower = "k", .upper = "l", .yields_at_tombstones = true}, nullptr);
+      is_forward ? it->seek_first() : it->seek_last();
+      return it->is_in_tombstone_run();
+    })) << is_forward;
+  }
+}
+
 TEST(LayeredEngine, AColdGetIsOneRequestOnceTheIndexIsCached) {
   SharedShard shard;
   shard.fill(40);

@@ -8,7 +8,6 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
-#include <span>
 #include <string>
 #include <vector>
 
@@ -29,7 +28,8 @@ struct Answer {
   AnswerKind kind = AnswerKind::ok;
   std::string text = {};       // the error, or the start of the value if its stamp is needed
   std::uint64_t revision = 0;  // of the key after a compare-and-put
-  std::vector<std::string> elements = {};  // of a scan: the next cursor, and then the keys
+  // Of a scan: the next bound, and then an empty string for each key, type and value.
+  std::vector<std::string> elements = {};
 };
 
 class Codec {
@@ -62,11 +62,9 @@ class Codec {
                             std::string& /*out*/) {}
   // Registers a request that the caller encoded itself. Redis only.
   virtual void expect_answer(std::uint32_t /*slot*/) {}
-  // One page of SCAN, and MGET. Redis only.
-  virtual void encode_scan(std::uint32_t /*slot*/, base::ByteView /*cursor*/,
+  // One page of the keys from a bound on, with their values. Ostraka's Redis protocol only.
+  virtual void encode_scan(std::uint32_t /*slot*/, base::ByteView /*bound*/,
                            std::uint32_t /*count*/, std::string& /*out*/) {}
-  virtual void encode_read_many(std::uint32_t /*slot*/, std::span<const std::string> /*keys*/,
-                                std::string& /*out*/) {}
   // Called before the encoded requests are sent.
   virtual void end_batch(std::string& /*out*/) {}
   // Parses received bytes and returns the number consumed, or SIZE_MAX if the stream is broken.

@@ -17,7 +17,7 @@ using codec::RespType;
 
 constexpr std::size_t kLineMax = 64U << 10;
 constexpr std::int64_t kBulkMax = 512LL << 20;    // proto-max-bulk-len
-constexpr std::size_t kPageBytesMax = 16U << 20;  // of a reply to SCAN
+constexpr std::size_t kPageBytesMax = 16U << 20;  // of a reply to OSTRAKA.RANGE
 constexpr base::ByteView kWaitMilliseconds = "10";
 
 class RedisCodec final : public Codec {
@@ -60,21 +60,13 @@ class RedisCodec final : public Codec {
     expected_.push_back({slot, wait_aof_.has_value() ? Reply::unconfirmed_write : Reply::plain});
     needs_wait_ = wait_aof_.has_value();
   }
-  void encode_scan(std::uint32_t slot, base::ByteView cursor, std::uint32_t count,
+  void encode_scan(std::uint32_t slot, base::ByteView bound, std::uint32_t count,
                    std::string& out) override {
-    out += "*4\r\n$4\r\nSCAN\r\n";
-    append_bulk(out, cursor);
-    append_bulk(out, "COUNT");
+    out += "*6\r\n$13\r\nOSTRAKA.RANGE\r\n";
+    append_bulk(out, bound);
+    out += "$1\r\n+\r\n$10\r\nWITHVALUES\r\n$5\r\nLIMIT\r\n";
     append_bulk(out, std::to_string(count));
     expected_.push_back({slot, Reply::page});
-  }
-  void encode_read_many(std::uint32_t slot, std::span<const std::string> keys,
-                        std::string& out) override {
-    out += "*" + std::to_string(keys.size() + 1) + "\r\n$4\r\nMGET\r\n";
-    for (const std::string& key : keys) {
-      append_bulk(out, key);
-    }
-    expect_answer(slot);
   }
   void expect_answer(std::uint32_t slot) override { expected_.push_back({slot, Reply::plain}); }
   void end_batch(std::string& out) override {
@@ -156,8 +148,9 @@ class RedisCodec final : public Codec {
   bool keep_element(base::ByteView element) {
     if (!expected_.empty() && (expected_.front().reply == Reply::page ||
                                expected_.front().reply == Reply::confirmation)) {
-      page_.emplace_back(element);
-      page_bytes_ += sizeof(std::string) + element.size();
+      const bool is_needed = page_.empty() || expected_.front().reply == Reply::confirmation;
+      page_.emplace_back(is_needed ? element : base::ByteView());
+      page_bytes_ += sizeof(std::string) + page_.back().size();
     }
     return page_bytes_ <= kPageBytesMax;
   }
@@ -173,7 +166,7 @@ class RedisCodec final : public Codec {
   bool take_token(const RespToken& token, std::vector<Answer>& answers, std::string& out) {
     const bool is_element = elements_left_ > 0;
     const bool is_array = token.type == RespType::array;
-    if (is_element && !is_array && !keep_element(token.text)) {
+    if (is_element && !is_array && !keep_element(token.is_null() ? "" : token.text)) {
       return false;
     }
     elements_left_ -= is_element ? 1 : 0;

@@ -97,26 +97,28 @@ TEST(RandomValues, DifferInEveryPart) {
   }
 }
 
-TEST(RangeScan, ReadsTheValuesOfEachPageUntilItHasEnough) {
+TEST(RangeScan, ContinuesAtTheNextBoundUntilItHasEnough) {
   const auto codec = make_redis_codec({});
   RangeScan scan;
   std::string out;
-  const auto next_command = [&](base::ByteView reply) {
+  const auto next_command = [&](const std::string& reply) {
     out.clear();
     const bool continues = scan.advance(answers_to(*codec, reply).at(0), *codec, out);
     EXPECT_EQ(continues, !out.empty());
     return out;
   };
-  scan.start(0, "7", 2, *codec, out);
-  EXPECT_EQ(out, "*4\r\n$4\r\nSCAN\r\n$1\r\n7\r\n$5\r\nCOUNT\r\n$1\r\n2\r\n");
-  EXPECT_EQ(next_command("*2\r\n$1\r\n8\r\n*1\r\n$1\r\na\r\n"), "*2\r\n$4\r\nMGET\r\n$1\r\na\r\n");
-  EXPECT_EQ(next_command("*1\r\n$1\r\nv\r\n"),
-            "*4\r\n$4\r\nSCAN\r\n$1\r\n8\r\n$5\r\nCOUNT\r\n$1\r\n1\r\n");
-  EXPECT_EQ(next_command("*2\r\n$1\r\n9\r\n*2\r\n$1\r\nb\r\n$1\r\nc\r\n"),
-            "*2\r\n$4\r\nMGET\r\n$1\r\nb\r\n");
-  EXPECT_EQ(next_command("*1\r\n$1\r\nv\r\n"), "");
-  scan.start(0, "9", 2, *codec, out);
-  EXPECT_EQ(next_command("*2\r\n$1\r\n0\r\n*0\r\n"), "");  // the end of the database
+  const auto range = [](const std::string& bound, const std::string& limit) {
+    return "*6\r\n$13\r\nOSTRAKA.RANGE\r\n$2\r\n" + bound +
+           "\r\n$1\r\n+\r\n$10\r\nWITHVALUES\r\n$5\r\nLIMIT\r\n$1\r\n" + limit + "\r\n";
+  };
+  const std::string one_key = "*1\r\n*3\r\n$1\r\na\r\n$6\r\nstring\r\n$1\r\nv\r\n";
+  scan.start(0, "a", 2, *codec, out);
+  EXPECT_EQ(out, range("[a", "2"));
+  EXPECT_EQ(next_command("*2\r\n$2\r\n[b\r\n" + one_key), range("[b", "1"));
+  EXPECT_EQ(next_command("*2\r\n$2\r\n[c\r\n*0\r\n"), range("[c", "1"));
+  EXPECT_EQ(next_command("*2\r\n$2\r\n[d\r\n" + one_key), "");
+  scan.start(0, "z", 2, *codec, out);
+  EXPECT_EQ(next_command("*2\r\n$-1\r\n" + one_key), "");  // the end of the database
 }
 
 TEST(WaitAof, TheWritesOfABatchAreAnsweredByOneConfirmation) {

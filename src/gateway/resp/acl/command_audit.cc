@@ -16,6 +16,7 @@ constexpr std::array kAuditedCommands{CommandId::client_kill,
                                       CommandId::config_resetstat,
                                       CommandId::flushall,
                                       CommandId::flushdb,
+                                      CommandId::ostraka_delrange,
                                       CommandId::swapdb,
                                       CommandId::function_delete,
                                       CommandId::function_flush,
@@ -63,11 +64,13 @@ void audit_command(const ServerContext& server, const ClientState& client, const
       names.has_value() ? std::string(names->name) : std::to_string(client.database.number);
   // A queued command may follow a queued SELECT, so its database is not known yet.
   const bool is_queued = client.transaction.active;
+  const bool names_database =
+      spec.id == CommandId::flushdb || spec.id == CommandId::ostraka_delrange;
   audit_event(server, client,
               {.protocol = {},
                .user = user_name_of(client),
                .action = spec.name,
-               .keyspace = spec.id == CommandId::flushdb && !is_queued ? keyspace : std::string(),
+               .keyspace = names_database && !is_queued ? keyspace : std::string(),
                .target = audited_target(spec, args),
                .outcome = is_queued ? "queued" : "accepted"});
 }

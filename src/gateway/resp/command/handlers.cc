@@ -8,6 +8,7 @@
 #include "gateway/resp/etcd/etcd_commands.h"
 #include "gateway/resp/psync/replicas.h"
 #include "gateway/resp/scan/parallel_scan.h"
+#include "gateway/resp/scan/range_job.h"
 #include "gateway/resp/script/script_plan.h"
 #include "gateway/resp/sentinel/sentinel_commands.h"
 #include "gateway/resp/server/cache_commands.h"
@@ -95,6 +96,8 @@ constexpr void add_keys(Table& table) {
   table.encode(CommandId::rename, encode_rename);
   table.encode(CommandId::renamenx, encode_rename);
   table.job(CommandId::scan, run_scan);
+  table.job(CommandId::ostraka_range, run_range);
+  table.job(CommandId::ostraka_delrange, run_delrange);
   table.encode(CommandId::touch, encode_exists);
   table.encode(CommandId::ttl, encode_ttl);
   table.encode(CommandId::type, encode_type);

@@ -7,7 +7,6 @@ namespace ostraka::gateway::resp {
 namespace {
 
 constexpr std::size_t kReleasedNameBytesMax = std::size_t{64} << 10;
-constexpr std::size_t kKeyBytesMax = std::size_t{256} << 10;
 
 bool allows_long_names(const ServerContext& server) {
   return server.info.cluster_version() >= model::kClusterVersionLongNames;

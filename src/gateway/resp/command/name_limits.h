@@ -16,6 +16,7 @@
 
 namespace ostraka::gateway::resp {
 
+inline constexpr std::size_t kKeyBytesMax = std::size_t{256} << 10;
 inline constexpr std::size_t kMemberBytesMax = std::size_t{1} << 20;
 // No limit refuses a name of this length, so callers on the hot path check only longer names.
 inline constexpr std::size_t kShortNameBytes = codec::kShortKeyBytes;

@@ -48,6 +48,9 @@ std::string_view why_not_served(const CommandSpec& spec) {
   if (spec.id == CommandId::flushdb || spec.id == CommandId::flushall) {
     return "drop the keyspace and create it again";
   }
+  if (spec.id == CommandId::ostraka_range || spec.id == CommandId::ostraka_delrange) {
+    return "its keys are stored in the order of their hashes; use SCAN";
+  }
   if (spec.id == CommandId::wait) {
     return "OSTRAKA.CONSISTENCY says how many copies a write waits for";
   }

@@ -2,6 +2,7 @@
 
 #include "gateway/resp/database/databases.h"
 #include "gateway/resp/etcd/etcd_job.h"
+#include "gateway/resp/scan/range_job.h"
 
 // Most commands have no translation.
 #pragma GCC diagnostic ignored "-Wswitch-enum"
@@ -33,6 +34,10 @@ JobFunction etcd_job_of(CommandId id) {
     case CommandId::keys:
     case CommandId::scan:
       return run_etcd_listing;
+    case CommandId::ostraka_range:
+      return run_range;
+    case CommandId::ostraka_delrange:
+      return run_delrange;
     case CommandId::dbsize:
       return run_etcd_dbsize;
     case CommandId::ostraka_lease:

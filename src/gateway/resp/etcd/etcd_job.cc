@@ -1,6 +1,7 @@
 #include "gateway/resp/etcd/etcd_job.h"
 
 #include "base/assert.h"
+#include "base/glob.h"
 #include "codec/command/operation.h"
 #include "gateway/resp/acl/authentication.h"
 
@@ -69,14 +70,18 @@ const etcd::KeyValue* key_in(const etcd::ResponseOp& response) {
   return put != nullptr && put->prev_kv ? &*put->prev_kv : nullptr;
 }
 
-std::string end_of_prefix(base::ByteView prefix) {
-  const std::size_t last = prefix.find_last_not_of('\xff');
-  if (last == base::ByteView::npos) {
-    return {'\0'};
+std::int64_t deleted_by(const etcd::TxnResponse& txn) {
+  std::int64_t deleted = 0;
+  for (const etcd::ResponseOp& each : txn.responses) {
+    const auto* const removal = std::get_if<etcd::DeleteRangeResponse>(&each.response);
+    deleted += removal != nullptr ? removal->deleted : 0;
   }
-  std::string end(prefix.substr(0, last + 1));
-  end.back() = static_cast<char>(static_cast<std::uint8_t>(end.back()) + 1);
-  return end;
+  return deleted;
+}
+
+std::string end_of_prefix(base::ByteView prefix) {
+  const std::string end = base::prefix_end(prefix);
+  return end.empty() ? std::string(1, '\0') : end;
 }
 
 std::optional<std::int64_t> parse_lease(base::ByteView word) {

@@ -55,6 +55,8 @@ inline JobTask<etcd::TxnResponse> call_etcd_txn(JobContext* job, const etcd::Txn
 // The first key in the response to a range, or the key that a put or a delete has replaced. Null if
 // there is none.
 [[nodiscard]] const etcd::KeyValue* key_in(const etcd::ResponseOp& response);
+// The number of keys that the transaction has deleted.
+[[nodiscard]] std::int64_t deleted_by(const etcd::TxnResponse& txn);
 // The `range_end` for all keys with the prefix.
 [[nodiscard]] std::string end_of_prefix(base::ByteView prefix);
 

@@ -47,7 +47,7 @@ JobTask<> run_etcd_listing(JobContext* job, Arguments args) {
   } else {
     OSTRAKA_CO_TRY(reject_if(read_etcd_scan(args, filter)));
   }
-  const std::string prefix(filter.pattern.substr(0, filter.pattern.find_first_of("*?[\\")));
+  const std::string prefix = base::glob_prefix(filter.pattern);
   etcd::RangeStepRequest request;
   request.range = {.key = prefix.empty() ? std::string(1, '\0') : prefix,
                    .range_end = end_of_prefix(prefix),

@@ -161,12 +161,7 @@ JobTask<> run_etcd_batch(JobContext* job, Arguments args) {
   } else if (job->id == CommandId::getdel) {
     write_value(first_key_in(result), job->reply);
   } else {
-    std::int64_t deleted = 0;
-    for (const etcd::ResponseOp& each : result.responses) {
-      const auto* const removal = std::get_if<etcd::DeleteRangeResponse>(&each.response);
-      deleted += removal != nullptr ? removal->deleted : 0;
-    }
-    job->reply.integer(deleted);
+    job->reply.integer(deleted_by(result));
   }
   co_return {};
 }

@@ -102,7 +102,7 @@ bool is_allowed_in_interactive_txn(const CommandSpec& spec) {
 
 bool scans_keys(CommandId id) {
   return id == CommandId::keys || id == CommandId::scan || id == CommandId::dbsize ||
-         id == CommandId::randomkey;
+         id == CommandId::randomkey || id == CommandId::ostraka_range;
 }
 
 }  // namespace

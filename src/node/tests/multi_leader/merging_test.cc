@@ -92,6 +92,25 @@ TEST_F(SitesMerging, ShowsCountsAndResolvesConflicts) {
   expect_everywhere("GET cart", "both");
 }
 
+TEST_F(SitesMerging, PrefixesFindConflictsAndRangeDeletesReachEverySite) {
+  begin({"a", "b"});
+  partition("a", "b");
+  at("a", "SET {c}1 milk");
+  at("b", "SET {c}1 eggs");
+  at("b", "SET {c}2 tea");
+  heal("a", "b");
+  expect_everywhere("OSTRAKA.RANGE [{c} ({c~ REV", "{c}2 {c}1");
+  std::string listed;
+  for (std::string cursor = "0"; listed.empty() || cursor != "0";) {
+    const std::string page = at("a", "SCAN " + cursor + " MATCH {c}* TYPE conflict") + " ";
+    cursor = page.substr(0, page.find(' '));
+    listed += page.substr(cursor.size());
+  }
+  EXPECT_THAT(listed, HasSubstr("{c}1"));
+  EXPECT_EQ(at("a", "OSTRAKA.DELRANGE [{c}1 [{c}1"), "1");
+  expect_everywhere("KEYS {c}*", "{c}2");
+}
+
 TEST_F(SitesMerging, AHiddenValueThatArrivesAbortsAWatchingTransaction) {
   begin({"a", "b"});
   partition("a", "b");

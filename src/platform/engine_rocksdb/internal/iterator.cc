@@ -106,9 +106,19 @@ void Iterator::seek(base::ByteView key) {
 void Iterator::seek_first() { seek(lower_); }
 
 void Iterator::seek_last() {
-  OSTRAKA_ASSERT(!yields_at_tombstones_, "gaps are reported only in forward iteration");
-  if (native_ != nullptr && !empty_range_) {
-    step(Direction::backward, {}, [this] { native_->SeekToLast(); });
+  if (native_ != nullptr && !empty_range_ &&
+      step(Direction::backward, {}, [this] { native_->SeekToLast(); })) {
+    note_backward_gap();
+  }
+}
+
+// The key at which RocksDB stopped may be live, so the gap is just above it. Without progress the
+// error remains and ends the scan.
+void Iterator::note_backward_gap() {
+  const bool was_in_gap = std::exchange(gap_, std::nullopt).has_value();
+  if (auto passed = skip_limit_key(); passed.has_value() && (!was_in_gap || *passed < passed_)) {
+    gap_ = *passed + '\0';
+    passed_ = *std::move(passed);
   }
 }
 
@@ -133,10 +143,15 @@ void Iterator::next() {
 }
 
 void Iterator::prev() {
-  OSTRAKA_ASSERT(!yields_at_tombstones_, "gaps are reported only in forward iteration");
-  if (native_ != nullptr) {
-    OSTRAKA_ASSERT(valid(), "moved an invalid iterator");
-    step(Direction::backward, position_for_miss(), [this] { native_->Prev(); });
+  if (native_ == nullptr) {
+    return;
+  }
+  OSTRAKA_ASSERT(valid(), "moved an invalid iterator");
+  const auto move = [this] {
+    gap_.has_value() ? native_->SeekForPrev(slice(passed_)) : native_->Prev();
+  };
+  if (step(Direction::backward, position_for_miss(), move)) {
+    note_backward_gap();
   }
 }
 

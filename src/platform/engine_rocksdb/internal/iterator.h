@@ -57,6 +57,7 @@ class Iterator final : public port::EngineIterator {
  private:
   // The key at which RocksDB hit its limit of skipped tombstones, if it did.
   [[nodiscard]] std::optional<std::string> skip_limit_key() const;
+  void note_backward_gap();
 
   // Runs a call of the native iterator, which reads on from `position`; backwards and empty: from
   // the end. Returns false after a miss, which ends the iteration.
@@ -76,7 +77,7 @@ class Iterator final : public port::EngineIterator {
   const bool empty_range_;
   const bool yields_at_tombstones_;
   std::optional<std::string> gap_;  // the position, while inside a run of tombstones
-  std::string passed_;              // no key still to be returned is before this
+  std::string passed_;              // the scan has not passed this key, but all before it
   std::string position_;
   bool has_missed_ = false;
   std::unique_ptr<rocksdb::Iterator> native_;  // null after end() or a miss

@@ -3,9 +3,12 @@
 #include "base/glob.h"
 #include "base/prng.h"
 #include "codec/cluster/migration_fence.h"
+#include "codec/command/scan_flags.h"
 #include "codec/multi_leader/steps.h"
 #include "codec/txn/transaction.h"
+#include "codec/types/long_string.h"
 #include "storage/kv/multi_leader/cell_keys.h"
+#include "storage/kv/types/string/stored_string.h"
 #include "storage/kv/types/string/string_form.h"
 
 #include <algorithm>
@@ -15,18 +18,6 @@
 
 namespace ostraka::kv {
 namespace {
-
-// The exclusive upper bound of the positions that begin with `prefix`; empty if there is none.
-std::string prefix_end(base::ByteView prefix) {
-  std::string end(prefix);
-  while (!end.empty() && static_cast<unsigned char>(end.back()) == 0xff) {
-    end.pop_back();
-  }
-  if (!end.empty()) {
-    end.back() = static_cast<char>(static_cast<unsigned char>(end.back()) + 1);
-  }
-  return end;
-}
 
 int byte_at(base::ByteView key, std::size_t i) { return static_cast<unsigned char>(key[i]); }
 
@@ -52,6 +43,29 @@ std::optional<base::ByteView> listed_key(const codec::Operation& scan, const Cur
   const bool is_listed = cell.has_value() && cell->kind == CellKind::conflict &&
                          (scan.value.empty() || base::glob_matches(scan.value, cell->key));
   return is_listed ? std::optional(cell->key) : std::nullopt;
+}
+
+// Writes a key with its type and value, and counts the chunks of a string in `bytes`. Returns false
+// instead if a long string would overfill a step that is not empty: it then gets its own step.
+base::Result<bool> write_typed(ShardState& state, model::KeyspaceId keyspace, base::ByteView key,
+                               const LiveRecord& live, std::string& items, std::size_t& bytes) {
+  std::optional<base::ByteView> value = live.type == 0 ? std::optional(live.value) : std::nullopt;
+  std::string storage;
+  if (live.type == kChunkedStringType) {
+    OSTRAKA_ASSIGN(const StoredString string, StoredString::open(state, keyspace, live));
+    if (string.size() <= codec::kWholeStringBytesMax) {
+      bytes += string.size();
+      if (bytes > kScanBytesMax && !items.empty()) {
+        return false;
+      }
+      OSTRAKA_ASSIGN(value, string.read({0, string.size()}, storage));
+    }
+  }
+  codec::ResultWriter out(items);
+  out.bytes(key);
+  out.integer(std::to_underlying(data_type_of(live.type)));
+  value.has_value() ? out.bytes(*value) : out.nil();
+  return true;
 }
 
 // Releases the engine's iterator at the end of a scan.
@@ -109,7 +123,7 @@ base::Status ScanOperations::scan(const Operation& operation, Writer& out) {
   if (forward) {
     cursor_.seek_forward(operation.keyspace, operation.key, operation.key2, gaps_of(timed));
   } else {
-    cursor_.seek_reverse(operation.keyspace, operation.key, operation.key2);
+    cursor_.seek_reverse(operation.keyspace, operation.key, operation.key2, gaps_of(timed));
   }
   scan_items_.clear();
   Writer items(scan_items_);
@@ -123,7 +137,15 @@ base::Status ScanOperations::scan(const Operation& operation, Writer& out) {
     LiveRecord live;
     OSTRAKA_ASSIGN(const bool present, cursor_.read(live));
     bytes += key.size() + live.value.size();
-    if (const auto listed = listed_key(operation, cursor_, present, live); listed.has_value()) {
+    const std::optional<base::ByteView> listed = listed_key(operation, cursor_, present, live);
+    if (listed.has_value() && (operation.flags & codec::kScanWithTypedValues) != 0) {
+      OSTRAKA_ASSIGN(const bool fits,
+                     write_typed(state_, operation.keyspace, *listed, live, scan_items_, bytes));
+      if (!fits) {
+        break;
+      }
+      item_count += 3;
+    } else if (listed.has_value()) {
       items.bytes(*listed);
       ++item_count;
       if (with_values) {
@@ -239,7 +261,7 @@ base::Status ScanOperations::random_descent(model::KeyspaceId keyspace, std::uin
   std::string path;
   std::string last;
   for (int level = 0; level < kLevelsMax; ++level) {
-    const std::string end = prefix_end(path);
+    const std::string end = base::prefix_end(path);
     cursor_.seek_reverse(keyspace, path, end);
     OSTRAKA_TRY(cursor_.status());
     if (!cursor_.valid()) {

@@ -29,9 +29,10 @@ void Cursor::seek_forward(model::KeyspaceId keyspace, base::ByteView lower, base
   settle();
 }
 
-void Cursor::seek_reverse(model::KeyspaceId keyspace, base::ByteView lower, base::ByteView upper) {
+void Cursor::seek_reverse(model::KeyspaceId keyspace, base::ByteView lower, base::ByteView upper,
+                          TombstoneRuns gaps) {
   forward_ = false;
-  seek(keyspace, lower, upper, TombstoneRuns::passed);
+  seek(keyspace, lower, upper, gaps);
   engine_->seek_last();
   settle();
 }

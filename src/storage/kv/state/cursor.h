@@ -29,7 +29,8 @@ class Cursor {
   void seek_forward(model::KeyspaceId keyspace, base::ByteView lower, base::ByteView upper,
                     TombstoneRuns gaps = TombstoneRuns::passed);
   // Last key of [lower, upper).
-  void seek_reverse(model::KeyspaceId keyspace, base::ByteView lower, base::ByteView upper);
+  void seek_reverse(model::KeyspaceId keyspace, base::ByteView lower, base::ByteView upper,
+                    TombstoneRuns gaps = TombstoneRuns::passed);
   [[nodiscard]] bool valid() const { return source_ != Source::none; }
   void advance();
   // Moves a forward cursor to the first key at or after a later position.

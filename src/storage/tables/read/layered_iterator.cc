@@ -123,8 +123,7 @@ class LayeredIterator final : public port::EngineIterator {
     }
     status_ = first_step();
     for (std::size_t skipped = 0;
-         is_in_tombstone_run() && !(yields_ && is_forward && skipped == kTombstonesPerStep);
-         ++skipped) {
+         is_in_tombstone_run() && !(yields_ && skipped == kTombstonesPerStep); ++skipped) {
       status_ = is_forward ? rows_.next() : rows_.prev();
     }
     if (!status_.has_value()) {

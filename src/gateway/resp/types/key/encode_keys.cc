@@ -8,6 +8,7 @@
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/database/colocation.h"
 #include "gateway/resp/database/databases.h"
+#include "gateway/resp/types/key/scan_range.h"
 
 #include <algorithm>
 #include <vector>
@@ -274,15 +275,16 @@ bool encode_randomkey(const EncodeContext& context, Arguments /*words*/, Plan& p
 // The state machine treats an empty pattern as no filter; in Redis it matches only the empty key.
 bool encode_keys(const EncodeContext& context, Arguments args, Plan& plan) {
   const base::ByteView pattern = args[1];
-  std::string empty_key;
+  ScanPart part = positions_matching(context.partition, pattern);
   if (pattern.empty()) {
-    codec::append_position(empty_key, context.partition, {});
+    codec::append_position(part.begin, context.partition, {});
+    part.end = part.begin + '\0';
   }
   plan.add({.code = OpCode::scan,
             .keyspace = context.keyspace,
             .number = codec::kAllKeysAtOnce,
-            .key = empty_key,
-            .key2 = pattern.empty() ? empty_key + '\0' : std::string(),
+            .key = part.begin,
+            .key2 = part.end,
             .value = pattern == "*" ? base::ByteView() : pattern});
   plan.render_as(Render::keys);
   return true;

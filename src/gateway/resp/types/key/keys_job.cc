@@ -26,11 +26,13 @@ constexpr std::int64_t kCountedPerCall = 2000;
 // What is left of a scan.
 class RemainingKeys {
  public:
-  // All keys of the selected database.
-  explicit RemainingKeys(const JobContext* job)
-      : keyspace_(job->client.database.keyspace), part_(scan_from(job->server, {})) {}
-  RemainingKeys(const JobContext* job, ScanPart only)
-      : keyspace_(job->client.database.keyspace), part_(std::move(only)), is_only_part_(true) {}
+  // The keys of the selected database that may match the pattern.
+  explicit RemainingKeys(const JobContext* job, base::ByteView pattern = {})
+      : keyspace_(job->client.database.keyspace),
+        within_(positions_matching(job->client.database.partition, pattern)),
+        part_(scan_from(job->server, within_, {})) {}
+  RemainingKeys(const JobContext* job, const ScanPart& only)
+      : keyspace_(job->client.database.keyspace), within_(only), part_(only) {}
 
   [[nodiscard]] bool empty() const { return !part_.has_value(); }
 
@@ -47,14 +49,14 @@ class RemainingKeys {
     if (continuation.kind == ValueKind::bytes) {
       part_->begin = continuation.bytes;
     } else {
-      part_ = part_->end.empty() || is_only_part_ ? std::nullopt : scan_from(server, part_->end);
+      part_ = part_->end.empty() ? std::nullopt : scan_from(server, within_, part_->end);
     }
   }
 
  private:
   model::KeyspaceId keyspace_;
+  ScanPart within_;
   std::optional<ScanPart> part_;
-  bool is_only_part_ = false;
 };
 
 JobResult<RemainingKeys> keys_of_slot(const JobContext* job, base::ByteView word,
@@ -70,7 +72,7 @@ JobResult<RemainingKeys> keys_of_slot(const JobContext* job, base::ByteView word
     return reject(range_error);
   }
   const auto number = static_cast<std::uint32_t>(*slot);
-  return RemainingKeys(job, {codec::slot_begin(number), codec::slot_begin(number + 1)});
+  return RemainingKeys(job, ScanPart{codec::slot_begin(number), codec::slot_begin(number + 1)});
 }
 
 JobTask<> list_keys(JobContext* job, RemainingKeys remaining, base::ByteView pattern,
@@ -138,9 +140,9 @@ JobTask<> run_keys(JobContext* job, Arguments args) {
     // key.
     std::string position;
     codec::append_position(position, job->client.database.partition, {});
-    return list_keys(job, RemainingKeys(job, {position, position + '\0'}), {});
+    return list_keys(job, RemainingKeys(job, ScanPart{position, position + '\0'}), {});
   }
-  return list_keys(job, RemainingKeys(job), args[1] == "*" ? base::ByteView() : args[1]);
+  return list_keys(job, RemainingKeys(job, args[1]), args[1] == "*" ? base::ByteView() : args[1]);
 }
 
 JobTask<> run_getkeysinslot(JobContext* job, Arguments args) {

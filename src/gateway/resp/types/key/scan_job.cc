@@ -15,7 +15,6 @@
 #include "gateway/resp/types/type_names.h"
 
 #include <algorithm>
-#include <iterator>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -72,13 +71,16 @@ struct KeyScanOptions {
       type = codec::kScanConflicts;
       return;
     }
-    const auto* const found = std::ranges::find_if(
-        kTypeNames, [name](std::string_view each) { return equals_ignoring_case(name, each); });
-    const auto named = static_cast<codec::DataType>(found - kTypeNames.begin());
+    const std::optional<codec::DataType> named = type_named(name);
     const bool any_type = has_collections(server);
-    no_type_fits = found == kTypeNames.end() || (!any_type && named != codec::DataType::string);
-    type =
-        no_type_fits || !any_type ? std::nullopt : std::optional(static_cast<std::int64_t>(named));
+    no_type_fits = !named || (!any_type && *named != codec::DataType::string);
+    type = named && any_type ? std::optional(static_cast<std::int64_t>(*named)) : std::nullopt;
+  }
+
+  // The marks of conflicts are not stored at the positions of their keys.
+  [[nodiscard]] ScanPart positions(model::Partition partition) const {
+    return pattern && type != codec::kScanConflicts ? positions_matching(partition, *pattern)
+                                                    : ScanPart();
   }
 
   [[nodiscard]] bool lists(base::ByteView key) const {
@@ -133,10 +135,11 @@ JobTask<std::string> find_anchor(JobContext* job, std::uint32_t number) {
 
 JobTask<KeyPage> read_key_page(JobContext* job, SelectedDatabase database, KeyScanOptions options,
                                CursorFormat format, std::string from) {
+  const ScanPart within = options.positions(database.partition);
   KeyPage page;
   std::uint32_t slot_calls = 0;
   std::uint32_t empty_pages = 0;
-  for (std::optional<ScanPart> part = scan_from(job->server, from); part.has_value();) {
+  for (std::optional<ScanPart> part = scan_from(job->server, within, from); part.has_value();) {
     job->call.add({.code = codec::OpCode::scan,
                    .keyspace = database.keyspace,
                    .flags = options.type ? codec::kScanOfType : 0,
@@ -170,7 +173,7 @@ JobTask<KeyPage> read_key_page(JobContext* job, SelectedDatabase database, KeySc
     if (!fits || (!next_one.empty() && last >= next_one)) {
       co_return reject(text::kBadResults);
     }
-    const auto rest = next_one.empty() ? std::nullopt : scan_from(job->server, next_one);
+    const auto rest = next_one.empty() ? std::nullopt : scan_from(job->server, within, next_one);
     if (!rest) {
       break;
     }
@@ -179,12 +182,12 @@ JobTask<KeyPage> read_key_page(JobContext* job, SelectedDatabase database, KeySc
         page.separator = rest->begin;
         break;
       }
-      part = scan_from(job->server, rest->begin);
+      part = rest;
       continue;
     }
-    // The page ends between two positions, or is extended to the end of their slot.
+    // The page ends between two positions, or a scan of all slots extends it to the slot's end.
     std::string separator(separator_of(last, rest->begin));
-    if (database.partition != model::Partition::slots ||
+    if (database.partition != model::Partition::slots || !within.begin.empty() ||
         separator.size() <= format.direct_bytes_max || ++slot_calls > kSlotCallsMax) {
       page.separator = std::move(separator);
       break;

@@ -1,10 +1,11 @@
-// The range that SCAN, KEYS and DBSIZE cover. Normally it is the whole keyspace. On a Redis Cluster
-// address it is the slots that this node owns, because clients query every master and combine the
-// replies.
+// The range that SCAN, KEYS and DBSIZE cover. Normally it is the whole keyspace, or the keys with a
+// pattern's prefix. On a Redis Cluster address it has only the slots that this node owns, because
+// clients query every master and combine the replies.
 #pragma once
 
 #include "base/bytes.h"
 #include "gateway/resp/server/server_context.h"
+#include "model/shard.h"
 
 #include <optional>
 #include <string>
@@ -17,8 +18,17 @@ struct ScanPart {
   std::string end;
 };
 
-// The next range of a scan that has covered everything before the position; nullopt at the end.
-[[nodiscard]] std::optional<ScanPart> scan_from(const ServerContext& server,
+// The start of a key up to the end of its hash tag; empty if it has no tag. All keys that begin
+// with this text are in one slot.
+[[nodiscard]] base::ByteView through_hash_tag(base::ByteView key);
+
+// A range that holds all keys that match the pattern. It is the whole keyspace if the keys with the
+// pattern's prefix are not adjacent.
+[[nodiscard]] ScanPart positions_matching(model::Partition partition, base::ByteView pattern);
+
+// The next range of a scan of `within` that has covered everything before the position; nullopt at
+// the end.
+[[nodiscard]] std::optional<ScanPart> scan_from(const ServerContext& server, const ScanPart& within,
                                                 base::ByteView position);
 
 }  // namespace ostraka::gateway::resp
