@@ -155,7 +155,7 @@ def check_the_choice(node):
     for words, reason in (
             (("create", "a", "--db", "19", "--mode", "performance"), "primary-backup"),
             (("create", "a", "--db", "19", "--replication", "leaderless", "--read", "4"), "only 3"),
-            (("alter", "plain", "--replication", "chain"), "cannot change"),
+            (("alter", "plain", "--replication", "leaderless"), "cannot change"),
             (("alter", "3", "--partition", "slots", "--replication", "primary-backup",
               "--mode", "performance"), "performance mode")):
         assert reason in ostraka(node, "keyspace", *words, code=REFUSED), words

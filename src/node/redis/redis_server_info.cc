@@ -177,7 +177,9 @@ std::optional<gateway::resp::KeyspaceNames> RedisServerInfo::names_of(model::Key
   if (record == nullptr) {
     return std::nullopt;
   }
-  return gateway::resp::KeyspaceNames{.database = record->database, .name = record->name};
+  // A hidden keyspace is named NAME~ID. A connection can still have it selected after a cutover.
+  return gateway::resp::KeyspaceNames{.database = model::database_of(*record),
+                                      .name = record->name.substr(0, record->name.find('~'))};
 }
 
 std::string_view RedisServerInfo::consensus_engine(model::KeyspaceId keyspace) {

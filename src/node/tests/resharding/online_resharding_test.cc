@@ -228,7 +228,7 @@ TEST_F(Resharding, WrongOrdersSayWhatWouldBeRight) {
   EXPECT_THAT(order("range", R"(,"new_name":"o")"), HasSubstr("--as"));
   EXPECT_THAT(post(0, "keyspace/alter", R"({"name":"0","replicas":1})"), HasSubstr("is unsharded"));
   EXPECT_THAT(post(0, "keyspace/alter", R"({"name":"o","partition":"whole"})"),
-              HasSubstr("cannot change"));
+              HasSubstr("'range' or 'slots'"));
   EXPECT_THAT(order("whole"), HasSubstr(" 200 "));
   EXPECT_THAT(show(), Not(HasSubstr("move")));
 }

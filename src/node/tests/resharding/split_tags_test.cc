@@ -108,8 +108,17 @@ TEST_F(SplitTags, AHotTagIsSplitByItsLoad) {
 TEST_F(SplitTags, OtherKeyspacesKeepEachSlotWhole) {
   begin(R"("split_tags":false)");
   EXPECT_THAT(split_last("{u}m"), HasSubstr("must be the split point"));
-  EXPECT_THAT(post(0, "keyspace/alter", R"({"name":"users","split_tags":true})"),
-              HasSubstr("cannot change"));
+}
+
+TEST_F(SplitTags, AKeyspaceGetsTheSettingByCopy) {
+  begin(R"("split_tags":false)");
+  ASSERT_EQ(say(0, "MSET {u}a 1 {u}z 2"), "OK");
+  const model::ShardId former = shards().back().id;
+  ASSERT_THAT(post(0, "keyspace/alter", R"({"name":"users","split_tags":true})"),
+              HasSubstr(" 200 "));
+  ASSERT_TRUE(run_until([&] { return shards().size() == 1 && shards().back().id != former; }));
+  EXPECT_THAT(split_last("{u}m"), HasSubstr(" 200 "));
+  EXPECT_EQ(say(0, "MGET {u}a {u}z"), "1 2");
 }
 
 }  // namespace

@@ -346,8 +346,6 @@ TEST_F(ColdStoreTest, ADeletePassesAFullBacklogDuringAnOutage) {
 
 TEST_F(ColdStoreTest, WhatSharedStorageCannotDoIsRefused) {
   start_archive(1);
-  EXPECT_THAT(post(0, "keyspace/alter", R"({"name":"archive","storage":"local"})"),
-              HasSubstr("create another keyspace"));
   EXPECT_THAT(say(0, "CONFIG SET maxmemory 1mb"), HasSubstr("cannot have a size limit"));
   ASSERT_EQ(say(0, "SET a 1"), "OK");
   wait_for_tables();
