@@ -35,9 +35,9 @@ def measure(args: argparse.Namespace, megabytes: int) -> str:
         time.sleep(LEAD_IN_SECONDS)
         began, resident = time.monotonic(), [system.resident_mb()]
         with concurrent.futures.ThreadPoolExecutor() as pool:
-            change = pool.submit(subprocess.run, [
+            change = pool.submit(lambda: subprocess.run([
                 systems.OSTRAKA, "keyspace", "alter", systems.KEYSPACE, "--shards", "12",
-                "--endpoint", f"127.0.0.1:{system.http[0]}"], check=True, capture_output=True)
+                "--endpoint", f"127.0.0.1:{system.http[0]}"], check=True, capture_output=True))
             while concurrent.futures.wait([change], timeout=0.5).not_done:
                 resident.append(system.resident_mb())
             change.result()

@@ -5,6 +5,6 @@ ostraka_module(
           lineage.h object_stores.h
           replication.h replication_descriptor.h replication_names.h shard.h
           labels.h shard_id_ranges.h cache_limit.h cache_lookup.h sites.h timeouts.h
-          wanted_rules.h
+          keyspace.h wanted_rules.h
   DEPS base
   TESTS lineage_test.cc replication_descriptor_test.cc)

@@ -32,11 +32,6 @@ bool is_timestamp_lost(const base::Error& error) {
   return error.code == base::ErrorCode::past_is_gone || error.code == base::ErrorCode::not_found;
 }
 
-// The parts that support snapshots. Leaderless parts are sorted after them.
-std::span<const Part> with_timestamps(std::span<const Part> parts) {
-  return {parts.begin(), std::ranges::find_if(parts, is_leaderless, &Part::keyspace)};
-}
-
 std::vector<RetentionHold> holds_of(std::span<const Part> parts) {
   std::vector<RetentionHold> holds;
   for (const Part& part : with_timestamps(parts)) {

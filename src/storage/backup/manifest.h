@@ -9,10 +9,12 @@
 #include "codec/txn/mvcc.h"
 #include "model/directory.h"
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -65,6 +67,11 @@ struct Part {
   std::vector<std::string> absent = {};
   friend bool operator==(const Part&, const Part&) = default;
 };
+
+// The parts that support snapshots. Leaderless parts are sorted after them.
+[[nodiscard]] inline std::span<const Part> with_timestamps(std::span<const Part> parts) {
+  return {parts.begin(), std::ranges::find_if(parts, is_leaderless, &Part::keyspace)};
+}
 
 // The checkpoint at which an unfinished restore point resumes.
 struct Checkpoint {
