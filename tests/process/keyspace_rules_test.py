@@ -1,5 +1,6 @@
 """The mode and the quorums of keyspaces change through the command line while redis-py writes."""
 
+import json
 import sys
 import threading
 
@@ -108,10 +109,19 @@ def check_quorums(cluster):
     writer.check(third, 23)
 
 
+def check_omitted_flags(node):
+    ostraka(node, "keyspace", "create", "tags", "--db", "24", "--split-tags")
+    for flags, splits in ((("--replicas", "1"), True), (("--split-tags=false",), False)):
+        preview = json.loads(ostraka(node, "keyspace", "alter", "tags", *flags, "--dry-run",
+                                     "--json"))
+        assert preview["after"].get("split_tags", False) == splits, preview
+
+
 def main():
     with Cluster(3) as cluster:
         cluster.start_all()
         cluster.wait_for_leader()
+        check_omitted_flags(cluster.nodes[0])
         check_modes(cluster)
         check_quorums(cluster)
     return 0

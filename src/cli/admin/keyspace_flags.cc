@@ -113,9 +113,11 @@ struct FlagBinder {
   }
 
   CLI::Option* boolean() {
-    const auto given = std::make_shared<std::optional<bool>>();
-    value = [given] { return given->has_value() ? Json(**given) : Json(); };
-    return app.add_flag(names, *given, help);
+    const auto given = std::make_shared<bool>();
+    CLI::Option* const option = app.add_flag(names, *given, help);
+    // CLI11 also assigns an omitted flag, so only the count tells it from --flag=false.
+    value = [given, option] { return option->count() > 0 ? Json(*given) : Json(); };
+    return option;
   }
 
   CLI::App& app;
