@@ -32,6 +32,7 @@ constexpr std::int64_t kRangeStepKeys = 1000;
 // A page ends with the step that reaches either limit.
 constexpr std::size_t kRangePageBytes = std::size_t{1} << 20;
 constexpr int kRangeStepsMax = 16;
+constexpr std::size_t kRangeEntryOverhead = 48;  // the framing and the type name in a reply
 constexpr int kEtcdReverseStepsMax = 64;
 constexpr std::int64_t kReleasedEtcdTxnOperations = 128;
 
@@ -310,6 +311,7 @@ void begin_range_reply(const RangePage& page, codec::RespWriter& reply) {
 JobTask<> run_range(JobContext* job, Arguments args) {
   OSTRAKA_CO_ASSIGN(const RangeQuery query, read_range_query(*job, args));
   OSTRAKA_CO_ASSIGN(const RangePage page, co_await read_permitted_range(job, query));
+  job->reply.out().reserve(page.bytes + page.entries.size() * kRangeEntryOverhead);
   begin_range_reply(page, job->reply);
   job->reply.array(page.entries.size());
   for (const RangeEntry& entry : page.entries) {

@@ -45,17 +45,16 @@ std::optional<base::ByteView> listed_key(const codec::Operation& scan, const Cur
   return is_listed ? std::optional(cell->key) : std::nullopt;
 }
 
-// Writes a key with its type and value, and counts the chunks of a string in `bytes`. Returns false
-// instead if a long string would overfill a step that is not empty: it then gets its own step.
+// Writes a key with its type and value. Returns false instead if a chunked string would overfill a
+// step that is not empty: it then gets its own step.
 base::Result<bool> write_typed(ShardState& state, model::KeyspaceId keyspace, base::ByteView key,
-                               const LiveRecord& live, std::string& items, std::size_t& bytes) {
+                               const LiveRecord& live, std::string& items) {
   std::optional<base::ByteView> value = live.type == 0 ? std::optional(live.value) : std::nullopt;
   std::string storage;
   if (live.type == kChunkedStringType) {
     OSTRAKA_ASSIGN(const StoredString string, StoredString::open(state, keyspace, live));
     if (string.size() <= codec::kWholeStringBytesMax) {
-      bytes += string.size();
-      if (bytes > kScanBytesMax && !items.empty()) {
+      if (items.size() + string.size() > kScanBytesMax && !items.empty()) {
         return false;
       }
       OSTRAKA_ASSIGN(value, string.read({0, string.size()}, storage));
@@ -140,11 +139,12 @@ base::Status ScanOperations::scan(const Operation& operation, Writer& out) {
     const std::optional<base::ByteView> listed = listed_key(operation, cursor_, present, live);
     if (listed.has_value() && (operation.flags & codec::kScanWithTypedValues) != 0) {
       OSTRAKA_ASSIGN(const bool fits,
-                     write_typed(state_, operation.keyspace, *listed, live, scan_items_, bytes));
+                     write_typed(state_, operation.keyspace, *listed, live, scan_items_));
       if (!fits) {
         break;
       }
       item_count += 3;
+      bytes = std::max(bytes, scan_items_.size());  // includes the chunks of strings
     } else if (listed.has_value()) {
       items.bytes(*listed);
       ++item_count;
