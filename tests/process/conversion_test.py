@@ -55,11 +55,11 @@ def check_clients_and_faults():
                 assert client.incr("count") == count
         assert (shown(node)["replication"], len(shown(node)["shards"])) == ("chain", 4)
 
-        alter(node, "--replication", "consensus", "--copy-rate", "10KB", "--no-wait")
+        alter(node, "--replication", "consensus", "--copy-rate", "10KB", "--no-wait", "--yes")
         assert "is sharded by slots" in alter(node, "--cancel")
         assert shown(node)["replication"] == "chain"
 
-        alter(node, "--replication", "consensus", "--copy-rate", "1MB", "--no-wait")
+        alter(node, "--replication", "consensus", "--copy-rate", "1MB", "--no-wait", "--yes")
         wait_until(lambda: shown(node).get("move", {"keys": 1})["keys"] > 0, "the copy has begun")
         leader.kill()
         wait_until(lambda: shown(node).get("replication") == "consensus", "the copy ends")
@@ -80,7 +80,7 @@ def check_restores_before_the_change(top, *flags):
             ask(node, ORDERS, ("SET", "k", value), ("RPUSH", "list", value))
             times.append(moment_after_writes())
             if change:
-                alter(node, *change)
+                alter(node, *change, "--yes")
         end(create(folder, node, "--rate-mb", 0, *flags))
         ask(node, ORDERS, ("SET", "k", 3))
         end(create(folder, node, "--rate-mb", 0, *flags))

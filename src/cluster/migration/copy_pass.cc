@@ -63,7 +63,11 @@ class PassCopier {
  private:
   port::Task<base::Status> copy_shard(std::string lower) {
     std::string& cursor = unfinished_.at(lower);
+    base::Instant resumes_at = rate_allows_at_;
     while (true) {
+      if (pass_.is_paced) {
+        co_await port::delay_until(resumes_at);
+      }
       const base::Instant requested_at = executor_.now();
       std::string command = codec::export_chunks_command(pass_.source, lower,
                                                          {.epoch = progress_.epoch,
@@ -83,15 +87,13 @@ class PassCopier {
       progress_.bytes += answer.size();
       progress_.keys += progress_.pass == 0 ? page->keys : 0;
       cursor = page->cursor;
+      resumes_at = next_page_at(requested_at, answer.size());
       if (page->cursor.empty()) {
         unfinished_.erase(lower);
         note_progress();
         co_return {};
       }
       note_progress();
-      if (pass_.is_paced) {
-        co_await port::delay_until(next_page_at(requested_at, answer.size()));
-      }
     }
   }
 

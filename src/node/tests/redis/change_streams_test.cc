@@ -495,7 +495,8 @@ TEST_F(ChangeStreamTest, RacingConsumersOfAGroupGetEachChangeOnce) {
 
 TEST_F(ChangeStreamTest, DroppingAKeyspaceEndsItsReadersAndDeletesItsGroups) {
   ASSERT_EQ(tell(0, "XGROUP CREATE @ g $"), "OK");
-  const gateway::resp::GroupState state({.id = map().database(17)->id, .database = 17});
+  const gateway::resp::GroupState state(
+      {.id = {}, .database = 17, .origin = map().database(17)->id});
   const auto stored_groups = [&] {
     std::string results;
     EXPECT_TRUE(replica(*leader())->state_machine().read(state.list_groups().take(), results));

@@ -2,6 +2,7 @@
 // while the keyspace changes its shape.
 #include "base/glob.h"
 #include "base/prng.h"
+#include "node/tests/fixtures/conversions_test.h"
 #include "node/tests/fixtures/redis_world_test.h"
 
 #include <algorithm>
@@ -38,6 +39,9 @@ class RangeModel : public RedisWorldTest, public ::testing::WithParamInterface<i
     }
     if (prng_.chance(1, partition() == model::Partition::slots ? 2 : 8)) {
       return alter(R"("partition":"whole")");
+    }
+    if (prng_.chance(1, 4)) {
+      return {"keyspace/alter", change_of("0", kConversions[prng_.below(kConversions.size())])};
     }
     const std::string shard = std::to_string(shards[prng_.below(shards.size())].id.value());
     return prng_.chance(1, 3)

@@ -23,7 +23,7 @@ class Conversion : public PrepareWorldTest {
   // With kSlowCopy, copying these takes minutes.
   void fill_pages() {
     for (int i = 0; i < 3; ++i) {
-      ASSERT_EQ(say(0, fmt::format("SETRANGE a{} 300000 x", i)), "300001");
+      ASSERT_EQ(say(0, set_long_string(fmt::format("a{}", i), 300'001)), "OK");
     }
   }
   std::size_t keyspace_count() { return map().directory().keyspaces.size(); }
@@ -73,7 +73,8 @@ TEST_F(Conversion, KeepsTheSettingsThatTheRequestDoesNotName) {
 TEST_F(Conversion, TheSizeLimitHoldsInTheNewShards) {
   ASSERT_THAT(alter(R"("maxmemory":40000)"), HasSubstr(" 200 "));
   convert(R"("partition":"slots","shards":1)");
-  EXPECT_THAT(say(0, "SET big " + std::string(50'000, 'x')), StartsWith("-OOM"));
+  EXPECT_TRUE(run_until(
+      [this] { return say(0, "SET big " + std::string(50'000, 'x')).starts_with("-OOM"); }));
   post(0, "store/add", R"({"name":"cold","url":"s3://bucket"})");
   EXPECT_THAT(alter(R"("storage":"shared","store":"cold")"), Not(HasSubstr(" 200 ")));
 }

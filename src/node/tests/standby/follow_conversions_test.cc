@@ -69,12 +69,11 @@ TEST_F(StandbyConversion, FinishesItsFirstCopyFromTheFormerShards) {
   start_cluster("b", 1);
   create_bank("a");
   for (int i = 0; i < 12; ++i) {
-    say("a1", fmt::format("SETRANGE key{} 900000 x", i), kBank);
+    say("a1", set_long_string(fmt::format("key{}", i), 900'000), kBank);
   }
   set_latency("a", "b", Duration::milliseconds(200));
   ASSERT_EQ(refusal(follow("b", "a")), "accepted");
-  ASSERT_TRUE(
-      run_until([this] { return status("b")["parts"].back().value("copied_bytes", 0) > 0; }));
+  ASSERT_TRUE(run_until([this] { return status("b").value("copied_bytes", 0) > 0; }));
   ASSERT_EQ(say("a1", "SET before 1", kBank), "OK");
   convert("a", R"("partition":"slots")");
   ASSERT_EQ(status("b")["state"], "copying");
