@@ -415,7 +415,7 @@ TEST_F(Modes, PerformanceInheritsNoEpochEndsFromAPrimaryThatNeverRecordedItsOwn)
 
 TEST_F(Modes, EntriesGoAlongTheChainAndTheTailCommitsFirst) {
   start(kChain, 3);
-
+  cluster_->enable_log();
   cluster_->hold(3, 1, static_cast<std::uint8_t>(MessageKind::append_ack));
   cluster_->hold(3, 1, static_cast<std::uint8_t>(MessageKind::heartbeat_ack));
   const model::LogIndex index = propose(1).index;
