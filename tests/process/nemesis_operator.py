@@ -13,7 +13,7 @@ from nemesis_users import UserChanges
 from program import UNREACHABLE
 
 OPERATIONS = ("split", "merge", "reshard", "move", "pin", "transfer", "drain", "join", "remove",
-              "rotate", "users", "convert", "rules", "protect",
+              "rotate", "users", "convert", "replace", "rules", "protect",
               "promote", "alter", "cut", "drop", "backup", "restore", "timeouts", "zones")
 MEMBERS_MIN, MEMBERS_MAX = 3, 5
 SHARDS_MAX = 8  # of one keyspace
@@ -174,6 +174,17 @@ class Operator:
         if done and rng.random() < 0.25:
             self.order(rng, "keyspace", "alter", name, "--cancel", "--no-wait")
         return done
+
+    def replace(self, rng):
+        """The replaced keyspace's number must then serve the writes of its replacement."""
+        old, new = (self.temporary_keyspace(rng, ("--shards", 1, *BY_HAND)) for _ in range(2))
+        if not (old and new and self.order(rng, "keyspace", "replace", old.keyspace.name, "--with",
+                                           new.keyspace.name, "--yes")):
+            return False
+        new.keyspace = old.keyspace
+        self.write_some(rng, new)
+        self.restored.append(new)
+        return True
 
     def rules(self, rng):
         """Keeps what the clients check: no failover loses a write, and quorums overlap."""

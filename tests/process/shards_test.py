@@ -109,7 +109,7 @@ def check_alter(cluster):
     ostraka(first, "keyspace", "alter", "sessions", "--replicas", "3")
     wait_until(lambda: all(len(shard["copies"]) == 3 for shard in shards(first, "sessions")),
                "three again")
-    assert "'partition'" in ostraka(first, "keyspace", "alter", "sessions", "--partition", "range",
+    assert "'partition'" in ostraka(first, "keyspace", "alter", "sessions", "--partition", "whole",
                                     code=REFUSED)
 
 

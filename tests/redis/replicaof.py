@@ -258,7 +258,7 @@ def follow_unsharded(cluster, replica, rng):
 
 
 def follow_a_selection(cluster, replica, rng):
-    """A swap with another database and a resharding each cause a new copy."""
+    """A swap with another database causes a new copy, and a resharding causes none."""
     node, targets, before = cluster.nodes[0], {1: 7}, replica.copies()
     replica.follow(node.redis, "default/replicate=1:7", "unused")
     assert_follows(node, replica, targets)
@@ -267,13 +267,12 @@ def follow_a_selection(cluster, replica, rng):
     assert_follows(node, replica, targets)
     assert replica.copies() == before + 2 and "SWAPDB" in replication(node)
     order(node, "keyspace", "alter", 1, "--partition", "slots", "--shards", 3)
-    wait_until(lambda: replica.copies() > before + 2, "the resharded database is copied")
+    write_randomly(node, [1], rng, 100)
     assert_follows(node, replica, targets)
-    before = replica.copies()
     ask(node, 1, ("MULTI",), ("FLUSHDB",), ("MSET", "a", 1, "b", 2, "c", 3), ("EXEC",))
     write_randomly(node, [1], rng, 300)
     assert_follows(node, replica, targets)
-    assert replica.copies() == before
+    assert replica.copies() == before + 2
     replica.client.call("REPLICAOF", "NO", "ONE")
 
 

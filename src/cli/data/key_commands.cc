@@ -253,7 +253,7 @@ class DelCommand final : public DataCommand {
   int run() override {
     // An empty prefix, as from an unset shell variable, would delete the whole database.
     if (keys_.empty() && prefix_.empty()) {
-      print_error("KEYS is required, or a --prefix that is not empty");
+      print_error("KEYS is required, or a --prefix that is not empty; see 'ostraka del --help'");
       return kExitUsage;
     }
     if (const int code = open(); code != kExitOk) {

@@ -62,6 +62,12 @@ const model::ManualPlacementRecord* find_order(const model::Directory& directory
   return at == directory.orders.end() || at->id != id ? nullptr : &*at;
 }
 
+// The migration fence of such a keyspace refuses merges.
+bool is_copied_or_closed(const model::Directory& directory, model::KeyspaceId keyspace) {
+  const auto at = std::ranges::find(directory.keyspaces, keyspace, &model::KeyspaceRecord::id);
+  return at != directory.keyspaces.end() && at->phase >= model::MigrationPhase::emptying;
+}
+
 // The stage of an unfinished move, derived from the shard's replicas.
 const char* stage_of(const model::ManualPlacementRecord& order, const ShardInfo& shard) {
   const ReplicaInfo* copy = find_replica(shard, order.to);
@@ -508,6 +514,9 @@ void ManualPlacement::follow(const model::Directory& directory, ClusterInfo& clu
     } else if (merges && meets_a_pin(shard)) {
       change.put(
           ended(order, model::ManualPlacementState::failed, "one of the two shards was pinned"));
+    } else if (merges && is_copied_or_closed(directory, shard->keyspace)) {
+      change.put(ended(order, model::ManualPlacementState::failed,
+                       "the keyspace's data is moving, or has moved, to other shards"));
     } else if (merges && age_of(order) > kMergeLimit) {
       change.put(ended(order, model::ManualPlacementState::failed,
                        "the replicas of both shards were not on the same healthy nodes within "

@@ -21,6 +21,10 @@ constexpr std::size_t kShardRecordsMax = 16;  // more would only make the run sl
 // Keyspaces that are created and dropped get this database number or the next; no client uses them.
 constexpr std::uint64_t kScratchDatabase = 30;
 
+bool is_scratch(const model::KeyspaceRecord& keyspace) {
+  return keyspace.name.starts_with("scratch");
+}
+
 }  // namespace
 
 RandomOperator::RandomOperator(World& world)
@@ -249,6 +253,14 @@ void RandomOperator::convert() {
   std::vector<model::KeyspaceRecord> keyspaces = directory_.keyspaces;
   std::erase_if(keyspaces, model::is_hidden);
   if (keyspaces.empty() || directory_.shards.size() >= 2 * kShardRecordsMax) {
+    return;
+  }
+  // Workloads would take a replacement for lost writes, so only scratch keyspaces get one.
+  if (std::ranges::count_if(keyspaces, is_scratch) == 2 && prng_.chance(1, 2)) {
+    const std::uint64_t first = prng_.below(2);
+    send_command(world_, "replace", "keyspace/replace",
+                 fmt::format(R"({{"name":"scratch{}","with":"scratch{}","confirm":true}})",
+                             kScratchDatabase + first, kScratchDatabase + 1 - first));
     return;
   }
   const model::KeyspaceRecord& keyspace = keyspaces[prng_.below(keyspaces.size())];

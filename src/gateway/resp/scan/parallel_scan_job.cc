@@ -17,6 +17,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -59,6 +60,18 @@ std::optional<SelectedDatabase> database_of_token(const ServerContext& server,
                           .keyspace = found->keyspace,
                           .partition = found->partition,
                           .is_etcd = found->is_etcd};
+}
+
+// `results` has the keyspace's record, which outlives a copy into new shards and a replacement.
+bool is_database_of_token(base::ByteView results, const codec::ScanToken& token) {
+  codec::ResultValue record;
+  model::Directory directory;
+  return codec::ResultReader(results).take(record) &&
+         codec::decode_directory_record(codec::directory_key(token.keyspace), record.bytes,
+                                        directory)
+             .has_value() &&
+         std::ranges::count(directory.keyspaces, token.database,
+                            &model::KeyspaceRecord::database) != 0;
 }
 
 // DATABASE: the number of the keyspace that the change stream of this name belongs to.
@@ -157,9 +170,9 @@ JobTask<> run_with_scan_token(JobContext* job, Arguments args) {
                    .keyspace = model::kDirectoryKeyspace,
                    .key = codec::directory_key(token->keyspace)});
     OSTRAKA_CO_ASSIGN(const base::ByteView results, co_await submit_scan_call(job, kScanExpired));
-    co_return reject(codec::begins_with_nil(results)
-                         ? kScannedKeyspaceIsGone
-                         : "TRYAGAIN this node does not serve the token's keyspace now");
+    co_return reject(is_database_of_token(results, *token)
+                         ? "TRYAGAIN this node does not serve the token's keyspace now"
+                         : kScannedKeyspaceIsGone);
   }
   if (database->is_leaderless() != (token->timestamp == 0)) {
     co_return reject(kBadScanToken);

@@ -146,6 +146,15 @@ TEST_F(Conversion, ShowsItsProgressAndCanBeCancelled) {
   EXPECT_EQ(say(1, "STRLEN a2"), "300001");
 }
 
+TEST_F(Conversion, AMergeOfTheFormerShardsFailsInsteadOfWaiting) {
+  ASSERT_THAT(alter(R"("history_ms":3600000)"), HasSubstr(" 200 "));
+  const model::ShardId former = map().shards(map().database(17)->id).front().id;
+  convert(R"("partition":"slots")");
+  post(*leader(), "shard/merge", fmt::format(R"({{"shard":{}}})", former.value()));
+  EXPECT_TRUE(
+      run_until([this] { return ask(0, "GET", "shards").contains("moved, to other shards"); }));
+}
+
 TEST_F(Conversion, DroppingTheKeyspaceDropsItsUnfinishedCopy) {
   fill_pages();
   ASSERT_THAT(alter(kSlowCopy), HasSubstr(" 200 "));

@@ -355,6 +355,14 @@ TEST_F(ParallelScans, OutliveTheShardingOfADatabaseButNotTheRemovalOfItsShards) 
   }
 }
 
+TEST_F(ParallelScans, ExpireAtACutoverAlthoughTheFormerShardsStay) {
+  ASSERT_THAT(alter(R"("history_ms":3600000)"), HasSubstr(" 200 "));
+  const Lines tokens = plan(1);
+  convert(R"("partition":"slots")");
+  ASSERT_EQ(map().directory().keyspaces.size(), 2U);
+  EXPECT_THAT(say(0, "OSTRAKA.SCAN READ " + tokens[0] + " 0"), StartsWith("-SCANEXPIRED"));
+}
+
 TEST_F(ParallelScans, OfALeaderlessKeyspaceHaveNoTimestampAndNeedEveryMember) {
   create(R"("name":"carts","database":23,"replication":"leaderless")");
   select(23);
