@@ -17,6 +17,7 @@ set(scenario_names
     cold_reads
     cold_transactions
     conditional_strings
+    conversion_open_transactions
     conversion_random_faults
     conversion_standby
     damage_moves

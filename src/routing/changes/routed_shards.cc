@@ -13,6 +13,7 @@ namespace {
 
 // All requests are idempotent, so a short deadline only costs a repetition.
 constexpr base::Duration kRequestDeadline = base::Duration::seconds(2);
+constexpr const char* kKeyspacesUnknown = "this node does not know the keyspaces yet";
 
 std::optional<std::uint32_t> database_named(const router::ShardMap& map, std::string_view name) {
   if (const model::KeyspaceRecord* const record = map.named(name)) {
@@ -30,7 +31,7 @@ base::Result<Keyspace> RoutedShards::named(std::string_view name) {
       number.has_value() ? router_.database(*number) : std::nullopt;
   const bool has_streams = cluster_version_() >= model::kClusterVersionChangeStreams;
   if ((!database.has_value() || !has_streams) && !router_.knows_databases()) {
-    return base::fail(base::ErrorCode::stale_epoch, "this node does not know the keyspaces yet");
+    return base::fail(base::ErrorCode::stale_epoch, kKeyspacesUnknown);
   }
   if (!database.has_value()) {
     return base::fail(base::ErrorCode::not_found, "no keyspace has this name");
@@ -81,7 +82,10 @@ base::Result<Keyspace> RoutedShards::keyspace(model::KeyspaceId id) {
   const std::optional<router::Database> serving =
       database.has_value() ? router_.database(database->number) : std::nullopt;
   if (!serving.has_value() || serving->origin != database->origin) {
-    return base::fail(base::ErrorCode::not_found, "the keyspace was dropped");
+    // A node that repairs its replica of the meta shard replays older directories.
+    return router_.knows_databases()
+               ? base::fail(base::ErrorCode::not_found, "the keyspace was dropped")
+               : base::fail(base::ErrorCode::stale_epoch, kKeyspacesUnknown);
   }
   Keyspace found{.id = serving->keyspace,
                  .database = database->number,

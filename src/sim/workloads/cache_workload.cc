@@ -58,21 +58,25 @@ void CacheWorkload::next(Client& client) {
   });
 }
 
-// Splits can leave a shard so few slots that its share of the limit is smaller than one write.
+// After splits, a shard's share of the limit can be smaller than one write.
 bool CacheWorkload::may_exceed_share(const std::vector<std::string>& command) {
   constexpr std::size_t kEncodingBytes = 8;
   if (command.size() < 3) {
     return false;
   }
   ShardInspector& shards = world_.shard_inspector();
-  const auto held = shards.watch().held().find(
-      shards.shard_at(database_, std::to_string(codec::slot_of(command[1]))));
+  const bool has_slots = shards.partition_of(database_) == model::Partition::slots;
+  const auto held = shards.watch().held().find(shards.shard_at(
+      database_, has_slots ? std::to_string(codec::slot_of(command[1])) : command[1]));
   if (held == shards.watch().held().end()) {
     return false;
   }
-  const std::uint64_t slots = codec::slots_between(held->second.lower, held->second.upper);
+  const model::ShardBounds& bounds = held->second;
+  constexpr std::size_t kLimit = kCacheBytesLeast;
   return command[1].size() + command[2].size() + kEncodingBytes >
-         slots * std::size_t{kCacheBytesLeast} / codec::kSlots;
+         (has_slots && !bounds.splits_tags
+              ? codec::slots_between(bounds.lower, bounds.upper) * kLimit / codec::kSlots
+              : kLimit / shards.shards_of(database_).size());
 }
 
 void CacheWorkload::send(Client& client, const std::vector<std::string>& command,

@@ -79,6 +79,13 @@ TEST_F(Conversion, TheSizeLimitHoldsInTheNewShards) {
   EXPECT_THAT(alter(R"("storage":"shared","store":"cold")"), Not(HasSubstr(" 200 ")));
 }
 
+TEST_F(Conversion, TheCopiedKeysCountTowardsTheSizeLimit) {
+  ASSERT_THAT(alter(R"("maxmemory":100000000)"), HasSubstr(" 200 "));
+  fill_pages();
+  convert(R"("partition":"slots","copy_rate":300000)");  // the shares arrive before most keys
+  EXPECT_TRUE(run_until([this] { return say(0, "INFO").contains("used_memory_database:9000"); }));
+}
+
 TEST_F(Conversion, IncrementsDuringTheChangeAreNeitherLostNorRefused) {
   int acknowledged = 0;
   for (const char* fields : kConversions) {
@@ -149,8 +156,9 @@ TEST_F(Conversion, ShowsItsProgressAndCanBeCancelled) {
 TEST_F(Conversion, AMergeOfTheFormerShardsFailsInsteadOfWaiting) {
   ASSERT_THAT(alter(R"("history_ms":3600000)"), HasSubstr(" 200 "));
   const model::ShardId former = map().shards(map().database(17)->id).front().id;
+  EXPECT_THAT(post(*leader(), "shard/merge", fmt::format(R"({{"shard":{}}})", former.value())),
+              HasSubstr(" 200 "));
   convert(R"("partition":"slots")");
-  post(*leader(), "shard/merge", fmt::format(R"({{"shard":{}}})", former.value()));
   EXPECT_TRUE(
       run_until([this] { return ask(0, "GET", "shards").contains("moved, to other shards"); }));
 }

@@ -72,8 +72,8 @@ void reach_clocks_of_source(ShardState& state, const codec::FenceRequest& order)
   state.write_at(state.mvcc.now());
 }
 
-// Imported chunks leave no old versions and no changes. A shard that went through unsafe recovery
-// may lack chunks, so it does not continue the source's history.
+// Imported chunks leave no old versions and no changes, and a cache has not counted them. A shard
+// that went through unsafe recovery may lack chunks, so it does not continue the source's history.
 void open_target(ShardState& state, model::KeyspaceId keyspace, const codec::FenceRequest& order,
                  bool is_intact) {
   const bool continues = order.continuity == FenceContinuity::continues && is_intact;
@@ -93,6 +93,7 @@ void open_target(ShardState& state, model::KeyspaceId keyspace, const codec::Fen
   } else {
     state.change_log.restart(keyspace);
   }
+  state.caches.on_keys_replaced(keyspace, /*is_empty=*/false);
   state.note_removals();
   state.awaited.note_all();
 }
