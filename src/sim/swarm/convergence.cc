@@ -135,7 +135,7 @@ std::string misplaced_replicas(World& world, const model::Directory& directory) 
 std::string remove_zone_settings(World& world) {
   for (const model::KeyspaceRecord& keyspace : directory_at(world, world.leader()).keyspaces) {
     if ((!keyspace.read_replicas.empty() || !keyspace.zone_replicas.empty()) &&
-        !is_hidden(keyspace)) {
+        !(is_hidden(keyspace) && is_migrating(keyspace))) {
       send_command(world, "zones", "keyspace/alter",
                    fmt::format(R"({{"name":"{}","read_replicas":{{}},"zone_replicas":{{}}}})",
                                keyspace.name));

@@ -20,6 +20,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <functional>
 #include <utility>
 
@@ -261,12 +262,21 @@ base::Result<KeyspacePlan> plan_reshard(const RequestContext& context,
   return plan;
 }
 
+// Former shards can stay for long, and their placement must not keep a zone from being given up.
+bool sets_only_placement(const KeyspaceRequest& request) {
+  constexpr std::array kFields{"name", "replicas", "spread", "zone_replicas", "read_replicas"};
+  const auto is_set = [&request](const char* field) { return request.fields.contains(field); };
+  return !request.cancels && !request.replacement.has_value() && !request.size_limit.has_value() &&
+         std::cmp_equal(std::ranges::count_if(kFields, is_set), request.fields.size());
+}
+
 base::Result<KeyspacePlan> plan_for_sharded(const RequestContext& context, KeyspaceRequest request,
                                             const model::KeyspaceRecord& keyspace,
                                             model::Directory& directory) {
-  if (is_hidden(keyspace)) {
+  if (is_hidden(keyspace) && (is_migrating(keyspace) || !sets_only_placement(request))) {
     return cluster::invalid_field(
-        fmt::format("'{}' does not serve clients, and cannot be changed", keyspace.name));
+        fmt::format("'{}' does not serve clients, and cannot be changed{}", keyspace.name,
+                    is_migrating(keyspace) ? "" : " except for its placement"));
   }
   if (request.cancels) {
     return plan_cancellation(keyspace);

@@ -163,6 +163,19 @@ TEST_F(Conversion, AMergeOfTheFormerShardsFailsInsteadOfWaiting) {
       run_until([this] { return ask(0, "GET", "shards").contains("moved, to other shards"); }));
 }
 
+TEST_F(Conversion, OnlyThePlacementOfTheFormerShardsCanChange) {
+  ASSERT_THAT(alter(R"("history_ms":3600000)"), HasSubstr(" 200 "));
+  const model::KeyspaceId former = map().database(17)->id;
+  convert(R"("partition":"slots")");
+  const auto alter_former = [&](const char* fields) {
+    return post(0, "keyspace/alter", change_of(map().keyspace(former)->name, fields));
+  };
+  EXPECT_THAT(alter_former(R"("history_ms":0)"), HasSubstr("except for its placement"));
+  ASSERT_THAT(alter_former(R"("replicas":1)"), HasSubstr(" 200 "));
+  EXPECT_TRUE(run_until([&] { return map().shards(former).front().replica_nodes.size() == 1; },
+                        Duration::seconds(60)));
+}
+
 TEST_F(Conversion, DroppingTheKeyspaceDropsItsUnfinishedCopy) {
   fill_pages();
   ASSERT_THAT(alter(kSlowCopy), HasSubstr(" 200 "));
