@@ -89,7 +89,7 @@ struct FamilyRange {
   Family family = Family::data;
   std::string lower;
   std::string upper;  // exclusive; empty: no upper bound
-  // For forward scans with iterate(). An engine may keep a tombstone for each removed key until
+  // For one-way scans with iterate(). An engine may keep a tombstone for each removed key until
   // compaction, and one step over a million tombstones takes 0.2 s. With this option a step stops
   // after about a thousand tombstones. The stopping position differs between replicas.
   bool yields_at_tombstones = false;

@@ -47,7 +47,7 @@ class Shards {
   // have a stream).
   [[nodiscard]] virtual base::Result<Keyspace> named(std::string_view name) = 0;
   // The keyspace that now holds the database which `id` holds or once held. `id` may also be a
-  // lineage (model::lineage_of()). Error: not_found (it was dropped).
+  // lineage (model::lineage_of()). Errors: not_found (it was dropped), stale_epoch (try again).
   [[nodiscard]] virtual base::Result<Keyspace> keyspace(model::KeyspaceId id) = 0;
   // The numbers of all databases, ascending, whatever their kind.
   [[nodiscard]] virtual std::vector<std::uint32_t> databases() { return {}; }
