@@ -32,6 +32,8 @@ def measure(args: argparse.Namespace, megabytes: int) -> str:
             "throughput"] * args.share)
         duration = LEAD_IN_SECONDS + 10 + megabytes * args.seconds_per_gb / 1000
         load = begin("--rate", rate, "--duration", duration)
+        # The load's latency includes its backlog, so a client without a schedule measures the pause.
+        probe = begin("--clients", 1, "--duration", duration)
         time.sleep(LEAD_IN_SECONDS)
         began, resident = time.monotonic(), [system.resident_mb()]
         with concurrent.futures.ThreadPoolExecutor() as pool:
@@ -42,16 +44,17 @@ def measure(args: argparse.Namespace, megabytes: int) -> str:
                 resident.append(system.resident_mb())
             change.result()
         took = time.monotonic() - began
-        report = shards.end(load)
+        report, probed = shards.end(load), shards.end(probe)
     if LEAD_IN_SECONDS + took + 1 > duration:
         sys.exit(f"VOID: the copy took {took:.0f} s and outlasted the load; raise --seconds-per-gb")
-    during = report["per_second"][LEAD_IN_SECONDS:LEAD_IN_SECONDS + math.ceil(took) + 1]
-    served = statistics.mean(second["operations"] for second in during)
+    during = slice(LEAD_IN_SECONDS, LEAD_IN_SECONDS + math.ceil(took) + 1)
+    served = statistics.mean(second["operations"] for second in report["per_second"][during])
+    waits = probed["per_second"][during]
     return (f"{megabytes:,} MB at {rate:,} SET/s: copied in {took:.0f} s; clients kept "
-            f"{served / rate:.2f} of their rate, with a median p99 of "
-            f"{statistics.median(second['p99_ms'] for second in during):.0f} ms; longest command "
-            f"{max(second['max_ms'] for second in during):.0f} ms, and "
-            f"{max(second['max_ms'] for second in during[-3:]):.0f} ms around the cutover; "
+            f"{served / rate:.2f} of their rate; a single client had a median p99 of "
+            f"{statistics.median(second['p99_ms'] for second in waits):.0f} ms, and waited at most "
+            f"{max(second['max_ms'] for second in waits):.0f} ms, and "
+            f"{max(second['max_ms'] for second in waits[-3:]):.0f} ms around the cutover; "
             f"{report['busy']} refused; resident memory {resident[0]:.0f} MB before, at most "
             f"{max(resident):.0f} MB")
 
@@ -65,8 +68,8 @@ def main() -> None:
                         help="of the write capacity that clients use (0.5)")
     parser.add_argument("--seconds", type=shards.above_zero(float), default=5,
                         help="in which the capacity is measured (5)")
-    parser.add_argument("--seconds-per-gb", type=shards.above_zero(float), default=150,
-                        help="for which the load runs (150)")
+    parser.add_argument("--seconds-per-gb", type=shards.above_zero(float), default=220,
+                        help="for which the load runs (220)")
     parser.add_argument("--data", metavar="FOLDER", help="on the disk that is to be measured")
     args = parser.parse_args()
     for megabytes in args.mb:

@@ -19,6 +19,7 @@ namespace {
 
 constexpr std::uint32_t kChunkBytes = std::uint32_t{256} << 10;
 constexpr std::size_t kPacedShardsAtOnce = 4;
+constexpr std::int64_t kPausePerWork = 2;
 // Clients wait for the last pass, which takes a round trip per shard even if nothing has changed.
 constexpr std::size_t kShardsAtOnce = 32;
 constexpr std::uint64_t kDefaultBytesPerSecond = std::uint64_t{64} << 20;
@@ -113,7 +114,7 @@ class PassCopier {
     rate_allows_at_ =
         std::max(rate_allows_at_, requested_at) +
         base::Duration::microseconds(static_cast<std::int64_t>(bytes * 1'000'000 / rate));
-    return std::max(rate_allows_at_, now + (now - requested_at));
+    return std::max(rate_allows_at_, now + (now - requested_at) * kPausePerWork);
   }
 
   // If a shard refuses its chunks, the whole page is resent, which is harmless for the other
