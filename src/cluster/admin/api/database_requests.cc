@@ -83,8 +83,9 @@ base::Result<cluster::KeyspaceDefinition> definition_for(Json order, std::uint32
   return definition;
 }
 
-base::Result<model::KeyspaceRecord> plan_sharding(const RequestContext& context, const Json& order,
-                                                  std::uint32_t database, std::uint64_t copy_rate,
+base::Result<model::KeyspaceRecord> plan_sharding(const RequestContext& context,
+                                                  const KeyspaceRequest& request,
+                                                  std::uint32_t database,
                                                   model::Directory& directory,
                                                   cluster::DirectoryChange& change) {
   const RequestContext::Parts& parts = context.parts();
@@ -92,8 +93,8 @@ base::Result<model::KeyspaceRecord> plan_sharding(const RequestContext& context,
   OSTRAKA_TRY(cluster::require_version(context.version(), model::kClusterVersionResharding,
                                        "sharding databases 0 to 15 needs"));
   OSTRAKA_ASSIGN(cluster::KeyspaceDefinition definition,
-                 definition_for(order, database, parts.store.members().size()));
-  definition.record.progress = codec::encode_progress({.bytes_per_second = copy_rate});
+                 definition_for(request.fields, database, parts.store.members().size()));
+  definition.record.progress = codec::encode_progress({.bytes_per_second = request.copy_rate});
   OSTRAKA_TRY(cluster::adapt_to_version(definition.record, context.version(), /*is_new=*/true));
   if (definition.record.replication.kind != model::ReplicationKind::consensus &&
       meta_shard.cluster_version() < model::kClusterVersionZones) {
@@ -103,7 +104,7 @@ base::Result<model::KeyspaceRecord> plan_sharding(const RequestContext& context,
     definition.record.history_ms =
         static_cast<std::uint64_t>(meta_shard.state_machine().history_ms());
   }
-  if (!order.contains("changes_ms")) {
+  if (!request.sets("changes_ms")) {
     definition.record.changes_ms = static_cast<std::uint64_t>(
         meta_shard.state_machine().changes_ms(cluster::unsharded_keyspace_of(database)));
   }
@@ -141,8 +142,9 @@ std::optional<std::uint32_t> default_database_named(const model::Directory& dire
 }
 
 base::Result<std::optional<model::KeyspaceRecord>> plan_migration(
-    const RequestContext& context, const Json& order, std::uint32_t database,
-    std::uint64_t copy_rate, model::Directory& directory, cluster::DirectoryChange& change) {
+    const RequestContext& context, const KeyspaceRequest& request, std::uint32_t database,
+    model::Directory& directory, cluster::DirectoryChange& change) {
+  const Json& order = request.fields;
   const Json partition = order.value("partition", Json());
   if (partition != "range" && partition != "slots" && partition != "whole") {
     return wrong_order("'partition' must be 'range', 'slots' or 'whole'");
@@ -159,10 +161,10 @@ base::Result<std::optional<model::KeyspaceRecord>> plan_migration(
     if (partition == "whole") {
       return std::nullopt;
     }
-    return plan_sharding(context, order, database, copy_rate, directory, change);
+    return plan_sharding(context, request, database, directory, change);
   }
   model::KeyspaceRecord record = *found;
-  OSTRAKA_TRY(turn_to(partition.get<std::string>(), copy_rate, record));
+  OSTRAKA_TRY(turn_to(partition.get<std::string>(), request.copy_rate, record));
   if (order.size() > 2 && record.phase != MigrationPhase::filling &&
       record.phase != MigrationPhase::taking_over) {
     return wrong_order(fmt::format(

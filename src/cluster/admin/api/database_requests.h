@@ -4,10 +4,9 @@
 // Threads: one reactor.
 #pragma once
 
+#include "cluster/admin/api/keyspace_changes.h"
 #include "cluster/admin/api/request_context.h"
 #include "model/directory.h"
-
-#include <nlohmann/json_fwd.hpp>
 
 #include <cstdint>
 #include <optional>
@@ -22,7 +21,7 @@ namespace ostraka::admin {
 // Plans keyspace/alter with a "partition" field for one of these databases, and fills in `change`.
 // Returns the database's record; none if it is unsharded and stays so.
 [[nodiscard]] base::Result<std::optional<model::KeyspaceRecord>> plan_migration(
-    const RequestContext& context, const nlohmann::ordered_json& order, std::uint32_t database,
-    std::uint64_t copy_rate, model::Directory& directory, cluster::DirectoryChange& change);
+    const RequestContext& context, const KeyspaceRequest& request, std::uint32_t database,
+    model::Directory& directory, cluster::DirectoryChange& change);
 
 }  // namespace ostraka::admin

@@ -241,8 +241,7 @@ base::Result<KeyspacePlan> plan_reshard(const RequestContext& context,
   const model::KeyspaceRecord* const existing = find_keyspace(directory, request.name);
   const bool begins = existing == nullptr || !is_migrating(*existing);
   cluster::DirectoryChange change;
-  OSTRAKA_ASSIGN(const auto record, plan_migration(context, request.fields, database,
-                                                   request.copy_rate, directory, change));
+  OSTRAKA_ASSIGN(const auto record, plan_migration(context, request, database, directory, change));
   if (!record.has_value()) {
     return unsharded_database(context, database);
   }
