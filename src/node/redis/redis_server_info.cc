@@ -178,8 +178,9 @@ std::optional<gateway::resp::KeyspaceNames> RedisServerInfo::names_of(model::Key
     return std::nullopt;
   }
   // A hidden keyspace is named NAME~ID. A connection can still have it selected after a cutover.
+  const std::string_view name = record->name;
   return gateway::resp::KeyspaceNames{.database = model::database_of(*record),
-                                      .name = record->name.substr(0, record->name.find('~'))};
+                                      .name = name.substr(0, name.find('~'))};
 }
 
 std::string_view RedisServerInfo::consensus_engine(model::KeyspaceId keyspace) {
