@@ -18,14 +18,14 @@ namespace ostraka::cluster {
   return value.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
 }
 
-// Parses an object of scalars. Nested values are dropped, so that no caller recurses into them. The
-// result is `discarded` if the text is not JSON.
-[[nodiscard]] inline nlohmann::ordered_json parse_flat(base::ByteView text) {
+// Parses an object of scalars. Values nested deeper than `nesting` are dropped, so that no caller
+// recurses into them. The result is `discarded` if the text is not JSON.
+[[nodiscard]] inline nlohmann::ordered_json parse_flat(base::ByteView text, int nesting = 0) {
   using Parser = nlohmann::ordered_json;
-  const auto keep = [](int depth, Parser::parse_event_t event, const Parser&) {
+  const auto keep = [nesting](int depth, Parser::parse_event_t event, const Parser&) {
     const bool begins =
         event == Parser::parse_event_t::object_start || event == Parser::parse_event_t::array_start;
-    return !begins || depth == 0;
+    return !begins || depth <= nesting;
   };
   return Parser::parse(text, keep, /*allow_exceptions=*/false);
 }

@@ -45,7 +45,7 @@ def check_leaderless():
         cluster.wait_for_leader()
         first, last = cluster.nodes[0], cluster.nodes[-1]
         own = next(node for node in first.status()["nodes"] if node["name"] == first.name)
-        assert own["redis_keyspace"] == f"carts=127.0.0.1:{ports[0]}", own
+        assert own["redis_keyspace"] == {"carts": f"127.0.0.1:{ports[0]}"}, own
         apps = [connect(port) for port in ports]
         wait_until(lambda: "keyspace 'carts', which does not exist" in
                    str(outcome(lambda: apps[0].set("early", 1))), "the missing keyspace is named")

@@ -354,11 +354,8 @@ void add_addresses(const NodeFacts& facts, Json& out) {
   if (!facts.sentinel_announce.empty()) {
     out["sentinel_announce"] = facts.sentinel_announce;
   }
-  // One text, because cluster_status_json() drops nested values.
-  for (const auto& [keyspace, address] : facts.redis_keyspace_addresses) {
-    const std::string before = out.value("redis_keyspace", "");
-    out["redis_keyspace"] =
-        fmt::format("{}{}{}={}", before, before.empty() ? "" : ",", keyspace, address);
+  if (!facts.redis_keyspace_addresses.empty()) {
+    out["redis_keyspace"] = facts.redis_keyspace_addresses;
   }
   if (!facts.etcd_addresses.empty()) {
     out["etcd"] = facts.etcd_addresses;
@@ -453,7 +450,7 @@ std::string cluster_status_json(const std::string& leader, const std::vector<Nod
   std::uint64_t commit = 0;
   std::uint64_t version = model::kClusterVersionFirst.value();
   for (const NodeAnswer& answer : answers) {
-    Json node = answer.json.has_value() ? cluster::parse_flat(*answer.json) : Json();
+    Json node = answer.json.has_value() ? cluster::parse_flat(*answer.json, /*nesting=*/1) : Json();
     if (!node.is_object()) {
       node = Json{{"name", answer.member.name},
                   {"id", answer.member.id.value()},

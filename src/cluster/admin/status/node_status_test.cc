@@ -23,6 +23,16 @@ TEST(ClusterStatus, ShowsWhatNodesReport) {
   EXPECT_THAT(text, HasSubstr(R"("lag":2)"));
 }
 
+TEST(ClusterStatus, ShowsTheAddressesOfEachKeyspace) {
+  NodeFacts facts;
+  facts.etcd_addresses = {{"k8s", "a:1"}};
+  facts.redis_keyspace_addresses = {{"carts", "a:2"}, {"votes", "a:3"}};
+  std::vector<NodeAnswer> answers(1);
+  answers[0].json = local_status_json(facts);
+  EXPECT_THAT(cluster_status_json("n2", answers),
+              HasSubstr(R"("redis_keyspace":{"carts":"a:2","votes":"a:3"},"etcd":{"k8s":"a:1"})"));
+}
+
 TEST(ClusterStatus, NamesMayBeAnyBytes) {
   std::vector<NodeAnswer> answers(1);
   answers[0].member.name = "n\xff";
