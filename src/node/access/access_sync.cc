@@ -41,8 +41,21 @@ AccessSync::AccessSync(NodeContext& node)
         const auto committed = committed_members();
         return committed == nullptr
                    ? std::string()
-                   : cluster::revocation_error(access_.certificates, *committed, member, shown);
+                   : cluster::revocation_error(latest_certificates(), *committed, member, shown);
       });
+}
+
+// `access_` follows the local replica with a delay. A node that joins right after the operator has
+// deleted its revocation would be refused, and exit.
+std::vector<codec::MemberCertificate> AccessSync::latest_certificates() const {
+  const auto read = node_.parts.agent == nullptr ? nullptr : node_.parts.agent->local_copy();
+  if (read != nullptr && read->directory.access != local_) {
+    if (base::Result<codec::Access> access = codec::access_of(read->directory);
+        access.has_value() && access->serial > access_.serial) {
+      return std::move(access->certificates);
+    }
+  }
+  return access_.certificates;
 }
 
 void AccessSync::on_directory(const model::Directory& directory) {

@@ -66,6 +66,7 @@ class AccessSync final : public gateway::auth::UserStore {
   void update_loading();
   void wake_waiters();
   void record_certificates();
+  [[nodiscard]] std::vector<codec::MemberCertificate> latest_certificates() const;
   [[nodiscard]] std::vector<codec::MemberCertificate> connected_certificates() const;
   [[nodiscard]] std::shared_ptr<const model::Configuration> committed_members() const;
   [[nodiscard]] bool knows_leader() const;
