@@ -20,7 +20,7 @@ from nemesis_caches import CacheClient
 from nemesis_changes import Bank
 from nemesis_checks import Checks
 from nemesis_clients import Clients
-from nemesis_cluster import HOSTS, MEMBER, NemesisCluster, Violation
+from nemesis_cluster import HOSTS, NemesisCluster, Violation
 from nemesis_disasters import DISASTERS, Disasters
 from nemesis_etcd import EtcdWorkload
 from nemesis_faults import FAULTS, Faults
@@ -169,23 +169,10 @@ class Run:
         self.ending.set()
         self.cluster.note("the faults end")
         self.checks.wait(self.tasks.running, "every command has ended")
-        if "zones" in operations:
-            self.clear_zone_settings()
-
-    def clear_zone_settings(self):
-        """The drawn settings may be impossible with the nodes that are left."""
-        cleared = ("--zone-replicas", "", "--read-replicas", "", "--prefer-leader", "")
-        for keyspace in (RANGES, SLOTS):
-            self.checks.insist("keyspace", "alter", keyspace.name, *cleared)
-
-        def refusals():  # former shards may be dropped at any time, so list them again
-            former = [each["name"] for each in self.checks.listed("keyspaces")
-                      if each["name"].startswith((f"{RANGES.name}~", f"{SLOTS.name}~"))]
-            node = self.cluster.in_state(MEMBER)[0]
-            answers = [self.cluster.admin(node, "keyspace", "alter", name, *cleared)
-                       for name in former]
-            return [output for code, output in answers if code != 0]
-        self.checks.wait(refusals, "former shards have no zone settings")
+        # The drawn zone settings may be impossible with the nodes that are left.
+        for keyspace in (RANGES, SLOTS) if "zones" in operations else ():
+            self.checks.insist("keyspace", "alter", keyspace.name, "--zone-replicas", "",
+                               "--read-replicas", "", "--prefer-leader", "")
 
     def check_temporary_keyspaces(self):
         while self.operator.restored:

@@ -31,6 +31,8 @@ using Json = nlohmann::ordered_json;
 
 constexpr const char* kLimitField = "maxmemory";
 constexpr const char* kPolicyField = "maxmemory_policy";
+constexpr std::array kPlacementFields{"name", "replicas", "spread", "zone_replicas",
+                                      "read_replicas"};
 
 // Removes the two fields.
 base::Result<cluster::CacheChange> take_cache_change(Json& fields) {
@@ -174,6 +176,26 @@ base::Status check_reaches_target(model::KeyspaceRecord before,
       "'{}' is being copied into new shards: change this setting afterwards", before.name));
 }
 
+// Former shards can stay for long, and would otherwise block the drain of a node that the keyspace
+// no longer needs. Those of another replication kind may not accept the settings, and keep theirs.
+void place_former_shards(const KeyspaceRequest& request, const model::Directory& directory,
+                         KeyspacePlan& plan) {
+  Json placement;
+  for (const char* const field : kPlacementFields) {
+    if (request.sets(field)) {
+      placement[field] = request.fields[field];
+    }
+  }
+  for (const model::KeyspaceRecord& former : directory.keyspaces) {
+    if (is_hidden(former) && !is_migrating(former) && database_of(former) == plan.record.database) {
+      const auto placed = cluster::alter_keyspace(placement, former);
+      if (placed.has_value() && *placed != former) {
+        plan.change.put(*placed);
+      }
+    }
+  }
+}
+
 // The view has the settings that the current nodes cannot satisfy.
 base::Result<KeyspacePlan> plan_alter(const RequestContext& context, const KeyspaceRequest& request,
                                       const model::KeyspaceRecord& before,
@@ -193,6 +215,7 @@ base::Result<KeyspacePlan> plan_alter(const RequestContext& context, const Keysp
   OSTRAKA_TRY(check_reaches_target(before, after));
   KeyspacePlan plan{.record = after, .view = definition_of(after)};
   plan.change.put(after);
+  place_former_shards(request, directory, plan);
   if (after.changes_ms < before.changes_ms || after.history_ms < before.history_ms) {
     plan.change.set_frees_space();
   }
@@ -261,12 +284,10 @@ base::Result<KeyspacePlan> plan_reshard(const RequestContext& context,
   return plan;
 }
 
-// Former shards can stay for long, and their placement must not keep a zone from being given up.
 bool sets_only_placement(const KeyspaceRequest& request) {
-  constexpr std::array kFields{"name", "replicas", "spread", "zone_replicas", "read_replicas"};
   const auto is_set = [&request](const char* field) { return request.fields.contains(field); };
   return !request.cancels && !request.replacement.has_value() && !request.size_limit.has_value() &&
-         std::cmp_equal(std::ranges::count_if(kFields, is_set), request.fields.size());
+         std::cmp_equal(std::ranges::count_if(kPlacementFields, is_set), request.fields.size());
 }
 
 base::Result<KeyspacePlan> plan_for_sharded(const RequestContext& context, KeyspaceRequest request,

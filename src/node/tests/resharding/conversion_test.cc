@@ -176,6 +176,16 @@ TEST_F(Conversion, OnlyThePlacementOfTheFormerShardsCanChange) {
                         Duration::seconds(60)));
 }
 
+TEST_F(Conversion, TheFormerShardsFollowTheKeyspacesPlacement) {
+  ASSERT_THAT(alter(R"("history_ms":3600000)"), HasSubstr(" 200 "));
+  const model::KeyspaceId former = map().database(17)->id;
+  convert(R"("partition":"slots")");
+  ASSERT_THAT(alter(R"("replicas":1,"split_ops":7,"confirm":true)"), HasSubstr(" 200 "));
+  EXPECT_TRUE(run_until([&] { return map().shards(former).front().replica_nodes.size() == 1; },
+                        Duration::seconds(60)));
+  EXPECT_NE(map().keyspace(former)->split_ops, 7U);
+}
+
 TEST_F(Conversion, DroppingTheKeyspaceDropsItsUnfinishedCopy) {
   fill_pages();
   ASSERT_THAT(alter(kSlowCopy), HasSubstr(" 200 "));
