@@ -32,7 +32,7 @@ def measure(args: argparse.Namespace, megabytes: int) -> str:
             "throughput"] * args.share)
         duration = LEAD_IN_SECONDS + 10 + megabytes * args.seconds_per_gb / 1000
         load = begin("--rate", rate, "--duration", duration)
-        # The load's latency includes its backlog, so a client without a schedule measures the pause.
+        # The load's latency includes its backlog, so an unpaced client measures the pause.
         probe = begin("--clients", 1, "--duration", duration)
         time.sleep(LEAD_IN_SECONDS)
         began, resident = time.monotonic(), [system.resident_mb()]

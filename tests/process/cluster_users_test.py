@@ -120,6 +120,7 @@ def check_keyspaces(node, shop_port, other_port):
     with node.client() as client:
         client.call("ACL", "SETUSER", "app", "db=0")
         client.call("FLUSHDB")
+        client.call("OSTRAKA.DELRANGE", "[a", "(b")
         assert "Syntax error" in refusal(client, "ACL", "SETUSER", "app", "bare-secret")
     for port, is_allowed in ((shop_port, True), (other_port, False)):
         with Redis(port) as client:
@@ -145,6 +146,7 @@ def check_audit_log(folder):
     expected = [
         ("redis", "action", "default", "acl|setuser", "vic on role=viewer", "ok"),
         ("redis", "action", "default", "flushdb", None, "accepted"),
+        ("redis", "action", "default", "ostraka.delrange", None, "accepted"),
         ("redis", "login", "app", None, None, "ok"),
         ("redis", "login", None, None, None, "failed"),
         ("redis", "denial", "app", "select", None, "database"),

@@ -281,6 +281,9 @@ def check_mixed_cluster():
         node.start()
         shard = next(each["id"] for each in plain.listed("shards") if each["keyspace"] == "moved")
         for source, target in ((plain, node), (node, plain)):
+            # A former replica that still exists would catch up from the log.
+            wait_until(lambda: "\nostraka_shard_copies 0\n" in target.get("/metrics")[1],
+                       f"{target.name} has no replica")
             before = snapshots_installed(target)
             move = ("shard", "move", shard, "--from", source.name, "--to", target.name, "--force")
             wait_until(lambda: tool(plain, *move).returncode == 0, f"{target.name} has the shard")

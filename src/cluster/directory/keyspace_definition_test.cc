@@ -175,7 +175,7 @@ TEST(KeyspaceDefinition, WhatIsAlteredIsWhatIsNamed) {
   EXPECT_NE(refusal(R"(,"replicas":2)").find("1, 3 or 5"), std::string::npos);
   EXPECT_NE(refusal(R"(,"partition":"range")").find("'partition'"), std::string::npos);
   EXPECT_NE(refusal(R"(,"database":20)").find("'database'"), std::string::npos);
-  EXPECT_NE(refusal(R"(,"shards":4)").find("shard split"), std::string::npos);
+  EXPECT_NE(refusal(R"(,"shards":4)").find("'shards'"), std::string::npos);
   EXPECT_NE(refusal(R"(,"color":4)").find("'color'"), std::string::npos);
 }
 

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <initializer_list>
 #include <memory>
+#include <optional>
 #include <string>
 
 namespace ostraka::cluster {
@@ -97,10 +98,12 @@ TEST_F(RemovalGuard, KeepsAReplicaThatMayBecomeTheOnlyVoter) {
 class RemovalOfASilentReplicaNode : public RemovalGuard {
  protected:
   [[nodiscard]] std::string objection(const model::Replication& rules, std::uint32_t primary,
-                                      std::uint32_t backup) {
+                                      std::uint32_t backup,
+                                      std::optional<model::Replication> wanted = {}) {
     directory_ = {};
     cluster_info_ = {};
     describe(3, {1, 2, 4});
+    directory_.keyspaces[0].replication = wanted.value_or(rules);
     directory_.shards[0].primary_config = {std::make_shared<const model::PrimaryConfig>(
         model::PrimaryConfig{.primary = model::NodeId(primary),
                              .backups = {model::NodeId(backup)},
@@ -123,6 +126,9 @@ TEST_F(RemovalOfASilentReplicaNode, DoesNotWaitInAModeInWhichNoReplicaContinuesA
   const model::Replication protection{.kind = model::ReplicationKind::primary_backup,
                                       .mode = model::BackupMode::protection};
   EXPECT_EQ(objection(protection, 1, 4), "");
+  model::Replication wanted = protection;
+  wanted.mode = model::BackupMode::availability;
+  EXPECT_THAT(objection(protection, 1, 4, wanted), ::testing::HasSubstr("in-sync replica"));
 }
 
 }  // namespace

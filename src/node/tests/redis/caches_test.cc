@@ -152,6 +152,16 @@ TEST_F(CacheDatabases, AFullDatabaseRefusesOnlyWritesThatAddData) {
   EXPECT_EQ(info("evicted_keys"), 0);
 }
 
+TEST_F(CacheDatabases, DeletingARangeFreesAFullDatabase) {
+  limit(4'000, "noeviction");
+  ASSERT_EQ(say(0, "SET a " + std::string(99, 'v')), "OK");
+  write("a", 10);
+  ASSERT_EQ(say(1, "SET ax v"), kOom);
+  EXPECT_EQ(say(1, "OSTRAKA.DELRANGE [a5 (b"), "5");
+  EXPECT_TRUE(settles_between(600, 600));
+  EXPECT_EQ(say(1, "SET a v"), "OK");
+}
+
 TEST_F(CacheDatabases, AValueAboveTheShareOfItsShardIsKeptOrRefused) {
   limit(4'000, "allkeys-lru");  // 1,000 bytes for each shard
   write("a", 5);

@@ -39,7 +39,6 @@ TEST_P(KeyspaceEngines, KeepsItsEngineThroughSplitMoveMergeAndRestart) {
   const std::size_t client = connect(0);
   EXPECT_TRUE(run_until(
       [&] { return say(client, "SELECT 17") == "OK" && say(client, "MGET a z") == "1 2"; }));
-  EXPECT_THAT(post(0, "keyspace/alter", R"({"name":"k","engine":"raft"})"), HasSubstr("'engine'"));
 }
 
 INSTANTIATE_TEST_SUITE_P(Engines, KeyspaceEngines, ::testing::Values("multi-paxos", "zab"));

@@ -25,15 +25,18 @@ using ::testing::StartsWith;
 using OverdueTransaction = PrepareWorldTest;
 using BackupOfAShardedDatabase = PrepareWorldTest;
 
-TEST_F(BackupOfAShardedDatabase, LearnsThatItsKeyspaceIsGoneAndMustNotRetry) {
+TEST_F(BackupOfAShardedDatabase, KeepsTheFormerKeyspaceUntilItsLeaseEnds) {
   ASSERT_TRUE(order_move("range"));
   ASSERT_TRUE(await_end_of_move());
-  const std::string part = std::to_string(map().database(0)->id.value());
+  const model::KeyspaceId former = map().database(0)->id;
+  const std::string part = std::to_string(former.value());
   const std::string fix = "OSTRAKA.BACKUP FIX 60000 1 0 " + part + " 0";
   const std::string timestamp = std::to_string(std::stoll(say(0, fix)));
   ASSERT_TRUE(order_move("whole"));
   ASSERT_TRUE(await_end_of_move());
   const std::string rows = "OSTRAKA.BACKUP ROWS " + part + " " + timestamp + " " + timestamp;
+  EXPECT_THAT(say(0, rows + R"( "" "")"), ::testing::Not(StartsWith("-")));
+  ASSERT_TRUE(run_until([&] { return map().keyspace(former) == nullptr; }, Duration::seconds(180)));
   for (const std::string& question :
        {fix, "OSTRAKA.BACKUP RENEW " + timestamp + " 0 " + part + " 0", rows + R"( "" "")"}) {
     EXPECT_THAT(say(0, question), StartsWith("-ERR not found")) << question;

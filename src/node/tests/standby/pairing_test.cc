@@ -196,6 +196,21 @@ TEST_F(PairingTest, NoKeyspaceEntersOrLeavesPerformanceMode) {
               HasSubstr(R"("replication_in_force":true)"));
 }
 
+TEST_F(PairingTest, IsRefusedUntilAKeyspaceHasLeftPerformanceMode) {
+  start_cluster("a", 3);
+  start_cluster("b", 1);
+  create_keyspace("a1", R"("name":"audit","database":40,"replication":"primary-backup",)"
+                        R"("shards":1,"replicas":3,"mode":"performance")");
+  crash("a3");
+  ASSERT_TRUE(run_until([this] {
+    return post("a1", "keyspace/alter", R"({"name":"audit","mode":"protection","sync":2})")
+        .contains(R"("replication_in_force":false)");
+  }));
+  EXPECT_THAT(refusal(follow("b", "a")), HasSubstr("'audit' is still leaving performance mode"));
+  start("a3");
+  EXPECT_TRUE(run_until([this] { return refusal(follow("b", "a")) == "accepted"; }));
+}
+
 TEST_F(PairingTest, TheDefaultEtcdKeyspaceIsNoDataAndIsNotCreatedOnAStandby) {
   bool serves_etcd = true;
   start_cluster("a", 1);

@@ -262,7 +262,7 @@ TEST_F(ColdStoreTest, AFullScanMayTakeLongerThanOneDeadline) {
   tables_.read_ahead_bytes = 1 << 20;
   start_archive(1, R"(,"split_at":["k002","k004","k006","k008"])");
   set_keys(10);
-  for (const char* command : {"DBSIZE", "KEYS k009"}) {
+  for (const char* command : {"DBSIZE", "KEYS *009"}) {
     read_latency_ = Duration::milliseconds(1);
     empty_caches();
     read_latency_ = Duration::milliseconds(600);
