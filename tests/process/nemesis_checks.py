@@ -71,8 +71,13 @@ class Checks:
                 return f"member remove {node.name}: {output}"
         return None
 
+    def all_keyspaces(self):
+        """Includes former shards, which need repair and placement like any others."""
+        view = self.cluster.view("keyspaces") or {}
+        return view.get("keyspaces", []) + view.get("hidden_keyspaces", [])
+
     def unfinished_drain(self):
-        nodes, keyspaces = self.cluster.listed("nodes"), self.cluster.listed("keyspaces")
+        nodes, keyspaces = self.cluster.listed("nodes"), self.all_keyspaces()
         if not nodes or not keyspaces:
             return "no node lists the nodes and keyspaces"
         if sum(not node["draining"] for node in nodes) < max(k["replicas"] for k in keyspaces):
@@ -86,7 +91,7 @@ class Checks:
         if not status or not all(node["reachable"] and node["disk"] == "ok"
                                  for node in status["nodes"]):
             return f"status: {status}"
-        shards, keyspaces = self.cluster.listed("shards"), self.cluster.listed("keyspaces")
+        shards, keyspaces = self.cluster.listed("shards"), self.all_keyspaces()
         if not shards or not keyspaces:
             return "no node lists the shards and keyspaces"
         found = [f"shard {shard['id']} is {shard['doing']}" for shard in shards if shard["doing"]]
