@@ -66,7 +66,7 @@ ostraka_edges(platform/tls 2 base port)
 ostraka_edges(platform/http2 2 base port)
 ostraka_edges(platform/file 2 base model port protocol/core)
 ostraka_edges(platform/encryption 2 base port)
-ostraka_edges(platform/object_store 2 base port)
+ostraka_edges(platform/object_store 2 base port codec)
 ostraka_edges(platform/engine_write 2 base model port protocol/core)
 ostraka_edges(platform/engine_fetch 2 base model port protocol/core)
 ostraka_edges(platform/engine_memory 2 base model port protocol/core platform/engine_write

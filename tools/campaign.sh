@@ -100,7 +100,7 @@ stage_faults() {
   ((seed == first_seed)) || summarize "nemesis seeds $first_seed to $((seed - 1))"
 }
 
-# For tests/process/s3_services_test.py, which is skipped without them.
+# For s3_services_test.py and s3_settings_test.py, which are skipped without them.
 install_s3_servers() {
   if [[ ! -x build/rclone/bin/rclone ]] && command -v micromamba >/dev/null; then
     bounded micromamba create -q -y -p "$PWD/build/rclone" -c conda-forge rclone=1.73

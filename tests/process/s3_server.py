@@ -28,7 +28,7 @@ def weed():
 
 
 def use_endpoint(port):
-    for name in [name for name in os.environ if name.startswith("AWS_")]:
+    for name in [name for name in os.environ if name.startswith(("AWS_", "OSTRAKA_STORE_"))]:
         del os.environ[name]
     os.environ.update(AWS_ENDPOINT_URL=f"http://127.0.0.1:{port}",
                       AWS_ACCESS_KEY_ID="test", AWS_SECRET_ACCESS_KEY="se/cr+et",

@@ -6,6 +6,7 @@ import http.client
 import http.server
 import os
 import socket
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -42,7 +43,7 @@ def s3_error(status, code):
 
 
 @contextlib.contextmanager
-def proxy(port, act):
+def proxy(port, act, certificate=None):
     """act(request, send) returns the status, headers and body, or None to lose the reply."""
     class Handler(http.server.BaseHTTPRequestHandler):
         protocol_version = "HTTP/1.1"
@@ -68,8 +69,13 @@ def proxy(port, act):
         do_GET = do_PUT = do_POST = do_DELETE = pass_on
 
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
-        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
         use_endpoint(server.server_address[1])
+        if certificate is not None:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            context.load_cert_chain(certificate.cert, certificate.key)
+            server.socket = context.wrap_socket(server.socket, server_side=True)
+            os.environ["AWS_ENDPOINT_URL"] = f"https://127.0.0.1:{server.server_address[1]}"
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
         yield
         server.shutdown()
 
@@ -116,12 +122,19 @@ def check_read_only_restore_with_flipped_bits(port, target):
         end(restore(URL, target), 0, "cannot be protected from pruning")
 
 
-def check_moto():
+@contextlib.contextmanager
+def moto():
+    """Yields the port of a server that has the bucket."""
     port, = free_ports(1)
-    values = [os.urandom(1 << 20) for _ in range(17)]  # a multipart upload
-    with serving(port, MOTO, "-H", "127.0.0.1", "-p", str(port)), running(1) as cluster:
+    with serving(port, MOTO, "-H", "127.0.0.1", "-p", str(port)):
         DIRECT.open(urllib.request.Request(f"http://127.0.0.1:{port}/{BUCKET}", method="PUT"),
                     timeout=HANG_SECONDS).close()
+        yield port
+
+
+def check_moto():
+    values = [os.urandom(1 << 20) for _ in range(17)]  # a multipart upload
+    with moto() as port, running(1) as cluster:
         end(begin("store", "check", f"s3://{BUCKET}/check"))
         node = cluster.nodes[0]
         ask(node, 0, *(("SET", i, value) for i, value in enumerate(values)))

@@ -32,9 +32,9 @@ base::Result<std::shared_ptr<const tls::Credentials>> store_tls_credentials() {
 }
 
 base::Result<std::unique_ptr<port::ObjectStore>> open_store_with(const std::string& url,
-                                                                 object_store::Timeouts timeouts) {
+                                                                 object_store::S3User user) {
   if (url.starts_with("s3://")) {
-    return object_store::open_s3_store(url, timeouts);
+    return object_store::open_s3_store(url, user);
   }
   if (url.starts_with(kFileScheme)) {
     return object_store::open_folder_store(url.substr(kFileScheme.size()));
@@ -44,7 +44,7 @@ base::Result<std::unique_ptr<port::ObjectStore>> open_store_with(const std::stri
     return base::fail(base::ErrorCode::invalid_argument,
                       "the URL of a store begins with s3://, ostraka://, ostrakas:// or file://");
   }
-  if (timeouts == object_store::Timeouts::short_for_nodes) {
+  if (user == object_store::S3User::node) {
     chunks->retry_limit = base::Duration::seconds(2);
     chunks->reply_limit = base::Duration::seconds(5);
   }
@@ -72,11 +72,11 @@ base::Result<std::optional<chunk_store::Options>> chunk_store_options(const std:
 }
 
 base::Result<std::unique_ptr<port::ObjectStore>> open_store(const std::string& url) {
-  return open_store_with(url, object_store::Timeouts::long_for_tools);
+  return open_store_with(url, object_store::S3User::tool);
 }
 
 base::Result<std::shared_ptr<port::ObjectStore>> open_store_for_node(const std::string& url) {
-  return open_store_with(url, object_store::Timeouts::short_for_nodes);
+  return open_store_with(url, object_store::S3User::node);
 }
 
 // A directory always uses the file system's lock, also if it is named by a URL.

@@ -17,8 +17,8 @@ namespace ostraka::cli {
 
 inline constexpr std::string_view kStoreUrlHelp =
     "Stores:\n"
-    "  s3://BUCKET/PREFIX              uses AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION,\n"
-    "                                  AWS_ENDPOINT_URL and AWS_PROFILE\n"
+    "  s3://BUCKET/PREFIX              uses AWS_REGION, AWS_ENDPOINT_URL, AWS_PROFILE and the\n"
+    "                                  credentials of the AWS tools, such as AWS_ACCESS_KEY_ID\n"
     "  ostraka://HOST:PORT/DB/PREFIX   a keyspace of an Ostraka cluster; ostrakas:// for TLS\n"
     "  file:///PATH                    a directory\n";
 

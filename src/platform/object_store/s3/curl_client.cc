@@ -108,10 +108,8 @@ base::ErrorCode error_code_of(CURLcode result) {
 
 class CurlClient final : public HttpClient {
  public:
-  CurlClient(const Curl& curl, std::string ca_bundle, Timeouts timeouts)
-      : curl_(curl),
-        ca_bundle_(std::move(ca_bundle)),
-        is_impatient_(timeouts == Timeouts::short_for_nodes) {}
+  CurlClient(const Curl& curl, std::string ca_bundle, S3User user)
+      : curl_(curl), ca_bundle_(std::move(ca_bundle)), is_impatient_(user == S3User::node) {}
 
   void abort() override { is_aborted_ = true; }
 
@@ -189,6 +187,9 @@ class CurlClient final : public HttpClient {
     set(CURLOPT_WRITEDATA, &transfer);
     set(CURLOPT_HEADERFUNCTION, &on_header);
     set(CURLOPT_HEADERDATA, &transfer);
+    if (request.bypasses_proxy) {
+      set(CURLOPT_PROXY, "");
+    }
     if (!ca_bundle_.empty()) {
       set(CURLOPT_CAINFO, ca_bundle_.c_str());
     }
@@ -211,14 +212,13 @@ class CurlClient final : public HttpClient {
 
 }  // namespace
 
-base::Result<std::unique_ptr<HttpClient>> make_curl_client(std::string ca_bundle,
-                                                           Timeouts timeouts) {
+base::Result<std::unique_ptr<HttpClient>> make_curl_client(std::string ca_bundle, S3User user) {
   static const std::optional<Curl> kCurl = load_curl();
   if (!kCurl.has_value()) {
     return base::fail(base::ErrorCode::unsupported,
                       "S3 needs libcurl.so.4, which cannot be loaded: install libcurl4");
   }
-  return std::make_unique<CurlClient>(*kCurl, std::move(ca_bundle), timeouts);
+  return std::make_unique<CurlClient>(*kCurl, std::move(ca_bundle), user);
 }
 
 }  // namespace ostraka::object_store

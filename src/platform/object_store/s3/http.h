@@ -24,6 +24,7 @@ struct HttpRequest {
   HttpHeaders headers = {};
   base::ByteView body = {};
   std::size_t reply_bytes_max = 0;
+  bool bypasses_proxy = false;
 };
 
 struct HttpReply {
@@ -38,8 +39,9 @@ struct HttpReply {
   }
 };
 
-// A tool should outlast an outage. A node's clients should get an error within seconds.
-enum class Timeouts : std::uint8_t { long_for_tools, short_for_nodes };
+// A tool stores backups, and should outlast an outage. A node stores tables, and its clients should
+// get an error within seconds.
+enum class S3User : std::uint8_t { tool, node };
 
 class HttpClient {
  public:
@@ -58,6 +60,6 @@ class HttpClient {
 // Loads libcurl on first use. It needs some thirty other libraries, which would cost every node
 // memory and start-up time. `ca_bundle` may be empty. Errors: unsupported.
 [[nodiscard]] base::Result<std::unique_ptr<HttpClient>> make_curl_client(
-    std::string ca_bundle, Timeouts timeouts = Timeouts::long_for_tools);
+    std::string ca_bundle, S3User user = S3User::tool);
 
 }  // namespace ostraka::object_store

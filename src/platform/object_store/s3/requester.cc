@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <chrono>
 #include <random>
 #include <string_view>
 
@@ -51,6 +50,14 @@ bool is_transient(const HttpRequest& request, const S3Reply& reply) {
          std::ranges::find(kCodes, code) != kCodes.end() || code.contains("Throttl");
 }
 
+// S3 answers an expired token with the status 400. Other services use 403 with various codes.
+bool rejects_credentials(const S3Reply& reply) {
+  constexpr auto kCodes =
+      std::to_array<std::string_view>({"ExpiredToken", "InvalidToken", "TokenRefreshRequired"});
+  return reply.error.has_value() && (reply.http.status == 401 || reply.http.status == 403 ||
+                                     std::ranges::find(kCodes, reply.error->code) != kCodes.end());
+}
+
 std::string describe(const S3Reply& reply) {
   const S3Error error = reply.error.value_or(S3Error());
   return error.code.empty() ? fmt::format("unexpected reply with HTTP status {}", reply.http.status)
@@ -93,6 +100,29 @@ HttpRequest S3Requester::prepare(const S3Request& request) const {
   return out;
 }
 
+base::Result<S3Reply> S3Requester::send_signed(HttpRequest& request,
+                                               const S3Credentials& credentials) const {
+  sign(request, credentials, settings_.region, now_().as_milliseconds() / 1000);
+  OSTRAKA_ASSIGN(HttpReply received, http_->send(request));
+  S3Reply reply{.http = std::move(received)};
+  reply.error = error_in(request, reply.http);
+  return reply;
+}
+
+base::Result<S3Reply> S3Requester::send_authenticated(HttpRequest& request) const {
+  OSTRAKA_ASSIGN(const S3Credentials used, credentials_.get());
+  OSTRAKA_ASSIGN(S3Reply reply, send_signed(request, used));
+  if (!rejects_credentials(reply)) {
+    return reply;
+  }
+  const base::Result<S3Credentials> renewed = credentials_.replace(used);
+  if (!renewed.has_value()) {
+    return base::fail(renewed.error().code,
+                      fmt::format("{}; {}", describe(reply), renewed.error().context));
+  }
+  return renewed->has_same_keys(used) ? std::move(reply) : send_signed(request, *renewed);
+}
+
 base::Result<S3Reply> S3Requester::send(const S3Request& request) const {
   HttpRequest prepared = prepare(request);
   std::string problem;
@@ -102,9 +132,7 @@ base::Result<S3Reply> S3Requester::send(const S3Request& request) const {
       sleep_(jittered(pause_ms));
       pause_ms = std::min(2 * pause_ms, kLongestPauseMs);
     }
-    sign(prepared, settings_.credentials, settings_.region,
-         std::chrono::system_clock::to_time_t(std::chrono::system_clock::now()));
-    base::Result<HttpReply> received = http_->send(prepared);
+    base::Result<S3Reply> received = send_authenticated(prepared);
     if (!received.has_value()) {
       problem = printable_text(received.error().context);
       if (received.error().code != base::ErrorCode::connection_closed) {
@@ -112,12 +140,10 @@ base::Result<S3Reply> S3Requester::send(const S3Request& request) const {
       }
       continue;
     }
-    S3Reply reply{.http = *std::move(received)};
-    reply.error = error_in(prepared, reply.http);
-    if (!is_transient(prepared, reply)) {
-      return reply;
+    if (!is_transient(prepared, *received)) {
+      return received;
     }
-    problem = describe(reply);
+    problem = describe(*received);
   }
   return base::fail(base::ErrorCode::deadline_exceeded,
                     fmt::format("{} is unavailable after {} attempts at {}: {}", url_of({}),

@@ -5,6 +5,7 @@
 
 #include "base/result.h"
 #include "base/time.h"
+#include "platform/object_store/s3/credentials/cache.h"
 #include "platform/object_store/s3/http.h"
 #include "platform/object_store/s3/settings.h"
 #include "platform/object_store/s3/signature.h"
@@ -40,8 +41,11 @@ inline constexpr const char* kConditionalConflict = "ConditionalRequestConflict"
 
 class S3Requester {
  public:
-  S3Requester(S3Settings settings, std::unique_ptr<HttpClient> http, Sleep sleep)
-      : settings_(std::move(settings)), http_(std::move(http)), sleep_(std::move(sleep)) {}
+  S3Requester(S3Settings settings, std::unique_ptr<HttpClient> http, Sleep sleep, Clock now)
+      : settings_(std::move(settings)),
+        http_(std::move(http)),
+        sleep_(std::move(sleep)),
+        now_(std::move(now)) {}
 
   // Returns any reply that a retry would not change. Errors: those of port::ObjectStore.
   [[nodiscard]] base::Result<S3Reply> send(const S3Request& request) const;
@@ -55,10 +59,16 @@ class S3Requester {
 
  private:
   [[nodiscard]] HttpRequest prepare(const S3Request& request) const;
+  // One attempt, and a second if the credentials were rejected and there are new ones.
+  [[nodiscard]] base::Result<S3Reply> send_authenticated(HttpRequest& request) const;
+  [[nodiscard]] base::Result<S3Reply> send_signed(HttpRequest& request,
+                                                  const S3Credentials& credentials) const;
 
   const S3Settings settings_;
   const std::unique_ptr<HttpClient> http_;
   const Sleep sleep_;
+  const Clock now_;
+  mutable CredentialCache credentials_{[this] { return settings_.credentials(*http_); }, now_};
 };
 
 }  // namespace ostraka::object_store

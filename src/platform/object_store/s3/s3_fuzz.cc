@@ -1,6 +1,7 @@
-// Fuzzes what the S3 store reads: the XML of replies, its URL and the AWS profile files.
+// Fuzzes what the S3 store reads: replies, its URL, the AWS profile files and credentials.
 #include "base/assert.h"
 #include "base/testing/one_of_test.h"
+#include "platform/object_store/s3/scripted_test.h"
 #include "platform/object_store/s3/settings.h"
 #include "platform/object_store/s3/xml.h"
 
@@ -21,17 +22,41 @@ void s3_reply(base::ByteView input) {
   OSTRAKA_ASSERT(kinds == 0 || input.contains("Result"), "the root names the kind of reply");
 }
 
+// Each request of the credential source gets `reply`, which is also the output of its command.
+void check_settings(base::ByteView url, ScriptedEnvironment environment, base::ByteView reply) {
+  environment.outputs["program"] = reply;
+  const auto settings = resolve_s3_settings(url, environment.get());
+  if (!settings.has_value()) {
+    return;
+  }
+  HttpScript script;
+  script.replies.assign(3, HttpReply{.status = 200, .body = std::string(reply)});
+  ScriptedHttp http(script);
+  const S3Credentials keys = settings->credentials(http).value_or(S3Credentials());
+  std::string sent = settings->host + settings->base_path + settings->region + keys.access_key +
+                     keys.session_token;
+  for (HttpRequest& request : script.requests) {
+    sent += request.origin + request.path + request.headers["x-aws-ec2-metadata-token"];
+  }
+  OSTRAKA_ASSERT(sent.find_first_of("\r\n ") == std::string::npos, "no header is injected");
+}
+
 // The first line is the URL, and the rest is both profile files.
 void s3_settings(base::ByteView input) {
   const base::ByteView url = input.substr(0, input.find('\n'));
-  const auto settings = resolve_s3_settings(
-      url,
-      {.variable = [](const char*) { return std::string(); },
-       .read_file = [&](const std::string&) { return std::string(input.substr(url.size())); }});
-  if (settings.has_value()) {
-    const std::string sent = settings->host + settings->base_path + settings->region +
-                             settings->credentials.access_key + settings->credentials.session_token;
-    OSTRAKA_ASSERT(sent.find_first_of("\r\n ") == std::string::npos, "no header is injected");
+  ScriptedEnvironment environment;
+  environment.files["/h/.aws/config"] = environment.files["/h/.aws/credentials"] =
+      input.substr(url.size());
+  check_settings(url, environment, "");
+}
+
+void s3_credentials(base::ByteView input) {
+  for (const char* const profile :
+       {"credential_process=program", "role_arn=r\nweb_identity_token_file=/h/.aws/config", ""}) {
+    ScriptedEnvironment environment;
+    environment.variables["OSTRAKA_STORE_INSTANCE_ROLE"] = "true";
+    environment.files["/h/.aws/config"] = std::string("[default]\n") + profile;
+    check_settings("s3://bucket", environment, input);
   }
 }
 
@@ -40,5 +65,5 @@ void s3_settings(base::ByteView input) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size);
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  return base::testing::run_one_of(data, size, {s3_reply, s3_settings});
+  return base::testing::run_one_of(data, size, {s3_reply, s3_settings, s3_credentials});
 }

@@ -14,6 +14,9 @@ namespace {
 
 constexpr std::size_t kUploadPartsMax = 10'000;
 constexpr int kUploadAttemptsMax = 3;
+// The cheaper classes bill each object as at least this size for a month or more, which would make
+// a lock that is rewritten every two seconds expensive.
+constexpr std::size_t kStorageClassBytesMin = std::size_t{128} << 10;
 
 HttpHeaders condition_of(port::PutMode mode) {
   return mode == port::PutMode::create_new ? HttpHeaders{{"if-none-match", "*"}} : HttpHeaders();
@@ -21,8 +24,8 @@ HttpHeaders condition_of(port::PutMode mode) {
 
 class S3Store final : public port::ObjectStore {
  public:
-  S3Store(S3Settings settings, std::unique_ptr<HttpClient> http, Sleep sleep)
-      : s3_(std::move(settings), std::move(http), std::move(sleep)) {}
+  S3Store(S3Settings settings, std::unique_ptr<HttpClient> http, Sleep sleep, Clock now)
+      : s3_(std::move(settings), std::move(http), std::move(sleep), std::move(now)) {}
 
   void abort() override { s3_.abort(); }
 
@@ -31,9 +34,10 @@ class S3Store final : public port::ObjectStore {
     if (data.size() > s3_.settings().part_bytes) {
       return put_in_parts(key, data, mode);
     }
-    OSTRAKA_ASSIGN(
-        const S3Reply reply,
-        s3_.send({.method = "PUT", .key = key, .headers = condition_of(mode), .body = data}));
+    HttpHeaders headers = condition_of(mode);
+    headers.merge(attributes_of(data));
+    OSTRAKA_ASSIGN(const S3Reply reply,
+                   s3_.send({.method = "PUT", .key = key, .headers = headers, .body = data}));
     return reply.error.has_value() ? refused_put(key, data, reply) : base::Status();
   }
 
@@ -96,6 +100,15 @@ class S3Store final : public port::ObjectStore {
   [[nodiscard]] std::string url() const override { return s3_.url_of({}); }
 
  private:
+  // S3 refuses these headers on the parts and the completion of an upload.
+  [[nodiscard]] HttpHeaders attributes_of(base::ByteView data) const {
+    HttpHeaders headers = s3_.settings().encryption;
+    if (!s3_.settings().storage_class.empty() && data.size() >= kStorageClassBytesMin) {
+      headers["x-amz-storage-class"] = s3_.settings().storage_class;
+    }
+    return headers;
+  }
+
   base::Status put_in_parts(const std::string& key, base::ByteView data, port::PutMode mode) {
     if (data.size() > kUploadPartsMax * s3_.settings().part_bytes) {
       return base::fail(base::ErrorCode::too_large, s3_.url_of(key) + " needs too many parts");
@@ -113,8 +126,10 @@ class S3Store final : public port::ObjectStore {
 
   // The error `conflict` means that a new upload may succeed.
   base::Status upload(const std::string& key, base::ByteView data, port::PutMode mode) {
-    OSTRAKA_ASSIGN(const S3Reply begun,
-                   s3_.send({.method = "POST", .key = key, .query = {{"uploads", ""}}}));
+    OSTRAKA_ASSIGN(const S3Reply begun, s3_.send({.method = "POST",
+                                                  .key = key,
+                                                  .query = {{"uploads", ""}},
+                                                  .headers = attributes_of(data)}));
     const std::optional<std::string> id = parse_upload_id(begun.http.body);
     if (begun.error.has_value() || !id.has_value()) {
       return s3_.failure(key, begun);
@@ -188,20 +203,24 @@ class S3Store final : public port::ObjectStore {
 }  // namespace
 
 std::unique_ptr<port::ObjectStore> make_s3_store(S3Settings settings,
-                                                 std::unique_ptr<HttpClient> http, Sleep sleep) {
-  return std::make_unique<S3Store>(std::move(settings), std::move(http), std::move(sleep));
+                                                 std::unique_ptr<HttpClient> http, Sleep sleep,
+                                                 Clock now) {
+  return std::make_unique<S3Store>(std::move(settings), std::move(http), std::move(sleep),
+                                   std::move(now));
 }
 
-base::Result<std::unique_ptr<port::ObjectStore>> open_s3_store(std::string_view url,
-                                                               Timeouts timeouts) {
-  OSTRAKA_ASSIGN(S3Settings settings, resolve_s3_settings(url, process_environment()));
-  OSTRAKA_ASSIGN(std::unique_ptr<HttpClient> http, make_curl_client(settings.ca_bundle, timeouts));
-  if (timeouts == Timeouts::short_for_nodes) {
+base::Result<std::unique_ptr<port::ObjectStore>> open_s3_store(std::string_view url, S3User user) {
+  const S3Environment environment =
+      process_environment(base::Duration::seconds(user == S3User::node ? 10 : 60));
+  OSTRAKA_ASSIGN(S3Settings settings, resolve_s3_settings(url, environment, user));
+  OSTRAKA_ASSIGN(std::unique_ptr<HttpClient> http, make_curl_client(settings.ca_bundle, user));
+  if (user == S3User::node) {
     settings.attempts = std::min(settings.attempts, 3);
   }
-  return make_s3_store(std::move(settings), std::move(http), [](base::Duration pause) {
+  const auto sleep = [](base::Duration pause) {
     std::this_thread::sleep_for(std::chrono::milliseconds(pause.as_milliseconds()));
-  });
+  };
+  return make_s3_store(std::move(settings), std::move(http), sleep, environment.now);
 }
 
 }  // namespace ostraka::object_store

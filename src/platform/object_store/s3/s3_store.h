@@ -13,10 +13,10 @@ namespace ostraka::object_store {
 // With the settings of the process's environment (settings.h). Sends no request. Errors:
 // invalid_argument, unsupported.
 [[nodiscard]] base::Result<std::unique_ptr<port::ObjectStore>> open_s3_store(
-    std::string_view url, Timeouts timeouts = Timeouts::long_for_tools);
+    std::string_view url, S3User user = S3User::tool);
 
 [[nodiscard]] std::unique_ptr<port::ObjectStore> make_s3_store(S3Settings settings,
                                                                std::unique_ptr<HttpClient> http,
-                                                               Sleep sleep);
+                                                               Sleep sleep, Clock now);
 
 }  // namespace ostraka::object_store

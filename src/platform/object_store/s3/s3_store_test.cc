@@ -1,36 +1,19 @@
 // The S3 store against scripted replies, for the failures that a real service rarely shows.
 #include "platform/object_store/s3/s3_store.h"
 
+#include "platform/object_store/s3/scripted_test.h"
+
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <cstdint>
 #include <deque>
+#include <string>
+#include <utility>
 #include <vector>
 
 namespace ostraka::object_store {
 namespace {
-
-using Replies = std::deque<base::Result<HttpReply>>;
-
-class ScriptedHttp final : public HttpClient {
- public:
-  ScriptedHttp(Replies& replies, std::vector<std::string>& sent) : replies_(replies), sent_(sent) {}
-
-  base::Result<HttpReply> send(const HttpRequest& request) override {
-    sent_.push_back(request.method + " " + request.path + "?" + request.query +
-                    (request.headers.contains("if-none-match") ? " if new" : ""));
-    if (replies_.empty()) {
-      return base::fail(base::ErrorCode::connection_closed, "down");
-    }
-    base::Result<HttpReply> reply = std::move(replies_.front());
-    replies_.pop_front();
-    return reply;
-  }
-
- private:
-  Replies& replies_;
-  std::vector<std::string>& sent_;
-};
 
 HttpReply s3_error(int status, const std::string& code) {
   return {.status = status,
@@ -52,13 +35,25 @@ class S3StoreTest : public ::testing::Test {
                              "</InitiateMultipartUploadResult>"};
   const HttpReply part_{.status = 200, .headers = {{"etag", "\"e\""}}};
   const HttpReply completed_{.status = 200, .body = "<CompleteMultipartUploadResponse/>"};
-  Replies replies_;
-  std::vector<std::string> sent_;
+  std::unique_ptr<port::ObjectStore> open(S3Settings settings) {
+    settings.bucket = "b";
+    settings.prefix = "p/";
+    settings.base_path = "/b";
+    settings.credentials = [this](HttpClient&) { return credentials_; };
+    return make_s3_store(
+        std::move(settings), std::make_unique<ScriptedHttp>(script_),
+        [this](base::Duration pause) { pauses_.push_back(pause); },
+        [this] { return base::WallTime::from_milliseconds(now_ms_ += 1000); });
+  }
+
+  HttpScript script_;
+  std::deque<base::Result<HttpReply>>& replies_ = script_.replies;
+  std::vector<std::string>& sent_ = script_.lines;
   std::vector<base::Duration> pauses_;
-  std::unique_ptr<port::ObjectStore> store_ = make_s3_store(
-      {.bucket = "b", .prefix = "p/", .base_path = "/b", .attempts = 4, .part_bytes = 8},
-      std::make_unique<ScriptedHttp>(replies_, sent_),
-      [this](base::Duration pause) { pauses_.push_back(pause); });
+  base::Result<S3Credentials> credentials_ =
+      S3Credentials{.access_key = "first", .secret_key = "s", .session_token = "t"};
+  std::int64_t now_ms_ = 0;
+  std::unique_ptr<port::ObjectStore> store_ = open({.attempts = 4, .part_bytes = 8});
 };
 
 // The expected signatures are those of the examples in the S3 API reference.
@@ -93,6 +88,55 @@ TEST_F(S3StoreTest, PassingFailuresAreRetriedWithGrowingPausesUpToTheLimit) {
   EXPECT_GT(pauses_[2], pauses_[0]);
   EXPECT_EQ(store_->remove("k").error().code, base::ErrorCode::deadline_exceeded);
   EXPECT_EQ(sent_.size(), 8U);
+}
+
+TEST_F(S3StoreTest, ARejectedRequestIsRepeatedOnceWithNewCredentials) {
+  store_ = open({.attempts = 1});
+  replies_ = {part_};
+  ASSERT_EQ(store_->remove("k"), base::Status());
+  for (const HttpReply& rejection :
+       {s3_error(400, "ExpiredToken"), s3_error(403, "InvalidAccessKeyId")}) {
+    credentials_ = {.access_key = std::to_string(rejection.status), .secret_key = "s"};
+    replies_ = {rejection, part_};
+    EXPECT_EQ(store_->remove("k"), base::Status());
+    const HttpHeaders& headers = script_.requests.back().headers;
+    EXPECT_THAT(headers.at("authorization"), ::testing::HasSubstr("=" + credentials_->access_key));
+    EXPECT_FALSE(headers.contains("x-amz-security-token"));
+  }
+  replies_ = {s3_error(403, "AccessDenied"), part_};
+  EXPECT_EQ(store_->remove("k").error().code, base::ErrorCode::permission_denied);
+  EXPECT_EQ(replies_.size(), 1U) << "the same keys are not tried again";
+}
+
+TEST_F(S3StoreTest, AnOutageOfTheCredentialSourceIsAnOutageOfTheStore) {
+  replies_ = {part_, s3_error(400, "ExpiredToken")};
+  ASSERT_EQ(store_->remove("k"), base::Status());
+  credentials_ = base::fail(base::ErrorCode::permission_denied, "no role");
+  EXPECT_EQ(store_->remove("k").error(),
+            (base::Error{base::ErrorCode::permission_denied,
+                         "s3://b/p/k: ?[2J why (ExpiredToken); no role"}));
+  credentials_ = base::fail(base::ErrorCode::connection_closed, "STS is down");
+  const base::Error error = open({.attempts = 3})->remove("k").error();
+  EXPECT_EQ(error.code, base::ErrorCode::deadline_exceeded);
+  EXPECT_THAT(error.context, ::testing::EndsWith("STS is down"));
+}
+
+TEST_F(S3StoreTest, OnlyTheFirstRequestOfAnUploadHasTheEncryptionAndTheClass) {
+  constexpr std::size_t kLarge = std::size_t{128} << 10;
+  store_ = open({.encryption = {{"x-amz-server-side-encryption", "AES256"}},
+                 .storage_class = "STANDARD_IA",
+                 .part_bytes = kLarge});
+  replies_ = {part_, part_, begun_, part_, part_, completed_};
+  for (const std::size_t bytes : {kLarge - 1, kLarge, kLarge + 1}) {
+    EXPECT_EQ(store_->put("k", std::string(bytes, 'x'), port::PutMode::replace), base::Status());
+  }
+  std::vector<std::string> attributes;
+  for (HttpRequest& request : script_.requests) {
+    attributes.push_back(request.headers["x-amz-server-side-encryption"] +
+                         request.headers["x-amz-storage-class"]);
+  }
+  EXPECT_THAT(attributes, ::testing::ElementsAre("AES256", "AES256STANDARD_IA", "AES256STANDARD_IA",
+                                                 "", "", ""));
 }
 
 TEST_F(S3StoreTest, OnlyNoSuchKeyMeansThatAnObjectIsMissing) {

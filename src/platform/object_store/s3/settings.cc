@@ -1,54 +1,17 @@
 #include "platform/object_store/s3/settings.h"
 
-#include "base/text/text_encoding.h"
 #include "port/object_store.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
 #include <charconv>
-#include <cstdlib>
-#include <filesystem>
-#include <fstream>
-#include <initializer_list>
 #include <utility>
 
 namespace ostraka::object_store {
 namespace {
 
-constexpr std::size_t kProfileFileBytesMax = std::size_t{1} << 20;
 constexpr int kAttemptsMax = 100;
-
-std::unexpected<base::Error> bad_setting(std::string why) {
-  return base::fail(base::ErrorCode::invalid_argument, std::move(why));
-}
-
-std::string_view without_spaces(std::string_view text) {
-  text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
-  return text.substr(0, text.find_last_not_of(" \t") + 1);
-}
-
-std::string_view without_comment(std::string_view line) {
-  for (std::size_t at = 0; at < line.size(); ++at) {
-    if ((line[at] == '#' || line[at] == ';') &&
-        (at == 0 || line[at - 1] == ' ' || line[at - 1] == '\t')) {
-      return line.substr(0, at);
-    }
-  }
-  return line;
-}
-
-bool has_only(std::string_view text, std::string_view punctuation) {
-  return std::ranges::all_of(text, [punctuation](char c) {
-    return std::isalnum(static_cast<unsigned char>(c)) != 0 || punctuation.contains(c);
-  });
-}
-
-std::string first_of(std::initializer_list<std::string> values) {
-  const auto* const found = std::ranges::find_if_not(values, &std::string::empty);
-  return found == values.end() ? std::string() : *found;
-}
 
 base::Status parse_location(std::string_view url, S3Settings& out) {
   constexpr std::string_view kScheme = "s3://";
@@ -75,138 +38,56 @@ base::Status choose_endpoint(std::string_view given, S3Settings& out) {
   out.base_path = "/" + out.bucket;
   if (given.empty()) {
     out.scheme = "https";
-    out.host = fmt::format("s3.{}.amazonaws.com{}", out.region,
-                           out.region.starts_with("cn-") ? ".cn" : "");
+    out.host = aws_host("s3", out.region);
     if (has_only(out.bucket, "-")) {
       out.host = out.bucket + "." + out.host;
       out.base_path.clear();
     }
     return {};
   }
-  const std::size_t scheme_end = std::min(given.find("://"), given.size());
-  out.scheme = given.substr(0, scheme_end);
-  given.remove_prefix(std::min(scheme_end + 3, given.size()));
-  given = given.substr(0, given.find_last_not_of('/') + 1);
-  out.host = given.substr(0, given.find('/'));
-  const std::string_view path = given.substr(out.host.size());
-  if ((out.scheme != "http" && out.scheme != "https") || out.host.empty() ||
-      !has_only(out.host, ".-_:[]") || !has_only(path, "/.-_")) {
-    return bad_setting("the S3 endpoint must be http://HOST[:PORT] or https://HOST[:PORT]");
-  }
-  out.base_path.insert(0, path);
+  OSTRAKA_ASSIGN(Endpoint endpoint, parse_endpoint(given, "the S3 endpoint"));
+  out.scheme = std::move(endpoint.scheme);
+  out.host = std::move(endpoint.host);
+  out.base_path.insert(0, endpoint.path);
   return {};
 }
 
-// The credentials file overrides the config file, as in the AWS tools.
-base::Result<Profile> read_profile(const S3Environment& environment) {
-  const std::string chosen = environment.variable("AWS_PROFILE");
-  const std::string name = chosen.empty() ? "default" : chosen;
-  const std::string home = environment.variable("HOME");
-  Profile profile;
-  bool is_found = false;
-  for (const bool is_config : {false, true}) {
-    const std::string path = first_of(
-        {environment.variable(is_config ? "AWS_CONFIG_FILE" : "AWS_SHARED_CREDENTIALS_FILE"),
-         home.empty() ? "" : home + (is_config ? "/.aws/config" : "/.aws/credentials")});
-    OSTRAKA_ASSIGN(const auto text, environment.read_file(path));
-    auto sections = parse_profiles(text.value_or(""));
-    if (!sections.has_value()) {
-      return bad_setting(fmt::format("{}: {}", path, sections.error().context));
-    }
-    for (auto& [title, section] : *sections) {
-      if (is_config ? title == "profile " + name || (title == name && name == "default")
-                    : title == name) {
-        profile.merge(section);
-        is_found = true;
-      }
-    }
+base::Status choose_encryption(const S3Environment& environment, S3Settings& out) {
+  const std::string key = environment.variable("OSTRAKA_STORE_KMS_KEY_ID");
+  const std::string method =
+      first_of({environment.variable("OSTRAKA_STORE_SSE"), key.empty() ? "" : "aws:kms"});
+  const bool uses_kms = method == "aws:kms" || method == "aws:kms:dsse";
+  if (!uses_kms && !method.empty() && method != "AES256") {
+    return bad_setting("OSTRAKA_STORE_SSE must be AES256, aws:kms or aws:kms:dsse");
   }
-  if (!is_found && name != "default") {
-    return bad_setting(fmt::format("AWS_PROFILE: there is no profile '{}'", name));
-  }
-  return profile;
-}
-
-base::Status choose_credentials(const S3Environment& environment, Profile& profile,
-                                S3Credentials& out) {
-  out = {.access_key = environment.variable("AWS_ACCESS_KEY_ID"),
-         .secret_key = environment.variable("AWS_SECRET_ACCESS_KEY"),
-         .session_token = environment.variable("AWS_SESSION_TOKEN")};
-  // The keys of a profile with a role belong to another identity than the user intends.
-  if (out.access_key.empty() && out.secret_key.empty() && !profile.contains("role_arn")) {
-    out = {.access_key = profile["aws_access_key_id"],
-           .secret_key = profile["aws_secret_access_key"],
-           .session_token = profile["aws_session_token"]};
-  }
-  if (out.access_key.empty() || out.secret_key.empty()) {
+  if (!key.empty() && (!uses_kms || !has_only(key, ":/-_"))) {
     return bad_setting(
-        "no S3 credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or put both keys in "
-        "~/.aws/credentials. Roles and single sign-on are not supported");
+        "OSTRAKA_STORE_KMS_KEY_ID must be the ID, alias or ARN of a key, and needs "
+        "OSTRAKA_STORE_SSE to be aws:kms or aws:kms:dsse");
   }
-  // These two become HTTP headers.
-  const auto is_visible = [](char c) { return c > ' ' && c <= '~'; };
-  if (!std::ranges::all_of(out.access_key + out.session_token, is_visible)) {
-    return bad_setting("the S3 access key or session token has white space or special characters");
-  }
+  out.encryption = {{"x-amz-server-side-encryption", method},
+                    {"x-amz-server-side-encryption-aws-kms-key-id", key}};
+  std::erase_if(out.encryption, [](const auto& header) { return header.second.empty(); });
   return {};
 }
 
-base::Result<std::optional<std::string>> read_profile_file(const std::string& path) {
-  if (std::error_code unused; !std::filesystem::exists(path, unused)) {
-    return std::nullopt;
+// Other services have other classes, so only those that cannot work are refused.
+base::Status choose_storage_class(const S3Environment& environment, S3User user, S3Settings& out) {
+  const char* const name =
+      user == S3User::node ? "OSTRAKA_STORE_TABLE_CLASS" : "OSTRAKA_STORE_BACKUP_CLASS";
+  out.storage_class = environment.variable(name);
+  if (!has_only(out.storage_class, "_") || out.storage_class == "GLACIER" ||
+      out.storage_class == "DEEP_ARCHIVE") {
+    return bad_setting(fmt::format(
+        "{} must be a storage class that can be read at once, such as STANDARD_IA", name));
   }
-  std::ifstream file(path, std::ios::binary);
-  std::string text(kProfileFileBytesMax + 1, '\0');
-  file.read(text.data(), static_cast<std::streamsize>(text.size()));
-  if (!file.eof()) {
-    return bad_setting(path + " cannot be read, or is larger than 1 MiB");
-  }
-  text.resize(static_cast<std::size_t>(file.gcount()));
-  return text;
+  return {};
 }
 
 }  // namespace
 
-S3Environment process_environment() {
-  return {.variable =
-              [](const char* name) {
-                const char* const value = std::getenv(name);
-                return std::string(value == nullptr ? "" : value);
-              },
-          .read_file = read_profile_file};
-}
-
-base::Result<std::map<std::string, Profile>> parse_profiles(std::string_view bytes) {
-  OSTRAKA_ASSIGN(const std::string decoded, base::to_utf8(bytes));
-  std::map<std::string, Profile> sections;
-  Profile* section = nullptr;
-  std::optional<std::size_t> parent_indent;  // of the last setting, if it has no value
-  std::string_view text = decoded;
-  for (std::size_t number = 1; !text.empty(); ++number) {
-    const std::size_t end = std::min(text.find_first_of("\r\n"), text.size());
-    const std::size_t indent = text.find_first_not_of(" \t");
-    const std::string_view line = without_spaces(without_comment(text.substr(0, end)));
-    text.remove_prefix(std::min(end + (text.substr(end).starts_with("\r\n") ? 2 : 1), text.size()));
-    const std::size_t equals = line.find('=');
-    if (line.starts_with('[') && line.ends_with(']')) {
-      section = &sections[std::string(without_spaces(line.substr(1, line.size() - 2)))];
-      parent_indent.reset();
-    } else if (line.empty() || (parent_indent.has_value() && indent > *parent_indent)) {
-      continue;
-    } else if (section == nullptr || equals == std::string_view::npos) {
-      return bad_setting(fmt::format("line {}: expected [PROFILE] or NAME = VALUE", number));
-    } else {
-      std::string name(without_spaces(line.substr(0, equals)));
-      std::ranges::transform(name, name.begin(), [](unsigned char c) { return std::tolower(c); });
-      const std::string& value = (*section)[name] = without_spaces(line.substr(equals + 1));
-      parent_indent = value.empty() ? std::optional(indent) : std::nullopt;
-    }
-  }
-  return sections;
-}
-
-base::Result<S3Settings> resolve_s3_settings(std::string_view url,
-                                             const S3Environment& environment) {
+base::Result<S3Settings> resolve_s3_settings(std::string_view url, const S3Environment& environment,
+                                             S3User user) {
   const auto& variable = environment.variable;
   S3Settings out;
   OSTRAKA_TRY(parse_location(url, out));
@@ -222,7 +103,9 @@ base::Result<S3Settings> resolve_s3_settings(std::string_view url,
     return bad_setting("the AWS profile's 'services' are not supported: set AWS_ENDPOINT_URL_S3");
   }
   OSTRAKA_TRY(choose_endpoint(first_of({std::move(endpoint), profile["endpoint_url"]}), out));
-  OSTRAKA_TRY(choose_credentials(environment, profile, out.credentials));
+  OSTRAKA_ASSIGN(out.credentials, choose_credential_source(environment, profile, out.region));
+  OSTRAKA_TRY(choose_encryption(environment, out));
+  OSTRAKA_TRY(choose_storage_class(environment, user, out));
   out.ca_bundle = first_of({variable("AWS_CA_BUNDLE"), profile["ca_bundle"]});
   if (const std::string text = first_of({variable("AWS_MAX_ATTEMPTS"), profile["max_attempts"]});
       !text.empty()) {

@@ -1,5 +1,7 @@
 #include "platform/object_store/s3/settings.h"
 
+#include "platform/object_store/s3/scripted_test.h"
+
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -8,12 +10,17 @@ namespace {
 
 class S3SettingsTest : public ::testing::Test {
  protected:
+  S3SettingsTest() {
+    variables_["AWS_ACCESS_KEY_ID"] = "id";
+    variables_["AWS_SECRET_ACCESS_KEY"] = "secret";
+  }
   base::Result<S3Settings> resolve(std::string_view url = "s3://bucket/a/b/") {
-    return resolve_s3_settings(
-        url, {.variable = [this](const char* name) { return variables_[name]; },
-              .read_file = [this](const std::string& path) -> std::optional<std::string> {
-                return files_.contains(path) ? std::optional(files_[path]) : std::nullopt;
-              }});
+    return resolve_s3_settings(url, environment_.get());
+  }
+  S3Credentials keys() {
+    HttpScript script;
+    ScriptedHttp http(script);
+    return resolve()->credentials(http).value();
   }
   std::string address(std::string_view url) {
     const S3Settings settings = resolve(url).value();
@@ -24,9 +31,9 @@ class S3SettingsTest : public ::testing::Test {
     return settings.has_value() ? "none" : settings.error().context;
   }
 
-  std::map<std::string, std::string> variables_{
-      {"HOME", "/h"}, {"AWS_ACCESS_KEY_ID", "id"}, {"AWS_SECRET_ACCESS_KEY", "secret"}};
-  std::map<std::string, std::string> files_;
+  ScriptedEnvironment environment_;
+  std::map<std::string, std::string>& variables_ = environment_.variables;
+  std::map<std::string, std::string>& files_ = environment_.files;
 };
 
 TEST_F(S3SettingsTest, TheBucketIsInTheHostOnlyAtAwsAndWithoutADot) {
@@ -47,13 +54,27 @@ TEST_F(S3SettingsTest, VariablesOverrideTheCredentialsFileWhichOverridesTheConfi
       "[profile work]\naws_access_key_id = from-config\ns3 =\n  region = nested\n"
       "region = eu-north-1\nmax_attempts = 3\n[work]\nendpoint_url = http://wrong\n";
   variables_["AWS_PROFILE"] = "work";
-  EXPECT_EQ(resolve()->credentials.access_key, "id");
+  EXPECT_EQ(keys().access_key, "id");
   variables_["AWS_ACCESS_KEY_ID"] = variables_["AWS_SECRET_ACCESS_KEY"] = "";
   const S3Settings settings = resolve().value();
-  EXPECT_EQ(settings.credentials.access_key, "from-file");
-  EXPECT_EQ(settings.credentials.secret_key, "a/b+c=#d");
+  EXPECT_EQ(keys().access_key, "from-file");
+  EXPECT_EQ(keys().secret_key, "a/b+c=#d");
   EXPECT_EQ(settings.host, "bucket.s3.eu-north-1.amazonaws.com");
   EXPECT_EQ(settings.attempts, 3);
+}
+
+TEST_F(S3SettingsTest, AKmsKeyImpliesItsMethodAndTablesHaveTheirOwnClass) {
+  EXPECT_THAT(resolve()->encryption, ::testing::IsEmpty());
+  variables_["OSTRAKA_STORE_KMS_KEY_ID"] = "alias/db";
+  EXPECT_EQ(resolve()->encryption,
+            (HttpHeaders{{"x-amz-server-side-encryption", "aws:kms"},
+                         {"x-amz-server-side-encryption-aws-kms-key-id", "alias/db"}}));
+  variables_["OSTRAKA_STORE_BACKUP_CLASS"] = "GLACIER_IR";
+  EXPECT_EQ(resolve()->storage_class, "GLACIER_IR");
+  EXPECT_EQ(resolve_s3_settings("s3://bucket", environment_.get(), S3User::node)->storage_class,
+            "");
+  variables_["OSTRAKA_STORE_SSE"] = "AES256";
+  EXPECT_THAT(problem(), ::testing::HasSubstr("needs OSTRAKA_STORE_SSE"));
 }
 
 TEST_F(S3SettingsTest, MistakesAreNamedWithoutSecrets) {
@@ -69,6 +90,9 @@ TEST_F(S3SettingsTest, MistakesAreNamedWithoutSecrets) {
         {"AWS_SESSION_TOKEN", "a\r\nHost: b", "white space"},
         {"AWS_REGION", "evil.example/", "region"},
         {"AWS_PROFILE", "typo", "no profile 'typo'"},
+        {"OSTRAKA_STORE_SSE", "kms", "AES256, aws:kms or"},
+        {"OSTRAKA_STORE_KMS_KEY_ID", "a\nb", "the ID, alias or ARN"},
+        {"OSTRAKA_STORE_BACKUP_CLASS", "DEEP_ARCHIVE", "can be read at once"},
         {"AWS_MAX_ATTEMPTS", "0", "from 1 to 100"}}) {
     variables_[name] = value;
     EXPECT_THAT(problem(), HasSubstr(text)) << name;

@@ -77,6 +77,7 @@ void sign(HttpRequest& request, const S3Credentials& credentials, const std::str
       fmt::format("{:%Y%m%dT%H%M%SZ}", fmt::gmtime(static_cast<std::time_t>(unix_seconds)));
   const std::string day = time.substr(0, time.find('T'));
   request.headers.erase("authorization");
+  request.headers.erase("x-amz-security-token");
   request.headers["x-amz-date"] = time;
   if (!credentials.session_token.empty()) {
     request.headers["x-amz-security-token"] = credentials.session_token;

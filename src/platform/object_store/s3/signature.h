@@ -5,8 +5,8 @@
 #pragma once
 
 #include "base/bytes.h"
+#include "platform/object_store/s3/credentials/sources.h"
 #include "platform/object_store/s3/http.h"
-#include "platform/object_store/s3/settings.h"
 
 #include <cstdint>
 #include <map>

@@ -28,7 +28,10 @@ std::string printable_text(std::string_view text) {
 
 std::optional<S3Error> parse_s3_error(base::ByteView body) {
   pugi::xml_document document;
-  const pugi::xml_node root = root_of(document, body, "Error");
+  pugi::xml_node root = root_of(document, body, "Error");
+  if (root.empty()) {
+    root = root_of(document, body, "ErrorResponse").child("Error");  // from STS
+  }
   if (root.empty()) {
     return std::nullopt;
   }
@@ -73,6 +76,17 @@ bool is_completed_upload(base::ByteView body) {
   // The second name is moto's.
   return !root_of(document, body, "CompleteMultipartUploadResult").empty() ||
          !root_of(document, body, "CompleteMultipartUploadResponse").empty();
+}
+
+std::map<std::string, std::string> parse_role_credentials(base::ByteView body) {
+  pugi::xml_document document;
+  const pugi::xml_node root = root_of(document, body, "AssumeRoleWithWebIdentityResponse");
+  std::map<std::string, std::string> fields;
+  for (const pugi::xml_node field :
+       root.child("AssumeRoleWithWebIdentityResult").child("Credentials").children()) {
+    fields[field.name()] = field.child_value();
+  }
+  return fields;
 }
 
 std::string format_parts(std::span<const std::string> etags) {

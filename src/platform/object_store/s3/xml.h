@@ -1,11 +1,12 @@
-// The XML bodies of the S3 API.
+// The XML bodies of the S3 and STS APIs.
 //
-// Threads: pure functions. Each parser returns nullopt for any other document.
+// Threads: pure functions. Each parser returns nothing for any other document.
 #pragma once
 
 #include "base/bytes.h"
 #include "port/object_store.h"
 
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -23,6 +24,8 @@ struct S3Error {
 [[nodiscard]] std::optional<port::ObjectPage> parse_listing(base::ByteView body);
 [[nodiscard]] std::optional<std::string> parse_upload_id(base::ByteView body);
 [[nodiscard]] bool is_completed_upload(base::ByteView body);
+// The elements of <Credentials> in a reply to AssumeRoleWithWebIdentity, by name.
+[[nodiscard]] std::map<std::string, std::string> parse_role_credentials(base::ByteView body);
 // The body of CompleteMultipartUpload, for the parts from 1 on.
 [[nodiscard]] std::string format_parts(std::span<const std::string> etags);
 
