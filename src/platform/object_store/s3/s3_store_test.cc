@@ -131,6 +131,7 @@ TEST_F(S3StoreTest, OnlyTheFirstRequestOfAnUploadHasTheEncryptionAndTheClass) {
     EXPECT_EQ(store_->put("k", std::string(bytes, 'x'), port::PutMode::replace), base::Status());
   }
   std::vector<std::string> attributes;
+  attributes.reserve(script_.requests.size());
   for (HttpRequest& request : script_.requests) {
     attributes.push_back(request.headers["x-amz-server-side-encryption"] +
                          request.headers["x-amz-storage-class"]);
