@@ -14,6 +14,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <limits>
 #include <optional>
@@ -38,6 +39,12 @@ constexpr base::Duration kGatewaysHold = base::Duration::milliseconds(70);
 constexpr base::Duration kDrainPollInterval = base::Duration::milliseconds(10);
 constexpr base::Duration kRecordingPollInterval = base::Duration::milliseconds(50);
 constexpr unsigned kDirectoryAttemptsMax = std::numeric_limits<unsigned>::max();
+
+bool has_pending_split(const model::Directory& directory, model::KeyspaceId keyspace) {
+  return std::ranges::any_of(directory.shards, [keyspace](const model::ShardRecord& shard) {
+    return shard.expected && shard.bounds.keyspace == keyspace;
+  });
+}
 
 class MigrationRun {
  public:
@@ -334,6 +341,12 @@ base::Result<DirectoryChange> MigrationRun::change_of(ReadDirectory& now, Writin
     return base::fail(base::ErrorCode::corruption, "what the directory says of its move");
   }
   if (what == Writing::claim) {
+    // A fenced source refuses the split, and the shard would never be repaired or moved again. No
+    // split is recorded after this check, because the keyspace has left the phase `serving`.
+    if (stored->epoch == 0 && !stored->is_rolled_back && is_source(found->phase) &&
+        has_pending_split(now.directory, id_)) {
+      return base::fail(base::ErrorCode::busy, "one of its shards is being split");
+    }
     phase_ = found->phase;
     other_keyspace_ = found->succession.target;
     progress_ = *stored;

@@ -163,6 +163,25 @@ TEST_F(Conversion, AMergeOfTheFormerShardsFailsInsteadOfWaiting) {
       run_until([this] { return ask(0, "GET", "shards").contains("moved, to other shards"); }));
 }
 
+// A source refuses splits, and a shard that waits for its split is never repaired or moved.
+TEST_F(Conversion, APendingSplitEndsBeforeTheSourceIsFenced) {
+  ASSERT_THAT(alter(R"("history_ms":3600000)"), HasSubstr(" 200 "));
+  create_other();
+  for (const bool replaces : {false, true}) {
+    const model::KeyspaceId source = map().database(17)->id;
+    const std::size_t shards = map().shards(source).size();
+    ASSERT_THAT(post(*leader(), "shard/split",
+                     fmt::format(R"({{"shard":{},"at":"a"}})", map().shards(source)[0].id.value())),
+                HasSubstr(" 200 "));
+    ASSERT_THAT(replaces ? replace_with("restored") : alter(R"("split_at":["m"])"),
+                HasSubstr(" 200 "));
+    EXPECT_TRUE(run_until([&] {
+      return map().database(17)->id != source && map().shards(source).size() == shards + 1 &&
+             std::ranges::none_of(map().directory().shards, &model::ShardRecord::expected);
+    })) << replaces;
+  }
+}
+
 TEST_F(Conversion, OnlyThePlacementOfTheFormerShardsCanChange) {
   ASSERT_THAT(alter(R"("history_ms":3600000)"), HasSubstr(" 200 "));
   const model::KeyspaceId former = map().database(17)->id;
