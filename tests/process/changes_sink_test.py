@@ -4,9 +4,8 @@ data. A start that would silently yield nothing is refused."""
 import json
 import subprocess
 import sys
-import time
 
-from backups import ask, at, enable_changes, running
+from backups import ask, at, enable_changes, moment_after_writes, running
 from harness import binary, die_with_parent
 from program import FAILED, begin, end, run
 
@@ -77,7 +76,7 @@ def check_compacted_topic(node):
 
 
 def check_wrong_starts(node):
-    now = int(time.time() * 1000)
+    now = moment_after_writes()  # the stream may have begun in the present millisecond
     for start, code, said in ((now * 1000, FAILED, "in the future"), (now, 0, ""),
                               (f"{now * 10**6}-1", FAILED, "in the future"),
                               (f"{now + 3_600_000}-1", FAILED, "has not issued")):
