@@ -158,6 +158,10 @@
   X(sites, collects_early, "tombstones are collected before all sites have seen them")             \
   X(tables, commit_before_upload, "a manifest is committed before its tables are uploaded")        \
   X(tables, sibling_ignored, "a table is collected once the shard that wrote it has dropped it")   \
+  X(tables, checkpoint_ignored, "a table is collected although a checkpoint refers to it")         \
+  X(raft, votes_past_discarded,                                                                    \
+    "a log-only voter accepts a candidate that lacks discarded entries")                           \
+  X(replica, discards_past_checkpoint, "a log-only replica discards beyond the stored checkpoint") \
   X(sites, expiry_wins, "an expiry at one site removes a key whose TTL was extended elsewhere")    \
   X(standby, keeps_lease_deadlines, "a promotion does not restart the leases of etcd keyspaces")   \
   X(standby, coalesces_changes, "a standby records only the last change of a key in each batch")   \

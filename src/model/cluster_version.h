@@ -101,6 +101,12 @@ inline constexpr ClusterVersion kClusterVersionHeartbeatPauses{6};
 inline constexpr ClusterVersion kClusterVersionOneKeyList{6};
 // A keyspace can change its replication, storage and partitioning, or be replaced, while it serves.
 inline constexpr ClusterVersion kClusterVersionKeyspaceChanges{6};
+// Shards with shared storage write checkpoints to their store, and can be recovered from them.
+inline constexpr ClusterVersion kClusterVersionStoreCheckpoints{6};
+// An object store may have its own encryption key.
+inline constexpr ClusterVersion kClusterVersionStoreEncryption{6};
+// Replicas may be log-only.
+inline constexpr ClusterVersion kClusterVersionLogReplicas{6};
 // The highest version that this binary supports. Version 2 introduced the entry that raises the
 // version, larger entries and frames, and shards. Versions 3 to 6 introduced the features above.
 inline constexpr ClusterVersion kClusterVersionNewest{6};

@@ -67,6 +67,12 @@ struct ShardRecord {
   // Only for a shard with an external configuration. Only its own replicas change it.
   SharedPrimaryConfig primary_config = {};
   LostWrites lost = {};  // the most recent loss
+  // Those of `replica_nodes` whose replica is log-only, sorted. It defines the roles of the initial
+  // members, and later follows the group's configuration.
+  std::vector<NodeId> log_only_nodes = {};
+  // The checkpoint in the keyspace's object store from which the initial members start the shard.
+  // Empty: they start it without keys. It is cleared together with `initial_members`.
+  std::string checkpoint = {};
   friend bool operator==(const ShardRecord&, const ShardRecord&) = default;
 };
 

@@ -108,8 +108,23 @@ struct KeyspaceRecord {
   Sites sites = {};                                 // multi-leader only
   std::string store = {};  // the object store of its tables; empty: local storage
   Succession succession = {};
+  // Log-only voters in addition to `replicas`, in zones that get no other replica. The only entry
+  // may instead be kAnyZone.
+  ZoneCounts log_replicas = {};
   friend bool operator==(const KeyspaceRecord&, const KeyspaceRecord&) = default;
 };
+
+// In KeyspaceRecord::log_replicas: any voter may be log-only, and the leader is not.
+inline constexpr const char* kAnyZone = "";
+
+// The voters of each shard, including the log-only ones.
+[[nodiscard]] inline std::size_t voter_count_of(const KeyspaceRecord& keyspace) {
+  std::size_t count = keyspace.replicas;
+  for (const auto& [zone, log_only] : keyspace.log_replicas) {
+    count += log_only;
+  }
+  return count;
+}
 
 [[nodiscard]] constexpr bool is_hidden(const KeyspaceRecord& keyspace) {
   return (keyspace.database & kHiddenDatabase) != 0;

@@ -14,6 +14,8 @@ struct Member {
   Incarnation incarnation;
   std::string name;          // display name, unique in the cluster
   std::string peer_address;  // HOST:PORT where its peers reach it
+  // It votes and stores the log, but need not keep the shard's data (docs/design/0060).
+  bool is_log_only = false;
   friend bool operator==(const Member&, const Member&) = default;
 };
 
@@ -29,6 +31,32 @@ struct Configuration {
   friend bool operator==(const Configuration&, const Configuration&) = default;
 
   [[nodiscard]] bool is_joint() const { return !voters_outgoing.empty(); }
+
+  [[nodiscard]] bool is_log_only(NodeId node) const {
+    for (const auto* members : {&voters, &learners, &voters_outgoing}) {
+      for (const Member& member : *members) {
+        if (member.id == node) {
+          return member.is_log_only;
+        }
+      }
+    }
+    return false;
+  }
+
+  // Whether log-only voters form a quorum by themselves. The shard then survives the loss of its
+  // other replicas only through a checkpoint in its object store.
+  [[nodiscard]] bool has_log_only_majority() const {
+    for (const auto* members : {&voters, &voters_outgoing}) {
+      std::size_t count = 0;
+      for (const Member& member : *members) {
+        count += member.is_log_only ? 1 : 0;
+      }
+      if (2 * count > members->size()) {
+        return true;
+      }
+    }
+    return false;
+  }
 };
 
 }  // namespace ostraka::model

@@ -27,6 +27,8 @@ constexpr std::uint8_t kHasRedisOrder = 0x20;
 constexpr std::uint8_t kStoresWithState = 2;
 // For a shard with primary-backup replication.
 constexpr std::uint8_t kShardWithPrimaryConfig = 2;
+// Since cluster version 6, for a consensus shard with log-only replicas or a checkpoint to load.
+constexpr std::uint8_t kShardWithLogOnlyNodes = 3;
 constexpr std::uint8_t kExpected = 1;
 constexpr std::uint8_t kMerged = 2;
 
@@ -115,9 +117,12 @@ void primary_config_layout(wire::Io& io, model::PrimaryConfig& m) {
 }
 
 void shard_layout(wire::Io& io, model::ShardRecord& m) {
+  const bool is_plain = m.log_only_nodes.empty() && m.checkpoint.empty();
   const std::uint8_t format =
-      io.format(m.primary_config ? kShardWithPrimaryConfig : kDirectoryFormat,
-                {kDirectoryFormat, kShardWithPrimaryConfig});
+      io.format(m.primary_config ? kShardWithPrimaryConfig
+                : is_plain       ? kDirectoryFormat
+                                 : kShardWithLogOnlyNodes,
+                {kDirectoryFormat, kShardWithPrimaryConfig, kShardWithLogOnlyNodes});
   io.varint(m.id);
   bounds_layout(io, m.bounds);
   io.list(m.initial_members, replica_node_layout);
@@ -134,6 +139,10 @@ void shard_layout(wire::Io& io, model::ShardRecord& m) {
     io.varint(m.lost.epoch);
     io.varint(m.lost.from);
     io.varint(m.lost.count);
+  } else if (format == kShardWithLogOnlyNodes) {
+    io.list(m.log_only_nodes, wire::kVarint);
+    io.bytes(m.checkpoint);
+    io.check(!m.log_only_nodes.empty() || !m.checkpoint.empty());
   }
 }
 

@@ -35,6 +35,8 @@ constexpr std::uint8_t kKeyspaceWithStore = 11;
 // Since cluster version 6: adds the succession and the phases of former sources. The name of the
 // store may be empty.
 constexpr std::uint8_t kKeyspaceWithSuccession = 12;
+// Since cluster version 6: adds the log-only replicas, and has both the store and the sites.
+constexpr std::uint8_t kKeyspaceWithLogReplicas = 13;
 
 void write_succession(const model::Succession& succession, base::Writer& writer) {
   writer.varint(succession.target.value());
@@ -98,15 +100,24 @@ void read_sites_or_store(base::Reader& in, std::uint8_t version, model::Keyspace
     if (record.store.empty()) {
       in.mark_bad();
     }
-  } else if (version == kKeyspaceWithSuccession) {
+  } else if (version >= kKeyspaceWithSuccession) {
     record.store = in.bytes();
     record.succession = read_succession(in);
+  }
+  if (version == kKeyspaceWithLogReplicas) {
+    read_zone_counts(in, record.log_replicas);
+    if (read_choice_up_to(in, std::uint8_t{1}) != 0) {
+      record.sites = wire::read(in, sites_layout);
+    }
   }
 }
 
 // The lowest format that can express the record, so that older members can read as much as
 // possible.
 std::uint8_t format_of_keyspace(const model::KeyspaceRecord& record) {
+  if (!record.log_replicas.empty()) {
+    return kKeyspaceWithLogReplicas;
+  }
   if (record.succession != model::Succession() || record.phase >= model::MigrationPhase::retired) {
     return kKeyspaceWithSuccession;
   }
@@ -146,7 +157,7 @@ std::uint8_t format_of_keyspace(const model::KeyspaceRecord& record) {
 }  // namespace
 
 bool is_keyspace_format(std::uint8_t version) {
-  return version >= kDirectoryFormat && version <= kKeyspaceWithSuccession;
+  return version >= kDirectoryFormat && version <= kKeyspaceWithLogReplicas;
 }
 
 model::Partition to_partition(std::uint8_t partition, base::Reader& in) {
@@ -292,8 +303,15 @@ std::string encode(const model::KeyspaceRecord& record) {
     } else if (version >= kKeyspaceWithStore) {
       writer.bytes(record.store);
     }
-    if (version == kKeyspaceWithSuccession) {
+    if (version >= kKeyspaceWithSuccession) {
       write_succession(record.succession, writer);
+    }
+    if (version == kKeyspaceWithLogReplicas) {
+      write_zone_counts(record.log_replicas, writer);
+      writer.u8(record.sites.is_multi_leader() ? 1 : 0);
+      if (record.sites.is_multi_leader()) {
+        wire::append(record.sites, sites_layout, writer.out());
+      }
     }
     writer.u8(has_replication ? 1 : 0);
   }

@@ -2,6 +2,8 @@
 
 #include "base/assert.h"
 
+#include <algorithm>
+#include <array>
 #include <cstdint>
 #include <limits>
 #include <vector>
@@ -11,10 +13,13 @@ namespace {
 
 constexpr std::uint8_t kFormatVersion = 1;
 constexpr std::uint8_t kFormatWithNextId = 2;
+// Since cluster version 6: the next ID may be 0, and each member is followed by its role.
+constexpr std::uint8_t kFormatWithRoles = 3;
 // id, incarnation, two empty strings
 constexpr std::size_t kMemberBytesMin = 1 + 8 + 1 + 1;
 
-void write_members(const std::vector<model::Member>& members, base::Writer& writer) {
+void write_members(const std::vector<model::Member>& members, bool has_roles,
+                   base::Writer& writer) {
   writer.varint(members.size());
   model::NodeId previous;
   bool first = true;
@@ -26,10 +31,13 @@ void write_members(const std::vector<model::Member>& members, base::Writer& writ
     writer.u64(member.incarnation.value());
     writer.bytes(member.name);
     writer.bytes(member.peer_address);
+    if (has_roles) {
+      writer.u8(member.is_log_only ? 1 : 0);
+    }
   }
 }
 
-void read_members(base::Reader& reader, std::vector<model::Member>& members) {
+void read_members(base::Reader& reader, bool has_roles, std::vector<model::Member>& members) {
   const std::uint64_t count = reader.varint();
   if (count > reader.remaining() / kMemberBytesMin) {
     reader.mark_bad();
@@ -41,7 +49,8 @@ void read_members(base::Reader& reader, std::vector<model::Member>& members) {
     const model::Incarnation incarnation(reader.u64());
     const base::ByteView name = reader.bytes();
     const base::ByteView address = reader.bytes();
-    if (id > std::numeric_limits<model::NodeId::rep>::max()) {
+    const std::uint8_t role = has_roles ? reader.u8() : 0;
+    if (role > 1 || id > std::numeric_limits<model::NodeId::rep>::max()) {
       reader.mark_bad();
       return;
     }
@@ -50,7 +59,7 @@ void read_members(base::Reader& reader, std::vector<model::Member>& members) {
       reader.mark_bad();
       return;
     }
-    members.push_back({node, incarnation, std::string(name), std::string(address)});
+    members.push_back({node, incarnation, std::string(name), std::string(address), role == 1});
   }
 }
 
@@ -58,14 +67,19 @@ void read_members(base::Reader& reader, std::vector<model::Member>& members) {
 
 void encode_configuration(const model::Configuration& configuration, std::string& out) {
   base::Writer writer(out);
-  const bool has_next_id = !configuration.next_id.is_none();
-  writer.u8(has_next_id ? kFormatWithNextId : kFormatVersion);
+  const bool has_roles = std::ranges::any_of(
+      std::array{&configuration.voters, &configuration.voters_outgoing, &configuration.learners},
+      [](const auto* members) {
+        return std::ranges::any_of(*members, &model::Member::is_log_only);
+      });
+  const bool has_next_id = has_roles || !configuration.next_id.is_none();
+  writer.u8(has_roles ? kFormatWithRoles : has_next_id ? kFormatWithNextId : kFormatVersion);
   if (has_next_id) {
     writer.varint(configuration.next_id.value());
   }
-  write_members(configuration.voters, writer);
-  write_members(configuration.voters_outgoing, writer);
-  write_members(configuration.learners, writer);
+  write_members(configuration.voters, has_roles, writer);
+  write_members(configuration.voters_outgoing, has_roles, writer);
+  write_members(configuration.learners, has_roles, writer);
 }
 
 base::Result<model::Configuration> decode_configuration(base::ByteView encoded) {
@@ -74,20 +88,21 @@ base::Result<model::Configuration> decode_configuration(base::ByteView encoded) 
   if (!reader.ok()) {
     return base::fail(base::ErrorCode::malformed, "configuration: empty");
   }
-  if (version != kFormatVersion && version != kFormatWithNextId) {
+  if (version < kFormatVersion || version > kFormatWithRoles) {
     return base::fail(base::ErrorCode::format_unknown, "configuration: format version");
   }
   model::Configuration configuration;
-  if (version == kFormatWithNextId) {
+  const bool has_roles = version == kFormatWithRoles;
+  if (version >= kFormatWithNextId) {
     const std::uint64_t next_id = reader.varint();
-    if (next_id == 0 || next_id > std::numeric_limits<model::NodeId::rep>::max()) {
+    if ((next_id == 0 && !has_roles) || next_id > std::numeric_limits<model::NodeId::rep>::max()) {
       reader.mark_bad();
     }
     configuration.next_id = model::NodeId(static_cast<model::NodeId::rep>(next_id));
   }
-  read_members(reader, configuration.voters);
-  read_members(reader, configuration.voters_outgoing);
-  read_members(reader, configuration.learners);
+  read_members(reader, has_roles, configuration.voters);
+  read_members(reader, has_roles, configuration.voters_outgoing);
+  read_members(reader, has_roles, configuration.learners);
   if (!reader.finished()) {
     return base::fail(base::ErrorCode::malformed, "configuration");
   }

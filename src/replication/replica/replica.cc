@@ -77,6 +77,8 @@ base::Status Replica::propose_manifest_step(base::ByteView encoded) {
   return impl_->proposal_queue().add_entry(codec::EntryType::manifest_step, {}, encoded);
 }
 
+void Replica::set_stored_checkpoint(model::LogIndex, model::Epoch) {}
+
 bool Replica::lacks_table() const { return impl_->lacks_table(); }
 
 void Replica::set_backlog_error(std::optional<base::Error> error) {

@@ -39,6 +39,7 @@ namespace ostraka::replica {
 
 class ClockFence;
 class GroupCommit;
+class LogRetention;
 class MainReactor;
 class NodeLeases;
 class NodePromises;
@@ -195,6 +196,12 @@ class Replica final {
   // Shared storage: commands that add data fail with this error, busy or store_unavailable.
   void set_backlog_error(std::optional<base::Error> error);
 
+  // Shared storage, on the leader: the object store has a checkpoint of the state at `index`, when
+  // the shard's bounds had this epoch.
+  void set_stored_checkpoint(model::LogIndex index, model::Epoch epoch);
+  // Decides what the shard's log-only replicas may discard (log/log_retention.h).
+  [[nodiscard]] LogRetention& log_retention() const;
+
   // --- Reads. ---
   void read(Read& read);
   // complete() will not be called. Harmless if the read is not waiting.
@@ -263,6 +270,9 @@ class Replica final {
   [[nodiscard]] model::LogIndex applied() const;
   // The highest version applied here. Its formats are proposed, written and sent only from then on.
   [[nodiscard]] model::ClusterVersion cluster_version() const;
+  // The replica has no keys and no bounds, only the log. The configuration may already ask for
+  // more.
+  [[nodiscard]] bool is_log_only() const;
   [[nodiscard]] bool quiesced() const;
   [[nodiscard]] bool lacks_table() const;  // apply waits for an object store that fails
   [[nodiscard]] bool disk_full() const;  // the log, the engine or the file system is (nearly) full

@@ -168,6 +168,15 @@ class Store final {
   // that may be in force contains this node. After a crash in between, the replica reappears,
   // possibly incomplete, and must be deleted again.
   void delete_keyspace_shard(model::ShardId shard);
+  // The log-only replicas that should load their shard's checkpoint from its object store, because
+  // no replica with data has led the shard for a while.
+  [[nodiscard]] std::vector<model::ShardId> shards_needing_checkpoint();
+  // Gives such a replica its state; it then applies the rest of its log. Errors: not_found (it no
+  // longer needs one), snapshot_required (its log does not contain the checkpoint's entry), busy.
+  [[nodiscard]] base::Status load_checkpoint(model::ShardId shard, replica::LogPosition position,
+                                             const model::ShardBounds& bounds,
+                                             std::unique_ptr<port::WriteBatch> rows);
+
   // Errors: not_found.
   void examine_replica(model::ShardId shard,
                        std::move_only_function<void(base::Result<ReplicaProgress>)> on_examined);

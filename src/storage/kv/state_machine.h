@@ -158,6 +158,8 @@ class StateMachine {
   [[nodiscard]] model::ClusterVersion cluster_version() const;
   // The shard's key range. None for unsharded keyspaces, and before `define_shard`.
   [[nodiscard]] const std::optional<model::ShardBounds>& bounds() const;
+  // The state of a log-only replica: it has no bounds, and applies only configurations.
+  [[nodiscard]] bool is_log_only() const;
   // Set while the shard is frozen for a merge, and after it was absorbed.
   [[nodiscard]] const std::optional<model::ShardFreeze>& freeze() const;
   // The left neighbour on this engine now owns the keys. Sessions still answer retries.
@@ -219,6 +221,10 @@ class StateMachine {
   // `leaves_tombstone`, had_replica() is true until a snapshot installs a new replica. Errors:
   // busy, io_error, or as apply(); nothing is deleted then.
   [[nodiscard]] base::Status erase(bool leaves_tombstone = false);
+  // Atomically deletes everything except the applied position and the configuration, which makes
+  // the state log-only. Errors: as erase().
+  [[nodiscard]] base::Status become_log_only();
+
   // Unsafe recovery: atomically hands all data, including buffered writes, to `successor`, which
   // starts like the child of a split with these members. This object is unusable afterwards.
   // Errors: not_found (nothing to hand over); busy, io_error, or as apply() (nothing changed; may
@@ -245,6 +251,8 @@ void remove_replica_tombstone(port::WriteBatch& batch, model::ShardId shard);
 
 [[nodiscard]] base::Result<bool> had_replica(port::Engine& engine, model::ShardId shard);
 
+// The engine ranges of the applied position and the configuration: all that a log-only replica has.
+[[nodiscard]] std::vector<port::FamilyRange> log_only_ranges(model::ShardId shard);
 // The engine ranges of a shard with these bounds.
 [[nodiscard]] std::vector<port::FamilyRange> ranges_of(model::ShardId shard,
                                                        const model::ShardBounds& bounds);

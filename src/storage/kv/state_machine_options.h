@@ -42,6 +42,8 @@ struct StateMachineOptions {
   // The shard holds a key range of one keyspace, given by its log, and holds nothing before the
   // `define_shard` entry. The two members above are then ignored.
   bool learns_bounds = false;
+  // This node. If the shard's first configuration makes it log-only, it never learns the bounds.
+  model::NodeId self = {};
   // Buffered writes above this size go to the engine; large batches cost less per key. The default
   // takes 3 to 4 ms on a pool thread, and the reactor blocks if twice as much accumulates
   // meanwhile. 0: write synchronously on the reactor.
