@@ -66,7 +66,8 @@ ostraka_edges(platform/tls 2 base port)
 ostraka_edges(platform/http2 2 base port)
 ostraka_edges(platform/file 2 base model port protocol/core)
 ostraka_edges(platform/encryption 2 base port)
-ostraka_edges(platform/object_store 2 base port codec)
+ostraka_edges(platform/process 2)
+ostraka_edges(platform/object_store 2 base port codec platform/process)
 ostraka_edges(platform/engine_write 2 base model port protocol/core)
 ostraka_edges(platform/engine_fetch 2 base model port protocol/core)
 ostraka_edges(platform/engine_memory 2 base model port protocol/core platform/engine_write
@@ -140,7 +141,7 @@ ostraka_edges(sim 5b base model protocol/core protocol/quorum port protocol/raft
 ostraka_edges(node/server 5b cluster/admin cluster/web_console base model port protocol/engines
               codec platform/net platform/tls platform/file platform/encryption
               platform/engine_memory platform/engine_rocksdb platform/lua gateway/auth gateway/resp
-              cluster node platform/http2 platform/relay storage/tables)
+              cluster node platform/http2 platform/relay storage/tables platform/process)
 ostraka_edges(cli/bench 5b base model port codec platform/net platform/tls)
 ostraka_edges(cli/terminal 5b)
 ostraka_edges(cli/client 5b base codec cluster cli/terminal platform/net platform/tls)

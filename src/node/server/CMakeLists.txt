@@ -58,6 +58,7 @@ ostraka_module(
   DEPS cluster/admin cluster/web_console base model port platform/net platform/tls platform/file
        platform/encryption platform/engine_rocksdb gateway/auth gateway/resp cluster node
        platform/lua protocol/engines codec platform/http2 platform/relay storage/tables
+       platform/process
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json spdlog::spdlog tomlplusplus::tomlplusplus
   TESTS backup/backup_schedule_test.cc discovery_settings_test.cc
         security/exposure_test.cc flags_test.cc json_log_test.cc lanes_test.cc process/memory_limit_test.cc secrets_test.cc

@@ -32,7 +32,7 @@ ostraka_module(
     s3/signature.h
     s3/xml.h
   INTERNAL_HEADERS files/read_ahead.h files/writer_lock.h
-  DEPS base port codec
+  DEPS base port codec platform/process
   EXTERNAL fmt::fmt OpenSSL::Crypto pugixml::pugixml curl::headers nlohmann_json::nlohmann_json
   TESTS
     files/object_files_test.cc

@@ -1,7 +1,8 @@
 #include "node/server/process/child_process.h"
 
+#include "platform/process/spawn.h"
+
 #include <fcntl.h>
-#include <spawn.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -15,18 +16,8 @@
 namespace ostraka::server {
 namespace {
 
-std::vector<char*> null_terminated(std::vector<std::string>& words) {
-  std::vector<char*> out;
-  out.reserve(words.size() + 1);
-  for (std::string& word : words) {
-    out.push_back(word.data());
-  }
-  out.push_back(nullptr);
-  return out;
-}
-
 // Returns 0 or an error number. No shell is involved.
-int spawn_self(ChildProcess::Command& command, int output, pid_t& process) {
+int spawn_self(ChildProcess::Command& command, int output, pid_t& child) {
   command.arguments.insert(command.arguments.begin(), "ostraka");
   command.variables.push_back("OSTRAKA_PARENT_PID=" + std::to_string(::getpid()));
   for (char* const* variable = environ; *variable != nullptr; ++variable) {
@@ -35,25 +26,14 @@ int spawn_self(ChildProcess::Command& command, int output, pid_t& process) {
       command.variables.emplace_back(*variable);
     }
   }
-  posix_spawn_file_actions_t files;
-  ::posix_spawn_file_actions_init(&files);
-  ::posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
-  ::posix_spawn_file_actions_adddup2(&files, output, STDERR_FILENO);
-  // The child must not keep the server's listeners or the lock of its data directory.
-  ::posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
-  posix_spawnattr_t attributes;
-  ::posix_spawnattr_init(&attributes);
-  sigset_t none;
-  ::sigemptyset(&none);
-  ::posix_spawnattr_setsigmask(&attributes, &none);
-  ::posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
   // This path names the running program even after an upgrade has replaced its file.
-  const int error = ::posix_spawn(&process, "/proc/self/exe", &files, &attributes,
-                                  null_terminated(command.arguments).data(),
-                                  null_terminated(command.variables).data());
-  ::posix_spawnattr_destroy(&attributes);
-  ::posix_spawn_file_actions_destroy(&files);
-  return error;
+  return process::spawn({.path = "/proc/self/exe",
+                         .arguments = command.arguments,
+                         .variables = command.variables,
+                         .output = output,
+                         .errors = output,
+                         .inherits_input = true},
+                        child);
 }
 
 }  // namespace

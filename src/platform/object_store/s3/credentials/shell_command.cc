@@ -1,11 +1,11 @@
 #include "platform/object_store/s3/credentials/shell_command.h"
 
 #include "codec/time_text.h"
+#include "platform/process/spawn.h"
 
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <poll.h>
-#include <spawn.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -14,6 +14,7 @@
 #include <chrono>
 #include <csignal>
 #include <system_error>
+#include <utility>
 
 namespace ostraka::object_store {
 namespace {
@@ -23,32 +24,6 @@ constexpr int kExitPollMs = 5;
 
 std::unexpected<base::Error> command_error(const std::string& what) {
   return base::fail(base::ErrorCode::io_error, "the command " + what);
-}
-
-// Returns 0 or an error number.
-int spawn_shell(std::string& command, int output, pid_t& process) {
-  posix_spawn_file_actions_t files;
-  ::posix_spawn_file_actions_init(&files);
-  ::posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
-  ::posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-  // The child must not keep a node's listeners or the lock of its data directory.
-  ::posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
-  // A node blocks and ignores signals, and the child would inherit that.
-  posix_spawnattr_t attributes;
-  ::posix_spawnattr_init(&attributes);
-  sigset_t signals;
-  ::sigemptyset(&signals);
-  ::posix_spawnattr_setsigmask(&attributes, &signals);
-  ::sigaddset(&signals, SIGPIPE);
-  ::posix_spawnattr_setsigdefault(&attributes, &signals);
-  ::posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
-  std::string name = "sh";
-  std::string option = "-c";
-  const std::array<char*, 4> words{name.data(), option.data(), command.data(), nullptr};
-  const int error = ::posix_spawn(&process, "/bin/sh", &files, &attributes, words.data(), environ);
-  ::posix_spawnattr_destroy(&attributes);
-  ::posix_spawn_file_actions_destroy(&files);
-  return error;
 }
 
 // Returns false at the end of the pipe. Reads until it is empty or the output is too long.
@@ -105,11 +80,12 @@ base::Result<std::string> run_shell(std::string command, base::Duration limit) {
   if (::pipe2(ends.data(), O_CLOEXEC) != 0) {
     return not_started(errno);
   }
-  pid_t process = 0;
-  const int error = spawn_shell(command, ends[1], process);
+  pid_t child = 0;
+  const int error = process::spawn(
+      {.path = "/bin/sh", .arguments = {"sh", "-c", std::move(command)}, .output = ends[1]}, child);
   ::close(ends[1]);
   base::Result<std::string> output =
-      error == 0 ? collect_output(process, ends[0], limit) : not_started(error);
+      error == 0 ? collect_output(child, ends[0], limit) : not_started(error);
   ::close(ends[0]);
   return output;
 }
