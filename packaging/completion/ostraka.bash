@@ -13,7 +13,7 @@ _ostraka() {
   esac
   case $path in
     '') words='--help --version backup bench cert changes check cluster completion debug del demo export fork get import key keyspace lab leader manual member node put recover revocation scan server shard sim site standby status store txn user version' ;;
-    'server') words='--aclfile --advertise --advertise-etcd --advertise-redis-cluster --audit-dir --audit-mb --backup-continuous --backup-dir --backup-every --backup-full-every --backup-keep --backup-password-file --backup-rate-mb --backup-user --block-cache-mb --cache-mb --client-memory-mb --clock-offset-ms --cluster --config --copy-mb --data-dir --dead-after --discover --encryption-key-file --engine --etcd --etcd-client-names --etcd-max-request-bytes --etcd-max-txn-ops --etcd-progress-interval --etcd-tls --help --http --http-tls --insecure --join --label --lease --lease-reads --lock-ca-cert-file --lock-password-file --lock-user --log-format --log-io --log-level --max-clock-offset-ms --name --peer --peer-secret --peer-tls --raise-version-after --reactors --redis --redis-cluster --redis-cluster-tls --redis-keyspace --redis-keyspace-tls --redis-tls --requirepass --requirepass-file --scrub-mb --sentinel-announce --sentinel-name --snapshot-rate-mb --standby-ca-cert-file --standby-password-file --standby-user --store-backlog-mb --store-cache-mb --store-collect-every --store-flush-after --store-memory-mb --tls-auth-clients --tls-ca-cert-file --tls-cert-file --tls-key-file --verify-hours' ;;
+    'server') words='--aclfile --advertise --advertise-etcd --advertise-redis-cluster --audit-dir --audit-mb --backup-continuous --backup-dir --backup-every --backup-full-every --backup-keep --backup-password-file --backup-rate-mb --backup-user --block-cache-mb --cache-mb --client-memory-mb --clock-offset-ms --cluster --config --copy-mb --data-dir --dead-after --discover --encryption-key-file --engine --etcd --etcd-client-names --etcd-max-request-bytes --etcd-max-txn-ops --etcd-progress-interval --etcd-tls --help --http --http-tls --insecure --join --label --lease --lease-reads --lock-ca-cert-file --lock-password-file --lock-user --log-format --log-io --log-level --max-clock-offset-ms --name --peer --peer-secret --peer-tls --raise-version-after --reactors --redis --redis-cluster --redis-cluster-tls --redis-keyspace --redis-keyspace-tls --redis-tls --requirepass --requirepass-file --scrub-mb --sentinel-announce --sentinel-name --snapshot-rate-mb --standby-ca-cert-file --standby-password-file --standby-user --store-backlog-mb --store-cache-mb --store-collect-every --store-flush-after --store-key-file --store-memory-mb --tls-auth-clients --tls-ca-cert-file --tls-cert-file --tls-key-file --verify-hours' ;;
     'demo') words='--engine --help --keep --nodes' ;;
     'status') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
     'leader') words='--help transfer' ;;
@@ -70,7 +70,7 @@ _ostraka() {
     'revocation') words='--help delete list' ;;
     'revocation list') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
     'revocation delete') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
-    'recover') words='--contribute --data-dir --encryption-key-file --engine --help --yes' ;;
+    'recover') words='--contribute --data-dir --encryption-key-file --engine --help --store-key-file --yes' ;;
     'fork') words='--cluster-name --data-dir --encryption-key-file --help' ;;
     'get') words='--any --cacert --cert --consistency --db --endpoint --help --key --password --password-file --tls --user' ;;
     'put') words='--cacert --cert --db --endpoint --expire-ms --help --key --password --password-file --tls --user' ;;
@@ -90,8 +90,9 @@ _ostraka() {
     'store list') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
     'store remove') words='--cacert --cert --endpoint --force --help --json --key --password --password-file --tls --user' ;;
     'store check') words='--help --objects' ;;
-    'key') words='--help decrypt generate retire rewrap rotate status' ;;
+    'key') words='--help decrypt generate init retire rewrap rotate status' ;;
     'key generate') words='--encryption-key-file --help' ;;
+    'key init') words='--encryption-key-file --help' ;;
     'key rotate') words='--encryption-key-file --help' ;;
     'key rewrap') words='--encryption-key-file --help' ;;
     'key status') words='--encryption-key-file --help' ;;

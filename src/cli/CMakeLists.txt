@@ -135,7 +135,7 @@ ostraka_module(
     tools/bundle_collector.h
     tools/exclusive_file.h
     tools/tar_archive.h
-  DEPS storage/backup base cli/bench cli/chunk_store cli/client codec cli/terminal
+  DEPS storage/backup storage/tables base cli/bench cli/chunk_store cli/client codec cli/terminal
        platform/encryption codec/etcd storage/etcd platform/file gateway/resp storage/kv
        cli/migrate model platform/object_store port protocol/engines codec/rdb node/server
        platform/tls cluster

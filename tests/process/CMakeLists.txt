@@ -123,6 +123,7 @@ ostraka_full_only(process.s3_services process.s3_settings process.backup_upkeep
 ostraka_process_test(chunk_store)
 ostraka_process_test(shared_storage)
 ostraka_process_test(store_changes)
+ostraka_process_test(store_encryption)
 ostraka_process_test(leaderless_backup)
 ostraka_process_test(etcd_backup)
 ostraka_process_test(etcd_limits)

@@ -1,10 +1,12 @@
 // The subcommand `key`: creates and rotates the master keys for encryption at rest, and inspects
-// encrypted directories. It works on local files and contacts no server.
+// encrypted directories and stores. It contacts no node.
 #include "cli/commands.h"
 #include "cli/store/store_url.h"
 #include "platform/encryption/backup_locations.h"
 #include "platform/encryption/directory.h"
 #include "platform/encryption/key_file.h"
+#include "platform/encryption/store_keyring.h"
+#include "storage/tables/encrypted_url.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -74,6 +76,35 @@ base::Result<bool> rewrap_directory(const std::string& path, const MasterKeys& m
   return rotated;
 }
 
+using KeyringChange = base::Result<bool> (*)(port::ObjectStore&, const MasterKeys&);
+
+// In a folder, only the user who writes an object can read it.
+base::Result<bool> change_store_keyring(const std::string& url, const MasterKeys& masters,
+                                        KeyringChange change) {
+  const std::string place = tables::underlying_url(url);
+  if (struct stat folder{}; ::geteuid() == 0 &&
+                            ::stat(directory_of(place).value_or("").c_str(), &folder) == 0 &&
+                            folder.st_uid != 0) {
+    return base::fail(base::ErrorCode::permission_denied,
+                      fmt::format("the nodes could not read a keyring that root writes to {}; run "
+                                  "this command as user {}",
+                                  place, folder.st_uid));
+  }
+  OSTRAKA_ASSIGN(const auto stored, open_store(place));
+  return change(*stored, masters);
+}
+
+// Prints the keys of a store, and returns whether the current master key protects it.
+base::Result<bool> report_keys_of_store(const std::string& url, const MasterKeys& masters) {
+  OSTRAKA_ASSIGN(const auto stored, open_store(tables::underlying_url(url)));
+  OSTRAKA_ASSIGN(const auto ring, encryption::load_store_keyring(*stored, masters));
+  const bool is_newest_current = ring.master == encryption::id_of(masters.current());
+  fmt::print("{}: store, master key {} ({}), {} data key(s)\n", url,
+             encryption::id_text(ring.master), is_newest_current ? "current" : "old",
+             ring.keys.size());
+  return ring.is_current;
+}
+
 // Prints the keys of a directory, and returns whether the current master key protects it.
 base::Result<bool> report_keys(const std::string& path, const MasterKeys& masters) {
   OSTRAKA_ASSIGN(const auto directory, open_with_keys(path, masters, Access::read));
@@ -123,9 +154,19 @@ class MasterKeyCommand final : public Command {
     CLI::App* app = root.add_subcommand("key", "Manage the keys for encryption at rest");
     app->require_subcommand(1);
     generate_ = add(*app, "generate", "Create a key file with a new master key", "");
+    init_ = add(*app, "init",
+                "Create the keyring of an encrypted store in an empty location; the nodes need the "
+                "key file as --store-key-file",
+                " encrypted+s3://data/ostraka");
+    init_->add_option("url", directory_, "URL of the store, beginning with 'encrypted+'")
+        ->required()
+        ->check([](const std::string& url) {
+          return tables::is_encrypted_url(url) ? "" : "must begin with 'encrypted+'";
+        });
     rotate_ = add(*app, "rotate", "Add a new master key to a key file and make it current", "");
-    rewrap_ = add(*app, "rewrap", "Switch backups or stopped nodes to the current master key",
-                  " /backups/shop");
+    rewrap_ =
+        add(*app, "rewrap", "Switch backups, stores or stopped nodes to the current master key",
+            " /backups/shop");
     status_ =
         add(*app, "status", "Show the keys of directories; exits with 1 if one is not current",
             " /var/lib/ostraka");
@@ -134,9 +175,11 @@ class MasterKeyCommand final : public Command {
     decrypt_ = add(*app, "decrypt", "Print the plaintext of one encrypted file",
                    " /var/lib/ostraka engine/LOG");
     for (CLI::App* each : {rewrap_, status_, retire_}) {
-      each->add_option("directories", directories_,
-                       each == retire_ ? "Every data directory and backup that uses the key file"
-                                       : "Data directories, and backup directories or URLs")
+      each->add_option(
+              "directories", directories_,
+              each == retire_
+                  ? "Every data directory, backup and store that uses the key file"
+                  : "Data directories, backup directories or URLs, and URLs of encrypted stores")
           ->required()
           ->check(check_key_location);
     }
@@ -146,8 +189,8 @@ class MasterKeyCommand final : public Command {
         ->check(check_key_location);
     decrypt_->add_option("file", file_, "Path of the file, relative to the directory")->required();
     app->footer(
-        "To rotate: run 'key rotate', send SIGHUP to the nodes, run 'key rewrap' for the backups,\n"
-        "and then 'key retire'.\n"
+        "To rotate: run 'key rotate', send SIGHUP to the nodes, run 'key rewrap' for the backups\n"
+        "and stores, and then 'key retire'.\n"
         "Exit codes: 0 success, 1 failed or rejected, 2 invalid flags or key file.\n"
         "Example: ostraka key generate --encryption-key-file /etc/ostraka/master.key");
     return app;
@@ -161,6 +204,9 @@ class MasterKeyCommand final : public Command {
     if (!masters.has_value()) {
       print_key_file_error(masters.error());
       return kExitUsage;
+    }
+    if (init_->parsed()) {
+      return init(*masters);
     }
     if (rotate_->parsed()) {
       return rotate();
@@ -210,6 +256,18 @@ class MasterKeyCommand final : public Command {
     return kExitOk;
   }
 
+  [[nodiscard]] int init(const MasterKeys& masters) const {
+    const auto created =
+        change_store_keyring(directory_, masters, encryption::create_store_keyring);
+    if (!created.has_value()) {
+      print_error(created.error().context);
+      return kExitFailed;
+    }
+    fmt::print("{} {} a keyring. Start every node with --store-key-file, and then add the store.\n",
+               directory_, *created ? "now has" : "already has");
+    return kExitOk;
+  }
+
   [[nodiscard]] int rotate() const {
     const auto masters =
         encryption::change_key_file(key_file_, [](MasterKeys& old) -> base::Status {
@@ -228,6 +286,7 @@ class MasterKeyCommand final : public Command {
         "Added master key {} to {}. The old keys are still needed. Next:\n"
         "  1. Update your copy of the key file.\n"
         "  2. Send SIGHUP to each node that uses it, and run 'ostraka key rewrap' for backups.\n"
+        "     For a store, copy the file to every node, and then run 'ostraka key rewrap'.\n"
         "  3. Run 'ostraka key retire' to check the directories and remove the old keys.\n",
         current_id(*masters), key_file_);
     return kExitOk;
@@ -236,7 +295,10 @@ class MasterKeyCommand final : public Command {
   [[nodiscard]] int rewrap(const MasterKeys& masters) const {
     int code = kExitOk;
     for (const std::string& path : directories_) {
-      const base::Result<bool> rotated = rewrap_directory(path, masters);
+      const base::Result<bool> rotated =
+          tables::is_encrypted_url(path)
+              ? change_store_keyring(path, masters, encryption::rotate_store_keyring)
+              : rewrap_directory(path, masters);
       if (rotated.has_value()) {
         fmt::print("{}: {} master key {}\n", path, *rotated ? "switched to" : "already uses",
                    current_id(masters));
@@ -282,15 +344,19 @@ class MasterKeyCommand final : public Command {
   [[nodiscard]] bool are_all_current(const MasterKeys& masters) const {
     bool all = true;
     for (const std::string& path : directories_) {
-      const base::Result<bool> is_current = report_keys(path, masters);
+      const bool is_store = tables::is_encrypted_url(path);
+      const base::Result<bool> is_current =
+          is_store ? report_keys_of_store(path, masters) : report_keys(path, masters);
       if (is_current != true) {
-        print_error(is_current.has_value()
-                        ? path +
-                              " still needs an old master key; send SIGHUP to its node, or run "
-                              "'ostraka key rewrap'"
-                        : is_current.error().context);
+        const char* const reload = is_store ? "" : "send SIGHUP to its node, or ";
+        print_error(
+            is_current.has_value()
+                ? fmt::format("{} still needs an old master key; {}run 'ostraka key rewrap'", path,
+                              reload)
+                : is_current.error().context);
         all = false;
-      } else if (const base::Status checked = check_backups_of(path, masters);
+      } else if (const base::Status checked =
+                     is_store ? base::Status() : check_backups_of(path, masters);
                  !checked.has_value()) {
         print_error(checked.error().context);
         all = false;
@@ -345,6 +411,7 @@ class MasterKeyCommand final : public Command {
   std::string file_;
   bool yes_ = false;
   CLI::App* generate_ = nullptr;
+  CLI::App* init_ = nullptr;
   CLI::App* rotate_ = nullptr;
   CLI::App* rewrap_ = nullptr;
   CLI::App* status_ = nullptr;

@@ -176,6 +176,10 @@ class RecoverCommand final : public Command {
                         protocol::engine_names());
     app->add_option("--encryption-key-file", options_.encryption_key_file,
                     "File with the master keys, if the directory is encrypted");
+    app->add_option("--store-key-file", store_key_files_,
+                    "File with the master keys of an encrypted store; repeatable")
+        ->delimiter(',')
+        ->check(CLI::ExistingFile);
     app->add_flag("--contribute", options_.contribute,
                   "Prepare this member to contribute its replicas to a recovered cluster");
     app->add_flag("--yes", yes_, "Skip the confirmation prompt");
@@ -187,7 +191,7 @@ class RecoverCommand final : public Command {
   }
 
   int run() override {
-    options_.open_store = open_store_for_node;
+    options_.open_store = store_opener_for_node(store_key_files_);
     const auto done = server::recover(options_, [this](const node::SurvivorReport& report) {
       name_ = report.name;
       options_.contribute ? print_contribution(report) : print_survivor(report);
@@ -228,6 +232,7 @@ class RecoverCommand final : public Command {
 
   server::RecoverOptions options_;
   std::string name_;
+  std::vector<std::string> store_key_files_;
   bool yes_ = false;
 };
 

@@ -103,12 +103,13 @@ class ServerCommand final : public Command {
       return kExitUsage;
     }
     std::signal(SIGPIPE, SIG_IGN);  // keep serving even if the log output is closed
-    return static_cast<int>(server::run({.settings = *settings,
-                                         .version = std::string(version()),
-                                         .executable = own_path(),
-                                         .config_file = config_,
-                                         .flags_json = server::describe_flags(flags),
-                                         .open_store = open_store_for_node}));
+    return static_cast<int>(
+        server::run({.settings = *settings,
+                     .version = std::string(version()),
+                     .executable = own_path(),
+                     .config_file = config_,
+                     .flags_json = server::describe_flags(flags),
+                     .open_store = store_opener_for_node(settings->store_key_files)}));
   }
 
  private:

@@ -80,10 +80,9 @@ class StoreCommand final : public Command {
           ->check([](const std::string& text) {
             return codec::parse_span(text).has_value() ? "" : "must be a duration, such as 6h";
           });
-      each->add_flag(
-          "--allow-plaintext", allows_plaintext_,
-          "Confirm that tables are uploaded unencrypted, although the nodes encrypt their "
-          "disks");
+      each->add_flag("--allow-plaintext", allows_plaintext_,
+                     "Confirm that tables are uploaded unencrypted, although the nodes' disks or "
+                     "the store's old URL are encrypted");
     }
     remove_->add_flag("--force", is_forced_, "Leave the tables of dropped keyspaces in the store");
     for (CLI::App* each : {add_, alter_, list_, remove_}) {
@@ -91,6 +90,7 @@ class StoreCommand final : public Command {
     }
     add_->footer(fmt::format(
         "{}The nodes take the credentials from their own environment, and each checks the store.\n"
+        "For an encrypted store, begin the URL with 'encrypted+'; see 'ostraka key init --help'.\n"
         "Exit codes: 0 success, 1 rejected, 3 no server or leader, 4 outcome unknown.\n"
         "Example:\n"
         "  ostraka store add cold s3://data/ostraka\n"

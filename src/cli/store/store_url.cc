@@ -1,10 +1,13 @@
 #include "cli/store/store_url.h"
 
 #include "cli/commands.h"
+#include "platform/encryption/encrypted_store.h"
+#include "platform/encryption/key_file.h"
 #include "platform/file/posix_file_system.h"
 #include "platform/object_store/files/object_files.h"
 #include "platform/object_store/folder_store.h"
 #include "platform/object_store/s3/s3_store.h"
+#include "storage/tables/encrypted_url.h"
 
 #include <chrono>
 #include <cstdlib>
@@ -32,9 +35,9 @@ base::Result<std::shared_ptr<const tls::Credentials>> store_tls_credentials() {
 }
 
 base::Result<std::unique_ptr<port::ObjectStore>> open_store_with(const std::string& url,
-                                                                 object_store::S3User user) {
+                                                                 object_store::StoreUse use) {
   if (url.starts_with("s3://")) {
-    return object_store::open_s3_store(url, user);
+    return object_store::open_s3_store(url, use);
   }
   if (url.starts_with(kFileScheme)) {
     return object_store::open_folder_store(url.substr(kFileScheme.size()));
@@ -44,11 +47,24 @@ base::Result<std::unique_ptr<port::ObjectStore>> open_store_with(const std::stri
     return base::fail(base::ErrorCode::invalid_argument,
                       "the URL of a store begins with s3://, ostraka://, ostrakas:// or file://");
   }
-  if (user == object_store::S3User::node) {
+  if (use == object_store::StoreUse::tables) {
     chunks->retry_limit = base::Duration::seconds(2);
     chunks->reply_limit = base::Duration::seconds(5);
   }
   return chunk_store::make_chunk_store(*std::move(chunks));
+}
+
+base::Result<encryption::MasterKeys> read_store_keys(const std::vector<std::string>& key_files) {
+  encryption::MasterKeys all;
+  for (const std::string& path : key_files) {
+    const auto masters = encryption::read_key_file(path);
+    if (!masters.has_value()) {
+      return base::fail(base::ErrorCode::unauthenticated,
+                        "--store-key-file " + path + ": " + masters.error().context);
+    }
+    all.keys.insert(all.keys.end(), masters->keys.begin(), masters->keys.end());
+  }
+  return all;
 }
 
 }  // namespace
@@ -72,11 +88,28 @@ base::Result<std::optional<chunk_store::Options>> chunk_store_options(const std:
 }
 
 base::Result<std::unique_ptr<port::ObjectStore>> open_store(const std::string& url) {
-  return open_store_with(url, object_store::S3User::tool);
+  if (tables::is_encrypted_url(url)) {
+    return base::fail(base::ErrorCode::invalid_argument,
+                      "'encrypted+' is only for the stores of shared storage; omit it here");
+  }
+  return open_store_with(url, object_store::StoreUse::backups);
 }
 
-base::Result<std::shared_ptr<port::ObjectStore>> open_store_for_node(const std::string& url) {
-  return open_store_with(url, object_store::S3User::node);
+tables::OpenStore store_opener_for_node(std::vector<std::string> key_files) {
+  return [key_files = std::move(key_files)](
+             const std::string& url) -> base::Result<std::shared_ptr<port::ObjectStore>> {
+    OSTRAKA_ASSIGN(std::shared_ptr<port::ObjectStore> stored,
+                   open_store_with(tables::underlying_url(url), object_store::StoreUse::tables));
+    if (!tables::is_encrypted_url(url)) {
+      return stored;
+    }
+    if (key_files.empty()) {
+      return base::fail(base::ErrorCode::invalid_argument,
+                        "the store is encrypted; specify its key file with --store-key-file");
+    }
+    return encryption::make_encrypted_store(std::move(stored),
+                                            [key_files] { return read_store_keys(key_files); });
+  };
 }
 
 // A directory always uses the file system's lock, also if it is named by a URL.

@@ -7,11 +7,13 @@
 #include "cli/chunk_store/chunk_store.h"
 #include "port/file_system.h"
 #include "port/object_store.h"
+#include "storage/tables/store_client.h"
 
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace ostraka::cli {
 
@@ -24,9 +26,9 @@ inline constexpr std::string_view kStoreUrlHelp =
 
 // Sends no request.
 [[nodiscard]] base::Result<std::unique_ptr<port::ObjectStore>> open_store(const std::string& url);
-// The same with short timeouts, because clients wait for a node's requests.
-[[nodiscard]] base::Result<std::shared_ptr<port::ObjectStore>> open_store_for_node(
-    const std::string& url);
+// The same with short timeouts, because clients wait for a node's requests. It also opens
+// encrypted stores, with the files of --store-key-file.
+[[nodiscard]] tables::OpenStore store_opener_for_node(std::vector<std::string> key_files);
 // None if the URL names another kind of store.
 [[nodiscard]] base::Result<std::optional<chunk_store::Options>> chunk_store_options(
     const std::string& url);

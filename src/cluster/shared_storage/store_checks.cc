@@ -31,6 +31,12 @@ std::unexpected<base::Error> still_checking() {
 base::Status probe_and_leave_token(tables::TableCache& cache, const std::string& url,
                                    const std::string& token) {
   OSTRAKA_ASSIGN(const auto store, cache.store(url).open());
+  // An encrypted store does not list its own keyring (docs/formats/encryption.md).
+  OSTRAKA_ASSIGN(const port::ObjectSizes keyrings, port::list_objects(*store, "STORE-KEYRING."));
+  if (!keyrings.empty()) {
+    return base::fail(base::ErrorCode::invalid_argument,
+                      url + " holds an encrypted store: begin the URL with 'encrypted+'");
+  }
   OSTRAKA_TRY(object_store::probe(*store, {.prefix = token + "-probe/",
                                            .large_bytes = cache.options().table_bytes / 8 * 9,
                                            .listed_objects = 10,

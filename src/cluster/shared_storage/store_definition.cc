@@ -5,6 +5,7 @@
 #include "codec/cluster/store_state.h"
 #include "codec/resp/resp_number.h"
 #include "model/cache_lookup.h"
+#include "storage/tables/encrypted_url.h"
 
 #include <fmt/format.h>
 
@@ -49,8 +50,11 @@ base::Status check_store_url(const std::string& url) {
   constexpr std::size_t kUrlBytesMax = 300;
   constexpr std::array<std::string_view, 4> kSchemes{"s3://", "file:///", "ostraka://",
                                                      "ostrakas://"};
-  if (std::ranges::none_of(kSchemes, [&url](auto scheme) { return url.starts_with(scheme); })) {
-    return invalid_field("'url' must begin with s3://, ostraka://, ostrakas:// or file:///");
+  const std::string place = tables::underlying_url(url);
+  if (std::ranges::none_of(kSchemes, [&place](auto scheme) { return place.starts_with(scheme); })) {
+    return invalid_field(
+        "'url' must begin with s3://, ostraka://, ostrakas:// or file:///, or with 'encrypted+' "
+        "and one of these");
   }
   if (url.size() > kUrlBytesMax ||
       std::ranges::any_of(url, [](char c) { return c < ' ' || c > '~' || c == '@'; })) {
@@ -77,7 +81,7 @@ const model::ObjectStoreRecord* store_of(const model::Directory& directory,
 
 std::optional<ChunkStorePath> chunk_store_path(const std::string& url) {
   const std::size_t hosts_end = url.find('/', url.find("://") + 3);
-  if (!url.starts_with("ostraka") || hosts_end == std::string::npos) {
+  if (!tables::underlying_url(url).starts_with("ostraka") || hosts_end == std::string::npos) {
     return std::nullopt;
   }
   const std::string path = url.substr(hosts_end + 1) + "/";

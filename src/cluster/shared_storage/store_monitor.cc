@@ -2,6 +2,7 @@
 
 #include "cluster/shared_storage/store_definition.h"
 #include "codec/cluster/store_state.h"
+#include "storage/tables/encrypted_url.h"
 
 #include <fmt/format.h>
 
@@ -53,9 +54,10 @@ void StoreMonitor::follow(const std::string& name, const model::ObjectStoreRecor
     return;
   }
   const codec::StoreState state = codec::state_of(store);
+  const bool needs_consent = parts_.is_encrypted && !tables::is_encrypted_url(store.url);
   if (checked.record.url != store.url) {
     checked = {};
-    if (parts_.is_encrypted && !state.allows_plaintext.has_value()) {
+    if (needs_consent && !state.allows_plaintext.has_value()) {
       parts_.log.write(LogLevel::warning,
                        fmt::format("this node encrypts its data, but uploads unencrypted tables: "
                                    "confirm that with 'ostraka store alter {} --allow-plaintext'",
@@ -72,7 +74,7 @@ void StoreMonitor::follow(const std::string& name, const model::ObjectStoreRecor
                                           name)
                             : "its folder belongs to the original of this fork, which needs "
                               "cluster version 6 and write access to create its own");
-  } else if (parts_.is_encrypted && !state.allows_plaintext.value_or(true)) {
+  } else if (needs_consent && !state.allows_plaintext.value_or(true)) {
     checked.ban.emplace(base::ErrorCode::store_unavailable,
                         fmt::format("this node encrypts its data, and uploads no unencrypted "
                                     "tables before 'ostraka store alter {} --allow-plaintext'",

@@ -176,6 +176,9 @@ constexpr FlagRow kFlagRows[] = {
      "Time after which a shard uploads even a few writes (default: 30s)"},
     {"store-collect-every", &Flags::store_collect_every,
      "Interval of the search for unused tables in the stores (default: 2m)"},
+    {"store-key-file", &Flags::store_key_file,
+     "FILE,…: files with the master keys of encrypted stores; repeatable (default: none)",
+     FlagForm::list},
     {"dead-after", &Flags::dead_after,
      "Time until an unreachable node is declared dead and its shards are re-replicated, in seconds "
      "or as a duration such as 30s or 5m (default: 300)",

@@ -82,6 +82,7 @@ struct Flags {
   std::optional<std::int64_t> store_backlog_mb = {};
   std::optional<std::string> store_flush_after = {};
   std::optional<std::string> store_collect_every = {};
+  std::optional<std::string> store_key_file = {};  // FILE,…
   std::optional<std::string> redis_keyspace = {};  // NAME=HOST:PORT,…
   std::optional<std::string> redis_cluster = {};   // NAME=HOST:PORT,…
   std::optional<std::string> advertise_redis_cluster = {};
@@ -199,6 +200,7 @@ struct Settings {
   std::set<std::string, std::less<>> etcd_client_names = {};
   BackupSettings backups = {};
   tables::Options tables = {};
+  std::vector<std::string> store_key_files = {};
   bool logs_json = false;
   std::vector<std::string> sentinel_names = {};
   std::string sentinel_announce = {};

@@ -1,11 +1,15 @@
 // Resolves and validates the --store-… flags.
 #include "codec/time_text.h"
 #include "node/server/flags.h"
+#include "platform/encryption/key_file.h"
 
 #include <fmt/format.h>
 
+#include <filesystem>
 #include <optional>
+#include <sstream>
 #include <string>
+#include <system_error>
 
 namespace ostraka::server {
 namespace {
@@ -33,9 +37,34 @@ base::Status read_store_period(const char* flag, const std::optional<std::string
   return {};
 }
 
+// The files are read again when a store needs them, but a mistake should stop the start.
+base::Status read_store_key_files(const Flags& flags, Settings& out) {
+  std::istringstream list(flags.store_key_file.value_or(""));
+  for (std::string path; std::getline(list, path, ',');) {
+    const auto invalid = [&path](const std::string& why) {
+      return base::fail(base::ErrorCode::invalid_argument,
+                        fmt::format("--store-key-file {}: {}", path, why));
+    };
+    if (const auto masters = encryption::read_key_file(path); !masters.has_value()) {
+      return invalid(masters.error().context);
+    }
+    std::error_code unused;
+    if (!std::filesystem::is_regular_file(path, unused)) {
+      return invalid("must be a regular file, because it is read more than once");
+    }
+    // `key retire` for the data directory would remove a key that the store still needs.
+    if (std::filesystem::equivalent(path, flags.encryption_key_file.value_or(""), unused)) {
+      return invalid("is also the --encryption-key-file; a store needs a key file of its own");
+    }
+    out.store_key_files.push_back(path);
+  }
+  return {};
+}
+
 }  // namespace
 
 base::Status resolve_shared_storage(const Flags& flags, Settings& out) {
+  OSTRAKA_TRY(read_store_key_files(flags, out));
   tables::Options& tables = out.tables;
   OSTRAKA_TRY(read_store_size("store-cache-mb", flags.store_cache_mb, 0, tables.disk_cache_bytes));
   OSTRAKA_TRY(

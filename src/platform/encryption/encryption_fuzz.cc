@@ -1,12 +1,17 @@
-// Fuzzes the key file, the keyring and encrypted files. A changed keyring or backup file must be
-// rejected, or give what was written.
+// Fuzzes the key file, the keyring, and encrypted files and objects. A changed keyring, backup file
+// or object must be rejected, or give what was written.
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/testing/one_of_test.h"
+#include "platform/encryption/encrypted_store.h"
+#include "platform/encryption/store_keyring.h"
 #include "platform/encryption/test_keys.h"
+#include "platform/sim_ports/sim_object_store.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <tuple>
 
@@ -68,10 +73,33 @@ void node_files(base::ByteView input) {
   }
 }
 
+void store_object(base::ByteView input) {
+  const auto stored = std::make_shared<sim_ports::SimObjectStore>();
+  const auto store = make_encrypted_store(stored, [] { return keys_named("a"); });
+  const std::string text(20'000, 't');
+  OSTRAKA_ASSERT(create_store_keyring(*stored, keys_named("a")).has_value() &&
+                     store->put("table", text, port::PutMode::replace).has_value(),
+                 "a good store");
+  base::Reader in(input);
+  std::string& object = stored->objects()["table"];
+  const std::size_t size = in.u16();
+  const std::size_t offset = in.u16();
+  const std::size_t length = in.u8() * 100U + 1;
+  while (in.remaining() >= 3) {
+    const std::size_t at = in.u16() % object.size();
+    object[at] = static_cast<char>(in.u8());
+  }
+  object.resize(std::min(size, object.size()));
+  const std::string wanted = text.substr(std::min(offset, text.size()), length);
+  OSTRAKA_ASSERT(store->get("table", offset, length).value_or(wanted) == wanted,
+                 "refused or equal");
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size);
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  return base::testing::run_one_of(data, size, {key_file, keyring, backup_file, node_files});
+  return base::testing::run_one_of(data, size,
+                                   {key_file, keyring, backup_file, node_files, store_object});
 }

@@ -35,8 +35,8 @@ namespace ostraka::encryption {
 inline constexpr const char* kKeyringName = "KEYRING";
 inline constexpr std::size_t kDataKeysMax = 10'000;
 
-// What a directory holds. It determines how each file is encrypted.
-enum class Content : std::uint8_t { node = 1, backup = 2 };
+// What a directory or an object store holds. It determines how each file is encrypted.
+enum class Content : std::uint8_t { node = 1, backup = 2, store = 3 };
 
 // The keyrings among the names in a directory, newest first. Empty: it is not encrypted.
 [[nodiscard]] std::vector<std::string> keyrings_among(std::vector<std::string> names);

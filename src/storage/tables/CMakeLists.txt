@@ -24,6 +24,7 @@ ostraka_module(
   HEADERS
     cache/disk_cache.h
     cache/memory_cache.h
+    encrypted_url.h
     format/block.h
     format/table_builder.h
     garbage.h

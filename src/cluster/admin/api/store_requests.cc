@@ -9,6 +9,7 @@
 #include "cluster/version_check.h"
 #include "codec/cluster/store_state.h"
 #include "model/cache_lookup.h"
+#include "storage/tables/encrypted_url.h"
 
 #include <fmt/format.h>
 
@@ -91,6 +92,12 @@ base::Result<std::optional<cluster::StoreCheck>> apply_store_change(model::Objec
       .name = name_in(body), .location = {}, .takes_over = has_flag(body, "take_over")};
   if (json.contains("url")) {
     OSTRAKA_ASSIGN(const std::string url, store_url_in(json));
+    if (tables::is_encrypted_url(store.url) && !tables::is_encrypted_url(url) &&
+        !has_flag(body, "allow_plaintext")) {
+      return cluster::invalid_field(
+          "the store is encrypted, and its tables would be copied to the new URL unencrypted: "
+          "begin the URL with 'encrypted+', or confirm with --allow-plaintext");
+    }
     check.folder_with_tables = has_flag(body, "force") ? "" : store.folder;
     store = cluster::store_of_fork(
         cluster::moved_store(store, {.url = url, .folder = store.folder}), fork);
@@ -127,10 +134,11 @@ base::Status record_findings(const cluster::StoreFindings& found, const std::str
                              model::Directory& directory) {
   model::ObjectStoreRecord& store = directory.stores.by_name.at(name);
   codec::StoreState state = codec::state_of(store);
-  if (!found.encrypted_member.empty() && !state.allows_plaintext.value_or(true)) {
+  if (!found.encrypted_member.empty() && !tables::is_encrypted_url(store.url) &&
+      !state.allows_plaintext.value_or(true)) {
     return cluster::invalid_field(
-        fmt::format("{} encrypts its data, but tables in a store are not encrypted: use the "
-                    "store's own encryption, and confirm with --allow-plaintext",
+        fmt::format("{} encrypts its data, but this store is not encrypted: give it a key and an "
+                    "'encrypted+' URL, or confirm with --allow-plaintext",
                     found.encrypted_member));
   }
   if (found.is_own_keyspace.value_or(false)) {
@@ -157,6 +165,10 @@ base::Result<model::ObjectStoreRecord> parse_store(const RequestContext& context
     return cluster::version_error(model::kClusterVersionStoreChanges, "--keep-unused needs");
   }
   OSTRAKA_ASSIGN(std::string url, store_url_in(json));
+  if (tables::is_encrypted_url(url)) {
+    OSTRAKA_TRY(cluster::require_version(context.version(), model::kClusterVersionStoreEncryption,
+                                         "an encrypted store needs"));
+  }
   if (const auto known = stores.by_name.find(name); known != stores.by_name.end()) {
     if (known->second.url == url) {
       return with_store_settings(known->second, body);

@@ -108,8 +108,8 @@ base::ErrorCode error_code_of(CURLcode result) {
 
 class CurlClient final : public HttpClient {
  public:
-  CurlClient(const Curl& curl, std::string ca_bundle, S3User user)
-      : curl_(curl), ca_bundle_(std::move(ca_bundle)), is_impatient_(user == S3User::node) {}
+  CurlClient(const Curl& curl, std::string ca_bundle, StoreUse use)
+      : curl_(curl), ca_bundle_(std::move(ca_bundle)), is_impatient_(use == StoreUse::tables) {}
 
   void abort() override { is_aborted_ = true; }
 
@@ -212,13 +212,13 @@ class CurlClient final : public HttpClient {
 
 }  // namespace
 
-base::Result<std::unique_ptr<HttpClient>> make_curl_client(std::string ca_bundle, S3User user) {
+base::Result<std::unique_ptr<HttpClient>> make_curl_client(std::string ca_bundle, StoreUse use) {
   static const std::optional<Curl> kCurl = load_curl();
   if (!kCurl.has_value()) {
     return base::fail(base::ErrorCode::unsupported,
                       "S3 needs libcurl.so.4, which cannot be loaded: install libcurl4");
   }
-  return std::make_unique<CurlClient>(*kCurl, std::move(ca_bundle), user);
+  return std::make_unique<CurlClient>(*kCurl, std::move(ca_bundle), use);
 }
 
 }  // namespace ostraka::object_store

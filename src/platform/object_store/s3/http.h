@@ -41,7 +41,7 @@ struct HttpReply {
 
 // A tool stores backups, and should outlast an outage. A node stores tables, and its clients should
 // get an error within seconds.
-enum class S3User : std::uint8_t { tool, node };
+enum class StoreUse : std::uint8_t { backups, tables };
 
 class HttpClient {
  public:
@@ -60,6 +60,6 @@ class HttpClient {
 // Loads libcurl on first use. It needs some thirty other libraries, which would cost every node
 // memory and start-up time. `ca_bundle` may be empty. Errors: unsupported.
 [[nodiscard]] base::Result<std::unique_ptr<HttpClient>> make_curl_client(
-    std::string ca_bundle, S3User user = S3User::tool);
+    std::string ca_bundle, StoreUse use = StoreUse::backups);
 
 }  // namespace ostraka::object_store

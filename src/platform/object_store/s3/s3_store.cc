@@ -209,12 +209,12 @@ std::unique_ptr<port::ObjectStore> make_s3_store(S3Settings settings,
                                    std::move(now));
 }
 
-base::Result<std::unique_ptr<port::ObjectStore>> open_s3_store(std::string_view url, S3User user) {
+base::Result<std::unique_ptr<port::ObjectStore>> open_s3_store(std::string_view url, StoreUse use) {
   const S3Environment environment =
-      process_environment(base::Duration::seconds(user == S3User::node ? 10 : 60));
-  OSTRAKA_ASSIGN(S3Settings settings, resolve_s3_settings(url, environment, user));
-  OSTRAKA_ASSIGN(std::unique_ptr<HttpClient> http, make_curl_client(settings.ca_bundle, user));
-  if (user == S3User::node) {
+      process_environment(base::Duration::seconds(use == StoreUse::tables ? 10 : 60));
+  OSTRAKA_ASSIGN(S3Settings settings, resolve_s3_settings(url, environment, use));
+  OSTRAKA_ASSIGN(std::unique_ptr<HttpClient> http, make_curl_client(settings.ca_bundle, use));
+  if (use == StoreUse::tables) {
     settings.attempts = std::min(settings.attempts, 3);
   }
   const auto sleep = [](base::Duration pause) {

@@ -13,7 +13,7 @@ namespace ostraka::object_store {
 // With the settings of the process's environment (settings.h). Sends no request. Errors:
 // invalid_argument, unsupported.
 [[nodiscard]] base::Result<std::unique_ptr<port::ObjectStore>> open_s3_store(
-    std::string_view url, S3User user = S3User::tool);
+    std::string_view url, StoreUse use = StoreUse::backups);
 
 [[nodiscard]] std::unique_ptr<port::ObjectStore> make_s3_store(S3Settings settings,
                                                                std::unique_ptr<HttpClient> http,

@@ -72,9 +72,9 @@ base::Status choose_encryption(const S3Environment& environment, S3Settings& out
 }
 
 // Other services have other classes, so only those that cannot work are refused.
-base::Status choose_storage_class(const S3Environment& environment, S3User user, S3Settings& out) {
+base::Status choose_storage_class(const S3Environment& environment, StoreUse use, S3Settings& out) {
   const char* const name =
-      user == S3User::node ? "OSTRAKA_STORE_TABLE_CLASS" : "OSTRAKA_STORE_BACKUP_CLASS";
+      use == StoreUse::tables ? "OSTRAKA_STORE_TABLE_CLASS" : "OSTRAKA_STORE_BACKUP_CLASS";
   out.storage_class = environment.variable(name);
   if (!has_only(out.storage_class, "_") || out.storage_class == "GLACIER" ||
       out.storage_class == "DEEP_ARCHIVE") {
@@ -87,7 +87,7 @@ base::Status choose_storage_class(const S3Environment& environment, S3User user,
 }  // namespace
 
 base::Result<S3Settings> resolve_s3_settings(std::string_view url, const S3Environment& environment,
-                                             S3User user) {
+                                             StoreUse use) {
   const auto& variable = environment.variable;
   S3Settings out;
   OSTRAKA_TRY(parse_location(url, out));
@@ -105,7 +105,7 @@ base::Result<S3Settings> resolve_s3_settings(std::string_view url, const S3Envir
   OSTRAKA_TRY(choose_endpoint(first_of({std::move(endpoint), profile["endpoint_url"]}), out));
   OSTRAKA_ASSIGN(out.credentials, choose_credential_source(environment, profile, out.region));
   OSTRAKA_TRY(choose_encryption(environment, out));
-  OSTRAKA_TRY(choose_storage_class(environment, user, out));
+  OSTRAKA_TRY(choose_storage_class(environment, use, out));
   out.ca_bundle = first_of({variable("AWS_CA_BUNDLE"), profile["ca_bundle"]});
   if (const std::string text = first_of({variable("AWS_MAX_ATTEMPTS"), profile["max_attempts"]});
       !text.empty()) {

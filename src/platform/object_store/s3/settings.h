@@ -34,6 +34,6 @@ struct S3Settings {
 // `url` is s3://BUCKET or s3://BUCKET/PREFIX. Sends no request and runs no program.
 [[nodiscard]] base::Result<S3Settings> resolve_s3_settings(std::string_view url,
                                                            const S3Environment& environment,
-                                                           S3User user = S3User::tool);
+                                                           StoreUse use = StoreUse::backups);
 
 }  // namespace ostraka::object_store

@@ -71,7 +71,7 @@ TEST_F(S3SettingsTest, AKmsKeyImpliesItsMethodAndTablesHaveTheirOwnClass) {
                          {"x-amz-server-side-encryption-aws-kms-key-id", "alias/db"}}));
   variables_["OSTRAKA_STORE_BACKUP_CLASS"] = "GLACIER_IR";
   EXPECT_EQ(resolve()->storage_class, "GLACIER_IR");
-  EXPECT_EQ(resolve_s3_settings("s3://bucket", environment_.get(), S3User::node)->storage_class,
+  EXPECT_EQ(resolve_s3_settings("s3://bucket", environment_.get(), StoreUse::tables)->storage_class,
             "");
   variables_["OSTRAKA_STORE_SSE"] = "AES256";
   EXPECT_THAT(problem(), ::testing::HasSubstr("needs OSTRAKA_STORE_SSE"));
