@@ -199,9 +199,9 @@ void KeyspaceChanges::declare_alter() {
   flags.declare("replicas");
   flags.declare("spread", Type::text);  // a list could not be empty
   for (const char* field :
-       {"zone_replicas", "read_replicas", "prefer_leader", "split_bytes", "split_ops", "history_ms",
-        "changes_ms", "commit_wait_ms", "compact_after_ms", "maxmemory", "maxmemory_policy",
-        "reads", "pipeline_order"}) {
+       {"zone_replicas", "log_replicas", "read_replicas", "prefer_leader", "split_bytes",
+        "split_ops", "history_ms", "changes_ms", "commit_wait_ms", "compact_after_ms", "maxmemory",
+        "maxmemory_policy", "reads", "pipeline_order"}) {
     flags.declare(field);
   }
   CLI::Option* const partition = flags.declare("partition", Type::text);  // may also be "whole"
@@ -283,6 +283,9 @@ int KeyspaceChanges::run() {
   if (!shards.empty() && shards.front().contains("backups")) {
     print_table(flat(shards),
                 {"id", "range", "leader", "backups", "copies", "operations", "bytes"});
+  } else if (!shards.empty() && shards.front().contains("log_only")) {
+    print_table(flat(shards),
+                {"id", "range", "leader", "copies", "log_only", "operations", "bytes"});
   } else {
     print_table(flat(shards), {"id", "range", "leader", "copies", "operations", "bytes"});
   }

@@ -41,6 +41,19 @@ std::optional<Json> parse_zone_counts(const std::string& text) {
   return counts;
 }
 
+// A single digit as a number, or else as above.
+Json count_or_zone_counts(const std::string& text) {
+  return text.size() == 1 && text[0] >= '0' && text[0] <= '9'
+             ? Json(static_cast<unsigned>(text[0] - '0'))
+             : parse_zone_counts(text).value_or(Json());
+}
+
+std::string check_count_or_zone_counts(const std::string& text) {
+  return count_or_zone_counts(text).is_null()
+             ? text + " is invalid: expected a number such as 2, or ZONE=COUNT such as w=1"
+             : std::string();
+}
+
 std::string check_zone_counts(const std::string& text) {
   return parse_zone_counts(text).has_value()
              ? std::string()
@@ -159,6 +172,10 @@ CLI::Option* bind_argument(FlagBinder flag, const Argument& argument) {
       return flag.single<std::string>(zones_to_json)
           ->type_name("ZONE=COUNT,...")
           ->check(check_zone_counts);
+    case Type::count_or_zone_counts:
+      return flag.single<std::string>(count_or_zone_counts)
+          ->type_name("COUNT|ZONE=COUNT,...")
+          ->check(check_count_or_zone_counts);
     case Type::memory:
       return flag.single<std::uint64_t>()->type_name("SIZE")->transform(
           CLI::Validator(memory_to_bytes, ""));

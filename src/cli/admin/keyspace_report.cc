@@ -102,6 +102,9 @@ void print_zones(const Json& keyspace) {
   if (keyspace.contains("zone_replicas")) {
     fmt::print("replicas by zone: {}\n", console::printable(cell(row, "zone_replicas")));
   }
+  if (keyspace.contains("log_replicas")) {
+    fmt::print("log-only replicas: {}\n", console::printable(cell(row, "log_replicas")));
+  }
   if (keyspace.contains("read_replicas")) {
     fmt::print("read replicas by zone: {}\n", console::printable(cell(row, "read_replicas")));
   }

@@ -30,17 +30,20 @@ Answer refuse(base::ErrorCode code, std::string text) {
   return base::Result<std::string>(base::fail(code, std::move(text)));
 }
 
-// The applied voters; none during a membership change or while the shard has a learner.
+// The applied full voters; none during a membership change or while the shard has a learner.
 std::optional<std::vector<model::ReplicaNode>> stable_members(replica::Replica& replica) {
   const auto applied = replica.state_machine().configuration();
   const model::Configuration& newest = replica.protocol().configuration();
-  if (applied == nullptr || *applied != newest || newest.is_joint() || !newest.learners.empty()) {
+  if (applied == nullptr || *applied != newest || newest.is_joint() || !newest.learners.empty() ||
+      !check_bounds_may_change(replica).has_value()) {
     return std::nullopt;
   }
   std::vector<model::ReplicaNode> members;
   members.reserve(newest.voters.size());
   for (const model::Member& member : newest.voters) {
-    members.push_back({.node = member.id, .incarnation = member.incarnation});
+    if (!member.is_log_only) {
+      members.push_back({.node = member.id, .incarnation = member.incarnation});
+    }
   }
   return members;
 }

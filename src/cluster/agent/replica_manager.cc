@@ -44,10 +44,12 @@ constexpr base::Duration kReportRetainedAfter = base::Duration::seconds(5);
 std::shared_ptr<const model::Configuration> founders_of(const model::ShardRecord& record) {
   auto initial_members = std::make_shared<model::Configuration>();
   for (const model::ReplicaNode& replica_node : record.initial_members) {
-    initial_members->voters.push_back({.id = replica_node.node,
-                                       .incarnation = replica_node.incarnation,
-                                       .name = {},
-                                       .peer_address = {}});
+    initial_members->voters.push_back(
+        {.id = replica_node.node,
+         .incarnation = replica_node.incarnation,
+         .name = {},
+         .peer_address = {},
+         .is_log_only = std::ranges::binary_search(record.log_only_nodes, replica_node.node)});
   }
   std::ranges::sort(initial_members->voters, {}, &model::Member::id);
   return initial_members;
@@ -199,6 +201,7 @@ void ReplicaManager::release(model::ShardId shard,
     surplus.bounds = state.bounds();
     surplus.is_absorbed = state.freeze().has_value() && state.freeze()->absorbed;
     surplus.is_salvaged = store::is_salvaged(state);
+    surplus.is_log_only = state.is_log_only();
   }
   if (surplus.is_salvaged) {
     const model::KeyspaceId keyspace = surplus.bounds->keyspace;
@@ -283,7 +286,8 @@ bool ReplicaManager::may_be_reassigned(model::ShardId shard) const {
 bool ReplicaManager::is_missing(const model::ShardRecord& record) const {
   return has(record.replica_nodes, parts_.self) && !record.expected && !record.merged &&
          !is_recovered(directory_, record.id) && parts_.store.find(record.id) == nullptr &&
-         !parts_.is_witness();
+         (!parts_.is_witness() ||
+          std::ranges::binary_search(record.log_only_nodes, parts_.self.node));
 }
 
 void ReplicaManager::begin_next_batch() {
@@ -394,7 +398,9 @@ bool ReplicaManager::is_held(const model::ShardRecord& wanted,
     const bool may_be_its_parent = other.bounds.keyspace == keys.keyspace && other.id < wanted.id &&
                                    other.bounds.lower < keys.lower;
     replica::Replica* copy = may_be_its_parent ? parts_.store.find(other.id) : nullptr;
-    return copy != nullptr && !copy->state_machine().bounds().has_value();
+    // A log-only replica gets keys only from a state that is past the split.
+    return copy != nullptr && !copy->state_machine().bounds().has_value() &&
+           !(copy->is_log_only() && copy->protocol().configuration().is_log_only(parts_.self.node));
   });
 }
 

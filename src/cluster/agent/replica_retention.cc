@@ -59,15 +59,16 @@ std::string doubt_about_heirs(const SurplusReplica& replica, const model::Direct
 
 std::string reason_to_keep(const SurplusReplica& replica, const model::Directory& directory,
                            model::NodeId self, const RecentReport& report_of) {
-  if (replica.is_absorbed || (replica.is_open && !replica.bounds.has_value())) {
+  if (replica.is_absorbed ||
+      (replica.is_open && !replica.bounds.has_value() && !replica.is_log_only)) {
     return {};  // it holds no keys
   }
   const auto record = std::ranges::find(directory.shards, replica.shard, &model::ShardRecord::id);
   if (record != directory.shards.end() && !record->merged && !replica.is_salvaged) {
     return doubt_about_own_group(replica.shard, self, report_of(replica.shard));
   }
-  if (!replica.is_open) {
-    return {};  // unreadable, and its shard was dropped, merged or replaced
+  if (!replica.bounds.has_value()) {
+    return {};  // unreadable or log-only, and its shard was dropped, merged or replaced
   }
   const model::KeyspaceId keyspace = replica.bounds->keyspace;
   if (std::ranges::find(directory.keyspaces, keyspace, &model::KeyspaceRecord::id) !=

@@ -18,6 +18,7 @@ struct SurplusReplica {
   bool is_open = true;
   std::optional<model::ShardBounds> bounds = {};  // none: empty or not open
   bool is_absorbed = false;  // its left neighbour on this node has taken over its keys
+  bool is_log_only = false;
   bool is_salvaged = false;  // by `ostraka recover`
   bool was_listed = false;   // its keyspace was in a directory that this process read earlier
 };

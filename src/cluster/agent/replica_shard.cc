@@ -90,7 +90,7 @@ base::WallTime ReplicaShard::log_time_now() const {
 
 kv::StateMachine* ReplicaShard::state() {
   replica::Replica* const replica = store_.find(shard_);
-  return replica == nullptr ? nullptr : &replica->state_machine();
+  return replica == nullptr || replica->is_log_only() ? nullptr : &replica->state_machine();
 }
 
 std::optional<replica::LogPosition> ReplicaShard::applied() {

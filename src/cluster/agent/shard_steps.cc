@@ -4,10 +4,12 @@
 #include "base/planted_bug.h"
 #include "base/wire.h"
 #include "cluster/agent/step_observer.h"
+#include "cluster/membership/members.h"
 #include "cluster/membership/voter_check.h"
 #include "cluster/reports/shard_report.h"
 #include "model/replication_descriptor.h"
 #include "protocol/core/membership.h"
+#include "replication/replica/log/log_retention.h"
 #include "replication/replica/membership_target.h"
 
 #include <algorithm>
@@ -46,13 +48,55 @@ Target with_voters(const std::vector<model::ReplicaNode>& voters, const model::C
   return target;
 }
 
+Target with_log_only(const std::vector<model::ReplicaNode>& nodes,
+                     const model::Configuration& now) {
+  if (now.is_joint()) {
+    return base::fail(base::ErrorCode::membership_pending, "the configuration is joint");
+  }
+  auto target = std::make_shared<model::Configuration>(now);
+  for (auto* members : {&target->voters, &target->learners}) {
+    for (model::Member& member : *members) {
+      member.is_log_only = std::ranges::count(nodes, member.id, &model::ReplicaNode::node) > 0;
+    }
+  }
+  return target;
+}
+
+base::Status check_roles(model::ShardId shard, const model::Configuration& target,
+                         const replica::Replica& leader) {
+  const model::Configuration& now = leader.protocol().configuration();
+  if (leader.is_log_only() ||
+      (target.is_log_only(leader.leader()) && !now.is_log_only(leader.leader()))) {
+    return base::fail(base::ErrorCode::busy, "the leader must be a full replica");
+  }
+  if (target.has_log_only_majority() && !model::has_shared_storage(shard)) {
+    return base::fail(base::ErrorCode::busy, "too few full replicas would be left");
+  }
+  for (const model::Member& voter : target.voters) {
+    if (voter.is_log_only && protocol::find_member(now.voters, voter.id) == nullptr &&
+        !leader.log_retention().may_vote(voter.id)) {
+      return base::fail(base::ErrorCode::snapshot_required,
+                        "a full replica lacks entries from before the new log-only replica's log");
+    }
+  }
+  return {};
+}
+
 Target target_of(const ShardStep& step, const model::Configuration& now) {
+  if (step.kind == ShardStepKind::set_log_only) {
+    return with_log_only(step.nodes, now);
+  }
   OSTRAKA_ASSERT(!step.nodes.empty(), "a membership step names a node");
   const model::ReplicaNode& node = step.nodes.front();
   switch (step.kind) {
     case ShardStepKind::add_learner:
+    case ShardStepKind::add_log_only_learner:
       return replica::with_learner(
-          now, {.id = node.node, .incarnation = node.incarnation, .name = {}, .peer_address = {}});
+          now, {.id = node.node,
+                .incarnation = node.incarnation,
+                .name = {},
+                .peer_address = {},
+                .is_log_only = step.kind == ShardStepKind::add_log_only_learner});
     case ShardStepKind::change_voters:
       return with_voters(step.nodes, now);
     case ShardStepKind::remove_learner:
@@ -64,6 +108,7 @@ Target target_of(const ShardStep& step, const model::Configuration& now) {
     case ShardStepKind::split:
     case ShardStepKind::merge:
     case ShardStepKind::confirm_replica:
+    case ShardStepKind::set_log_only:
       break;
   }
   return base::fail(base::ErrorCode::invalid_argument, "no change of the membership");
@@ -120,7 +165,7 @@ void shard_step_layout(wire::Io& io, ShardStep& m) {
   const std::uint8_t format = io.format(m.controller.is_none() ? kVersion : kVersionWithController,
                                         {kVersion, kVersionWithController});
   io.u8(m.kind);
-  io.check_known(std::to_underlying(m.kind) != 0 && m.kind <= ShardStepKind::confirm_replica);
+  io.check_known(std::to_underlying(m.kind) != 0 && m.kind <= ShardStepKind::set_log_only);
   if (format == kVersionWithController) {
     io.varint(m.controller);
   }
@@ -142,7 +187,7 @@ void shard_step_layout(wire::Io& io, ShardStep& m) {
     io.bytes(m.position);
     io.nested(io.present(m.merge), codec::encode_merge, codec::decode_merge);
   } else {
-    io.check(!m.nodes.empty());
+    io.check(!m.nodes.empty() || m.kind == ShardStepKind::set_log_only);
   }
   if (m.kind == ShardStepKind::confirm_replica) {
     io.varint(m.applied);
@@ -181,7 +226,8 @@ std::vector<ShardStep> confirmations_for(store::Store& store, const ShardStep& s
   }
   const model::Configuration& now = replica->protocol().configuration();
   for (const model::ReplicaNode& node : step.nodes) {
-    if (protocol::find_member(transfers ? now.voters : now.learners, node.node) != nullptr) {
+    if (protocol::find_member(transfers ? now.voters : now.learners, node.node) != nullptr &&
+        !now.is_log_only(node.node)) {
       all.push_back({.kind = ShardStepKind::confirm_replica,
                      .shard = step.shard,
                      .nodes = {node},
@@ -191,11 +237,49 @@ std::vector<ShardStep> confirmations_for(store::Store& store, const ShardStep& s
   return all;
 }
 
+std::optional<ShardStep> promotion_for(store::Store& store, const ShardStep& step) {
+  const replica::Replica* const replica = store.find(step.shard);
+  if (replica == nullptr) {
+    return std::nullopt;
+  }
+  const model::Configuration& now = replica->protocol().configuration();
+  ShardStep promotion{.kind = ShardStepKind::set_log_only,
+                      .shard = step.shard,
+                      .configuration = step.configuration,
+                      .controller = step.controller};
+  if (step.kind == ShardStepKind::split && now.has_log_only_majority()) {
+    return promotion;
+  }
+  if (step.kind != ShardStepKind::transfer || !now.is_log_only(step.nodes.front().node)) {
+    return std::nullopt;
+  }
+  for (const model::Member& member : all_members(now)) {
+    if (member.is_log_only && member.id != step.nodes.front().node) {
+      promotion.nodes.push_back({.node = member.id, .incarnation = member.incarnation});
+    }
+  }
+  return promotion;
+}
+
+base::Status check_bounds_may_change(const replica::Replica& leader) {
+  const protocol::ProtocolStatus status = leader.protocol().status();
+  const model::Configuration& now = leader.protocol().configuration();
+  // A replica that was made a full one is unfit until it has its data.
+  const auto able = std::ranges::count_if(status.peers, [&now](const protocol::PeerStatus& peer) {
+    return !peer.learner && !now.is_log_only(peer.id) && !peer.unfit &&
+           (peer.recently_active || !peer.match.is_none());
+  });
+  if (leader.is_log_only() || 2 * static_cast<std::size_t>(able) < now.voters.size()) {
+    return base::fail(base::ErrorCode::busy, "too few replicas have the shard's data");
+  }
+  return {};
+}
+
 void carry_out(store::Store& store, const ShardStep& step,
                std::move_only_function<void(base::Status)> on_done) {
   replica::Replica* replica = store.find(step.shard);
   if (step.kind == ShardStepKind::confirm_replica) {
-    on_done(replica != nullptr && replica->applied() >= step.applied
+    on_done(replica != nullptr && !replica->is_log_only() && replica->applied() >= step.applied
                 ? base::Status()
                 : base::fail(base::ErrorCode::snapshot_required,
                              "a new voter has not applied its log"));
@@ -227,6 +311,10 @@ void carry_out(store::Store& store, const ShardStep& step,
                          "the shard's bounds have changed since the split was planned"));
       return;
     }
+    if (base::Status may = check_bounds_may_change(*replica); !may.has_value()) {
+      on_done(std::move(may));
+      return;
+    }
     on_done(replica->split(step.child, step.position, knows_epochs ? step.epoch : model::Epoch()));
     return;
   }
@@ -235,8 +323,9 @@ void carry_out(store::Store& store, const ShardStep& step,
     on_done(std::unexpected(std::move(target).error()));
     return;
   }
-  if (base::Status possible = check_voters(step.shard, **target, now, replica->protocol().status());
-      !possible.has_value()) {
+  base::Status possible = check_voters(step.shard, **target, now, replica->protocol().status());
+  possible = possible.has_value() ? check_roles(step.shard, **target, *replica) : possible;
+  if (!possible.has_value()) {
     on_done(std::move(possible));
     return;
   }

@@ -31,6 +31,9 @@ enum class ShardStepKind : std::uint8_t {
   split = 5,            // `child` begins at `position`
   merge = 6,            // the step in `merge`; see merge_steps.h
   confirm_replica = 7,  // checks that `nodes[0]` has applied the log up to `applied`
+  // These two need cluster version 6.
+  add_log_only_learner = 8,  // as add_learner
+  set_log_only = 9,          // `nodes` are the log-only members from now on
 };
 
 struct ShardStep {
@@ -61,6 +64,12 @@ struct ShardStep {
 // - A readmitted old replica may reach a merge entry whose other shard it lacks. It then needs a
 //   snapshot, which it could never get as the only voter.
 [[nodiscard]] std::vector<ShardStep> confirmations_for(store::Store& store, const ShardStep& step);
+
+// The set_log_only step that must precede `step`, if any. Only a full replica can lead. Log-only
+// replicas that are a majority replay their log on a checkpoint, which must not cross a split.
+[[nodiscard]] std::optional<ShardStep> promotion_for(store::Store& store, const ShardStep& step);
+// Errors: busy, if a split or merge has to wait for replicas to get their data.
+[[nodiscard]] base::Status check_bounds_may_change(const replica::Replica& leader);
 
 // Executes any step except `merge`. Errors: not_leader, stale_epoch (the configuration or the
 // controller has changed), busy (the shard is being merged), and the errors of the change itself.

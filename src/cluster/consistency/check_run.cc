@@ -20,7 +20,14 @@ constexpr base::Duration kLongestCheckPoll = base::Duration::milliseconds(500);
 // Time for the leader to accept the entry, and for a replica to apply it or to answer again.
 constexpr base::Duration kCheckTimeout = base::Duration::seconds(10);
 
-// Returns the shard's members at the time of the proposal.
+model::Configuration without_log_only(model::Configuration members) {
+  for (auto* each : {&members.voters, &members.voters_outgoing, &members.learners}) {
+    std::erase_if(*each, [](const model::Member& member) { return member.is_log_only; });
+  }
+  return members;
+}
+
+// Returns the shard's full replicas at the time of the proposal.
 port::Task<base::Result<model::Configuration>> propose_check(CheckRequest request) {
   const base::Instant deadline = request.executor.now() + kCheckTimeout;
   for (base::Duration pause = kFirstCheckPoll;; pause = std::min(pause * 2, kLongestCheckPoll)) {
@@ -30,7 +37,7 @@ port::Task<base::Result<model::Configuration>> propose_check(CheckRequest reques
     }
     const base::Status proposed = replica->request_checksums(request.check);
     if (proposed.has_value()) {
-      co_return replica->protocol().configuration();
+      co_return without_log_only(replica->protocol().configuration());
     }
     // A leader that was quiesced, or is under load, accepts the entry shortly afterwards. Other
     // retryable errors, such as not_leader, do not pass on this node.

@@ -37,6 +37,38 @@ constexpr base::Duration kArrival = base::Duration::seconds(20);
 // The nodes report at different times, so a shard can seem hot for a moment when the load changes.
 constexpr base::Duration kHotFor = base::Duration::seconds(3);
 
+// A node that the group has not admitted yet keeps the role that was planned for it.
+void take_roles(model::ShardRecord& shard, const ShardReport& report) {
+  std::vector<model::NodeId> log_only;
+  for (const model::ReplicaNode& each : shard.replica_nodes) {
+    const auto reported = std::ranges::find(report.replicas, each.node, &ReportedReplica::node);
+    if (reported != report.replicas.end()
+            ? reported->log_only
+            : std::ranges::count(shard.log_only_nodes, each.node) > 0) {
+      log_only.push_back(each.node);
+    }
+  }
+  std::ranges::sort(log_only);
+  shard.log_only_nodes = std::move(log_only);
+}
+
+// With a number of log-only replicas, a transfer makes its target a full replica first.
+void allow_log_only_leaders(placement::ClusterInfo& cluster_info, const ShardReports& reports) {
+  std::set<model::KeyspaceId> by_number;
+  for (const model::KeyspaceRecord& keyspace : cluster_info.keyspaces) {
+    if (keyspace.log_replicas.contains(model::kAnyZone)) {
+      by_number.insert(keyspace.id);
+    }
+  }
+  for (placement::ShardInfo& shard : cluster_info.shards) {
+    for (placement::ReplicaInfo& replica : shard.replicas) {
+      if (replica.log_only) {
+        replica.fit = by_number.contains(shard.keyspace) && reports.is_connected(replica.node);
+      }
+    }
+  }
+}
+
 }  // namespace
 
 Controller::Controller(const Parts& parts)
@@ -215,6 +247,7 @@ void Controller::correct_replica_nodes(model::ShardRecord& shard, const ShardRep
       shard.replica_nodes.push_back(replica_node);
     }
   }
+  take_roles(shard, report);
 }
 
 // A node that is not in the group has either left or is about to join, possibly on another
@@ -273,23 +306,32 @@ void Controller::carry_out(const ReadDirectory& now, const std::vector<placement
   for (const placement::Step& step : steps) {
     ShardStep order{.shard = step.shard, .configuration = step.configuration.value(), .nodes = {}};
     switch (step.kind) {
+      case placement::StepKind::add_log_only_learner:
       case placement::StepKind::add_learner: {
+        const bool is_log_only = step.kind == placement::StepKind::add_log_only_learner;
         const auto record =
             std::ranges::find(now.directory.shards, step.shard, &model::ShardRecord::id);
         model::ShardRecord wanted = *record;
         if (std::ranges::count(wanted.replica_nodes, replica_node_of(step.node)) == 0) {
           wanted.replica_nodes.push_back(replica_node_of(step.node));  // if not listed yet
         }
+        std::erase(wanted.log_only_nodes, step.node);
+        if (is_log_only) {
+          wanted.log_only_nodes.insert(std::ranges::lower_bound(wanted.log_only_nodes, step.node),
+                                       step.node);
+        }
         change.put(wanted);
         arriving_[{step.shard, step.node}] = parts_.executor.now() + kArrival;
-        order.kind = ShardStepKind::add_learner;
+        order.kind = is_log_only ? ShardStepKind::add_log_only_learner : ShardStepKind::add_learner;
         order.nodes = {replica_node_of(step.node)};
         changing_[step.shard] = limit;
         after.emplace_back(std::move(order), placement::to_text(step));
         continue;
       }
       case placement::StepKind::change_voters:
-        order.kind = ShardStepKind::change_voters;
+      case placement::StepKind::set_log_only:
+        order.kind = step.kind == placement::StepKind::change_voters ? ShardStepKind::change_voters
+                                                                     : ShardStepKind::set_log_only;
         for (const model::NodeId voter : step.voters) {
           order.nodes.push_back(replica_node_of(voter));
         }
@@ -448,6 +490,7 @@ placement::ClusterInfo Controller::cluster_info_of(const model::Directory& direc
       cluster_info.shards.push_back(cluster_info_of(record));
     }
   }
+  allow_log_only_leaders(cluster_info, parts_.reports);
   return cluster_info;
 }
 
@@ -475,7 +518,9 @@ placement::ShardInfo Controller::cluster_info_of(const model::ShardRecord& recor
     shard.replicas.push_back({.node = copy.node,
                               .voter = copy.votes,
                               .caught_up = copy.is_current && copy.answers,
-                              .fit = !copy.unfit && parts_.reports.is_connected(copy.node)});
+                              .fit = !copy.unfit && parts_.reports.is_connected(copy.node),
+                              .log_only = copy.log_only,
+                              .has_gap = copy.has_gap});
   }
   return shard;
 }

@@ -133,14 +133,14 @@ std::string ManualPlacement::replica_nodes_of(const ShardInfo& shard) const {
   return names;
 }
 
-base::Status ManualPlacement::check_target(model::NodeId node,
-                                           const ClusterInfo& cluster_info) const {
+base::Status ManualPlacement::check_target(model::NodeId node, const ClusterInfo& cluster_info,
+                                           bool may_be_witness) const {
   const NodeInfo* target = find_node(cluster_info, node);
   if (target == nullptr || !target->alive || target->declared_dead) {
     return base::fail(base::ErrorCode::invalid_argument,
                       fmt::format("'{}' does not answer: start it first", name_of(node)));
   }
-  if (model::is_witness(target->labels)) {
+  if (model::is_witness(target->labels) && !may_be_witness) {
     return base::fail(base::ErrorCode::invalid_argument,
                       fmt::format("'{}' is a witness and takes no shards", name_of(node)));
   }
@@ -365,14 +365,26 @@ base::Status ManualPlacement::check(const ShardInfo& shard, const placement::Rep
         base::ErrorCode::already_exists,
         fmt::format("'{}' already has a replica of shard {}", name_of(move.to), shard.id.value()));
   }
-  OSTRAKA_TRY(check_target(move.to, cluster_info));
-  const std::string zone = model::zone_in(find_node(cluster_info, move.to)->labels);
-  if (std::ranges::any_of(cluster_info.keyspaces, [&](const model::KeyspaceRecord& keyspace) {
-        return keyspace.id == shard.keyspace && keyspace.read_replicas.contains(zone);
-      })) {
+  const auto zone_of = [&cluster_info](model::NodeId id) {
+    const NodeInfo* const node = find_node(cluster_info, id);
+    return node == nullptr ? std::string() : model::zone_in(node->labels);
+  };
+  const auto keyspace =
+      std::ranges::find(cluster_info.keyspaces, shard.keyspace, &model::KeyspaceRecord::id);
+  const bool is_known = keyspace != cluster_info.keyspaces.end();
+  const bool moves_log = is_known && placement::is_log_zone(*keyspace, zone_of(move.from));
+  OSTRAKA_TRY(check_target(move.to, cluster_info, moves_log));
+  const std::string zone = zone_of(move.to);
+  if (moves_log && zone != zone_of(move.from)) {
+    return base::fail(
+        base::ErrorCode::invalid_argument,
+        fmt::format("a log-only replica stays in its zone, '{}'", zone_of(move.from)));
+  }
+  if (is_known && !moves_log && placement::is_excluded_zone(*keyspace, zone)) {
     return base::fail(base::ErrorCode::invalid_argument,
-                      fmt::format("'{}' is in zone '{}', which has only read replicas of the shard",
-                                  name_of(move.to), zone));
+                      fmt::format("'{}' is in zone '{}', which has only {} replicas of the shard",
+                                  name_of(move.to), zone,
+                                  keyspace->read_replicas.contains(zone) ? "read" : "log-only"));
   }
   return check_others(shard, move, cluster_info);
 }
@@ -393,12 +405,17 @@ base::Result<ShardStep> ManualPlacement::transfer(const std::string& body,
                                   "'ostraka shard move {1} --from NODE --to {0}' gives it one",
                                   name_of(to), id, replica_nodes_of(*shard)));
   }
-  OSTRAKA_TRY(check_target(to, cluster_info));
+  OSTRAKA_TRY(check_target(to, cluster_info, /*may_be_witness=*/false));
   if (!replica->voter || !replica->caught_up) {
     return base::fail(
         base::ErrorCode::busy,
         fmt::format("the replica of shard {} on '{}' has not caught up: try again when it has", id,
                     name_of(to)));
+  }
+  if (!replica->fit && replica->log_only) {
+    return base::fail(
+        base::ErrorCode::invalid_argument,
+        fmt::format("'{}' has a log-only replica of shard {}, which cannot lead", name_of(to), id));
   }
   if (!replica->fit) {
     return base::fail(

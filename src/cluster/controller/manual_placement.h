@@ -100,7 +100,8 @@ class ManualPlacement {
                                    const placement::ReplicaMove& move,
                                    const placement::ClusterInfo& cluster_info) const;
   [[nodiscard]] base::Status check_target(model::NodeId node,
-                                          const placement::ClusterInfo& cluster_info) const;
+                                          const placement::ClusterInfo& cluster_info,
+                                          bool may_be_witness) const;
   [[nodiscard]] base::Status check_others(const placement::ShardInfo& shard,
                                           const placement::ReplicaMove& move,
                                           const placement::ClusterInfo& cluster_info) const;

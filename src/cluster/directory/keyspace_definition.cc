@@ -193,6 +193,7 @@ base::Result<KeyspaceDefinition> parse_keyspace(Json json, std::size_t nodes,
   }
   OSTRAKA_TRY(read_independent_settings(json, record));
   OSTRAKA_TRY(read_storage(json, record));
+  OSTRAKA_TRY(check_log_replicas(record));
   if (!model::descriptor_of(record.replication).has_shards) {
     record.split_bytes = 0;
     record.split_ops = 0;
@@ -215,6 +216,7 @@ base::Result<model::KeyspaceRecord> alter_keyspace(Json json, model::KeyspaceRec
   OSTRAKA_TRY(read_zone_fields(json, now));
   OSTRAKA_TRY(read_replication_fields(json, now));
   OSTRAKA_TRY(read_independent_settings(json, now));
+  OSTRAKA_TRY(check_log_replicas(now));
   return now;
 }
 
@@ -254,6 +256,20 @@ base::Status assign_database(const model::Directory& directory, model::KeyspaceR
   return base::fail(base::ErrorCode::already_exists, "all database numbers are in use");
 }
 
+std::vector<model::NodeId> log_only_founders(const model::Directory& directory,
+                                             const model::KeyspaceRecord& keyspace,
+                                             const std::vector<model::ReplicaNode>& founders) {
+  std::vector<model::NodeId> nodes;
+  for (const model::ReplicaNode& founder : founders) {
+    if (placement::is_log_zone(keyspace,
+                               model::zone_in(model::labels_of(directory, founder.node)))) {
+      nodes.push_back(founder.node);
+    }
+  }
+  std::ranges::sort(nodes);
+  return nodes;
+}
+
 NewKeyspace add_keyspace(model::Directory& directory, const KeyspaceDefinition& definition,
                          const std::vector<std::vector<model::ReplicaNode>>& initial_members) {
   OSTRAKA_ASSERT(initial_members.size() == definition.split_points.size() + 1,
@@ -279,6 +295,7 @@ NewKeyspace add_keyspace(model::Directory& directory, const KeyspaceDefinition& 
         .member_order = added.record.member_order};
     shard.initial_members = initial_members[i];
     shard.replica_nodes = initial_members[i];
+    shard.log_only_nodes = log_only_founders(directory, added.record, shard.initial_members);
     if (model::descriptor_of(added.record.replication).has_external_configuration) {
       init_primary_config(added.record.replication, shard);
     }
@@ -294,6 +311,7 @@ model::ShardRecord expect_split(model::Directory& directory, const model::ShardR
   child.bounds = parent.bounds;
   child.bounds.lower = std::move(position);
   child.replica_nodes = parent.replica_nodes;
+  child.log_only_nodes = parent.log_only_nodes;
   child.expected = true;
   directory.next_shard = model::ShardId(directory.next_shard.value() + 1);
   return child;

@@ -70,6 +70,11 @@ struct NewKeyspace {
     model::Directory& directory, const KeyspaceDefinition& definition,
     const std::vector<std::vector<model::ReplicaNode>>& initial_members);
 
+// For ShardRecord::log_only_nodes of a new shard.
+[[nodiscard]] std::vector<model::NodeId> log_only_founders(
+    const model::Directory& directory, const model::KeyspaceRecord& keyspace,
+    const std::vector<model::ReplicaNode>& founders);
+
 // Builds the record of an expected child of `parent`, and allocates its identifier.
 [[nodiscard]] model::ShardRecord expect_split(model::Directory& directory,
                                               const model::ShardRecord& parent,

@@ -30,7 +30,8 @@ base::Status read_replication_factor(const Json& json, model::KeyspaceRecord& re
   OSTRAKA_ASSIGN(
       const std::uint64_t replicas,
       number_field(json, "replicas", record.replicas, needs_second ? 2 : 1, kReplicationFactorMax));
-  if (model::descriptor_of(kind).needs_majority && replicas % 2 == 0) {
+  if (model::descriptor_of(kind).needs_majority && replicas % 2 == 0 &&
+      record.log_replicas.empty()) {
     return invalid_field(
         "'replicas' must be 1, 3 or 5: an even number tolerates no more failures than the odd "
         "number below it");
@@ -107,6 +108,14 @@ base::Status read_replication_fields(const Json& json, model::KeyspaceRecord& re
     return read_choice(json, "conflict", model::kConflictRuleNames, chosen.conflicts);
   }
   return read_engine(json, record);
+}
+
+base::Status check_engine(const model::KeyspaceRecord& record, std::string_view default_engine) {
+ const std::string_view engine = record.engine == 0 ? default_engine : protocol::find_engine(record.engine)->name;
+ if (!record.log_replicas.empty() && engine != "raft") {
+ return invalid_field(fmt::format("log-only replicas need the engine raft, and the keyspace has {}", engine));
+ }
+ return {};
 }
 
 base::Status choose_replication(const Json& json, model::KeyspaceRecord& record) {

@@ -20,4 +20,7 @@ namespace ostraka::cluster {
 [[nodiscard]] base::Status read_replication_fields(const nlohmann::ordered_json& json,
                                                    model::KeyspaceRecord& record);
 
+// Errors: invalid_argument, if the keyspace needs a feature that its consensus engine lacks.
+[[nodiscard]] base::Status check_engine(const model::KeyspaceRecord& record, std::string_view default_engine);
+
 }  // namespace ostraka::cluster

@@ -16,5 +16,7 @@ namespace ostraka::cluster {
                                             model::KeyspaceRecord& record);
 // Checks them against the finished record. Errors: invalid_argument.
 [[nodiscard]] base::Status check_zones(const model::KeyspaceRecord& record);
+// Requires that all other settings are read.
+[[nodiscard]] base::Status check_log_replicas(const model::KeyspaceRecord& record);
 
 }  // namespace ostraka::cluster

@@ -205,6 +205,18 @@ constexpr auto kTable = std::to_array<Setting>({
      .help = "Replicas of each shard by zone label, such as a=2,b=2,c=1; sets the replication "
              "factor; '' for none",
      .alter_help = kSameHelp},
+    {.field = "log_replicas",
+     .value = member<&Record::log_replicas>(Shown::if_set, kReadJointly, show_log_replicas),
+     .kinds = Kinds::consensus,
+     .not_for_etcd = kAlsoEtcd,
+     .fixed = kAlterable,
+     .since = if_set(model::kClusterVersionLogReplicas, "log-only replicas need"),
+     .restore = Restore::at_creation,
+     .standby = Standby::own,
+     .flag = flag("--log-replicas", {Type::count_or_zone_counts}),
+     .help = "Further voters of each shard that store only the log: by zone, such as w=1, or "
+             "with shared storage a number; Raft only; '' for none",
+     .alter_help = kSameHelp},
     {.field = "read_replicas",
      .value = member<&Record::read_replicas>(Shown::if_set, kReadJointly),
      .kinds = Kinds::sharded,

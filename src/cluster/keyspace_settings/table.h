@@ -90,6 +90,7 @@ struct Argument {
     duration,
     duration_or_off,
     zone_counts,
+    count_or_zone_counts,
     memory,
     eviction_policy,
   };

@@ -137,6 +137,11 @@ Json show_replication(const Record& record) {
                                         : model::name_of(record.replication.kind);
 }
 
+Json show_log_replicas(const Record& record) {
+  const auto number = record.log_replicas.find(model::kAnyZone);
+  return number == record.log_replicas.end() ? Json(record.log_replicas) : Json(number->second);
+}
+
 Json show_engine(const Record& record) {
   return record.engine == 0 ? Json() : Json(protocol::find_engine(record.engine)->name);
 }

@@ -65,6 +65,7 @@ Json show_pipeline_order(const Record& record);
 Json show_member_order(const Record& record);
 Json show_replication(const Record& record);
 Json show_engine(const Record& record);
+Json show_log_replicas(const Record& record);
 Json show_mode(const Record& record);
 Json show_sync(const Record& record);
 Json show_conflict(const Record& record);

@@ -132,7 +132,7 @@ std::string shard_dependency(const model::Member& member, const model::Directory
     }
     std::string need = listed.front()->primary_config
                            ? need_of_primary_backup(removal, *listed.front(), keyspace->replication)
-                           : need_of_consensus(removal, shard, keyspace->replicas);
+                           : need_of_consensus(removal, shard, model::voter_count_of(*keyspace));
     if (!need.empty()) {
       return need;
     }

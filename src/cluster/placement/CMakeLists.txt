@@ -6,6 +6,7 @@ ostraka_module(
     internal/cluster_model.cc
     internal/shard_planner.cc
     internal/merges.cc
+    internal/log_replicas.cc
     internal/read_replicas.cc
     step_validation.cc
     overview.cc
@@ -25,6 +26,7 @@ ostraka_module(
     internal/cluster_model.h
     internal/shard_planner.h
     internal/merges.h
+    internal/log_replicas.h
     internal/read_replicas.h
   DEPS base model
   TESTS cluster_test.h cluster_info_text_test.cc hot_shards_test.cc plan_test.cc property_test.cc

@@ -36,6 +36,8 @@ struct ReplicaInfo {
   bool voter = true;      // otherwise a learner
   bool caught_up = true;  // has all but the most recent committed entries
   bool fit = true;        // fit to lead; a node with a hung disk would resign at once
+  bool log_only = false;
+  bool has_gap = false;  // log-only, and has discarded entries that a full replica may need
   friend bool operator==(const ReplicaInfo&, const ReplicaInfo&) = default;
 };
 

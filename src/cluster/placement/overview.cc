@@ -115,19 +115,51 @@ void add_shared(const ClusterInfo& cluster_info, Cluster& cluster, const Policy&
   }
 }
 
+// A node without a zone counts as a zone of its own.
+bool depends_on_one_zone(const ShardInfo& shard, Cluster& cluster) {
+  std::set<std::string> zones;
+  for (const ReplicaInfo& replica : shard.replicas) {
+    if (replica.voter && !replica.log_only && replica.caught_up) {
+      const std::string zone = model::zone_in(cluster.at(replica.node).node->labels);
+      zones.insert(zone.empty() ? std::to_string(replica.node.value()) : "zone " + zone);
+    }
+  }
+  return zones.size() == 1 && std::ranges::any_of(shard.replicas, [](const ReplicaInfo& replica) {
+           return replica.voter && replica.has_gap;
+         });
+}
+
+void add_log_gaps(const ClusterInfo& cluster_info, Cluster& cluster,
+                  const model::KeyspaceRecord& keyspace, std::vector<PlacementProblem>& all) {
+  const auto shards = static_cast<std::size_t>(
+      std::ranges::count_if(cluster_info.shards, [&](const ShardInfo& shard) {
+        return shard.keyspace == keyspace.id && depends_on_one_zone(shard, cluster);
+      }));
+  if (shards > 0) {
+    all.push_back(
+        {Shortage::log_gap, keyspace.id,
+         keyspace.name + ": the log-only replicas of " + many(shards, "shard") +
+             " may lack entries that only one site has: a further site failure would stop it"});
+  }
+}
+
 void add_small_zones(Cluster& cluster, const model::KeyspaceRecord& keyspace,
                      std::vector<PlacementProblem>& all) {
-  for (const model::ZoneCounts* counts : {&keyspace.zone_replicas, &keyspace.read_replicas}) {
+  for (const model::ZoneCounts* counts :
+       {&keyspace.zone_replicas, &keyspace.read_replicas, &keyspace.log_replicas}) {
+    const bool is_log = counts == &keyspace.log_replicas;
     for (const auto& [zone, wanted] : *counts) {
       const auto nodes = static_cast<std::size_t>(
-          std::ranges::count_if(cluster.places(), [&zone](const NodeLoad& place) {
-            return place.stays() && model::zone_in(place.node->labels) == zone;
+          std::ranges::count_if(cluster.places(), [&](const NodeLoad& place) {
+            return (is_log ? place.keeps_logs() : place.stays()) &&
+                   model::zone_in(place.node->labels) == zone;
           }));
-      if (nodes < wanted) {
-        all.push_back(
-            {Shortage::zone, keyspace.id,
-             keyspace.name + ": zone " + zone + " has " + many(nodes, "node") + " for " +
-                 many(wanted, counts == &keyspace.zone_replicas ? "replica" : "read replica")});
+      if (nodes < wanted && zone != model::kAnyZone) {
+        all.push_back({Shortage::zone, keyspace.id,
+                       keyspace.name + ": zone " + zone + " has " + many(nodes, "node") + " for " +
+                           many(wanted, counts == &keyspace.zone_replicas ? "replica"
+                                        : is_log                          ? "log-only replica"
+                                                                          : "read replica")});
       }
     }
   }
@@ -146,11 +178,11 @@ SpareCapacity spare_capacity_for(const ShardInfo& shard, std::size_t replicas,
     NodeLoad place;
     place.node = &*node;
     place.is_witness = model::is_witness(node->labels);
-    const bool is_in_read_zone = keyspace != cluster_info.keyspaces.end() &&
-                                 keyspace->read_replicas.contains(model::zone_in(node->labels));
+    const bool is_excluded = keyspace != cluster_info.keyspaces.end() &&
+                             is_excluded_zone(*keyspace, model::zone_in(node->labels));
     const auto copy = std::ranges::find(shard.replicas, node->id, &ReplicaInfo::node);
     const bool has_one = copy != shard.replicas.end();
-    if (!place.stays() || is_in_read_zone || (has_one && copy->voter)) {
+    if (!place.stays() || is_excluded || (has_one && copy->voter)) {
       continue;
     }
     if (has_one || !place.is_full(shard.disk_bytes())) {
@@ -186,7 +218,11 @@ Overview overview(const ClusterInfo& cluster_info) {
           const NodeInfo& node = *cluster.at(replica.node).node;
           return replica.voter && replica.caught_up && node.alive && !node.declared_dead;
         }));
-    all.under_replicated += policy != nullptr && sound < policy->voters ? 1 : 0;
+    all.under_replicated +=
+        policy != nullptr && sound < policy->voters + model::voter_count_of(*policy->keyspace) -
+                                         placed_voters_of(*policy->keyspace)
+            ? 1
+            : 0;
     all.without_leader += cluster.at(shard.leader).node->alive ? 0 : 1;
   }
   return all;
@@ -204,6 +240,9 @@ std::vector<PlacementProblem> placement_problems(const ClusterInfo& cluster_info
                          " are wanted, there are " + many(policy.staying, "node") + " for them"});
     }
     add_small_zones(cluster, keyspace, all);
+    if (!keyspace.log_replicas.empty()) {
+      add_log_gaps(cluster_info, cluster, keyspace, all);
+    }
     add_lack_of_room(cluster_info, cluster, policy, names, all);
     const NodeLoads spread =
         cluster.best_spread(policy, voters_of(std::min(policy.voters, policy.staying), keyspace));

@@ -33,11 +33,12 @@ struct Overview {
 [[nodiscard]] Overview overview(const ClusterInfo& cluster_info);
 
 enum class Shortage : std::uint8_t {
-  nodes,   // fewer nodes than the replication factor
-  spread,  // two replicas of each shard share the value of a label
-  room,    // shards need replicas, and the eligible nodes are too full
-  shared,  // two replicas of these shards share the value of a label now, avoidable or not
-  zone,    // a zone has fewer nodes than the replicas wanted there
+  nodes,    // fewer nodes than the replication factor
+  spread,   // two replicas of each shard share the value of a label
+  room,     // shards need replicas, and the eligible nodes are too full
+  shared,   // two replicas of these shards share the value of a label now, avoidable or not
+  zone,     // a zone has fewer nodes than the replicas wanted there
+  log_gap,  // log-only replicas have discarded entries that are left in only one zone
 };
 
 struct PlacementProblem {

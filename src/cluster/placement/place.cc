@@ -1,6 +1,7 @@
 // Chooses the initial replicas (founders) of new shards.
 #include "base/prng.h"
 #include "cluster/placement/internal/cluster_model.h"
+#include "cluster/placement/internal/log_replicas.h"
 #include "cluster/placement/placement.h"
 
 #include <algorithm>
@@ -92,10 +93,10 @@ ClusterInfo with_enough_nodes(const ClusterInfo& cluster_info,
   ClusterInfo usable = cluster_info;
   const auto is_up = [&record](const NodeInfo& node) {
     return node.alive && !node.declared_dead && !model::is_witness(node.labels) &&
-           !record.read_replicas.contains(model::zone_in(node.labels));
+           !is_excluded_zone(record, model::zone_in(node.labels));
   };
   const auto up = static_cast<std::size_t>(std::ranges::count_if(usable.nodes, is_up));
-  const std::size_t wanted = voters_of(std::min<std::size_t>(record.replicas, up), record);
+  const std::size_t wanted = voters_of(std::min(placed_voters_of(record), up), record);
   auto undrained = static_cast<std::size_t>(std::ranges::count_if(
       usable.nodes, [&is_up](const NodeInfo& node) { return is_up(node) && !node.draining; }));
   for (NodeInfo& node : usable.nodes) {
@@ -140,6 +141,10 @@ std::vector<std::vector<model::NodeId>> place(const ClusterInfo& cluster_info,
     }
   }
   spread_leaders(cluster, policy, all);
+  LogReplicas logs(usable);
+  for (std::vector<model::NodeId>& list : all) {
+    std::ranges::copy(logs.founders(policy, list.size()), std::back_inserter(list));
+  }
   return all;
 }
 

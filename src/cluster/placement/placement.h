@@ -24,12 +24,14 @@
 namespace ostraka::placement {
 
 enum class StepKind : std::uint8_t {
-  add_learner,     // `node` gets a non-voting replica
-  change_voters,   // `voters` become the voters, by joint consensus; other voters leave
-  remove_learner,  // removes the learner on `node`
-  transfer,        // transfers leadership to `node`
-  split,           // at `position`
-  merge,           // with its right neighbour `other`, which has the same replicas and leader
+  add_learner,           // `node` gets a non-voting replica
+  change_voters,         // `voters` become the voters, by joint consensus; other voters leave
+  remove_learner,        // removes the learner on `node`
+  transfer,              // transfers leadership to `node`
+  split,                 // at `position`
+  merge,                 // with its right neighbour `other`, which has the same replicas and leader
+  add_log_only_learner,  // as add_learner
+  set_log_only,          // `voters` are the log-only replicas from now on, and all others are full
 };
 
 struct Step {
@@ -79,6 +81,20 @@ struct Plan {
 [[nodiscard]] std::vector<model::ShardId> hot_shards(const ClusterInfo& cluster_info,
                                                      std::span<const double> loads,
                                                      std::size_t reactors);
+
+// Whether the keyspace names the zones of its log-only replicas, and whether this is one of them.
+[[nodiscard]] inline bool has_log_zones(const model::KeyspaceRecord& keyspace) {
+  return !keyspace.log_replicas.empty() && !keyspace.log_replicas.contains(model::kAnyZone);
+}
+[[nodiscard]] inline bool is_log_zone(const model::KeyspaceRecord& keyspace,
+                                      const std::string& zone) {
+  return zone != model::kAnyZone && keyspace.log_replicas.contains(zone);
+}
+// Whether the zone's nodes get no full voter of the keyspace.
+[[nodiscard]] inline bool is_excluded_zone(const model::KeyspaceRecord& keyspace,
+                                           const std::string& zone) {
+  return keyspace.read_replicas.contains(zone) || is_log_zone(keyspace, zone);
+}
 
 // Chooses the founders of new shards, spread over the nodes; the first in each list leads. With too
 // few nodes, a list is shorter than the replication factor (under consensus never two), or empty.

@@ -63,16 +63,25 @@ bool PlacementSimulator::carry_out(ShardInfo& shard, const Step& step) {
   const auto replica = std::ranges::find(shard.replicas, step.node, &ReplicaInfo::node);
   const bool is_there = replica != shard.replicas.end();
   switch (step.kind) {
+    case StepKind::add_log_only_learner:
     case StepKind::add_learner:
       if (is_there) {
         return false;
       }
-      shard.replicas.push_back({.node = step.node, .voter = false, .caught_up = false});
+      shard.replicas.push_back({.node = step.node,
+                                .voter = false,
+                                .caught_up = false,
+                                .log_only = step.kind == StepKind::add_log_only_learner});
       copying_.push_back({shard.id, step.node, static_cast<double>(shard.bytes)});
       ++counts_.replica_copies;
       break;
     case StepKind::change_voters:
       return change_voters(shard, step);
+    case StepKind::set_log_only:
+      for (ReplicaInfo& each : shard.replicas) {
+        each.log_only = std::ranges::count(step.voters, each.node) > 0;
+      }
+      break;
     case StepKind::remove_learner:
       if (!is_there || replica->voter) {
         return false;
@@ -84,6 +93,7 @@ bool PlacementSimulator::carry_out(ShardInfo& shard, const Step& step) {
         return false;
       }
       counts_.transfers += shard.leader == step.node ? 0 : 1;
+      replica->log_only = false;
       shard.leader = step.node;
       return true;
     case StepKind::split:

@@ -1,6 +1,7 @@
 // The planner: one pass over the shards, then new replicas in order of urgency, then balancing.
 #include "cluster/placement/internal/balance.h"
 #include "cluster/placement/internal/cluster_model.h"
+#include "cluster/placement/internal/log_replicas.h"
 #include "cluster/placement/internal/merges.h"
 #include "cluster/placement/internal/read_replicas.h"
 #include "cluster/placement/internal/shard_planner.h"
@@ -57,7 +58,8 @@ bool can_absorb(const ShardInfo& left, const ShardInfo& right) {
 class Planner {
  public:
   Planner(const ClusterInfo& cluster_info, const Limits& limits)
-      : readers_(cluster_info),
+      : logs_(cluster_info),
+        readers_(logs_.rest()),
         cluster_info_(readers_.rest()),
         limits_(limits),
         cluster_(cluster_info_),
@@ -77,6 +79,7 @@ class Planner {
     begin_manual_moves();
     std::ranges::move(changes_, std::back_inserter(plan_.steps));
     begin_rebalancing_moves();
+    change_log_replicas();
     change_read_replicas();
     return std::move(plan_);
   }
@@ -191,6 +194,10 @@ class Planner {
     if (left.changing || has_step_[right - 1] || !can_absorb(left, shard)) {
       return;
     }
+    if (std::ranges::any_of(left.replicas, &ReplicaInfo::log_only) ||
+        std::ranges::any_of(shard.replicas, &ReplicaInfo::log_only)) {
+      return;  // LogReplicas makes them full replicas first
+    }
     // A shard with learners cannot merge. The merged shard gets its read replicas afterwards.
     for (const std::size_t i : {right - 1, right}) {
       if (!readers_.of(i).empty()) {
@@ -233,6 +240,9 @@ class Planner {
       ++to.transfers;
       cluster_.take(from, leader_amounts(shard));
       cluster_.add(to, leader_amounts(shard));
+    }
+    if (step.kind == StepKind::change_voters) {
+      logs_.add_voters(index_of(shard), step);
     }
     has_step_[index_of(shard)] = true;
     changes_.push_back(std::move(step));
@@ -294,6 +304,24 @@ class Planner {
     }
   }
 
+  void change_log_replicas() {
+    for (std::size_t i = 0; i < cluster_info_.shards.size(); ++i) {
+      const ShardInfo& shard = cluster_info_.shards[i];
+      const Policy* policy = cluster_.policy_of(shard.keyspace);
+      if (policy == nullptr || has_step_[i] || shard.changing || !is_led(shard) ||
+          plan_.steps.size() >= limits_.steps) {
+        continue;
+      }
+      if (std::optional<Step> step =
+              logs_.next_step(i, *policy, cluster_, merging_of(i) != Merging::no)) {
+        step->shard = shard.id;
+        step->configuration = shard.configuration;
+        plan_.steps.push_back(*std::move(step));
+        has_step_[i] = true;
+      }
+    }
+  }
+
   void change_read_replicas() {
     readers_.count_copies(cluster_);
     for (std::size_t i = 0; i < cluster_info_.shards.size(); ++i) {
@@ -350,8 +378,9 @@ class Planner {
     return merging_of(i) == Merging::right ? &cluster_info_.shards[i - 1] : nullptr;
   }
 
+  LogReplicas logs_;
   ReadReplicas readers_;
-  const ClusterInfo& cluster_info_;  // without read replicas
+  const ClusterInfo& cluster_info_;  // without the replicas that those two plan
   const Limits& limits_;
   Cluster cluster_;
   ShardPlanner evaluator_;

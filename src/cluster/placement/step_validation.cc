@@ -25,7 +25,13 @@ bool is_healthy(const ClusterInfo& cluster_info, const ShardInfo& shard, model::
 std::string objection_to_voters(const Step& step, const ClusterInfo& cluster_info,
                                 const ShardInfo& shard) {
   const std::size_t count = step.voters.size();
-  if (count != 1 && count != 3 && count != 5) {
+  // Log-only replicas are added and removed apart from the others.
+  const bool has_log_replicas =
+      std::ranges::any_of(shard.replicas, &ReplicaInfo::log_only) ||
+      std::ranges::any_of(cluster_info.keyspaces, [&shard](const model::KeyspaceRecord& keyspace) {
+        return keyspace.id == shard.keyspace && has_log_zones(keyspace);
+      });
+  if (count != 1 && count != 3 && count != 5 && !has_log_replicas) {
     return std::to_string(count) + " voters: one, three or five";
   }
   if (std::ranges::adjacent_find(step.voters, std::ranges::greater_equal{}) != step.voters.end()) {
@@ -59,6 +65,7 @@ std::string rejection_reason(const Step& step, const ClusterInfo& cluster_info,
   }
   const ReplicaInfo* replica = replica_on(shard, step.node);
   switch (step.kind) {
+    case StepKind::add_log_only_learner:
     case StepKind::add_learner:
       return replica != nullptr                   ? "the node already has a replica"
              : !is_alive(cluster_info, step.node) ? "the node does not answer"
@@ -72,6 +79,8 @@ std::string rejection_reason(const Step& step, const ClusterInfo& cluster_info,
                      !is_healthy(cluster_info, shard, step.node)
                  ? "the node cannot lead"
                  : "";
+    case StepKind::set_log_only:
+      return std::ranges::count(step.voters, shard.leader) > 0 ? "the leader needs its data" : "";
     case StepKind::split:
       return step.position.empty() ? "no split point" : "";
     case StepKind::merge:
@@ -87,8 +96,14 @@ std::string to_text(const Step& step) {
     case StepKind::add_learner:
       text += "node " + number(step.node) + " adds a replica";
       break;
+    case StepKind::add_log_only_learner:
+      text += "node " + number(step.node) + " adds a log-only replica";
+      break;
     case StepKind::change_voters:
-      text += "voters are now";
+    case StepKind::set_log_only:
+      text += step.kind == StepKind::change_voters ? "voters are now"
+              : step.voters.empty()                ? "all replicas are full now"
+                                                   : "log-only replicas are now";
       for (const model::NodeId node : step.voters) {
         text += " " + number(node);
       }

@@ -28,7 +28,8 @@ void shard_report_layout(wire::Io& io, ShardReport& m, std::uint8_t format) {
     bool omitted = false;  // releases with the first format reject the fourth flag
     io.varint(replica.node);
     io.flags({&replica.votes, &replica.is_current, &replica.answers,
-              has_upper || io.is_decoding() ? &replica.unfit : &omitted});
+              has_upper || io.is_decoding() ? &replica.unfit : &omitted, &replica.log_only,
+              &replica.has_gap});
   });
   if (has_upper) {
     io.optional(m.upper, wire::kBytes);

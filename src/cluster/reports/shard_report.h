@@ -25,6 +25,9 @@ struct ReportedReplica {
   bool is_current = false;  // has nearly all of the log
   bool answers = false;     // has answered recently
   bool unfit = false;       // unfit to lead; not sent at cluster version 2
+  // These two occur from cluster version 6 on.
+  bool log_only = false;
+  bool has_gap = false;  // it has discarded entries that a full replica may need
   friend bool operator==(const ReportedReplica&, const ReportedReplica&) = default;
 };
 

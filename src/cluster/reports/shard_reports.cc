@@ -4,6 +4,7 @@
 #include "cluster/membership/members.h"
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
+#include "replication/replica/log/log_retention.h"
 #include "storage/kv/change_log_range.h"
 
 #include <algorithm>
@@ -51,7 +52,9 @@ ShardReport report_of(model::ShardId shard, const replica::Replica& replica) {
          .is_current = is_known && is_current(*peer, status),
          .answers = is_known && peer->recently_active,
          // A node with a full disk would hand leadership back at once, and stall the shard.
-         .unfit = is_known && (peer->unfit || peer->disk_full)});
+         .unfit = is_known && (peer->unfit || peer->disk_full),
+         .log_only = member.is_log_only,
+         .has_gap = member.is_log_only && replica.log_retention().has_gap(member.id)});
   }
   // An uncommitted change can be undone, so a member that it removes may still vote and must keep
   // its replica.

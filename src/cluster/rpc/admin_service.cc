@@ -246,9 +246,14 @@ void AdminService::run_here(const AdminRequest& request, OnReply on_reply) {
 }
 
 port::Task<AdminService::Reply> AdminService::run_step(std::string encoded) {
-  OSTRAKA_CO_ASSIGN(const ShardStep step, decode_shard_step(encoded));
+  OSTRAKA_CO_ASSIGN(ShardStep step, decode_shard_step(encoded));
   if (step.kind == ShardStepKind::merge) {
     co_return co_await run_merge_step(&parts_.store, &shutdown_, step);
+  }
+  if (const std::optional<ShardStep> promotion = promotion_for(parts_.store, step)) {
+    OSTRAKA_CO_TRY(co_await port::completion<base::Status>(
+        [&](const auto& done) { carry_out(parts_.store, *promotion, done); }));
+    step.configuration = 0;  // the promotion has checked it, and changed it
   }
   OSTRAKA_CO_TRY(co_await wait_until_applied(confirmations_for(parts_.store, step)));
   OSTRAKA_CO_TRY(co_await port::completion<base::Status>(

@@ -157,7 +157,8 @@ port::Task<> TableUploader::index_old_cache() {
 void TableUploader::hand_over(replica::Replica& leader) {
   std::vector<protocol::PeerStatus> peers = leader.status().protocol.peers;
   std::erase_if(peers, [&leader](const protocol::PeerStatus& peer) {
-    return peer.learner || !peer.recently_active || peer.id == leader.leader();
+    return peer.learner || !peer.recently_active || peer.id == leader.leader() ||
+           leader.protocol().configuration().is_log_only(peer.id);
   });
   if (!peers.empty()) {
     leader.transfer_leadership(peers[parts_.prng.below(peers.size())].id,

@@ -51,7 +51,8 @@ std::map<model::KeyspaceId, KeyspaceTotals> totals_of(const LocalView& view) {
 // The guarantees are those of the replicas that exist, which may be fewer than were asked for.
 Json keyspace_json(const model::KeyspaceRecord& keyspace, const KeyspaceTotals& totals,
                    std::size_t members) {
-  const auto voters = std::min<std::size_t>({keyspace.replicas, totals.fewest_voters, members});
+  const auto voters =
+      std::min<std::size_t>({model::voter_count_of(keyspace), totals.fewest_voters, members});
   const admin::Guarantees promises = admin::guarantees_of(keyspace, static_cast<int>(voters));
   Json out = admin::definition_of(keyspace);
   out["shards"] = totals.shards;

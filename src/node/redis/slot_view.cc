@@ -111,7 +111,7 @@ void SlotView::make() const {
       }
       if (replica_node.node == leader) {
         range.leader = place->second;
-      } else {
+      } else if (!std::ranges::binary_search(shard.log_only_nodes, replica_node.node)) {
         range.replicas.push_back(place->second);
       }
     }

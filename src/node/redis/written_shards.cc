@@ -212,10 +212,11 @@ class WrittenShards final : public gateway::resp::WriteTracker {
          known == nullptr ? map().shards(keyspace) : std::span(known, 1)) {
       const auto report = heard.find(shard.id);
       const std::ptrdiff_t voters =
-          report == heard.end() ? std::min<std::ptrdiff_t>(std::ssize(shard.replica_nodes),
-                                                           map().keyspace(keyspace)->replicas)
-                                : std::ranges::count_if(report->second.report.replicas,
-                                                        &cluster::ReportedReplica::votes);
+          report == heard.end()
+              ? std::ptrdiff_t(std::min(shard.replica_nodes.size(),
+                                        model::voter_count_of(*map().keyspace(keyspace))))
+              : std::ranges::count_if(report->second.report.replicas,
+                                      &cluster::ReportedReplica::votes);
       fewest = std::min(fewest, static_cast<std::uint32_t>(voters / 2));
     }
     return fewest;

@@ -135,7 +135,8 @@ void Raft::continue_change() {
 void Raft::leave_as_removed() {
   Peer* best = nullptr;
   for (Peer& peer : peers_) {
-    if (peer.incoming && peer.match == log_.last() && best == nullptr) {
+    if (peer.incoming && peer.match == log_.last() &&
+        (best == nullptr || configuration().is_log_only(best->id))) {
       best = &peer;
     }
   }

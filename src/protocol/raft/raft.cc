@@ -308,7 +308,15 @@ void Raft::on(const Durable& event) {
   }
 }
 
-void Raft::on(const Applied& event) { applied_ = std::max(applied_, event.index); }
+// Only committed entries are applied, so a state that came from elsewhere proves their commitment.
+void Raft::on(const Applied& event) {
+  applied_ = std::max(applied_, event.index);
+  const model::LogIndex proven = std::min(event.index, log_.last());
+  for (model::LogIndex i = commit_.next(); is_leader() && i <= proven; i = i.next()) {
+    parts_.leading.uncommitted_bytes -= log_.bytes_at(i) + kEntryOverheadBytes;
+  }
+  commit_to(proven);
+}
 
 void Raft::on(const LogCompacted& event) { log_.compact(std::min(event.index, log_.last())); }
 
@@ -334,8 +342,8 @@ void Raft::on(const PeerUnreachable& event) {
   // promise expires.
   parts_.election.leader_unreachable = true;
   parts_.election.short_rounds = kShortRoundsMax;
-  const base::Instant deadline =
-      std::max(now_, parts_.promise.until) + random_early_campaign(settings_, prng_);
+  const base::Instant deadline = std::max(now_, parts_.promise.until) +
+                                 random_early_campaign(settings_, prng_) + campaign_delay();
   if (deadline < parts_.election.deadline) {
     postpone_election(deadline);
   }

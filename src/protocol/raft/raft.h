@@ -113,6 +113,7 @@ class Raft final : public Protocol, private ReadIndexHost {
   void become_leader();
   void become_follower(model::Term term, model::NodeId leader);
   void leave_leadership();
+  [[nodiscard]] base::Duration campaign_delay() const;
   void restart_election_period();
   void retry_vote_requests_soon();
   void postpone_election(base::Instant deadline);

@@ -77,6 +77,10 @@ bool Raft::competes_with(const Message& message) const {
 
 // Section 5.4.1: compares the terms of the last entries, then the lengths of the logs.
 bool Raft::is_up_to_date(const Message& message) const {
+  if (planted(base::PlantedBug::raft_votes_past_discarded) && configuration().is_log_only(self_) &&
+      message.index < log_.base()) {
+    return true;
+  }
   if (message.log_term != log_.last_term()) {
     return message.log_term > log_.last_term();
   }
@@ -288,12 +292,17 @@ void Raft::leave_leadership() {
   out_->timers.push_back({kHeartbeatTimer, base::Instant::never()});
 }
 
+// A log-only leader would have to hand over, so the full replicas get the first chance.
+base::Duration Raft::campaign_delay() const {
+  return configuration().is_log_only(self_) ? settings_.election_timeout_min : base::Duration();
+}
+
 void Raft::restart_election_period() {
   Election& election = parts_.election;
   const bool is_short =
       role_ == Role::pre_candidate && election.leader_unreachable && election.short_rounds > 0;
   election.short_rounds -= is_short ? 1 : 0;
-  election.timeout = random_election_timeout(settings_, is_short, prng_);
+  election.timeout = random_election_timeout(settings_, is_short, prng_) + campaign_delay();
   postpone_election(now_ + election.timeout);
 }
 

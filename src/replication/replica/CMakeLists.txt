@@ -3,7 +3,7 @@ ostraka_module(
   LAYER 3b
   SOURCES driver/apply_loop.cc clock/suspend_detector.cc driver/replica_impl.cc driver/replica_effects.cc
           driver/protocol_timers.cc driver/snapshot_installer.cc health/health.cc
-          log/log_writer.cc quiescence/quiescence.cc reads/read_dispatcher.cc
+          log/log_retention.cc log/log_writer.cc quiescence/quiescence.cc reads/read_dispatcher.cc
           proposals/group_commit.cc proposals/proposal_queue.cc proposals/proposal_queue_scripts.cc
           proposals/table_gate.cc
           scripts/script_round.cc scripts/script_view.cc scripts/suspending_dry_run.cc proposals/primary_backup_commands.cc

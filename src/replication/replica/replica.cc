@@ -77,7 +77,13 @@ base::Status Replica::propose_manifest_step(base::ByteView encoded) {
   return impl_->proposal_queue().add_entry(codec::EntryType::manifest_step, {}, encoded);
 }
 
-void Replica::set_stored_checkpoint(model::LogIndex, model::Epoch) {}
+void Replica::set_stored_checkpoint(model::LogIndex index, model::Epoch epoch) {
+  log_retention().set_stored_checkpoint(index, epoch);
+}
+
+LogRetention& Replica::log_retention() const { return impl_->log_retention(); }
+
+bool Replica::is_log_only() const { return impl_->parts().state_machine->is_log_only(); }
 
 bool Replica::lacks_table() const { return impl_->lacks_table(); }
 

@@ -3,7 +3,7 @@ ostraka_module(
   LAYER 3c
   SOURCES internal/known_members.cc internal/checkpointer.cc internal/deletions.cc
           repair/engine_replacement.cc recovery/log_tail_replay.cc
-          repair/quarantine.cc recovery/recovery.cc repair/repair.cc recovery/rollback.cc
+          log_only/log_only_replicas.cc repair/quarantine.cc recovery/recovery.cc repair/repair.cc recovery/rollback.cc
           repair/scrubber.cc quiescence/silent_nodes.cc
           snapshot/catch_up_tracker.cc snapshot/snapshot_bounds.cc snapshot/staged_snapshot.cc
           snapshot/snapshot_frame.cc snapshot/snapshot_receiver.cc snapshot/snapshot_sender.cc
@@ -18,7 +18,7 @@ ostraka_module(
                    internal/deletions.h recovery/log_tail_replay.h internal/peer_link.h recovery/recovery.h repair/repair.h
                    repair/scrubber.h internal/shard_scan.h quiescence/silent_nodes.h snapshot/snapshot_frame.h
                    snapshot/catch_up_tracker.h snapshot/snapshot_bounds.h snapshot/snapshot_receiver.h
-                   recovery/deferred_logs.h recovery/table_wait.h recovery/rollback.h snapshot/staged_snapshot.h
+                   log_only/log_only_replicas.h recovery/deferred_logs.h recovery/table_wait.h recovery/rollback.h snapshot/staged_snapshot.h
                    snapshot/snapshot_sender.h internal/store_impl.h
                    recovery/unsafe_recoveries.h quiescence/wake_queue.h
                    reactors/client_proxy.h reactors/host_proxy.h reactors/hosted_replica.h reactors/log_proxy.h

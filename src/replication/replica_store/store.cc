@@ -53,6 +53,18 @@ void Store::delete_keyspace_shard(model::ShardId shard) {
   exclusive().delete_keyspace_shard(shard);
 }
 
+std::vector<model::ShardId> Store::shards_needing_checkpoint() {
+  return exclusive().log_only().shards_needing_checkpoint();
+}
+
+base::Status Store::load_checkpoint(model::ShardId shard, replica::LogPosition position,
+                                    const model::ShardBounds& bounds,
+                                    std::unique_ptr<port::WriteBatch> rows) {
+  return exclusive().log_only().load_checkpoint(shard, position, bounds, *rows);
+}
+
+const std::string& Store::default_engine() const { return impl_->options().protocol_engine; }
+
 void Store::examine_replica(
     model::ShardId shard,
     std::move_only_function<void(base::Result<ReplicaProgress>)> on_examined) {

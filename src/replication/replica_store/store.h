@@ -256,6 +256,8 @@ class Store final {
   void on_node_silent(model::NodeId node);
   void on_node_heard(model::NodeId node);
 
+  // The consensus engine of the shards whose keyspace has chosen none.
+  [[nodiscard]] const std::string& default_engine() const;
   [[nodiscard]] StoreStatus status() const;
   [[nodiscard]] DiskUse disk_use() const;
   [[nodiscard]] bool is_out_of_space() const;   // writes would use the disk reserve

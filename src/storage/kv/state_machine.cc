@@ -74,7 +74,7 @@ class StateMachine::Impl {
     if (shared != nullptr) {
       std::ignore = shared->engine().take_read_error();
     }
-    if (!failure.has_value()) {
+    if (!failure.has_value() && !state.meta.is_log_only()) {
       read();
     }
     base::Status status = shared != nullptr ? shared->engine().take_read_error() : base::Status();
@@ -305,6 +305,8 @@ const std::optional<model::ShardBounds>& StateMachine::bounds() const {
   return impl_->state.meta.extent.bounds();
 }
 
+bool StateMachine::is_log_only() const { return impl_->state.meta.is_log_only(); }
+
 const std::optional<model::ShardFreeze>& StateMachine::freeze() const {
   return impl_->state.meta.merge.freeze;
 }
@@ -450,6 +452,25 @@ base::Status StateMachine::erase(bool leaves_tombstone) {
   return loaded.has_value() ? base::Status() : std::unexpected(loaded.error());
 }
 
+base::Status StateMachine::become_log_only() {
+  OSTRAKA_TRY(impl_->state.write());
+  const ShardState& state = impl_->state;
+  if (state.meta.applied.cluster_version < model::kClusterVersionLogReplicas) {
+    return base::fail(base::ErrorCode::busy, "the shard is not at the cluster's version yet");
+  }
+  const auto batch = state.engine.new_batch();
+  for (const port::FamilyRange& range : ranges()) {
+    batch->remove_range(range.family, range.lower, range.upper);
+  }
+  std::string value;
+  for (const port::FamilyRange& kept : log_only_ranges(state.shard)) {
+    OSTRAKA_ASSIGN(const bool is_present, state.engine.get(kept.family, kept.lower, value));
+    OSTRAKA_ASSERT(is_present, "a replica with keys has applied a configuration");
+    batch->put(kept.family, kept.lower, value);
+  }
+  return state.engine.write(*batch);
+}
+
 base::Status StateMachine::recover_as(model::ShardId successor,
                                       const std::shared_ptr<const model::Configuration>& members) {
   ShardState& state = impl_->state;
@@ -508,6 +529,15 @@ base::Result<bool> had_replica(port::Engine& engine, model::ShardId shard) {
 
 void remove_replica_tombstone(port::WriteBatch& batch, model::ShardId shard) {
   batch.remove(port::Family::meta, meta_key(shard, MetaKind::replica_tombstone));
+}
+
+std::vector<port::FamilyRange> log_only_ranges(model::ShardId shard) {
+  std::vector<port::FamilyRange> ranges;
+  for (const MetaKind kind : {MetaKind::applied, MetaKind::configuration}) {
+    const std::string key = meta_key(shard, kind);
+    ranges.push_back({.family = port::Family::meta, .lower = key, .upper = key + '\0'});
+  }
+  return ranges;
 }
 
 std::vector<port::FamilyRange> ranges_of(model::ShardId shard, const model::ShardBounds& bounds) {

@@ -85,7 +85,7 @@ base::Result<KeyspacePlan> begin_conversion(const RequestContext& context,
     }
   }
   OSTRAKA_TRY(check_fits_database(directory, source, target.record));
-  OSTRAKA_TRY(cluster::adapt_to_version(target.record, context.version(), /*is_new=*/false));
+  OSTRAKA_TRY(context.adapt_to_cluster(target.record, /*is_new=*/false));
   target.record.succession = cluster::succession_after(source, target.record.partition);
   OSTRAKA_ASSIGN(const auto members, context.parts().controller.choose_initial_members(
                                          directory, target.record, target.split_points.size() + 1));

@@ -95,7 +95,7 @@ base::Result<model::KeyspaceRecord> plan_sharding(const RequestContext& context,
   OSTRAKA_ASSIGN(cluster::KeyspaceDefinition definition,
                  definition_for(request.fields, database, parts.store.members().size()));
   definition.record.progress = codec::encode_progress({.bytes_per_second = request.copy_rate});
-  OSTRAKA_TRY(cluster::adapt_to_version(definition.record, context.version(), /*is_new=*/true));
+  OSTRAKA_TRY(context.adapt_to_cluster(definition.record, /*is_new=*/true));
   if (definition.record.replication.kind != model::ReplicationKind::consensus &&
       meta_shard.cluster_version() < model::kClusterVersionZones) {
     return wrong_order("databases 0 to 15 use consensus until the cluster has version 5");

@@ -31,7 +31,7 @@ using Json = nlohmann::ordered_json;
 
 constexpr const char* kLimitField = "maxmemory";
 constexpr const char* kPolicyField = "maxmemory_policy";
-constexpr std::array kPlacementFields{"name", "replicas", "spread", "zone_replicas",
+constexpr std::array kPlacementFields{"replicas", "spread", "zone_replicas", "log_replicas",
                                       "read_replicas"};
 
 // Removes the two fields.
@@ -150,7 +150,7 @@ base::Result<KeyspacePlan> plan_create(const RequestContext& context,
       cluster::parse_keyspace(request.fields, parts.store.members().size(), directory.settings));
   model::KeyspaceRecord& record = definition.record;
   OSTRAKA_TRY(check_size_limit(context, request, record, directory));
-  OSTRAKA_TRY(cluster::adapt_to_version(record, context.version(), /*is_new=*/true));
+  OSTRAKA_TRY(context.adapt_to_cluster(record, /*is_new=*/true));
   OSTRAKA_TRY(admit_keyspace(directory, record));
   if (!model::descriptor_of(record.replication).has_shards) {
     OSTRAKA_ASSIGN(const std::size_t replicas, parts.rings.init_keyspace(record, directory));
@@ -180,7 +180,7 @@ base::Status check_reaches_target(model::KeyspaceRecord before,
 // no longer needs. Those of another replication kind may not accept the settings, and keep theirs.
 void place_former_shards(const KeyspaceRequest& request, const model::Directory& directory,
                          KeyspacePlan& plan) {
-  Json placement;
+  Json placement{{"name", request.name}};
   for (const char* const field : kPlacementFields) {
     if (request.sets(field)) {
       placement[field] = request.fields[field];
@@ -209,7 +209,7 @@ base::Result<KeyspacePlan> plan_alter(const RequestContext& context, const Keysp
                      after.partition == before.partition,
                  "altering a keyspace does not move its keys");
   OSTRAKA_TRY(cluster::check_sites(directory, after));
-  OSTRAKA_TRY(cluster::adapt_to_version(after, context.version(), /*is_new=*/false));
+  OSTRAKA_TRY(context.adapt_to_cluster(after, /*is_new=*/false));
   OSTRAKA_TRY(check_may_alter(directory, before, after));
   OSTRAKA_TRY(plan_replication_change(context, directory, before, after));
   OSTRAKA_TRY(check_reaches_target(before, after));
@@ -287,7 +287,8 @@ base::Result<KeyspacePlan> plan_reshard(const RequestContext& context,
 bool sets_only_placement(const KeyspaceRequest& request) {
   const auto is_set = [&request](const char* field) { return request.fields.contains(field); };
   return !request.cancels && !request.replacement.has_value() && !request.size_limit.has_value() &&
-         std::cmp_equal(std::ranges::count_if(kPlacementFields, is_set), request.fields.size());
+         std::cmp_equal(std::ranges::count_if(kPlacementFields, is_set) + (is_set("name") ? 1 : 0),
+                        request.fields.size());
 }
 
 base::Result<KeyspacePlan> plan_for_sharded(const RequestContext& context, KeyspaceRequest request,

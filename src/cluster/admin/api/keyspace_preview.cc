@@ -40,7 +40,7 @@ bool needs_confirmation(const model::KeyspaceRecord& before, const model::Keyspa
 Json settings_and_guarantees(const model::KeyspaceRecord& record) {
   Json view = is_unsharded(record) ? view_of_unsharded(record.database)
                                    : cluster::keyspace_settings::view_of(record);
-  view["promises"] = view_of_guarantees(record, record.replicas);
+  view["promises"] = view_of_guarantees(record, static_cast<int>(model::voter_count_of(record)));
   return view;
 }
 

@@ -1,5 +1,8 @@
 #include "cluster/admin/api/request_context.h"
 
+#include "cluster/directory/keyspace_definition.h"
+#include "cluster/directory/replication_definition.h"
+
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
@@ -89,6 +92,11 @@ void RequestContext::stop() {
     resume_request(base::fail(base::ErrorCode::shutting_down));
   }
   shutdown_.raise();
+}
+
+base::Status RequestContext::adapt_to_cluster(model::KeyspaceRecord& record, bool is_new) const {
+  OSTRAKA_TRY(cluster::check_engine(record, parts_.store.default_engine()));
+  return cluster::adapt_to_version(record, version(), is_new);
 }
 
 }  // namespace ostraka::admin

@@ -80,6 +80,8 @@ class RequestContext {
 
   [[nodiscard]] const Parts& parts() const { return parts_; }
   [[nodiscard]] cluster::CacheLimits& cache_limits() { return cache_limits_; }
+  // As cluster::adapt_to_version(), and also checks the record against the cluster's engine.
+  [[nodiscard]] base::Status adapt_to_cluster(model::KeyspaceRecord& record, bool is_new) const;
   [[nodiscard]] port::TaskGroup& tasks() { return tasks_; }
   [[nodiscard]] base::Instant now() const { return parts_.executor.now(); }
   [[nodiscard]] model::ClusterVersion version() const;

@@ -152,6 +152,7 @@ Json view_of_guarantees(const model::KeyspaceRecord& keyspace, int voters) {
   const Guarantees promises = guarantees_of(keyspace, voters);
   model::KeyspaceRecord as_it_is = keyspace;
   as_it_is.replicas = static_cast<std::uint8_t>(voters);
+  as_it_is.log_replicas.clear();
   Json view{{"write", promises.write},
             {"read", promises.read},
             {"session", session_guarantee(as_it_is)},
@@ -200,8 +201,10 @@ std::vector<std::string> problems_of(const placement::ShardInfo& shard,
   if (!behind.empty()) {
     troubles.push_back(joined(behind) + (behind.size() == 1 ? " is behind" : " are behind"));
   }
-  if (voters < keyspace.replicas) {  // otherwise a replica is only being rebalanced
-    troubles.push_back(fmt::format("{} of {} replicas{}", voters, keyspace.replicas,
+
+  const std::size_t wanted = model::voter_count_of(keyspace);
+  if (voters < wanted) {  // otherwise a replica is only being rebalanced
+    troubles.push_back(fmt::format("{} of {} replicas{}", voters, wanted,
                                    coming.empty() ? "" : ", being copied to " + joined(coming)));
   }
   return troubles;
@@ -226,7 +229,8 @@ Json view_of(const model::KeyspaceRecord& keyspace, const model::Directory& dire
   Json shards = Json::array();
   std::uint64_t bytes = 0;
   std::uint64_t operations = 0;
-  int fewest_voters = replicas_on_ring(keyspace).value_or(keyspace.replicas);
+  int fewest_voters =
+      replicas_on_ring(keyspace).value_or(static_cast<int>(model::voter_count_of(keyspace)));
   for (const model::ShardRecord& shard : directory.shards) {
     if (shard.bounds.keyspace != keyspace.id || shard.expected || shard.merged) {
       continue;
@@ -260,6 +264,9 @@ Json view_of(const model::KeyspaceRecord& keyspace, const model::Directory& dire
          {"operations", is_led && report != nullptr ? Json(report->operations) : Json()},
          {"bytes", report == nullptr ? Json() : Json(report->bytes)},
          {"troubles", std::move(troubles)}});
+    for (const model::NodeId node : shard.log_only_nodes) {
+      shards.back()["log_only"].push_back(name_of(node));
+    }
     cluster::add_primary_config(shard, name_of, shards.back());
     cluster::add_problems(shard, cluster_info, name_of, shards.back()["troubles"]);
   }

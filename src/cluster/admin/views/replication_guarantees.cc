@@ -217,21 +217,29 @@ Guarantees guarantees_of(const model::KeyspaceRecord& keyspace) {
     case model::ReplicationKind::consensus:
       break;
   }
-  return with_other_sites(promises_of_consensus(keyspace.replicas), keyspace.sites);
+  const auto voters = static_cast<int>(model::voter_count_of(keyspace));
+  Guarantees promises = promises_of_consensus(voters);
+  if (2 * keyspace.replicas < voters) {
+    promises.loss += ", while the store keeps its objects";
+    promises.outage =
+        "the shards that it led, until another node has loaded their checkpoints from the store";
+  }
+  return with_other_sites(std::move(promises), keyspace.sites);
 }
 
 Guarantees guarantees_of(const model::KeyspaceRecord& keyspace, int voters) {
-  if (voters >= keyspace.replicas) {
+  if (std::cmp_greater_equal(voters, model::voter_count_of(keyspace))) {
     return guarantees_of(keyspace);
   }
   model::KeyspaceRecord as_it_is = keyspace;
+  as_it_is.log_replicas.clear();
   as_it_is.replicas = static_cast<std::uint8_t>(voters);
   // A single replica gives the same guarantees under every log-based replication kind.
   const bool has_log = model::descriptor_of(keyspace.replication).has_shards;
   Guarantees promises = has_log && voters <= 1
                             ? with_other_sites(promises_of_consensus(1), keyspace.sites)
                             : guarantees_of(as_it_is);
-  promises.write += fmt::format(" ({} wanted)", keyspace.replicas);
+  promises.write += fmt::format(" ({} wanted)", model::voter_count_of(keyspace));
   return promises;
 }
 

@@ -85,7 +85,8 @@ bool Policy::prefers(const NodeLoad& place) const {
 }
 
 std::size_t voters_of(std::size_t count, const model::KeyspaceRecord& keyspace) {
-  if (model::descriptor_of(keyspace.replication).has_external_configuration) {
+  if (model::descriptor_of(keyspace.replication).has_external_configuration ||
+      has_log_zones(keyspace)) {
     return std::min<std::size_t>(count, 5);
   }
   return count >= 5 ? 5 : count >= 3 ? 3 : count > 0;
@@ -204,8 +205,9 @@ void Cluster::add_domains(const std::string& label) {
 }
 
 void Cluster::add_policy(const model::KeyspaceRecord& keyspace) {
-  Policy policy{.keyspace = &keyspace,
-                .voters = voters_of(std::max<std::size_t>(keyspace.replicas, 1), keyspace)};
+  Policy policy{
+      .keyspace = &keyspace,
+      .voters = voters_of(std::max<std::size_t>(placed_voters_of(keyspace), 1), keyspace)};
   policy.labels.push_back(0);
   for (const std::string& label : keyspace.spread) {
     const auto found =
@@ -234,10 +236,11 @@ void Cluster::add_zones(Policy& policy) {
     policy.zone_label = label;
     std::erase(policy.labels, label);  // the counts replace the spread over zones
   }
-  const bool has_zones = !keyspace.zone_replicas.empty() || !keyspace.read_replicas.empty();
+  const bool has_zones =
+      !keyspace.zone_replicas.empty() || !keyspace.read_replicas.empty() || has_log_zones(keyspace);
   for (const NodeLoad& place : places()) {
     const std::string zone = has_zones ? model::zone_in(place.node->labels) : std::string();
-    if (keyspace.read_replicas.contains(zone)) {
+    if (is_excluded_zone(keyspace, zone)) {
       policy.excluded.push_back(&place);
       continue;
     }

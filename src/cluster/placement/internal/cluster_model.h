@@ -8,6 +8,7 @@
 #pragma once
 
 #include "cluster/placement/cluster_info.h"
+#include "cluster/placement/placement.h"
 #include "model/directory.h"
 #include "model/ids.h"
 
@@ -59,6 +60,8 @@ struct NodeLoad {
   [[nodiscard]] bool is_vacated() const { return node->draining || is_witness; }
   // Its replicas count, now or when the node returns.
   [[nodiscard]] bool stays() const { return !node->declared_dead && !is_vacated(); }
+  // As stays(), for log-only replicas, which a witness may hold.
+  [[nodiscard]] bool keeps_logs() const { return !node->declared_dead && !node->draining; }
   [[nodiscard]] bool accepts_replicas() const { return stays() && node->alive; }
   // Whether `more` bytes, plus the copies in progress, would make the disk too full.
   [[nodiscard]] bool is_full(std::uint64_t more) const;
@@ -81,7 +84,7 @@ struct Policy {
   // domain.
   std::optional<std::size_t> zone_label = {};
   std::map<std::uint32_t, std::size_t> zone_counts = {};
-  std::vector<const NodeLoad*> excluded = {};  // sorted: the nodes in zones with read replicas
+  std::vector<const NodeLoad*> excluded = {};  // sorted: the nodes of is_excluded_zone()
   std::size_t members = 0;                     // nodes that are neither excluded nor witnesses
   std::size_t staying = 0;                     // those of them that are neither dead nor draining
 
@@ -92,9 +95,13 @@ struct Policy {
 };
 
 // The largest valid number of voters that is at most `count`: 1, 3 or 5 under consensus, up to 5
-// with primary-backup; 0 for 0.
+// with primary-backup or beside zones of log-only replicas; 0 for 0.
 [[nodiscard]] std::size_t voters_of(std::size_t count, const model::KeyspaceRecord& keyspace);
 
+// The voters of a shard, except those in the zones for log-only replicas.
+[[nodiscard]] inline std::size_t placed_voters_of(const model::KeyspaceRecord& keyspace) {
+  return has_log_zones(keyspace) ? keyspace.replicas : model::voter_count_of(keyspace);
+}
 [[nodiscard]] Misplacement misplacement(const Policy& policy, std::span<NodeLoad* const> replicas);
 // The misplacement that one more replica adds; negative if it provides a preferred leader.
 [[nodiscard]] Misplacement joining(const Policy& policy, std::span<NodeLoad* const> replicas,

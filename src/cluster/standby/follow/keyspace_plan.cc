@@ -275,6 +275,7 @@ cluster::KeyspaceDefinition copy_definition(const FollowedKeyspace& source, std:
                                          .split_points = {},
                                          .is_for_restore = model::starts_closed(source.record.id)};
   model::KeyspaceRecord& record = definition.record;
+  record.replicas = static_cast<std::uint8_t>(model::voter_count_of(record));  // all full ones
   model::KeyspaceRecord defaults;
   defaults.spread = cluster::usual_spread();
   cluster::keyspace_settings::copy(cluster::keyspace_settings::Standby::own, defaults, record);

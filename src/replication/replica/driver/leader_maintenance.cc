@@ -83,6 +83,7 @@ void LeaderMaintenance::tick() {
     remove_expired();
     eviction_.check();
     count_space();
+    hand_over_if_log_only();
   }
   env_.peer_clocks.ask();
   static_cast<void>(env_.driver.trusted_from(env_.driver.sample_clocks()));
@@ -91,6 +92,16 @@ void LeaderMaintenance::tick() {
   arm(has_garbage && !garbage_read_.is_waiting() ? kGarbageInterval : next);
   if (!has_garbage && !expiry_read_.is_waiting() && !eviction_.is_busy()) {
     env_.driver.maybe_quiesce();
+  }
+}
+
+// The transfer first sends the target the entries that it lacks. A voter's fitness is known once it
+// has acknowledged an entry of this leader.
+void LeaderMaintenance::hand_over_if_log_only() {
+  if (env_.state_machine.is_log_only()) {
+    if (const model::NodeId to = transferee(model::LogIndex(1)); !to.is_none()) {
+      env_.driver.feed(protocol::TransferLeadership{env_.driver.next_request(), to});
+    }
   }
 }
 
@@ -275,7 +286,8 @@ bool LeaderMaintenance::has_all_clocks() const {
 }
 
 void LeaderMaintenance::report_ready() {
-  if (!reported_ready_ && env_.clock.is_ready(env_.driver.sample_clocks())) {
+  if (!reported_ready_ && !env_.state_machine.is_log_only() &&
+      env_.clock.is_ready(env_.driver.sample_clocks())) {
     reported_ready_ = true;
     env_.driver.on_clock_ready();
   }

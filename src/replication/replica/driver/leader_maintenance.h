@@ -74,6 +74,7 @@ class LeaderMaintenance {
   void arm(base::Duration from_now);
   void tick();
   void remove_expired();
+  void hand_over_if_log_only();
   [[nodiscard]] bool relies_on_clock_fence() const;
   void ask_clocks();
   void count_clocks();

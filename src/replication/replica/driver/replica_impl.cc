@@ -86,7 +86,7 @@ Replica::Impl::Impl(Parts parts, const Options& options)
                    options_}),
       read_dispatcher_({parts_.shard, parts_.executor, parts_.peers, state_, health_, quiescence_,
                         apply_loop_, proposal_queue_, reads_, stale_reads_, work_, peer_clocks_,
-                        parts_.fence, parts_.promises, parts_.leases}) {
+                        log_retention_, parts_.fence, parts_.promises, parts_.leases}) {
   if (parts_.shard == model::kMetaShard) {
     options_.quiesce_after.reset();  // every node uses it constantly
   }
@@ -120,6 +120,7 @@ void Replica::Impl::start() {
   quiescence_.count_unquiesced(true);
   work_.start();
   feed(protocol::Started{});
+  on_state_loaded();
   if (parts_.starts_quiesced && queue_.empty() && log_writer_.idle()) {
     quiescence_.begin_quiesced();
   }
@@ -185,7 +186,7 @@ std::optional<base::ErrorCode> Replica::Impl::refusal(std::span<const base::Byte
   if (!leads()) {
     return leader().is_none() ? base::ErrorCode::no_leader : base::ErrorCode::not_leader;
   }
-  if (!work_.is_ready() || apply_loop_.held()) {
+  if (!work_.is_ready() || apply_loop_.held() || health_.is_log_only()) {
     return base::ErrorCode::no_leader;  // transient
   }
   if ((disk_full() || work_.is_quorum_full()) &&
@@ -344,12 +345,32 @@ bool Replica::Impl::reload_state() {
     apply_loop_.note_skipped();
   }
   apply_loop_.resume();
+  on_state_loaded();
   // The engine has lost the split that created this shard. Its own log cannot recreate the state.
   if (loaded->index.is_none() && parts_.shard != model::kMetaShard &&
       parts_.protocol->status().first_index.prev() > kBootstrapIndex) {
     apply_loop_.pause();
   }
   return true;
+}
+
+void Replica::Impl::on_state_loaded() {
+  const bool is_log_only = parts_.state_machine->is_log_only();
+  if (is_log_only == health_.is_log_only()) {
+    return;
+  }
+  health_.set_log_only(is_log_only);
+  parts_.host.on_members(parts_.shard);
+  if (!is_log_only) {
+    // A checkpoint from the object store may be ahead of the commit index that is known here.
+    feed(protocol::Applied{parts_.state_machine->applied()});
+    return;
+  }
+  stale_reads_.fail_all(base::ErrorCode::not_leader);
+  reads_.fail_all(base::ErrorCode::not_leader);
+  if (work_.is_ready()) {
+    feed(protocol::StepDown{});  // the engine has lost the data, so no command would get a result
+  }
 }
 
 // Apply stops too: results computed from the wrong state must not reach clients, and a split or
@@ -555,6 +576,7 @@ void Replica::Impl::finish_reset() {
   } else {
     std::ignore = reload_state();
   }
+  on_state_loaded();
   drain();
   reads_.on_progress();
   stale_reads_.on_progress();

@@ -131,6 +131,7 @@ class Replica::Impl final : public Driver,
   void release_memory() override;
 
   [[nodiscard]] Health& health() { return health_; }
+  [[nodiscard]] LogRetention& log_retention() { return log_retention_; }
   [[nodiscard]] const Quiescence& quiescence() const { return quiescence_; }
   [[nodiscard]] SnapshotInstaller& snapshots() { return snapshots_; }
   [[nodiscard]] const ReadDispatcher& read_dispatcher() const { return read_dispatcher_; }
@@ -167,6 +168,7 @@ class Replica::Impl final : public Driver,
   void step(const protocol::EventBody& body);
   void write_first();
   void finish_reset();
+  void on_state_loaded();
   // replica_effects.cc
   void execute(protocol::Effects& effects);
   void request_primary_config(std::shared_ptr<const model::PrimaryConfig> wanted);
@@ -208,6 +210,8 @@ class Replica::Impl final : public Driver,
   SnapshotInstaller snapshots_;
   Health health_;
   Quiescence quiescence_;
+  LogRetention log_retention_{
+      {parts_.shard, parts_.self, parts_.peers, *parts_.protocol, *parts_.state_machine}};
   ReadDispatcher read_dispatcher_;
   RingQueue<Queued> queue_;
   // payloads of the message that is being stepped

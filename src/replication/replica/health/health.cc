@@ -131,8 +131,18 @@ void Health::report_fitness() {
   }
   reported_ = now;
   transferring_since_.reset();
-  env_.driver.feed(protocol::DiskSpace{.full = disk_full_, .unfit = !now.fit()});
+  tell_protocol();
   env_.host.on_leader_health(env_.shard, now);
+}
+
+void Health::tell_protocol() {
+  env_.driver.feed(
+      protocol::DiskSpace{.full = disk_full_, .unfit = !reported_.fit() || is_log_only_});
+}
+
+void Health::set_log_only(bool is_log_only) {
+  is_log_only_ = is_log_only;
+  tell_protocol();
 }
 
 void Health::on_merge_source_missing() {
@@ -274,7 +284,7 @@ void Health::report_disk_full() {
   } else {
     disk_full_timer_->disarm();
   }
-  env_.driver.feed(protocol::DiskSpace{.full = full, .unfit = !reported_.fit()});
+  tell_protocol();
 }
 
 // A leader that cannot store entries transfers leadership if a quorum still can. Otherwise it

@@ -70,6 +70,10 @@ class Health {
   [[nodiscard]] bool is_damaged() const { return damage_.has_value(); }
   [[nodiscard]] bool has_other_voters() const;
 
+  // A replica without data is unfit for the other members, but that is no fault to report.
+  void set_log_only(bool is_log_only);
+  [[nodiscard]] bool is_log_only() const { return is_log_only_; }
+
   // The log merges a shard whose replica on this node is not ready for that.
   void on_merge_source_missing();
 
@@ -87,6 +91,7 @@ class Health {
   void check();
   void probe_log();
   void report_fitness();
+  void tell_protocol();
   [[nodiscard]] bool lacks_shard() const;
   void transfer_if_unhealthy();
   [[nodiscard]] bool is_transfer_stuck(model::NodeId transferee) const;
@@ -100,6 +105,7 @@ class Health {
   std::optional<base::Error> damage_;
   base::Instant role_since_;
   std::optional<base::Instant> transferring_since_;  // the first of a series of attempts
+  bool is_log_only_ = false;
   bool is_slow_ = false;
   base::Instant slow_at_;        // when a log write was last seen to be slow
   base::Instant measured_from_;  // earlier time does not count towards the duration of a write

@@ -127,7 +127,8 @@ bool Quiescence::choose_participants(const protocol::ProtocolStatus& now) {
       ++voters;
     } else if (peer.recently_active) {
       // Only heartbeats report a member's recovery. An outdated report would block replica moves.
-      if (peer.match != now.last_index || peer.needs_snapshot || peer.disk_full || peer.unfit) {
+      if (peer.match != now.last_index || peer.needs_snapshot || peer.disk_full ||
+          (peer.unfit && !members.is_log_only(peer.id))) {
         return false;
       }
       voters += peer.learner ? 0 : 1;

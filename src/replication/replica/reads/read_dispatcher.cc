@@ -20,7 +20,7 @@ void ReadDispatcher::read(Read& read) const {
     read.complete(base::fail(error->code));
     return;
   }
-  if (env_.apply_loop.held()) [[unlikely]] {  // diverged
+  if (env_.apply_loop.held() || env_.health.is_log_only()) [[unlikely]] {  // diverged, or no keys
     const bool knows_other = !env_.state.leads() && !env_.state.leader().is_none();
     read.complete(
         base::fail(knows_other ? base::ErrorCode::not_leader : base::ErrorCode::no_leader));
@@ -85,6 +85,10 @@ void ReadDispatcher::on_request(model::NodeId from, base::ByteView body) const {
     env_.reads.remote(from, request->ticket);
     return;
   }
+  if (request->kind == ReadIndexKind::retention) {
+    env_.retention.on_request(from, *request);
+    return;
+  }
   if (request->kind == ReadIndexKind::quiesce) {
     env_.quiescence.on_offer(from, *request);
     return;
@@ -119,6 +123,8 @@ void ReadDispatcher::on_reply(model::NodeId from, base::ByteView body) const {
     env_.fence->on_clock(from, reply->ticket, reply->wall);
   } else if (reply->kind == ReadIndexKind::clock) {
     env_.work.on_clock_reply(from, *reply);
+  } else if (reply->kind == ReadIndexKind::retention) {
+    env_.retention.on_reply(from, *reply);
   } else if (reply->kind == ReadIndexKind::quiesce) {
     env_.quiescence.on_reply(from, *reply);
   } else if (reply->kind == ReadIndexKind::monotonic_clock) {

@@ -12,6 +12,7 @@
 #include "replication/replica/driver/leader_maintenance.h"
 #include "replication/replica/driver/replica_state.h"
 #include "replication/replica/health/health.h"
+#include "replication/replica/log/log_retention.h"
 #include "replication/replica/proposals/proposal_queue.h"
 #include "replication/replica/quiescence/quiescence.h"
 #include "replication/replica/reads/read_index_frame.h"
@@ -36,6 +37,7 @@ class ReadDispatcher {
     StaleReads& stale_reads;
     LeaderMaintenance& work;
     PeerClocks& peer_clocks;
+    LogRetention& retention;
     ClockFence* fence;       // may be null
     NodePromises* promises;  // may be null
     NodeLeases* leases;      // may be null

@@ -1,5 +1,7 @@
 #include "replication/replica/reads/read_index_frame.h"
 
+#include "base/wire.h"
+
 namespace ostraka::replica {
 namespace {
 
@@ -7,7 +9,14 @@ constexpr std::uint8_t kVersion = 1;
 
 bool is_known(std::uint8_t kind) {
   return kind >= static_cast<std::uint8_t>(ReadIndexKind::commit_index) &&
-         kind <= static_cast<std::uint8_t>(ReadIndexKind::woken);
+         kind <= static_cast<std::uint8_t>(ReadIndexKind::retention);
+}
+
+void stored_elsewhere_layout(wire::Io& io, StoredElsewhere& m) {
+  io.u64(m.by_all);
+  io.u64(m.by_responding);
+  io.u64(m.checkpoint);
+  io.u64(m.checkpoint_epoch);
 }
 
 bool has_generation(ReadIndexKind kind) {
@@ -24,6 +33,9 @@ void encode(const ReadIndexRequest& request, std::string& out) {
   if (request.kind == ReadIndexKind::quiesce) {
     writer.u64(request.term.value());
     writer.u64(request.last.value());
+  } else if (request.kind == ReadIndexKind::retention) {
+    writer.u64(request.last.value());
+    writer.u8(request.has_gap ? 1 : 0);
   }
 }
 
@@ -39,6 +51,9 @@ void encode(const ReadIndexReply& reply, std::string& out) {
     writer.u64(has_generation(reply.kind) ? reply.generation : reply.index.value());
   }
   writer.i64(reply.wall.as_milliseconds());
+  if (reply.kind == ReadIndexKind::retention) {
+    wire::append(reply.stored, stored_elsewhere_layout, out);
+  }
 }
 
 base::Result<ReadIndexRequest> decode_read_index_request(base::ByteView body) {
@@ -55,6 +70,9 @@ base::Result<ReadIndexRequest> decode_read_index_request(base::ByteView body) {
   if (request.kind == ReadIndexKind::quiesce) {
     request.term = model::Term(reader.u64());
     request.last = model::LogIndex(reader.u64());
+  } else if (request.kind == ReadIndexKind::retention) {
+    request.last = model::LogIndex(reader.u64());
+    request.has_gap = reader.u8() != 0;
   }
   if (!reader.finished()) {
     return base::fail(base::ErrorCode::malformed, "read_index_request");
@@ -83,6 +101,9 @@ base::Result<ReadIndexReply> decode_read_index_reply(base::ByteView body) {
     reply.index = model::LogIndex(number);
   }
   reply.wall = base::WallTime::from_milliseconds(reader.i64());
+  if (reply.kind == ReadIndexKind::retention) {
+    reply.stored = wire::read(reader, stored_elsewhere_layout);
+  }
   if (!reader.finished()) {
     return base::fail(base::ErrorCode::malformed, "read_index_reply");
   }

@@ -16,9 +16,18 @@ enum class ReadIndexKind : std::uint8_t {
   commit_index = 1,  // the leader's commit index, with leadership confirmed after receipt
   clock = 2,         // the receiver's wall clock
   monotonic_clock = 3,
-  quiesce = 4,  // the leader asks a member to quiesce
-  promise = 5,  // a node's promise for all quiesced shards that the sender leads
-  woken = 6,    // the leader has woken from the quiescence with this ticket; no reply
+  quiesce = 4,    // the leader asks a member to quiesce
+  promise = 5,    // a node's promise for all quiesced shards that the sender leads
+  woken = 6,      // the leader has woken from the quiescence with this ticket; no reply
+  retention = 7,  // what a log-only replica may discard
+};
+
+// Up to which index a shard's log is not needed from its log-only replicas.
+struct StoredElsewhere {
+  model::LogIndex by_all;         // the full voters
+  model::LogIndex by_responding;  // those of them that respond
+  model::LogIndex checkpoint;     // in the object store
+  model::Epoch checkpoint_epoch;
 };
 
 struct ReadIndexRequest {
@@ -26,7 +35,8 @@ struct ReadIndexRequest {
   std::uint64_t ticket = 0;  // echoed
   // quiesce only: the log position that every member must have reached
   model::Term term;
-  model::LogIndex last;
+  model::LogIndex last;  // for retention: the last entry that the sender has discarded
+  bool has_gap = false;  // retention only: a full replica may still need that entry
 };
 
 struct ReadIndexReply {
@@ -38,6 +48,7 @@ struct ReadIndexReply {
   base::WallTime wall;
   base::Instant clock;           // monotonic_clock only; encoded in place of `index`
   std::uint64_t generation = 0;  // quiesce and promise only; encoded in place of `index`
+  StoredElsewhere stored;        // retention only
 };
 
 void encode(const ReadIndexRequest& request, std::string& out);

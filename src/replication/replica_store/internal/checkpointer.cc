@@ -1,6 +1,7 @@
 #include "replication/replica_store/internal/checkpointer.h"
 
 #include "base/assert.h"
+#include "replication/replica/log/log_retention.h"
 #include "replication/replica_store/repair/engine_replacement.h"
 
 #include <algorithm>
@@ -408,6 +409,13 @@ WorkMicroseconds Checkpointer::compact(model::ShardId id, Shard& shard) {
         upto = std::min(upto, peer.match);
       }
     }
+  }
+  if (replica->is_log_only()) {
+    // An installation may take the state back to any index that the log still has.
+    upto =
+        std::min(upto, context_.is_installing(id)
+                           ? model::LogIndex()
+                           : replica->log_retention().discard_limit(!keeps || pinned > pinned_max));
   }
   const std::optional<model::LogIndex> needed = shard.catching_up.lowest();
   if (needed.has_value() && may_pin_for_snapshot(*replica, pinned, pinned_max)) {

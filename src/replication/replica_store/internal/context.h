@@ -57,6 +57,7 @@ class Context {
   [[nodiscard]] virtual bool has_frozen(model::ShardId right, model::LogIndex frozen_at) = 0;
   // Apply is blocked on a missing state, of this shard or another, and a snapshot was requested.
   [[nodiscard]] virtual bool wants_snapshot(model::ShardId shard) const = 0;
+  [[nodiscard]] virtual bool is_receiving(model::ShardId shard) const = 0;  // a snapshot
   // A shard was split, and its child is not open yet.
   [[nodiscard]] virtual bool awaits_child() const = 0;
   // True while installing a snapshot of the shard or of a shard that absorbed it, or a new engine.

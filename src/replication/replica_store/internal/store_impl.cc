@@ -343,6 +343,7 @@ void Store::Impl::stop() {
   repair_.stop();
   rollback_.stop();
   deferred_logs_.stop();
+  log_only_.stop();
   scrubber_.stop();
   quarantine_.stop();
   silence_.stop();
@@ -508,6 +509,8 @@ void Store::Impl::on_members(model::ShardId shard) {
   if (!data_shards_.contains(shard)) {
     stop_reactors();  // their clock fences read the members
     report_members();
+  } else {
+    log_only_.on_members(shard);
   }
 }
 

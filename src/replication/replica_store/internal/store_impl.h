@@ -11,6 +11,7 @@
 #include "replication/replica_store/internal/deletions.h"
 #include "replication/replica_store/internal/known_members.h"
 #include "replication/replica_store/internal/peer_link.h"
+#include "replication/replica_store/log_only/log_only_replicas.h"
 #include "replication/replica_store/quiescence/silent_nodes.h"
 #include "replication/replica_store/quiescence/wake_queue.h"
 #include "replication/replica_store/reactors/shard_reactors.h"
@@ -68,6 +69,7 @@ class Store::Impl final : public Context, public replica::Host {
   }
   void halt_reactors();
   [[nodiscard]] SilentNodes& silence() { return silence_; }
+  [[nodiscard]] LogOnlyReplicas& log_only() { return log_only_; }
   [[nodiscard]] WakeQueue& wake_queue() { return wake_queue_; }
   [[nodiscard]] Checkpointer& checkpointer() { return checkpointer_; }
   [[nodiscard]] UnsafeRecoveries& unsafe_recoveries() { return unsafe_recoveries_; }
@@ -125,9 +127,15 @@ class Store::Impl final : public Context, public replica::Host {
         waits != waiting_.end() && waits->second.requested_at != base::Instant();
     const auto replica = replicas_.find(shard);
     const bool lacks_table = replica != replicas_.end() && replica->second->lacks_table();
+    const bool lacks_data =
+        replica != replicas_.end() && log_only_.wants_snapshot(*replica->second);
     // A diverged replica must save its data first.
-    return is_diverged(shard) ? quarantine_.awaits_snapshot(shard)
-                              : waits_for_merge || lacks_table || rollback_.wants_snapshot(shard);
+    return is_diverged(shard)
+               ? quarantine_.awaits_snapshot(shard)
+               : waits_for_merge || lacks_table || lacks_data || rollback_.wants_snapshot(shard);
+  }
+  [[nodiscard]] bool is_receiving(model::ShardId shard) const override {
+    return receiver_.is_receiving(shard);
   }
   [[nodiscard]] bool awaits_child() const override { return !new_shards_.empty(); }
   [[nodiscard]] bool is_installing(model::ShardId shard) const override {
@@ -206,6 +214,7 @@ class Store::Impl final : public Context, public replica::Host {
   Rollback rollback_;
   UnsafeRecoveries unsafe_recoveries_;
   DeferredLogs deferred_logs_;
+  LogOnlyReplicas log_only_{*this};
   WakeQueue wake_queue_;
   SilentNodes silence_;
   StoreListener* listener_ = nullptr;

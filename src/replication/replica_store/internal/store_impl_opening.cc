@@ -74,6 +74,7 @@ std::unique_ptr<kv::StateMachine> Store::Impl::make_state(model::ShardId shard,
                                                           kv::StateMachineOptions options) {
   options.now = [&executor = main_executor_] { return executor.now(); };
   options.tables = environment_.tables;
+  options.self = options_.self;
   options.cache_budget = &budgets_.records;
   options.write_behind_budget = &budgets_.write_behind;
   if (reactor != nullptr && options.watcher != nullptr) {

@@ -131,6 +131,11 @@ bool SnapshotReceiver::may_install(const Incoming& incoming) const {
       context_.find(incoming.shard)->state_machine().bounds() != incoming.bounds) {
     return false;
   }
+  if (incoming.meta.configuration->is_log_only(context_.options().self) &&
+      !incoming.bounds.has_value()) {
+    return !context_.rollback().blocks_snapshot(incoming.shard) && !context_.awaits_child() &&
+           !context_.find(incoming.shard)->state_machine().bounds().has_value();
+  }
   return !incoming.bounds.has_value() || (!context_.rollback().blocks_snapshot(incoming.shard) &&
                                           may_replace(context_, incoming.shard, *incoming.bounds) &&
                                           std::ranges::none_of(incoming_, is_in_the_way));
@@ -273,9 +278,13 @@ void SnapshotReceiver::on_replaced(model::ShardId shard) {
     return;
   }
   const model::LogIndex index = incoming.meta.index;
+  // A log-only replica had no keys, so the ingest has changed no other replica.
+  const bool is_alone = context_.find(shard)->is_log_only() && incoming.work->merged.empty();
   complete(incoming);
   context_.on_replaced(shard, index);
-  context_.checkpoints().reload();
+  if (!is_alone || !context_.find(shard)->reload_state()) {
+    context_.checkpoints().reload();
+  }
 }
 
 void SnapshotReceiver::begin(model::NodeId from, model::ShardId shard, const SnapshotChunk& chunk) {
@@ -298,6 +307,12 @@ void SnapshotReceiver::begin(model::NodeId from, model::ShardId shard, const Sna
       return;
     }
     bounds = *decoded;
+  }
+  // Such a snapshot would leave this replica's keys in the engine, without an owner.
+  if (!bounds.has_value() && context_.find(shard)->state_machine().bounds().has_value()) {
+    refusal.error = static_cast<std::uint16_t>(base::ErrorCode::snapshot_required);
+    reply(from, shard, refusal);
+    return;
   }
   const auto found = incoming_.find(shard);
   if (found != incoming_.end()) {
@@ -376,7 +391,7 @@ void SnapshotReceiver::end(Incoming& incoming, const SnapshotChunk& chunk) {
 // Usually a checkpoint is all that is missing, and that is cheaper than another transfer.
 void SnapshotReceiver::on_sealed(model::ShardId shard, std::uint64_t transfer) {
   const Incoming* incoming = find(shard, transfer);
-  if (incoming == nullptr || !incoming->bounds.has_value() ||
+  if (incoming == nullptr || shard == model::kMetaShard ||
       !context_.rollback().blocks_snapshot(shard)) {
     on_staged(shard, transfer);
     return;

@@ -5,6 +5,7 @@
 #include "codec/log/configuration.h"
 #include "model/replication_descriptor.h"
 #include "replication/replica_store/recovery/rollback.h"
+#include "replication/replica_store/snapshot/snapshot_bounds.h"
 
 #include <algorithm>
 #include <array>
@@ -26,6 +27,21 @@ bool has_member(const model::Configuration& configuration, model::NodeId node) {
       [node](const std::vector<model::Member>* members) {
         return std::ranges::find(*members, node, &model::Member::id) != members->end();
       });
+}
+
+// The log of a primary-backup shard contains no configurations.
+const model::Configuration* members_of(model::ShardId shard, replica::Replica& replica) {
+  return model::descriptor_of(shard).has_external_configuration
+             ? &replica.protocol().configuration()
+             : replica.state_machine().configuration().get();
+}
+
+// Where log-only replicas are the majority, they must be able to rebuild the state. A log that
+// starts after the stored checkpoint is no use for that, so they get the keys for the time being.
+bool omits_keys(const kv::StateMachine& state, model::NodeId to) {
+  const std::shared_ptr<const model::Configuration> members = state.configuration();
+  return members != nullptr && members->is_log_only(to) &&
+         (state.is_log_only() || !members->has_log_only_majority());
 }
 
 // The receiver sends nothing while it syncs, verifies and installs whole tables.
@@ -161,6 +177,15 @@ void SnapshotSender::on_reply(model::NodeId from, const SnapshotReply& reply) {
     pump(transfer);
     return;
   }
+  if (reply.kind == ReplyKind::failed && !transfer.bounds.has_value() &&
+      reply.error == std::to_underlying(base::ErrorCode::snapshot_required)) {
+    // The protocol learns only the result of the second transfer.
+    wanted_.push_front({.shard = transfer.shard,
+                        .request = {from, transfer.meta.index},
+                        .term = transfer.leader_term,
+                        .repairs = std::exchange(transfer.repairs, true),
+                        .needs_keys = true});
+  }
   finish(transfer.id, reply.kind == ReplyKind::installed);
 }
 
@@ -206,6 +231,24 @@ void SnapshotSender::start_next() {
   }
 }
 
+bool SnapshotSender::can_export(const Wanted& wanted, replica::Replica& replica) const {
+  const kv::StateMachine& state = replica.state_machine();
+  const model::NodeId to = wanted.request.to;
+  // The receiver tells a log-only state from an empty one by its cluster version.
+  const bool has_content = omits_keys(state, to) && !wanted.needs_keys
+                               ? state.cluster_version() >= model::kClusterVersionLogReplicas
+                               : !state.is_log_only();
+  // The requester may not lead yet, because a replication engine can catch up its followers before
+  // it serves. The storage engine must hold the announced state; after a reopening it may not,
+  // whatever the replica remembers.
+  return has_content && replica.protocol().status().term == wanted.term &&
+         replica.write_out() == state.applied() && !context_.is_diverged(wanted.shard) &&
+         state.applied() >= wanted.request.at_least && state.configuration() != nullptr &&
+         !is_absorbed(state) &&
+         (!state.bounds().has_value() || has_member(*members_of(wanted.shard, replica), to)) &&
+         engine_holds(context_, wanted.shard, state).value_or(false);
+}
+
 void SnapshotSender::start(const Wanted& wanted) {
   replica::Replica* replica = context_.find(wanted.shard);
   if (replica == nullptr) {
@@ -213,20 +256,7 @@ void SnapshotSender::start(const Wanted& wanted) {
   }
   kv::StateMachine& state = replica->state_machine();
   const model::Term term = replica->protocol().status().term;
-  // The log of a primary-backup shard contains no configurations.
-  const model::Configuration* const members =
-      model::descriptor_of(wanted.shard).has_external_configuration
-          ? &replica->protocol().configuration()
-          : state.configuration().get();
-  // The requester may not lead yet, because a replication engine can catch up its followers before
-  // it serves. The storage engine must hold the announced state; after a reopening it may not,
-  // whatever the replica remembers.
-  if (term != wanted.term || replica->write_out() != state.applied() ||
-      context_.is_diverged(wanted.shard) || state.applied() < wanted.request.at_least ||
-      state.configuration() == nullptr ||
-      (state.freeze().has_value() && state.freeze()->absorbed) ||  // merged away
-      (state.bounds().has_value() && !has_member(*members, wanted.request.to)) ||
-      !engine_holds(context_, wanted.shard, state).value_or(false)) {
+  if (!can_export(wanted, *replica)) {
     if (!wanted.repairs) {
       replica->snapshot_sent(wanted.request.to, wanted.request.at_least, false);
     }
@@ -240,10 +270,11 @@ void SnapshotSender::start(const Wanted& wanted) {
   transfer->repairs = wanted.repairs;
   // All of this is captured between two applies, so it is consistent.
   transfer->meta = {state.applied(), state.applied_term(), state.configuration()};
-  transfer->bounds = state.bounds();
-  const std::vector<model::Member>& learners = members->learners;
+  const bool has_keys = wanted.needs_keys || !omits_keys(state, transfer->to);
+  transfer->bounds = has_keys ? state.bounds() : std::nullopt;
+  const std::vector<model::Member>& learners = members_of(wanted.shard, *replica)->learners;
   transfer->is_rate_limited =
-      state.bounds().has_value() && context_.options().snapshot_bytes_per_second != 0 &&
+      transfer->bounds.has_value() && context_.options().snapshot_bytes_per_second != 0 &&
       std::ranges::find(learners, transfer->to, &model::Member::id) != learners.end();
   transfer->leader_term = term;
   transfer->progress = environment.executor.now();
@@ -251,7 +282,7 @@ void SnapshotSender::start(const Wanted& wanted) {
       Work{environment.engine,
            environment.files,
            environment.engine.snapshot(),
-           state.ranges(),
+           has_keys ? state.ranges() : kv::log_only_ranges(wanted.shard),
            context_.options().snapshot_folder + "/out-" + std::to_string(transfer->id),
            {},
            nullptr,

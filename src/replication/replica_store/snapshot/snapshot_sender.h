@@ -52,12 +52,14 @@ class SnapshotSender {
   struct Wanted {
     model::ShardId shard;
     protocol::SendSnapshot request;
-    model::Term term;      // of the request
-    bool repairs = false;  // requested by the peer; the protocol is not involved
+    model::Term term;         // of the request
+    bool repairs = false;     // requested by the peer; the protocol is not involved
+    bool needs_keys = false;  // the peer has refused a snapshot without keys
   };
 
   void want(const Wanted& wanted);
   void start_next();
+  [[nodiscard]] bool can_export(const Wanted& wanted, replica::Replica& replica) const;
   void start(const Wanted& wanted);
   void begin_export(Transfer& transfer);
   void on_exported(std::uint64_t id);

@@ -82,6 +82,9 @@ FollowerReads follower_reads_of(const ShardMap& map, model::ReadRouting routing,
   const model::Directory& directory = map.directory();
   const std::string zone = model::zone_in(model::labels_of(directory, self));
   for (const auto& [node, incarnation] : shard.replica_nodes) {
+    if (std::ranges::binary_search(shard.log_only_nodes, node)) {
+      continue;
+    }
     if (reads.are_near && node == self) {
       return {};
     }

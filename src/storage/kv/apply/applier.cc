@@ -26,7 +26,7 @@ constexpr std::size_t kArenaKept = std::size_t{4} << 20;
 }  // namespace
 
 base::Status Applier::apply(std::span<const port::LogEntry> entries, ApplyListener& listener) {
-  if (state_.shared != nullptr) [[unlikely]] {
+  if (state_.shared != nullptr && !state_.meta.is_log_only()) [[unlikely]] {
     return apply_shared(entries, listener);
   }
   OSTRAKA_TRY(state_.buffer.check_epoch());
@@ -140,6 +140,12 @@ base::Status Applier::apply_configuration(const port::LogEntry& entry) {
 base::Status Applier::apply_data(const port::LogEntry& entry, ApplyListener& listener) {
   codec::EntryReader reader(entry.payload.view());
   const base::Result<codec::EntryHeader> decoded = reader.header();
+  if (state_.meta.is_log_only()) [[unlikely]] {
+    base::WallTime& log_time = state_.meta.applied.log_time;
+    log_time = decoded.has_value() ? std::max(log_time, decoded->log_time) : log_time;
+    note_applied(entry);
+    return {};
+  }
   const bool skips = planted(base::PlantedBug::kv_skip_unknown_entries) ||
                      planted(base::PlantedBug::sim_next_version);
   if (skips && !decoded.has_value() && decoded.error().code == base::ErrorCode::format_unknown) {
@@ -237,6 +243,12 @@ base::Status Applier::define_shard(codec::EntryReader& reader) {
   if (!state_.options.learns_bounds || !model::is_partitioned(bounds.keyspace) ||
       (!bounds.upper.empty() && bounds.lower >= bounds.upper)) {
     return base::fail(base::ErrorCode::malformed, "log entry: bounds that the shard cannot have");
+  }
+  if (const auto& members = state_.meta.applied.configuration;
+      members != nullptr && members->is_log_only(state_.options.self) &&
+      !state_.meta.extent.bounds().has_value()) {
+    state_.meta.applied.cluster_version = model::kClusterVersionLogReplicas;
+    return {};
   }
   // Only the first definition counts: other bounds would expose another shard's keys or hide ours.
   if (!state_.meta.extent.bounds().has_value()) {

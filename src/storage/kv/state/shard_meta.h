@@ -34,6 +34,12 @@ class ShardMeta {
   // Only a shard with bounds has these two records.
   [[nodiscard]] base::Status load_merge();
   [[nodiscard]] base::Status load_unindexed();
+  // A full replica learns its bounds before any entry raises its cluster version.
+  [[nodiscard]] bool is_log_only() const {
+    return !extent.bounds().has_value() && options_.learns_bounds &&
+           applied.cluster_version >= model::kClusterVersionLogReplicas;
+  }
+
   // format_unknown when this program is too old for a cluster at this version.
   [[nodiscard]] base::Status check_version_known(std::uint64_t version) const;
 
