@@ -112,6 +112,7 @@ ostraka_module(
     tests/redis/ranges_test.cc
     tests/redis/caches_test.cc
     tests/redis/idempotency_test.cc
+    tests/regions/log_replicas_test.cc
     tests/regions/round_trips_test.cc
     tests/regions/timeouts_test.cc
     tests/regions/zones_test.cc

@@ -1,0 +1,190 @@
+// Tests log-only replicas in a third zone, beside the full replicas of two data centres.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <string>
+
+#include "node/tests/fixtures/regions_world_test.h"
+
+namespace ostraka::node {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+constexpr const char* kGapWarning = "a further site failure would stop it";
+
+class LogZones : public RegionsTest {
+ protected:
+  // The zones of the voters, in upper case for those without data.
+  std::string layout_of(model::ShardId shard) {
+    std::string layout;
+    if (const replica::Replica* const leading = leader_of(shard).second) {
+      for (const model::Member& voter : leading->protocol().configuration().voters) {
+        const std::size_t i = voter.id.value() - 1;
+        const replica::Replica* const own = runs(i) ? store_of(i).find(shard) : nullptr;
+        const char zone = own != nullptr && own->is_log_only() ? upper(zones_[i]) : zones_[i];
+        layout += own == nullptr || own->is_log_only() != voter.is_log_only ? '?' : zone;
+      }
+    }
+    std::ranges::sort(layout);
+    return layout;
+  }
+
+  [[nodiscard]] bool settles_as(const std::string& layout, std::size_t shards = 1) {
+    return run_until(
+        [&] {
+          return directory().shards.size() == shards &&
+                 std::ranges::all_of(directory().shards, [&](const model::ShardRecord& shard) {
+                   return layout_of(shard.id) == layout;
+                 });
+        },
+        Duration::seconds(90));
+  }
+
+  void begin_two_sites() {
+    begin("abw", 10);
+    use_keyspace(R"("shards":1,"zone_replicas":{"a":1,"b":1},"log_replicas":{"w":1},)"
+                 R"("prefer_leader":"zone=a")");
+    ASSERT_TRUE(settles_as("Wab"));
+    ASSERT_TRUE(run_until([this] { return all_are_led_from('a'); }));
+  }
+
+  void restart(std::size_t index, Options options) {
+    machines_[index]->crash();
+    start(index, std::move(options));
+  }
+
+  // The witness keeps no more log than it must, and has room for `bytes` of it.
+  void shrink_witness_log(std::uint64_t bytes) {
+    Options options = options_of(2);
+    options.store.log_keep_entries = 0;
+    options.store.log_history_bytes = 0;
+    options.store.log_keep_bytes = bytes;
+    options.store.checkpoint_age = Duration::seconds(1);
+    restart(2, std::move(options));
+    wait(Duration::seconds(5));
+  }
+
+  void count_to(int first, int last) {
+    ASSERT_TRUE(run_until([this] { return say(0, "SET other 1") == "OK"; }));
+    for (int i = first; i <= last; ++i) {
+      ASSERT_EQ(say(0, "INCR n"), std::to_string(i));
+    }
+    wait(Duration::seconds(5));
+  }
+
+  store::Store& store_of(std::size_t index) { return *machines_[index]->node->store(); }
+  model::ShardId shard() { return directory().shards.front().id; }
+  std::string shard_text() { return std::to_string(shard().value()); }
+  protocol::ProtocolStatus log_on(std::size_t index) {
+    return store_of(index).find(shard())->protocol().status();
+  }
+  std::string show() { return post(first_running(), "keyspace/show", R"({"name":"k"})"); }
+  static char upper(char zone) { return static_cast<char>(zone - 'a' + 'A'); }
+};
+
+TEST_F(LogZones, TheLogOnlyReplicaSuppliesWhatTheSurvivorLacks) {
+  begin_two_sites();
+  shrink_witness_log(1 << 20);
+  count_to(1, 5);
+  EXPECT_EQ(log_on(2).first_index.prev(), log_on(2).last_index) << "both sites have everything";
+  machines_[1]->crash();
+  count_to(6, 50);
+  EXPECT_THAT(show(), Not(HasSubstr(kGapWarning)));
+  machines_[0]->crash();
+  start(1, options_of(1));
+  const base::Instant lost = scheduler_.now();
+  ASSERT_TRUE(run_until([this] { return all_are_led_from('b'); }));
+  EXPECT_LT(scheduler_.now() - lost, Duration::seconds(5));
+  const std::size_t client = connect(2);
+  ASSERT_TRUE(run_until([&] { return say(client, "SELECT 17") == "OK"; }));
+  EXPECT_EQ(say(client, "INCR n"), "51");
+  ASSERT_EQ(say(client, "READONLY"), "OK");
+  EXPECT_EQ(say(client, "GET n"), "51") << "the witness forwards even stale reads";
+}
+
+TEST_F(LogZones, AFullLogKeepsItsVoteAndCausesAWarning) {
+  begin_two_sites();
+  shrink_witness_log(100);
+  machines_[1]->crash();
+  count_to(1, 50);
+  EXPECT_EQ(log_on(2).first_index.prev(), log_on(2).last_index);
+  EXPECT_THAT(show(), HasSubstr(kGapWarning));
+
+  machines_[0]->crash();
+  start(1, options_of(1));
+  EXPECT_FALSE(run_until([this] { return all_are_led_from('b'); }, Duration::seconds(20)));
+  start(0, options_of(0));
+  ASSERT_TRUE(settles_as("Wab"));
+  const std::size_t client = connect(1);
+  ASSERT_TRUE(run_until([&] { return say(client, "SELECT 17") == "OK"; }));
+  EXPECT_TRUE(run_until([&] { return say(client, "GET n") == "50"; }));
+  EXPECT_TRUE(run_until([this] { return !show().contains(kGapWarning); }));
+}
+
+TEST_F(LogZones, TheyTakePartInSplitMergeMoveDrainAndChecks) {
+  begin("abwabw", 2);
+  use_keyspace(R"("partition":"range","zone_replicas":{"a":2,"b":2},"log_replicas":{"w":1})");
+  ASSERT_EQ(say(0, "MSET a 1 z 2"), "OK");
+  ASSERT_TRUE(settles_as("Waabb"));
+  order("shard/split", R"({"shard":)" + shard_text() + R"(,"at":"m"})");
+  ASSERT_TRUE(settles_as("Waabb", 2));
+  order("shard/merge", R"({"shard":)" + shard_text() + "}");
+  ASSERT_TRUE(settles_as("Waabb"));
+
+  const std::size_t from = store_of(2).find(shard()) != nullptr ? 2 : 5;
+  const std::size_t to = 7 - from;
+  const auto move_to = [&](std::size_t target) {
+    return R"({"shard":)" + shard_text() + R"(,"from":")" + machines_[from]->name + R"(","to":")" +
+           machines_[target]->name + "\"}";
+  };
+  order("shard/move", move_to(to));
+  ASSERT_TRUE(run_until([&] { return pieces(from).empty(); }, Duration::seconds(90)));
+  ASSERT_TRUE(settles_as("Waabb"));
+  order("node/change", R"({"draining":true,"name":")" + machines_[to]->name + "\"}");
+  ASSERT_TRUE(run_until([&] { return pieces(to).empty(); }, Duration::seconds(90)));
+  ASSERT_TRUE(settles_as("Waabb"));
+
+  const std::string first = post(0, "shard/verify", R"({"shard":)" + shard_text() + "}");
+  wait(Duration::seconds(3));
+  EXPECT_THAT(post(0, "shard/verify", first.substr(first.find('{'))), HasSubstr(R"("consistent")"));
+  EXPECT_EQ(say(from, "MGET a z"), "1 2");
+}
+
+TEST_F(LogZones, AKeyspaceGainsAndLosesThemOnline) {
+  begin("abcw", 2);
+  use_keyspace(R"("shards":2)");
+  ASSERT_TRUE(settles_as("abc", 2));
+  order("keyspace/alter", R"({"name":"k","replicas":2,"log_replicas":{"c":1}})");
+  ASSERT_TRUE(settles_as("Cab", 2));
+  order("keyspace/alter", R"({"name":"k","log_replicas":{"w":1},"zone_replicas":{"a":1,"c":1}})");
+  ASSERT_TRUE(settles_as("Wac", 2));
+  order("keyspace/alter", R"({"name":"k","log_replicas":{},"zone_replicas":{},"replicas":3})");
+  ASSERT_TRUE(settles_as("abc", 2));
+  EXPECT_TRUE(run_until([this] { return pieces(3).empty(); }));
+  EXPECT_EQ(say(2, "GET k"), "1");
+}
+
+TEST_F(LogZones, ImpossibleSettingsAreRefusedByName) {
+  begin("abw", 2);
+  const auto create = [this](const std::string& fields) {
+    return post(0, "keyspace/create", R"({"name":"k","database":17,)" + fields + "}");
+  };
+  EXPECT_THAT(create(R"("log_replicas":{"w":1})"), HasSubstr("3 or 5 together, not 4"));
+  EXPECT_THAT(create(R"("replicas":1,"log_replicas":2)"), HasSubstr("needs shared storage"));
+  EXPECT_THAT(create(R"("replicas":1,"log_replicas":{"w":2})"), HasSubstr("must be fewer"));
+  EXPECT_THAT(create(R"("zone_replicas":{"a":1,"w":1},"log_replicas":{"w":1})"),
+              HasSubstr("no other replicas"));
+  EXPECT_THAT(create(R"("replicas":2,"log_replicas":{"w":1},"engine":"zab")"),
+              HasSubstr("need the engine raft"));
+  EXPECT_THAT(create(R"("replication":"chain","replicas":2,"log_replicas":{"w":1})"),
+              HasSubstr("'log_replicas'"));
+  use_keyspace(R"("replicas":2,"log_replicas":{"w":1})");
+  EXPECT_THAT(post(0, "keyspace/alter", R"({"name":"k","log_replicas":0})"),
+              HasSubstr("must be 1, 3 or 5"));
+}
+
+}  // namespace
+}  // namespace ostraka::node
