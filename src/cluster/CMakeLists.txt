@@ -78,11 +78,18 @@ ostraka_module(
     reports/shard_reports.cc
     rpc/admin_frame.cc
     rpc/admin_service.cc
+    shared_storage/checkpoint.cc
+    shared_storage/checkpoint_cover.cc
+    shared_storage/checkpoint_draft.cc
+    shared_storage/checkpoint_objects.cc
+    shared_storage/checkpoint_writer.cc
+    shared_storage/shared_replica.cc
     shared_storage/shared_storage_service.cc
     shared_storage/store_checks.cc
     shared_storage/store_definition.cc
     shared_storage/store_history.cc
     shared_storage/store_monitor.cc
+    shared_storage/store_owner.cc
     shared_storage/table_collector.cc
     shared_storage/table_objects.cc
     shared_storage/table_requests.cc
@@ -171,12 +178,19 @@ ostraka_module(
     reports/shard_reports.h
     rpc/admin_frame.h
     rpc/admin_service.h
+    shared_storage/checkpoint.h
+    shared_storage/checkpoint_cover.h
+    shared_storage/checkpoint_draft.h
+    shared_storage/checkpoint_objects.h
+    shared_storage/checkpoint_writer.h
     shared_storage/parts.h
+    shared_storage/shared_replica.h
     shared_storage/shared_storage_service.h
     shared_storage/store_checks.h
     shared_storage/store_definition.h
     shared_storage/store_history.h
     shared_storage/store_monitor.h
+    shared_storage/store_owner.h
     shared_storage/table_collector.h
     shared_storage/table_objects.h
     shared_storage/table_requests.h
@@ -211,6 +225,7 @@ ostraka_module(
     reports/load_samples_test.cc
     reports/shard_report_test.cc
     rpc/shutdown_signal_test.cc
+    shared_storage/checkpoint_test.cc
   DEPS base codec storage/kv routing/leaderless model replication/peer cluster/placement port
        protocol/core protocol/engines replication/replica routing/router replication/replica_store
        routing/txn storage/tables platform/object_store

@@ -98,6 +98,9 @@ class StatusCommand final : public Command {
     if (status.contains("last_backup")) {
       fmt::print("last backup: {}\n", last_backup_text(status["last_backup"]));
     }
+    if (const Json age = status.value("checkpoint_age_ms", Json()); age.is_number_unsigned()) {
+      fmt::print("oldest checkpoint: {} s behind\n", age.get<std::uint64_t>() / 1000);
+    }
     if (status.contains("standby")) {
       fmt::print("{}", standby_line(standby_of(status)));
     }

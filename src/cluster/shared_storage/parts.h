@@ -20,6 +20,11 @@ namespace ostraka::cluster {
 
 class AdminService;
 
+// Executor lanes, after those of storage/tables/options.h.
+inline constexpr unsigned kFirstCheckpointLane = tables::kFirstStoreLane + tables::kStoreLanes;
+inline constexpr unsigned kCheckpointLanes = 4;
+inline constexpr unsigned kStoreRecoveryLane = kFirstCheckpointLane + kCheckpointLanes;
+
 struct SharedStorageParts {
   port::Executor& executor;
   store::Store& store;
@@ -35,6 +40,11 @@ struct SharedStorageParts {
 
   [[nodiscard]] bool may_record_state() const {
     return store.find(model::kMetaShard)->cluster_version() >= model::kClusterVersionStoreChanges;
+  }
+
+  [[nodiscard]] bool may_write_checkpoints() const {
+    return store.find(model::kMetaShard)->cluster_version() >=
+           model::kClusterVersionStoreCheckpoints;
   }
 
   // A task that runs `job` with the table cache on a pool thread. The job must own what it uses.

@@ -46,6 +46,7 @@ void SharedStorageService::stop() {
   collector_.stop();
   history_.stop();
   uploader_.stop();
+  checkpoints_.stop();
   monitor_.stop();
   parts_.tables->abort();
 }
@@ -77,6 +78,15 @@ void SharedStorageService::update_routes(const model::Directory& directory) {
 std::string SharedStorageService::warning() const {
   std::string text = access_problem();
   for (const auto& [name, store] : parts_.router.map().directory().stores.by_name) {
+    if (collector_.is_superseded(store)) {
+      text += fmt::format(
+          "{0}deletes nothing in the store '{1}', because another cluster has attached its folder. "
+          "Stop this cluster; or, if the other is gone or has copied its tables, run 'ostraka "
+          "store "
+          "alter {1} --take-over'",
+          text.empty() ? "" : "; it also ", name);
+      break;
+    }
     if (history_.has_diverged(store)) {
       text += fmt::format(
           "{0}deletes no tables in the store '{1}', which shows two histories: a copy of the "
@@ -130,6 +140,12 @@ void SharedStorageService::append_metrics(base::MetricsText& out) const {
               uploader_.flushes());
   out.counter({"ostraka_table_compactions_total", "Compaction steps that this node has committed."},
               uploader_.compactions());
+  out.counter({"ostraka_store_checkpoints_total", "Checkpoints that this node has uploaded."},
+              checkpoints_.uploads());
+  out.gauge(
+      {"ostraka_store_checkpoint_age_seconds",
+       "Age of the oldest change that no checkpoint has, in the shards that this node leads."},
+      static_cast<double>(checkpoint_age().value_or(base::Duration()).as_milliseconds()) / 1000);
   out.counter({"ostraka_tables_deleted_total", "Unused tables that this node has deleted."},
               collector_.deleted_tables());
   out.counter({"ostraka_table_collections_skipped_total",

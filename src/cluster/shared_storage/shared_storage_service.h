@@ -38,6 +38,9 @@ class SharedStorageService {
 
   // What an operator must know about this node's stores; empty if all is well.
   [[nodiscard]] std::string warning() const;
+  [[nodiscard]] std::optional<base::Duration> checkpoint_age() const {
+    return checkpoints_.oldest_change_age();
+  }
   void append_metrics(base::MetricsText& out) const;
 
  private:
@@ -48,7 +51,8 @@ class SharedStorageService {
 
   SharedStorageParts parts_;
   StoreMonitor monitor_{parts_};
-  TableUploader uploader_{parts_, monitor_};
+  CheckpointWriter checkpoints_{parts_, monitor_};
+  TableUploader uploader_{parts_, monitor_, checkpoints_};
   StoreHistory history_{parts_};
   TableCollector collector_{parts_, history_};
   StoreChecks checks_{parts_};

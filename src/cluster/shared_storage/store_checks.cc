@@ -3,6 +3,7 @@
 #include "cluster/shared_storage/store_definition.h"
 #include "cluster/shared_storage/store_history.h"
 #include "cluster/shared_storage/store_monitor.h"
+#include "cluster/shared_storage/store_owner.h"
 #include "codec/command/result_value.h"
 #include "codec/types/collection.h"
 #include "model/replication_descriptor.h"
@@ -104,7 +105,11 @@ port::Task<base::Result<StoreFindings>> StoreChecks::examine(StoreCheck check) {
   const auto mark = [store, token, check](tables::TableCache& cache) -> base::Status {
     OSTRAKA_TRY(cache.store(store.url).remove(token));
     OSTRAKA_TRY(write_marker(cache, store));
-    return check.takes_over ? forget_histories(cache, store) : base::Status();
+    if (!check.takes_over) {
+      return {};
+    }
+    OSTRAKA_TRY(remove_owner(cache, store));
+    return forget_histories(cache, store);
   };
   OSTRAKA_CO_TRY(co_await parts_.run_blocking(tables::kAddStoreLane, mark));
   const TableRequest read{.kind = TableRequest::Kind::read_marker,

@@ -24,7 +24,7 @@ struct StoreCheck {
   std::string name;
   tables::Location location;            // an empty folder is replaced by a new one
   std::string folder_with_tables = {};  // at the same URL; empty: missing tables are accepted
-  bool takes_over = false;              // forgets the other histories in the folder
+  bool takes_over = false;              // forgets the folder's other histories and its owner
   friend bool operator==(const StoreCheck&, const StoreCheck&) = default;
 };
 

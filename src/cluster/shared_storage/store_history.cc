@@ -92,7 +92,8 @@ void StoreHistory::tick(const model::Directory& directory) {
   for (const auto& [name, store] : directory.stores.by_name) {
     const model::ObjectStoreRecord own = store_of_fork(store, *parts_.fork);
     // The URL of the cluster's own chunk store still has the addresses of the original.
-    if (own == store || own_chunk_database(directory, store).has_value()) {
+    if (own == store || codec::state_of(store).is_read_only ||
+        own_chunk_database(directory, store).has_value()) {
       continue;
     }
     // After an error, a later tick tries again.

@@ -66,6 +66,11 @@ void StoreMonitor::follow(const std::string& name, const model::ObjectStoreRecor
   }
   checked.record = store;
   checked.ban.reset();
+  checked.is_read_only = state.is_read_only;
+  checked.has_sources = !state.sources.empty();
+  if (state.is_read_only) {
+    return;
+  }
   if (state.fork != parts_.fork) {
     checked.ban.emplace(base::ErrorCode::store_unavailable,
                         own_chunk_database(parts_.router.map().directory(), store).has_value()
@@ -127,7 +132,7 @@ port::Task<> StoreMonitor::probe_earlier_urls(std::string folder, Sources source
 
 port::Task<> StoreMonitor::probe(std::string name, model::ObjectStoreRecord store) {
   is_checking_ = true;
-  const bool may_write = !by_folder_[store.folder].ban.has_value();
+  const bool may_write = !by_folder_[store.folder].ban.has_value() && !is_read_only(store);
   base::Status marker = co_await parts_.run_blocking(
       tables::kProbeLane, [store, may_write](tables::TableCache& tables) {
         return probe_store(tables, store, may_write);
@@ -147,6 +152,16 @@ bool StoreMonitor::has_read_marker(const model::ObjectStoreRecord& store) const 
   const auto checked = by_folder_.find(store.folder);
   return checked != by_folder_.end() && checked->second.marker == base::Status() &&
          checked->second.record.url == store.url && !checked->second.ban.has_value();
+}
+
+bool StoreMonitor::is_read_only(const model::ObjectStoreRecord& store) const {
+  const auto checked = by_folder_.find(store.folder);
+  return checked != by_folder_.end() && checked->second.is_read_only;
+}
+
+bool StoreMonitor::has_sources(const model::ObjectStoreRecord& store) const {
+  const auto checked = by_folder_.find(store.folder);
+  return checked != by_folder_.end() && checked->second.has_sources;
 }
 
 std::optional<base::Error> StoreMonitor::error_of(const model::ObjectStoreRecord& store) const {

@@ -38,6 +38,8 @@ class StoreMonitor {
   void tick(const model::StoresRecord& stores);
   void stop() { tasks_.cancel(); }
   [[nodiscard]] bool has_read_marker(const model::ObjectStoreRecord& store) const;
+  [[nodiscard]] bool is_read_only(const model::ObjectStoreRecord& store) const;
+  [[nodiscard]] bool has_sources(const model::ObjectStoreRecord& store) const;
   // Why this node cannot use the store now; none if it can, or has not tried yet.
   [[nodiscard]] std::optional<base::Error> error_of(const model::ObjectStoreRecord& store) const;
 
@@ -49,6 +51,8 @@ class StoreMonitor {
     base::Instant earlier_urls_again_at;
     std::optional<base::Error> ban = {};  // why this node must not write
     model::ObjectStoreRecord record = {};
+    bool is_read_only = false;
+    bool has_sources = false;
   };
 
   void follow(const std::string& name, const model::ObjectStoreRecord& store);

@@ -1,8 +1,10 @@
 #include "cluster/shared_storage/table_collector.h"
 
 #include "base/assert.h"
+#include "base/planted_bug.h"
 #include "cluster/shared_storage/store_definition.h"
 #include "cluster/shared_storage/store_monitor.h"
+#include "cluster/shared_storage/store_owner.h"
 #include "cluster/shared_storage/table_requests.h"
 #include "codec/cluster/store_state.h"
 #include "port/task/wait.h"
@@ -46,7 +48,8 @@ std::vector<model::ShardRecord> shard_records_of(const model::Directory& directo
 bool is_settled(const model::Directory& directory, const std::vector<model::ShardRecord>& shards) {
   return !shards.empty() && directory.recoveries.empty() &&
          std::ranges::none_of(shards, [](const model::ShardRecord& shard) {
-           return shard.expected || shard.merged || shard.replica_nodes.empty();
+           return shard.expected || shard.merged || shard.replica_nodes.empty() ||
+                  !shard.checkpoint.empty();
          });
 }
 
@@ -64,6 +67,12 @@ std::unexpected<base::Error> skip_keyspace(std::string reason) {
   return base::fail(base::ErrorCode::busy, std::move(reason));
 }
 
+// A log-only replica has no manifest, so it need not answer.
+bool must_answer(const model::ShardRecord& shard, model::NodeId node) {
+  return std::ranges::count(shard.replica_nodes, node, &model::ReplicaNode::node) > 0 &&
+         std::ranges::count(shard.log_only_nodes, node) == 0;
+}
+
 }  // namespace
 
 void TableCollector::tick(const model::Directory& directory) {
@@ -78,7 +87,7 @@ void TableCollector::tick(const model::Directory& directory) {
   round_at_ = base::Instant::never();
   std::vector<Target> targets;
   for (const auto& [name, store] : directory.stores.by_name) {
-    if (codec::state_of(store).fork != parts_.fork) {
+    if (codec::state_of(store).fork != parts_.fork || codec::state_of(store).is_read_only) {
       continue;
     }
     for (const model::KeyspaceId keyspace : store.dropped) {
@@ -128,6 +137,7 @@ port::Task<> TableCollector::run_round(std::vector<Target> targets) {
 }
 
 port::Task<base::Status> TableCollector::collect(Target target) {
+  OSTRAKA_CO_TRY(co_await check_owner(target.store));
   const base::Status is_alone = co_await history_.check(target.store);
   if (history_.has_diverged(target.store)) {
     rounds_.erase(target.keyspace);  // this time does not count towards the grace period
@@ -138,15 +148,36 @@ port::Task<base::Status> TableCollector::collect(Target target) {
   OSTRAKA_CO_TRY(co_await claim(target.store));
   // The listing comes first, so every listed table was written by a shard that the directory has or
   // had when it is read.
-  OSTRAKA_CO_ASSIGN(Tables unused, co_await list(target));
+  Findings found;
+  OSTRAKA_CO_ASSIGN(found.unused, co_await list(target));
   const bool has_moved = !codec::state_of(target.store).sources.empty();
-  if (!target.is_dropped && (has_moved || !unused.empty())) {
-    OSTRAKA_CO_ASSIGN(Tables needed, co_await ask_replicas(target, &unused));
-    if (has_moved) {
-      OSTRAKA_CO_TRY(co_await copy_missing(target, std::move(needed)));
-    }
+  if (target.is_dropped) {
+    OSTRAKA_CO_TRY(co_await read_checkpoints(target, &found));
+  } else if (has_moved || !found.unused.empty() || parts_.may_write_checkpoints()) {
+    OSTRAKA_CO_TRY(co_await find_use(target, &found));
   }
-  co_return co_await delete_unused(target, std::move(unused));
+  if (has_moved && !target.is_dropped) {
+    OSTRAKA_CO_TRY(co_await copy_missing(target, &found));
+  }
+  if (!found.unused.empty() || !found.old_checkpoints.empty()) {
+    OSTRAKA_CO_TRY(co_await check_owner(target.store));  // the round may have taken long
+  }
+  OSTRAKA_CO_TRY(co_await delete_checkpoints(target, std::move(found.old_checkpoints)));
+  co_return co_await delete_unused(target, std::move(found.unused));
+}
+
+port::Task<base::Status> TableCollector::check_owner(model::ObjectStoreRecord store) {
+  const auto job = [store](tables::TableCache& cache) { return read_owner(cache, store); };
+  OSTRAKA_CO_ASSIGN(const std::optional<std::string> owner,
+                    co_await parts_.run_blocking(tables::kCollectorLane, job));
+  if (!owner.has_value()) {
+    superseded_.erase(store.folder);
+    co_return {};
+  }
+  if (superseded_.insert(store.folder).second) {
+    rounds_.clear();  // this time does not count towards the grace period
+  }
+  co_return skip_keyspace("another cluster has attached the folder");
 }
 
 // A copy of the cluster that runs at cluster version 5 records no history. The token stops both
@@ -187,9 +218,9 @@ port::Task<base::Result<TableCollector::Tables>> TableCollector::list(Target tar
   co_return listed;
 }
 
-// Returns the tables in use. Removes them from `unused`, with those that a job may still commit.
-port::Task<base::Result<TableCollector::Tables>> TableCollector::ask_replicas(Target target,
-                                                                              Tables* unused) {
+// The checkpoints are read after the replicas have answered. A leader counts a checkpoint's tables
+// as in use until the store has it, so one of the two steps finds them.
+port::Task<base::Status> TableCollector::find_use(Target target, Findings* found) {
   base::Result<ReadDirectory> now = co_await parts_.directory.read();
   if (!now.has_value()) {
     co_return skip_keyspace(now.error().to_string());
@@ -198,52 +229,111 @@ port::Task<base::Result<TableCollector::Tables>> TableCollector::ask_replicas(Ta
   if (!is_settled(now->directory, shards)) {
     co_return skip_keyspace("its shards are changing");
   }
+  OSTRAKA_CO_TRY(co_await ask_replicas(target, shards, found));
 
+  // This round may have advanced the lineage, and new checkpoints have that point.
+  const model::StoresRecord stores = now->directory.stores;
+  for (const auto& [name, store] : stores.by_name) {
+    target.store = location_of(store, target.keyspace) == target.location ? store : target.store;
+  }
+  OSTRAKA_CO_TRY(co_await read_checkpoints(target, found));
+
+  now = co_await parts_.directory.read();
+  const auto is_same_store = [&target](const auto& each) {
+    return each.second.folder == target.store.folder &&
+           codec::state_of(each.second).lineage == codec::state_of(target.store).lineage;
+  };
+  if (!now.has_value() || !is_settled(now->directory, shards) ||
+      shard_records_of(now->directory, target.keyspace) != shards ||
+      std::ranges::none_of(now->directory.stores.by_name, is_same_store)) {
+    co_return skip_keyspace("its shards or its store are changing");
+  }
+  co_return {};
+}
+
+// Tables that a job may still commit are not unused either.
+port::Task<base::Status> TableCollector::ask_replicas(Target target,
+                                                      std::vector<model::ShardRecord> shards,
+                                                      Findings* found) {
   const std::vector<model::NodeId> nodes = nodes_with_replicas(shards);
   OSTRAKA_ASSERT(!nodes.empty(), "a table of a keyspace is unused only if its replicas say so");
   const TableRequest request{.kind = TableRequest::Kind::list_use,
                              .location = target.location,
                              .keyspace = target.keyspace};
   const auto answers = co_await ask_about_tables(*parts_.admin, nodes, request);
-  Tables needed;
+  std::set<model::ShardId> answered;
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     co_await port::yield();  // each answer can list many tables
-    const model::NodeId node = nodes[i];
     const base::Result<std::string>& answer = answers[i];
-    const base::Result<tables::TableUse> use =
+    const base::Result<tables::TableUse> decoded =
         answer.has_value() ? tables::decode_table_use(*answer) : std::unexpected(answer.error());
-    const auto is_current = [&](const model::ShardRecord& shard) {
-      const auto replica = use->replicas.find(shard.id);
-      return std::ranges::count(shard.replica_nodes, node, &model::ReplicaNode::node) == 0 ||
-             (replica != use->replicas.end() && replica->second.epoch == shard.bounds.epoch);
-    };
-    if (!use.has_value() || !std::ranges::all_of(shards, is_current)) {
-      co_return skip_keyspace(
-          fmt::format("node {}: {}", node.value(),
-                      use.has_value() ? "a replica is behind" : use.error().to_string()));
+    const tables::TableUse use = decoded.value_or(tables::TableUse());
+    for (const model::ShardRecord& shard : shards) {
+      const auto replica = use.replicas.find(shard.id);
+      if (replica != use.replicas.end() && replica->second.epoch == shard.bounds.epoch) {
+        answered.insert(shard.id);
+      } else if (must_answer(shard, nodes[i])) {
+        co_return skip_keyspace(
+            fmt::format("node {}: {}", nodes[i].value(),
+                        decoded.has_value() ? "a replica is behind" : decoded.error().to_string()));
+      }
     }
-    tables::remove_needed(*use, *unused);
-    needed.insert(use->tables.begin(), use->tables.end());
+    tables::remove_needed(use, found->unused);
+    found->needed.insert(use.tables.begin(), use.tables.end());
   }
-
-  now = co_await parts_.directory.read();
-  if (!now.has_value() || !is_settled(now->directory, shards) ||
-      shard_records_of(now->directory, target.keyspace) != shards) {
-    co_return skip_keyspace("its shards are changing");
+  if (answered.size() < shards.size()) {
+    co_return skip_keyspace("a shard has no replica with data");
   }
-  co_return needed;
+  co_return {};
 }
 
-port::Task<base::Status> TableCollector::copy_missing(Target target, Tables needed) {
+// A checkpoint counts like a replica that is behind: a log-only replica that loads it replays the
+// later jobs, and reads their tables. A newer checkpoint that lacks a table stays too, because the
+// table may be put back.
+port::Task<base::Status> TableCollector::read_checkpoints(Target target, Findings* found) {
+  const auto job = [target](tables::TableCache& cache) {
+    return checkpoints_of_keyspace(cache, target.store, target.keyspace);
+  };
+  OSTRAKA_CO_ASSIGN(const KeyspaceCheckpoints stored,
+                    co_await parts_.run_blocking(tables::kCollectorLane, job));
+  found->old_checkpoints = stored.own;
+  if (target.is_dropped) {
+    co_return {};
+  }
+  std::vector<CoverPiece> kept = select_cover(stored.found);
+  std::ranges::move(select_cover(stored.found, {}, MissingTables::accepted),
+                    std::back_inserter(kept));
+  for (const CoverPiece& piece : kept) {
+    if (piece.source == nullptr) {
+      found->needs_sources = found->needs_sources || parts_.may_write_checkpoints();
+      continue;
+    }
+    const Checkpoint& checkpoint = piece.source->content;
+    found->old_checkpoints.erase(piece.source->name);
+    found->needs_sources =
+        found->needs_sources ||
+        piece.source->location != checkpoint_location_of(target.store, target.keyspace);
+    found->needed.insert(checkpoint.tables.begin(), checkpoint.tables.end());
+    if (!planted(base::PlantedBug::tables_checkpoint_ignored)) {
+      tables::remove_needed({.replicas = {{checkpoint.shard, {.sequence = checkpoint.sequence}}},
+                             .tables = checkpoint.tables},
+                            found->unused);
+    }
+  }
+  co_return {};
+}
+
+port::Task<base::Status> TableCollector::copy_missing(Target target, const Findings* found) {
   const auto job = [route = route_of(target.store, target.keyspace),
-                    wanted = std::move(needed)](tables::TableCache& cache) {
+                    wanted = found->needed](tables::TableCache& cache) {
     return copy_missing_tables(cache, route, wanted);
   };
   while (true) {
     const base::Result<CopiedTables> result =
         co_await parts_.run_blocking(tables::kCollectorLane, job);
     int& complete = rounds_[target.keyspace].complete;
-    complete = result.has_value() && result->missing == 0 ? complete + 1 : 0;
+    complete =
+        result.has_value() && result->missing == 0 && !found->needs_sources ? complete + 1 : 0;
     OSTRAKA_CO_TRY(result);
     if (result->copied == 0) {
       co_return {};
@@ -251,9 +341,25 @@ port::Task<base::Status> TableCollector::copy_missing(Target target, Tables need
   }
 }
 
+// Like a table, a checkpoint is deleted in the second round, so that a reader can finish.
+port::Task<base::Status> TableCollector::delete_checkpoints(Target target,
+                                                            std::set<CheckpointName> old) {
+  std::set<CheckpointName> twice = std::exchange(rounds_[target.keyspace].old_checkpoints, old);
+  std::erase_if(twice, [&old](const CheckpointName& name) { return !old.contains(name); });
+  if (twice.empty()) {
+    co_return {};
+  }
+  const auto job = [location = checkpoint_location_of(target.store, target.keyspace),
+                    twice](tables::TableCache& cache) {
+    return remove_checkpoints(cache, location, twice);
+  };
+  co_return co_await parts_.run_blocking(tables::kCollectorLane, job);
+}
+
 port::Task<base::Status> TableCollector::delete_unused(Target target, Tables unused) {
   Rounds& rounds = rounds_[target.keyspace];
-  if (target.is_dropped && rounds.unused == Tables() && unused.empty()) {
+  if (target.is_dropped && rounds.unused == Tables() && unused.empty() &&
+      rounds.old_checkpoints.empty()) {
     // After an error, the next round tries again.
     std::ignore = co_await change_store(
         &parts_.directory, target.store,

@@ -1,4 +1,5 @@
-// Deletes the tables that no replica needs. It runs on the leader of the meta shard.
+// Deletes the tables that no replica or checkpoint needs, and superseded checkpoints. It runs on
+// the leader of the meta shard.
 //
 // A round takes one keyspace at a time: it lists the tables, and then asks every node with a
 // replica which it needs. The keyspace is skipped unless all of them answer, with the bounds that
@@ -11,6 +12,7 @@
 
 #include "base/result.h"
 #include "base/time.h"
+#include "cluster/shared_storage/checkpoint_objects.h"
 #include "cluster/shared_storage/parts.h"
 #include "cluster/shared_storage/store_history.h"
 #include "cluster/shared_storage/table_objects.h"
@@ -38,7 +40,14 @@ class TableCollector {
   // The next tick starts a round.
   void hurry() { round_at_ = {}; }
   // Another leader counts the time of unused tables from now on, or a store has moved.
-  void forget() { rounds_.clear(); }
+  void forget() {
+    rounds_.clear();
+    superseded_.clear();
+  }
+  // Another cluster has attached the store's folder, as of the last round.
+  [[nodiscard]] bool is_superseded(const model::ObjectStoreRecord& store) const {
+    return superseded_.contains(store.folder);
+  }
   [[nodiscard]] std::uint64_t deleted_tables() const { return deleted_tables_; }
   [[nodiscard]] std::uint64_t skipped_rounds() const { return skipped_rounds_; }
 
@@ -51,9 +60,18 @@ class TableCollector {
     bool is_dropped = false;
   };
 
+  // What one round finds in a keyspace.
+  struct Findings {
+    Tables unused = {};
+    Tables needed = {};
+    std::set<CheckpointName> old_checkpoints = {};
+    bool needs_sources = false;  // for their checkpoints
+  };
+
   // What the earlier rounds of a keyspace found.
   struct Rounds {
     std::optional<Tables> unused = {};
+    std::set<CheckpointName> old_checkpoints = {};
     base::Instant unused_at = {};
     std::uint64_t listing_hash = 0;
     int complete = 0;  // consecutive rounds in which no table had to be copied
@@ -65,8 +83,13 @@ class TableCollector {
   port::Task<base::Status> collect(Target target);
   port::Task<base::Status> claim(model::ObjectStoreRecord store);
   port::Task<base::Result<Tables>> list(Target target);
-  port::Task<base::Result<Tables>> ask_replicas(Target target, Tables* unused);
-  port::Task<base::Status> copy_missing(Target target, Tables needed);
+  port::Task<base::Status> check_owner(model::ObjectStoreRecord store);
+  port::Task<base::Status> find_use(Target target, Findings* found);
+  port::Task<base::Status> ask_replicas(Target target, std::vector<model::ShardRecord> shards,
+                                        Findings* found);
+  port::Task<base::Status> read_checkpoints(Target target, Findings* found);
+  port::Task<base::Status> copy_missing(Target target, const Findings* found);
+  port::Task<base::Status> delete_checkpoints(Target target, std::set<CheckpointName> old);
   port::Task<base::Status> delete_unused(Target target, Tables unused);
 
   SharedStorageParts& parts_;
@@ -74,6 +97,7 @@ class TableCollector {
   base::Instant round_at_;
   bool is_in_round_ = false;
   std::map<model::KeyspaceId, Rounds> rounds_;
+  std::set<std::string> superseded_;                // folders
   std::string token_;                               // identifies this process in the stores
   std::map<std::string, base::Instant> resume_at_;  // by folder, once it has been claimed
   std::uint64_t deleted_tables_ = 0;

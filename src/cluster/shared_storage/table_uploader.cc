@@ -2,7 +2,6 @@
 
 #include "base/planted_bug.h"
 #include "cluster/shared_storage/store_definition.h"
-#include "model/shard_id_ranges.h"
 
 #include <fmt/format.h>
 
@@ -23,23 +22,6 @@ constexpr base::Duration kFailedJobPause = base::Duration::seconds(2);
 constexpr base::Duration kDamagedJobPause = base::Duration::seconds(60);
 
 }  // namespace
-
-std::optional<TableUploader::SharedReplica> TableUploader::find(model::ShardId shard) const {
-  replica::Replica* const replica =
-      model::has_shared_storage(shard) ? parts_.store.find(shard) : nullptr;
-  if (replica == nullptr || !replica->state_machine().bounds().has_value()) {
-    return std::nullopt;
-  }
-  const kv::StateMachine& state = replica->state_machine();
-  const model::KeyspaceRecord* const keyspace =
-      parts_.router.map().keyspace(state.bounds()->keyspace);
-  const model::ObjectStoreRecord* const store =
-      keyspace == nullptr ? nullptr : store_of(parts_.router.map().directory(), *keyspace);
-  if (store == nullptr) {
-    return std::nullopt;
-  }
-  return SharedReplica{shard, *replica, *state.shared_storage(), *keyspace, *store};
-}
 
 void TableUploader::tick() {
   for (unsigned slot = 0; slot < slots_.size(); ++slot) {
@@ -95,6 +77,7 @@ void TableUploader::poll_replicas() {
     }
   }
   update_use(replicas);
+  checkpoints_.poll(replicas);
   std::map<model::ShardId, LedShard> before = std::exchange(led_, {});
   std::multimap<base::Instant, const SharedReplica*> by_last_job;
   for (const SharedReplica& shared : replicas) {
@@ -193,7 +176,8 @@ std::optional<TableUploader::Work> TableUploader::due_work(const SharedReplica& 
   const bool flushes =
       shared.storage.needs_flush() && now >= led.retry_at[std::to_underlying(Work::flush)] &&
       (bytes >= options.flush_bytes || now - led.unflushed_since >= options.flush_after ||
-       use.unflushed_bytes >= options.backlog_bytes / 2 || use.pace.is_limited());
+       use.unflushed_bytes >= options.backlog_bytes / 2 || use.pace.is_limited() ||
+       checkpoints_.is_urgent(shared));
   const bool compacts =
       now >= led.retry_at[std::to_underlying(Work::compaction)] &&
       (led.rest.has_value() || tables::plan_compaction(manifest, options.runs_max).has_value());
@@ -208,8 +192,9 @@ std::optional<TableUploader::Work> TableUploader::due_work(const SharedReplica& 
 void TableUploader::begin(const SharedReplica& shared) {
   auto* const slot = std::ranges::find_if(slots_, [](const auto& each) { return !each; });
   if (slot == slots_.end() || !monitor_.has_read_marker(shared.store) ||
-      std::ranges::any_of(slots_,
-                          [&](const auto& each) { return each && each->shard == shared.shard; })) {
+      monitor_.is_read_only(shared.store) || std::ranges::any_of(slots_, [&](const auto& each) {
+        return each && each->shard == shared.shard;
+      })) {
     return;
   }
   const std::optional<Work> work = due_work(shared);
@@ -224,6 +209,9 @@ void TableUploader::begin(const SharedReplica& shared) {
                     .work = *work,
                     .location = location_of(shared.store, shared.keyspace.id),
                     .deadline = parts_.executor.now() + kManifestStepLimit};
+    if (*work == Work::flush && parts_.may_write_checkpoints()) {
+      (*slot)->draft = begin_draft(parts_, shared);
+    }
   }
 }
 
@@ -239,7 +227,7 @@ bool TableUploader::advance(unsigned slot) {
     return !begun.has_value() || start_job(slot, *std::move(begun));
   }
   if (shared->storage.manifest().sequence != running.commit.manifest.sequence) {
-    (running.work == Work::flush ? flushes_ : compactions_) += running.is_proposed ? 1 : 0;
+    on_job_closed(running, *shared);
     if (planted(base::PlantedBug::tables_commit_before_upload) && running.is_proposed) {
       parts_.executor.run_blocking(
           tables::kFirstJobLane + slot, [writer = running.writer] { writer->upload_postponed(); },
@@ -252,6 +240,51 @@ bool TableUploader::advance(unsigned slot) {
         shared->replica.propose_manifest_step(kv::encode(running.commit)).has_value();
   }
   return true;
+}
+
+void TableUploader::on_job_closed(Running& running, const SharedReplica& shared) {
+  if (!running.is_proposed) {
+    return;
+  }
+  ++(running.work == Work::flush ? flushes_ : compactions_);
+  // A split or a merge may have closed the job instead of its commit.
+  if (running.draft != nullptr &&
+      shared.storage.manifest().flushed_version == running.commit.manifest.flushed_version) {
+    checkpoints_.add_flushed(std::move(running.draft));
+  }
+}
+
+// The job's snapshot has the state before its first entry. The checkpoint is that state with the
+// new tables, and with the manifest's old position, so that replaying the job's entries changes it
+// as on every replica.
+port::Task<base::Result<tables::JobResult>> TableUploader::flush(unsigned slot,
+                                                                 tables::JobContext context,
+                                                                 tables::JobStart start) {
+  SharedDraft draft = std::exchange(slots_[slot]->draft, nullptr);
+  if (draft != nullptr && draft->checkpoint.bounds.epoch != slots_[slot]->commit.epoch) {
+    draft.reset();
+  }
+  if (draft != nullptr) {
+    const base::Status read =
+        co_await read_draft_rows(&parts_.engine, start.local_rows.get(), draft);
+    if (!read.has_value()) {
+      parts_.log.write(LogLevel::warning,
+                       "a flush gets no checkpoint: " + read.error().to_string());
+      draft.reset();
+    }
+  }
+  const std::shared_ptr<const tables::Manifest> before = start.manifest;
+  OSTRAKA_CO_ASSIGN(tables::JobResult result,
+                    co_await tables::flush(std::move(context), std::move(start)));
+  if (draft != nullptr) {
+    tables::Manifest manifest = result.manifest;
+    manifest.sequence = before->sequence - 1;
+    manifest.flushed_version = before->flushed_version;
+    kv::replace_manifest(draft->checkpoint.rows, draft->checkpoint.shard, manifest);
+    set_manifest(*draft, parts_.tables->track(std::move(manifest)));
+    slots_[slot]->draft = std::move(draft);
+  }
+  co_return result;
 }
 
 bool TableUploader::start_job(unsigned slot, kv::BegunJob begun) {
@@ -269,7 +302,7 @@ bool TableUploader::start_job(unsigned slot, kv::BegunJob begun) {
   const auto on_done = [this, slot](auto result) { on_uploaded(slot, std::move(result)); };
   running.job = std::make_unique<port::TaskGroup>(parts_.executor);
   if (running.work == Work::flush) {
-    running.job->spawn(tables::flush(std::move(context), std::move(begun.start)), on_done);
+    running.job->spawn(flush(slot, std::move(context), std::move(begun.start)), on_done);
     return true;
   }
   const bool continues =

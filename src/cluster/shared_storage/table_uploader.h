@@ -8,7 +8,9 @@
 #pragma once
 
 #include "base/time.h"
+#include "cluster/shared_storage/checkpoint_writer.h"
 #include "cluster/shared_storage/parts.h"
+#include "cluster/shared_storage/shared_replica.h"
 #include "cluster/shared_storage/store_monitor.h"
 #include "cluster/shared_storage/write_pace.h"
 #include "port/task/task.h"
@@ -28,8 +30,9 @@ namespace ostraka::cluster {
 
 class TableUploader {
  public:
-  TableUploader(SharedStorageParts& parts, const StoreMonitor& monitor)
-      : parts_(parts), monitor_(monitor) {}
+  TableUploader(SharedStorageParts& parts, const StoreMonitor& monitor,
+                CheckpointWriter& checkpoints)
+      : parts_(parts), monitor_(monitor), checkpoints_(checkpoints) {}
 
   void tick();
   void abandon_jobs() { slots_ = {}; }
@@ -71,17 +74,13 @@ class TableUploader {
     bool is_uploaded = false;
     bool is_proposed = false;
     std::shared_ptr<tables::RunWriter> writer = {};  // only for tables:commit_before_upload
+    SharedDraft draft = {};                          // of the checkpoint that follows a flush
     std::unique_ptr<port::TaskGroup> job = {};       // null until its first entry is applied
   };
-  struct SharedReplica {
-    model::ShardId shard;
-    replica::Replica& replica;
-    kv::SharedStorage& storage;
-    const model::KeyspaceRecord& keyspace;
-    const model::ObjectStoreRecord& store;
-  };
 
-  [[nodiscard]] std::optional<SharedReplica> find(model::ShardId shard) const;
+  [[nodiscard]] std::optional<SharedReplica> find(model::ShardId shard) const {
+    return find_shared_replica(parts_, shard);
+  }
   void poll_replicas();
   void update_use(const std::vector<SharedReplica>& replicas);
   void help_if_stuck(const SharedReplica& shared);
@@ -94,10 +93,14 @@ class TableUploader {
   // Returns false when the job is over.
   [[nodiscard]] bool advance(unsigned slot);
   [[nodiscard]] bool start_job(unsigned slot, kv::BegunJob begun);
+  port::Task<base::Result<tables::JobResult>> flush(unsigned slot, tables::JobContext context,
+                                                    tables::JobStart start);
+  void on_job_closed(Running& running, const SharedReplica& shared);
   void on_uploaded(unsigned slot, base::Result<tables::JobResult> result);
 
   SharedStorageParts& parts_;
   const StoreMonitor& monitor_;
+  CheckpointWriter& checkpoints_;
   std::map<model::KeyspaceId, KeyspaceUse> keyspaces_;
   std::map<model::ShardId, LedShard> led_;
   std::map<model::ShardId, base::Instant> stuck_since_;

@@ -34,6 +34,10 @@ void store_state_layout(wire::Io& io, StoreState& m) {
   io.u64(m.fork);
   io.list(m.sources, store_source_layout);
   lineage_layout(io, m.lineage);
+  if (io.has_more(m.is_read_only)) {
+    io.u8(m.is_read_only);
+    io.check(m.is_read_only);
+  }
 }
 
 }  // namespace

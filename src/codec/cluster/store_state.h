@@ -37,6 +37,7 @@ struct StoreState {
   // Earlier locations that may have tables which the present one lacks; the newest is first.
   std::vector<Source> sources = {};
   model::Lineage lineage = {};
+  bool is_read_only = false;  // attached for a rehearsal: the cluster changes nothing in it
 };
 
 [[nodiscard]] std::string encode_store_state(const StoreState& state);

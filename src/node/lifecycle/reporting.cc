@@ -79,6 +79,7 @@ admin::NodeFacts Reporting::node_facts() const {
   facts.copy_warning = parts.copies->warning();
   facts.kept = parts.agent->kept();
   facts.store_warning = parts.agent->shared_storage().warning();
+  facts.checkpoint_age = parts.agent->shared_storage().checkpoint_age();
   facts.store = parts.store->status();
   facts.consistency = parts.checks->facts();
   facts.log = parts.log->stats();

@@ -173,7 +173,8 @@ constexpr FlagRow kFlagRows[] = {
      "Writes to a keyspace that this node keeps until its store has them, in MiB; further writes "
      "are refused (default: 1024)"},
     {"store-flush-after", &Flags::store_flush_after,
-     "Time after which a shard uploads even a few writes (default: 30s)"},
+     "Time after which a shard uploads even a few writes, and a checkpoint; a recovery from the "
+     "store alone loses at most about twice this (default: 30s)"},
     {"store-collect-every", &Flags::store_collect_every,
      "Interval of the search for unused tables in the stores (default: 2m)"},
     {"store-key-file", &Flags::store_key_file,

@@ -12,6 +12,8 @@ ostraka_module(
     shared/flushed_rows.cc
     shared/manifest_part.cc
     shared/manifest_step.cc
+    shared/rows_engine.cc
+    shared/checkpoint_rows.cc
     shared/shared_storage.cc
     change_log/change_log.cc
     change_log/change_log_operations.cc
@@ -162,6 +164,7 @@ ostraka_module(
     key_watcher.h
     list_limits.h
     manifest_step.h
+    checkpoint_rows.h
     shared_storage.h
     deferred_log.h
     deleted_replicas.h
@@ -173,6 +176,7 @@ ostraka_module(
   INTERNAL_HEADERS
     shared/flushed_rows.h
     shared/manifest_part.h
+    shared/rows_engine.h
     apply/applier.h
     cache/access_table.h
     cache/cache.h

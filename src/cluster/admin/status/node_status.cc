@@ -342,6 +342,16 @@ Json warnings_about(const Json& nodes) {
   return warnings;
 }
 
+void add_checkpoint_age(Json& status) {
+  Json oldest;
+  for (const Json& node : status["nodes"]) {
+    oldest = std::max(oldest, node.value("checkpoint_age_ms", Json()));
+  }
+  if (oldest.is_number()) {
+    status["checkpoint_age_ms"] = std::move(oldest);
+  }
+}
+
 void add_addresses(const NodeFacts& facts, Json& out) {
   out["redis"] = facts.redis_address;
   out["http"] = facts.http_address;
@@ -427,6 +437,9 @@ std::string local_status_json(const NodeFacts& facts) {
   if (!facts.store_warning.empty()) {
     out["store_warning"] = facts.name + " " + facts.store_warning;
   }
+  if (facts.checkpoint_age.has_value()) {
+    out["checkpoint_age_ms"] = facts.checkpoint_age->as_milliseconds();
+  }
   add_change_stream_status(facts.name, facts.change_streams, out);
   out["version"] = facts.version;
   out["cluster_version"] = facts.cluster_version.value();
@@ -492,6 +505,7 @@ std::string cluster_status_json(const std::string& leader, const std::vector<Nod
   if (!waiting_for.empty()) {
     out["waiting_for"] = waiting_for;
   }
+  add_checkpoint_age(out);
   if (Json warnings = warnings_about(out["nodes"]); !warnings.empty()) {
     out["warnings"] = std::move(warnings);
   }

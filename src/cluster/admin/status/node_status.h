@@ -71,9 +71,10 @@ struct NodeFacts {
     std::uint64_t shards_lacking_backups = 0;
     std::uint64_t lost_writes = 0;  // acknowledged here, since the process started
   } shards;
-  std::map<model::ShardId, std::string> kept;  // as ReplicaManager::kept()
-  std::string copy_warning;                    // about a copied data directory
-  std::string store_warning;                   // as SharedStorageService::warning()
+  std::map<model::ShardId, std::string> kept;    // as ReplicaManager::kept()
+  std::string copy_warning;                      // about a copied data directory
+  std::string store_warning;                     // as SharedStorageService::warning()
+  std::optional<base::Duration> checkpoint_age;  // as SharedStorageService::checkpoint_age()
   std::vector<peer::PeerConnectionStatus> peers;
   std::uint64_t free_disk_bytes = 0;
   cluster::ProcessUsage process;
