@@ -4,6 +4,7 @@ ostraka_module(
   SOURCES
     agent/diverged_replicas.cc
     agent/frozen_shards.cc
+    agent/log_tail.cc
     agent/lost_files.cc
     agent/lost_write_report.cc
     agent/merge_steps.cc
@@ -99,6 +100,7 @@ ostraka_module(
     agent/diverged_replicas.h
     agent/frozen_shards.h
     agent/leaderless_host.h
+    agent/log_tail.h
     agent/lost_files.h
     agent/merge_steps.h
     agent/primary_config_sync.h

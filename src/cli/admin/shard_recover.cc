@@ -60,8 +60,13 @@ bool print_lost(const Json& shard) {
                i == 0 ? "recover from the" : "discard the", cell(replicas[i], "node"),
                cell(replicas[i], "last"), cell(replicas[i], "applied"), time_text(replicas[i]));
   }
-  fmt::print("  Writes that the missing nodes acknowledged without {} will be lost.\n",
-             cell(replicas.front(), "node"));
+  const Json logs = shard.value("log_only", Json::array());
+  for (const Json& log : logs) {
+    fmt::print("  add what continues it in the log on {}: last log index {}; last write {}\n",
+               cell(log, "node"), cell(log, "last"), time_text(log));
+  }
+  fmt::print("  Writes that the missing nodes acknowledged without {} {} be lost.\n",
+             cell(replicas.front(), "node"), logs.empty() ? "will" : "may");
   return true;
 }
 

@@ -1,8 +1,10 @@
 #include "cluster/agent/recovery_responder.h"
 
+#include "cluster/agent/log_tail.h"
 #include "cluster/json_fields.h"
 #include "cluster/json_text.h"
 #include "model/replication_descriptor.h"
+#include "port/task/wait.h"
 #include "protocol/core/membership.h"
 #include "replication/replica_store/recovery/keyspace_shard_salvage.h"
 
@@ -28,8 +30,11 @@ std::vector<std::uint32_t> ids_of(const std::vector<model::Member>& members) {
 }
 
 // Only a voter detects that its leader is gone. Other replicas may name a dead leader forever.
+// A log-only leader may never be able to hand over.
 bool knows_live_leader(const replica::Replica& replica, model::NodeId self) {
   return !replica.leader().is_none() &&
+         !(replica.leads() ? replica.is_log_only()
+                           : replica.protocol().configuration().is_log_only(replica.leader())) &&
          protocol::find_member(replica.protocol().configuration().voters, self) != nullptr;
 }
 
@@ -59,7 +64,15 @@ void RecoveryResponder::answer(const std::string& body, OnReply on_reply) {
     return;
   }
   if (const std::uint64_t successor = number_field_or_zero(json, "successor"); successor != 0) {
-    recover_locally(number_field_or_zero(json, "shard"), successor, std::move(on_reply));
+    tasks_.spawn(recover_locally(model::ShardId(number_field_or_zero(json, "shard")),
+                                 model::ShardId(successor)),
+                 std::move(on_reply));
+    return;
+  }
+  if (const model::ShardId shard(number_field_or_zero(json, "log_of")); !shard.is_none()) {
+    tasks_.spawn(
+        read_log_page(&store_, &log_, shard, model::LogIndex(number_field_or_zero(json, "first"))),
+        std::move(on_reply));
     return;
   }
   struct Answer {
@@ -88,6 +101,10 @@ void RecoveryResponder::answer(const std::string& body, OnReply on_reply) {
               {"led", knows_live_leader(*replica, self_)},
               {"voters", ids_of(members.voters)},
               {"outgoing", ids_of(members.voters_outgoing)}};
+    if (replica->is_log_only()) {
+      copy["log_only"] = true;
+      copy["leads"] = replica->leads();
+    }
     ++answer->waiting;
     store_.examine_replica(model::ShardId(id),
                            [answer, count_down, row = std::move(copy)](
@@ -106,33 +123,35 @@ void RecoveryResponder::answer(const std::string& body, OnReply on_reply) {
   count_down();
 }
 
-void RecoveryResponder::recover_locally(std::uint64_t shard, std::uint64_t successor,
-                                        OnReply on_reply) {
-  const replica::Replica* replica = store_.find(model::ShardId(shard));
-  if (store_.find(model::ShardId(successor)) != nullptr) {
-    on_reply(std::string("{}"));
-    return;
+port::Task<base::Result<std::string>> RecoveryResponder::recover_locally(model::ShardId shard,
+                                                                         model::ShardId successor) {
+  if (store_.find(successor) != nullptr) {
+    co_return "{}";
   }
+  // A long tail may take longer than the controller waits for the reply.
+  if (!fetching_.insert(shard).second) {
+    co_return base::fail(base::ErrorCode::busy, "its log is being fetched");
+  }
+  std::vector<port::LogEntry> tail = co_await fetch_log_tail(&store_, admin_, shard);
+  fetching_.erase(shard);
   // A backup that is not in sync follows its last primary forever.
-  if (replica != nullptr && knows_live_leader(*replica, self_) &&
-      model::descriptor_of(model::ShardId(shard)).uses_consensus_engine) {
+  if (const replica::Replica* replica = store_.find(shard);
+      replica != nullptr && knows_live_leader(*replica, self_) &&
+      model::descriptor_of(shard).uses_consensus_engine) {
     // Other members have returned. They delete their replicas once they read the directory.
-    on_reply(base::fail(base::ErrorCode::busy, "the old group has a leader"));
-    return;
+    co_return base::fail(base::ErrorCode::busy, "the old group has a leader");
   }
   const std::vector<model::Member>& members = store_.members();
   const auto self = std::ranges::find(members, self_, &model::Member::id);
   if (self == members.end()) {
-    on_reply(base::fail(base::ErrorCode::not_found, "this node does not know itself yet"));
-    return;
+    co_return base::fail(base::ErrorCode::not_found, "this node does not know itself yet");
   }
-  store_.recover_as(
-      model::ShardId(shard), model::ShardId(successor),
-      {.id = self->id, .incarnation = self->incarnation, .name = {}, .peer_address = {}},
-      [done = std::move(on_reply)](base::Status status) mutable {
-        done(status.has_value() ? base::Result<std::string>("{}")
-                                : std::unexpected(std::move(status).error()));
-      });
+  const model::Member alone{
+      .id = self->id, .incarnation = self->incarnation, .name = {}, .peer_address = {}};
+  OSTRAKA_CO_TRY(co_await port::completion<base::Status>([&](const auto& done) {
+    store_.recover_as(shard, successor, alone, done, std::move(tail));
+  }));
+  co_return "{}";
 }
 
 }  // namespace ostraka::cluster

@@ -69,7 +69,7 @@ ShardAgent::ShardAgent(const Parts& parts, Listener& listener)
                 cluster_version_setting(parts.store)),
       retention_({parts.executor, parts.store, router_, directory_},
                  retention_setting(parts.store)),
-      recovery_responder_(parts.store, parts.self.node),
+      recovery_responder_(parts.executor, parts.store, parts.wal, parts.self.node),
       frozen_(
           {.executor = parts.executor,
            .store = parts.store,
@@ -98,6 +98,7 @@ void ShardAgent::attach(AdminService& admin) {
   });
   admin_ = &admin;
   frozen_.begin(admin);
+  recovery_responder_.attach(admin);
   shared_storage_->attach(admin);
 }
 
@@ -166,6 +167,7 @@ void ShardAgent::stop() {
   timeouts_.stop();
   checkpoints_.stop();
   frozen_.stop();
+  recovery_responder_.stop();
   shared_storage_->stop();
   replicas_.stop();
   primary_configs_.stop();

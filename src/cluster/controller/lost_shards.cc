@@ -73,6 +73,8 @@ std::vector<std::pair<model::ShardId, SurvivingReplica>> read_replicas(model::No
                       .written = base::WallTime::from_milliseconds(
                           static_cast<std::int64_t>(number_field_or_zero(copy, "written")))},
             .is_led = bool_field_or_false(copy, "led"),
+            .is_log_only = bool_field_or_false(copy, "log_only"),
+            .leads_without_data = bool_field_or_false(copy, "leads"),
             .voters = nodes_in(copy, "voters"),
             .outgoing = nodes_in(copy, "outgoing")});
   }
@@ -89,7 +91,8 @@ std::optional<LostShard> find_loss(const model::ShardRecord& shard,
   const auto is_found = [&lost](model::NodeId node) {
     return std::ranges::find(lost.replicas, node, &SurvivingReplica::node) != lost.replicas.end();
   };
-  bool decides = !lost.replicas.empty();
+  bool decides = !lost.replicas.empty() &&
+                 std::ranges::none_of(lost.replicas, &SurvivingReplica::leads_without_data);
   std::set<model::NodeId> missing;
   const auto look = [&](const std::vector<model::NodeId>& voters) {
     const auto there = static_cast<std::size_t>(std::ranges::count_if(voters, is_found));
@@ -111,6 +114,9 @@ std::optional<LostShard> find_loss(const model::ShardRecord& shard,
     return std::nullopt;
   }
   lost.missing.assign(missing.begin(), missing.end());
+  std::ranges::copy_if(lost.replicas, std::back_inserter(lost.logs),
+                       &SurvivingReplica::is_log_only);
+  std::erase_if(lost.replicas, [](const SurvivingReplica& copy) { return copy.is_log_only; });
   return lost;
 }
 
@@ -123,6 +129,12 @@ nlohmann::ordered_json view_of(const LostShard& lost, const model::Directory& di
                         {"last", copy.state.last.value()},
                         {"applied", copy.state.applied.value()},
                         {"written_ms", copy.state.written.as_milliseconds()}});
+  }
+  Json logs = Json::array();
+  for (const SurvivingReplica& copy : lost.logs) {
+    logs.push_back({{"node", name_of(copy.node)},
+                    {"last", copy.state.last.value()},
+                    {"written_ms", copy.state.written.as_milliseconds()}});
   }
   Json missing = Json::array();
   for (const model::NodeId node : lost.missing) {
@@ -138,6 +150,7 @@ nlohmann::ordered_json view_of(const LostShard& lost, const model::Directory& di
           {"keyspace", keyspace == directory.keyspaces.end() ? std::string() : keyspace->name},
           {"range", range_text(lost.shard.bounds)},
           {"copies", std::move(replicas)},
+          {"log_only", std::move(logs)},
           {"missing", std::move(missing)}};
 }
 

@@ -23,6 +23,8 @@ struct SurvivingReplica {
   model::NodeId node;
   store::ReplicaProgress state;
   bool is_led = false;  // that node knows a live leader
+  bool is_log_only = false;
+  bool leads_without_data = false;
   // A quorum needs a majority of each non-empty list.
   std::vector<model::NodeId> voters;
   std::vector<model::NodeId> outgoing;
@@ -32,6 +34,7 @@ struct LostShard {
   model::ShardRecord shard;
   std::vector<SurvivingReplica> replicas;  // the most advanced first
   std::vector<model::NodeId> missing;
+  std::vector<SurvivingReplica> logs = {};  // the log-only survivors, which are not in `replicas`
 };
 
 // Parses a RecoveryResponder reply (agent/recovery_responder.h). Skips malformed entries.

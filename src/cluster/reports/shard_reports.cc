@@ -121,7 +121,8 @@ std::vector<ShardReport> ShardReports::local_leader_reports(
   std::vector<ShardReport> reports;
   for (const model::ShardId shard : among) {
     const replica::Replica* const found = parts_.store.find(shard);
-    if (shard == model::kMetaShard || found == nullptr || !found->leads()) {
+    // A log-only leader serves nothing, so the shard counts as having no leader.
+    if (shard == model::kMetaShard || found == nullptr || !found->leads() || found->is_log_only()) {
       counted_.erase(shard);
       quiesce_counts_.erase(shard);
       key_draws_.erase(shard);

@@ -72,8 +72,10 @@ void Store::examine_replica(
 }
 
 void Store::recover_as(model::ShardId shard, model::ShardId successor, const model::Member& alone,
-                       std::move_only_function<void(base::Status)> on_done) {
-  exclusive().unsafe_recoveries().begin(shard, successor, alone, std::move(on_done));
+                       std::move_only_function<void(base::Status)> on_done,
+                       std::vector<port::LogEntry> tail) {
+  exclusive().unsafe_recoveries().begin(shard, successor, alone, std::move(on_done),
+                                        std::move(tail));
 }
 
 bool Store::complete_salvage(model::ShardId shard) {

@@ -183,10 +183,11 @@ class Store final {
   // Unsafe recovery of a shard that has permanently lost its quorum: this replica continues alone
   // as `successor`, with its whole log applied, and `shard` is removed. `on_done` is called when
   // the successor is durable. Call only if the directory says so, because the other replicas may
-  // return. Errors: not_found, busy (nothing changed); corruption, format_unknown (it stays
-  // closed).
+  // return. `tail` replaces the end of its log. Errors: not_found, busy (nothing changed);
+  // corruption, format_unknown (it stays closed).
   void recover_as(model::ShardId shard, model::ShardId successor, const model::Member& alone,
-                  std::move_only_function<void(base::Status)> on_done);
+                  std::move_only_function<void(base::Status)> on_done,
+                  std::vector<port::LogEntry> tail = {});
   // For an open, salvaged replica: true if no deferred log entry can change it any more. Otherwise
   // the entries are applied in the background.
   [[nodiscard]] bool complete_salvage(model::ShardId shard);

@@ -1,11 +1,11 @@
 // Tests log-only replicas in a third zone, beside the full replicas of two data centres.
+#include "node/tests/fixtures/regions_world_test.h"
+
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <string>
-
-#include "node/tests/fixtures/regions_world_test.h"
 
 namespace ostraka::node {
 namespace {
@@ -122,6 +122,44 @@ TEST_F(LogZones, AFullLogKeepsItsVoteAndCausesAWarning) {
   ASSERT_TRUE(run_until([&] { return say(client, "SELECT 17") == "OK"; }));
   EXPECT_TRUE(run_until([&] { return say(client, "GET n") == "50"; }));
   EXPECT_TRUE(run_until([this] { return !show().contains(kGapWarning); }));
+}
+
+TEST_F(LogZones, AnUnsafeRecoveryTakesTheWritesThatOnlyTheLogHas) {
+  begin("abwab", 2);
+  use_keyspace(R"("shards":1,"zone_replicas":{"a":2,"b":2},"log_replicas":{"w":1})");
+  ASSERT_TRUE(settles_as("Waabb"));
+  shrink_witness_log(1 << 20);
+  count_to(1, 5);
+  machines_[1]->crash();
+  machines_[4]->crash();
+  count_to(6, 20);
+  machines_[0]->crash();
+  machines_[3]->crash();
+  start(1, options_of(1));
+  wait(Duration::seconds(10));
+  const model::ShardId lost = shard();
+  order("shard/recover", R"({"recover":true,"force":true})");
+  ASSERT_TRUE(run_until([&] { return shard() != lost; }));
+  const std::size_t client = connect(1);
+  ASSERT_TRUE(run_until([&] { return say(client, "SELECT 17") == "OK"; }));
+  EXPECT_TRUE(run_until([&] { return say(client, "GET n") == "20"; })) << say(client, "GET n");
+}
+
+TEST_F(LogZones, AnUnsafeRecoveryEndsTheWaitForDiscardedEntries) {
+  begin_two_sites();
+  shrink_witness_log(100);
+  count_to(1, 5);
+  machines_[1]->crash();
+  count_to(6, 20);
+  machines_[0]->crash();
+  start(1, options_of(1));
+  wait(Duration::seconds(10));
+  const model::ShardId lost = shard();
+  order("shard/recover", R"({"recover":true,"force":true})");
+  ASSERT_TRUE(run_until([&] { return shard() != lost; }));
+  const std::size_t client = connect(1);
+  ASSERT_TRUE(run_until([&] { return say(client, "SELECT 17") == "OK"; }));
+  EXPECT_TRUE(run_until([&] { return say(client, "GET n") == "5"; }));
 }
 
 TEST_F(LogZones, TheyTakePartInSplitMergeMoveDrainAndChecks) {

@@ -67,7 +67,8 @@ void UnsafeRecoveries::examine(model::ShardId shard, OnExamined on_examined) {
 }
 
 void UnsafeRecoveries::begin(model::ShardId shard, model::ShardId successor,
-                             const model::Member& alone, OnDone on_done) {
+                             const model::Member& alone, OnDone on_done,
+                             std::vector<port::LogEntry> tail) {
   auto members = std::make_shared<model::Configuration>();
   members->voters.push_back(alone);
   if (const auto own = running_.find(shard); own != running_.end()) {
@@ -82,7 +83,7 @@ void UnsafeRecoveries::begin(model::ShardId shard, model::ShardId successor,
     return;
   }
   replica::Replica* replica = context_.find(shard);
-  if (replica == nullptr) {
+  if (replica == nullptr || replica->is_log_only()) {
     on_done(base::fail(base::ErrorCode::not_found, "no copy is open here"));
     return;
   }
@@ -99,6 +100,10 @@ void UnsafeRecoveries::begin(model::ShardId shard, model::ShardId successor,
   running->successor = successor;
   running->alone = std::move(members);
   running->on_done = std::move(on_done);
+  if (!tail.empty()) {
+    running->last = tail.front().meta.index.prev();
+    running->tail = std::move(tail);
+  }
 }
 
 // Returns null if the engine rejects writes for now.
@@ -141,6 +146,7 @@ void UnsafeRecoveries::work() {
 
 void UnsafeRecoveries::read(Running& running) {
   if (running.next > running.last) {
+    std::ranges::move(std::exchange(running.tail, {}), std::back_inserter(running.rest));
     running.is_read = true;
     arm({});
     return;

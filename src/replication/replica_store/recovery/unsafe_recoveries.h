@@ -49,7 +49,7 @@ class UnsafeRecoveries {
   void examine(model::ShardId shard, OnExamined on_examined);
   // Errors: not_found, busy (nothing has changed).
   void begin(model::ShardId shard, model::ShardId successor, const model::Member& alone,
-             OnDone on_done);
+             OnDone on_done, std::vector<port::LogEntry> tail);
   [[nodiscard]] bool is_running(model::ShardId shard) const { return running_.contains(shard); }
   void add_waits(std::map<model::ShardId, TableWait*>& waits);
 
@@ -68,6 +68,7 @@ class UnsafeRecoveries {
     model::LogIndex next;    // the next entry to read
     model::LogIndex last;
     std::vector<port::LogEntry> rest;  // the log after the engine's state
+    std::vector<port::LogEntry> tail;  // from another replica; it follows `last`
     bool is_read = false;              // `rest` is complete
     bool is_applied = false;           // `rest` is in the engine, under the old id
     bool flushing = false;             // the new id is in the engine, and is being made durable
