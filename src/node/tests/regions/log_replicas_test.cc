@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <string>
 
-namespace ostraka::node {
+namespace ostraka::node::testing {
 namespace {
 
 using ::testing::HasSubstr;
@@ -225,4 +225,4 @@ TEST_F(LogZones, ImpossibleSettingsAreRefusedByName) {
 }
 
 }  // namespace
-}  // namespace ostraka::node
+}  // namespace ostraka::node::testing
