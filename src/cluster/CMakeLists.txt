@@ -95,6 +95,7 @@ ostraka_module(
     shared_storage/table_objects.cc
     shared_storage/table_requests.cc
     shared_storage/table_uploader.cc
+    shared_storage/takeover.cc
     rpc/log_progress.cc
   HEADERS
     agent/diverged_replicas.h
@@ -197,6 +198,7 @@ ostraka_module(
     shared_storage/table_objects.h
     shared_storage/table_requests.h
     shared_storage/table_uploader.h
+    shared_storage/takeover.h
     shared_storage/write_pace.h
     rpc/log_progress.h
     rpc/shutdown_signal.h

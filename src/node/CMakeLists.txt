@@ -231,6 +231,7 @@ ostraka_module(
     tests/stores/storage_conversion_test.cc
     tests/stores/store_changes_test.cc
     tests/stores/store_recovery_test.cc
+    tests/stores/two_layers_test.cc
     tests/stores/stores_world_test.h
     tests/membership/version_upgrade_test.cc
     tests/membership/voters_test.cc

@@ -31,11 +31,12 @@ Answer refuse(base::ErrorCode code, std::string text) {
 }
 
 // The applied full voters; none during a membership change or while the shard has a learner.
-std::optional<std::vector<model::ReplicaNode>> stable_members(replica::Replica& replica) {
+std::optional<std::vector<model::ReplicaNode>> stable_members(model::ShardId shard,
+                                                              replica::Replica& replica) {
   const auto applied = replica.state_machine().configuration();
   const model::Configuration& newest = replica.protocol().configuration();
   if (applied == nullptr || *applied != newest || newest.is_joint() || !newest.learners.empty() ||
-      !check_bounds_may_change(replica).has_value()) {
+      !check_bounds_may_change(shard, replica).has_value()) {
     return std::nullopt;
   }
   std::vector<model::ReplicaNode> members;
@@ -77,7 +78,7 @@ base::Result<bool> is_decided(MergeRequest& request, replica::Replica& replica,
 Answer freeze(MergeRequest& request, replica::Replica& replica) {
   const codec::ShardMerge& order = *request.step.merge;
   kv::StateMachine& state = replica.state_machine();
-  const auto members = stable_members(replica);
+  const auto members = stable_members(request.step.shard, replica);
   const std::optional<model::ShardFreeze>& freeze = state.freeze();
   if (!freeze.has_value()) {
     const model::LogIndex last = replica.protocol().status().last_index;
@@ -116,7 +117,7 @@ Answer absorb(MergeRequest& request, replica::Replica& replica) {
   }
   if (!request.proposed) {
     // Every node with a replica of the left shard needs a replica of the right shard.
-    const auto members = stable_members(replica);
+    const auto members = stable_members(request.step.shard, replica);
     if (!members.has_value() || *members != request.step.nodes) {
       return refuse(base::ErrorCode::stale_epoch,
                     "the replicas of the two shards are not on the same nodes");

@@ -62,6 +62,17 @@ Target with_log_only(const std::vector<model::ReplicaNode>& nodes,
   return target;
 }
 
+// A replica that was just made a full one is unfit until it has its data.
+std::size_t voters_with_data(const model::Configuration& members, const replica::Replica& leader) {
+  const protocol::ProtocolStatus status = leader.protocol().status();
+  return static_cast<std::size_t>(
+      std::ranges::count_if(members.voters, [&status](const model::Member& voter) {
+        const auto peer = std::ranges::find(status.peers, voter.id, &protocol::PeerStatus::id);
+        return !voter.is_log_only && peer != status.peers.end() && !peer->unfit &&
+               (peer->recently_active || !peer->match.is_none());
+      }));
+}
+
 base::Status check_roles(model::ShardId shard, const model::Configuration& target,
                          const replica::Replica& leader) {
   const model::Configuration& now = leader.protocol().configuration();
@@ -69,7 +80,11 @@ base::Status check_roles(model::ShardId shard, const model::Configuration& targe
       (target.is_log_only(leader.leader()) && !now.is_log_only(leader.leader()))) {
     return base::fail(base::ErrorCode::busy, "the leader must be a full replica");
   }
-  if (target.has_log_only_majority() && !model::has_shared_storage(shard)) {
+  const std::size_t with_data = voters_with_data(target, leader);
+  const bool loses_data = std::ranges::any_of(target.voters, &model::Member::is_log_only) &&
+                          with_data < voters_with_data(now, leader) &&
+                          2 * with_data < target.voters.size();
+  if ((loses_data || target.has_log_only_majority()) && !model::has_shared_storage(shard)) {
     return base::fail(base::ErrorCode::busy, "too few full replicas would be left");
   }
   for (const model::Member& voter : target.voters) {
@@ -261,15 +276,10 @@ std::optional<ShardStep> promotion_for(store::Store& store, const ShardStep& ste
   return promotion;
 }
 
-base::Status check_bounds_may_change(const replica::Replica& leader) {
-  const protocol::ProtocolStatus status = leader.protocol().status();
+base::Status check_bounds_may_change(model::ShardId shard, const replica::Replica& leader) {
   const model::Configuration& now = leader.protocol().configuration();
-  // A replica that was made a full one is unfit until it has its data.
-  const auto able = std::ranges::count_if(status.peers, [&now](const protocol::PeerStatus& peer) {
-    return !peer.learner && !now.is_log_only(peer.id) && !peer.unfit &&
-           (peer.recently_active || !peer.match.is_none());
-  });
-  if (leader.is_log_only() || 2 * static_cast<std::size_t>(able) < now.voters.size()) {
+  if (leader.is_log_only() ||
+      (model::has_shared_storage(shard) && 2 * voters_with_data(now, leader) < now.voters.size())) {
     return base::fail(base::ErrorCode::busy, "too few replicas have the shard's data");
   }
   return {};
@@ -311,7 +321,7 @@ void carry_out(store::Store& store, const ShardStep& step,
                          "the shard's bounds have changed since the split was planned"));
       return;
     }
-    if (base::Status may = check_bounds_may_change(*replica); !may.has_value()) {
+    if (base::Status may = check_bounds_may_change(step.shard, *replica); !may.has_value()) {
       on_done(std::move(may));
       return;
     }

@@ -69,7 +69,8 @@ struct ShardStep {
 // replicas that are a majority replay their log on a checkpoint, which must not cross a split.
 [[nodiscard]] std::optional<ShardStep> promotion_for(store::Store& store, const ShardStep& step);
 // Errors: busy, if a split or merge has to wait for replicas to get their data.
-[[nodiscard]] base::Status check_bounds_may_change(const replica::Replica& leader);
+[[nodiscard]] base::Status check_bounds_may_change(model::ShardId shard,
+                                                   const replica::Replica& leader);
 
 // Executes any step except `merge`. Errors: not_leader, stale_epoch (the configuration or the
 // controller has changed), busy (the shard is being merged), and the errors of the change itself.

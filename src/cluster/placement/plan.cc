@@ -241,8 +241,9 @@ class Planner {
       cluster_.take(from, leader_amounts(shard));
       cluster_.add(to, leader_amounts(shard));
     }
-    if (step.kind == StepKind::change_voters) {
-      logs_.add_voters(index_of(shard), step);
+    if (step.kind == StepKind::change_voters &&
+        !logs_.add_voters(index_of(shard), *cluster_.policy_of(shard.keyspace), step)) {
+      return;
     }
     has_step_[index_of(shard)] = true;
     changes_.push_back(std::move(step));

@@ -29,6 +29,7 @@ void SharedStorageService::tick() {
   update_routes(directory);
   monitor_.tick(directory.stores);
   uploader_.tick();
+  takeover_.tick();
   if (parts_.store.leads(model::kMetaShard)) {
     history_.tick(directory);
     collector_.tick(directory);
@@ -42,6 +43,7 @@ void SharedStorageService::tick() {
 void SharedStorageService::stop() {
   is_stopped_ = true;
   responder_.stop();
+  takeover_.stop();
   checks_.stop();
   collector_.stop();
   history_.stop();
@@ -100,6 +102,9 @@ std::string SharedStorageService::warning() const {
 }
 
 std::string SharedStorageService::access_problem() const {
+  if (std::string waits = takeover_.warning(); !waits.empty()) {
+    return waits;
+  }
   if (const auto stalled = parts_.store.stalled_recoveries(); !stalled.empty()) {
     const auto& [shard, error] = *stalled.begin();
     return fmt::format("cannot recover {} shard(s) yet, such as {}: {}; {}", stalled.size(),

@@ -14,6 +14,7 @@
 #include "cluster/shared_storage/table_collector.h"
 #include "cluster/shared_storage/table_requests.h"
 #include "cluster/shared_storage/table_uploader.h"
+#include "cluster/shared_storage/takeover.h"
 
 #include <string>
 #include <utility>
@@ -57,6 +58,7 @@ class SharedStorageService {
   TableCollector collector_{parts_, history_};
   StoreChecks checks_{parts_};
   TableResponder responder_{parts_};
+  Takeover takeover_{parts_};
   // What the routes of the table cache were computed from.
   model::StoresRecord routed_stores_;
   model::KeyspaceId routed_next_keyspace_;

@@ -137,7 +137,7 @@ LogReplicas::LogReplicas(const ClusterInfo& cluster_info) : whole_(cluster_info)
   }
 }
 
-void LogReplicas::add_voters(std::size_t shard, Step& step) const {
+bool LogReplicas::add_voters(std::size_t shard, const Policy& policy, Step& step) const {
   const std::vector<ReplicaInfo>& others = rest().shards[shard].replicas;
   for (const ReplicaInfo& replica : whole_.shards[shard].replicas) {
     if (replica.voter && std::ranges::count(others, replica.node, &ReplicaInfo::node) == 0) {
@@ -145,6 +145,12 @@ void LogReplicas::add_voters(std::size_t shard, Step& step) const {
     }
   }
   std::ranges::sort(step.voters);
+  const auto log_only =
+      std::ranges::count_if(whole_.shards[shard].replicas, [&step](const ReplicaInfo& replica) {
+        return replica.log_only && std::ranges::binary_search(step.voters, replica.node);
+      });
+  return 2 * log_only <= std::ssize(step.voters) ||
+         policy.keyspace->log_replicas.contains(model::kAnyZone);
 }
 
 std::optional<Step> LogReplicas::next_step(std::size_t shard, const Policy& policy,
@@ -155,6 +161,12 @@ std::optional<Step> LogReplicas::next_step(std::size_t shard, const Policy& poli
       std::ranges::none_of(info.replicas, &ReplicaInfo::log_only)) {
     return std::nullopt;
   }
+  // The leader refuses a majority of log-only voters, so their number must fall before it rises.
+  std::optional<Step> roles = role_step(info, keyspace, cluster, is_merging);
+  if (roles.has_value() &&
+      std::ssize(roles->voters) <= std::ranges::count_if(info.replicas, &ReplicaInfo::log_only)) {
+    return roles;
+  }
   for (const auto& [zone, count] : keyspace.log_replicas) {
     if (is_log_zone(keyspace, zone)) {
       if (std::optional<Step> step = next_step_in(zone, count, info, policy, cluster)) {
@@ -162,7 +174,7 @@ std::optional<Step> LogReplicas::next_step(std::size_t shard, const Policy& poli
       }
     }
   }
-  return role_step(info, keyspace, cluster, is_merging);
+  return roles;
 }
 
 std::optional<Step> LogReplicas::next_step_in(const std::string& zone, std::size_t wanted,
