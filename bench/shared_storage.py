@@ -5,6 +5,7 @@ SeaweedFS behind a proxy that adds 20 ms to each request. Needs an idle machine.
   cached   GET and SET of cached keys, against a keyspace with local storage
   large    for each of --gb, with a disk cache of a tenth of the data: the requests and the space
            that loading takes, cold GETs, and the time until a new node serves its share
+  attach   for each of --gb, the time until a new cluster serves the keyspace of a lost one
 """
 import argparse
 import contextlib
@@ -26,6 +27,7 @@ sys.path.append(str(pathlib.Path(__file__).parents[1] / "tests/process"))
 import s3_server  # noqa: E402
 
 ADDED_SECONDS = 0.020
+URL = f"s3://{s3_server.BUCKET}/bench"
 SHARED = ("--storage", "shared", "--store", "cold")
 LOCAL_DATABASE = shards.DATABASE + 1
 VALUE_BYTES = 16 << 10
@@ -60,17 +62,21 @@ def admin(system: Any, *words: object) -> None:
 
 
 @contextlib.contextmanager
-def cluster(args: argparse.Namespace, shard_count: int, *flags: str) -> Iterator[Any]:
+def store() -> Iterator[None]:
     with s3_server.S3Server(volume_mb=1024) as server, \
             standby.DelayingProxy(server.ports["s3"], ADDED_SECONDS / 2) as proxy:
         os.environ["AWS_ENDPOINT_URL"] = f"http://127.0.0.1:{proxy.server_address[1]}"
-        flags += ("--store-flush-after", "5s")
-        with shards.cluster(args, args.nodes, flags=flags) as system:
-            admin(system, "store", "add", "cold", f"s3://{s3_server.BUCKET}/bench")
-            system.create_keyspace(shards.DATABASE, shard_count, *shards.NEVER_CUT, *SHARED,
-                                   "--replicas", str(args.nodes))
-            time.sleep(1)  # until each node's clients may select it
-            yield system
+        yield
+
+
+@contextlib.contextmanager
+def cluster(args: argparse.Namespace, shard_count: int, *flags: str) -> Iterator[Any]:
+    with shards.cluster(args, args.nodes, flags=(*flags, "--store-flush-after", "5s")) as system:
+        admin(system, "store", "add", "cold", URL)
+        system.create_keyspace(shards.DATABASE, shard_count, *shards.NEVER_CUT, *SHARED,
+                               "--replicas", str(args.nodes))
+        time.sleep(1)  # until each node's clients may select it
+        yield system
 
 
 def wait_until_idle(system: Any) -> None:
@@ -82,7 +88,7 @@ def wait_until_idle(system: Any) -> None:
 
 
 def cached(args: argparse.Namespace) -> None:
-    with cluster(args, 1) as system:
+    with store(), cluster(args, 1) as system:
         admin(system, "keyspace", "create", "local", "--db", LOCAL_DATABASE, "--shards", 1,
               "--replicas", args.nodes, *shards.NEVER_CUT)
         databases = {"local": LOCAL_DATABASE, "shared": shards.DATABASE}
@@ -133,14 +139,34 @@ def time_new_node(args: argparse.Namespace, system: Any) -> None:
           flush=True)
 
 
+def load(system: Any, keys: int) -> None:
+    shards.end(shards.begin(system.ports, shards.DATABASE, "--load", "--clients", 16,
+                            "--value-size", VALUE_BYTES, "--random-values", keys=keys))
+
+
+def attach(args: argparse.Namespace, gigabytes: float) -> None:
+    keys = int(gigabytes * 1024 * MB / VALUE_BYTES)
+    with store():
+        with cluster(args, SHARDS) as system:
+            load(system, keys)
+            wait_until_idle(system)
+            wait_for(lambda: total(system, "ostraka_store_checkpoint_age_seconds") == 0)
+        with shards.cluster(args, args.nodes) as system:
+            admin(system, "store", "attach", URL, "--dry-run")  # until the version has risen
+            began = time.monotonic()
+            admin(system, "store", "attach", URL, "--yes")
+            print(f"{gigabytes:g} GB in {SHARDS} shards: every shard has a leader after "
+                  f"{time.monotonic() - began:.1f} s", flush=True)
+            read_at_random(args, system, keys, 64)
+
+
 def large(args: argparse.Namespace, gigabytes: float) -> None:
     keys, megabytes = int(gigabytes * 1024 * MB / VALUE_BYTES), gigabytes * 1024
     print(f"{gigabytes:g} GB in {SHARDS} shards, --store-cache-mb {megabytes / 10:.0f}", flush=True)
-    with cluster(args, SHARDS, "--store-cache-mb", f"{megabytes / 10:.0f}", "--store-memory-mb",
-                 "16", "--cache-mb", "16") as system:
+    with store(), cluster(args, SHARDS, "--store-cache-mb", f"{megabytes / 10:.0f}",
+                          "--store-memory-mb", "16", "--cache-mb", "16") as system:
         began = time.monotonic()
-        shards.end(shards.begin(system.ports, shards.DATABASE, "--load", "--clients", 16,
-                                "--value-size", VALUE_BYTES, "--random-values", keys=keys))
+        load(system, keys)
         print(f"  loaded at {megabytes / (time.monotonic() - began):.0f} MB/s", flush=True)
         wait_until_idle(system)
         print(f"  per MB: {requests(system, 'put') / megabytes:.2f} PUT, "
@@ -159,16 +185,18 @@ def main() -> None:
     parser.add_argument("--nodes", type=shards.above_zero(int), default=3,
                         help="and replicas, before the new node joins (3)")
     parser.add_argument("--gb", type=shards.above_zero(float), nargs="+", default=[1, 10],
-                        help="sizes for `large`; the store needs three times the space (1 10)")
+                        help="for `large` and `attach`; the store needs three times the space (1 10)")
     parser.add_argument("--rounds", type=shards.above_zero(int), default=5,
                         help="in which the loads of `cached` take turns (5)")
-    args = figure_flags.parse(parser, ("cached", "large"))
+    args = figure_flags.parse(parser, ("cached", "large", "attach"))
     if not s3_server.weed():
         sys.exit(s3_server.MISSING)
     if "cached" in args.figures:
         cached(args)
     for gigabytes in args.gb if "large" in args.figures else ():
         large(args, gigabytes)
+    for gigabytes in args.gb if "attach" in args.figures else ():
+        attach(args, gigabytes)
 
 
 if __name__ == "__main__":

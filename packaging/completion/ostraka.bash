@@ -34,10 +34,10 @@ _ostraka() {
     'node label') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls --user' ;;
     'keyspace') words='--help alter create drop list replace show' ;;
     'keyspace list') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
-    'keyspace create') words='--alone-after --api --cacert --cert --changes --commit-wait --compact-after --conflict --db --endpoint --engine --help --history --json --key --maxmemory --maxmemory-policy --member-order --mode --name --partition --password --password-file --pipeline-order --prefer-leader --read --read-policy --read-quorum --read-replicas --reads --replicas --replication --shards --site --site-rank --site-retention --sites --split-at --split-bytes --split-ops --split-tags --spread --storage --store --sync --sync-backups --sync-timeout --tls --topology --user --write --write-quorum --zone-replicas' ;;
+    'keyspace create') words='--alone-after --api --cacert --cert --changes --commit-wait --compact-after --conflict --db --endpoint --engine --help --history --json --key --log-replicas --maxmemory --maxmemory-policy --member-order --mode --name --partition --password --password-file --pipeline-order --prefer-leader --read --read-policy --read-quorum --read-replicas --reads --replicas --replication --shards --site --site-rank --site-retention --sites --split-at --split-bytes --split-ops --split-tags --spread --storage --store --sync --sync-backups --sync-timeout --tls --topology --user --write --write-quorum --zone-replicas' ;;
     'keyspace drop') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls --user --yes' ;;
     'keyspace show') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls --user' ;;
-    'keyspace alter') words='--alone-after --as --cacert --cancel --cert --changes --commit-wait --compact-after --conflict --copy-rate --db --dry-run --endpoint --engine --help --history --json --key --maxmemory --maxmemory-policy --member-order --mode --name --no-wait --partition --password --password-file --pipeline-order --prefer-leader --read --read-policy --read-quorum --read-replicas --reads --replicas --replication --shards --site --site-rank --site-retention --sites --split-at --split-bytes --split-ops --split-tags --spread --storage --store --sync --sync-backups --sync-timeout --tls --topology --user --write --write-quorum --yes --zone-replicas' ;;
+    'keyspace alter') words='--alone-after --as --cacert --cancel --cert --changes --commit-wait --compact-after --conflict --copy-rate --db --dry-run --endpoint --engine --help --history --json --key --log-replicas --maxmemory --maxmemory-policy --member-order --mode --name --no-wait --partition --password --password-file --pipeline-order --prefer-leader --read --read-policy --read-quorum --read-replicas --reads --replicas --replication --shards --site --site-rank --site-retention --sites --split-at --split-bytes --split-ops --split-tags --spread --storage --store --sync --sync-backups --sync-timeout --tls --topology --user --write --write-quorum --yes --zone-replicas' ;;
     'keyspace replace') words='--cacert --cert --dry-run --endpoint --help --json --key --name --password --password-file --tls --user --with --yes' ;;
     'shard') words='--help list merge move recover split transfer unpin verify' ;;
     'shard list') words='--cacert --cert --endpoint --help --json --key --keyspace --node --password --password-file --tls --user' ;;
@@ -46,7 +46,7 @@ _ostraka() {
     'shard move') words='--cacert --cert --endpoint --force --from --help --json --key --no-wait --password --password-file --pin --shard --tls --to --user' ;;
     'shard transfer') words='--cacert --cert --endpoint --help --json --key --password --password-file --pin --shard --tls --to --user' ;;
     'shard unpin') words='--cacert --cert --endpoint --help --json --key --password --password-file --shard --tls --user' ;;
-    'shard recover') words='--cacert --cert --dry-run --endpoint --force --help --json --key --password --password-file --shard --skip-unreadable --tls --user --yes' ;;
+    'shard recover') words='--cacert --cert --dry-run --endpoint --force --from-store --help --json --key --password --password-file --shard --skip-unreadable --tls --user --yes' ;;
     'shard verify') words='--cacert --cert --endpoint --help --json --key --keyspace --password --password-file --shard --tls --user' ;;
     'standby') words='--help detach exclude follow include mode promote status switchover' ;;
     'standby follow') words='--advertise --cacert --cert --discard --endpoint --help --json --key --no-wait --of --password --password-file --retention --skip-unsupported --tls --user' ;;
@@ -84,11 +84,12 @@ _ostraka() {
     'backup verify') words='--encryption-key-file --help --point' ;;
     'backup restore') words='--all-endpoints --as --at --cacert --cert --db --encryption-key-file --endpoint --etcd-min-revision --etcd-short-revisions --help --http --http-password --http-password-file --key --keyspace --no-users --password --password-file --point --skip-unreadable --spool --tls --user --users' ;;
     'backup prune') words='--dry-run --encryption-key-file --help --keep --keep-last' ;;
-    'store') words='--help add alter check list remove' ;;
+    'store') words='--help add alter attach check list remove' ;;
     'store add') words='--allow-plaintext --cacert --cert --endpoint --help --json --keep-unused --key --password --password-file --tls --user' ;;
     'store alter') words='--allow-plaintext --cacert --cert --endpoint --force --help --json --keep-unused --key --password --password-file --take-over --tls --url --user' ;;
     'store list') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
     'store remove') words='--cacert --cert --endpoint --force --help --json --key --password --password-file --tls --user' ;;
+    'store attach') words='--allow-plaintext --cacert --cert --dry-run --endpoint --folder --help --json --key --name --password --password-file --read-only --skip-keyspace --tls --user --yes' ;;
     'store check') words='--help --objects' ;;
     'key') words='--help decrypt generate init retire rewrap rotate status' ;;
     'key generate') words='--encryption-key-file --help' ;;

@@ -26,6 +26,7 @@ ostraka_module(
     backup/backup_retention.cc
     backup/create_command.cc
     store/store_command.cc
+    store/store_attach.cc
     store/store_url.cc
     backup/etcd_loader.cc
     backup/etcd_revisions.cc
@@ -49,6 +50,7 @@ ostraka_module(
     backup/restore_keyspaces.cc
     backup/restore_outcome.cc
     admin/shard_moves.cc
+    admin/recovery_steps.cc
     admin/shard_recover.cc
     admin/shard_verify.cc
     flags/tls_flags.cc
@@ -93,6 +95,7 @@ ostraka_module(
     backup/backup_report.h
     backup/backup_retention.h
     backup/create_command.h
+    store/store_attach.h
     store/store_url.h
     backup/etcd_loader.h
     backup/etcd_revisions.h
@@ -123,6 +126,7 @@ ostraka_module(
     backup/restore_keyspaces.h
     backup/restore_outcome.h
     admin/shard_moves.h
+    admin/recovery_steps.h
     admin/shard_recover.h
     admin/shard_verify.h
     admin/standby_report.h

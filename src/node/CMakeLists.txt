@@ -225,6 +225,7 @@ ostraka_module(
     tests/fixtures/status_client_test.h
     tests/fixtures/recovery_world_test.h
     tests/membership/survivor_test.cc
+    tests/stores/checkpoint_recovery_test.cc
     tests/stores/checkpoints_test.cc
     tests/stores/cold_store_test.cc
     tests/stores/shared_split_test.cc

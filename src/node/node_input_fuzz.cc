@@ -1,5 +1,5 @@
-// Fuzzes the input that a node reads from peers and from its data directory, above the log layer:
-// administrative frames, peer statuses and the `origin` file.
+// Fuzzes the input that a node reads from peers, its data directory and object stores, above the
+// log layer: administrative frames, peer statuses, the `origin` file and checkpoints.
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/testing/one_of_test.h"
@@ -11,6 +11,7 @@
 #include "cluster/reports/shard_report.h"
 #include "cluster/rpc/admin_frame.h"
 #include "cluster/rpc/log_progress.h"
+#include "cluster/shared_storage/checkpoint.h"
 #include "platform/sim_ports/sim_disk.h"
 
 #include <cstddef>
@@ -91,11 +92,22 @@ void file(base::ByteView input) {
   read_file(std::move(contents));
 }
 
+// Adds a valid checksum.
+void checkpoint(base::ByteView input) {
+  static_cast<void>(cluster::parse_checkpoint_name(input));
+  std::string stored(input);
+  base::Writer(stored).u64(base::hash64(input));
+  if (const auto read = cluster::decode_checkpoint(stored); read.has_value()) {
+    OSTRAKA_ASSERT(cluster::decode_checkpoint(cluster::encode(*read)).has_value(), "comes back");
+  }
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size);
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   return base::testing::run_one_of(
-      data, size, {request, reply, join_reply, status, raw_file, file, report, checksum});
+      data, size,
+      {request, reply, join_reply, status, raw_file, file, report, checksum, checkpoint});
 }

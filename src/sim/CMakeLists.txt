@@ -123,6 +123,7 @@ set(scenario_names
     session_leaderless
     session_shard_changes
     recover_cluster
+    shared_checkpoints
     shared_crashes
     shared_shard_changes
     slow_disk_all_nodes
@@ -316,6 +317,7 @@ ostraka_module(
     schedule/schedule.cc
     lessons/recovery_lesson.cc
     lessons/shard_lesson.cc
+    shared_storage/cover_check.cc
     shared_storage/simulated_store.cc
     shared_storage/store_faults.cc
     invariants/shard_ownership_checker.cc
@@ -343,6 +345,7 @@ ostraka_module(
     schedule/schedule.h
     lessons/recovery_lesson.h
     lessons/shard_lesson.h
+    shared_storage/cover_check.h
     shared_storage/simulated_store.h
     invariants/shard_ownership_checker.h
     schedule/step.h

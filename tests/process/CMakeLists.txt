@@ -122,6 +122,8 @@ ostraka_full_only(process.s3_services process.s3_settings process.backup_upkeep
                   process.restore_model)
 ostraka_process_test(chunk_store)
 ostraka_process_test(shared_storage)
+ostraka_process_test(store_attach)
+ostraka_full_only(process.store_attach)
 ostraka_process_test(store_changes)
 ostraka_process_test(store_encryption)
 ostraka_process_test(leaderless_backup)

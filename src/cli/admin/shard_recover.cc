@@ -1,36 +1,18 @@
 #include "cli/admin/shard_recover.h"
 
+#include "cli/admin/recovery_steps.h"
 #include "cli/commands.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
-#include <chrono>
-#include <cstdio>
-#include <ctime>
-#include <iostream>
 #include <string>
-#include <thread>
 #include <utility>
 
 namespace ostraka::cli {
 namespace {
 
 using Json = nlohmann::ordered_json;
-
-constexpr auto kLeaderPollInterval = std::chrono::milliseconds(250);
-constexpr int kLeaderPollsMax = 120;
-
-std::string time_text(const Json& copy) {
-  const std::time_t seconds = copy.value("written_ms", std::int64_t{0}) / 1000;
-  std::tm parts{};
-  std::array<char, 32> text{};
-  const std::size_t length = seconds == 0 || ::gmtime_r(&seconds, &parts) == nullptr
-                                 ? 0
-                                 : std::strftime(text.data(), text.size(), "%F %T UTC", &parts);
-  return length == 0 ? "never" : std::string(text.data(), length);
-}
 
 std::string missing_text(const Json& shard) {
   std::string text;
@@ -44,10 +26,23 @@ std::string missing_text(const Json& shard) {
   return text;
 }
 
-// Returns false if no replica of the shard survives.
+bool needs_store(const Json& shard) { return shard.value("needs_store", false); }
+
+// Returns false if the shard cannot be recovered.
 bool print_lost(const Json& shard) {
   fmt::print("shard {} ({} {}): unavailable without {}\n", cell(shard, "id"),
              cell(shard, "keyspace"), cell(shard, "range"), missing_text(shard));
+  if (shard.contains("lost_after_ms")) {
+    fmt::print("  recover from the store: writes after {} may be lost\n",
+               time_text(shard, "lost_after_ms"));
+    return true;
+  }
+  if (needs_store(shard)) {
+    fmt::print(
+        "  no replica with data is left: start one of these nodes, or recover the shard's last "
+        "checkpoint with 'ostraka shard recover --from-store'\n");
+    return false;
+  }
   const Json replicas = shard.value("copies", Json::array());
   if (replicas.empty()) {
     fmt::print(
@@ -79,6 +74,9 @@ void ShardRecover::declare(CLI::App& shard) {
   app_->add_flag("--yes", confirmed_, "Skip the confirmation prompt");
   app_->add_flag("--dry-run", dry_run_, "Only report what may be lost");
   app_->add_flag("--force", force_, "Proceed even if a missing node was seen recently");
+  app_->add_flag(
+      "--from-store", uses_store_,
+      "Recover shards with shared storage that have no replica left from their checkpoints");
   app_->add_flag("--skip-unreadable", skips_unreadable_,
                  "Let recoveries that wait for a lost table discard the writes that need it");
   endpoint_.declare(*app_);
@@ -92,6 +90,7 @@ void ShardRecover::declare(CLI::App& shard) {
       "Exit codes: 0 success, 1 rejected or cancelled, 3 no server or leader, 4 outcome unknown.\n"
       "Examples:\n"
       "  ostraka shard recover --dry-run\n"
+      "  ostraka shard recover --from-store\n"
       "  ostraka shard recover 7 12");
 }
 
@@ -101,16 +100,34 @@ int ShardRecover::request(const Json& body, Json& answer) const {
 }
 
 bool ShardRecover::confirm(const std::string& effect) const {
-  if (confirmed_) {
-    return true;
+  return confirmed_ || is_confirmed_by_operator(effect + ". This cannot be undone");
+}
+
+int ShardRecover::ask_store(Json& lost, bool recovers) const {
+  Json body{
+      {"shards", Json::array()}, {"force", force_}, {"from_store", true}, {"recover", recovers}};
+  for (const Json& shard : lost) {
+    if (needs_store(shard)) {
+      body["shards"].push_back(shard["id"]);
+    }
   }
-  fmt::print("{}. This cannot be undone. Type 'yes' to continue: ", effect);
-  std::fflush(stdout);
-  if (std::string typed; !std::getline(std::cin, typed) || typed != "yes") {
-    print_error("nothing was changed");
-    return false;
+  if (!uses_store_ || body["shards"].empty()) {
+    return kExitOk;
   }
-  return true;
+  const Answer answer = request_until_done(
+      endpoint_, {.method = "POST", .path = "/admin/shard/recover", .body = to_body(body)});
+  if (answer.code != kExitOk) {
+    print_error(answer.error_message);
+    return answer.code;
+  }
+  for (const Json& row : answer.json.value("from_store", Json::array())) {
+    for (Json& shard : lost) {
+      if (shard["id"] == row["id"]) {
+        shard.update(row);
+      }
+    }
+  }
+  return kExitOk;
 }
 
 int ShardRecover::run() {
@@ -118,7 +135,11 @@ int ShardRecover::run() {
   if (const int code = request({{"shards", shards_}, {"force", force_}}, answer); code != kExitOk) {
     return code;
   }
-  const Json lost = answer.value("lost", Json::array());
+  Json lost = answer.value("lost", Json::array());
+  if (const int code = ask_store(lost, /*recovers=*/false); code != kExitOk) {
+    return code;
+  }
+  answer["lost"] = lost;
   Json waiting = Json::array();
   for (const Json& shard : answer.value("waiting", Json::array())) {
     if (shards_.empty() || std::ranges::count(shards_, shard.value("id", std::uint64_t{0})) != 0) {
@@ -164,7 +185,7 @@ int ShardRecover::skip_unreadable(const Json& waiting) {
   return code;
 }
 
-int ShardRecover::recover(const Json& lost) {
+int ShardRecover::recover(Json lost) {
   std::size_t possible = 0;
   if (!endpoint_.json || !confirmed_) {
     for (const Json& shard : lost) {
@@ -176,47 +197,58 @@ int ShardRecover::recover(const Json& lost) {
   if (dry_run_ || possible == 0) {
     return dry_run_ ? kExitOk : kExitFailed;
   }
-  if (!confirm(fmt::format("{} {} will be recovered from these replicas", possible,
+  if (!confirm(fmt::format("{} {} will be recovered in this way", possible,
                            possible == 1 ? "shard" : "shards"))) {
     return kExitFailed;
   }
   // Recover only the shards that were shown, not shards that lost their quorum since then.
-  Json body{{"shards", Json::array()}, {"force", force_}, {"recover", true}};
-  for (const Json& shard : lost) {
-    body["shards"].push_back(shard["id"]);
-  }
-  Json answer;
-  if (const int code = request(body, answer); code != kExitOk) {
+  if (const int code = ask_store(lost, /*recovers=*/true); code != kExitOk) {
     return code;
   }
-  return await_leaders(answer.value("recovering", Json::array()));
+  Json body{{"shards", Json::array()}, {"force", force_}, {"recover", true}};
+  Json begun = Json::array();
+  for (const Json& shard : lost) {
+    if (!needs_store(shard)) {
+      body["shards"].push_back(shard["id"]);
+    }
+    for (const Json& successor : shard.value("successors", Json::array())) {
+      begun.push_back({{"id", shard["id"]},
+                       {"successor", successor},
+                       {"lost_after_ms", shard["lost_after_ms"]}});
+    }
+  }
+  Json answer = Json::object();
+  if (const int code = body["shards"].empty() ? kExitOk : request(body, answer); code != kExitOk) {
+    return code;
+  }
+  std::ranges::copy(answer.value("recovering", Json::array()), std::back_inserter(begun));
+  const int code = report(begun);
+  if (code == kExitOk && !uses_store_ && std::ranges::any_of(lost, needs_store)) {
+    print_error("some shards can only be recovered with --from-store");
+    return kExitFailed;
+  }
+  return code;
 }
 
-int ShardRecover::await_leaders(const Json& begun) {
-  for (int i = 0; i < kLeaderPollsMax; ++i) {
-    const Answer shards = request_quietly(endpoint_, {.path = "/admin/shards"});
-    const Json rows = shards.json.is_object() ? shards.json.value("shards", Json::array()) : Json();
-    const bool served = std::ranges::all_of(begun, [&rows](const Json& each) {
-      return std::ranges::any_of(rows, [&each](const Json& row) {
-        return cell(row, "id") == cell(each, "successor") && cell(row, "leader") != "-";
-      });
-    });
-    if (served) {
-      if (endpoint_.json) {
-        fmt::print("{}\n", Json{{"recovered", begun}}.dump());
-        return kExitOk;
-      }
-      for (const Json& each : begun) {
-        fmt::print("shard {} was recovered from {} as shard {}\n", cell(each, "id"),
-                   cell(each, "node"), cell(each, "successor"));
-      }
-      return kExitOk;
-    }
-    std::this_thread::sleep_for(kLeaderPollInterval);
+int ShardRecover::report(const Json& begun) const {
+  Json successors = Json::array();
+  for (const Json& each : begun) {
+    successors.push_back(each["successor"]);
   }
-  print_error(
-      "some recovered shards are not available yet; see 'ostraka shard list' and 'ostraka status'");
-  return kExitUnknown;
+  if (!await_leaders(endpoint_, successors)) {
+    return kExitUnknown;
+  }
+  if (endpoint_.json) {
+    fmt::print("{}\n", Json{{"recovered", begun}}.dump());
+    return kExitOk;
+  }
+  for (const Json& each : begun) {
+    fmt::print("shard {} was recovered from {} as shard {}\n", cell(each, "id"),
+               each.contains("node") ? cell(each, "node")
+                                     : "its checkpoint of " + time_text(each, "lost_after_ms"),
+               cell(each, "successor"));
+  }
+  return kExitOk;
 }
 
 }  // namespace ostraka::cli

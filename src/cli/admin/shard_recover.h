@@ -1,4 +1,5 @@
-// `shard recover`: unsafe recovery of shards that lost their quorum, from the surviving replicas.
+// `shard recover`: unsafe recovery of shards that lost their quorum, from the surviving replicas
+// or from their store.
 #pragma once
 
 #include "cli/admin/admin_client.h"
@@ -18,17 +19,20 @@ class ShardRecover {
   [[nodiscard]] int run();
 
  private:
-  int recover(const nlohmann::ordered_json& lost);
+  int recover(nlohmann::ordered_json lost);
+  // Adds the cluster's answer to the shards in `lost` that need their store.
+  int ask_store(nlohmann::ordered_json& lost, bool recovers) const;
   int skip_unreadable(const nlohmann::ordered_json& waiting);
   int request(const nlohmann::ordered_json& body, nlohmann::ordered_json& answer) const;
   [[nodiscard]] bool confirm(const std::string& effect) const;
-  int await_leaders(const nlohmann::ordered_json& begun);
+  [[nodiscard]] int report(const nlohmann::ordered_json& begun) const;
 
   AdminEndpoint endpoint_;
   std::vector<std::uint64_t> shards_;
   bool confirmed_ = false;
   bool force_ = false;
   bool skips_unreadable_ = false;
+  bool uses_store_ = false;
   bool dry_run_ = false;
   CLI::App* app_ = nullptr;
 };

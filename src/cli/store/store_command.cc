@@ -1,6 +1,8 @@
 // The subcommand `store`: checks an object store, and manages those that a cluster's keyspaces use.
 #include "cli/admin/admin_client.h"
+#include "cli/admin/recovery_steps.h"
 #include "cli/commands.h"
+#include "cli/store/store_attach.h"
 #include "cli/store/store_url.h"
 #include "codec/time_text.h"
 #include "platform/object_store/probe.h"
@@ -12,7 +14,6 @@
 #include <cstdio>
 #include <random>
 #include <string>
-#include <thread>
 #include <utility>
 
 namespace ostraka::cli {
@@ -20,8 +21,6 @@ namespace {
 
 // Above the size from which S3 uploads use several parts.
 constexpr std::size_t kCheckedObjectBytes = std::size_t{17} << 20;
-constexpr auto kStoreCheckLimit = std::chrono::minutes(10);
-constexpr auto kStoreRequestPause = std::chrono::milliseconds(250);
 
 class StoreCommand final : public Command {
  public:
@@ -29,6 +28,7 @@ class StoreCommand final : public Command {
     CLI::App* app = root.add_subcommand("store", "Work with object stores such as S3");
     app->require_subcommand(1);
     declare_cluster_commands(*app);
+    attach_.declare(*app);
     CLI::App* check = app->add_subcommand(
         "check", "Write, read, list and delete test objects to verify a store and its credentials");
     check->add_option("url", url_, "URL of the store")->required();
@@ -44,6 +44,9 @@ class StoreCommand final : public Command {
   }
 
   int run() override {
+    if (attach_.parsed()) {
+      return attach_.run();
+    }
     if (add_->parsed() || alter_->parsed() || remove_->parsed() || list_->parsed()) {
       return ask_cluster();
     }
@@ -72,8 +75,9 @@ class StoreCommand final : public Command {
     alter_->add_option("url,--url", url_, "New URL, which must have the cluster's tables");
     alter_->add_flag("--force", is_forced_,
                      "Accept a URL that lacks tables; they are copied while the old URL works");
-    alter_->add_flag("--take-over", takes_over_,
-                     "Give up the other history that the store shows, and delete its tables");
+    alter_->add_flag(
+        "--take-over", takes_over_,
+        "Give up the other history or cluster that the store shows, and delete its tables");
     for (CLI::App* each : {add_, alter_}) {
       each->add_option("--keep-unused", keep_unused_,
                        "Grace period before an unused table is deleted (initially 24h)")
@@ -116,17 +120,6 @@ class StoreCommand final : public Command {
     return to_body(body);
   }
 
-  // The cluster answers `busy`, and has changed nothing, while it probes a slow store.
-  [[nodiscard]] Answer ask_until_checked(const client::HttpCall& call) const {
-    for (const auto end = std::chrono::steady_clock::now() + kStoreCheckLimit;;) {
-      Answer answer = request_quietly(endpoint_, call);
-      if (cell(answer.json, "error") != "busy" || std::chrono::steady_clock::now() >= end) {
-        return answer;
-      }
-      std::this_thread::sleep_for(kStoreRequestPause);
-    }
-  }
-
   [[nodiscard]] int ask_cluster() const {
     client::HttpCall call{.path = "/admin/stores"};
     if (add_->parsed() || alter_->parsed()) {
@@ -138,7 +131,7 @@ class StoreCommand final : public Command {
               .path = "/admin/store/remove",
               .body = to_body({{"name", name_}, {"force", is_forced_}})};
     }
-    auto [code, answer, error] = ask_until_checked(call);
+    auto [code, answer, error] = request_until_done(endpoint_, call);
     if (code != kExitOk) {
       print_error(error);
     } else if (endpoint_.json) {
@@ -147,8 +140,10 @@ class StoreCommand final : public Command {
       fmt::print("the cluster has no stores\n");
     } else {
       for (auto& store : answer["stores"]) {
-        store["keep_unused"] = codec::span_text(
-            base::Duration::milliseconds(store.value("keep_unused_ms", std::int64_t{0})));
+        store["keep_unused"] = store.contains("read_only")
+                                   ? "read-only"
+                                   : codec::span_text(base::Duration::milliseconds(
+                                         store.value("keep_unused_ms", std::int64_t{0})));
       }
       print_table(flat(answer["stores"]), {"name", "url", "folder", "keyspaces", "deleting",
                                            "keep_unused", "copying_from"});
@@ -173,6 +168,7 @@ class StoreCommand final : public Command {
   }
 
   AdminEndpoint endpoint_;
+  StoreAttach attach_;
   CLI::App* add_ = nullptr;
   CLI::App* alter_ = nullptr;
   CLI::App* list_ = nullptr;

@@ -18,6 +18,7 @@ ostraka_module(
     api/shard_requests.cc
     api/standby_guard.cc
     api/standby_requests.cc
+    api/store_recovery_requests.cc
     api/store_requests.cc
     http_access.cc
     http_routes.cc
@@ -54,6 +55,7 @@ ostraka_module(
     api/request_context.h
     api/retention.h
     api/standby_guard.h
+    api/store_requests.h
     status/cache_metrics.h
     user_routes.h
     views/node_view.h

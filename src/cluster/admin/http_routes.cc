@@ -107,6 +107,7 @@ void add_keyspace_routes(gateway::http::Server& server, const RouteTargets& node
                              Route{"GET", "stores"},
                              Route{"POST", "store/add"},
                              Route{"POST", "store/alter"},
+                             Route{"POST", "store/attach"},
                              Route{"POST", "store/remove"},
                              Route{"GET", "users"},
                              Route{"POST", "user/export"},

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/planted_bug.h"
 #include "cluster/controller/unsafe_recovery.h"
+#include "cluster/shared_storage/checkpoint_loader.h"
 #include "replication/replica_store/recovery/keyspace_shard_salvage.h"
 #include "routing/router/router.h"
 
@@ -324,7 +325,7 @@ void ReplicaManager::begin_next_batch() {
       waits_ = true;
       continue;
     }
-    begin(record);
+    begin(record, *held);
     recently_started_.push_back(record.id);
     held->push_back({.bounds = record.bounds});
     ++count;
@@ -372,6 +373,9 @@ std::vector<ReplicaManager::LocalRange> ReplicaManager::local_ranges() const {
       held.push_back({.bounds = *state.bounds(), .is_merged_away = is_merged_away(shard)});
     }
   }
+  for (const auto& [shard, bounds] : parts_.loader().written()) {
+    held.push_back({.bounds = bounds});
+  }
   return held;
 }
 
@@ -404,8 +408,33 @@ bool ReplicaManager::is_held(const model::ShardRecord& wanted,
   });
 }
 
-void ReplicaManager::begin(const model::ShardRecord& record) {
-  const bool founds = has(record.initial_members, parts_.self);
+// The rows of a replaced replica would hide those in the checkpoint's tables.
+bool ReplicaManager::begin_from_checkpoint(const model::ShardRecord& record,
+                                           const std::vector<LocalRange>& held) {
+  const auto overlaps = [&record](const LocalRange& other) {
+    return overlap(other.bounds, record.bounds);
+  };
+  if (record.checkpoint.empty() || !has(record.initial_members, parts_.self) ||
+      std::ranges::binary_search(record.log_only_nodes, parts_.self.node) ||
+      std::ranges::any_of(held, overlaps) || parts_.store.has_shard(record.id) == true) {
+    return false;
+  }
+  const bool leads = record.initial_members.front() == parts_.self;
+  parts_.loader().load(directory_, record, founders_of(record), [this, leads, shard = record.id] {
+    // The shard may have been deleted meanwhile, or lost in a restart of the engine.
+    if (parts_.store.has_shard(shard) == true && open(shard, nullptr, std::nullopt) && leads) {
+      ask_to_lead(shard);
+    }
+  });
+  waits_ = true;
+  return true;
+}
+
+void ReplicaManager::begin(const model::ShardRecord& record, const std::vector<LocalRange>& held) {
+  if (begin_from_checkpoint(record, held)) {
+    return;
+  }
+  const bool founds = has(record.initial_members, parts_.self) && record.checkpoint.empty();
   const bool whole =
       open(record.id, founds ? founders_of(record) : nullptr,
            founds ? std::optional(record.bounds) : std::optional<model::ShardBounds>());

@@ -27,6 +27,8 @@
 
 namespace ostraka::cluster {
 
+class CheckpointLoader;
+
 class ReplicaManager {
  public:
   struct Parts {
@@ -38,6 +40,7 @@ class ReplicaManager {
     kv::StateMachineOptions state;  // for each replica
     // The node was started as a witness, and the controller may not know that yet.
     std::function<bool()> is_witness = [] { return false; };
+    std::function<CheckpointLoader&()> loader;
   };
 
   explicit ReplicaManager(Parts parts);
@@ -96,7 +99,10 @@ class ReplicaManager {
   [[nodiscard]] bool is_missing(const model::ShardRecord& record) const;
   // Creates the next batch of the replicas that the directory assigns to this node.
   void begin_next_batch();
-  void begin(const model::ShardRecord& record);
+  void begin(const model::ShardRecord& record, const std::vector<LocalRange>& held);
+  // Returns false if the replica is to start empty instead, and get a snapshot.
+  [[nodiscard]] bool begin_from_checkpoint(const model::ShardRecord& record,
+                                           const std::vector<LocalRange>& held);
   // Returns false if the disk has a log without state, usually from an interrupted deletion.
   [[nodiscard]] bool open(model::ShardId shard,
                           const std::shared_ptr<const model::Configuration>& initial_members,

@@ -235,6 +235,7 @@ void Controller::correct_replica_nodes(model::ShardRecord& shard, const ShardRep
   // The group exists, so a node without a replica must now join as a learner, even a former
   // founder. Empty founders could otherwise elect a leader among themselves.
   shard.initial_members.clear();
+  shard.checkpoint.clear();
   std::erase_if(shard.replica_nodes, [&](const model::ReplicaNode& replica_node) {
     // A deposed primary may keep reporting its stale membership.
     return has_left(shard.id, replica_node.node, report) && !is_member_of(shard, replica_node.node);

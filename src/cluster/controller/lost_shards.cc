@@ -2,6 +2,7 @@
 
 #include "cluster/directory/key_text.h"
 #include "cluster/json_fields.h"
+#include "model/shard_id_ranges.h"
 
 #include <algorithm>
 #include <functional>
@@ -120,6 +121,11 @@ std::optional<LostShard> find_loss(const model::ShardRecord& shard,
   return lost;
 }
 
+bool needs_store(const LostShard& lost) {
+  return model::has_shared_storage(lost.shard.id) &&
+         (lost.replicas.empty() || lost.replicas.front().state.last.is_none());
+}
+
 nlohmann::ordered_json view_of(const LostShard& lost, const model::Directory& directory,
                                const std::map<model::NodeId, base::Duration>& silence,
                                const std::function<std::string(model::NodeId)>& name_of) {
@@ -148,6 +154,7 @@ nlohmann::ordered_json view_of(const LostShard& lost, const model::Directory& di
                                           &model::KeyspaceRecord::id);
   return {{"id", lost.shard.id.value()},
           {"keyspace", keyspace == directory.keyspaces.end() ? std::string() : keyspace->name},
+          {"needs_store", needs_store(lost)},
           {"range", range_text(lost.shard.bounds)},
           {"copies", std::move(replicas)},
           {"log_only", std::move(logs)},

@@ -45,6 +45,9 @@ struct LostShard {
 [[nodiscard]] std::optional<LostShard> find_loss(const model::ShardRecord& shard,
                                                  std::vector<SurvivingReplica> replicas);
 
+// The shard has shared storage, and no survivor has its data.
+[[nodiscard]] bool needs_store(const LostShard& lost);
+
 // The loss as JSON for the operator. `silence`: how long each node has been silent.
 [[nodiscard]] nlohmann::ordered_json view_of(
     const LostShard& lost, const model::Directory& directory,

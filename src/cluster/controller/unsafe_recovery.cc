@@ -131,22 +131,22 @@ base::Result<ShardRecovery::Search> ShardRecovery::parse_request(
   return search;
 }
 
-port::Task<base::Result<std::string>> ShardRecovery::list_or_recover(Search search) {
-  if (!search.shards.empty() || !search.now.directory.recoveries.empty()) {
-    co_await find_replicas(&search);
+port::Task<base::Result<std::vector<LostShard>>> ShardRecovery::find_losses(Search* search) {
+  if (!search->shards.empty() || !search->now.directory.recoveries.empty()) {
+    co_await find_replicas(search);
   }
   std::vector<LostShard> all;
-  for (const model::ShardRecord& shard : search.shards) {
-    if (search.found[shard.id].empty() &&
-        std::ranges::any_of(search.stalled, [&shard](const Json& row) {
+  for (const model::ShardRecord& shard : search->shards) {
+    if (search->found[shard.id].empty() &&
+        std::ranges::any_of(search->stalled, [&shard](const Json& row) {
           return number_field_or_zero(row, "id") == shard.id.value();
         })) {
       continue;  // it has a replica, so nobody should be told to drop the keyspace
     }
-    std::optional<LostShard> lost = find_loss(shard, std::move(search.found[shard.id]));
+    std::optional<LostShard> lost = find_loss(shard, std::move(search->found[shard.id]));
     if (lost.has_value()) {
       all.push_back(*std::move(lost));
-    } else if (search.named) {
+    } else if (search->named) {
       co_return base::fail(
           base::ErrorCode::invalid_argument,
           fmt::format(
@@ -155,6 +155,35 @@ port::Task<base::Result<std::string>> ShardRecovery::list_or_recover(Search sear
               shard.id.value()));
     }
   }
+  co_return all;
+}
+
+port::Task<base::Result<std::vector<LostShard>>> ShardRecovery::find_without_data(
+    const std::string& body, const ReadDirectory& now, const placement::ClusterInfo& cluster_info,
+    const Silence& silence) {
+  return find_store_losses(parse_request(body, now, cluster_info, silence));
+}
+
+port::Task<base::Result<std::vector<LostShard>>> ShardRecovery::find_store_losses(
+    base::Result<Search> search) {
+  OSTRAKA_CO_TRY(search);
+  OSTRAKA_CO_ASSIGN(std::vector<LostShard> all, co_await find_losses(&*search));
+  for (const LostShard& lost : all) {
+    if (search->named && !needs_store(lost)) {
+      co_return base::fail(base::ErrorCode::invalid_argument,
+                           fmt::format("shard {} has a replica with data, or no shared storage",
+                                       lost.shard.id.value()));
+    }
+    if (search->recovers && needs_store(lost)) {
+      OSTRAKA_CO_TRY(check_silence(*search, lost));
+    }
+  }
+  std::erase_if(all, std::not_fn(needs_store));
+  co_return all;
+}
+
+port::Task<base::Result<std::string>> ShardRecovery::list_or_recover(Search search) {
+  OSTRAKA_CO_ASSIGN(std::vector<LostShard> all, co_await find_losses(&search));
   if (search.recovers) {
     co_return co_await recover(std::move(search), std::move(all));
   }
@@ -201,23 +230,28 @@ std::string ShardRecovery::describe(const Search& search,
   return to_text(answer);
 }
 
+base::Status ShardRecovery::check_silence(const Search& search, const LostShard& lost) const {
+  const base::Duration recent = std::min(kRecentlySeen, parts_.dead_after);
+  for (const model::NodeId node : lost.missing) {
+    const auto silence = search.silence.find(node);
+    if (!search.force && silence != search.silence.end() && silence->second < recent) {
+      return base::fail(
+          base::ErrorCode::invalid_argument,
+          fmt::format("'{}' was last seen {} s ago, or this controller started that recently: "
+                      "wait until it has been silent for {} s, or use --force",
+                      admin_->name_of(node), silence->second.as_milliseconds() / 1000,
+                      recent.as_milliseconds() / 1000));
+    }
+  }
+  return {};
+}
+
 port::Task<base::Result<std::string>> ShardRecovery::recover(Search search,
                                                              std::vector<LostShard> lost) {
-  const base::Duration recent = std::min(kRecentlySeen, parts_.dead_after);
   DirectoryChange change;
   Json begun = Json::array();
   for (const LostShard& each : lost) {
-    for (const model::NodeId node : each.missing) {
-      const auto silence = search.silence.find(node);
-      if (!search.force && silence != search.silence.end() && silence->second < recent) {
-        co_return base::fail(
-            base::ErrorCode::invalid_argument,
-            fmt::format("'{}' was last seen {} s ago, or this controller started that recently: "
-                        "wait until it has been silent for {} s, or use --force",
-                        admin_->name_of(node), silence->second.as_milliseconds() / 1000,
-                        recent.as_milliseconds() / 1000));
-      }
-    }
+    OSTRAKA_CO_TRY(check_silence(search, each));
     if (each.replicas.empty()) {
       continue;  // no surviving replica
     }

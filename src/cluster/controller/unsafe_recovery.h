@@ -77,6 +77,12 @@ class ShardRecovery {
   void handle(const std::string& body, ReadDirectory now,
               const placement::ClusterInfo& cluster_info, const Silence& silence, OnReply on_reply);
 
+  // Those of the same request's shards that only their store can recover. With "recover", it makes
+  // the same check of the missing nodes.
+  port::Task<base::Result<std::vector<LostShard>>> find_without_data(
+      const std::string& body, const ReadDirectory& now, const placement::ClusterInfo& cluster_info,
+      const Silence& silence);
+
   // Advances each recovery in the directory; the controller commits `change`. Returns true while a
   // recovery is in progress.
   [[nodiscard]] bool proceed(const model::Directory& directory, DirectoryChange& change);
@@ -88,6 +94,9 @@ class ShardRecovery {
                                                    const placement::ClusterInfo& cluster_info,
                                                    const Silence& silence) const;
   port::Task<base::Result<std::string>> list_or_recover(Search search);
+  port::Task<base::Result<std::vector<LostShard>>> find_losses(Search* search);
+  port::Task<base::Result<std::vector<LostShard>>> find_store_losses(base::Result<Search> search);
+  [[nodiscard]] base::Status check_silence(const Search& search, const LostShard& lost) const;
   port::Task<> find_replicas(Search* search);
   [[nodiscard]] std::string describe(const Search& search,
                                      const std::vector<LostShard>& lost) const;

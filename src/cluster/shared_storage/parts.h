@@ -23,7 +23,8 @@ class AdminService;
 // Executor lanes, after those of storage/tables/options.h.
 inline constexpr unsigned kFirstCheckpointLane = tables::kFirstStoreLane + tables::kStoreLanes;
 inline constexpr unsigned kCheckpointLanes = 4;
-inline constexpr unsigned kStoreRecoveryLane = kFirstCheckpointLane + kCheckpointLanes;
+inline constexpr unsigned kFirstLoadLane = kFirstCheckpointLane + kCheckpointLanes;
+inline constexpr unsigned kStoreSearchLane = kFirstLoadLane + kCheckpointLanes;
 
 struct SharedStorageParts {
   port::Executor& executor;

@@ -22,6 +22,8 @@ void SharedStorageService::attach(AdminService& admin) {
 
 void SharedStorageService::tick() {
   checks_.tick();
+  searches_.tick();
+  loader_.tick();
   const model::Directory& directory = parts_.router.map().directory();
   if (directory.stores.by_name.empty() || is_stopped_) {
     return;
@@ -45,6 +47,8 @@ void SharedStorageService::stop() {
   responder_.stop();
   takeover_.stop();
   checks_.stop();
+  searches_.stop();
+  loader_.stop();
   collector_.stop();
   history_.stop();
   uploader_.stop();
@@ -104,6 +108,9 @@ std::string SharedStorageService::warning() const {
 std::string SharedStorageService::access_problem() const {
   if (std::string waits = takeover_.warning(); !waits.empty()) {
     return waits;
+  }
+  if (std::string problem = loader_.problem(); !problem.empty()) {
+    return problem;
   }
   if (const auto stalled = parts_.store.stalled_recoveries(); !stalled.empty()) {
     const auto& [shard, error] = *stalled.begin();

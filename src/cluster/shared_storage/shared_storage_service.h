@@ -1,5 +1,5 @@
-// Shared storage on one node: flushes, compactions, garbage collection, and the health of the
-// stores.
+// Shared storage on one node: flushes, compactions, checkpoints, garbage collection, and the health
+// of the stores.
 //
 // A cluster without a store pays one comparison per tick. Design: docs/design/0054.
 // Threads: one reactor.
@@ -7,10 +7,12 @@
 
 #include "base/metrics_text.h"
 #include "base/result.h"
+#include "cluster/shared_storage/checkpoint_loader.h"
 #include "cluster/shared_storage/parts.h"
 #include "cluster/shared_storage/store_checks.h"
 #include "cluster/shared_storage/store_history.h"
 #include "cluster/shared_storage/store_monitor.h"
+#include "cluster/shared_storage/store_searches.h"
 #include "cluster/shared_storage/table_collector.h"
 #include "cluster/shared_storage/table_requests.h"
 #include "cluster/shared_storage/table_uploader.h"
@@ -33,6 +35,8 @@ class SharedStorageService {
   void stop();
 
   [[nodiscard]] StoreChecks& checks() { return checks_; }
+  [[nodiscard]] StoreSearches& searches() { return searches_; }
+  [[nodiscard]] CheckpointLoader& loader() { return loader_; }
   [[nodiscard]] const SharedStorageParts& parts() const { return parts_; }
   // A store's settings have changed.
   void collect_soon() { collector_.hurry(); }
@@ -57,6 +61,8 @@ class SharedStorageService {
   StoreHistory history_{parts_};
   TableCollector collector_{parts_, history_};
   StoreChecks checks_{parts_};
+  StoreSearches searches_{parts_};
+  CheckpointLoader loader_{parts_};
   TableResponder responder_{parts_};
   Takeover takeover_{parts_};
   // What the routes of the table cache were computed from.

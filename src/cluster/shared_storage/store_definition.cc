@@ -34,10 +34,22 @@ base::Status read_storage(const nlohmann::ordered_json& json, model::KeyspaceRec
   return {};
 }
 
+base::Status check_writable(const model::ObjectStoreRecord& store, const std::string& name) {
+  if (!codec::state_of(store).is_read_only) {
+    return {};
+  }
+  return invalid_field(fmt::format(
+      "the store '{}' is attached read-only: drop its keyspaces, remove it, and attach it again",
+      name));
+}
+
 base::Status check_store_exists(const model::Directory& directory,
                                 const model::KeyspaceRecord& record) {
-  if (record.store.empty() || store_of(directory, record) != nullptr) {
+  if (record.store.empty()) {
     return {};
+  }
+  if (const model::ObjectStoreRecord* const store = store_of(directory, record)) {
+    return check_writable(*store, record.store);
   }
   return base::fail(base::ErrorCode::not_found,
                     fmt::format("keyspace '{0}' needs the store '{1}': add it to this cluster with "
@@ -66,7 +78,8 @@ base::Status check_store_url(const std::string& url) {
 
 bool note_dropped(const model::KeyspaceRecord& keyspace, model::StoresRecord& stores) {
   const auto store = stores.by_name.find(keyspace.store);
-  return store != stores.by_name.end() && store->second.dropped.insert(keyspace.id).second;
+  return store != stores.by_name.end() && !codec::state_of(store->second).is_read_only &&
+         store->second.dropped.insert(keyspace.id).second;
 }
 
 tables::Location location_of(const model::ObjectStoreRecord& store, model::KeyspaceId keyspace) {
@@ -166,7 +179,7 @@ model::ObjectStoreRecord store_of_fork(model::ObjectStoreRecord store, std::uint
 }
 
 std::string store_folder_name(std::uint64_t random) {
-  return fmt::format("ostraka-{:016x}/", random);
+  return fmt::format("{}{:016x}/", kStoreFolderPrefix, random);
 }
 
 }  // namespace ostraka::cluster

@@ -12,13 +12,19 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 namespace ostraka::cluster {
+
+inline constexpr std::string_view kStoreFolderPrefix = "ostraka-";
 
 // Reads "storage" and "store" of a new keyspace whose other fields are known.
 [[nodiscard]] base::Status read_storage(const nlohmann::ordered_json& json,
                                         model::KeyspaceRecord& record);
-// Errors: not_found, if the keyspace names a store that the cluster lacks.
+// Errors: invalid_argument, if the store is attached read-only.
+[[nodiscard]] base::Status check_writable(const model::ObjectStoreRecord& store,
+                                          const std::string& name);
+// Errors: not_found, if the keyspace names a store that the cluster lacks; as check_writable().
 [[nodiscard]] base::Status check_store_exists(const model::Directory& directory,
                                               const model::KeyspaceRecord& record);
 [[nodiscard]] base::Status check_store_url(const std::string& url);

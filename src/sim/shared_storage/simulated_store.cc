@@ -90,6 +90,7 @@ bool SimulatedStore::admit(const std::string& machine, Request request, const st
     world_.mark("store_unreachable");
     return false;
   }
+  is_changed_ = is_changed_ || request == Request::put || request == Request::remove;
   if (request == Request::remove) {
     checked_.clear();
   }
@@ -162,6 +163,15 @@ void SimulatedStore::check_tables_exist() {
   for (const std::string& key : needed_objects(checked_)) {
     if (!objects_.objects().contains(key)) {
       world_.fail("I-O1: a manifest refers to " + key + ", which is not in the store");
+      return;
+    }
+  }
+  if (const std::string leader = world_.leader();
+      !leader.empty() && std::exchange(is_changed_, false)) {
+    const auto& directory = world_.machine(leader).node()->router()->map().directory();
+    if (const std::string problem = covers_.check(objects_.objects(), directory);
+        !problem.empty()) {
+      world_.fail("I-O4: " + problem);
       return;
     }
   }

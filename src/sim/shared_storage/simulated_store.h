@@ -7,6 +7,7 @@
 #include "model/directory.h"
 #include "model/ids.h"
 #include "platform/sim_ports/sim_object_store.h"
+#include "sim/shared_storage/cover_check.h"
 #include "storage/tables/store_client.h"
 
 #include <cstdint>
@@ -30,7 +31,7 @@ class SimulatedStore {
 
   explicit SimulatedStore(World& world);
 
-  // Adds the store to the running cluster, and starts to check I-O1.
+  // Adds the store to the running cluster, and starts to check I-O1 and I-O4.
   void add_to_cluster();
   [[nodiscard]] tables::OpenStore opener_for(std::string machine);
 
@@ -43,7 +44,7 @@ class SimulatedStore {
   // first event is the request itself.
   void crash_after(Request request, std::uint64_t events) { crash_ = {request, events}; }
   void end_faults();
-  // Ends the check of I-O1, which knows the machines by the node IDs of the first cluster.
+  // Ends these checks, which know the machines by the node IDs of the first cluster.
   void end_checks() { is_added_ = false; }
 
   // I-O2: runs until the store has only the tables that the leaders refer to, or fails the run.
@@ -77,6 +78,8 @@ class SimulatedStore {
   // Sequence numbers of manifests: the newest, and the newest while a node was not assigned.
   std::map<model::ShardId, std::uint64_t> newest_sequences_;
   std::map<std::pair<model::ShardId, model::NodeId>, std::uint64_t> unassigned_until_;
+  CoverCheck covers_;
+  bool is_changed_ = false;  // since the last check of the covers
   bool is_added_ = false;
 };
 

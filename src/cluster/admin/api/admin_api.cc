@@ -39,6 +39,7 @@ ChangeHandler* change_handler(std::string_view what) {
       {"shard/split", split_shard},     {"shard/merge", merge_shard},
       {"shard/move", move_shard},       {"shard/transfer", transfer_shard},
       {"shard/unpin", unpin_shard},     {"shard/recover", recover_shard},
+      {"store/attach", attach_store},
   };
   return kHandlers.contains(what) ? kHandlers.at(what) : nullptr;
 }

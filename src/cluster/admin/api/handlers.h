@@ -34,6 +34,7 @@ ChangeHandler add_site;
 ChangeHandler remove_site;
 ChangeHandler add_store;
 ChangeHandler alter_store;
+ChangeHandler attach_store;
 ChangeHandler remove_store;
 ChangeHandler change_users;
 ChangeHandler delete_revocation;
@@ -43,6 +44,7 @@ ChangeHandler move_shard;
 ChangeHandler transfer_shard;
 ChangeHandler unpin_shard;
 ChangeHandler recover_shard;
+ChangeHandler recover_from_store;
 
 // These also wait for the shards, and therefore access the directory themselves.
 port::Task<Reply> create_keyspace(RequestContext* context, std::string body);

@@ -252,6 +252,10 @@ port::Task<Reply> unpin_shard(RequestContext* context, std::string body,
 
 port::Task<Reply> recover_shard(RequestContext* context, std::string body,
                                 cluster::ReadDirectory now) {
+  if (cluster::bool_field_or_false(Json::parse(body, nullptr, /*allow_exceptions=*/false),
+                                   "from_store")) {
+    co_return co_await recover_from_store(context, std::move(body), std::move(now));
+  }
   cluster::Controller& controller = context->parts().controller;
   const placement::ClusterInfo cluster_info = controller.cluster_info_of(now.directory);
   const auto silence = [&controller](model::NodeId node) {

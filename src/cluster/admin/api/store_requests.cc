@@ -1,4 +1,6 @@
 // Administrative requests about the object stores of keyspaces with shared storage.
+#include "cluster/admin/api/store_requests.h"
+
 #include "cluster/admin/api/handlers.h"
 #include "cluster/directory/definition_fields.h"
 #include "cluster/json_text.h"
@@ -47,6 +49,9 @@ std::string stores_text(const model::Directory& directory) {
                       {"deleting", store.dropped.size()},
                       {"keep_unused_ms", state.keep_unused.as_milliseconds()},
                       {"copying_from", sources}});
+    if (state.is_read_only) {
+      stores.back()["read_only"] = true;
+    }
     if (const auto database = cluster::own_chunk_database(directory, store)) {
       stores.back()["database"] = *database;
     }
@@ -57,13 +62,6 @@ std::string stores_text(const model::Directory& directory) {
 bool has_flag(const std::string& body, const char* field) {
   const auto json = nlohmann::ordered_json::parse(body, nullptr, /*allow_exceptions=*/false);
   return json.is_object() && json.value(field, nlohmann::ordered_json()) == true;
-}
-
-base::Result<std::string> store_url_in(const nlohmann::ordered_json& json) {
-  OSTRAKA_ASSIGN(std::string url, cluster::text_field(json, "url"));
-  OSTRAKA_TRY(cluster::check_store_url(url));
-  url.resize(std::max(url.find_last_not_of('/') + 1, url.find("://") + 4));
-  return url;
 }
 
 base::Result<model::ObjectStoreRecord> with_store_settings(model::ObjectStoreRecord store,
@@ -130,26 +128,6 @@ base::Status check_own_chunk_store(const model::Directory& directory, std::uint3
                                   database, problem));
 }
 
-base::Status record_findings(const cluster::StoreFindings& found, const std::string& name,
-                             model::Directory& directory) {
-  model::ObjectStoreRecord& store = directory.stores.by_name.at(name);
-  codec::StoreState state = codec::state_of(store);
-  if (!found.encrypted_member.empty() && !tables::is_encrypted_url(store.url) &&
-      !state.allows_plaintext.value_or(true)) {
-    return cluster::invalid_field(
-        fmt::format("{} encrypts its data, but this store is not encrypted: give it a key and an "
-                    "'encrypted+' URL, or confirm with --allow-plaintext",
-                    found.encrypted_member));
-  }
-  if (found.is_own_keyspace.value_or(false)) {
-    OSTRAKA_TRY(check_own_chunk_store(directory, cluster::chunk_store_path(store.url)->database));
-  }
-  state.is_own_keyspace = found.is_own_keyspace;
-  store.state = codec::encode_store_state(state);
-  store.folder = found.folder;
-  return {};
-}
-
 base::Result<model::ObjectStoreRecord> parse_store(const RequestContext& context,
                                                    const std::string& body,
                                                    const model::StoresRecord& stores) {
@@ -157,9 +135,7 @@ base::Result<model::ObjectStoreRecord> parse_store(const RequestContext& context
   OSTRAKA_TRY(cluster::require_version(context.version(), model::kClusterVersionSharedStorage,
                                        "shared storage needs"));
   const std::string name = name_in(body);
-  if (!cluster::is_valid_name(name)) {
-    return cluster::invalid_field("'name' must be 1 to 64 letters, digits, '.', '_' or '-'");
-  }
+  OSTRAKA_TRY(check_store_name(name));
   const auto json = nlohmann::ordered_json::parse(body);
   if (json.contains("keep_unused_ms") && !parts.shared_storage.parts().may_record_state()) {
     return cluster::version_error(model::kClusterVersionStoreChanges, "--keep-unused needs");
@@ -177,9 +153,7 @@ base::Result<model::ObjectStoreRecord> parse_store(const RequestContext& context
         base::ErrorCode::already_exists,
         fmt::format("the store '{}' is {}; see 'ostraka store alter'", name, known->second.url));
   }
-  if (stores.by_name.size() >= kObjectStoresMax) {
-    return cluster::invalid_field(fmt::format("a cluster has at most {} stores", kObjectStoresMax));
-  }
+  OSTRAKA_TRY(check_store_count(stores));
   const codec::StoreState state{.allows_plaintext = false,
                                 .fork = parts.shared_storage.parts().fork.value_or(0)};
   return with_store_settings({.url = std::move(url), .state = codec::encode_store_state(state)},
@@ -214,11 +188,7 @@ port::Task<Reply> check_and_write(RequestContext* context, cluster::StoreCheck c
         "URL to 'ostraka store alter'");
   }
   Reply reply = co_await write_with_findings(context, check, std::move(now));
-  // The result of the check stays for a request that will be repeated.
-  const bool is_repeated =
-      !reply.has_value() && (reply.error().code == base::ErrorCode::stale_epoch ||
-                             reply.error().code == base::ErrorCode::busy);
-  if (!is_repeated) {
+  if (!will_be_repeated(reply)) {
     storage.checks().forget(check);
     storage.collect_soon();
   }
@@ -227,6 +197,52 @@ port::Task<Reply> check_and_write(RequestContext* context, cluster::StoreCheck c
 
 }  // namespace
 
+base::Result<std::string> store_url_in(const nlohmann::ordered_json& json) {
+  OSTRAKA_ASSIGN(std::string url, cluster::text_field(json, "url"));
+  OSTRAKA_TRY(cluster::check_store_url(url));
+  url.resize(std::max(url.find_last_not_of('/') + 1, url.find("://") + 4));
+  return url;
+}
+
+base::Status record_findings(const cluster::StoreFindings& found, const std::string& name,
+                             model::Directory& directory) {
+  model::ObjectStoreRecord& store = directory.stores.by_name.at(name);
+  codec::StoreState state = codec::state_of(store);
+  if (!found.encrypted_member.empty() && !tables::is_encrypted_url(store.url) &&
+      !state.allows_plaintext.value_or(true)) {
+    return cluster::invalid_field(
+        fmt::format("{} encrypts its data, but this store is not encrypted: give it a key and an "
+                    "'encrypted+' URL, or confirm with --allow-plaintext",
+                    found.encrypted_member));
+  }
+  if (found.is_own_keyspace.value_or(false)) {
+    OSTRAKA_TRY(check_own_chunk_store(directory, cluster::chunk_store_path(store.url)->database));
+  }
+  state.is_own_keyspace = found.is_own_keyspace;
+  store.state = codec::encode_store_state(state);
+  store.folder = found.folder;
+  return {};
+}
+
+base::Status check_store_name(const std::string& name) {
+  if (!cluster::is_valid_name(name)) {
+    return cluster::invalid_field("'name' must be 1 to 64 letters, digits, '.', '_' or '-'");
+  }
+  return {};
+}
+
+base::Status check_store_count(const model::StoresRecord& stores) {
+  if (stores.by_name.size() >= kObjectStoresMax) {
+    return cluster::invalid_field(fmt::format("a cluster has at most {} stores", kObjectStoresMax));
+  }
+  return {};
+}
+
+bool will_be_repeated(const base::Result<std::string>& reply) {
+  return !reply.has_value() && (reply.error().code == base::ErrorCode::stale_epoch ||
+                                reply.error().code == base::ErrorCode::busy);
+}
+
 Reply list_stores(const RequestContext& /*context*/, const model::Directory& directory) {
   return stores_text(directory);
 }
@@ -234,6 +250,7 @@ Reply list_stores(const RequestContext& /*context*/, const model::Directory& dir
 port::Task<Reply> add_store(RequestContext* context, std::string body, cluster::ReadDirectory now) {
   OSTRAKA_CO_ASSIGN(const model::ObjectStoreRecord store,
                     parse_store(*context, body, now.directory.stores));
+  OSTRAKA_CO_TRY(cluster::check_writable(store, name_in(body)));
   const cluster::StoreCheck check{.name = name_in(body),
                                   .location = {.url = store.url, .folder = store.folder}};
   now.directory.stores.by_name[check.name] = store;
@@ -250,6 +267,7 @@ port::Task<Reply> alter_store(RequestContext* context, std::string body,
   if (!storage.may_record_state()) {
     co_return cluster::version_error(model::kClusterVersionStoreChanges, "'store alter' needs");
   }
+  OSTRAKA_CO_TRY(cluster::check_writable(store->second, store->first));
   OSTRAKA_CO_ASSIGN(const auto check,
                     apply_store_change(store->second, body, storage.fork.value_or(0)));
   if (check.has_value()) {

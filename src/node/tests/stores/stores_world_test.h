@@ -32,7 +32,7 @@ class StoresWorld : public RecoveryWorld {
     options.raise_version_after = Duration();
     options.tables.block_bytes = 1;
     options.tables.table_bytes = 8;
-    options.tables.flush_after = Duration::seconds(5);
+    options.tables.flush_after = flush_after_;
     options.tables.collect_every = collect_every_;
     options.tables.disk_cache_bytes = 0;
     start(index, std::move(options));
@@ -83,6 +83,7 @@ class StoresWorld : public RecoveryWorld {
   }
   std::string status() { return status_of(*machines_[0], scheduler_); }
 
+  Duration flush_after_ = Duration::seconds(5);
   Duration collect_every_ = Duration::seconds(1);
   std::shared_ptr<sim_ports::SimObjectStore> old_ = std::make_shared<sim_ports::SimObjectStore>();
   std::shared_ptr<sim_ports::SimObjectStore> new_ = std::make_shared<sim_ports::SimObjectStore>();

@@ -2,6 +2,7 @@
 // that their state survives restarts, splits and merges.
 #include "codec/command/result_value.h"
 #include "codec/txn/transaction.h"
+#include "storage/kv/checkpoint_rows.h"
 #include "storage/kv/dry_run.h"
 #include "storage/kv/test_world.h"
 #include "storage/kv/unresolved_txns.h"
@@ -454,6 +455,35 @@ TEST_F(ParticipantKeyTest, TwoInOneShardSpeakEachForItselfAndPartWithTheirKeys) 
   restart_from_engine();
   EXPECT_EQ(ask(left), "1000000007");
   EXPECT_EQ(open_keyspace_shard(kSecond)->run(named(OpCode::check_status, right)), "1000000007");
+}
+
+TEST_F(StepsTest, APartOfACheckpointHasOnlyItsOwnLocksAndTxnRecords) {
+  shard->run({prepare(one), on(OpCode::set, "b", "1"), on(OpCode::set, "y", "1")});
+  shard->run({named(OpCode::commit, two, elsewhere), on(OpCode::set, "z", "2")});
+  ASSERT_TRUE(shard->machine().write_out().has_value());
+  CheckpointRows rows;
+  for (const port::FamilyRange& range : checkpoint_row_ranges(kFirst)) {
+    const auto it = world.engine().iterate(range);
+    for (it->seek_first(); it->valid(); it->next()) {
+      rows.push_back({range.family, std::string(it->key()), std::string(it->value())});
+    }
+  }
+  const auto unresolved_in = [&](const std::string& lower, const std::string& upper) {
+    World other;
+    const auto batch = other.engine().new_batch();
+    const Successor part{kSecond, {.keyspace = kPieces, .lower = lower, .upper = upper}, nullptr};
+    for (const auto own = rows_of_successor(rows, kFirst, part); const CheckpointRow& row : *own) {
+      batch->put(row.family, row.key, row.value);
+    }
+    EXPECT_TRUE(other.engine().write(*batch).has_value());
+    StateMachine successor(kSecond, other.engine(), {}, {.learns_bounds = true});
+    EXPECT_TRUE(successor.load().has_value());
+    return successor.unresolved_txns(base::WallTime::from_milliseconds(9'000'000), 100);
+  };
+  UnresolvedTxns upper = unresolved_in("m", "");
+  EXPECT_EQ(upper.prepared[one.name].size(), 1U);
+  EXPECT_EQ(upper.committed.size(), 1U);
+  EXPECT_FALSE(unresolved_in("c", "m").has_unresolved);
 }
 
 TEST_F(StepsTest, ASplitAndAMergeCarryLocksAndTxnRecords) {
