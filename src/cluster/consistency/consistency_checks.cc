@@ -299,7 +299,8 @@ void ConsistencyChecks::find_due_shards() {
     if (replica.leads() && has_slot_between(shard, period, from, to) &&
         replica.cluster_version() >= model::kClusterVersionVerification &&
         !replica.state_machine().freeze().has_value() &&
-        all_members(replica.protocol().configuration()).size() > 1) {
+        std::ranges::count(all_members(replica.protocol().configuration()), false,
+                           &model::Member::is_log_only) > 1) {
       due_.insert(shard);
     }
   }

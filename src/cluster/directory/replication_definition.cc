@@ -111,11 +111,13 @@ base::Status read_replication_fields(const Json& json, model::KeyspaceRecord& re
 }
 
 base::Status check_engine(const model::KeyspaceRecord& record, std::string_view default_engine) {
- const std::string_view engine = record.engine == 0 ? default_engine : protocol::find_engine(record.engine)->name;
- if (!record.log_replicas.empty() && engine != "raft") {
- return invalid_field(fmt::format("log-only replicas need the engine raft, and the keyspace has {}", engine));
- }
- return {};
+  const std::string_view engine =
+      record.engine == 0 ? default_engine : protocol::find_engine(record.engine)->name;
+  if (!record.log_replicas.empty() && engine != "raft") {
+    return invalid_field(
+        fmt::format("log-only replicas need the engine raft, and the keyspace has {}", engine));
+  }
+  return {};
 }
 
 base::Status choose_replication(const Json& json, model::KeyspaceRecord& record) {

@@ -21,6 +21,7 @@ namespace ostraka::cluster {
                                                    model::KeyspaceRecord& record);
 
 // Errors: invalid_argument, if the keyspace needs a feature that its consensus engine lacks.
-[[nodiscard]] base::Status check_engine(const model::KeyspaceRecord& record, std::string_view default_engine);
+[[nodiscard]] base::Status check_engine(const model::KeyspaceRecord& record,
+                                        std::string_view default_engine);
 
 }  // namespace ostraka::cluster

@@ -313,6 +313,25 @@ TEST(Directory, BoundsComeBack) {
   EXPECT_FALSE(bounds.holds("m"));
 }
 
+TEST(DirectoryRecords, KeepLogOnlyReplicas) {
+  model::Directory written;
+  model::KeyspaceRecord& keyspace = written.keyspaces.emplace_back();
+  keyspace.id = model::kPartitionedFirst;
+  keyspace.store = "cold";
+  keyspace.log_replicas = {{model::kAnyZone, 2}};
+  model::ShardRecord& shard = written.shards.emplace_back();
+  shard.id = model::ShardId(2);
+  shard.bounds.keyspace = keyspace.id;
+  EXPECT_EQ(encode(shard).front(), 1) << "released programs read a shard without them";
+  shard.log_only_nodes = {model::NodeId(2), model::NodeId(3)};
+
+  model::Directory read;
+  ASSERT_TRUE(
+      decode_directory_record(directory_key(keyspace.id), encode(keyspace), read).has_value());
+  ASSERT_TRUE(decode_directory_record(directory_key(shard.id), encode(shard), read).has_value());
+  EXPECT_EQ(read, written);
+}
+
 TEST(DirectoryRecords, KeepZonesEnginesSplitTagsAndSettings) {
   model::Directory written;
   model::KeyspaceRecord& keyspace = written.keyspaces.emplace_back();

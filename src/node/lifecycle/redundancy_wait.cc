@@ -1,6 +1,7 @@
 #include "node/lifecycle/redundancy_wait.h"
 
 #include "cluster/membership/members.h"
+#include "cluster/placement/placement.h"
 #include "model/labels.h"
 #include "node/lifecycle/standby_parts.h"
 #include "routing/leaderless/membership/layout.h"
@@ -73,9 +74,12 @@ bool has_all_replicas(const model::KeyspaceRecord& keyspace, const model::Direct
     }
     return are_holders_complete(owners, keyspace.replicas, hosts);
   }
+  // Witnesses do not count as hosts, so their log-only replicas are not awaited.
+  const std::size_t voters =
+      placement::has_log_zones(keyspace) ? keyspace.replicas : model::voter_count_of(keyspace);
   return std::ranges::all_of(directory.shards, [&](const model::ShardRecord& shard) {
     return shard.bounds.keyspace != keyspace.id || shard.expected || shard.merged ||
-           are_holders_complete(reported_voters(reports, shard.id), keyspace.replicas, hosts);
+           are_holders_complete(reported_voters(reports, shard.id), voters, hosts);
   });
 }
 

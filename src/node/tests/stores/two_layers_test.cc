@@ -109,6 +109,57 @@ TEST_F(TwoLayers, TheShardWaitsForTheStoreAndTheLogsKeepWhatItLacks) {
   expect_all(kShared, 1, 4);
 }
 
+TEST_F(TwoLayers, AFullReplicaWithAFullDiskHandsOver) {
+  begin_led_by_node_two();
+  expect_all(kShared, 1, 2);
+  machines_[2]->disk->set_capacity(0);
+  ASSERT_TRUE(run_until([this] { return !of(2)->leads(); }));
+  expect_all(kShared, 1, 3);
+}
+
+TEST_F(TwoLayers, TheLastLogOnlyReplicaIsRecoveredWithItsLog) {
+  begin();
+  for (const std::size_t i : {3U, 4U}) {
+    machines_.push_back(
+        std::make_unique<Machine>(scheduler_, fabric_, "n" + std::to_string(i + 1)));
+    machines_[i]->open_store = machines_[0]->open_store;
+    boot(i, joining("n1:7", machines_[i]->peer));
+    ASSERT_TRUE(run_until([&] { return machines_[i]->ready; }));
+  }
+  // The meta shard keeps its quorum without the nodes that are lost.
+  order("node/change", R"({"name":"n1","draining":true})");
+  order("node/change", R"({"name":"n2","draining":true})");
+  ASSERT_TRUE(
+      run_until([this] { return of(0) == nullptr && of(1) == nullptr; }, Duration::seconds(90)));
+  wait(5);
+  if (!of(4)->leads()) {
+    order("shard/transfer", R"({"shard":)" + shard_text() + R"(,"pin":true,"to":"n5"})");
+  }
+  ASSERT_TRUE(run_until([this] { return of(2)->is_log_only() && of(3)->is_log_only(); }));
+  machines_[3]->crash();
+  expect_all(kShared, 1, 2);
+  machines_[4]->crash();
+  wait(10);
+  const model::ShardId lost = records().front().id;
+  order("shard/recover", R"({"recover":true,"force":true})");
+  ASSERT_TRUE(run_until([&] { return records().front().id != lost; }));
+  expect_all(kShared, 1, 3);
+}
+
+TEST_F(TwoLayers, AnOfflineRecoveryDoesNotCountALogOnlyReplica) {
+  begin_led_by_node_two();
+  wait(3);
+  for (const auto& machine : machines_) {
+    machine->crash();
+  }
+  const auto local_shards = [this](std::size_t index) {
+    const base::Result<SurvivorReport> report = recover(*machines_[index]->disk);
+    return report.has_value() ? report->keyspaces.front().local_shards : 9U;
+  };
+  EXPECT_EQ(local_shards(0), 0U);
+  EXPECT_EQ(local_shards(2), 1U);
+}
+
 TEST_F(TwoLayers, ATakeoverFollowsASplitAndAMergeAtAnyTime) {
   begin_led_by_node_two();
   const auto lose_leader_for_a_while = [this](int wanted) {

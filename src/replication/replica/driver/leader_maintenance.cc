@@ -187,8 +187,13 @@ model::NodeId LeaderMaintenance::transferee(model::LogIndex above) const {
   if (model::descriptor_of(env_.shard).needs_majority && !has_space(now.voters, status, above)) {
     return best;
   }
+  // Without another full replica, a log-only one can load the checkpoint. A slow disk is no reason
+  // to depend on the store.
+  const bool allows_takeover =
+      now.has_log_only_majority() && above.is_none() && !env_.state_machine.is_log_only();
   for (const protocol::PeerStatus& peer : status.peers) {
-    const bool unfit = peer.unfit && !planted(base::PlantedBug::replica_hands_to_anybody);
+    const bool unfit = peer.unfit && !(allows_takeover && now.is_log_only(peer.id)) &&
+                       !planted(base::PlantedBug::replica_hands_to_anybody);
     if (!peer.learner && !unfit && peer.id != env_.self && can_store(peer, above) &&
         (best.is_none() || peer.match > best_match)) {
       best = peer.id;

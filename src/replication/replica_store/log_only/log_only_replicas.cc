@@ -1,6 +1,7 @@
 #include "replication/replica_store/log_only/log_only_replicas.h"
 
 #include "model/shard_id_ranges.h"
+#include "protocol/core/membership.h"
 #include "replication/replica/log/log_retention.h"
 #include "replication/replica_store/internal/checkpointer.h"
 #include "replication/replica_store/recovery/rollback.h"
@@ -44,8 +45,11 @@ void LogOnlyReplicas::tick() {
 }
 
 bool LogOnlyReplicas::wants_snapshot(const replica::Replica& replica) const {
-  return replica.is_log_only() &&
-         !replica.protocol().configuration().is_log_only(context_.options().self);
+  const model::Configuration& members = replica.protocol().configuration();
+  const model::NodeId self = context_.options().self;
+  return replica.is_log_only() && !members.is_log_only(self) &&
+         (protocol::find_member(members.voters, self) != nullptr ||
+          protocol::find_member(members.learners, self) != nullptr);
 }
 
 bool LogOnlyReplicas::follow_role(model::ShardId shard, Watched& watched) {
@@ -71,7 +75,7 @@ bool LogOnlyReplicas::follow_role(model::ShardId shard, Watched& watched) {
   watched.ask_at = now + kRoleRequestInterval;
   if (is_meant) {
     replica->log_retention().ask();
-  } else if (!context_.is_receiving(shard)) {
+  } else if (wants_snapshot(*replica) && !context_.is_receiving(shard)) {
     ask_for_snapshot(context_, shard, replica->protocol().status().first_index.prev());
   }
   return true;

@@ -45,6 +45,10 @@ void HostProxy::on_role(model::ShardId shard, const protocol::RoleChange& change
   });
 }
 
+void HostProxy::on_members(model::ShardId shard) {
+  link_.to_clients.send([&node = link_.node, shard] { node.host.on_members(shard); });
+}
+
 void HostProxy::on_send_snapshot(model::ShardId shard, const protocol::SendSnapshot& request) {
   const auto term = [this, shard] {
     return link_.node.find(shard)->replica().protocol().status().term;

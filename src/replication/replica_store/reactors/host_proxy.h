@@ -24,8 +24,7 @@ class HostProxy final : public replica::Host {
   void end_bypass() { is_bypassed_ = false; }
 
   void on_role(model::ShardId shard, const protocol::RoleChange& change) override;
-  // Only the meta shard defines the cluster's members.
-  void on_members(model::ShardId /*shard*/) override {}
+  void on_members(model::ShardId shard) override;
   void on_send_snapshot(model::ShardId shard, const protocol::SendSnapshot& request) override;
   void on_install_snapshot(model::ShardId shard, const protocol::SnapshotMeta& meta) override;
   void on_discard_snapshot(model::ShardId shard) override;

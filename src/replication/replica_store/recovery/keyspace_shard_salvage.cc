@@ -55,7 +55,11 @@ base::Result<KeyspaceShardSalvage::Found> KeyspaceShardSalvage::examine(
     if (has_replica_tombstone) {
       continue;
     }
-    OSTRAKA_ASSIGN(const kv::AppliedState applied, state_of(shard).load());
+    kv::StateMachine state = state_of(shard);
+    OSTRAKA_ASSIGN(const kv::AppliedState applied, state.load());
+    if (state.is_log_only()) {
+      continue;  // it has no keys, so the operator must not count on it
+    }
     OSTRAKA_ASSIGN(port::RecoveredLog recovered, log.take_recovered(shard));
     if (applied.index.is_none() && recovered.start.is_none() && recovered.entries.empty()) {
       continue;  // a new replica that has not received anything
