@@ -4,13 +4,13 @@ ostraka_module(
   SOURCES
     agent/diverged_replicas.cc
     agent/frozen_shards.cc
-    agent/log_tail.cc
+    agent/recovery/log_tail.cc
     agent/lost_files.cc
     agent/lost_write_report.cc
     agent/merge_steps.cc
     agent/primary_config_sync.cc
     agent/replica_adoption.cc
-    agent/recovery_responder.cc
+    agent/recovery/recovery_responder.cc
     agent/replica_manager.cc
     agent/replica_retention.cc
     agent/replica_shard.cc
@@ -105,12 +105,12 @@ ostraka_module(
     agent/diverged_replicas.h
     agent/frozen_shards.h
     agent/leaderless_host.h
-    agent/log_tail.h
+    agent/recovery/log_tail.h
     agent/lost_files.h
     agent/merge_steps.h
     agent/primary_config_sync.h
     agent/replica_adoption.h
-    agent/recovery_responder.h
+    agent/recovery/recovery_responder.h
     agent/replica_manager.h
     agent/replica_retention.h
     agent/replica_shard.h

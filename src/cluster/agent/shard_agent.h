@@ -9,7 +9,7 @@
 #include "cluster/agent/frozen_shards.h"
 #include "cluster/agent/leaderless_host.h"
 #include "cluster/agent/primary_config_sync.h"
-#include "cluster/agent/recovery_responder.h"
+#include "cluster/agent/recovery/recovery_responder.h"
 #include "cluster/agent/replica_adoption.h"
 #include "cluster/agent/replica_manager.h"
 #include "cluster/agent/replica_shard.h"

@@ -37,7 +37,7 @@ struct LostShard {
   std::vector<SurvivingReplica> logs = {};  // the log-only survivors, which are not in `replicas`
 };
 
-// Parses a RecoveryResponder reply (agent/recovery_responder.h). Skips malformed entries.
+// Parses a RecoveryResponder reply (agent/recovery/recovery_responder.h). Skips malformed entries.
 [[nodiscard]] std::vector<std::pair<model::ShardId, SurvivingReplica>> read_replicas(
     model::NodeId node, const std::string& text);
 

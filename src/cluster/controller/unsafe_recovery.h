@@ -17,7 +17,7 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "cluster/agent/recovery_responder.h"
+#include "cluster/agent/recovery/recovery_responder.h"
 #include "cluster/controller/lost_shards.h"
 #include "cluster/directory/directory_access.h"
 #include "cluster/placement/cluster_info.h"

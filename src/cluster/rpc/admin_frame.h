@@ -24,7 +24,7 @@ enum class AdminOp : std::uint8_t {
   greet = 8,            // is `name` with this incarnation a member?
   keyspaces = 9,        // admin API request: `address` is the path, `name` is JSON
   shard_step = 10,      // `name` is a ShardStep for the shard's leader
-  replicas = 11,        // unsafe recovery: `name` is JSON (agent/recovery_responder.h)
+  replicas = 11,        // unsafe recovery: `name` is JSON (agent/recovery/recovery_responder.h)
   checksum = 12,        // a consistency check polls a replica or sends its verdict: `name` is JSON
   verify = 13,          // starts or follows a consistency check at its coordinator: `name` is JSON
   discover = 14,        // a node without state asks whether the receiver belongs to a cluster

@@ -102,7 +102,12 @@ base::Status Applier::apply_one(const port::LogEntry& entry, ApplyListener& list
       OSTRAKA_TRY(apply_configuration(entry));
       break;
     case protocol::EntryKind::data:
-      return apply_data(entry, listener);
+ if (!state_.meta.is_log_only()) [[likely]] { return apply_data(entry, listener); }
+ // The log time is the clock of a log-only leader.
+ if (const auto header = codec::EntryReader(entry.payload.view()).header(); header.has_value()) {
+ state_.meta.applied.log_time = std::max(state_.meta.applied.log_time, header->log_time);
+ }
+ break;
   }
   note_applied(entry);
   return {};
@@ -140,12 +145,6 @@ base::Status Applier::apply_configuration(const port::LogEntry& entry) {
 base::Status Applier::apply_data(const port::LogEntry& entry, ApplyListener& listener) {
   codec::EntryReader reader(entry.payload.view());
   const base::Result<codec::EntryHeader> decoded = reader.header();
-  if (state_.meta.is_log_only()) [[unlikely]] {
-    base::WallTime& log_time = state_.meta.applied.log_time;
-    log_time = decoded.has_value() ? std::max(log_time, decoded->log_time) : log_time;
-    note_applied(entry);
-    return {};
-  }
   const bool skips = planted(base::PlantedBug::kv_skip_unknown_entries) ||
                      planted(base::PlantedBug::sim_next_version);
   if (skips && !decoded.has_value() && decoded.error().code == base::ErrorCode::format_unknown) {

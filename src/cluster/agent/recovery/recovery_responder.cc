@@ -1,6 +1,6 @@
-#include "cluster/agent/recovery_responder.h"
+#include "cluster/agent/recovery/recovery_responder.h"
 
-#include "cluster/agent/log_tail.h"
+#include "cluster/agent/recovery/log_tail.h"
 #include "cluster/json_fields.h"
 #include "cluster/json_text.h"
 #include "model/replication_descriptor.h"

@@ -1,4 +1,4 @@
-#include "cluster/agent/log_tail.h"
+#include "cluster/agent/recovery/log_tail.h"
 
 #include "base/wire.h"
 #include "cluster/rpc/admin_service.h"
