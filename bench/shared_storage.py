@@ -185,7 +185,7 @@ def main() -> None:
     parser.add_argument("--nodes", type=shards.above_zero(int), default=3,
                         help="and replicas, before the new node joins (3)")
     parser.add_argument("--gb", type=shards.above_zero(float), nargs="+", default=[1, 10],
-                        help="for `large` and `attach`; the store needs three times the space (1 10)")
+                        help="sizes of the data; the store needs three times the space (1 10)")
     parser.add_argument("--rounds", type=shards.above_zero(int), default=5,
                         help="in which the loads of `cached` take turns (5)")
     args = figure_flags.parse(parser, ("cached", "large", "attach"))

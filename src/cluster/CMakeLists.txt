@@ -82,10 +82,10 @@ ostraka_module(
     shared_storage/checkpoint.cc
     shared_storage/checkpoint_cover.cc
     shared_storage/checkpoint_draft.cc
-    shared_storage/checkpoint_loader.cc
+    shared_storage/recovery/checkpoint_loader.cc
     shared_storage/checkpoint_objects.cc
     shared_storage/checkpoint_writer.cc
-    shared_storage/recovery_plan.cc
+    shared_storage/recovery/recovery_plan.cc
     shared_storage/shared_replica.cc
     shared_storage/shared_storage_service.cc
     shared_storage/store_checks.cc
@@ -93,8 +93,8 @@ ostraka_module(
     shared_storage/store_history.cc
     shared_storage/store_monitor.cc
     shared_storage/store_owner.cc
-    shared_storage/store_searches.cc
-    shared_storage/store_survey.cc
+    shared_storage/recovery/store_searches.cc
+    shared_storage/recovery/store_survey.cc
     shared_storage/table_collector.cc
     shared_storage/table_objects.cc
     shared_storage/table_requests.cc
@@ -188,11 +188,11 @@ ostraka_module(
     shared_storage/checkpoint.h
     shared_storage/checkpoint_cover.h
     shared_storage/checkpoint_draft.h
-    shared_storage/checkpoint_loader.h
+    shared_storage/recovery/checkpoint_loader.h
     shared_storage/checkpoint_objects.h
     shared_storage/checkpoint_writer.h
     shared_storage/parts.h
-    shared_storage/recovery_plan.h
+    shared_storage/recovery/recovery_plan.h
     shared_storage/shared_replica.h
     shared_storage/shared_storage_service.h
     shared_storage/store_checks.h
@@ -200,8 +200,8 @@ ostraka_module(
     shared_storage/store_history.h
     shared_storage/store_monitor.h
     shared_storage/store_owner.h
-    shared_storage/store_searches.h
-    shared_storage/store_survey.h
+    shared_storage/recovery/store_searches.h
+    shared_storage/recovery/store_survey.h
     shared_storage/table_collector.h
     shared_storage/table_objects.h
     shared_storage/table_requests.h

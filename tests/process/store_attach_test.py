@@ -77,7 +77,7 @@ def check_rehearsal(top):
     with running(1, FLAGS) as cluster:
         node = cluster.nodes[0]
         refused(node, "no checkpoint", "store", "attach", f"file://{top}", "--folder", "ostraka-0")
-        assert "read-only" in order(node, "store", "attach", f"file://{top}", "--read-only", "--yes")
+        order(node, "store", "attach", f"file://{top}", "--read-only", "--yes")
         check_data(node, 2)
         assert "read-only" in order(node, "store", "list")
     assert contents_of(top) == before

@@ -3,7 +3,7 @@
 #include "base/assert.h"
 #include "base/planted_bug.h"
 #include "cluster/controller/unsafe_recovery.h"
-#include "cluster/shared_storage/checkpoint_loader.h"
+#include "cluster/shared_storage/recovery/checkpoint_loader.h"
 #include "replication/replica_store/recovery/keyspace_shard_salvage.h"
 #include "routing/router/router.h"
 

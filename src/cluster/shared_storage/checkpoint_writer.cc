@@ -37,6 +37,7 @@ void CheckpointWriter::poll(const std::vector<SharedReplica>& replicas) {
     const bool is_current =
         led.stored.has_value() && led.stored->index == shared.replica.applied() &&
         led.stored->keyspace == shared.keyspace &&
+        led.stored->has_sources == monitor_.has_sources(shared.store) &&
         led.stored->location == checkpoint_location_of(shared.store, shared.keyspace.id);
     led.changed_at =
         is_current ? base::Instant::never() : std::min(led.changed_at, parts_.executor.now());
@@ -162,7 +163,8 @@ void CheckpointWriter::on_stored(const CheckpointDraft& draft, const tables::Loc
                         .index = checkpoint.index,
                         .term = checkpoint.term,
                         .keyspace = checkpoint.keyspace,
-                        .location = location};
+                        .location = location,
+                        .has_sources = !checkpoint.store.sources.empty()};
   led->second.changed_at = draft.taken_at;
   if (led->second.waiting.get() == &draft) {
     led->second.waiting.reset();

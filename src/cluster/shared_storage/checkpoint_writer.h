@@ -44,6 +44,7 @@ class CheckpointWriter {
     model::Term term;
     model::KeyspaceRecord keyspace;
     tables::Location location;
+    bool has_sources = false;  // `store attach` would also find their dropped keyspaces
   };
   struct LedShard {
     std::optional<Stored> stored = {};

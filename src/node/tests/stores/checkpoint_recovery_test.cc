@@ -1,4 +1,5 @@
 // Tests `shard recover --from-store` and `store attach`.
+#include "cluster/shared_storage/parts.h"
 #include "node/tests/fixtures/conversions_test.h"
 #include "node/tests/stores/stores_world_test.h"
 #include "storage/kv/unresolved_txns.h"
@@ -291,6 +292,55 @@ TEST_F(CheckpointRecovery, ADamagedCheckpointGivesWayToAnOlderOne) {
   }
   attach();
   expect_all(kShared, 0, 1);
+}
+
+TEST_F(CheckpointRecovery, AnAttachCanBeRepeatedAfterAFailedRead) {
+  boot_cluster(1);
+  create_shared(0);
+  replace_cluster();
+  old_->faults().before_request = [this](const std::string& key) {
+    set_outage(key.contains("/checkpoints/") && !key.ends_with('/'));
+  };
+  const std::string dry_run = R"({"url":"s3://old"})";
+  EXPECT_THAT(post(0, "store/attach", dry_run), HasSubstr("store_unavailable"));
+  old_->faults() = {};
+  order("store/attach", dry_run);
+}
+
+TEST_F(CheckpointRecovery, ASlowStoreIsSearchedAcrossRequests) {
+  boot_cluster(1);
+  create_shared(0);
+  machines_[0]->job_latency = [](unsigned lane) {
+    return lane == cluster::kStoreSearchLane ? Duration::seconds(6) : Duration();
+  };
+  replace_cluster();
+  EXPECT_THAT(try_attach(), HasSubstr("busy"));
+  attach();
+  expect_all(kShared, 0, 1);
+}
+
+TEST_F(CheckpointRecovery, AKeyspaceThatWasDroppedAfterAnAttachStaysDropped) {
+  boot_cluster(1);
+  create_shared(0);
+  order("keyspace/create", R"({"name":"other","storage":"shared","store":"cold"})");
+  wait(10);
+  replace_cluster();
+  attach();
+  wait(1);
+  order("keyspace/drop", R"({"name":"other"})");
+  wait(20);
+  replace_cluster();
+  EXPECT_THAT(try_attach(), ::testing::AllOf(HasSubstr("shared"), Not(HasSubstr("other"))));
+}
+
+TEST_F(CheckpointRecovery, AKeyspaceWithLogOnlyReplicasGetsThemAgain) {
+  boot_cluster(3);
+  create_shared(0, R"(,"replicas":1,"log_replicas":2)");
+  replace_cluster(3);
+  attach();
+  expect_all(kShared, 1, 2);
+  EXPECT_TRUE(run_until([this] { return shards().at(0).log_only_nodes.size() == 2; }));
+  expect_all(kShared, 1, 3);
 }
 
 TEST_F(CheckpointRecovery, ADefaultDatabaseGetsAFreeNumber) {

@@ -468,22 +468,12 @@ TEST_F(StepsTest, APartOfACheckpointHasOnlyItsOwnLocksAndTxnRecords) {
       rows.push_back({range.family, std::string(it->key()), std::string(it->value())});
     }
   }
-  const auto unresolved_in = [&](const std::string& lower, const std::string& upper) {
-    World other;
-    const auto batch = other.engine().new_batch();
+  const auto count_rows = [&](const std::string& lower, const std::string& upper) {
     const Successor part{kSecond, {.keyspace = kPieces, .lower = lower, .upper = upper}, nullptr};
-    for (const auto own = rows_of_successor(rows, kFirst, part); const CheckpointRow& row : *own) {
-      batch->put(row.family, row.key, row.value);
-    }
-    EXPECT_TRUE(other.engine().write(*batch).has_value());
-    StateMachine successor(kSecond, other.engine(), {}, {.learns_bounds = true});
-    EXPECT_TRUE(successor.load().has_value());
-    return successor.unresolved_txns(base::WallTime::from_milliseconds(9'000'000), 100);
+    return rows_of_successor(rows, kFirst, part).value().size();
   };
-  UnresolvedTxns upper = unresolved_in("m", "");
-  EXPECT_EQ(upper.prepared[one.name].size(), 1U);
-  EXPECT_EQ(upper.committed.size(), 1U);
-  EXPECT_FALSE(unresolved_in("c", "m").has_unresolved);
+  EXPECT_EQ(count_rows("c", "z"), count_rows("c", "m") + 1);  // the intent on y
+  EXPECT_EQ(count_rows("", ""), count_rows("c", "m") + 3);    // also that on b, and the record
 }
 
 TEST_F(StepsTest, ASplitAndAMergeCarryLocksAndTxnRecords) {

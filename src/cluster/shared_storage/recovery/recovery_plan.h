@@ -5,7 +5,7 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "cluster/shared_storage/store_survey.h"
+#include "cluster/shared_storage/recovery/store_survey.h"
 #include "model/directory.h"
 
 #include <set>

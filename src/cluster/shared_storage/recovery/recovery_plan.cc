@@ -1,4 +1,4 @@
-#include "cluster/shared_storage/recovery_plan.h"
+#include "cluster/shared_storage/recovery/recovery_plan.h"
 
 #include "cluster/directory/key_text.h"
 #include "model/cache_lookup.h"

@@ -1,4 +1,4 @@
-#include "cluster/shared_storage/store_survey.h"
+#include "cluster/shared_storage/recovery/store_survey.h"
 
 #include "cluster/shared_storage/store_definition.h"
 #include "cluster/shared_storage/store_owner.h"
@@ -10,12 +10,21 @@
 #include <optional>
 #include <set>
 #include <string_view>
+#include <tuple>
 #include <utility>
 
 namespace ostraka::cluster {
 namespace {
 
 constexpr std::string_view kCheckpointsFolder = "checkpoints/";
+
+// After a failed read, all reads fail until a probe gets an answer, and nothing else probes a URL
+// that the directory lacks.
+void end_outage(tables::TableCache& cache, const std::string& url) {
+  if (cache.store(url).status().read_error.has_value()) {
+    std::ignore = cache.store(url).probe(std::string(kStoreFolderPrefix));
+  }
+}
 
 base::Result<std::string> choose_folder(tables::TableCache& cache, const std::string& url) {
   OSTRAKA_ASSIGN(const port::ObjectSizes objects,
@@ -101,6 +110,7 @@ base::Result<codec::StoreState> latest_state(tables::TableCache& cache, const st
 
 base::Result<StoreSurvey> survey_store(tables::TableCache& cache,
                                        const tables::Location& location) {
+  end_outage(cache, location.url);
   StoreSurvey survey{.store = {.url = location.url}};
   OSTRAKA_ASSIGN(survey.store.folder,
                  location.folder.empty() ? choose_folder(cache, location.url) : location.folder);
@@ -109,6 +119,7 @@ base::Result<StoreSurvey> survey_store(tables::TableCache& cache,
   survey.store.state = codec::encode_store_state(state);
   for (const codec::StoreState::Source& source : state.sources) {
     OSTRAKA_TRY(check_store_url(source.url));
+    end_outage(cache, source.url);
     // An earlier URL may be gone for good. A table that only it had is then reported as missing.
     listed.merge(list_by_time(cache, {.url = source.url, .folder = source.folder})
                      .value_or(CheckpointsByTime()));

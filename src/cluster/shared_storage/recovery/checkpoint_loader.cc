@@ -1,4 +1,4 @@
-#include "cluster/shared_storage/checkpoint_loader.h"
+#include "cluster/shared_storage/recovery/checkpoint_loader.h"
 
 #include "cluster/shared_storage/checkpoint_objects.h"
 #include "cluster/shared_storage/store_definition.h"

@@ -7,7 +7,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "cluster/shared_storage/parts.h"
-#include "cluster/shared_storage/store_survey.h"
+#include "cluster/shared_storage/recovery/store_survey.h"
 #include "port/task/task.h"
 #include "port/task/task_group.h"
 

@@ -1,4 +1,4 @@
-#include "cluster/shared_storage/store_searches.h"
+#include "cluster/shared_storage/recovery/store_searches.h"
 
 #include <utility>
 
