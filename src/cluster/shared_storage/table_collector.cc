@@ -67,6 +67,15 @@ std::unexpected<base::Error> skip_keyspace(std::string reason) {
   return base::fail(base::ErrorCode::busy, std::move(reason));
 }
 
+tables::TableUse use_of_checkpoint(const Checkpoint& checkpoint) {
+  tables::TableUse use{.replicas = {{checkpoint.shard, {.sequence = checkpoint.sequence}}},
+                       .tables = checkpoint.tables};
+  if (planted(base::PlantedBug::tables_sibling_ignored)) {
+    std::erase_if(use.tables, [&](const auto& table) { return table.shard != checkpoint.shard; });
+  }
+  return planted(base::PlantedBug::tables_checkpoint_ignored) ? tables::TableUse() : use;
+}
+
 // A log-only replica has no manifest, so it need not answer.
 bool must_answer(const model::ShardRecord& shard, model::NodeId node) {
   return std::ranges::count(shard.replica_nodes, node, &model::ReplicaNode::node) > 0 &&
@@ -314,11 +323,7 @@ port::Task<base::Status> TableCollector::read_checkpoints(Target target, Finding
         found->needs_sources ||
         piece.source->location != checkpoint_location_of(target.store, target.keyspace);
     found->needed.insert(checkpoint.tables.begin(), checkpoint.tables.end());
-    if (!planted(base::PlantedBug::tables_checkpoint_ignored)) {
-      tables::remove_needed({.replicas = {{checkpoint.shard, {.sequence = checkpoint.sequence}}},
-                             .tables = checkpoint.tables},
-                            found->unused);
-    }
+    tables::remove_needed(use_of_checkpoint(checkpoint), found->unused);
   }
   co_return {};
 }
