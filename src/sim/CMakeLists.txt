@@ -59,6 +59,7 @@ set(scenario_names
     lists_and_sets
     lists_and_sets_shard_changes
     lists_and_sets_snapshot
+    log_replicas_changes
     long_lists
     lossy
     lost_admin_replies
@@ -155,6 +156,11 @@ set(scenario_names
     ttl_short_locks
     ttl_slow_clock
     ttl_wall_clock_step
+    two_layers_faults
+    two_layers_takeover
+    two_sites_failover
+    two_sites_lagging
+    two_sites_shard_changes
     txn_atomic_flush
     txn_bank
     txn_clock_skew
@@ -265,6 +271,7 @@ ostraka_module(
     workloads/overload_workload.cc
     lessons/lesson_record.cc
     lessons/lesson_cluster.cc
+    lessons/store_lane.cc
     faults/log_damage.cc
     faults/directory_copies.cc
     faults/lost_admin_replies.cc
@@ -306,6 +313,7 @@ ostraka_module(
     schedule/message_control.cc
     faults/planted_bugs.cc
     invariants/protocol_observer.cc
+    invariants/progress.cc
     invariants/quiet_end.cc
     operator.cc
     invariants/stale_command_checker.cc
@@ -334,6 +342,7 @@ ostraka_module(
     schedule/message_control.h
     faults/planted_bugs.h
     invariants/protocol_observer.h
+    invariants/progress.h
     invariants/quiet_end.h
     operator.h
     invariants/stale_command_checker.h
@@ -382,6 +391,7 @@ ostraka_module(
     workloads/key_ledger.h
     lessons/lesson_record.h
     lessons/lesson_cluster.h
+    lessons/store_lane.h
     faults/log_damage.h
     faults/directory_copies.h
     faults/lost_admin_replies.h

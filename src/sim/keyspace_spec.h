@@ -18,4 +18,8 @@ struct KeyspaceSpec {
 // The request body that creates the keyspace.
 [[nodiscard]] std::string definition_of(const KeyspaceSpec& spec);
 
+// The voters of each shard, including the log-only ones.
+[[nodiscard]] std::uint32_t voter_count_of(const KeyspaceSpec& spec);
+[[nodiscard]] std::uint32_t log_only_count_of(const KeyspaceSpec& spec);
+
 }  // namespace ostraka::sim

@@ -7,6 +7,7 @@
 #include "sim/faults/planted_bugs.h"
 #include "sim/faults/resharding.h"
 #include "sim/faults/topologies.h"
+#include "sim/invariants/progress.h"
 #include "sim/invariants/quiet_end.h"
 #include "sim/schedule/schedule.h"
 #include "sim/swarm/convergence.h"
@@ -62,6 +63,8 @@ WorldOptions world_options(const Scenario& scenario, const RunOptions& run) {
   options.list_segments = take_number(more, "list_segments", 0) != 0;
   options.table_bytes = static_cast<std::uint32_t>(take_number(more, "table_bytes", 0));
   options.sentinel_name = take_number(more, "sentinel", 0) != 0 ? "simulated" : "";
+  options.zones = more["zones"];
+  options.witness_zone = more["witness"];
   options.fences_clocks = take_number(more, "fence", 1) != 0;
   options.pauses_heartbeats = take_number(more, "pause_heartbeats", 0) != 0;
   options.verify_every = Duration::milliseconds(take_number(more, "verify_every_ms", 0));
@@ -133,6 +136,7 @@ class Run {
     for (const auto& workload : workloads_) {
       workload->start();
     }
+    require_progress();
     schedule_.start();
     world_.run_for(scenario_.run);
     schedule_.finish();
@@ -177,6 +181,14 @@ class Run {
     }
     for (const RandomFaults& faults : scenario_.random) {
       schedule_random_faults(world_, faults);
+    }
+  }
+
+  void require_progress() {
+    Parameters more = scenario_.options;
+    const Duration limit = Duration::milliseconds(take_number(more, "progress_ms", 0));
+    for (std::size_t i = 0; limit > Duration{} && i < workloads_.size(); ++i) {
+      watch_progress(world_, *workloads_[i], scenario_.workloads[i].name, limit, scenario_.run);
     }
   }
 

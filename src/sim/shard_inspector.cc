@@ -26,6 +26,18 @@ bool has_only_far_aborts(const kv::UnresolvedTxns& left, base::Instant now) {
          });
 }
 
+std::string wrong_members(const model::Configuration& members, ShardInspector::Expected expected) {
+  if (members.is_joint() || !members.learners.empty() || members.voters.size() != expected.voters) {
+    return fmt::format("has {} voters and {} learners, not {} voters", members.voters.size(),
+                       members.learners.size(), expected.voters);
+  }
+  const auto log_only = static_cast<std::uint32_t>(
+      std::ranges::count(members.voters, true, &model::Member::is_log_only));
+  return log_only == expected.log_only.value_or(log_only)
+             ? std::string()
+             : fmt::format("has {} log-only voters, not {}", log_only, *expected.log_only);
+}
+
 }  // namespace
 
 std::optional<ShardOwnershipChecker::ReplicaRange> ShardInspector::replica_at(
@@ -45,6 +57,7 @@ std::optional<ShardOwnershipChecker::ReplicaRange> ShardInspector::replica_at(
 
 std::optional<std::string> ShardInspector::inspect(const Observer::DataShardReplica& moved,
                                                    const Observer::Clocks& clocks) {
+  mark_log_only(moved);
   const std::optional<ShardOwnershipChecker::ReplicaRange> copy = replica_at(moved, clocks);
   if (!copy.has_value()) {
     return std::nullopt;
@@ -63,6 +76,20 @@ std::optional<std::string> ShardInspector::inspect(const Observer::DataShardRepl
   return watch_.inspect(*copy, [this, &clocks](model::ShardId shard, model::NodeId node) {
     return replica_at({shard, node}, clocks);
   });
+}
+
+void ShardInspector::mark_log_only(const Observer::DataShardReplica& moved) {
+  const replica::Replica* copy = world_.observer().protocol(moved.node, moved.shard) == nullptr
+                                     ? nullptr
+                                     : replica(world_.machine(moved.node), moved.shard);
+  const bool leads = copy != nullptr && copy->leads();
+  if (leads && copy->is_log_only()) {
+    if (log_only_leaders_.emplace(moved.shard, moved.node).second) {
+      world_.mark("log_only_leader");
+    }
+  } else if (log_only_leaders_.erase({moved.shard, moved.node}) != 0 && leads) {
+    world_.mark("takeover");  // a leader gets its data only from a checkpoint
+  }
 }
 
 void ShardInspector::mark_primary_backup(const Observer::DataShardReplica& moved,
@@ -86,7 +113,7 @@ std::size_t ShardInspector::replicas_of(model::KeyspaceId keyspace, std::size_t 
     auto& known = keyspaces_[database];
     known = known ? known : this->keyspace(database);
     if (known == keyspace) {
-      return replicas;
+      return replicas.voters;
     }
   }
   return otherwise;
@@ -121,17 +148,18 @@ std::string ShardInspector::unsettled(bool at_rest) {
   return {};
 }
 
-std::string ShardInspector::unsettled(model::ShardId shard, std::uint32_t replicas, bool at_rest) {
+std::string ShardInspector::unsettled(model::ShardId shard, Expected replicas, bool at_rest) {
   const std::string leading = leader(shard);
   if (leading.empty()) {
     return "has no leader";
   }
   replica::Replica& leader = *replica(leading, shard);
   const model::Configuration& members = leader.protocol().configuration();
-  if (members.is_joint() || !members.learners.empty() || members.voters.size() != replicas) {
-    return "has " + std::to_string(members.voters.size()) + " voters and " +
-           std::to_string(members.learners.size()) + " learners, not " + std::to_string(replicas) +
-           " voters";
+  if (std::string wrong = wrong_members(members, replicas); !wrong.empty()) {
+    return wrong;
+  }
+  if (leader.is_log_only()) {
+    return "has a leader without data";
   }
   const std::uint64_t hash = at_rest ? leader.state_machine().state_hash() : 0;
   for (std::size_t i = 0; i < world_.names().size(); ++i) {
@@ -143,13 +171,16 @@ std::string ShardInspector::unsettled(model::ShardId shard, std::uint32_t replic
     if (votes != (copy != nullptr)) {
       return votes ? "has no copy on " + name : "has a copy on " + name + " that does not vote";
     }
+    if (copy != nullptr && copy->is_log_only() != members.is_log_only(id)) {
+      return copy->is_log_only() ? "has no data on " + name : "still has data on " + name;
+    }
     if (copy == nullptr || !at_rest) {
       continue;
     }
     if (copy->applied() != leader.applied()) {
       return "has not applied the same on " + name + " as on " + leading;
     }
-    if (copy->state_machine().state_hash() != hash) {
+    if (!copy->is_log_only() && copy->state_machine().state_hash() != hash) {
       return "has another state on " + name + " than on " + leading + " at one entry (I-R5)";
     }
   }
@@ -161,8 +192,9 @@ kv::UnresolvedTxns ShardInspector::unresolved_txns(const std::string& node, mode
   const auto end_of_time =
       base::WallTime::from_milliseconds(std::numeric_limits<std::int64_t>::max());
   replica::Replica* copy = replica(node, shard);
-  return copy == nullptr ? kv::UnresolvedTxns()
-                         : copy->state_machine().unresolved_txns(end_of_time, kListedMax);
+  return copy == nullptr || copy->is_log_only()
+             ? kv::UnresolvedTxns()
+             : copy->state_machine().unresolved_txns(end_of_time, kListedMax);
 }
 
 std::string ShardInspector::transaction_leftovers() {
@@ -210,9 +242,10 @@ std::string ShardInspector::cluster_info_of(model::ShardId shard) {
             std::to_string(copy->applied().value()) + " of " +
             std::to_string(status.last_index.value()) + ", log from " +
             std::to_string(status.first_index.value()) + (copy->quiesced() ? ", asleep" : "") +
-            (copy->state_machine().freeze().has_value() ? ", frozen" : "") + ", voters";
+            (copy->state_machine().freeze().has_value() ? ", frozen" : "") +
+            (copy->is_log_only() ? ", no data" : "") + ", voters";
     for (const model::Member& voter : copy->protocol().configuration().voters) {
-      text += " " + std::to_string(voter.id.value());
+      text += " " + std::to_string(voter.id.value()) + (voter.is_log_only ? " (log-only)" : "");
     }
     for (const protocol::PeerStatus& peer : status.peers) {
       text += ", " + std::to_string(peer.id.value()) + " has " +

@@ -14,7 +14,9 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace ostraka::replica {
@@ -28,6 +30,11 @@ class World;
 
 class ShardInspector {
  public:
+  struct Expected {
+    std::uint32_t voters = 0;
+    std::optional<std::uint32_t> log_only = 0;  // of the voters; nullopt = any number
+  };
+
   explicit ShardInspector(World& world) : world_(world) {}
 
   // Checks a replica after an event that changed it. Returns the first violation, if any.
@@ -62,7 +69,7 @@ class ShardInspector {
   [[nodiscard]] std::string configured_replica(std::uint32_t database, std::size_t place);
 
   // Sets the expected replication factor of the database's shards.
-  void expect(std::uint32_t database, std::uint32_t replicas) { replicas_[database] = replicas; }
+  void expect(std::uint32_t database, Expected replicas) { replicas_[database] = replicas; }
   // Suspends the check of the voter count while an operator changes replication factors and
   // members. Call expect() again when the changes are over.
   void allow_voter_changes() {
@@ -78,7 +85,8 @@ class ShardInspector {
   // The replica's current range; nullopt if it is not running or owns no keys yet.
   [[nodiscard]] std::optional<ShardOwnershipChecker::ReplicaRange> replica_at(
       const Observer::DataShardReplica& piece, const Observer::Clocks& clocks);
-  [[nodiscard]] std::string unsettled(model::ShardId shard, std::uint32_t replicas, bool at_rest);
+  [[nodiscard]] std::string unsettled(model::ShardId shard, Expected replicas, bool at_rest);
+  void mark_log_only(const Observer::DataShardReplica& moved);
   void mark_primary_backup(const Observer::DataShardReplica& moved, const Observer::Clocks& clocks);
   // Lists the shard's replicas, one per line.
   [[nodiscard]] std::string cluster_info_of(model::ShardId shard);
@@ -87,7 +95,8 @@ class ShardInspector {
   World& world_;
   ShardOwnershipChecker watch_;
   bool are_voters_fixed_ = true;
-  std::map<std::uint32_t, std::uint32_t> replicas_;  // by database
+  std::map<std::uint32_t, Expected> replicas_;  // by database
+  std::set<std::pair<model::ShardId, model::NodeId>> log_only_leaders_;
   std::map<std::uint32_t, std::optional<model::KeyspaceId>> keyspaces_;
 };
 

@@ -1,6 +1,7 @@
 #include "sim/world.h"
 
 #include "base/assert.h"
+#include "model/labels.h"
 #include "sim/engines.h"
 #include "sim/node_settings.h"
 #include "sim/operator.h"
@@ -112,13 +113,10 @@ void World::create_keyspaces(const std::vector<KeyspaceSpec>& specs) {
   const base::Instant limit = now() + kLimit;
   std::size_t there = 0;
   for (const KeyspaceSpec& spec : specs) {
-    const auto replicas = spec.parameters.find("replicas");
-    const std::uint32_t replication_factor =
-        replicas == spec.parameters.end() ? 3
-                                          : static_cast<std::uint32_t>(replicas->second[0] - '0');
     if (spec.partition != "ring") {
-      shard_inspector_.expect(spec.database,
-                              std::min(replication_factor, options_.nodes + options_.spares));
+      shard_inspector_.expect(spec.database, {.voters = std::min(voter_count_of(spec),
+                                                                 options_.nodes + options_.spares),
+                                              .log_only = log_only_count_of(spec)});
     }
     admin_operator().insist("keyspace/create", definition_of(spec),
                             [this, &there, name = spec.name](const Operator::Answer& answer) {
@@ -209,6 +207,11 @@ Machine& World::machine(const std::string& name) {
   return *found->second;
 }
 
+std::string World::zone_of(const std::string& name) const {
+  const std::size_t place = id_of_name(names_, name).value() - 1;
+  return place < options_.zones.size() ? options_.zones.substr(place, 1) : std::string();
+}
+
 node::Options World::node_options(const std::string& name) {
   node::Options options = internal::node_settings(options_);
   const bool spare = id_of_name(names_, name).value() > options_.nodes;
@@ -220,6 +223,12 @@ node::Options World::node_options(const std::string& name) {
     options.join = (chosen == joins_through_.end() ? names_.front() : chosen->second) + ":7379";
   }
   options.advertise = name + ":7379";
+  if (const std::string zone = zone_of(name); !zone.empty()) {
+    options.labels[model::kZoneLabel] = zone;
+    if (zone == options_.witness_zone) {
+      options.labels[model::kWitnessLabel] = "true";
+    }
+  }
   if (!options_.etcd_keyspace.empty()) {
     options.etcd.listen[options_.etcd_keyspace] = name + ":2379";
     options.etcd.progress_interval = Duration::milliseconds(400);
@@ -490,7 +499,7 @@ void World::ask_for_hash(model::ShardId shard, const std::string& leading) {
   replica::Replica* replica = machine(leading).node()->store()->find(shard);
   const std::uint64_t applied = replica->applied().value();
   std::uint64_t& requested_at = requested_at_[shard];
-  if (applied >= requested_at + options_.compare_every &&
+  if (applied >= requested_at + options_.compare_every && !replica->is_log_only() &&
       replica->request_state_hash().has_value()) {
     requested_at = applied;
   }

@@ -84,6 +84,10 @@ struct WorldOptions {
   std::string etcd_keyspace;
   // The cluster has an object store, and tables and their caches are tiny.
   bool has_store = false;
+  // One letter for each node, starting at n1: its zone. Further nodes have no zone.
+  std::string zones;
+  // The nodes of this zone are witnesses; empty = none.
+  std::string witness_zone;
   // The rate of snapshots for new replicas; 0 = default.
   std::uint64_t copied_bytes_per_second = 0;
 };
@@ -124,6 +128,8 @@ class World {
   [[nodiscard]] const std::vector<std::string>& names() const { return names_; }
   [[nodiscard]] Machine& machine(const std::string& name);
   [[nodiscard]] Machine& machine(model::NodeId id) { return *by_id_.at(id.value() - 1); }
+  // The zone with which the node starts; empty if it has none.
+  [[nodiscard]] std::string zone_of(const std::string& name) const;
   void start(const std::string& name);
   // Like start(), but returns a refusal to the caller and leaves the machine off. The machine must
   // be off.

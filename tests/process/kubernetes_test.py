@@ -138,10 +138,14 @@ def is_compacted(cluster):
     return False
 
 
-def main():
+def require_programs():
     for program in ("kube-apiserver", "kube-controller-manager"):
         if shutil.which(program) is None:
             skip(f"{program} is not in PATH")
+
+
+def main():
+    require_programs()
     with EtcdCluster(3) as cluster, ControlPlane(cluster) as kubernetes:
         cluster.start_all()
         kubernetes.start()

@@ -9,7 +9,7 @@ import shutil
 import time
 
 from harness import RedisError
-from keyspace_kinds import KEYSPACES, RANGES, SLOTS, TIMEOUT, Ledger, attempt, connect
+from keyspace_kinds import RANGES, SLOTS, TIMEOUT, Ledger, attempt, connect
 from nemesis_cluster import LEAVING, MEMBER, REMOVED, Violation
 from workload import History
 
@@ -25,7 +25,7 @@ UNKNOWN_DATABASE = 999
 class Clients:
     def __init__(self, cluster):
         self.cluster = cluster
-        self.ledgers = {keyspace: Ledger(keyspace) for keyspace in KEYSPACES}
+        self.ledgers = {keyspace: Ledger(keyspace) for keyspace in cluster.keyspaces}
         self.registers = History("register")
         self.transactions = History("transactions")
         self.numbers = itertools.count(1)
@@ -37,7 +37,7 @@ class Clients:
         """One client. Like a real one, it does not know that a node was removed."""
         while not ending.is_set():
             node = rng.choice(self.cluster.in_state(MEMBER, LEAVING, REMOVED))
-            keyspace = rng.choice(KEYSPACES)
+            keyspace = rng.choice(self.cluster.keyspaces)
             try:
                 with connect(node, keyspace.database) as client:
                     self.session(rng, client, node, keyspace, ending)
@@ -147,7 +147,7 @@ class Clients:
         """Exports keyspaces with parallel scans. Returns whether an export was complete."""
         complete = 0
         while not ending.wait(EXPORT_PAUSE):
-            ledger = self.ledgers[rng.choice(KEYSPACES)]
+            ledger = self.ledgers[rng.choice(self.cluster.keyspaces)]
             with ledger.lock:
                 acknowledged, refused = set(ledger.acknowledged), set(ledger.refused)
             folder = pathlib.Path(self.cluster.folder, "export")

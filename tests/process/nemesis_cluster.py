@@ -11,6 +11,7 @@ import threading
 import time
 
 from harness import REACTORS, Cluster, free_ports
+from keyspace_kinds import KEYSPACES
 from namespaces import mount_tmpfs, run
 from nemesis_encryption import Encryption
 from nemesis_store import FLAGS as STORE_FLAGS
@@ -56,6 +57,7 @@ class NemesisCluster(Cluster):
         self.encryption = Encryption(self)
         self.s3_url = None  # below which half of the operator's backups go
         self.store = None  # of the keyspace with shared storage
+        self.keyspaces = KEYSPACES  # those that the clients use
         self.lock = threading.RLock()
         self.began = time.monotonic()
         self.commands = set()  # command-line tools that are running
@@ -101,7 +103,8 @@ class NemesisCluster(Cluster):
             node.host, node.prefix = self.network.hosts[node.slot], self.network.prefixes[node.slot]
             node.etcd = free_ports(1)[0]
             node.flags = [*FLAGS, "--peer", f"{node.host}:{node.peer}"]
-            node.flags += ["--label", f"zone={ZONES[node.slot % len(ZONES)]}"]
+            node.zone = ZONES[node.slot % len(ZONES)]
+            node.flags += ["--label", f"zone={node.zone}"]
             node.flags += ["--cache-mb", "0" if self.has_slow_disks else "16"]
             node.flags += self.encryption.flags(node.folder)
             # Each node has its own key, whose rotation would have to include these backups.
@@ -118,7 +121,7 @@ class NemesisCluster(Cluster):
             mount_tmpfs(node.folder, DISK_MB)
             return node
 
-    def found(self):
+    def found(self, adds_store=True):
         """Starts a new cluster of three nodes."""
         nodes = [self.new_node() for _ in range(3)]
         members = ",".join(f"{node.name}={node.host}:{node.peer}" for node in nodes)
@@ -129,7 +132,7 @@ class NemesisCluster(Cluster):
         for node in nodes:
             node.wait_until_ready()
         self.wait_for_leader()
-        if self.store:
+        if self.store and adds_store:
             eventually(lambda: self.admin(nodes[0], *self.store.add_command)[0], 120,
                        "the store is added")
 

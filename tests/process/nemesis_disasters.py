@@ -10,7 +10,7 @@ import time
 from keyspace_kinds import HOME, RANGES, SLOTS
 from nemesis_cluster import Violation
 
-DISASTERS = ("lose", "wipe", "recover", "rebuild")
+DISASTERS = ("lose", "wipe", "recover", "attach", "rebuild")
 
 
 class Disasters:
@@ -134,8 +134,8 @@ class Disasters:
 
         def held_by(node):
             return [keyspace for keyspace in self.ledgers if keyspace.linearizable and all(
-                node.name in shard["copies"] for shard in shards
-                if shard["keyspace"] == names.get(keyspace.database))]
+                node.name in set(shard["copies"]) - set(shard.get("log_only", ()))
+                for shard in shards if shard["keyspace"] == names.get(keyspace.database))]
         survivor = max(self.cluster.members(), key=lambda node: len(held_by(node)))
         held = held_by(survivor)
         assert set(held) - {HOME}, f"no node holds a whole keyspace: {shards}"

@@ -8,7 +8,7 @@ from harness import wait_until
 from namespaces import resize_tmpfs
 from nemesis_cluster import DISK_MB, HOSTS
 
-FAULTS = ("kill", "pause", "partition", "disk", "store")
+FAULTS = ("kill", "pause", "partition", "disk", "store", "zone")
 # Two nodes at once often take the majority away, and then most operations are only refused.
 SECOND_VICTIM = 0.3
 
@@ -37,7 +37,8 @@ class Faults:
         if node is None:
             return False
         # A long fault outlasts --dead-after, so the cluster begins to replace the node's replicas.
-        seconds = rng.uniform(7, 9) if rng.random() < 0.1 else rng.uniform(0.3, 3)
+        is_long = rng.random() < (0.5 if name == "zone" else 0.1)
+        seconds = rng.uniform(7, 9) if is_long else rng.uniform(0.3, 3)
         self.cluster.note(f"fault: {name} {node.name} for {seconds:.1f} s")
         with getattr(self, name)(node, rng):
             self.ending.wait(seconds)
@@ -53,6 +54,21 @@ class Faults:
         yield
         self.cluster.launch(node)
         self.clients.greet(node, rng)
+
+    @contextlib.contextmanager
+    def zone(self, node, _rng):
+        """Kills all nodes of the node's zone, except those that another fault has."""
+        with self.cluster.lock:
+            others = {each for each in self.cluster.members()
+                      if each.zone == node.zone and each.is_running()} - self.victims
+            self.victims |= others
+            for each in (node, *others):
+                self.cluster.kill(each)
+        yield
+        with self.cluster.lock:
+            for each in (node, *others):
+                self.cluster.launch(each)
+            self.victims -= others
 
     @contextlib.contextmanager
     def pause(self, node, _rng):

@@ -9,12 +9,14 @@ import time
 from harness import RedisError
 from keyspace_kinds import BY_HAND, KEYSPACES, LETTERS, RANGES, SLOTS, Keyspace, Ledger, connect
 from nemesis_cluster import GONE, HOSTS, LEAVING, MEMBER, REMOVED, ZONES, Violation
+from nemesis_log_replicas import TWO_LAYERS, TWO_SITES, draw_change
 from nemesis_users import UserChanges
 from program import UNREACHABLE
 
 OPERATIONS = ("split", "merge", "reshard", "move", "pin", "transfer", "drain", "join", "remove",
               "rotate", "users", "convert", "replace", "rules", "protect",
-              "promote", "alter", "cut", "drop", "backup", "restore", "timeouts", "zones")
+              "promote", "alter", "cut", "drop", "backup", "restore", "timeouts", "zones",
+              "log_replicas")
 MEMBERS_MIN, MEMBERS_MAX = 3, 5
 SHARDS_MAX = 8  # of one keyspace
 SLOT_COUNT = 16384
@@ -53,7 +55,7 @@ class Operator:
         return rng.choice(shards) if shards else None
 
     def shards_to_reshape(self, rng):
-        name = rng.choice([RANGES, RANGES, SLOTS]).name
+        name = rng.choice([RANGES, RANGES, SLOTS, TWO_SITES, TWO_LAYERS]).name
         return [shard for shard in self.cluster.listed("shards") if shard["keyspace"] == name]
 
     def split(self, rng):
@@ -224,6 +226,9 @@ class Operator:
             ("--prefer-leader", f"zone={first}"),
             ("--zone-replicas", f"{first}=2,{second}=1", "--read-replicas", f"{third}=1")])
         return self.order(rng, "keyspace", "alter", rng.choice([RANGES, SLOTS]).name, *setting)
+
+    def log_replicas(self, rng):
+        return self.order(rng, "keyspace", "alter", *draw_change(rng, self.cluster.keyspaces))
 
     def cut(self, rng):
         """Shards or unshards database 0."""

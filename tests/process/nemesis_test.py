@@ -20,10 +20,11 @@ from nemesis_caches import CacheClient
 from nemesis_changes import Bank
 from nemesis_checks import Checks
 from nemesis_clients import Clients
-from nemesis_cluster import HOSTS, NemesisCluster, Violation
+from nemesis_cluster import HOSTS, MEMBER, ZONES, NemesisCluster, Violation
 from nemesis_disasters import DISASTERS, Disasters
 from nemesis_etcd import EtcdWorkload
 from nemesis_faults import FAULTS, Faults
+from nemesis_log_replicas import PLAIN, TWO_LAYERS, TWO_SITES, by_zone
 from nemesis_operator import OPERATIONS, Operator
 from nemesis_ranges import RangeClient
 from nemesis_redis import PROGRAM as REDIS_SERVER, RedisReplica
@@ -102,7 +103,7 @@ class Run:
     def set_up(self):
         self.cluster.found()
         self.disasters.grow_to(4)
-        for keyspace in KEYSPACES[1:]:
+        for keyspace in self.cluster.keyspaces[1:]:
             self.checks.wait(lambda k=keyspace: self.is_missing(k), f"{keyspace.name} is created")
         self.checks.settle()
         for keyspace, ledger in self.clients.ledgers.items():
@@ -137,6 +138,8 @@ class Run:
         operations = [name for name in self.options.operations if name in OPERATIONS]
         events = (schedule(self.fork(), operations, OPERATION_GAP, seconds) +
                   schedule(self.fork(), self.options.faults, FAULT_GAP, seconds))
+        if TWO_SITES in self.cluster.keyspaces and self.has_all_zones():
+            self.checks.insist("keyspace", "alter", TWO_SITES.name, *by_zone(*ZONES))
         self.ending.clear()
         for number in range(CLIENTS):
             self.tasks.start(f"client {number}", self.clients.run, self.fork(), self.ending)
@@ -173,6 +176,17 @@ class Run:
         for keyspace in (RANGES, SLOTS) if "zones" in operations else ():
             self.checks.insist("keyspace", "alter", keyspace.name, "--zone-replicas", "",
                                "--read-replicas", "", "--prefer-leader", "")
+        if not self.has_all_zones():
+            self.end_two_sites()
+
+    def has_all_zones(self):
+        return {node.zone for node in self.cluster.in_state(MEMBER)
+                if not node.draining} == set(ZONES)
+
+    def end_two_sites(self):
+        """Without a node in each zone, that keyspace cannot be placed."""
+        if TWO_SITES in self.cluster.keyspaces:
+            self.checks.insist("keyspace", "alter", TWO_SITES.name, *PLAIN)
 
     def check_temporary_keyspaces(self):
         while self.operator.restored:
@@ -221,6 +235,7 @@ class Run:
             for replica in self.replicas:
                 replica.check(self.fork())
             if "lose" in chosen:
+                self.end_two_sites()
                 self.expect_expired_cursors()
                 self.disasters.lose(self.fork())
                 if self.etcd:
@@ -234,7 +249,10 @@ class Run:
             self.checks.wait(lambda: not self.operator.backups and not self.operator.backup(rng),
                              "there is a backup")
         self.expect_expired_cursors()
-        if "recover" in chosen:
+        # Each of these two leaves only some of the keyspaces, so the seed chooses between them.
+        if "attach" in chosen and ("recover" not in chosen or self.cluster.seed % 3 == 0):
+            self.disasters.attach(self.fork())
+        elif "recover" in chosen:
             self.check_banks(self.disasters.recover(self.fork()))
         if "rebuild" in chosen:
             self.disasters.rebuild(self.fork())
@@ -282,10 +300,14 @@ def parse_options():
     parser.add_argument("--no-sites", action="store_true", help="without a multi-leader keyspace")
     parser.add_argument("--no-store", action="store_true",
                         help="without a keyspace that has shared storage")
+    parser.add_argument("--no-log-replicas", action="store_true",
+                        help="without the keyspaces that have log-only replicas")
     parser.add_argument("--no-redis", dest="has_redis", action="store_false",
                         help="without a redis-server that follows with REPLICAOF")
     options = parser.parse_args()
     options.faults = [name for name in options.faults if name != "store" or not options.no_store]
+    impossible = {"attach": options.no_store, "log_replicas": options.no_log_replicas}
+    options.operations = [name for name in options.operations if not impossible.get(name)]
     return options
 
 
@@ -295,6 +317,8 @@ def passes(network, options, seed):
     try:
         with NemesisCluster(network, not options.no_etcd, seed, has_slow_disks) as cluster:
             cluster.store = None if options.no_store else Store(cluster.folder)
+            if not options.no_log_replicas:
+                cluster.keyspaces += (TWO_SITES, TWO_LAYERS) if cluster.store else (TWO_SITES,)
             run = Run(cluster, options, seed)
             try:
                 with contextlib.ExitStack() as followers:

@@ -42,8 +42,28 @@ bool is_place_of(const std::string& who, std::uint32_t& database, std::uint32_t&
          std::from_chars(first.ptr + 1, end, place).ec == std::errc();
 }
 
+// "zone:a" is all nodes of that zone, and "leader:17" leads the first shard of database 17.
+std::vector<std::string> resolve_qualified(World& world, const std::string& kind,
+                                           const std::string& which) {
+  std::vector<std::string> names = world.names();
+  if (kind == "zone") {
+    std::erase_if(names, [&](const std::string& name) { return world.zone_of(name) != which; });
+    return names;
+  }
+  const std::vector<model::ShardId> shards =
+      world.shard_inspector().shards_of(static_cast<std::uint32_t>(number_at({which}, 0, 0)));
+  if (kind != "leader" || shards.empty()) {
+    return {};
+  }
+  const std::string leader = world.shard_inspector().leader(shards.front());
+  return {leader.empty() ? names.front() : leader};
+}
+
 std::vector<std::string> resolve(World& world, const std::string& who) {
   const std::vector<std::string>& names = world.names();
+  if (const std::size_t colon = who.find(':'); colon != std::string::npos) {
+    return resolve_qualified(world, who.substr(0, colon), who.substr(colon + 1));
+  }
   if (who == "all") {
     return names;
   }
@@ -220,7 +240,7 @@ bool strike_compound(World& world, const std::string& kind) {
   } else if (kind == "unknown_entry") {
     internal::propose_unknown_entry(world);
   } else if (kind == "shard_split" || kind == "shard_merge" || kind == "shard_drain" ||
-             kind == "shard_hand" || kind == "shard_split_inside") {
+             kind == "shard_hand" || kind == "shard_split_inside" || kind == "shard_power") {
     internal::inject_shard_fault(world, kind);
   } else {
     return internal::inject_store_fault(world, kind);
@@ -238,11 +258,14 @@ void random_fault(World& world, const std::string& kind) {
       prng.chance(1, 2) ? resolve(world, "leader").front() : names[prng.below(names.size())];
   const std::string b = names[prng.below(names.size())];
   const std::int64_t while_ms = prng.between(50, 2500);
+  const std::string zone = "zone:" + world.zone_of(a);
   const std::map<std::string, std::pair<Words, Words>> known{
       {"crash", {{"crash", a, "process"}, {"restart", a}}},
       {"bounce", {{"bounce", b}, {}}},
       {"power", {{"crash", a, "power"}, {"restart", a}}},
       {"power_all", {{"crash", "all", "power"}, {"restart", "all"}}},
+      {"zone_power", {{"crash", zone, "power"}, {"restart", zone}}},
+      {"zone_cut", {{"cut", zone, "zone:" + world.zone_of(b)}, {"heal"}}},
       {"pause", {{"pause", a, std::to_string(while_ms)}, {}}},
       {"cut", {{"cut", a, b}, {"heal"}}},
       {"isolate", {{"isolate", a}, {"heal"}}},

@@ -71,6 +71,19 @@ void hand(World& world, model::ShardId shard, const std::string& to) {
   }
 }
 
+// The node often stays away long enough for a log-only replica to take over.
+void cut_power_of_leader(World& world, model::ShardId shard) {
+  const std::string leading = world.shard_inspector().leader(shard);
+  if (leading.empty()) {
+    return;
+  }
+  world.note("fault: crash " + leading + " power");
+  world.crash(leading, CrashKind::power);
+  world.scheduler().schedule(
+      world.now() + base::Duration::milliseconds(world.prng().between(500, 8000)),
+      sim_ports::OwnerId{}, [&world, leading] { world.start(leading); });
+}
+
 // Unsafe recovery, which may discard acknowledged writes.
 void recover(World& world, model::ShardId shard) {
   world.shard_inspector().allow_voter_changes();
@@ -142,6 +155,8 @@ void inject_shard_fault(World& world, const std::string& kind) {
   const auto [shard, bounds] = *std::next(held.begin(), static_cast<long>(prng.below(held.size())));
   if (kind == "shard_hand") {
     hand(world, shard, node);
+  } else if (kind == "shard_power") {
+    cut_power_of_leader(world, shard);
   } else if (kind == "shard_merge") {
     merge(world, shard);
   } else if (held.size() < kShardsMax && kind == "shard_split_inside") {

@@ -50,7 +50,7 @@ LessonStage::LessonStage(const lab::Parameters& parameters, lab::WorldOptions ru
       time_limit_(at_ms(parameters["time_limit"])) {}
 
 void LessonStage::start_nodes() {
-  for (const std::string& name : world.names()) {
+  for (const std::string& name : world.present()) {
     told.tell(name, EventKind::start, "", "starts");
   }
   world.start_all();
@@ -72,7 +72,10 @@ void LessonStage::schedule_interventions() {
 }
 
 void LessonStage::crash(const std::string& name) {
-  if (world.machine(name).is_running()) {
+  if (name == kStoreProcess) {
+    world.object_store().begin_outage("");
+    told.tell(name, EventKind::crash, "", "fails");
+  } else if (world.machine(name).is_running()) {
     world.crash(name, CrashKind::process);
     told.tell(name, EventKind::crash, "", "crashes");
   }
@@ -83,17 +86,37 @@ bool LessonStage::interfere(const lab::CrashProcess& what) {
   return true;
 }
 
+void LessonStage::restart(const std::string& name) {
+  if (name == kStoreProcess) {
+    world.object_store().end_faults();
+    told.tell(name, EventKind::restart, "", "works again");
+  } else if (!world.machine(name).is_running() && !world.is_absent(name)) {
+    world.start(name);
+    told.tell(name, EventKind::restart, "", "restarts");
+  }
+}
+
 bool LessonStage::interfere(const lab::RestartProcess& what) {
-  at(what.at, [this, name = what.process] {
-    if (!world.machine(name).is_running()) {
-      world.start(name);
-      told.tell(name, EventKind::restart, "", "restarts");
-    }
-  });
+  at(what.at, [this, name = what.process] { restart(name); });
   return true;
 }
 
+void LessonStage::cut(std::vector<std::string> group, std::vector<std::string> other) {
+  std::erase(other, kStoreProcess);
+  if (std::erase(group, kStoreProcess) != 0) {
+    for (const std::string& name : other) {
+      world.object_store().begin_outage(name);
+    }
+  }
+  world.cut(group, other);
+}
+
 bool LessonStage::interfere(const lab::PauseProcess& what) {
+  if (what.process == kStoreProcess) {  // its requests have no duration, so they cannot wait
+    at(what.at, [this] { crash(kStoreProcess); });
+    at(what.at + what.length, [this] { restart(kStoreProcess); });
+    return true;
+  }
   at(what.at, [this, what] {
     world.pause(what.process, what.length);
     told.tell(what.process, EventKind::pause, "", "pauses");
@@ -112,7 +135,7 @@ bool LessonStage::interfere(const lab::Partition& what) {
     for (const std::vector<std::string>& group : what.groups) {
       for (const std::vector<std::string>& other : what.groups) {
         if (&group != &other) {
-          world.cut(group, other);
+          cut(group, other);
         }
       }
     }
@@ -120,6 +143,9 @@ bool LessonStage::interfere(const lab::Partition& what) {
   });
   at(what.until, [this, text] {
     world.heal_all();
+    if (text.contains(kStoreProcess)) {
+      world.object_store().end_faults();
+    }
     told.tell("", EventKind::heal, "", "healed: " + text);
   });
   return true;

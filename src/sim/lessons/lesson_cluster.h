@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
 namespace ostraka::sim::internal {
 
@@ -46,6 +47,8 @@ class LessonStage {
   LessonRecord told;
 
  private:
+  void restart(const std::string& name);
+  void cut(std::vector<std::string> group, std::vector<std::string> other);
   bool interfere(const lab::CrashProcess& what);
   bool interfere(const lab::RestartProcess& what);
   bool interfere(const lab::PauseProcess& what);

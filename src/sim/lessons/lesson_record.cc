@@ -45,6 +45,36 @@ LessonRecord::LessonRecord(World& world, lab::Record& record, std::size_t events
 
 LessonRecord::~LessonRecord() { world_.observer().listen(nullptr); }
 
+void LessonRecord::stop() {
+  is_stopped_ = true;
+  world_.observer().listen(nullptr);
+}
+
+std::string LessonRecord::name_of(model::ShardId shard) {
+  for (const std::string& machine : world_.names()) {
+    node::Node* const node = world_.machine(machine).node();
+    if (!uses_keyspace_names_ || keyspace_names_.contains(shard) || node == nullptr ||
+        node->router() == nullptr) {
+      continue;
+    }
+    const model::ShardRecord* const record = node->router()->map().shard(shard);
+    for (const model::KeyspaceRecord& keyspace : node->router()->map().directory().keyspaces) {
+      if (record != nullptr && record->bounds.keyspace == keyspace.id) {
+        keyspace_names_[shard] = keyspace.name;
+      }
+    }
+  }
+  const auto name = keyspace_names_.find(shard);
+  return name == keyspace_names_.end() ? fmt::format("shard {}", shard.value()) : name->second;
+}
+
+lab::ProcessId LessonRecord::process_of(const std::string& name) const {
+  const auto at = std::ranges::find(world_.names(), name);
+  return at == world_.names().end() && name != kStoreProcess
+             ? lab::ProcessId()
+             : lab::ProcessId(static_cast<std::uint32_t>(at - world_.names().begin() + 1));
+}
+
 RecordEvent& LessonRecord::add(lab::ProcessId process, EventKind kind) {
   RecordEvent& event = record_.events.emplace_back();
   event.id = lab::EventId(static_cast<std::uint32_t>(record_.events.size()));
@@ -56,10 +86,7 @@ RecordEvent& LessonRecord::add(lab::ProcessId process, EventKind kind) {
 
 RecordEvent& LessonRecord::tell(const std::string& machine, EventKind kind, std::string topic,
                                 std::string text) {
-  const auto at = std::ranges::find(world_.names(), machine);
-  const auto number = static_cast<std::uint32_t>(at - world_.names().begin() + 1);
-  RecordEvent& event =
-      add(at == world_.names().end() ? lab::ProcessId() : lab::ProcessId(number), kind);
+  RecordEvent& event = add(process_of(machine), kind);
   event.topic = std::move(topic);
   event.text = std::move(text);
   if (kind == EventKind::crash) {
@@ -87,31 +114,65 @@ RecordEvent& LessonRecord::step_of(model::NodeId node, model::ShardId shard) {
   }
   RecordEvent& event = add(process, EventKind::input);
   event.topic = "replicate";
-  event.text = fmt::format("shard {} sends", shard.value());
+  event.text = name_of(shard) + " sends";
   return event;
+}
+
+RecordMessage& LessonRecord::add_message(RecordEvent& step, const std::string& to,
+                                         std::string kind) {
+  RecordMessage& told = record_.messages.emplace_back();
+  told.kind = std::move(kind);
+  const std::string begin = fmt::format("{}.{}.{}.", record_.name_of(step.process), to, told.kind);
+  told.id = begin + std::to_string(++counts_[begin]);
+  told.from = step.process;
+  told.to = process_of(to);
+  told.sent = step.at;
+  told.ends = step.at;
+  told.send_event = step.id;
+  step.sent.push_back(told.id);
+  return told;
+}
+
+void LessonRecord::deliver(RecordMessage& message, std::string text) {
+  RecordEvent& event = add(message.to, EventKind::receive);
+  event.message = message.id;
+  event.text = std::move(text);
+  message.fate = lab::Fate::delivered;
+  message.ends = event.at;
+  message.receive_event = event.id;
+}
+
+void LessonRecord::tell_store_request(const std::string& machine, const std::string& kind,
+                                      bool has_succeeded) {
+  if (is_stopped_ || is_full()) {
+    return;
+  }
+  const bool is_from_store = has_succeeded && kind.starts_with("read");
+  RecordEvent& step =
+      tell(is_from_store ? kStoreProcess : machine, EventKind::input, "request", kind);
+  RecordMessage& told = add_message(step, is_from_store ? machine : kStoreProcess, kind);
+  if (has_succeeded) {
+    deliver(told, "receives " + kind);
+  } else {
+    told.fate = lab::Fate::lost;
+    told.why = "the request failed";
+  }
 }
 
 void LessonRecord::on_sent(model::ShardId shard, const protocol::Message& message) {
   if (!is_shown(message) || message.to == message.from) {
     return;
   }
-  RecordEvent& step = step_of(message.from, shard);
-  RecordMessage& told = record_.messages.emplace_back();
-  told.kind = protocol::kind_name(world_.observer().engine(), message.kind);
-  const std::string begin = fmt::format("{}.{}.{}.", world_.names().at(message.from.value() - 1),
-                                        world_.names().at(message.to.value() - 1), told.kind);
-  told.id = begin + std::to_string(++counts_[begin]);
-  told.from = lab::ProcessId(message.from.value());
-  told.to = lab::ProcessId(message.to.value());
-  told.fields = {{"shard", shard.value()}, {"term", message.term.value()}};
+  RecordMessage& told =
+      add_message(step_of(message.from, shard), world_.names().at(message.to.value() - 1),
+                  std::string(protocol::kind_name(world_.observer().engine(), message.kind)));
+  uses_keyspace_names_ ? told.fields.set("keyspace", name_of(shard))
+                       : told.fields.set("shard", shard.value());
+  told.fields.set("term", message.term.value());
   if (!message.entries.empty()) {
     told.fields.set("entries", fmt::format("{} to {}", message.entries.front().index.value(),
                                            message.entries.back().index.value()));
   }
-  told.sent = step.at;
-  told.ends = step.at;
-  told.send_event = step.id;
-  step.sent.push_back(told.id);
   open_[{shard, message.from, message.to}].push_back(
       {record_.messages.size() - 1, message.kind, message.index.value()});
 }
@@ -131,13 +192,8 @@ void LessonRecord::on_received(model::ShardId shard, const protocol::Message& me
     lost.why = "its connection broke";
     lost.ends = world_.now();
   }
-  RecordEvent& event = add(lab::ProcessId(message.to.value()), EventKind::receive);
   RecordMessage& told = record_.messages[found->message];
-  event.message = told.id;
-  event.text = fmt::format("receives {} for shard {}", told.kind, shard.value());
-  told.fate = lab::Fate::delivered;
-  told.ends = event.at;
-  told.receive_event = event.id;
+  deliver(told, fmt::format("receives {} for {}", told.kind, name_of(shard)));
   open.erase(open.begin(), found + 1);
 }
 
@@ -159,7 +215,11 @@ LessonRecord::Shown LessonRecord::shown_of(const std::string& machine) {
     if (copy.status().protocol.role == protocol::Role::learner) {
       role = "learner";
     }
-    shown[fmt::format("shard {}", shard.value())] =
+    if (copy.is_log_only()) {
+      shown[name_of(shard)] = fmt::format("{}, log only", role);
+      continue;
+    }
+    shown[name_of(shard)] =
         bounds.has_value()
             ? fmt::format(
                   "{}, {}{}", role, key_range_text(*bounds),

@@ -17,6 +17,9 @@
 
 namespace ostraka::sim::internal {
 
+// The name of the object store in a lesson that shows it. It is the process after the nodes.
+inline constexpr const char* kStoreProcess = "store";
+
 class LessonRecord final : public ShardListener {
  public:
   // Writes at most `events_max` events.
@@ -28,6 +31,12 @@ class LessonRecord final : public ShardListener {
   // Records an event or a request on a machine (empty name: on the network).
   lab::RecordEvent& tell(const std::string& machine, lab::EventKind kind, std::string topic,
                          std::string text);
+  // Records a message to the object store, or from it if `kind` begins with "read".
+  void tell_store_request(const std::string& machine, const std::string& kind, bool has_succeeded);
+  // For lessons whose keyspaces have one shard each: names a shard after its keyspace.
+  void use_keyspace_names() { uses_keyspace_names_ = true; }
+  // Ignores all later messages.
+  void stop();
   [[nodiscard]] bool is_full() const { return record_.events.size() >= events_max_; }
 
   void on_sent(model::ShardId shard, const protocol::Message& message) override;
@@ -45,12 +54,19 @@ class LessonRecord final : public ShardListener {
 
   [[nodiscard]] bool is_shown(const protocol::Message& message) const;
   [[nodiscard]] Shown shown_of(const std::string& machine);
+  [[nodiscard]] std::string name_of(model::ShardId shard);
+  [[nodiscard]] lab::ProcessId process_of(const std::string& name) const;
+  lab::RecordMessage& add_message(lab::RecordEvent& step, const std::string& to, std::string kind);
+  void deliver(lab::RecordMessage& message, std::string text);
   lab::RecordEvent& add(lab::ProcessId process, lab::EventKind kind);
   lab::RecordEvent& step_of(model::NodeId node, model::ShardId shard);
 
   World& world_;
   lab::Record& record_;
   std::size_t events_max_;
+  bool uses_keyspace_names_ = false;
+  bool is_stopped_ = false;
+  std::map<model::ShardId, std::string> keyspace_names_;
   std::map<std::string, Shown> shown_;
   std::map<Link, std::deque<Open>> open_;
   std::map<std::string, std::uint64_t> counts_;  // messages, by ID prefix

@@ -2,6 +2,7 @@
 
 #include "codec/command/result_value.h"
 #include "sim/lessons/lesson_cluster.h"
+#include "sim/lessons/store_lane.h"
 #include "sim/world.h"
 #include "storage/kv/shared_storage.h"
 
@@ -9,14 +10,14 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <utility>
 
 namespace ostraka::sim {
 namespace {
 
 constexpr std::int64_t kLessonValueBytes = 4096;
-
-std::string lesson_value(std::int64_t key) { return fmt::format("{:>{}}", key, kLessonValueBytes); }
+constexpr std::int64_t kLateKeys = 3;
 
 // What a snapshot of this replica would transfer.
 std::uint64_t bytes_on_node(const kv::StateMachine& state) {
@@ -40,28 +41,35 @@ class RecoveryLesson {
         stage_(parameters, std::move(options), world_options(parameters), record) {}
 
   void play() {
+    stage_.told.use_keyspace_names();
+    internal::record_store_requests(world_, stage_.told);
     stage_.start_nodes();
+    stage_.told.tell(internal::kStoreProcess, lab::EventKind::start, "", "starts");
     world_.object_store().add_to_cluster();
     world_.create_keyspaces(
-        {{.name = "local", .database = 17, .partition = "range", .parameters = {}},
-         {.name = "shared",
+        {{.name = "one_layer", .database = 17, .partition = "range", .parameters = {}},
+         {.name = "two_layers",
           .database = 18,
           .partition = "range",
-          .parameters = {{"storage", "shared"}, {"store", kSimulatedStore}}}});
+          .parameters = {{"storage", "shared"},
+                         {"store", kSimulatedStore},
+                         {"replicas", "1"},
+                         {"log_replicas", "2"}}}});
     for (const lab::Operation& input : stage_.options.setup.inputs) {
-      stage_.at(input.at, [this, input] { input.kind == "load" ? load() : lose_node(); });
+      stage_.at(input.at, [this, kind = input.kind] { carry_out(kind); });
     }
     stage_.schedule_interventions();
     for (int ms = 0; stage_.goes_on(); ++ms) {
       world_.run_for(base::Duration::milliseconds(1));
       stage_.told.look();
+      watch_takeover();
       if (ms % 50 == 0) {
         plot();
       }
     }
     stage_.end();
     for (lab::RecordMessage& message : record_.messages) {
-      message.is_routine = message.kind == "append";
+      message.is_routine = message.kind == "append" || message.kind.ends_with("_table");
     }
     judge();
     record_.plots = {std::move(voters_), std::move(stored_)};
@@ -79,7 +87,7 @@ class RecoveryLesson {
 
   [[nodiscard]] static WorldOptions world_options(const lab::Parameters& parameters) {
     WorldOptions options;
-    options.spares = 1;
+    options.joiners = 1;
     options.dead_after = base::Duration::milliseconds(1500);
     options.has_store = true;
     options.copied_bytes_per_second = static_cast<std::uint64_t>(parameters["copy_rate"]) * 1024;
@@ -109,12 +117,23 @@ class RecoveryLesson {
     world_.machine(leader.empty() ? "n1" : leader).ask(std::move(command), std::move(on_results));
   }
 
-  void load() {
-    stage_.told.tell("n1", lab::EventKind::input, "load", "a client fills both keyspaces");
+  void carry_out(const std::string& input) {
+    if (input == "load") {
+      stage_.told.tell("n1", lab::EventKind::input, "load", "a client fills both keyspaces");
+      write(0, keys_);
+    } else if (input == "write") {
+      stage_.told.tell("n1", lab::EventKind::input, "write", "a client writes a few more keys");
+      write(keys_, keys_ + kLateKeys);
+    } else {
+      replace_node();
+    }
+  }
+
+  void write(std::int64_t first, std::int64_t end) {
     for (const Design& design : designs_) {
-      for (std::int64_t key = 0; key < keys_; ++key) {
+      for (std::int64_t key = first; key < end; ++key) {
         ask(design,
-            {.code = codec::OpCode::set, .key = std::to_string(key), .value = lesson_value(key)},
+            {.code = codec::OpCode::set, .key = std::to_string(key), .value = value_of(key)},
             [this, &design, key](const auto& results) {
               if (results.has_value()) {
                 written_.emplace_back(&design, key);
@@ -124,13 +143,42 @@ class RecoveryLesson {
     }
   }
 
-  void lose_node() {
-    const auto victim = std::ranges::find_if(world_.names(), [this](const std::string& name) {
-      return votes(designs_[0], name) && votes(designs_[1], name);
-    });
-    if (victim != world_.names().end()) {
-      lost_at_ = world_.now();
-      stage_.crash(*victim);
+  // The late keys are small, or they would start a flush at once.
+  [[nodiscard]] std::string value_of(std::int64_t key) const {
+    return fmt::format("{:>{}}", key, key < keys_ ? kLessonValueBytes : 1);
+  }
+
+  // The victim has the only full replica of the two-layer keyspace.
+  void replace_node() {
+    const std::string victim = designs_[1].leader;
+    if (victim.empty()) {
+      return;
+    }
+    lost_at_ = world_.now();
+    stage_.crash(victim);
+    stage_.told.tell("n4", lab::EventKind::start, "", "joins");
+    world_.add_machine("n4", victim == "n1" ? "n2" : "n1");
+  }
+
+  // Reports when a replica that was log-only has data, and when it has caught up as the leader.
+  void watch_takeover() {
+    for (const std::string& name : world_.names()) {
+      replica::Replica* const replica = replica_of(designs_[1], name);
+      if (replica == nullptr || !lost_at_.has_value() || has_taken_over_) {
+        continue;
+      }
+      if (replica->is_log_only()) {
+        last_log_only_[name] = replica->status().protocol.last_index;
+      } else if (last_log_only_.contains(name) && replica->leads() &&
+                 replica->applied() >= last_log_only_[name]) {
+        has_taken_over_ = true;
+        stage_.told.tell(
+            name, lab::EventKind::output, "takeover",
+            fmt::format(
+                "two layers: has loaded the checkpoint and replayed the log up to entry {}; "
+                "serves again after {} ms",
+                replica->applied().value(), (world_.now() - *lost_at_).as_milliseconds()));
+      }
     }
   }
 
@@ -147,15 +195,17 @@ class RecoveryLesson {
             design.voters = replica->protocol().configuration().voters;
           }
           voters += votes(design, name) ? 1 : 0;
-          bytes = std::max(bytes, bytes_on_node(replica->state_machine()));
+          bytes =
+              std::max(bytes, replica->is_log_only() ? 0 : bytes_on_node(replica->state_machine()));
         }
       }
       voters_.series[i].points.emplace_back(seconds, voters);
       stored_.series[i].points.emplace_back(seconds, static_cast<double>(bytes) / 1024);
-      if (voters >= 3 && lost_at_.has_value() && !std::exchange(design.is_recovered, true)) {
+      if (voters >= 3 && lost_at_.has_value() && bytes != 0 &&
+          !std::exchange(design.is_recovered, true)) {
         stage_.told.tell(
             design.leader, lab::EventKind::output, "recovered",
-            fmt::format("{}: three replicas again after {} ms, with a copy of {} KiB", design.name,
+            fmt::format("{}: three replicas again after {} ms; the largest has {} KiB", design.name,
                         (world_.now() - *lost_at_).as_milliseconds(), bytes / 1024));
       }
     }
@@ -166,15 +216,16 @@ class RecoveryLesson {
   // The final reads are not recorded.
   void judge() {
     const bool is_whole = !lost_at_ || std::ranges::all_of(designs_, &Design::is_recovered);
-    world_.observer().listen(nullptr);
+    stage_.told.stop();
+    world_.object_store().end_faults();
     world_.heal_all();
     std::string wrong;
     for (const auto& [design, key] : written_) {
       ask(*design, {.code = codec::OpCode::get, .key = std::to_string(key)},
-          [&wrong, design, key](const base::Result<std::string>& results) {
+          [this, &wrong, design, key](const base::Result<std::string>& results) {
             codec::ResultValue value;
             if (results.has_value() &&
-                !(codec::ResultReader(*results).take(value) && value.bytes == lesson_value(key))) {
+                !(codec::ResultReader(*results).take(value) && value.bytes == value_of(key))) {
               wrong = fmt::format("{}: key {} has lost its value", design->name, key);
             }
           });
@@ -192,6 +243,8 @@ class RecoveryLesson {
       {{.name = "one layer", .database = 17}, {.name = "two layers", .database = 18}}};
   std::vector<std::pair<const Design*, std::int64_t>> written_;
   std::optional<base::Instant> lost_at_;
+  std::map<std::string, model::LogIndex> last_log_only_;  // each node's last entry without data
+  bool has_taken_over_ = false;
   lab::Plot voters_{
       .name = "replicas",
       .title = "Voting replicas on running nodes",
@@ -222,30 +275,39 @@ void check_recovery(const lab::RunContext& /*context*/, const lab::Record& recor
                    open.empty() ? "both keyspaces have three replicas" : open.front()->text);
 }
 
+lab::Setup cast_with_store(const lab::RunContext& /*context*/) {
+  lab::Setup setup = internal::cast_of_nodes(4);
+  setup.processes.push_back({.name = internal::kStoreProcess, .role = "object store", .make = {}});
+  return setup;
+}
+
 lab::Declaration declare_recovery() {
-  constexpr std::string_view kSource = "design/0054-shared-storage.md";
-  // The cluster first balances its replicas over the four nodes.
+  constexpr std::string_view kTables = "design/0054-shared-storage.md";
+  constexpr std::string_view kLogOnly = "design/0060-log-only-replicas.md";
   const std::vector<lab::Operation> inputs{
-      {.at = internal::at_ms(6000), .process = "n1", .kind = "load", .fields = {}},
-      {.at = internal::at_ms(7500), .process = "n1", .kind = "lose", .fields = {}}};
+      {.at = internal::at_ms(3000), .process = "n1", .kind = "load", .fields = {}},
+      {.at = internal::at_ms(5950), .process = "n1", .kind = "write", .fields = {}},
+      {.at = internal::at_ms(6000), .process = "n1", .kind = "lose", .fields = {}}};
   return {
       .name = "two_layers",
       .title = "Recovery with one layer and with two",
       .family = "the complete database",
-      .summary = "Real nodes replace a lost replica: by a copy, and by opening a shared manifest",
-      .assumptions =
-          {"Four complete Ostraka nodes run in the simulator, with two keyspaces of three "
-           "replicas and the same data.",
-           "The object store replicates its objects itself, and does not fail here."},
-      .steps =
-          {{"With one layer, every replica stores all data of its shard", kSource},
-           {"With two layers, the leader uploads tables and commits their manifest through the "
-            "log; each replica then drops its own rows",
-            kSource},
-           {"A node that stays silent for 1.5 s is declared dead", kSource},
-           {"With one layer, the new replica copies all data from the leader", kSource},
-           {"With two layers, it copies the manifest, and reads tables when it needs them",
-            kSource}},
+      .summary = "Real nodes replace a lost replica: by a copy, and from a stored checkpoint",
+      .assumptions = {"Complete Ostraka nodes run in the simulator, with two keyspaces of three "
+                      "voters and the same data.",
+                      "The object store replicates its objects itself, and never loses one."},
+      .steps = {{"With one layer, every replica stores all data of its shard", kTables},
+                {"With two layers, only the leader applies the log; it writes tables and "
+                 "checkpoints to the store",
+                 kTables},
+                {"The other two voters store only the log, from the newest checkpoint on",
+                 kLogOnly},
+                {"When the leader is lost, a log-only replica is elected and loads the checkpoint",
+                 kLogOnly},
+                {"It replays the rest of its log, and serves", kLogOnly},
+                {"After 1.5 s the lost node is replaced; with one layer, the new replica copies "
+                 "all data",
+                 kTables}},
       .parameters = {{"data", 16, 1024, 128, "KiB", "size of each keyspace"},
                      {"copy_rate", 16, 65'536, 64, "KiB/s",
                       "rate at which a new replica is filled"}},
@@ -255,14 +317,19 @@ lab::Declaration declare_recovery() {
                      {"whole", lab::PropertyKind::liveness,
                       "At the end both keyspaces have three replicas"}},
       .scenarios = {{.name = "lost_node",
-                     .title = "A node with both keyspaces is lost: the shared one recovers first",
+                     .title = "The only full replica is lost: a log-only replica takes over",
                      .inputs = inputs},
                     {.name = "more_data",
                      .title = "With three times the data, only the copy takes longer",
                      .set = {{"data", "384"}, {"time_limit", "21000"}},
-                     .inputs = inputs}},
+                     .inputs = inputs},
+                    {.name = "store_down",
+                     .title = "The store is down too: the shard waits, and loses nothing",
+                     .set = {{"time_limit", "21000"}},
+                     .inputs = inputs,
+                     .interventions = {"crash store at 5900ms", "restart store at 11000ms"}}},
       .validate = internal::validate_for_nodes,
-      .make = [](const lab::RunContext&) { return internal::cast_of_nodes(4); },
+      .make = cast_with_store,
       .check = check_recovery,
   };
 }

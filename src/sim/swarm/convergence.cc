@@ -85,10 +85,18 @@ std::string unfinished_operations(World& world, bool is_late) {
   return {};
 }
 
-std::uint32_t voters_wanted(const model::KeyspaceRecord& keyspace, std::size_t nodes) {
-  const auto most = static_cast<std::uint32_t>(std::min<std::size_t>(keyspace.replicas, nodes));
-  return !model::descriptor_of(keyspace.replication).needs_majority || most % 2 == 1 ? most
-                                                                                     : most - 1;
+ShardInspector::Expected voters_wanted(const model::KeyspaceRecord& keyspace, std::size_t nodes) {
+  const std::size_t all = model::voter_count_of(keyspace);
+  const auto most = static_cast<std::uint32_t>(std::min(all, nodes));
+  ShardInspector::Expected wanted{
+      .voters = !model::descriptor_of(keyspace.replication).needs_majority || most % 2 == 1
+                    ? most
+                    : most - 1,
+      .log_only = static_cast<std::uint32_t>(all - keyspace.replicas)};
+  if (wanted.voters < all && !keyspace.log_replicas.empty()) {
+    wanted.log_only.reset();  // with too few nodes, either kind of voter may be missing
+  }
+  return wanted;
 }
 
 bool has_settings_in_force(const model::KeyspaceRecord& keyspace,
@@ -136,9 +144,12 @@ std::string remove_zone_settings(World& world) {
   for (const model::KeyspaceRecord& keyspace : directory_at(world, world.leader()).keyspaces) {
     if ((!keyspace.read_replicas.empty() || !keyspace.zone_replicas.empty()) &&
         !(is_hidden(keyspace) && is_migrating(keyspace))) {
-      send_command(world, "zones", "keyspace/alter",
-                   fmt::format(R"({{"name":"{}","read_replicas":{{}},"zone_replicas":{{}}}})",
-                               keyspace.name));
+      const bool has_log_zones =
+          !keyspace.log_replicas.empty() && !keyspace.log_replicas.contains(model::kAnyZone);
+      send_command(
+          world, "zones", "keyspace/alter",
+          fmt::format(R"({{"name":"{}","read_replicas":{{}},"zone_replicas":{{}}{}}})",
+                      keyspace.name, has_log_zones ? R"(,"replicas":3,"log_replicas":0)" : ""));
       return fmt::format("database {} is still placed by zone", keyspace.database);
     }
   }

@@ -61,7 +61,9 @@ class Draw {
         model_prng_(seed ^ 0x6d6f64656c),
         has_long_lists_(model_prng_.chance(1, 3)),
         has_sentinels_(model_prng_.chance(1, 4)),
-        store_prng_(seed ^ 0x73746f7265) {}
+        store_prng_(seed ^ 0x73746f7265),
+        log_prng_(seed ^ 0x6c6f676f6e6c79),
+        has_log_replicas_(log_prng_.chance(1, 3)) {}
 
   std::string scenario(const protocol::EngineProbe* demanded) {
     const protocol::EngineProbe* drawn =
@@ -79,6 +81,7 @@ class Draw {
     modelled_workloads();
     faults();
     store_faults();
+    site_faults();
     admin_commands();
     if (prng_.chance(1, 3)) {
       etcd_keyspace(kFirstDatabase + static_cast<int>(keyspaces));
@@ -111,6 +114,7 @@ class Draw {
         "list_segments={:d} sentinel={:d} recover={:d} pause_heartbeats={:d}",
         dead_after_ms, one_of({0, 4'000}), cached_keys_, reactors_, has_long_lists_, has_sentinels_,
         recovers_, pauses_heartbeats_);
+    options_ += has_log_replicas_ ? " zones=abwabab" : "";
     loses_data_ = prng_.chance(1, 3);
   }
 
@@ -150,17 +154,32 @@ class Draw {
     } else {
       const int most = nodes_ >= 5 ? 5 : 3;
       partition += prng_.chance(1, 4) ? " split_tags=true" : "";
-      partition += one_of<std::string_view>({"", "", "", " engine=multi-paxos", " engine=zab"});
-      if (store_prng_.chance(1, 2)) {
+      const auto engine =
+          one_of<std::string_view>({"", "", "", " engine=multi-paxos", " engine=zab"});
+      const bool is_shared = store_prng_.chance(1, 2);
+      if (is_shared) {
         partition += " storage=shared store=cold";
         has_store_ = true;
       }
-      line("{} {} replicas={}", start, partition, one_of({loses_data_ ? most : 1, 3, 3, most}));
+      const int replicas = one_of({loses_data_ ? most : 1, 3, 3, most});
+      line("{} {}{}", start, partition, voters(engine, replicas, is_shared));
     }
     single_key_workload(database);
     if (has_streams_) {
       line("workload changes database={} think_ms=300", database);
     }
+  }
+
+  // Log-only replicas need Raft, and shared storage if they are the majority.
+  std::string voters(std::string_view engine, int replicas, bool is_shared) {
+    if (!has_log_replicas_ || log_prng_.chance(1, 4)) {
+      return fmt::format("{} replicas={}", engine, replicas);
+    }
+    if (is_shared && log_prng_.chance(2, 3)) {
+      return " engine=raft replicas=1 log_replicas=2";
+    }
+    return fmt::format(" engine=raft zone_replicas=a={0},b={0} log_replicas=w=1",
+                       nodes_ >= 5 ? 2 : 1);
   }
 
   void cache() {
@@ -202,8 +221,8 @@ class Draw {
   // Drifting clocks may shorten a lease, by their difference at a change of leader.
   void etcd_keyspace(int database) {
     const int most = nodes_ >= 5 ? 5 : 3;
-    line("keyspace k{0} {0} etcd replicas={1}", database,
-         one_of({loses_data_ ? most : 1, 3, most}));
+    line("keyspace k{0} {0} etcd{1}", database,
+         voters("", one_of({loses_data_ ? most : 1, 3, most}), /*is_shared=*/false));
     // The other workloads allow for shards with history only if `backs_up_` is set.
     line(
         "workload etcd clients=2 watchers=2 leases={} think_ms=300 slack_ms=500 database={} "
@@ -343,6 +362,12 @@ class Draw {
     }
   }
 
+  void site_faults() {
+    if (has_log_replicas_ && log_prng_.chance(3, 4)) {
+      line("random 1000 {} every 4000 zone_power,zone_cut,shard_power", kRunMs);
+    }
+  }
+
   void admin_commands() {
     std::vector<std::string_view> kinds =
         some_of({"split", "split",   "merge",   "merge",  "move",     "transfer", "pin",   "unpin",
@@ -358,6 +383,9 @@ class Draw {
     }
     if (converts_) {
       kinds.insert(kinds.end(), 1 + (kinds.size() / 8), "convert");
+    }
+    if (has_log_replicas_ && log_prng_.chance(1, 2)) {
+      kinds.insert(kinds.end(), 1 + (kinds.size() / 8), "log_replicas");
     }
     line("operator 1000 {} every {} {}", kRunMs, one_of({300, 800, 2000}), fmt::join(kinds, ","));
   }
@@ -397,6 +425,8 @@ class Draw {
   bool has_long_lists_;
   bool has_sentinels_;
   base::Prng store_prng_;  // likewise separate
+  base::Prng log_prng_;    // likewise separate
+  bool has_log_replicas_;
   bool has_store_ = false;
   std::string text_;
   std::string options_;

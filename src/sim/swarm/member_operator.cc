@@ -156,6 +156,30 @@ void MemberOperator::ask_to_remove(const std::string& name) {
   });
 }
 
+// A log-only minority may have discarded entries that only one full replica has.
+bool MemberOperator::keeps_data(const std::string& lost, model::ShardId shard,
+                                const model::Configuration& members) const {
+  if (members.has_log_only_majority() ||
+      std::ranges::none_of(members.voters, &model::Member::is_log_only)) {
+    return true;
+  }
+  model::LogIndex committed;
+  model::LogIndex kept;
+  for (const model::Member& voter : members.voters) {
+    Machine& machine = world_.machine(voter.id);
+    const protocol::Protocol* protocol = world_.observer().protocol(voter.id, shard);
+    if (protocol == nullptr) {
+      continue;
+    }
+    committed = std::max(committed, protocol->status().commit);
+    if (machine.name() != lost && !leaving_.contains(machine.name()) && !machine.is_invalidated() &&
+        !voter.is_log_only && !machine.node()->store()->find(shard)->is_log_only()) {
+      kept = std::max(kept, protocol->status().commit);
+    }
+  }
+  return kept == committed;
+}
+
 // Checks the configuration on every replica, since any of them may be the effective configuration.
 bool MemberOperator::survives_loss_of(const std::string& name) const {
   const auto keeps_majority = [&](const std::vector<model::Member>& voters) {
@@ -174,6 +198,7 @@ bool MemberOperator::survives_loss_of(const std::string& name) const {
       const model::Configuration& now = node->store()->find(shard)->protocol().configuration();
       // The learner of a shard with one voter may be about to take over.
       return keeps_majority(now.voters) && keeps_majority(now.voters_outgoing) &&
+             keeps_data(name, shard, now) &&
              (now.voters.size() != 1 || keeps_majority(now.learners));
     });
   });

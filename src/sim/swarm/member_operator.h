@@ -49,6 +49,8 @@ class MemberOperator {
   [[nodiscard]] bool may_take_one() const;
   [[nodiscard]] bool is_joining() const;
   [[nodiscard]] bool survives_loss_of(const std::string& name) const;
+  [[nodiscard]] bool keeps_data(const std::string& lost, model::ShardId shard,
+                                const model::Configuration& members) const;
   void set_draining(const std::string& name, bool drains);
   [[nodiscard]] bool has_leaderless_keyspace() const;
   void await_drained(const std::string& name);

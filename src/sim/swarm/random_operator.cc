@@ -42,6 +42,7 @@ RandomOperator::RandomOperator(World& world)
           {"label", [this] { label(); }},
           {"settings", [this] { change_settings(); }},
           {"zones", [this] { place_by_zone(); }},
+          {"log_replicas", [this] { change_log_replicas(); }},
           {"users", [this] { users_.change(); }},
           {"alter", [this] { alter(); }},
           {"rules", [this] { change_rules(); }},
@@ -307,6 +308,22 @@ void RandomOperator::place_by_zone() {
       R"("zone_replicas":{})"};
   const std::string& name = directory_.keyspaces[prng_.below(directory_.keyspaces.size())].name;
   send_command(world_, "zones", "keyspace/alter",
+               fmt::format(R"({{"name":"{}",{}}})", name, changes.at(prng_.below(changes.size()))));
+}
+
+// Both forms, and none. The count form is refused for a keyspace with local storage.
+void RandomOperator::change_log_replicas() {
+  if (directory_.keyspaces.empty()) {
+    return;
+  }
+  const std::array<std::string_view, 5> changes{
+      R"("zone_replicas":{},"replicas":1,"log_replicas":2)",
+      R"("zone_replicas":{},"replicas":3,"log_replicas":2)",
+      R"("zone_replicas":{"a":1,"b":1},"log_replicas":{"w":1})",
+      R"("zone_replicas":{"a":2,"b":2},"log_replicas":{"w":1})",
+      R"("zone_replicas":{},"replicas":3,"log_replicas":0)"};
+  const std::string& name = directory_.keyspaces[prng_.below(directory_.keyspaces.size())].name;
+  send_command(world_, "log_replicas", "keyspace/alter",
                fmt::format(R"({{"name":"{}",{}}})", name, changes.at(prng_.below(changes.size()))));
 }
 

@@ -47,6 +47,7 @@ class RandomOperator {
   void label();
   void change_settings();
   void place_by_zone();
+  void change_log_replicas();
   [[nodiscard]] std::string any_node();
   [[nodiscard]] std::string any_replica_node(const model::ShardRecord& shard);
 
