@@ -31,7 +31,8 @@ class ConfigMaps:
         def listed():
             status, body = self.kubernetes.request("GET", CONFIG_MAPS)
             return status == 200 and json.loads(body)
-        names = {each["metadata"]["name"] for each in wait_until(listed, "a list", SECONDS)["items"]}
+        items = wait_until(listed, "the ConfigMaps are listed", SECONDS)["items"]
+        names = {each["metadata"]["name"] for each in items}
         assert self.acknowledged <= names, f"lost: {self.acknowledged - names}"
 
 
@@ -50,7 +51,7 @@ def lose_site(cluster, kubernetes, maps, zone, pods):
         node.kill()
     began = time.monotonic()
     maps.create()
-    print(f"writes resume {time.monotonic() - began:.1f} s after the loss of site {zone}", flush=True)
+    print(f"writes resume {time.monotonic() - began:.1f} s after the loss of {zone}", flush=True)
     maps.check()
     kubernetes.await_pods(pods)
     for node in lost:

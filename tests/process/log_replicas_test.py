@@ -1,6 +1,6 @@
-"""Log-only replicas, with redis-py: a keyspace in two data centres loses one of them, and a keyspace
-with shared storage loses its only full replica. Prints the time until writes resume, which the
-simulator checks."""
+"""Log-only replicas, with redis-py: a keyspace in two data centres loses one of them, and a
+keyspace with shared storage loses its only full replica. Prints the time until writes resume, which
+the simulator checks."""
 
 import time
 
