@@ -107,13 +107,14 @@ void ShardInspector::mark_primary_backup(const Observer::DataShardReplica& moved
   }
 }
 
-// Voters are swapped in one step, so their number always equals the replication factor.
+// Voters are swapped in one step, so their number always equals the replication factor. Log-only
+// voters in a zone are added and removed one at a time.
 std::size_t ShardInspector::replicas_of(model::KeyspaceId keyspace, std::size_t otherwise) {
   for (const auto& [database, replicas] : replicas_) {
     auto& known = keyspaces_[database];
     known = known ? known : this->keyspace(database);
     if (known == keyspace) {
-      return replicas.voters;
+      return replicas.log_only == 0U ? replicas.voters : otherwise;
     }
   }
   return otherwise;

@@ -40,7 +40,7 @@ class RecordedStore final : public port::ObjectStore {
   void show(const std::string& verb, const std::string& key, bool has_succeeded) {
     if (key.ends_with(".table")) {
       record_.tell_store_request(machine_, verb + "_table", has_succeeded);
-    } else if (key.ends_with(".checkpoint")) {
+    } else if (key.contains("checkpoints/")) {
       record_.tell_store_request(machine_, verb + "_checkpoint", has_succeeded);
     }
   }
