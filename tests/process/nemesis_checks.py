@@ -36,11 +36,16 @@ class Checks:
         return found
 
     def insist(self, *words):
-        """Repeats an admin command until it succeeds. A leaving member may have exited already."""
+        """Repeats an admin command until it succeeds, and returns its output. A leaving member may
+        have exited already."""
+        output = None
+
         def refusal():
+            nonlocal output
             code, output = self.cluster.admin(self.cluster.in_state(MEMBER)[0], *words)
             return code != 0 and f"exit code {code}: {output}"
         self.wait(refusal, " ".join(map(str, words)))
+        return output
 
     def settle(self):
         """Every accepted operation has finished or failed, and every shard is repaired."""

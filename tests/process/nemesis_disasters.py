@@ -1,9 +1,11 @@
 """Permanent losses of nodes, and the operator's recovery from them.
 
 They strike a settled cluster without clients. Then every replica has every write, so nothing may be
-lost; in the middle of other faults the loss of acknowledged writes would be allowed.
+lost; in the middle of other faults the loss of acknowledged writes would be allowed. Only `attach`
+may lose the newest writes.
 """
 
+import json
 import shutil
 import time
 
@@ -159,6 +161,32 @@ class Disasters:
             self.checks.check_writable(survivor, keyspace)
         self.cluster.note(f"{survivor.name} alone serves {[keyspace.name for keyspace in held]}")
         return held
+
+    def attach(self, rng):
+        """All nodes are lost just after a write. A new cluster attaches the store, and has every
+        write that was acknowledged before the time that it reports."""
+        folder = self.checks.listed("stores")[0]["folder"]
+        shared = {each["name"] for each in self.checks.listed("keyspaces") if each.get("store")}
+        ledgers = [ledger for each, ledger in self.ledgers.items() if each.name in shared]
+        end = time.monotonic() + rng.uniform(3, 6)  # so that several checkpoints are written
+        while time.monotonic() < end:
+            self.operator.write_some(rng, rng.choice(ledgers))
+        self.destroy(self.cluster.members())
+        lost_at = time.time()
+        self.cluster.found(adds_store=False)
+        answer = self.checks.insist("store", "attach", self.cluster.store.url, "--folder", folder,
+                                    "--allow-plaintext", "--yes", "--json")
+        lost_after = {each["name"]: each["lost_after_ms"] / 1000
+                      for each in json.loads(answer.splitlines()[-1])["keyspaces"]}
+        for ledger in ledgers:
+            name = ledger.keyspace.name
+            before = lost_after[name] - time.time() + time.monotonic()
+            if not any(when < before for when, _ in ledger.acknowledged.values()):
+                raise Violation(f"the checkpoints of {name} are older than all of its writes")
+            self.checks.check_ledger(rng.choice(self.cluster.members()), ledger, before=before)
+            self.checks.check_writable(rng.choice(self.cluster.members()), ledger.keyspace)
+            self.cluster.note(f"{name} has every write until {lost_at - lost_after[name]:.1f} s "
+                              "before the loss")
 
     def rebuild(self, rng):
         """All nodes are lost. A new cluster gets the last backup, which has every write that was
