@@ -285,7 +285,7 @@ lab::Declaration declare_recovery() {
   constexpr std::string_view kTables = "design/0054-shared-storage.md";
   constexpr std::string_view kLogOnly = "design/0060-log-only-replicas.md";
   const std::vector<lab::Operation> inputs{
-      {.at = internal::at_ms(3000), .process = "n1", .kind = "load", .fields = {}},
+      {.at = internal::at_ms(4000), .process = "n1", .kind = "load", .fields = {}},
       {.at = internal::at_ms(5950), .process = "n1", .kind = "write", .fields = {}},
       {.at = internal::at_ms(6000), .process = "n1", .kind = "lose", .fields = {}}};
   return {
@@ -309,7 +309,7 @@ lab::Declaration declare_recovery() {
                  "all data",
                  kTables}},
       .parameters = {{"data", 16, 1024, 128, "KiB", "size of each keyspace"},
-                     {"copy_rate", 16, 65'536, 64, "KiB/s",
+                     {"copy_rate", 16, 65'536, 32, "KiB/s",
                       "rate at which a new replica is filled"}},
       .defaults = {{"delay_min", "0"}, {"delay_max", "1"}, {"time_limit", "17000"}},
       .properties = {{"durable", lab::PropertyKind::safety,
@@ -321,7 +321,7 @@ lab::Declaration declare_recovery() {
                      .inputs = inputs},
                     {.name = "more_data",
                      .title = "With three times the data, only the copy takes longer",
-                     .set = {{"data", "384"}, {"time_limit", "21000"}},
+                     .set = {{"data", "384"}, {"time_limit", "25000"}},
                      .inputs = inputs},
                     {.name = "store_down",
                      .title = "The store is down too: the shard waits, and loses nothing",

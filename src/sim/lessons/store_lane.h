@@ -1,5 +1,5 @@
 // Shows the object store as a process of a lesson, with one message for each table or checkpoint
-// that a node writes, reads or deletes.
+// that a node writes or reads.
 //
 // Threads: one. Ownership: `record` outlives the nodes' requests.
 #pragma once

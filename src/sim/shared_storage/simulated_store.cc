@@ -114,15 +114,16 @@ void SimulatedStore::end_faults() {
   objects_.faults() = {};
 }
 
-// A replica that is not assigned may lose its tables. If it is assigned again before it is deleted,
-// it lacks them until it has caught up.
+// A replica that is not assigned, or is log-only, may lose its tables. If it is assigned again
+// before its data is deleted, it lacks them until it has caught up.
 void SimulatedStore::add_needed_objects(const model::ShardRecord& shard, Manifests& known,
                                         std::set<std::string>& keys) {
   std::uint64_t& newest = newest_sequences_[shard.id];
   for (std::uint32_t number = 1; number <= world_.names().size(); ++number) {
     const model::NodeId id(number);
     std::uint64_t& unassigned_until = unassigned_until_[{shard.id, id}];
-    if (std::ranges::count(shard.replica_nodes, id, &model::ReplicaNode::node) == 0) {
+    if (std::ranges::count(shard.replica_nodes, id, &model::ReplicaNode::node) == 0 ||
+        std::ranges::count(shard.log_only_nodes, id) != 0) {
       unassigned_until = newest;
       continue;
     }

@@ -410,7 +410,9 @@ WorkMicroseconds Checkpointer::compact(model::ShardId id, Shard& shard) {
       }
     }
   }
-  if (replica->is_log_only()) {
+  // A marked replica that still has data could otherwise never drop them under constant writes.
+  if (replica->is_log_only() ||
+      (!replica->leads() && replica->protocol().configuration().is_log_only(options.self))) {
     // An installation may take the state back to any index that the log still has.
     upto =
         std::min(upto, context_.is_installing(id)
