@@ -24,8 +24,8 @@ def nodes_of(cluster, zone):
 def await_placement(node, keyspace, voters, log_only):
     """Returns the keyspace's only shard, once it is at rest with these replicas."""
     def placed():
-        shard, = (each for each in node.listed("shards") if each["keyspace"] == keyspace)
+        shard, = node.admin("keyspace/show", {"name": keyspace})["shards"]
         without_data = shard.get("log_only", [])
         return (len(shard["copies"]) == voters and len(without_data) == log_only and
-                shard["leader"] not in (None, *without_data) and not shard["doing"] and shard)
+                shard["leader"] not in (None, *without_data) and not shard["troubles"] and shard)
     return wait_until(placed, f"{keyspace} has {voters} voters, of which {log_only} are log-only")
