@@ -9,6 +9,7 @@ from harness import Cluster, wait_until
 from nemesis_store import NAME as STORE, Store
 from program import tool
 from redis_py import connect, redis
+from shared_storage_test import metric
 from two_sites import TWO_SITES, await_labels, await_placement, label_nodes, nodes_of
 
 BILLING, ARCHIVE = 17, 18
@@ -60,7 +61,12 @@ def main():
         insist(witness, ARCHIVE, lambda client: client.set("early", "in a table"))
         wait_until(store.tables, "the first write is in a table")
         shard = await_placement(witness, "archive", voters=3, log_only=2)
-        survive([cluster.node(shard["leader"])], witness, ARCHIVE, "the only full replica")
+        full = cluster.node(shard["leader"])
+        wait_until(lambda: not any(metric(cluster.node(name), "ostraka_table_runs")
+                                   for name in shard["log_only"]),
+                   "the log-only replicas have dropped their data")
+        survive([full], witness, ARCHIVE, "the only full replica")
+        assert any(b"continues from the checkpoint" in node.output() for node in cluster.nodes)
         assert insist(witness, ARCHIVE, lambda client: client.get("early")) == b"in a table"
 
         shard = await_placement(witness, "billing", voters=5, log_only=1)

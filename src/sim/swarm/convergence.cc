@@ -142,10 +142,10 @@ std::string misplaced_replicas(World& world, const model::Directory& directory) 
 // The zones were drawn without regard to the nodes, so they may admit no placement, and no merge.
 std::string remove_zone_settings(World& world) {
   for (const model::KeyspaceRecord& keyspace : directory_at(world, world.leader()).keyspaces) {
-    if ((!keyspace.read_replicas.empty() || !keyspace.zone_replicas.empty()) &&
+    const bool has_log_zones =
+        !keyspace.log_replicas.empty() && !keyspace.log_replicas.contains(model::kAnyZone);
+    if ((!keyspace.read_replicas.empty() || !keyspace.zone_replicas.empty() || has_log_zones) &&
         !(is_hidden(keyspace) && is_migrating(keyspace))) {
-      const bool has_log_zones =
-          !keyspace.log_replicas.empty() && !keyspace.log_replicas.contains(model::kAnyZone);
       send_command(
           world, "zones", "keyspace/alter",
           fmt::format(R"({{"name":"{}","read_replicas":{{}},"zone_replicas":{{}}{}}})",
